@@ -57,7 +57,11 @@ func (t *Tx) Fill(rows []Row) (int, error) {
 		return 0, nil
 	}
 	var p mvcc.Packer
-	n := 0
+	n, bytes := 0, 0
+	for i := 0; i < len(rows) && bytes < mvcc.MaxBlockBytes; i++ {
+		bytes += len(rows[i].Key) + len(rows[i].Value) + 4 // lengths have two bytes as a rule
+	}
+	p.Grow(bytes)
 	for ; n < len(rows) && route.Span.Contains(rows[n].Key); n++ {
 		r := &rows[n]
 		if err := checkKey(r.Key); err != nil {

@@ -59,7 +59,11 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, a
 		if next.late {
 			return nil, true, nil
 		}
-		rows = append(rows, got...)
+		if len(rows) == 0 {
+			rows = got
+		} else {
+			rows = append(rows, got...)
+		}
 		if at = next.key; want > 0 && len(rows) >= want || next.end {
 			break
 		}
@@ -109,7 +113,10 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	}
 	above, next := r.ts(), r.key()
 	var rows []Row
-	for len(r.Rest) > 0 && !r.Bad {
+	for size := len(r.Rest); len(r.Rest) > 0 && !r.Bad; {
+		if len(rows) == sampledScanRows {
+			rows = slices.Grow(rows, 1+len(r.Rest)*sampledScanRows/(size-len(r.Rest)))
+		}
 		row := Row{Key: r.key()}
 		var value []byte
 		if value, row.TS, _ = r.version(); value != nil {

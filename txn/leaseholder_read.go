@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -283,7 +284,9 @@ func (s *leaseholder) readSpan(g *scanRequest, left unresolved) ([]byte, error) 
 			next = key
 			return false
 		}
-		n++
+		if n++; n == sampledScanRows && g.limit > n { // growing step by step would copy the rows several times
+			rows = slices.Grow(rows, min(maxScanBytes, len(rows)/(n-1)*min(g.limit, maxScanBytes)*9/8))
+		}
 		rows = appendVersion(codec.AppendText(rows, key), v)
 		return true
 	})
@@ -298,3 +301,6 @@ func (s *leaseholder) readSpan(g *scanRequest, left unresolved) ([]byte, error) 
 	b := codec.AppendText(appendTS([]byte{answerOK}, above), next)
 	return append(b, rows...), nil
 }
+
+// sampledScanRows is the number of rows by which a scan with a limit estimates the size of its response.
+const sampledScanRows = 64

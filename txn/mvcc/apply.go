@@ -48,6 +48,7 @@ func (s *Store) applyBatch(b *consensus.Batch, fn func(*applier) error) (err err
 	}
 	a := &s.apply
 	a.begin(s)
+	a.index = b.Index
 	defer a.releaseMemory()
 	defer func() {
 		if err != nil {
@@ -85,6 +86,9 @@ type applier struct {
 	observed     bool // the store has observers, which need changes
 	// cleared are spans that the batch changes without a Change for each version.
 	cleared []meta.Span
+	// deletesRange says that the batch has a range deletion.
+	deletesRange bool
+	index        uint64 // of the last entry of the batch
 	// absorbed says that the batch merges another shard, for which it has no changes.
 	absorbed bool
 }
@@ -112,7 +116,7 @@ type stagedVersion struct {
 func (a *applier) begin(s *Store) {
 	a.s, a.batch, a.state, a.changed = s, s.e.db.NewBatch(), *s.state.Load(), false
 	a.staged, a.changes, a.observed, a.absorbed, a.cleared = a.staged[:0], nil, len(s.observers) > 0, false, nil
-	a.tableCopied, a.dropped = false, a.dropped[:0]
+	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
 }
 
 // Limits of the buffers that a store keeps for the next batch.

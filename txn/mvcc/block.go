@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/klauspost/compress/s2"
 
@@ -17,8 +18,20 @@ const MaxBlockBytes = 4 << 20
 // log; only replicas that apply it decompress it.
 type Block struct {
 	keys    []string
-	values  [][]byte // nil: the row is deleted
-	deletes bool     // a value is nil
+	values  []extent // in raw
+	raw     []byte
+	deletes bool // a row is deleted
+}
+
+// An extent is a range of bytes. The zero extent stands for a deleted row.
+type extent struct{ start, end uint32 }
+
+// value returns the value of a row, nil if the row is deleted.
+func (b *Block) value(i int) []byte {
+	if at := b.values[i]; at.end != 0 {
+		return b.raw[at.start:at.end:at.end]
+	}
+	return nil
 }
 
 // A Packer builds a compressed Block. The zero Packer is empty.
@@ -43,11 +56,19 @@ func (p *Packer) Delete(key string) {
 }
 
 func (p *Packer) beginRow(key string) {
-	if p.rows == 0 {
-		p.raw = make([]byte, countBytes, 4<<10)
+	if p.raw == nil {
+		p.Grow(4 << 10)
 	}
 	p.rows++
 	p.raw = codec.AppendText(p.raw, key)
+}
+
+// Grow reserves memory for more rows of that size.
+func (p *Packer) Grow(bytes int) {
+	if p.raw == nil {
+		p.raw = make([]byte, countBytes, countBytes+bytes)
+	}
+	p.raw = slices.Grow(p.raw, bytes)
 }
 
 // Bytes returns the size of the rows so far, before compression.
@@ -77,14 +98,17 @@ func ParseBlock(packed []byte) (*Block, error) {
 	if rows == 0 || rows > len(raw)/2 {
 		return nil, fmt.Errorf("mvcc: block of %d rows in %d bytes is %w", rows, len(raw), errMalformed)
 	}
-	text, r, b := string(raw), read(raw[countBytes:]), &Block{keys: make([]string, 0, rows), values: make([][]byte, 0, rows)}
+	text := unsafe.String(unsafe.SliceData(raw), len(raw)) // raw never changes
+	r, b := read(raw[countBytes:]), &Block{keys: make([]string, 0, rows), values: make([]extent, 0, rows), raw: raw}
 	for last := ""; len(r.Rest) > 0; {
 		n := len(r.Bytes(MaxKeyBytes))
 		end := len(raw) - len(r.Rest)
-		key := text[end-n : end]
-		b.keys = append(b.keys, key)
-		b.values = append(b.values, r.optional(MaxValueBytes))
-		b.deletes = b.deletes || b.values[len(b.values)-1] == nil
+		key, at := text[end-n:end], extent{}
+		if value := r.optional(MaxValueBytes); value != nil {
+			end = len(raw) - len(r.Rest)
+			at = extent{uint32(end - len(value)), uint32(end)}
+		}
+		b.keys, b.values, b.deletes = append(b.keys, key), append(b.values, at), b.deletes || at.end == 0
 		if r.Bad || key <= last {
 			return nil, fmt.Errorf("mvcc: row %d of a block is %w", len(b.keys), errMalformed)
 		}
@@ -101,7 +125,7 @@ func (b *Block) Keys() []string { return b.keys }
 
 // HasValues reports whether the block does more than delete rows.
 func (b *Block) HasValues() bool {
-	return slices.ContainsFunc(b.values, func(v []byte) bool { return v != nil })
+	return slices.ContainsFunc(b.values, func(at extent) bool { return at.end != 0 })
 }
 
 // RowBytes returns an upper bound of what a row adds to Packer.Bytes.

@@ -42,19 +42,25 @@ func (f *stagedBlock) version(key string) (v Version, found bool) {
 	if !found {
 		return v, false
 	}
-	return Version{TS: f.ts, Writer: f.writer, Value: f.block.values[i]}, true
+	return Version{TS: f.ts, Writer: f.writer, Value: f.block.value(i)}, true
 }
 
-// stageFill stages the rows of a block.
+// stageFill stages the rows of a block, or ingests them.
 func (a *applier) stageFill(h *Header, b *Block) {
-	a.fills = append(a.fills, stagedBlock{b, h.TS, h.Writer})
 	clear(a.s.counters)
-	first, last := b.keys[0], b.keys[len(b.keys)-1]
+	span := meta.Span{Start: b.keys[0], End: b.keys[len(b.keys)-1] + "\x00"}
 	if note := a.s.onSpan.Load(); note != nil {
-		(*note)(first, last+"\x00", h.TS, h.Writer)
+		(*note)(span.Start, span.End, h.TS, h.Writer)
 	}
+	if b.isLarge() {
+		a.cleared = append(a.cleared, span) // also if it is not ingested: it may have been before a crash
+		if a.ingest(h, b) {
+			return
+		}
+	}
+	a.fills = append(a.fills, stagedBlock{b, h.TS, h.Writer})
 	a.setVersions(h, b, 0, func(key string, value []byte) {
-		if a.observed {
+		if a.observed && !b.isLarge() {
 			a.changes = append(a.changes, Change{Key: key, Version: Version{TS: h.TS, Writer: h.Writer, Value: value}})
 		}
 	})
@@ -66,7 +72,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 	put, deleted := h.Writer.Append([]byte{byte(Put) | flag}), h.Writer.Append([]byte{byte(Delete) | flag})
 	suffix := append(h.TS.AppendDescending(nil), hlc.Size+1)
 	for i, key := range b.keys {
-		value, head := b.values[i], put
+		value, head := b.value(i), put
 		if value == nil {
 			head = deleted
 		}
@@ -84,7 +90,7 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 // stageClear stages the removal of all versions in a span.
 func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
-	a.cleared = append(a.cleared, meta.Span{Start: start, End: end})
+	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
 	lower, upper := bounds(a.s.shard, tableVersions, start, end)
 	return a.batch.DeleteRange(lower, upper, nil)
 }

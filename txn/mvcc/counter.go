@@ -164,6 +164,7 @@ func (a *applier) writesKeyTwice() bool {
 
 // counter returns the latest version of a counter, and false if its value is not a counter.
 func (a *applier) counter(key string) (c counter, ok bool, err error) {
+	a.s.lastAddition = a.index
 	if c, ok = a.s.counters[key]; ok {
 		return c, true, nil
 	}

@@ -3,7 +3,8 @@
 // stores of a node.
 //
 // Pebble has no write-ahead log: the Raft log serves as one. After a crash Pebble has lost at most
-// its latest writes, in order, and they are applied again.
+// its latest writes, in order, and they are applied again. Only the large blocks of bulk loads, which
+// are ingested as files, can be durable before earlier writes.
 //
 // # Layout
 //

@@ -58,15 +58,16 @@ const maxMemTables = 4
 
 // An Engine stores the rows of all shards of a node. It is safe for concurrent use.
 type Engine struct {
-	opts    Options
-	db      *pebble.DB
-	opened  atomic.Pointer[pebble.DB] // db, for compactions that begin while it is opened
-	options *pebble.Options
-	pool    sync.Pool // of *Reader
-	work    sync.WaitGroup
-	flushed chan struct{} // receives after each flush
-	closed  chan struct{} // closed by Close
-	stop    func()        // closes closed, once
+	opts     Options
+	db       *pebble.DB
+	opened   atomic.Pointer[pebble.DB] // db, for compactions that begin while it is opened
+	options  *pebble.Options
+	pool     sync.Pool // of *Reader
+	work     sync.WaitGroup
+	flushed  chan struct{} // receives after each flush
+	ingested chan struct{} // receives after each ingestion of a block
+	closed   chan struct{} // closed by Close
+	stop     func()        // closes closed, once
 
 	users   atomic.Int64  // number of operations between enter and leave
 	closing atomic.Bool   // set once, before Close waits for unused
@@ -76,6 +77,7 @@ type Engine struct {
 	failure atomic.Pointer[error] // why writes no longer become durable; nil: they do
 
 	flushes, compactions atomic.Uint64 // that have succeeded
+	unflushedIngestBytes atomic.Int64  // of blocks since noteIngested last asked for a flush
 
 	mu          sync.Mutex
 	stores      map[meta.ShardID]*Store // guarded by mu; the latest store of each shard
@@ -100,8 +102,8 @@ func Open(o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		opts: o, flushed: make(chan struct{}, 1), closed: make(chan struct{}), unused: make(chan struct{}, 1),
-		stores: map[meta.ShardID]*Store{}, views: map[*snapshotView]bool{},
+		opts: o, flushed: make(chan struct{}, 1), ingested: make(chan struct{}, 1), closed: make(chan struct{}),
+		unused: make(chan struct{}, 1), stores: map[meta.ShardID]*Store{}, views: map[*snapshotView]bool{},
 	}
 	e.stop = sync.OnceFunc(func() { close(e.closed) })
 	if err := o.FS.RemoveAll(e.stageDir()); err != nil {
@@ -120,6 +122,7 @@ func Open(o Options) (*Engine, error) {
 		return nil, fmt.Errorf("mvcc: open %s: %w", o.Dir, err)
 	}
 	e.work.Go(e.trackDurability)
+	e.work.Go(e.mergeSmallTablesAfterIngestion)
 	return e, nil
 }
 

@@ -1,15 +1,20 @@
 package mvcc
 
+import "github.com/cockroachdb/pebble/v2/vfs"
+
 // minFreeBytes is the free disk space that bulk writes leave to all others, to compactions and to the log. On a disk of less than
 // 20 times as much it is a twentieth.
 const minFreeBytes = 1 << 30
 
 // HasRoom reports whether there is enough free disk space for bulk writes, and how much is free. A file system that does not tell
 // has room.
-func (s *Store) HasRoom() (freeBytes uint64, enough bool) {
-	u, err := s.e.opts.FS.GetDiskUsage(s.e.opts.Dir)
+func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
+	u, err := fs.GetDiskUsage(dir)
 	if err != nil {
 		return 0, true
 	}
 	return u.AvailBytes, u.AvailBytes >= min(minFreeBytes, u.TotalBytes/20)
 }
+
+// HasRoom is the function HasRoom for the directory of the store.
+func (s *Store) HasRoom() (freeBytes uint64, enough bool) { return HasRoom(s.e.opts.FS, s.e.opts.Dir) }

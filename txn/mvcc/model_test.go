@@ -256,7 +256,7 @@ func (m *model) do(h *Header, o *operation) {
 		delete(m.protected, o.n)
 	case opProvisional:
 		for i, key := range o.block.keys {
-			w := Write{Key: key, Kind: Put, Value: o.block.values[i]}
+			w := Write{Key: key, Kind: Put, Value: o.block.value(i)}
 			if w.Value == nil {
 				w.Kind = Delete
 			}

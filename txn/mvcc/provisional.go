@@ -226,7 +226,7 @@ func (b *provisionalBlock) version(key string) (v Version, found bool) {
 	if !found {
 		return v, false
 	}
-	return Version{TS: b.ts, Writer: b.writer, Deleted: b.values[i] == nil, Value: b.values[i], provisional: true}, true
+	return Version{TS: b.ts, Writer: b.writer, Deleted: b.value(i) == nil, Value: b.value(i), provisional: true}, true
 }
 
 // stageProvisional stages the rows of a block as provisional versions.

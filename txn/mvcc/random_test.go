@@ -157,10 +157,10 @@ func encodeOps(h Header, ops []operation) []byte {
 		case opProvisional:
 			var p Packer
 			for i, key := range o.block.keys {
-				if o.block.values[i] == nil {
+				if o.block.value(i) == nil {
 					p.Delete(key)
 				} else {
-					p.Add(key, o.block.values[i])
+					p.Add(key, o.block.value(i))
 				}
 			}
 			b = AppendProvisional(b, string(o.anchor), p.Pack())

@@ -14,17 +14,23 @@ import (
 )
 
 // versionAt decodes the version at an iterator's position. Its value is valid until the iterator moves.
-func versionAt(it *pebble.Iterator) (Version, error) {
+func versionAt(it *pebble.Iterator) (v Version, err error) {
+	err = v.decodeAt(it)
+	return v, err
+}
+
+// decodeAt is versionAt into v, which saves scans a copy for each row.
+func (v *Version) decodeAt(it *pebble.Iterator) error {
 	k := it.Key()
 	n := split(k)
 	if len(k)-n != hlc.Size+1 {
-		return Version{}, fmt.Errorf("mvcc: key %x is %w", k, errMalformed)
+		return fmt.Errorf("mvcc: key %x is %w", k, errMalformed)
 	}
 	ts, err := hlc.Descending(k[n : len(k)-1])
 	if err != nil {
-		return Version{}, err
+		return err
 	}
-	return parseVersion(ts, it.Value())
+	return v.decode(ts, it.Value())
 }
 
 // A Reader reads a consistent state of a store. It is for one goroutine, and must be closed.
@@ -235,24 +241,30 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 // walkIterator is walkVersions on an iterator with these bounds.
 func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
 	var key string
-	var seek []byte
-	var upTo, last hlc.Timestamp // last: timestamp of the previous version of the same key
+	var seekKey []byte
+	var v Version                  // of all calls of visit, so that it is allocated once
+	var upTo, last hlc.Timestamp   // last: timestamp of the previous version of the same key
+	began, leaving := false, false // leaving: the remaining versions of key are skipped
 	ok := it.First()
 	for ok {
 		k := it.Key()
 		n := split(k)
-		if b := k[prefixBytes : n-1]; string(b) != key || seek == nil {
-			key = string(b)
+		isNew := !began || string(k[prefixBytes:n-1]) != key
+		if !isNew && leaving {
+			ok = it.NextPrefix()
+			continue
+		}
+		if err := v.decodeAt(it); err != nil {
+			return err
+		}
+		if isNew {
+			key, began, leaving = string(k[prefixBytes:n-1]), true, false
 			upTo, last = from(key), 0
-			seek = appendVersion(seek[:0], r.s.shard, key, r.seekFrom(upTo))
-			if comparer.Compare(k, seek) < 0 {
-				ok = skipTo(it, seek)
+			if seek := r.seekFrom(upTo); v.TS > seek {
+				seekKey = appendVersion(seekKey[:0], r.s.shard, key, seek)
+				ok = skipTo(it, seekKey)
 				continue
 			}
-		}
-		v, err := versionAt(it)
-		if err != nil {
-			return err
 		}
 		r.storedAt = v.TS
 		// With asTxn the iteration also passes committed versions above upTo.
@@ -262,14 +274,10 @@ func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Tim
 		}
 		last = v.TS
 		next, err := visit(key, &v)
-		switch {
-		case err != nil || next == done:
+		if err != nil || next == done {
 			return err
-		case next == nextKey:
-			ok = it.NextPrefix()
-		default:
-			ok = it.Next()
 		}
+		ok, leaving = it.Next(), next == nextKey // most keys have one version, and Next is cheaper than NextPrefix
 	}
 	return it.Error()
 }

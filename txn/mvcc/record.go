@@ -158,10 +158,17 @@ func appendVersionValue(b []byte, v *Version) []byte {
 }
 
 // parseVersion decodes a version that Pebble has stored. Its value aliases b.
-func parseVersion(ts hlc.Timestamp, b []byte) (Version, error) {
+func parseVersion(ts hlc.Timestamp, b []byte) (v Version, err error) {
+	err = v.decode(ts, b)
+	return v, err
+}
+
+// decode is parseVersion into v.
+func (v *Version) decode(ts hlc.Timestamp, b []byte) error {
 	r := read(b)
 	kind := r.Byte()
-	v := Version{TS: ts, Writer: r.txnKey(), provisional: kind&flagProvisional != 0}
+	v.TS, v.Writer, v.provisional = ts, r.txnKey(), kind&flagProvisional != 0
+	v.Deleted, v.Added, v.Others = false, false, nil
 	switch Kind(kind &^ (flagOthers | flagProvisional)) {
 	case Put:
 	case Delete:
@@ -178,10 +185,10 @@ func parseVersion(ts hlc.Timestamp, b []byte) (Version, error) {
 		}
 	}
 	if r.Bad {
-		return v, fmt.Errorf("mvcc: version at %v is %w", ts, errMalformed)
+		return fmt.Errorf("mvcc: version at %v is %w", ts, errMalformed)
 	}
 	v.Value = r.Rest
-	return v, nil
+	return nil
 }
 
 // counterBytes is the size of a counter.

@@ -35,24 +35,29 @@ func appendShard(b []byte, shard uint64) []byte { return binary.BigEndian.Append
 // stageDir returns the directory of staged files.
 func (e *Engine) stageDir() string { return e.opts.FS.PathJoin(e.opts.Dir, "stage") }
 
-// createFile creates the next file.
-func (t *stagedTables) createFile() error {
-	e := t.s.e
+// createStagedTable creates an SSTable for ingestion.
+func (e *Engine) createStagedTable() (name string, w *sstable.Writer, err error) {
 	e.mu.Lock()
 	e.stagedFiles++
-	name := e.opts.FS.PathJoin(e.stageDir(), fmt.Sprintf("%d.sst", e.stagedFiles))
+	name = e.opts.FS.PathJoin(e.stageDir(), fmt.Sprintf("%d.sst", e.stagedFiles))
 	e.mu.Unlock()
 	if err := e.opts.FS.MkdirAll(e.stageDir(), 0o755); err != nil {
-		return err
+		return "", nil, err
 	}
 	f, err := e.opts.FS.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return err
+		return "", nil, err
 	}
-	t.names = append(t.names, name)
-	t.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), e.options.MakeWriterOptions(0, e.db.TableFormat()))
-	t.bytes = 0
-	return nil
+	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), e.options.MakeWriterOptions(0, e.db.TableFormat())), nil
+}
+
+// createFile creates the next file.
+func (t *stagedTables) createFile() error {
+	name, w, err := t.s.e.createStagedTable()
+	if err == nil {
+		t.names, t.w, t.bytes = append(t.names, name), w, 0
+	}
+	return err
 }
 
 // add adds an entry. Keys must ascend.

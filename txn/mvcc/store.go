@@ -42,6 +42,7 @@ type Store struct {
 	aborted         int                          // guarded by mu; upper bound of the number of Aborted records
 	bars            int                          // guarded by mu; upper bound of the number of bars
 	counters        map[string]counter           // guarded by mu; cache of latest versions
+	lastAddition    uint64                       // guarded by mu; no entry above this index has read a counter
 	observers       []*observer                  // guarded by mu
 	sweepState      sweep                        // guarded by mu
 	latestReplacing hlc.Timestamp                // guarded by mu; no version above it is a tombstone or replaces another version
@@ -147,7 +148,7 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	}
 	s.state.Store(st)
 	s.table.Store(st.table)
-	s.latestReplacing = st.Closed.Add(closedAge)
+	s.latestReplacing, s.lastAddition = st.Closed.Add(closedAge), s.applied.Load()
 	return rows, errors.Join(err, it.Error(), it.Close())
 }
 

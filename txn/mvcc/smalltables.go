@@ -1,0 +1,92 @@
+package mvcc
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Ingestion leaves an SSTable for each block, and Pebble never merges files that nothing overlaps. It keeps 1,000 files open;
+// with more, point reads spend their time opening files. So the engine merges neighbours when there are many.
+const (
+	// maxSmallTables is the number of small SSTables from which on they are merged.
+	maxSmallTables = 512
+	// smallTableBytes is the size below which an SSTable is small. Pebble's own are at least as large, but for the last of a
+	// compaction.
+	smallTableBytes = 1 << 20
+	// A merge takes at least minMergedTables neighbours, and at most maxMergedBytes, so that other compactions do not wait long.
+	minMergedTables = 8
+	maxMergedBytes  = 64 << 20
+)
+
+// mergeSmallTablesAfterIngestion runs until the engine is closed.
+func (e *Engine) mergeSmallTablesAfterIngestion() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	e.work.Go(func() {
+		<-e.closed
+		cancel()
+	})
+	for {
+		select {
+		case <-e.ingested:
+		case <-e.closed:
+			return
+		}
+		if e.enter() != nil {
+			return
+		}
+		if err := e.mergeSmallTables(ctx, maxSmallTables); err != nil && ctx.Err() == nil && e.Err() == nil {
+			e.opts.Logger.Warn("mvcc: merging small SSTables failed; retrying after the next ingestion", "dir", e.opts.Dir, "err", err)
+		}
+		e.leave()
+	}
+}
+
+// mergeSmallTables merges runs of small SSTables if they have at least limit files in all. The caller keeps the engine open.
+func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
+	levels, err := e.db.SSTables()
+	if err != nil {
+		return err
+	}
+	var spans []pebble.KeyRange
+	files := 0
+	for _, level := range levels[1:] { // files of L0 are compacted soon
+		for _, run := range runsOfSmallTables(level) {
+			first, last := run[0].Smallest.UserKey, run[len(run)-1].Largest.UserKey
+			spans = append(spans, pebble.KeyRange{Start: first[:split(first)], End: comparer.ImmediateSuccessor(nil, last[:split(last)])})
+			files += len(run)
+		}
+	}
+	if files < limit {
+		return nil
+	}
+	for _, span := range spans {
+		// Pebble rewrites files only if a higher level overlaps them. The engine has no range keys, so deleting them has no other
+		// effect.
+		err := e.db.RangeKeyDelete(span.Start, span.End, pebble.NoSync)
+		if err == nil {
+			err = e.db.Compact(ctx, span.Start, span.End, false)
+		}
+		if err = errors.Join(err, e.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runsOfSmallTables returns the runs of neighbours in a level that are worth merging.
+func runsOfSmallTables(level []pebble.SSTableInfo) (runs [][]pebble.SSTableInfo) {
+	for len(level) > 0 {
+		n, bytes := 0, uint64(0)
+		for ; n < len(level) && level[n].Size < smallTableBytes && bytes < maxMergedBytes; n++ {
+			bytes += level[n].Size
+		}
+		if n >= minMergedTables {
+			runs = append(runs, level[:n])
+		}
+		level = level[max(n, 1):]
+	}
+	return runs
+}
