@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -19,8 +17,6 @@ import (
 // the current rows.
 
 const (
-	// backfillBytes bounds the entries that a backfill sorts at a time.
-	backfillBytes = 64 << 20
 	// backfillTries bounds how often it restarts because it took longer than old versions are kept.
 	backfillTries = 3
 	// checkRows bounds the rows that one transaction reads again.
@@ -34,9 +30,7 @@ type backfill struct {
 	in       string         // the namespace of the index
 	table    *catalog.Table // as it was when the backfill began
 	reader   *txn.Tx
-	work     *parallelWriter
-	sortRun  [][]txn.Row // entries to write, in the order read
-	bytes    int
+	entries  *blockWriter
 	progress *progress
 }
 
@@ -78,9 +72,12 @@ func (st *statement) backfillOnce(ctx context.Context, namespace string, x catal
 	var end func()
 	b.progress, end = st.showIndexProgress(ctx, b.table, x.ID)
 	defer end()
-	b.work = st.parallelWriter(ctx, st.sql)
-	err = b.read(ctx)
-	return cmp.Or(b.work.wait(), err)
+	b.entries = st.blockWriter(ctx, st.sql, b.writeBlock)
+	if err := b.read(ctx); err != nil {
+		return cmp.Or(b.entries.abort(), err)
+	}
+	b.progress.phase.Store(&phaseWrite)
+	return b.entries.finish()
 }
 
 // tableBeingFilled returns the table while the index is being filled, and nil if another statement has filled it.
@@ -99,9 +96,10 @@ func (b *backfill) tableBeingFilled(ctx context.Context, tx *txn.Tx) (*catalog.T
 	return t, catalog.HoldTableVersion(tx, t)
 }
 
-// read reads the rows, and writes their entries in sorted runs.
+// read reads the rows, and sorts their entries.
 func (b *backfill) read(ctx context.Context) error {
 	t := b.table
+	var key []byte
 	for rows, err := range pages(ctx, b.reader, t) {
 		if err != nil {
 			return err
@@ -110,31 +108,14 @@ func (b *backfill) read(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		entries := make([]txn.Row, 0, len(rows))
 		for _, e := range list {
 			if e.Key != "" {
-				entries = append(entries, txn.Row{Key: e.Key, Value: e.Value})
+				key = append(key[:0], e.Key...)
+				b.entries.Add(key, e.Value)
 			}
 		}
-		b.sortRun, b.bytes = append(b.sortRun, entries), b.bytes+storedBytes(entries)
 		b.progress.rows.Add(int64(len(rows)))
-		if b.bytes >= backfillBytes {
-			if err := b.flush(); err != nil {
-				return err
-			}
-		}
-	}
-	return b.flush()
-}
-
-// flush writes a run in key order.
-func (b *backfill) flush() error {
-	run := slices.Concat(b.sortRun...)
-	b.progress.phase.Store(&phaseWrite)
-	b.sortRun, b.bytes = nil, 0
-	slices.SortFunc(run, func(a, b txn.Row) int { return strings.Compare(a.Key, b.Key) })
-	for block := range slices.Chunk(run, 4*rowsPerWrite) {
-		if err := b.work.start(func(ctx context.Context) error { return b.writeBlock(ctx, block) }); err != nil {
+		if err := b.entries.EndBatch(); err != nil {
 			return err
 		}
 	}
@@ -144,10 +125,8 @@ func (b *backfill) flush() error {
 // writeBlock writes a block of entries. If it is rejected it tries halves, so that only entries near changed
 // rows are left for writeCurrentEntries.
 func (b *backfill) writeBlock(ctx context.Context, block []txn.Row) error {
-	for i := 1; i < len(block); i++ {
-		if block[i].Key == block[i-1].Key { // duplicates in a unique index, unless one of the rows has changed
-			return b.writeCurrentEntries(ctx, block)
-		}
+	if firstDuplicate(block) >= 0 { // duplicates in a unique index, unless one of the rows has changed
+		return b.writeCurrentEntries(ctx, block)
 	}
 	for len(block) > 0 {
 		n := 0

@@ -32,7 +32,7 @@ const (
 type bulkLoad struct {
 	st     *statement
 	to     *catalog.Table
-	work   *parallelWriter
+	rows   *loadWriter // of the statement that adds rows
 	cancel context.CancelFunc
 	idle   chan struct{} // closed when renew has returned
 	reads  *txn.Tx       // the transaction that read the data for the rows; may be nil
@@ -75,7 +75,7 @@ func (s *Session) beginLoad(ctx context.Context, t *catalog.Table, sql string) (
 	if err != nil {
 		return nil, err
 	}
-	l.work = s.parallelWriter(ctx, sql)
+	l.beginRows(ctx, sql)
 	ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx)) // in a block, a load outlives its statement
 	go l.renew(ctx)
 	return l, nil
@@ -115,19 +115,17 @@ func (l *bulkLoad) extend(ctx context.Context, until time.Time) error {
 	})
 }
 
-// write writes new rows. Their hidden row ids must be set.
-func (l *bulkLoad) write(rows [][]value.Value) error {
-	e := l.st.e
-	return l.work.start(func(ctx context.Context) error {
-		see := func(tx *txn.Tx) (*catalog.Table, error) { return l.to, catalog.HoldLoad(ctx, tx, l.to) }
-		return e.putNew(ctx, txn.TxOptions{}, rows, see)
-	})
+// beginRows prepares for the rows of a statement. A block can have several for one load.
+func (l *bulkLoad) beginRows(ctx context.Context, sql string) {
+	l.rows = l.st.loadWriter(ctx, sql, l.to, loadTarget{current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
+		return l.to, catalog.HoldLoad(ctx, tx, l.to)
+	}})
 }
 
 // publish waits for the writes, and makes all rows visible at once. Rows that others have written to
 // the table meanwhile stay.
 func (l *bulkLoad) publish(ctx context.Context) error {
-	if err := l.work.wait(); err != nil {
+	if err := l.rows.finish(); err != nil {
 		return err
 	}
 	if done, err := l.st.publish(ctx, []*bulkLoad{l}, l.reads); done || err != nil {
@@ -248,7 +246,7 @@ func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Ta
 		}
 		numberRows(t, some, id)
 		id, n = id+int64(len(some)), n+len(some)
-		return l.write(some)
+		return l.rows.write(some)
 	})
 	if err == nil {
 		err = l.publish(ctx)
@@ -304,7 +302,7 @@ func (l *bulkLoad) abandon(ctx context.Context) error {
 	}
 	l.ended = true
 	l.stop()
-	err := l.work.wait()
+	err := l.rows.abort()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
 	defer cancel()
 	if l.extend(ctx, time.Time{}) == nil { // otherwise they are removed after loadAge

@@ -31,16 +31,17 @@ type Copy struct {
 	last  bool            // no other statement follows in its transaction
 	line  int             // rows added so far
 	// rows have not been written yet; bytes is their size.
-	rows     [][]value.Value
-	bytes    int
-	id       int64           // hidden row id of the first of rows, in a table without a primary key
-	work     *parallelWriter // for COPY WITH (FREEZE); nil before its first write
-	load     *bulkLoad       // for another COPY of many rows into an empty table
-	wrote    bool
-	fired    bool         // the triggers before the statement have run
-	foreign  *foreignKeys // nil if the table has none
-	progress *progress
-	shown    bool
+	rows       [][]value.Value
+	bytes      int
+	encoded    [][]value.Value // the batch before rows, if its memory can be used again
+	id         int64           // hidden row id of the first of rows, in a table without a primary key
+	frozenRows *loadWriter     // for COPY WITH (FREEZE); nil before its first write
+	load       *bulkLoad       // for another COPY of many rows into an empty table
+	wrote      bool
+	fired      bool         // the triggers before the statement have run
+	foreign    *foreignKeys // nil if the table has none
+	progress   *progress
+	shown      bool
 }
 
 // A defaultColumn is a column that the rows of a COPY do not have. It gets its default.
@@ -220,7 +221,7 @@ func (s *Session) singleValue(ctx context.Context, q *plannedQuery) (value.Value
 func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	c.line++
 	c.progress.rows.Add(1)
-	values := make([]value.Value, len(c.table.Columns))
+	values := c.nextRow()
 	for i, place := range c.into {
 		values[place] = row[i]
 	}
@@ -244,6 +245,15 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	return c.write(ctx)
 }
 
+// nextRow returns a row of nulls: one that a loadWriter has encoded, or a new one.
+func (c *Copy) nextRow() []value.Value {
+	if n := len(c.rows); n < len(c.encoded) {
+		clear(c.encoded[n])
+		return c.encoded[n]
+	}
+	return make([]value.Value, len(c.table.Columns))
+}
+
 // beginLoad starts a load if nothing was written yet. It is called when there is more than one batch of
 // rows.
 func (c *Copy) beginLoad(ctx context.Context) error {
@@ -251,7 +261,8 @@ func (c *Copy) beginLoad(ctx context.Context) error {
 		return nil
 	}
 	if l := c.s.bulkLoadOf(c.table.QualifiedName()); l != nil { // of an earlier COPY in the block
-		c.load, l.work = l, c.s.parallelWriter(ctx, "COPY "+c.table.Name)
+		c.load = l
+		l.beginRows(ctx, "COPY "+c.table.Name)
 		return nil
 	}
 	is, err := c.s.canBulkLoad(ctx, c.table)
@@ -276,8 +287,7 @@ func (c *Copy) write(ctx context.Context) error {
 	id := c.id
 	c.rows, c.bytes, c.id = nil, 0, id+int64(len(rows))
 	if c.load != nil {
-		numberRows(c.table, rows, id)
-		return c.load.write(rows)
+		return c.encode(c.load.rows, rows, id)
 	}
 	if !c.frozen {
 		if err := catalog.HoldTableVersion(c.s.tx, c.table); err != nil { // before the transaction has a later timestamp
@@ -298,27 +308,30 @@ func (c *Copy) write(ctx context.Context) error {
 		}
 		return err
 	}
-	if c.work == nil {
-		c.work = c.s.parallelWriter(ctx, "COPY "+c.table.Name)
+	if c.frozenRows == nil {
+		c.frozenRows = c.s.loadWriter(ctx, "COPY "+c.table.Name, c.table, loadTarget{current: c.frozenTable, visible: true})
 	}
-	return c.work.start(func(ctx context.Context) error { return c.writeFrozen(ctx, rows, id) })
+	return c.encode(c.frozenRows, rows, id)
 }
 
-// writeFrozen commits rows in transactions of their own.
-func (c *Copy) writeFrozen(ctx context.Context, rows [][]value.Value, id int64) error {
-	see := func(tx *txn.Tx) (*catalog.Table, error) {
-		schema, err := c.s.db.schemaFor(ctx, tx)
-		if err != nil {
-			return nil, err
-		}
-		t := schema.Tables[c.table.QualifiedName()]
-		if t == nil || t.ID != c.table.ID || len(t.Columns) != len(c.table.Columns) || t.Moving != nil {
-			return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were copied into it", c.table.Name)
-		}
-		return t, catalog.HoldTableVersion(tx, t)
-	}
+// encode passes rows to a loadWriter. id is the hidden row id of the first.
+func (c *Copy) encode(to *loadWriter, rows [][]value.Value, id int64) error {
 	numberRows(c.table, rows, id)
-	return c.s.e.putNew(ctx, txn.TxOptions{}, rows, see)
+	c.encoded, c.rows = rows, rows[:0]
+	return to.write(rows)
+}
+
+// frozenTable returns the table of COPY WITH (FREEZE) in one of its transactions.
+func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
+	schema, err := c.s.db.schemaFor(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	t := schema.Tables[c.table.QualifiedName()]
+	if t == nil || t.ID != c.table.ID || len(t.Columns) != len(c.table.Columns) || t.Moving != nil {
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were copied into it", c.table.Name)
+	}
+	return t, catalog.HoldTableVersion(tx, t)
 }
 
 // Done ends a COPY from the client, and returns the number of rows.
@@ -326,6 +339,9 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	var err error
 	if len(c.rows) > 0 {
 		err = c.write(ctx)
+	}
+	if err == nil && c.frozenRows != nil {
+		err = c.frozenRows.finish()
 	}
 	if err == nil && len(c.table.Triggers) > 0 {
 		err = c.fireForStatement(ctx, false)
@@ -354,7 +370,7 @@ func (c *Copy) publish(ctx context.Context) error {
 		c.load.reads = c.s.reader()
 		return c.load.publish(ctx)
 	}
-	if err := c.load.work.wait(); err != nil {
+	if err := c.load.rows.finish(); err != nil {
 		return err
 	}
 	if c.s.bulkLoadOf(c.table.QualifiedName()) == nil {
@@ -374,8 +390,8 @@ func (c *Copy) close(ctx context.Context) error {
 	switch {
 	case c.load != nil:
 		return c.load.abandon(ctx)
-	case c.work != nil:
-		return c.work.wait()
+	case c.frozenRows != nil:
+		return c.frozenRows.abort()
 	}
 	return nil
 }

@@ -74,9 +74,11 @@ type Engine struct {
 	disk    *exec.Disk
 	// changeBytes bounds the rows of a change in memory.
 	changeBytes int64
-	running     progresses
-	numbers     numberBlocks
-	advisory    advisoryLocks
+	// sortBytes bounds the memory in which a load sorts.
+	sortBytes int
+	running   progresses
+	numbers   numberBlocks
+	advisory  advisoryLocks
 	// notifications are those of NOTIFY.
 	notifications notificationQueue
 	roles         roleCache
@@ -115,6 +117,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 		o.Defects = new(sqlstate.Defects)
 	}
 	e := &Engine{n: n, c: c, o: o, memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
+	e.sortBytes = int(min(sortBytes, max(o.MemoryBytes/8, blockBytes)))
 	e.first = newDatabase(e, "", catalog.First)
 	e.advisory.lasts = advisoryLease
 	e.notifications.init()

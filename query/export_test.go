@@ -263,3 +263,6 @@ func (s *Session) NotifyAndDie(ctx context.Context, channel, payload string) err
 	defer s.dropOutbox()
 	return errors.Join(s.notify(channel, payload), s.e.run(ctx, txn.TxOptions{}, s.writeNotifications))
 }
+
+// KeepSorted sets the memory in which a load sorts.
+func (e *Engine) KeepSorted(bytes int) { e.sortBytes = bytes }

@@ -30,17 +30,30 @@ func (s *Session) parallelWriter(ctx context.Context, sql string) *parallelWrite
 // start runs part in a goroutine, and blocks while writersAtOnce are running. A panic in part becomes an error of the
 // statement. start returns the error that canceled the writer, if one did.
 func (c *parallelWriter) start(part func(ctx context.Context) error) error {
+	if err := c.failure(); err != nil {
+		return err
+	}
+	c.group.Go(c.e.recovering(c.sql, func() error { return part(c.ctx) }))
+	return nil
+}
+
+// recovering returns fn for a goroutine of a statement: a panic becomes an error of the statement.
+func (e *Engine) recovering(sql string, fn func() error) func() error {
+	return func() (err error) {
+		defer func() {
+			if d := recover(); d != nil {
+				err = e.o.Defects.FromPanic(d, "statement", sql)
+			}
+		}()
+		return fn()
+	}
+}
+
+// failure returns the error that has canceled the writer, nil if none has.
+func (c *parallelWriter) failure() error {
 	if err := context.Cause(c.ctx); err != nil {
 		return cmp.Or(c.group.Wait(), err)
 	}
-	c.group.Go(func() (err error) {
-		defer func() {
-			if d := recover(); d != nil {
-				err = c.e.o.Defects.FromPanic(d, "statement", c.sql)
-			}
-		}()
-		return part(c.ctx)
-	})
 	return nil
 }
 

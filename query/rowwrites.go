@@ -166,7 +166,8 @@ func countWrites(c *plan.Change, rows [][]value.Value) (total int) {
 
 // completeRow sets the hidden row id of a fresh row in a table without a primary key, and rejects nulls in NOT NULL columns.
 func completeRow(t *catalog.Table, values []value.Value, fresh bool, id int64) error {
-	for i, c := range t.Columns {
+	for i := range t.Columns {
+		c := &t.Columns[i]
 		if c.Dropped() {
 			values[i] = value.Value{}
 			continue
@@ -298,8 +299,7 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 				return err
 			}
 			if there {
-				return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", e.Name).
-					With("Key "+t.Text(e.Columns, values)+" already exists.", "").On(t.QualifiedName(), "", e.Name)
+				return errUniqueViolation(t, e.Name, t.Text(e.Columns, values))
 			}
 		}
 		if err := s.Put(e.Key, e.Value); err != nil {
@@ -307,4 +307,14 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 		}
 	}
 	return nil
+}
+
+// errUniqueViolation returns the error of a duplicate key. columns is the key as in (id)=(5), or empty if it is not known.
+func errUniqueViolation(t *catalog.Table, constraint, columns string) error {
+	detail := ""
+	if columns != "" {
+		detail = "Key " + columns + " already exists."
+	}
+	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", constraint).
+		With(detail, "").On(t.QualifiedName(), "", constraint)
 }

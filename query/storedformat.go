@@ -51,7 +51,7 @@ func (e *Engine) supportsFormat(format uint64) bool {
 // toStoredForm converts rows to the cluster's format: it rounds numerics, or returns an error if little
 // would be left of them.
 func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
-	if !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, isSmall) }) || e.supportsFormat(smallNumerics) {
+	if e.supportsFormat(smallNumerics) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, isSmall) }) {
 		return rows, nil
 	}
 	next := make([][]value.Value, len(rows))

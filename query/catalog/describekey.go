@@ -15,8 +15,7 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	if s == nil || len(key) < prefixBytes || key[:len(Prefix)] != Prefix {
 		return nil, "", ""
 	}
-	b := []byte(key[prefixBytes-6 : prefixBytes])
-	id, x := binary.BigEndian.Uint32(b), binary.BigEndian.Uint16(b[4:])
+	id := binary.BigEndian.Uint32([]byte(key[prefixBytes-6 : prefixBytes]))
 	for _, c := range s.Tables {
 		if c.ID == id {
 			t = c
@@ -27,17 +26,53 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	}
 	t = t.Computed()
 	index, of := t.KeyName(), t.Key
-	if i := slices.IndexFunc(t.Indexes, func(i Index) bool { return i.ID == x }); i >= 0 {
-		index, of = t.Indexes[i].Name, t.Indexes[i].Columns
-	} else if x != 0 {
+	if x := t.IndexByID(indexOfKey(key)); x != nil {
+		index, of = x.Name, x.Columns
+	} else if indexOfKey(key) != 0 {
 		return nil, "", ""
 	}
-	values, rest := make([]value.Value, len(t.Columns)), key[prefixBytes:]
-	for _, c := range of {
+	if values := t.decodeKeyColumns(key, of); values != nil {
+		columns = t.Text(of, values)
+	}
+	return t, index, columns
+}
+
+// DescribeDuplicate returns the constraint that is violated if two rows of the table have the same key-value pair, and its
+// columns as Describe does.
+func (t *Table) DescribeDuplicate(key, data string) (constraint, columns string) {
+	t = t.Computed()
+	if x := t.IndexByID(indexOfKey(key)); x != nil {
+		values := t.decodeKeyColumns(key, x.Columns)
+		switch {
+		case x.Unique && values == nil:
+			return x.Name, ""
+		case x.Unique && !slices.ContainsFunc(x.Columns, func(c int) bool { return values[c].IsNull() }):
+			return x.Name, t.Text(x.Columns, values)
+		}
+		key, _ = t.Owner(data) // the key of any other entry ends with the primary key; if malformed, no columns are shown
+	} else if values := make([]value.Value, len(t.Columns)); t.Decode(key, data, values) == nil {
+		return t.KeyName(), t.Text(t.Key, values) // a key does not have the scale of a numeric
+	}
+	if values := t.decodeKeyColumns(key, t.Key); values != nil {
+		columns = t.Text(t.Key, values)
+	}
+	return t.KeyName(), columns
+}
+
+// indexOfKey returns the ID of the index to which a key belongs, 0 for a row.
+func indexOfKey(key string) uint16 {
+	return binary.BigEndian.Uint16([]byte(key[prefixBytes-2 : prefixBytes]))
+}
+
+// decodeKeyColumns returns a row with the columns with which a key begins. It returns nil if the key does not have their values,
+// as for an interval.
+func (t *Table) decodeKeyColumns(key string, columns []int) []value.Value {
+	values, rest := make([]value.Value, len(t.Columns)), key[min(len(key), prefixBytes):]
+	for _, c := range columns {
 		var err error
 		if values[c], rest, err = row.DecodeKey(rest, t.Columns[c].Type.Kind); err != nil {
-			return t, index, "" // as of an interval, which a key does not tell
+			return nil
 		}
 	}
-	return t, index, t.Text(of, values)
+	return values
 }

@@ -43,11 +43,16 @@ func BucketOf(key []byte, buckets int) int { return int(xxhash.Sum64(key) % uint
 
 // RowKey returns the key of a row.
 func (t *Table) RowKey(values []value.Value) string {
-	b := t.appendIndex(make([]byte, 0, 48), t.Bucket(values), 0)
+	return string(t.AppendRowKey(make([]byte, 0, 48), values))
+}
+
+// AppendRowKey appends the key of a row.
+func (t *Table) AppendRowKey(b []byte, values []value.Value) []byte {
+	b = t.appendIndex(b, t.Bucket(values), 0)
 	for _, i := range t.Key {
 		b = row.AppendKey(b, values[i])
 	}
-	return string(b)
+	return b
 }
 
 // Span returns the key range of the table's rows in a bucket.
@@ -138,6 +143,9 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 }
 
 const prefixBytes = len(Prefix) + 4 + 2 + 4 + 2
+
+// IndexPrefixBytes is the length of the prefix that the keys of an index, or the rows of a table, share in one bucket.
+const IndexPrefixBytes = prefixBytes
 
 // BucketStart returns the first key of a bucket.
 func BucketStart(group uint32, bucket int) string {

@@ -61,26 +61,18 @@ func (t *Table) HadLarge() bool {
 
 // AppendLarge is AppendRow with references in place of some values.
 func (t *Table) AppendLarge(b []byte, values []value.Value, large map[int]row.Large) []byte {
-	var room [16]value.Value // most rows have no more columns, and need no allocation
-	rest := room[:0]
-	var moved map[int]row.Large
-	columns := t.Columns
+	var room [32]int // most rows have no more columns, and need no allocation
+	stored := room[:0]
+	n := len(t.Columns)
 	if t.storedColumns > 0 {
-		columns = columns[:t.storedColumns]
+		n = t.storedColumns
 	}
-	for i := range columns {
-		if t.isDecodableFromKey(i) {
-			continue
+	for i := range n {
+		if !t.isDecodableFromKey(i) {
+			stored = append(stored, i)
 		}
-		if l, is := large[i]; is {
-			if moved == nil {
-				moved = map[int]row.Large{}
-			}
-			moved[len(rest)] = l
-		}
-		rest = append(rest, values[i])
 	}
-	return row.AppendLarge(b, rest, moved)
+	return row.AppendColumns(b, values, stored, large)
 }
 
 // PieceKey returns the key of a piece of a large value, for the row at rowKey.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/spill"
 )
 
 // A partition is a partition of a window function, with its rows counted from 0. The last column has
@@ -24,7 +25,7 @@ type partition struct {
 // A page is a range of rows on disk.
 type page struct {
 	first, rows int
-	block       block
+	block       spill.Block
 }
 
 // write appends rows to the pages on disk.
@@ -39,7 +40,7 @@ func (p *partition) write(columns []*batch.Vector, rows int) error {
 		}
 		p.pages = append(p.pages, page{p.rows, len(b.Pick), at})
 		p.rows += len(b.Pick)
-		p.step = min(max(size*len(b.Pick)/int(at.bytes), 1), batch.Size)
+		p.step = min(max(size*len(b.Pick)/int(at.Bytes), 1), batch.Size)
 	}
 	return p.spiller.r.ctx.Err()
 }
@@ -76,7 +77,7 @@ func (v *partitionView) load(i int) (int, error) {
 		n--
 	}
 	at := &p.pages[n]
-	b, err := p.spiller.r.root().spill.read(at.block, nil)
+	b, err := p.spiller.r.root().spill.Read(at.block, nil)
 	if err != nil {
 		return 0, err
 	}

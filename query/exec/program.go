@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/spill"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -83,7 +84,7 @@ type run struct {
 	budget       budget        // storage for ownInput.budget
 	outer        []value.Value // the outer row of a subquery
 	reserved     int64         // reserved bytes, with those of the runs within
-	spill        spill         // the temporary file
+	spill        spill.File    // the temporary file
 	parent       *run          // the run that this one is part of, which also releases its memory; may be nil
 	counts       []Counts      // by operator; nil without a report
 	bloomFilters map[int]bloom // complete Bloom filters
@@ -166,7 +167,7 @@ func (r *run) release() {
 		r.input.budget.add(-n)
 		r.addReserved(-n)
 	}
-	r.spill.close()
+	r.spill.Close()
 }
 
 // recycle ends a run, and keeps its buffers for the next one.

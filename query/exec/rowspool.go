@@ -2,14 +2,15 @@ package exec
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/spill"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A RowSpool is a first-in, first-out queue of rows that spills to a temporary file: only some kilobytes stay
 // in memory. It is for one goroutine.
 type RowSpool struct {
-	file      spill
-	blocks    []block
+	file      spill.File
+	blocks    []spill.Block
 	pending   []byte          // encoded rows that are not in the file yet
 	next      int             // index of the block to take next; len(blocks) is pending, and after that there is nothing
 	undecoded []byte          // encoded rows of the current block
@@ -17,7 +18,7 @@ type RowSpool struct {
 }
 
 // NewRowSpool returns an empty spool. It must be closed.
-func NewRowSpool(d *Disk) *RowSpool { return &RowSpool{file: spill{disk: d}} }
+func NewRowSpool(d *Disk) *RowSpool { return &RowSpool{file: d.file()} }
 
 // Add appends the rows of a batch.
 func (s *RowSpool) Add(b *batch.Batch) error {
@@ -28,7 +29,7 @@ func (s *RowSpool) Add(b *batch.Batch) error {
 		if s.pending = batch.Append(s.pending, &some); len(s.pending) < maxBlock {
 			continue
 		}
-		at, err := s.file.write(s.pending)
+		at, err := s.file.Write(s.pending)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (s *RowSpool) Take(n int) (rows [][]value.Value, err error) {
 		if len(s.undecoded) == 0 {
 			switch {
 			case s.next < len(s.blocks):
-				if s.undecoded, err = s.file.read(s.blocks[s.next], nil); err != nil {
+				if s.undecoded, err = s.file.Read(s.blocks[s.next], nil); err != nil {
 					return nil, err
 				}
 			case s.next == len(s.blocks) && len(s.pending) > 0:
@@ -98,7 +99,6 @@ func (s *RowSpool) Rewind() { s.next, s.undecoded, s.rows = 0, nil, nil }
 
 // Close removes all rows. The spool can be used again.
 func (s *RowSpool) Close() {
-	disk := s.file.disk
-	s.file.close()
-	*s = RowSpool{file: spill{disk: disk}}
+	s.file.Close()
+	*s = RowSpool{file: s.file}
 }

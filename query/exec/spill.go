@@ -1,14 +1,10 @@
 package exec
 
 import (
-	"fmt"
-	"math/rand/v2"
-
-	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/internal/spill"
 )
 
 // A Disk is where runs write rows that do not fit in memory. Each run has its own file, which is
@@ -18,75 +14,8 @@ type Disk struct {
 	Dir string // must exist
 }
 
-// A spill is the temporary file of a run, created with the first write.
-type spill struct {
-	disk     *Disk
-	path     string
-	file     vfs.File
-	size     int64
-	unlinked bool // removed from the directory while still open
-}
-
-// A block is a range of the file, with its checksum.
-type block struct {
-	offset, bytes int64
-	sum           uint64
-}
-
-// write appends a block. It may change b.
-func (s *spill) write(b []byte) (block, error) {
-	if s.file == nil {
-		path := s.disk.FS.PathJoin(s.disk.Dir, fmt.Sprintf("phantomdb-%016x.rows", rand.Uint64()))
-		f, err := s.disk.FS.Create(path, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			return block{}, failed("create", err)
-		}
-		s.file, s.path = f, path
-		s.unlinked = s.disk.FS.Remove(path) == nil // so it disappears even if the process dies
-	}
-	at := block{s.size, int64(len(b)), xxhash.Sum64(b)}
-	if _, err := s.file.Write(b); err != nil {
-		return block{}, failed("write to", err)
-	}
-	s.size += at.bytes
-	return at, nil
-}
-
-// read returns a block. into is its buffer, if it is long enough.
-func (s *spill) read(at block, into []byte) ([]byte, error) {
-	if int64(cap(into)) < at.bytes {
-		into = make([]byte, at.bytes)
-	}
-	into = into[:at.bytes]
-	if _, err := s.file.ReadAt(into, at.offset); err != nil {
-		return nil, failed("read", err)
-	}
-	if xxhash.Sum64(into) != at.sum {
-		return nil, sqlstate.New(sqlstate.DataCorrupted, "temporary file is corrupt")
-	}
-	return into, nil
-}
-
-// close removes the file. An error does not matter, as the rows are no longer needed.
-func (s *spill) close() {
-	if s.file == nil {
-		return
-	}
-	_ = s.file.Close()
-	if !s.unlinked {
-		_ = s.disk.FS.Remove(s.path)
-	}
-	*s = spill{}
-}
-
-func failed(what string, err error) error {
-	code := sqlstate.IOError
-	if vfs.IsNoSpaceError(err) {
-		code = sqlstate.DiskFull
-	}
-	return sqlstate.New(code, "could not %s a temporary file: %w", what, err).
-		With("The statement exceeds its memory limit.", "")
-}
+// file returns a temporary file on the disk.
+func (d *Disk) file() spill.File { return spill.File{FS: d.FS, Dir: d.Dir} }
 
 // A spiller is the part of an operator that can write rows to the file of its run.
 type spiller struct {
@@ -98,7 +27,7 @@ type spiller struct {
 type spillStream struct {
 	spiller *spiller
 	layout  *layout
-	blocks  []block
+	blocks  []spill.Block
 	pending []byte // encoded rows of the next block
 	step    int    // rows in one encoded batch
 	rows    int64
@@ -173,20 +102,23 @@ func (s *spillStream) flush() error {
 		return err
 	}
 	s.blocks, s.pending = append(s.blocks, b), s.pending[:0]
-	s.bytes += b.bytes
+	s.bytes += b.Bytes
 	return s.spiller.r.ctx.Err()
 }
 
 // writeBlock appends a block to the file of the run. It may change b.
-func (s *spiller) writeBlock(b []byte) (block, error) {
+func (s *spiller) writeBlock(b []byte) (spill.Block, error) {
 	r := s.r
 	root := r.root()
-	if root.spill.disk = r.input.Disk; r.input.Disk == nil {
-		return block{}, r.input.budget.full()
+	if r.input.Disk == nil {
+		return spill.Block{}, r.input.budget.full()
 	}
-	at, err := root.spill.write(b)
+	if root.spill.FS == nil {
+		root.spill = r.input.Disk.file()
+	}
+	at, err := root.spill.Write(b)
 	if err == nil && r.counts != nil {
-		r.counts[s.reportIndex].Spilled += at.bytes
+		r.counts[s.reportIndex].Spilled += at.Bytes
 	}
 	return at, err
 }
@@ -217,7 +149,7 @@ func (s *spillStream) read() cursor {
 				if err := s.spiller.r.ctx.Err(); err != nil {
 					return nil, err
 				}
-				if room, err = root.spill.read(blocks[0], room); err != nil {
+				if room, err = root.spill.Read(blocks[0], room); err != nil {
 					return nil, err
 				}
 				rest, blocks = room, blocks[1:]

@@ -31,6 +31,7 @@ type copyParser struct {
 	raw       []byte   // the current row, if it is text
 	fields    [][]byte // of the current row; nil: null
 	unescaped []byte   // memory for unescaped fields
+	joined    []byte   // memory for parseValues
 }
 
 // maxShownBytes is the maximum length of a row or a value in an error, in bytes.
@@ -331,7 +332,13 @@ func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error)
 	if len(fields) > len(l.columns) {
 		return l.failField("", l.raw, badCopy("extra data after last expected column"))
 	}
-	for i, c := range l.columns {
+	l.joined = l.joined[:0]
+	for i := 0; i < len(fields) && !l.Binary; i++ {
+		l.joined = append(l.joined, fields[i]...)
+	}
+	rest := string(l.joined) // one allocation for all fields
+	for i := range l.columns {
+		c := &l.columns[i]
 		switch {
 		case i >= len(fields):
 			return l.failField("", l.raw, badCopy("missing data for column %q", c.Name))
@@ -343,7 +350,8 @@ func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error)
 				row[i], err = value.Parse(row[i].String(), c.Type)
 			}
 		default:
-			row[i], err = value.ParseIn(string(fields[i]), c.Type, l.locale)
+			row[i], err = value.ParseIn(rest[:len(fields[i])], c.Type, l.locale)
+			rest = rest[len(fields[i]):]
 		}
 		if err != nil {
 			return l.failField(c.Name, fields[i], err)

@@ -32,10 +32,10 @@ func AppendKey(b []byte, v value.Value) []byte {
 		return append(b, null)
 	case value.UUID:
 		return append(append(b, present), v.Text()...)
-	case value.Array:
-		return appendArray(b, v)
+	case value.Array: // these two are recursive: passing b would move the buffers of all callers to the heap
+		return append(b, appendArray(nil, v)...)
 	case value.JSONB:
-		return v.Document().AppendKey(append(b, present))
+		return append(append(b, present), v.Document().AppendKey(nil)...)
 	}
 	switch v.Kind().Layout() {
 	case value.LayoutFloats:

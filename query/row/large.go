@@ -66,18 +66,33 @@ func ParseLarge(s string) (l Large, err error) {
 // AppendLarge is Append with references in place of some values, by column index.
 func AppendLarge(b []byte, values []value.Value, large map[int]Large) []byte {
 	b, start := appendNulls(b, len(values))
-	for i, v := range values {
-		if v.IsNull() {
-			b[start+i/8] |= 1 << (i % 8)
-			continue
-		}
-		if l, is := large[i]; is {
-			b = l.append(b)
-			continue
-		}
-		b = appendValue(b, v)
+	for i := range values {
+		b = appendColumn(b, start, i, &values[i], large, i)
 	}
 	return b
+}
+
+// AppendColumns is AppendLarge for some of the values. columns and the keys of large are indexes in values.
+func AppendColumns(b []byte, values []value.Value, columns []int, large map[int]Large) []byte {
+	b, start := appendNulls(b, len(columns))
+	for i, c := range columns {
+		b = appendColumn(b, start, i, &values[c], large, c)
+	}
+	return b
+}
+
+// appendColumn appends the i-th value of a row whose bitmap of nulls begins at start, or the reference that large has for column.
+func appendColumn(b []byte, start, i int, v *value.Value, large map[int]Large, column int) []byte {
+	if v.IsNull() {
+		b[start+i/8] |= 1 << (i % 8)
+		return b
+	}
+	if len(large) > 0 {
+		if l, is := large[column]; is {
+			return l.append(b)
+		}
+	}
+	return appendValue(b, v)
 }
 
 // appendNulls encodes the number of values, and reserves space for the bitmap of nulls.

@@ -11,7 +11,7 @@ import (
 // Append encodes the values of a row.
 func Append(b []byte, values []value.Value) []byte { return AppendLarge(b, values, nil) }
 
-func appendValue(b []byte, v value.Value) []byte {
+func appendValue(b []byte, v *value.Value) []byte {
 	switch v.Kind() {
 	case value.UUID:
 		return append(b, v.Text()...)

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -295,6 +296,7 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 		if len(rows) == 0 {
 			return nil
 		}
+		slices.SortFunc(rows, func(a, b txn.Row) int { return strings.Compare(a.Key, b.Key) }) // new keys can have another order
 		return s.put(ctx, q, rows)
 	}
 	err = Each(raw, func(key, value []byte) error {
@@ -331,20 +333,42 @@ func activeRestore(ctx context.Context, tx *txn.Tx, q *Write) (*progress, error)
 	return p, err
 }
 
-// put writes rows unless the restore has ended. The transaction conflicts with the end of the restore, so that
-// a delayed block cannot overwrite later changes of clients.
+// put writes rows in ascending order of key: packed, or one by one if an earlier attempt may have written some.
 func (s *Server) put(ctx context.Context, q *Write, rows []txn.Row) error {
+	for n := -1; n != 0 && len(rows) > 0; rows = rows[n:] {
+		err := s.runWhileActive(ctx, q, func(tx *txn.Tx) (err error) {
+			n, err = tx.Fill(rows)
+			return err
+		})
+		var aborted *txn.AbortedError
+		if errors.As(err, &aborted) && aborted.Reason == txn.Occupied {
+			n = 0
+		} else if err != nil {
+			return err
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	return s.runWhileActive(ctx, q, func(tx *txn.Tx) error {
+		for _, r := range rows {
+			if err := tx.Put(r.Key, r.Value); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// runWhileActive runs a transaction unless the restore has ended, until its outcome is known. The transaction conflicts with the end
+// of the restore, so that a delayed block cannot overwrite later changes of clients.
+func (s *Server) runWhileActive(ctx context.Context, q *Write, fn func(tx *txn.Tx) error) error {
 	for {
 		err := s.Client.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
 			if _, err := activeRestore(ctx, tx, q); err != nil {
 				return err
 			}
-			for _, r := range rows {
-				if err := tx.Put(r.Key, r.Value); err != nil {
-					return err
-				}
-			}
-			return nil
+			return fn(tx)
 		})
 		var unknown *txn.UnknownError
 		if !errors.As(err, &unknown) || ctx.Err() != nil {

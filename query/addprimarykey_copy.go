@@ -1,0 +1,168 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sort"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// readAtOnce bounds the rows that one transaction of copyRows reads.
+const readAtOnce = 4 * rowsPerWrite
+
+// copyRows copies all rows of a table to their new keys. They cannot change meanwhile, since the table is read-only while it moves.
+// Reading, converting and writing run side by side.
+func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error {
+	progress, end := st.showIndexProgress(ctx, old, 0)
+	defer end()
+	into := withoutConstraints(to)
+	w := st.loadWriter(ctx, st.sql, into, loadTarget{
+		options: txn.TxOptions{Level: txn.Serializable, Set: true},
+		current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
+			_, err := st.movingTable(ctx, tx, to) // otherwise the copies would never be removed
+			return into, err
+		},
+	})
+	batches := make(chan []txn.Row, 1)
+	group, reading := errgroup.WithContext(ctx)
+	group.Go(st.e.recovering(st.sql, func() error {
+		defer close(batches)
+		return st.readInLockstep(reading, to, batches)
+	}))
+	group.Go(st.e.recovering(st.sql, func() error {
+		var rows [][]value.Value
+		for batch := range batches {
+			var err error
+			if rows, err = st.convertMovedRows(reading, old, to, batch, rows); err == nil {
+				err = w.write(rows)
+			}
+			if err != nil {
+				return err
+			}
+			progress.rows.Add(int64(len(rows)))
+		}
+		return nil
+	}))
+	if err := group.Wait(); err != nil {
+		return errDuplicateKey(cmp.Or(w.abort(), err), to)
+	}
+	return errDuplicateKey(w.finish(), to)
+}
+
+// movingTable is tableBeingMoved in a transaction.
+func (st *statement) movingTable(ctx context.Context, tx *txn.Tx, to *catalog.Table) (*catalog.Table, error) {
+	schema, err := st.db.schemaFor(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	return tableBeingMoved(schema, to)
+}
+
+// A bucketCursor is a position in one bucket of a table.
+type bucketCursor struct {
+	next   tableBatches
+	ended  bool      // the bucket has no rows after unsent
+	unsent []txn.Row // read, and not yet in a batch
+}
+
+// readInLockstep sends all rows of the table that moves to to. Each batch has the rows of all buckets up to the same old key. So
+// rows that were loaded in the order of the new key stay in order from batch to batch, and need not be sorted in a file.
+func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batches chan<- []txn.Row) error {
+	var cursors []bucketCursor
+	var size batchSize
+	for more := true; more; {
+		var read []bucketCursor
+		err := st.e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
+			old, err := st.movingTable(ctx, tx, to)
+			if err != nil {
+				return err
+			}
+			for bucket := len(cursors); bucket < old.Group.Buckets; bucket++ {
+				cursors = append(cursors, bucketCursor{next: tableBatches{bucket: bucket}})
+			}
+			read, err = refillCursors(ctx, tx, old, cursors, max(1, size.rows()/len(cursors)))
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		var batch []txn.Row
+		cursors = read
+		batch, more = takeLockstepBatch(cursors)
+		size.adapt(len(batch), storedBytes(batch), readAtOnce)
+		select {
+		case batches <- batch:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// refillCursors returns copies of cursors that have limit unsent rows, or have ended.
+func refillCursors(ctx context.Context, tx *txn.Tx, t *catalog.Table, cursors []bucketCursor, limit int) ([]bucketCursor, error) {
+	cursors = slices.Clone(cursors)
+	for i := range cursors {
+		c := &cursors[i]
+		if c.ended || len(c.unsent) >= limit {
+			continue
+		}
+		rows, next, err := c.next.rows(ctx, tx, t, limit-len(c.unsent))
+		if err != nil {
+			return nil, err
+		}
+		c.unsent, c.ended, c.next = append(slices.Clip(c.unsent), rows...), next.bucket != c.next.bucket, next
+	}
+	return cursors, nil
+}
+
+// takeLockstepBatch takes the unsent rows up to the key to which all buckets have been read. more says that rows remain.
+func takeLockstepBatch(cursors []bucketCursor) (batch []txn.Row, more bool) {
+	upTo, n := "", 0
+	for _, c := range cursors {
+		if n += len(c.unsent); c.ended {
+			continue
+		}
+		if last := catalog.InBucket(c.unsent[len(c.unsent)-1].Key); !more || last < upTo {
+			upTo, more = last, true
+		}
+	}
+	batch = make([]txn.Row, 0, n)
+	for i := range cursors {
+		rows := cursors[i].unsent
+		n := sort.Search(len(rows), func(i int) bool { return more && catalog.InBucket(rows[i].Key) > upTo })
+		batch, cursors[i].unsent = append(batch, rows[:n]...), rows[n:]
+	}
+	return batch, more
+}
+
+// convertMovedRows decodes stored rows of a table for its successor. It uses the memory of an earlier result again.
+func (st *statement) convertMovedRows(ctx context.Context, old, to *catalog.Table, stored []txn.Row, rows [][]value.Value) ([][]value.Value, error) {
+	rows = slices.Grow(rows[:0], len(stored))[:len(stored)]
+	for i, r := range stored {
+		if rows[i] == nil {
+			rows[i] = make([]value.Value, len(old.Columns))
+		}
+		if old.Decode(r.Key, string(r.Value), rows[i]) != nil { // it has large values, or is corrupt
+			err := st.e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+				rows[i], err = decodeRow(ctx, tx, old, r.Key, string(r.Value))
+				return err
+			})
+			if err != nil {
+				return nil, err
+			}
+		}
+		for n := range to.Columns {
+			if c := &to.Columns[n]; c.NotNull && rows[i][n].IsNull() && !c.Dropped() {
+				return nil, errNulls(to, c.Name)
+			}
+		}
+	}
+	return rows, nil
+}

@@ -1,0 +1,193 @@
+package extsort
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// Options configures a Sorter. All fields are required.
+type Options struct {
+	// PrefixBytes is the length of the prefix that the keys of a partition share. No key is shorter.
+	PrefixBytes int
+	// A block ends when it has BlockRows pairs, or BlockBytes of keys and values.
+	BlockRows, BlockBytes int
+	// MemoryBytes bounds the pairs in memory between two batches.
+	MemoryBytes int
+	// File receives the sorted runs. The caller closes it.
+	File *spill.File
+	// Emit receives each block, in ascending order of key, and may keep it.
+	Emit func(block []txn.Row) error
+}
+
+// A Sorter sorts key-value pairs. It is for one goroutine.
+type Sorter struct {
+	o          Options
+	partitions map[string]*partition
+	inBatch    []*partition // with pairs of the present batch
+	full       []*partition // in order and with enough pairs for a block, the oldest first
+	bytes      int          // of all partitions in memory
+	block      blockBuilder
+}
+
+// New returns an empty sorter.
+func New(o Options) *Sorter { return &Sorter{o: o, partitions: map[string]*partition{}} }
+
+// Add adds a copy of a pair to the present batch. The order within a batch does not matter.
+func (s *Sorter) Add(key, value []byte) {
+	prefix := key[:s.o.PrefixBytes]
+	p := s.partitions[string(prefix)]
+	if p == nil {
+		p = &partition{prefix: string(prefix), inOrder: true}
+		s.partitions[p.prefix] = p
+	}
+	if p.batchStart == len(p.pairs) {
+		s.inBatch = append(s.inBatch, p)
+	}
+	s.bytes += p.add(key[len(prefix):], value)
+}
+
+// EndBatch ends a batch. It may emit blocks, or write to the file.
+func (s *Sorter) EndBatch() error {
+	added := 0
+	for _, p := range s.inBatch {
+		added += len(p.pairs) - p.batchStart
+		p.endBatch()
+		if p.inOrder && s.fills(p, 1) && !slices.Contains(s.full, p) {
+			s.full = append(s.full, p)
+		}
+	}
+	s.inBatch = s.inBatch[:0]
+	// Hashed partitions all fill at once. Emitting no more than was added keeps the input and the writers busy side by side.
+	for added > 0 && len(s.full) > 0 {
+		p := s.full[0]
+		if s.full = s.full[1:]; p.inOrder && s.fills(p, 1) {
+			added -= len(p.pairs)
+			if err := s.emitAlone(p); err != nil {
+				return err
+			}
+		}
+	}
+	if s.bytes > s.o.MemoryBytes {
+		return s.freeMemory()
+	}
+	return nil
+}
+
+// fills reports whether the pairs of a partition in memory fill a block, or the given fraction of one.
+func (s *Sorter) fills(p *partition, fraction int) bool {
+	return s.isFull(fraction*len(p.pairs), fraction*(len(p.data)+len(p.pairs)*len(p.prefix)))
+}
+
+func (s *Sorter) isFull(rows, bytes int) bool {
+	return rows >= s.o.BlockRows || bytes >= s.o.BlockBytes
+}
+
+// emitAlone emits the pairs of a partition that is in order, in blocks of their own.
+func (s *Sorter) emitAlone(p *partition) error {
+	for i, at := range p.pairs {
+		s.block.add(p.prefix, p.key(at), p.value(at))
+		// A short rest joins the block before it.
+		if left := len(p.pairs) - i - 1; left == 0 || s.isFull(len(s.block.ends), s.block.bytes()) && s.isFull(2*left, 2*left*len(p.data)/len(p.pairs)) ||
+			s.block.bytes() >= 2*s.o.BlockBytes {
+			if err := s.emit(); err != nil {
+				return err
+			}
+		}
+	}
+	s.bytes -= p.clear()
+	return nil
+}
+
+func (s *Sorter) emit() error {
+	if len(s.block.ends) == 0 {
+		return nil
+	}
+	return s.o.Emit(s.block.take())
+}
+
+// freeMemory empties all partitions: into blocks if they are in order and not too short, else into runs.
+func (s *Sorter) freeMemory() error {
+	for _, p := range s.sorted() {
+		var err error
+		if p.inOrder && s.fills(p, 2) {
+			err = s.emitAlone(p)
+		} else {
+			err = p.spillRun(s.o.File)
+			s.bytes -= p.clear()
+		}
+		if err != nil {
+			return err
+		}
+		p.data, p.pairs = nil, nil // the next pairs may belong to other partitions
+	}
+	return nil
+}
+
+// sorted returns the partitions in the order of their keys.
+func (s *Sorter) sorted() (list []*partition) {
+	for _, prefix := range slices.Sorted(maps.Keys(s.partitions)) {
+		list = append(list, s.partitions[prefix])
+	}
+	return list
+}
+
+// Finish ends the present batch, and emits all remaining pairs. The sorter is empty afterwards.
+func (s *Sorter) Finish(ctx context.Context) error {
+	if err := s.EndBatch(); err != nil {
+		return err
+	}
+	for _, p := range s.sorted() {
+		if s.fills(p, 2) || len(p.runs) > 0 { // small partitions share blocks
+			if err := s.emit(); err != nil {
+				return err
+			}
+		}
+		err := p.merge(s.o.File, func(key, value []byte) error {
+			if s.block.add(p.prefix, key, value); !s.isFull(len(s.block.ends), s.block.bytes()) {
+				return nil
+			}
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return s.emit()
+		})
+		if err == nil && (s.fills(p, 2) || len(p.runs) > 0) {
+			err = s.emit()
+		}
+		if err != nil {
+			return err
+		}
+		delete(s.partitions, p.prefix)
+	}
+	s.bytes, s.full = 0, nil
+	return s.emit()
+}
+
+// A blockBuilder collects the pairs of a block in buffers that it uses again.
+type blockBuilder struct {
+	keys, values []byte
+	ends         [][2]int // of each pair in keys and values
+}
+
+func (b *blockBuilder) add(prefix string, key, value []byte) {
+	b.keys, b.values = append(append(b.keys, prefix...), key...), append(b.values, value...)
+	b.ends = append(b.ends, [2]int{len(b.keys), len(b.values)})
+}
+
+func (b *blockBuilder) bytes() int { return len(b.keys) + len(b.values) }
+
+// take returns the block, with three allocations for all its pairs, and begins the next.
+func (b *blockBuilder) take() []txn.Row {
+	keys, values := string(b.keys), append(make([]byte, 0, len(b.values)), b.values...)
+	rows, from := make([]txn.Row, len(b.ends)), [2]int{}
+	for i, to := range b.ends {
+		rows[i] = txn.Row{Key: keys[from[0]:to[0]], Value: values[from[1]:to[1]:to[1]]}
+		from = to
+	}
+	b.keys, b.values, b.ends = b.keys[:0], b.values[:0], b.ends[:0]
+	return rows
+}

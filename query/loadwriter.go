@@ -1,0 +1,233 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/extsort"
+	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A load encodes each row once, sorts the keys of rows and index entries, and writes them in blocks by txn.Tx.Fill. Blocks that
+// overlap nothing are ingested as files by the replicas.
+const (
+	// A block has up to about blockRows keys or blockBytes. A replica applies nothing else for the 5 ms that it takes.
+	blockRows  = 16 << 10
+	blockBytes = 1 << 20
+	// sortBytes bounds the memory in which a load sorts. A node with little memory takes an eighth of that for statements.
+	sortBytes = 64 << 20
+)
+
+// A blockWriter sorts key-value pairs of a table into blocks, and writes several of them at a time.
+type blockWriter struct {
+	*extsort.Sorter
+	work *parallelWriter
+	file spill.File
+}
+
+// blockWriter returns a writer that calls write for each block. The caller must call finish or abort.
+func (s *Session) blockWriter(ctx context.Context, sql string, write func(ctx context.Context, block []txn.Row) error) *blockWriter {
+	w := &blockWriter{work: s.parallelWriter(ctx, sql), file: spill.File{FS: s.e.disk.FS, Dir: s.e.disk.Dir}}
+	w.Sorter = extsort.New(extsort.Options{
+		PrefixBytes: catalog.IndexPrefixBytes, BlockRows: blockRows, BlockBytes: blockBytes, MemoryBytes: s.e.sortBytes, File: &w.file,
+		Emit: func(block []txn.Row) error {
+			return w.work.start(func(ctx context.Context) error { return write(ctx, block) })
+		},
+	})
+	return w
+}
+
+// finish writes the remaining pairs, and waits for all writes.
+func (w *blockWriter) finish() error {
+	err := w.Finish(w.work.ctx)
+	return cmp.Or(w.abort(), err) // err may only be the cancellation by a writer
+}
+
+// abort waits for the writes in flight, and returns their first error. It can be called again, also after finish.
+func (w *blockWriter) abort() error {
+	w.file.Close()
+	return w.work.wait()
+}
+
+// A loadWriter writes new rows of a table in transactions of their own. It is for one goroutine.
+type loadWriter struct {
+	*blockWriter
+	e     *Engine
+	table *catalog.Table // by which rows are encoded
+	loadTarget
+	key, value []byte
+}
+
+// A loadTarget says how the transactions of a loadWriter run.
+type loadTarget struct {
+	options txn.TxOptions
+	// current returns the table in each transaction, and makes its commit fail if the table is not to be written any more.
+	current func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error)
+	// visible says that others read the table meanwhile, so a row and its index entries must commit together.
+	visible bool
+}
+
+// loadWriter returns a writer of rows of a table. The caller must call finish or abort.
+func (s *Session) loadWriter(ctx context.Context, sql string, t *catalog.Table, to loadTarget) *loadWriter {
+	w := &loadWriter{e: s.e, table: t, loadTarget: to}
+	w.blockWriter = s.blockWriter(ctx, sql, w.writeBlock)
+	return w
+}
+
+// write checks and writes a batch of rows, and does not keep them. Their hidden row ids must be set.
+func (w *loadWriter) write(rows [][]value.Value) error {
+	t := w.table
+	if w.visible && len(t.Indexes) > 0 {
+		return w.startRows(rows)
+	}
+	full, violation := w.prepareRows(rows)
+	of := t.Computed()
+	var large [][]value.Value
+	for i, values := range rows {
+		if err := completeRow(t, values, false, 0); err != nil {
+			return err
+		}
+		if i == len(full) {
+			break
+		}
+		w.key, w.value = t.AppendRowKey(w.key[:0], values), t.AppendRow(w.value[:0], values)
+		if len(w.key)+len(w.value) > catalog.MaxRowBytes/2 && len(t.Large(values)) > 0 { // the sizes are cheaper to ask
+			large, w.value = append(large, values), nil
+			continue
+		}
+		w.Add(w.key, w.value)
+		for x := range of.Indexes {
+			if e := of.IndexEntry(&of.Indexes[x], full[i]); e.Key != "" {
+				w.key = append(w.key[:0], e.Key...)
+				w.Add(w.key, e.Value)
+			}
+		}
+	}
+	if violation != nil {
+		return violation
+	}
+	if len(large) > 0 {
+		if err := w.startRows(large); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(w.EndBatch(), w.work.failure())
+}
+
+// prepareRows is the function of that name, in a transaction only if the table needs one.
+func (w *loadWriter) prepareRows(rows [][]value.Value) (full [][]value.Value, violation error) {
+	if len(w.table.Checks) == 0 && !w.table.Computes() {
+		return rows, nil
+	}
+	err := w.e.run(w.work.ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		full, violation = prepareRows(w.work.ctx, tx, w.table, rows)
+		return nil
+	})
+	if err != nil || w.work.ctx.Err() != nil {
+		return nil, cmp.Or(w.work.failure(), err)
+	}
+	return full, violation
+}
+
+// startRows begins to write a copy of rows one by one, with their index entries and the pieces of large values.
+func (w *loadWriter) startRows(rows [][]value.Value) error {
+	rows = rowsWithRoom(w.table, rows, 0)
+	return w.work.start(func(ctx context.Context) error {
+		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) error { return w.e.putAll(ctx, tx, t, rows, false, 0, nil) })
+	})
+}
+
+// run runs fn in a transaction, with the current table.
+func (w *loadWriter) run(ctx context.Context, fn func(tx *txn.Tx, t *catalog.Table) error) error {
+	return w.e.run(ctx, w.options, func(tx *txn.Tx) error {
+		t, err := w.current(ctx, tx)
+		if err != nil {
+			return err
+		}
+		return fn(tx, t)
+	})
+}
+
+// writeBlock writes a block by one transaction for each of its shards. Where that is refused, it writes keys one by one.
+func (w *loadWriter) writeBlock(ctx context.Context, block []txn.Row) error {
+	if i := firstDuplicate(block); i >= 0 {
+		return errDuplicateEntry(w.table, block[i])
+	}
+	for n := 0; len(block) > 0; block = block[n:] {
+		err := w.run(ctx, func(tx *txn.Tx, t *catalog.Table) (err error) {
+			if n = 0; w.isUnchanged(t) {
+				n, err = tx.Fill(block)
+			}
+			return err
+		})
+		var aborted *txn.AbortedError
+		if errors.As(err, &aborted) && aborted.Reason == txn.Occupied || err == nil && n == 0 {
+			n = min(len(block), rowsPerWrite)
+			err = w.run(ctx, func(tx *txn.Tx, t *catalog.Table) error { return w.putPairs(ctx, tx, t, block[:n]) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isUnchanged reports whether the pairs that were encoded by w.table are all that t needs. A visible table can get an index or a
+// constraint meanwhile.
+func (w *loadWriter) isUnchanged(t *catalog.Table) bool {
+	return t == w.table || catalog.SameDefinition(t, w.table)
+}
+
+// putPairs writes pairs whose keys may have been used before.
+func (w *loadWriter) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pairs []txn.Row) error {
+	if !w.isUnchanged(t) { // all pairs are rows: see write
+		rows := make([][]value.Value, len(pairs))
+		for i, r := range pairs {
+			var err error
+			if rows[i], err = decodeRow(ctx, tx, w.table, r.Key, string(r.Value)); err != nil {
+				return err
+			}
+		}
+		return w.e.putAll(ctx, tx, t, rows, false, 0, nil)
+	}
+	keys := make([]string, len(pairs))
+	for i := range pairs {
+		keys[i] = pairs[i].Key
+	}
+	if err := tx.PrefetchAbsent(ctx, keys); err != nil {
+		return err
+	}
+	for _, r := range pairs {
+		_, there, err := tx.Get(ctx, r.Key)
+		if there {
+			return errDuplicateEntry(t, r)
+		}
+		if err == nil {
+			err = tx.Put(r.Key, r.Value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// firstDuplicate returns the index of the first pair of a sorted block whose key the pair before it has, or -1.
+func firstDuplicate(block []txn.Row) int {
+	for i := 1; i < len(block); i++ {
+		if block[i].Key == block[i-1].Key {
+			return i
+		}
+	}
+	return -1
+}
+
+// errDuplicateEntry returns the error of a row or an index entry whose key another one has.
+func errDuplicateEntry(t *catalog.Table, r txn.Row) error {
+	constraint, columns := t.DescribeDuplicate(r.Key, string(r.Value))
+	return errUniqueViolation(t, constraint, columns)
+}

@@ -1,0 +1,55 @@
+package query_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// A load writes the entries of all kinds of indexes, and finds duplicates wherever they are, also if it sorts in a file.
+func TestLoadOfTableWithIndexes(t *testing.T) {
+	w := boot(t, 1, 2)
+	w.engines[0].KeepSorted(100 << 10)
+	s := w.engines[0].Session()
+	defer s.Close(t.Context())
+	const shuffled = "insert into t select i * 7919 % 5003, 'Mail' || i, i % 10, nullif(i % 2, 0) * i from generate_series(0, 5002) i"
+	play(t, s, []step{
+		{"create table t (a numeric(9, 2) primary key, mail text, c int check (c >= 0), odd int unique)", nil},
+		{"create unique index t_mail on t (lower(mail))", nil}, {"create index t_c on t (c) where c > 4", nil},
+	})
+	for last, want := range map[string][2]string{
+		"7, 'other', 0, null":     {"t_pkey", "Key (a)=(7.00) already exists."},
+		"0, 'other', 0, null":     {"t_pkey", "Key (a)=(0.00) already exists."}, // and the same entry for its null
+		"-1, 'MAIL17', 0, null":   {"t_mail", "Key (lower(mail))=(mail17) already exists."},
+		"-1, 'other', 0, 4001":    {"t_odd_key", "Key (odd)=(4001) already exists."},
+		"-1, 'other', -1, null":   {"t_c_check", "Failing row contains (-1.00, other, -1, null)."},
+		"null, 'other', 0, -1001": {"", "Failing row contains (null, other, 0, -1001)."},
+	} {
+		_, err := s.Run(t.Context(), shuffled+" union all select "+last)
+		var got *sqlstate.Error
+		require.ErrorAs(t, err, &got, last)
+		require.Equal(t, want, [2]string{got.Constraint, got.Detail}, last)
+	}
+	play(t, s, []step{
+		{"select count(*) from t", []string{"0"}},
+		{shuffled + " union all select -1, 'long', 5, null", nil},
+		{"select count(*), sum(a), count(odd) from t", []string{"5004|12512502.00|2501"}},
+		{"select a from t where lower(mail) = 'mail1'", []string{"2916.00"}}, {"select a from t where odd = 1", []string{"2916.00"}},
+		{"select count(*) from t where c = 5", []string{"501"}},
+		{"insert into t values (-2, 'mail5002', 0, null)", []string{"!23505"}},
+	})
+}
+
+// A duplicate is found if the first of the two rows was written before the input lost its order, or has a large value.
+func TestLoadFindsDuplicateOfWrittenRow(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	const ordered = "insert into t select i, repeat('x', 300) from generate_series(1, 9000) i union all select "
+	play(t, s, []step{
+		{"create table t (a int primary key, b text) shard by hash (a) buckets 1", nil},
+		{ordered + "5, ''", []string{"!23505"}}, {ordered + "8999, repeat('y', 300000)", []string{"!23505"}},
+		{ordered + "0, repeat('y', 300000)", nil}, {"select count(*), sum(length(b)) from t", []string{"9001|3000000"}},
+	})
+}
