@@ -20,8 +20,9 @@
 //	\time NAME SECONDS            the moment so many seconds after it
 //	\text NAME ANYTHING :ID       a text with variables in it, to the end of the line
 //	\repeat NAME TIMES            the commands up to \endrepeat, with the variable 1, 2, ...
-//	random_popular(1, n, 0.99)    a Zipfian distribution whose popular numbers lie anywhere, as YCSB has it
+//	random_popular(1, n, 0.99)    a Zipfian distribution whose popular numbers lie anywhere
 //	random_latest(1, n, 0.99)     one whose popular numbers are the highest
+//	random_ycsb(1, n)             YCSB's own "zipfian", which is flatter: its most popular number has 3.8 % whatever n is
 //	next_id(), last_id()          1, 2, ... over all clients, and the last one given
 //
 // # Differences

@@ -221,6 +221,23 @@ func popular(latest bool) function {
 	}}
 }
 
+// ycsbRanks is the distribution behind YCSB's ScrambledZipfianGenerator, which draws from this many items whatever the size of the table.
+var ycsbRanks, _ = load.NewZipfian(10_000_000_000, load.Theta)
+
+// randomYCSB is random_ycsb. As YCSB does, it hashes a rank into the range, so that several ranks share a number.
+var randomYCSB = function{2, 2, false, func(c *Client, args []value) (value, error) {
+	n, err := integers(args)
+	if err != nil {
+		return value{}, err
+	}
+	size := n[1] - n[0] + 1
+	if n[0] > n[1] || size <= 0 {
+		return value{}, fmt.Errorf("%d to %d is an empty range, or too large", n[0], n[1])
+	}
+	place := hashFNV1a(int64(ycsbRanks.Key(rand.New(&c.rand))), 0) % size
+	return newInteger(n[0] + max(place, -place)), nil
+}}
+
 // distribution returns the ranks of a range, which are scattered over it unless the latest are the popular ones. The last few are
 // kept: a table that grows has another range each time.
 func (c *Client) distribution(r keyRange) (load.Keys, error) {

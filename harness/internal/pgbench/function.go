@@ -83,7 +83,7 @@ func init() { // functions refer to themselves through the client
 		"random_gaussian":    random(1, 2, math.Inf(1), "2 or more", (*Rand).gaussian),
 		"random_zipfian":     random(1, 1.001, 1000, "1.001 to 1000", (*Rand).zipfian),
 		"hash":               hash(hashMurmur2), "hash_murmur2": hash(hashMurmur2), "hash_fnv1a": hash(hashFNV1a),
-		"random_popular": popular(false), "random_latest": popular(true),
+		"random_popular": popular(false), "random_latest": popular(true), "random_ycsb": randomYCSB,
 		"next_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Add(1)), nil }},
 		"last_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Load()), nil }},
 		"permute": {2, 3, true, func(_ *Client, args []value) (value, error) {

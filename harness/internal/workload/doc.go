@@ -13,6 +13,9 @@
 //	\letters name 5 20
 //	:i | :name | 0
 //
+//	[rows shop_order 0]                    a table that begins empty: only tables with such a part are dropped
+//	null
+//
 //	[finish]                               statements after the rows are there: indexes, foreign keys
 //
 //	[start]                                before each run; its variables are those of all clients

@@ -109,7 +109,7 @@ func (f *Filler) fillTable(ctx context.Context, t Table) error {
 		return err
 	}
 	count, err := f.Client.Evaluate(t.Count)
-	if err != nil {
+	if err != nil || count == 0 {
 		return err
 	}
 	read, write := io.Pipe()

@@ -2,6 +2,8 @@ package workload_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -24,7 +26,9 @@ func TestStandardWorkloadsMakeTheirRows(t *testing.T) {
 		for _, table := range w.Tables {
 			count, err := c.Evaluate(table.Count)
 			require.NoError(t, err)
-			require.Positive(t, count)
+			if count == 0 {
+				continue
+			}
 			columns := 0
 			for _, i := range []int64{1, 2, count} {
 				rows, err := c.Generate(nil, table.Rows, 5, i)
@@ -40,6 +44,15 @@ func TestStandardWorkloadsMakeTheirRows(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Drop removes only the tables with a part [rows]. Another one would fail the next setup.
+func TestStandardWorkloadsDropAllTheirTables(t *testing.T) {
+	for _, name := range workload.Standard() {
+		text, err := os.ReadFile(filepath.Join("standard", name+workload.Ending))
+		require.NoError(t, err)
+		require.Equal(t, strings.Count(string(text), "create table "), strings.Count(string(text), "\n[rows "), name)
 	}
 }
 
