@@ -219,6 +219,9 @@ func parseTree(t *testing.T) (tree []source) {
 		if base := d.Name(); d.IsDir() && name != "." && (base == "testdata" || base[0] == '.' || base[0] == '_') {
 			return fs.SkipDir
 		}
+		if _, err := os.Stat(filepath.Join(filepath.FromSlash(name), "go.mod")); err == nil && name != "." {
+			return fs.SkipDir // another module
+		}
 		if !d.IsDir() && path.Ext(name) == ".go" {
 			tree = append(tree, parse(t, filepath.FromSlash(name), nil))
 		}

@@ -126,8 +126,31 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
+  # The adapter is a module of its own, which .ci/run does not test.
+  versus:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+      - run: .ci/versus
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: always()
+        with:
+          name: versus
+          path: |
+            _artifacts/versus
+            !_artifacts/versus/bin
+          if-no-files-found: error
+          retention-days: 90
+
   tell:
-    needs: [stress, soak, faults, mutate, programs]
+    needs: [stress, soak, faults, mutate, programs, versus]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -139,7 +162,7 @@ jobs:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:
           persist-credentials: false
-      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS"
+      - run: .ci/tell 'The weekly run has failed' "stress=$STRESS" "soak=$SOAK" "faults=$FAULTS" "mutate=$MUTATE" "programs=$PROGRAMS" "versus=$VERSUS"
         env:
           GH_TOKEN: ${{ github.token }}
           STRESS: ${{ needs.stress.result }}
@@ -147,3 +170,4 @@ jobs:
           FAULTS: ${{ needs.faults.result }}
           MUTATE: ${{ needs.mutate.result }}
           PROGRAMS: ${{ needs.programs.result }}
+          VERSUS: ${{ needs.versus.result }}

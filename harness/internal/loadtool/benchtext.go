@@ -56,14 +56,12 @@ func (r *summary) text(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%d\t1 invalid\n# %s: %s\n", name, x.Done(), name, x.Invalid)
 			continue
 		}
-		line(w, name, x, x.Latency, x.Errors.Total())
-		if len(x.Kinds) > 1 {
-			for _, k := range x.Kinds {
-				line(w, name+"/kind="+k.Name, x, k.Latency, k.Failed)
-			}
-		}
+		writeResultLines(w, name, x)
 		r.faultsOf(run.phase).writeLines(w, name)
 		spikeLine(w, name, run.spike)
+	}
+	if h := r.witness; h.err == nil && h.transactions > 0 && len(r.runs) > 0 {
+		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", r.caseOf(r.runs[len(r.runs)-1]), h.transactions)
 	}
 	for _, f := range r.plan.growth.findings() {
 		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.caseOf(r.runs[len(r.runs)-1]), f.Text)
@@ -83,6 +81,11 @@ func (r *summary) caseOf(run measurement) string {
 	if run.phase != "" {
 		load = "phase=" + run.phase + "/" + load
 	}
+	return r.caseName(load)
+}
+
+// caseName returns the name of the plan's benchmark, followed by more parameters.
+func (r *summary) caseName(parameters string) string {
 	what := strings.ReplaceAll(r.scripts(), " ", "+")
 	if rec := r.plan.recording; rec != nil {
 		what = kindName(strings.TrimSuffix(rec.paths[0], ".gz"), nil)
@@ -92,7 +95,17 @@ func (r *summary) caseOf(run measurement) string {
 			what += "-" + r.plan.mixName
 		}
 	}
-	return fmt.Sprintf("BenchmarkLoad/script=%s/clients=%d/%s", what, r.plan.clients, load)
+	return fmt.Sprintf("BenchmarkLoad/script=%s/clients=%d/%s", what, r.plan.clients, parameters)
+}
+
+// writeResultLines writes a line for all transactions of a result, and one for each kind.
+func writeResultLines(w io.Writer, name string, x *loadtest.Result) {
+	line(w, name, x, x.Latency, x.Errors.Total())
+	if len(x.Kinds) > 1 {
+		for _, k := range x.Kinds {
+			line(w, name+"/kind="+k.Name, x, k.Latency, k.Failed)
+		}
+	}
 }
 
 // line writes a line of benchmark text.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 )
 
-// clientPool run the scripts of a plan, each over its own connection.
+// A clientPool runs the scripts of a plan, each over its own connection.
 type clientPool struct {
 	plan    *plan
 	all     []*client
@@ -30,46 +29,6 @@ type client struct {
 	*pgbench.Client
 	conn *pgconn.PgConn
 	node int // the next one to connect to
-}
-
-// phantomDB is the name of PhantomDB in results, without a version.
-const phantomDB = "PhantomDB"
-
-// inspect queries a node for its type and version, and for the scale of the tables of the built-in scripts.
-func (p *plan) inspect(ctx context.Context) (serverInfo, error) {
-	conn, _, err := p.dial(ctx, 0)
-	if err != nil {
-		return serverInfo{}, err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	ask := func(sql string) string {
-		results, err := conn.Exec(ctx, sql).ReadAll()
-		if err != nil || len(results) != 1 || len(results[0].Rows) != 1 {
-			return ""
-		}
-		return string(results[0].Rows[0][0])
-	}
-	if p.isBuiltin && !p.hasScale {
-		scale, err := strconv.ParseInt(ask("select count(*) from pgbench_branches"), 10, 64)
-		if err != nil || scale == 0 {
-			return serverInfo{}, errors.New("the tables of the built-in scripts are missing or empty: make them with pgbench -i -s 10")
-		}
-		p.options.Scale = scale
-	}
-	s := serverInfo{version: conn.ParameterStatus("server_version"), settings: map[string]string{}}
-	switch version := ask("select version()"); {
-	case strings.Contains(version, "(PhantomDB)"):
-		s.version = phantomDB
-	case version != "":
-		number, _, _ := strings.Cut(s.version, " ") // without the name of a package
-		s.version = strings.Fields(version)[0] + " " + number
-	}
-	for _, name := range []string{"fsync", "synchronous_commit", "default_transaction_isolation", "shared_buffers"} {
-		if value := ask("show " + name); value != "" {
-			s.settings[name] = value
-		}
-	}
-	return s, nil
 }
 
 // connect opens the connections of all clients, a few in parallel. The clients copy the variables of shared unless it is nil.

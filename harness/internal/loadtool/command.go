@@ -35,6 +35,10 @@ The tables of the built-in scripts are those of pgbench -i. Give the address of 
 divided among them, and go to the next when one fails. Transactions that the server refused because
 of a conflict (40001, 40P01) or a shutdown begin anew; the latency is that of all tries.
 
+MariaDB, etcd and Redis are reached through the program phantom-adapter, other systems through that of --adapter:
+
+  {program} load ycsb/b redis://db1:6379 --rate 5000
+
 A check proves that what was acknowledged is there, while the load goes on and afterwards: since the begin the
 number must have grown by the transactions of a script. constant = is for what never changes, such as the
 sum of all balances, and empty = for a question that must find nothing.
@@ -93,15 +97,11 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 	if err != nil {
 		return cli.StatusOf(err)
 	}
-	if p.localNodes > 0 {
-		if p.cluster, err = start(p.localNodes, p.faultPlan() != nil); err == nil {
-			defer p.cluster.Close()
-			err = p.addNodes(p.cluster.Addresses())
-		}
-		if err != nil {
-			return fail(ctx, c, err)
-		}
+	stop, err := p.startProcesses(ctx, start)
+	if err != nil {
+		return fail(ctx, c, err)
 	}
+	defer stop()
 	server, err := p.inspect(ctx)
 	if err == nil && p.recording != nil {
 		err = p.readLog(ctx, c)
@@ -133,6 +133,24 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 		return cli.StatusInterrupted
 	}
 	return r.status()
+}
+
+// startProcesses starts the nodes of --nodes, or the adapter of the server.
+func (p *plan) startProcesses(ctx context.Context, start Start) (stop func(), err error) {
+	switch {
+	case p.adapted != "":
+		return p.connectThroughAdapter(ctx, p.adapted)
+	case p.localNodes == 0:
+		return func() {}, nil
+	}
+	if p.cluster, err = start(p.localNodes, p.faultPlan() != nil); err != nil {
+		return nil, err
+	}
+	if err := p.addNodes(p.cluster.Addresses()); err != nil {
+		p.cluster.Close()
+		return nil, err
+	}
+	return p.cluster.Close, nil
 }
 
 // fail says why nothing was measured, unless the user interrupted it.

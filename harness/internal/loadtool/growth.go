@@ -122,18 +122,14 @@ func readNode(ctx context.Context, address string) map[string]float64 {
 	return values
 }
 
-// readDatabase queries the size of the database, the only metric that is available by SQL. PhantomDB does not support it.
+// readDatabase queries the size of the database, the only metric that is available by SQL.
 func (p *plan) readDatabase(ctx context.Context) map[string]float64 {
 	conn, _, err := p.dial(ctx, 0)
 	if err != nil {
 		return nil
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	results, err := conn.Exec(ctx, "select pg_database_size(current_database())").ReadAll()
-	if err != nil || len(results) != 1 || len(results[0].Rows) != 1 {
-		return nil
-	}
-	v, err := strconv.ParseFloat(string(results[0].Rows[0][0]), 64)
+	v, err := strconv.ParseFloat(queryValue(ctx, conn, "select pg_database_size(current_database())"), 64)
 	if err != nil {
 		return nil
 	}

@@ -59,6 +59,9 @@ type plan struct {
 	hooks      map[fault.Kind]*faultHook // commands of the user
 	artifacts  string
 	drop       bool
+	// Of servers that do not speak PostgreSQL's protocol.
+	adapters map[string]hookCommand // by system, as --adapter gives them
+	adapted  string                 // the server, if it is behind an adapter
 }
 
 // newPlan returns a plan without flags.
@@ -141,6 +144,7 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 		p.checks = append(p.checks, check)
 		return err
 	})
+	p.defineAdapterFlag(fs)
 	fs.StringVar(&p.out, "out", "", "`file` for benchmark text, which benchstat and check read; -: standard output, in place of the table")
 	fs.StringVar(&p.page, "page", "", "`file` for a page with the latencies")
 }
@@ -188,6 +192,15 @@ func (p *plan) readNodes(addresses []string) error {
 	}
 	if len(addresses) == 0 {
 		return errors.New("no address: expected that of a server, such as 127.0.0.1:5432")
+	}
+	for _, a := range addresses {
+		if system := p.systemOf(a); system != "" && a != system { // without :// it is the name of a host
+			if len(addresses) > 1 {
+				return fmt.Errorf("%s and other addresses: expected one address for an adapter", system)
+			}
+			p.adapted = a
+			return p.checkAdapter(system)
+		}
 	}
 	return p.addNodes(addresses)
 }

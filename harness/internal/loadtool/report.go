@@ -12,12 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A serverInfo describes a server: its type, version and settings.
-type serverInfo struct {
-	version  string
-	settings map[string]string
-}
-
 // A summary gathers the measurements of a plan.
 type summary struct {
 	plan   *plan

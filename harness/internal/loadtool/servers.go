@@ -25,7 +25,8 @@ var (
 // addressWords are the keywords of connection strings. An address that begins with one has no server name.
 var addressWords = map[string]bool{"host": true, "hostaddr": true, "port": true, "user": true, "dbname": true, "password": true, "service": true, "sslmode": true}
 
-// open finds or starts the server that an argument names: postgres, phantomdb, phantomdb:3, an address, or NAME=ADDRESS.
+// open finds or starts the server that an argument names: postgres, phantomdb, phantomdb:3, a system with an adapter, an address, or
+// NAME=ADDRESS.
 func (s Servers) open(ctx context.Context, arg string, p *plan) (*contender, error) {
 	x := &contender{plan: p, name: arg, stop: func() {}}
 	if m := startedForm.FindStringSubmatch(arg); m != nil {
@@ -40,19 +41,20 @@ func (s Servers) open(ctx context.Context, arg string, p *plan) (*contender, err
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", arg, err)
 		}
-		x.stop, x.copies = cluster.Close, min(nodes, 3)
+		x.stop, x.startedCopies = cluster.Close, min(nodes, 3)
 		return x, p.addNodes(cluster.Addresses())
 	}
-	address := arg
-	if arg == "postgres" {
-		var err error
+	var address string
+	var err error
+	x.name, address = p.splitServer(arg)
+	switch {
+	case p.systemOf(address) != "":
+		x.stop, err = p.connectThroughAdapter(ctx, address)
+		return x, err
+	case arg == "postgres":
 		if address, x.stop, err = s.PostgreSQL(ctx); err != nil {
 			return nil, err
 		}
-	} else if m := namedForm.FindStringSubmatch(arg); m != nil && !addressWords[m[1]] {
-		x.name, address = m[1], m[2]
-	} else if node, err := sqladdress.Parse(address); err == nil { // without a password
-		x.name = sqladdress.NodeName(node.Host, node.Port)
 	}
 	for _, one := range strings.Split(address, ",") {
 		if err := p.addNodes([]string{one}); err != nil {
@@ -61,4 +63,21 @@ func (s Servers) open(ctx context.Context, arg string, p *plan) (*contender, err
 		}
 	}
 	return x, nil
+}
+
+// splitServer returns the address in an argument, and a name for the server that has no password in it.
+func (p *plan) splitServer(arg string) (name, address string) {
+	if m := namedForm.FindStringSubmatch(arg); m != nil && !addressWords[m[1]] {
+		return m[1], m[2]
+	}
+	if arg == "postgres" || startedForm.MatchString(arg) {
+		return arg, arg
+	}
+	if system := p.systemOf(arg); system != "" {
+		return system, arg
+	}
+	if node, err := sqladdress.Parse(arg); err == nil {
+		return sqladdress.NodeName(node.Host, node.Port), arg
+	}
+	return arg, arg
 }

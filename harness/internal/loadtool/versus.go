@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -32,14 +33,20 @@ A server is an address, as in load, with a name in front if you like: old=127.0.
 commas between. Or it is started for the comparison and removed afterwards: postgres is the PostgreSQL that is installed,
 with its defaults, phantomdb a node of this program, phantomdb:3 a database of three.
 
+mariadb, etcd and redis are started too, or are addresses such as redis://db1:6379. The program phantom-adapter translates
+statements for them, and that of --adapter for other systems. etcd and Redis run only statements by primary key, as those of
+ycsb, and these are serializable. Since an adapter adds a hop, the other servers of such a comparison get one too.
+
 Connections have the same isolation level on all servers, and wait for durable commits where a server lets them choose.
-What remains different is printed. Where servers differ in what they promise, in durability or copies, there is no ratio.
+What remains different is printed. Where servers differ in durability, isolation or copies, there is no ratio. --assume
+states what a server does not report.
 
 Examples:
 
   {program} versus smallbank postgres phantomdb phantomdb:3 --page versus.html
   {program} versus checkout.sql old=127.0.0.1:5432 new=127.0.0.1:5433 --rounds 5
-  {program} versus ycsb/b postgres cockroach=postgres://root@127.0.0.1:26257/defaultdb --isolation serializable
+  {program} versus ycsb/a phantomdb postgres mariadb etcd redis --isolation serializable
+  {program} versus ycsb/b phantomdb:3 crdb=postgres://root@127.0.0.1:26257/defaultdb --assume 'crdb copies=3'
 
 Exit status: 0 if all was measured and all checks held, 1 if a check did not, 2 for bad input, 3 if something could not be
 measured, 130 after an interrupt.
@@ -49,26 +56,30 @@ measured, 130 after an interrupt.
 
 // A comparison has the parsed command line of phantom versus, and its results.
 type comparison struct {
-	plan      *plan // of all contenders
-	isolation string
-	rounds    int
-	servers   []string
-	all       []*contender
-	rates     []float64
+	plan        *plan // of all contenders
+	isolation   string
+	rounds      int
+	servers     []string
+	all         []*contender
+	rates       []float64
+	assumptions []assumption
+	relay       *relay // nil unless a server has an adapter
 }
 
 // A contender is one server of a comparison.
 type contender struct {
-	name    string
-	plan    *plan
-	server  serverInfo
-	copies  int // 0: not known
-	stop    func()
-	clients *clientPool
-	checks  *checker
+	name          string
+	plan          *plan
+	server        serverInfo
+	startedCopies int      // of a PhantomDB that the command has started, which does not report them by SQL
+	assumed       []string // the settings of server that --assume has given
+	relayed       bool
+	stop          func()
+	clients       *clientPool
+	checks        *checker
 	// capacities are transactions a second in a closed loop, by round.
-	capacities []float64
-	capacity   *loadtest.Result // the last of them
+	capacities   []float64
+	capacityRuns []*loadtest.Result // of these rounds
 	// runs are those at each rate. None: the server cannot do as many.
 	runs [][]*loadtest.Result
 }
@@ -110,12 +121,39 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 		return nil
 	})
 	fs.IntVar(&v.rounds, "rounds", 3, "`number` of times that each server has its turn")
+	fs.Func("assume", "`guarantee` of a server that does not report it, such as 'crdb copies=3' or 'crdb fsync=on'", func(text string) error {
+		a, err := parseAssumption(text)
+		v.assumptions = append(v.assumptions, a)
+		return err
+	})
 	rest, err := self.Parse(c, fs, args)
 	if err != nil {
 		return nil, err
 	}
 	v.servers, err = w.read(fs, v.plan, rest)
-	errs := []error{err, v.plan.check()}
+	if err := errors.Join(err, v.plan.check(), v.check()); err != nil {
+		cli.Complain(c, "versus", err)
+		return nil, err
+	}
+	return v, nil
+}
+
+// check returns the errors of the flags and servers that only a comparison has.
+func (v *comparison) check() error {
+	var errs []error
+	var names []string
+	for _, arg := range v.servers {
+		name, address := v.plan.splitServer(arg)
+		if system := v.plan.systemOf(address); system != "" {
+			errs = append(errs, v.plan.checkAdapter(system))
+		}
+		names = append(names, name)
+	}
+	for _, a := range v.assumptions {
+		if !slices.Contains(names, a.server) {
+			errs = append(errs, fmt.Errorf("--assume: there is no server %s: expected one of %s", a.server, strings.Join(names, ", ")))
+		}
+	}
 	if len(v.servers) < 2 {
 		errs = append(errs, fmt.Errorf("%s: expected two servers or more, such as postgres phantomdb", plural.Of(len(v.servers), "server")))
 	}
@@ -125,34 +163,60 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 	if !slices.Contains([]string{"read committed", "repeatable read", "serializable"}, v.isolation) {
 		errs = append(errs, fmt.Errorf("--isolation is %q, expected read committed, repeatable read or serializable", v.isolation))
 	}
-	if err := errors.Join(errs...); err != nil {
-		cli.Complain(c, "versus", err)
-		return nil, err
-	}
-	return v, nil
+	return errors.Join(errs...)
 }
 
-// measure runs the same load on all servers.
-func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Servers) error {
+// prepare starts or finds all servers, fills their tables and connects their clients.
+func (v *comparison) prepare(ctx context.Context, c *cli.Console, servers Servers) error {
 	for _, arg := range v.servers {
 		x, err := servers.open(ctx, arg, v.plan.forServer())
 		if err != nil {
 			return err
 		}
 		v.all = append(v.all, x)
-		if err := x.prepare(ctx, c, v.isolation); err != nil {
+	}
+	if err := v.equalizeHops(); err != nil {
+		return err
+	}
+	for _, x := range v.all {
+		if err := x.prepare(ctx, c, v.isolation, v.assumptions); err != nil {
 			return fmt.Errorf("%s: %w", x.name, err)
 		}
+	}
+	return nil
+}
+
+// equalizeHops puts the servers without an adapter behind a relay, if others have one.
+func (v *comparison) equalizeHops() (err error) {
+	if !slices.ContainsFunc(v.all, func(x *contender) bool { return x.plan.adapted != "" }) {
+		return nil
+	}
+	if v.relay, err = newRelay(); err != nil {
+		return err
+	}
+	for _, x := range v.all {
+		if x.relayed = x.plan.adapted == ""; x.relayed {
+			for _, node := range x.plan.nodes {
+				node.DialFunc = v.relay.wrap(node.DialFunc)
+			}
+		}
+	}
+	return nil
+}
+
+// measure runs the same load on all servers.
+func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Servers) error {
+	if err := v.prepare(ctx, c, servers); err != nil {
+		return err
 	}
 	progress := cli.StartProgress(c, "versus")
 	defer progress.Close()
 	tell := func(round int, x *contender, what string) {
 		progress.Tell(fmt.Sprintf("round %d of %d: %s, %s", round+1, v.rounds, x.name, what))
 	}
-	if err := v.turns(ctx, func(round int, x *contender) {
+	if err := v.turns(ctx, func(round int, x *contender) error {
 		tell(round, x, "as many as it can do")
-		x.capacity = x.run(ctx, nil)
-		x.capacities = append(x.capacities, x.capacity.Rate())
+		return x.measureCapacity(ctx)
 	}); err != nil {
 		return err
 	}
@@ -164,11 +228,12 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 		x.runs = make([][]*loadtest.Result, len(v.rates))
 	}
 	for i, rate := range v.rates {
-		if err := v.turns(ctx, func(round int, x *contender) {
+		if err := v.turns(ctx, func(round int, x *contender) error {
 			if rate < x.median() {
 				tell(round, x, perSecond(rate))
 				x.runs[i] = append(x.runs[i], x.run(ctx, load.Poisson(rate)))
 			}
+			return nil
 		}); err != nil {
 			return err
 		}
@@ -182,11 +247,11 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 }
 
 // turns calls do for each server, in every round. Each round begins with another server: the first has a machine that rested.
-func (v *comparison) turns(ctx context.Context, do func(round int, x *contender)) error {
+func (v *comparison) turns(ctx context.Context, do func(round int, x *contender) error) error {
 	for round := range v.rounds {
 		for i := range v.all {
-			do(round, v.all[(round+i)%len(v.all)])
-			if err := context.Cause(ctx); err != nil {
+			err := do(round, v.all[(round+i)%len(v.all)])
+			if err = cmp.Or(context.Cause(ctx), err); err != nil {
 				return err
 			}
 		}
@@ -194,17 +259,27 @@ func (v *comparison) turns(ctx context.Context, do func(round int, x *contender)
 	return nil
 }
 
-// chooseRates returns rates as shares of the capacity of the fastest server, rounded to two digits.
+// chooseRates returns rates as shares of the capacity of the fastest server, rounded to two digits. A server that can do fewer than two
+// of them adds lower ones, so that it has a curve too.
 func (v *comparison) chooseRates() (rates []float64) {
-	most := 0.0
+	var capacities []float64
 	for _, x := range v.all {
-		most = max(most, x.median())
+		capacities = append(capacities, x.median())
 	}
-	for _, share := range curveShares {
-		rate, err := strconv.ParseFloat(strconv.FormatFloat(most*share, 'g', 2, 64), 64)
-		if err == nil && rate >= minCurveRate {
-			rates = append(rates, rate)
+	slices.Sort(capacities)
+	shares := curveShares
+	for _, capacity := range slices.Backward(capacities) {
+		if len(rates) > 1 && rates[1] < capacity {
+			continue
 		}
+		for _, share := range shares {
+			rate, err := strconv.ParseFloat(strconv.FormatFloat(capacity*share, 'g', 2, 64), 64)
+			if err == nil && rate >= minCurveRate {
+				rates = append(rates, rate)
+			}
+		}
+		slices.Sort(rates)
+		rates, shares = slices.Compact(rates), []float64{0.3, 0.7}
 	}
 	return rates
 }
@@ -218,6 +293,9 @@ func (v *comparison) close() {
 			x.clients.close()
 		}
 		x.stop()
+	}
+	if v.relay != nil {
+		v.relay.close()
 	}
 }
 
@@ -233,7 +311,7 @@ func (p *plan) forServer() *plan {
 }
 
 // prepare connects to a server that runs, and fills the tables.
-func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation string) error {
+func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation string, assumptions []assumption) error {
 	for _, node := range x.plan.nodes {
 		node.RuntimeParams["default_transaction_isolation"] = isolation
 		node.RuntimeParams["synchronous_commit"] = "on"
@@ -242,8 +320,14 @@ func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation strin
 	if x.server, err = x.plan.inspect(ctx); err != nil {
 		return err
 	}
-	if x.copies == 0 && x.server.version != phantomDB { // whose replicas are not in that view
-		x.copies = x.plan.countCopies(ctx)
+	x.server.copies = cmp.Or(x.startedCopies, x.server.copies)
+	for _, a := range assumptions {
+		if a.server == x.name {
+			err = errors.Join(err, x.assume(a))
+		}
+	}
+	if err != nil {
+		return err
 	}
 	shared, err := x.plan.prepare(ctx, c)
 	if err != nil {
@@ -256,22 +340,15 @@ func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation strin
 	return err
 }
 
-// countCopies returns how many copies of each row a commit waits for, or 0 if the server does not tell as PostgreSQL does.
-func (p *plan) countCopies(ctx context.Context) int {
-	conn, _, err := p.dial(ctx, 0)
-	if err != nil {
-		return 0
+// measureCapacity runs one round in a closed loop. It fails if the server cannot run the workload at all.
+func (x *contender) measureCapacity(ctx context.Context) error {
+	r := x.run(ctx, nil)
+	if r.Done() == 0 {
+		return fmt.Errorf("%s: no transaction succeeded: %v", x.name, r.Errors)
 	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	results, err := conn.Exec(ctx, "select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum')").ReadAll()
-	if err != nil || len(results) != 1 || len(results[0].Rows) != 1 {
-		return 0
-	}
-	n, err := strconv.Atoi(string(results[0].Rows[0][0]))
-	if err != nil {
-		return 0
-	}
-	return n + 1
+	x.capacities = append(x.capacities, r.Rate())
+	x.capacityRuns = append(x.capacityRuns, r)
+	return nil
 }
 
 // run measures a load after a warm-up with the same load.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"math"
 	"regexp"
 	"strings"
@@ -33,11 +34,11 @@ func compared(t *testing.T) *comparison {
 		}
 		return &loadtest.Result{Latency: h, Elapsed: time.Second}
 	}
-	durable := map[string]string{"fsync": "on", "default_transaction_isolation": "read committed"}
+	durable := map[string]string{"fsync": "on", "synchronous_commit": "on", "default_transaction_isolation": "read committed"}
 	return &comparison{plan: p, rounds: 2, rates: []float64{100, 500}, all: []*contender{
-		{name: "one", plan: p, copies: 1, server: serverInfo{version: "PostgreSQL 15", settings: durable}, capacities: []float64{1000, 800},
+		{name: "one", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{1000, 800},
 			runs: [][]*loadtest.Result{{result(time.Millisecond), result(3 * time.Millisecond)}, {result(2 * time.Millisecond), result(2 * time.Millisecond)}}},
-		{name: "<two>", plan: p, copies: 1, server: serverInfo{version: "PostgreSQL 15", settings: durable}, capacities: []float64{300, 320},
+		{name: "<two>", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{300, 320},
 			runs: [][]*loadtest.Result{{result(4 * time.Millisecond), result(4 * time.Millisecond)}, nil}},
 	}}
 }
@@ -70,10 +71,10 @@ func TestComparisonOfServers(t *testing.T) {
 // Servers that do not promise the same get no ratio.
 func TestNoRatioOfUnequalServers(t *testing.T) {
 	for want, change := range map[string]func(*contender){
-		"a commit waits for 3 and 1 copies":                        func(x *contender) { x.copies = 3 },
-		"how many copies a commit waits for is not known":          func(x *contender) { x.copies = 0 },
+		"a commit waits for 3 and 1 copies":                        func(x *contender) { x.server.copies = 3 },
+		"how many copies a commit waits for is not known":          func(x *contender) { x.server.copies = 0 },
 		`fsync is "off" and "on"`:                                  func(x *contender) { x.server.settings = map[string]string{"fsync": "off"} },
-		`default_transaction_isolation is "" and "read committed"`: func(x *contender) { x.server.settings = map[string]string{"fsync": "on"} },
+		`default_transaction_isolation is "" and "read committed"`: func(x *contender) { delete(x.server.settings, "default_transaction_isolation") },
 	} {
 		v := compared(t)
 		change(v.all[1])
@@ -81,15 +82,61 @@ func TestNoRatioOfUnequalServers(t *testing.T) {
 	}
 }
 
+// Two servers that are silent about a guarantee are not equal in it, until the user says so.
+func TestAssumedGuarantees(t *testing.T) {
+	v := compared(t)
+	for _, x := range v.all {
+		delete(x.server.settings, "fsync")
+	}
+	require.Equal(t, []string{"no ratio of <two> to one: fsync is not known"}, v.ratios())
+	v.all[1].server.copies = 0
+	for _, x := range v.all {
+		require.NoError(t, x.assume(assumption{setting: "fsync", value: "on"}))
+		require.NoError(t, x.assume(assumption{setting: "copies", value: "1"}))
+	}
+	require.Contains(t, v.ratios()[0], "0.35 times")
+	require.Contains(t, v.facts(), versusRow{"copies", []string{"1", "1 (assumed)"}})
+	require.ErrorContains(t, v.all[0].assume(assumption{setting: "copies", value: "3"}), "the server reports 1")
+}
+
+// Distributed databases have PostgreSQL's view of standbys, but not their replicas in it.
+func TestCopiesOfServers(t *testing.T) {
+	for version, want := range map[string]serverInfo{
+		"PostgreSQL 15.18 (Debian 15.18-0+deb12u1) on x86_64-pc-linux-gnu": {version: "PostgreSQL 15.18", copies: 1},
+		"PostgreSQL 11.2-YB-2.20.1.0-b0 on x86_64-pc-linux-gnu":            {version: "PostgreSQL 11.2-YB-2.20.1.0-b0"},
+		"CockroachDB CCL v23.1.11 (x86_64-pc-linux-gnu)":                   {version: "CockroachDB CCL v23.1.11"},
+		"PostgreSQL 15.0 (PhantomDB)":                                      {version: phantomDB},
+	} {
+		answers := map[string]string{"select version()": version, copiesQuery: "1"}
+		want.settings = map[string]string{}
+		require.Equal(t, want, describeServer(func(sql string) string { return answers[sql] }, false))
+	}
+}
+
+func TestComparisonTellsWhatIsMissing(t *testing.T) {
+	v := compared(t)
+	require.Equal(t, cli.StatusOK, v.status())
+	v.all[0].capacityRuns = []*loadtest.Result{{}}
+	v.all[0].capacityRuns[0].Errors.Add(errors.New("refused"))
+	for _, r := range v.all[0].runs[1] {
+		r.Errors.Add(errors.New("refused"))
+		r.Invalid = "the generator was late"
+	}
+	require.Contains(t, v.table().Ratios, "one: failed: 3 x refused")
+	require.Equal(t, cli.StatusMissing, v.status())
+}
+
 // Each server is first in some round, and rates are round numbers below what the fastest can do.
 func TestTurnsOfServers(t *testing.T) {
 	v := compared(t)
 	var order []string
-	require.NoError(t, v.turns(t.Context(), func(_ int, x *contender) { order = append(order, x.name) }))
+	require.NoError(t, v.turns(t.Context(), func(_ int, x *contender) error { order = append(order, x.name); return nil }))
 	require.Equal(t, []string{"one", "<two>", "<two>", "one"}, order)
 	require.Equal(t, []float64{90, 270, 450, 630, 810}, v.chooseRates())
+	v.all[1].capacities = []float64{100}
+	require.Equal(t, []float64{30, 70, 90, 270, 450, 630, 810}, v.chooseRates(), "a slow server has a curve too")
 	ctx, cancel := context.WithCancel(t.Context())
-	require.ErrorIs(t, v.turns(ctx, func(int, *contender) { cancel() }), context.Canceled)
+	require.ErrorIs(t, v.turns(ctx, func(int, *contender) error { cancel(); return nil }), context.Canceled)
 }
 
 func TestServersOfArguments(t *testing.T) {

@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -45,25 +47,44 @@ func (v *comparison) row(name string, cell func(*contender) string) versusRow {
 	return r
 }
 
+// facts returns what decides whether the comparison is fair.
+func (v *comparison) facts() []versusRow {
+	settings := map[string]string{}
+	for _, x := range v.all {
+		maps.Copy(settings, x.server.settings)
+	}
+	rows := []versusRow{v.row("version", func(x *contender) string { return x.server.version })}
+	for _, name := range append(slices.Sorted(maps.Keys(settings)), "copies") {
+		rows = append(rows, v.row(name, func(x *contender) string { return x.setting(name) }))
+	}
+	if v.relay != nil {
+		rows = append(rows, v.row("reached through", func(x *contender) string {
+			if x.relayed {
+				return "relay"
+			}
+			return "adapter"
+		}))
+	}
+	return rows
+}
+
+// setting returns a setting of the server, or its number of copies, for the table.
+func (x *contender) setting(name string) string {
+	value := x.server.settings[name]
+	if name == "copies" && x.server.copies > 0 {
+		value = fmt.Sprint(x.server.copies)
+	}
+	if slices.Contains(x.assumed, name) {
+		value += " (assumed)"
+	}
+	return cmp.Or(value, "not known")
+}
+
 func (v *comparison) table() versusTable {
-	var t versusTable
-	settings := map[string]bool{}
+	t := versusTable{Facts: v.facts()}
 	for _, x := range v.all {
 		t.Servers = append(t.Servers, x.name)
-		for name := range x.server.settings {
-			settings[name] = true
-		}
 	}
-	t.Facts = append(t.Facts, v.row("version", func(x *contender) string { return x.server.version }))
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		t.Facts = append(t.Facts, v.row(name, func(x *contender) string { return x.server.settings[name] }))
-	}
-	t.Facts = append(t.Facts, v.row("copies", func(x *contender) string {
-		if x.copies == 0 {
-			return "not known"
-		}
-		return fmt.Sprint(x.copies)
-	}))
 	t.Figures = append(t.Figures, v.row("all it can do", func(x *contender) string { return perSecond(x.median()) }))
 	for i, rate := range v.rates {
 		for _, q := range []struct {
@@ -73,7 +94,7 @@ func (v *comparison) table() versusTable {
 			t.Figures = append(t.Figures, v.row(q.name+" at "+perSecond(rate), func(x *contender) string { return x.cell(i, q.q) }))
 		}
 	}
-	t.Ratios = append(v.ratios(), v.invalid()...)
+	t.Ratios = slices.Concat(v.ratios(), v.invalid(), v.failures())
 	for _, x := range v.all {
 		for _, check := range x.plan.checks {
 			if check.wrong != "" {
@@ -114,11 +135,25 @@ func (v *comparison) invalid() (all []string) {
 	return all
 }
 
+// failures counts the failed transactions of each server by error. No latency has them.
+func (v *comparison) failures() (all []string) {
+	for _, x := range v.all {
+		var counts errorkinds.Counts
+		for _, r := range append(slices.Concat(x.runs...), x.capacityRuns...) {
+			counts.Merge(r.Errors)
+		}
+		if len(counts) > 0 {
+			all = append(all, fmt.Sprintf("%s: failed: %v", x.name, counts))
+		}
+	}
+	return all
+}
+
 // ratios compares each server with the first one, if both have the same guarantees.
 func (v *comparison) ratios() (all []string) {
 	first := v.all[0]
 	for _, x := range v.all[1:] {
-		if why := difference(first, x); why != "" {
+		if why := difference(first.server, x.server); why != "" {
 			all = append(all, fmt.Sprintf("no ratio of %s to %s: %s", x.name, first.name, why))
 			continue
 		}
@@ -130,22 +165,6 @@ func (v *comparison) ratios() (all []string) {
 		all = append(all, fmt.Sprintf("%s does %.3g times the transactions of %s (%.3g to %.3g by round)", x.name, measure.Median(shares), first.name, shares[0], shares[len(shares)-1]))
 	}
 	return all
-}
-
-// difference returns the difference between the guarantees of two servers, "" if there is none.
-func difference(a, b *contender) string {
-	if a.copies == 0 || b.copies == 0 {
-		return "how many copies a commit waits for is not known"
-	}
-	if a.copies != b.copies {
-		return fmt.Sprintf("a commit waits for %d and %d copies", b.copies, a.copies)
-	}
-	for _, name := range []string{"fsync", "synchronous_commit", "default_transaction_isolation"} {
-		if was, is := a.server.settings[name], b.server.settings[name]; was != is {
-			return fmt.Sprintf("%s is %q and %q", name, is, was)
-		}
-	}
-	return ""
 }
 
 // write prints the table, and writes the files that the user asked for.
@@ -194,22 +213,19 @@ func (v *comparison) text(w io.Writer) {
 	beginText(w)
 	_ = measure.WriteUnits(w)
 	for _, x := range v.all {
-		name := func(load string) string {
-			s := &summary{plan: x.plan}
-			return fmt.Sprintf("%s/server=%s", strings.TrimSuffix(s.caseOf(measurement{load: load}), "/load="+load), strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
-		}
-		for _, rate := range x.capacities {
-			fmt.Fprintf(w, "%s/load=max\t1\t%.5g ops/s\n", name("max"), rate)
+		name := (&summary{plan: x.plan}).caseName("server=" + strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
+		for _, r := range x.capacityRuns {
+			writeResultLines(w, name+"/load=max", r)
 		}
 		for i, rate := range v.rates {
 			for _, r := range x.runs[i] {
 				if r.Invalid == "" {
-					line(w, fmt.Sprintf("%s/rate=%g", name("max"), rate), r, r.Latency, r.Errors.Total())
+					writeResultLines(w, fmt.Sprintf("%s/rate=%g", name, rate), r)
 				}
 			}
 		}
 	}
-	endText(w, v.status() == cli.StatusOK)
+	endText(w, v.status() != cli.StatusMiss)
 }
 
 func (v *comparison) status() int {
@@ -217,6 +233,13 @@ func (v *comparison) status() int {
 		for _, check := range x.plan.checks {
 			if check.wrong != "" {
 				return cli.StatusMiss
+			}
+		}
+	}
+	for _, x := range v.all {
+		for i, runs := range x.runs {
+			if _, ok := x.latency(i, 0.5); !ok && len(runs) > 0 {
+				return cli.StatusMissing
 			}
 		}
 	}

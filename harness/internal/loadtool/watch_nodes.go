@@ -19,6 +19,7 @@ const (
 	electionsMetric   = "phantomdb_elections_won_total"
 	flushesMetric     = "phantomdb_flushes_total"
 	compactionsMetric = "phantomdb_compactions_total"
+	gcMetric          = "phantomdb_gc_cpu_seconds_total"
 	userMetric        = "phantomdb_cpu_user_seconds_total"
 	systemMetric      = "phantomdb_cpu_system_seconds_total"
 	writtenMetric     = "phantomdb_os_write_bytes_total"
@@ -116,8 +117,9 @@ func (w *watcher) noteNodes(at time.Time, answers []map[string]float64) {
 		}
 		total.cpu += n.grown(userMetric) + n.grown(systemMetric)
 		total.written += n.grown(writtenMetric)
-		w.markWork(n, flushesMetric, "flushes")
-		w.markWork(n, compactionsMetric, "compacts")
+		w.markWork(n, "flushes", n.grown(flushesMetric) > 0)
+		w.markWork(n, "compacts", n.grown(compactionsMetric) > 0)
+		w.markWork(n, "collects garbage", n.grown(gcMetric) >= heavyGCSeconds)
 		n.last = n.now
 	}
 	w.used = append(w.used, total)
@@ -142,10 +144,13 @@ func (n *watchedNode) grown(metric string) float64 {
 	return now - before
 }
 
-// markWork shows a mark while a counter of background work grows every second.
-func (w *watcher) markWork(n *watchedNode, metric, what string) {
+// heavyGCSeconds is the processor time in a second from which Go's garbage collector gets a mark. Under load it runs in every second.
+const heavyGCSeconds = 0.1
+
+// markWork shows a mark while a node is busy with background work.
+func (w *watcher) markWork(n *watchedNode, what string, isBusy bool) {
 	end := n.working[what]
-	switch isBusy := n.grown(metric) > 0; {
+	switch {
 	case isBusy && end == nil:
 		if n.working == nil {
 			n.working = map[string]func(){}

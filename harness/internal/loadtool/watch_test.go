@@ -167,6 +167,16 @@ func TestNodesOnThePage(t *testing.T) {
 	})
 }
 
+func TestOnlyHeavyGarbageCollectionIsMarked(t *testing.T) {
+	p := &plan{page: "page.html", cluster: twoNodes{}}
+	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
+	p.watcher.noteNodes(time.Now(), []map[string]float64{{gcMetric: 1}, {gcMetric: 1}})
+	p.watcher.noteNodes(time.Now(), []map[string]float64{{gcMetric: 1.01}, {gcMetric: 1.3}})
+	marks := shown(t, p).Marks
+	require.Len(t, marks, 1)
+	require.Equal(t, "node 2 collects garbage", marks[0].Text)
+}
+
 // A node that stands still does not hold up the others.
 func TestNodeWithoutAnAnswer(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, leadsMetric+" 3\n") }))

@@ -14,13 +14,14 @@ import (
 )
 
 // The tables of a workload are noted in a table, with what they were made of. They count when all is there: a load that was
-// interrupted goes on with the first table that is empty, since each is filled by one COPY.
+// interrupted goes on with the first table that is empty, since each is filled by one COPY. All statements are simple queries by primary
+// key, which the adapters of other systems can run too.
 const (
 	noteTable = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
-	readNote  = `select scale, seed, filled from phantom_workload where name = $1`
-	beginNote = `insert into phantom_workload (name, scale, seed, filled) values ($1, $2, $3, false)`
-	endNote   = `update phantom_workload set filled = true where name = $1`
-	dropNote  = `delete from phantom_workload where name = $1`
+	readNote  = `select scale, seed, filled from phantom_workload where name = %s`
+	beginNote = `insert into phantom_workload (name, scale, seed, filled) values (%s, %s, %s, false)`
+	endNote   = `update phantom_workload set filled = true where name = %s`
+	dropNote  = `delete from phantom_workload where name = %s`
 )
 
 // A Filler makes the tables of a workload.
@@ -41,23 +42,23 @@ func (f *Filler) Fill(ctx context.Context) error {
 		return err
 	}
 	name, scale, seed := f.Name, fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))
-	r := f.Conn.ExecParams(ctx, readNote, [][]byte{[]byte(name)}, nil, nil, nil).Read()
-	if r.Err != nil {
-		return r.Err
+	results, err := f.Conn.Exec(ctx, fmt.Sprintf(readNote, f.quotedName())).ReadAll()
+	if err != nil {
+		return err
 	}
-	if len(r.Rows) == 1 {
-		row := r.Rows[0]
+	if len(results) == 1 && len(results[0].Rows) == 1 {
+		row := results[0].Rows[0]
 		if string(row[0]) != scale || string(row[1]) != seed {
 			return fmt.Errorf("the tables of %s are there with -s %s --random-seed %s: use these, or remove the tables with --drop", name, row[0], row[1])
 		}
-		if string(row[2]) == "t" {
+		if filled := string(row[2]); filled == "t" || filled == "1" { // MariaDB's booleans are numbers
 			return nil
 		}
 	} else {
 		if err := f.run(ctx, f.Setup); err != nil {
 			return err
 		}
-		if err := f.ask(ctx, beginNote, name, scale, seed); err != nil {
+		if err := f.ask(ctx, fmt.Sprintf(beginNote, f.quotedName(), scale, seed)); err != nil {
 			return err
 		}
 	}
@@ -69,7 +70,7 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.run(ctx, f.Finish); err != nil {
 		return err
 	}
-	return f.ask(ctx, endNote, name)
+	return f.ask(ctx, fmt.Sprintf(endNote, f.quotedName()))
 }
 
 // Drop removes the tables.
@@ -82,19 +83,12 @@ func (f *Filler) Drop(ctx context.Context) error {
 	if err := f.ask(ctx, noteTable); err != nil {
 		return err
 	}
-	return f.ask(ctx, dropNote, f.Name)
+	return f.ask(ctx, fmt.Sprintf(dropNote, f.quotedName()))
 }
 
-func (f *Filler) ask(ctx context.Context, sql string, args ...string) error {
-	if len(args) == 0 {
-		return f.Conn.Exec(ctx, sql).Close()
-	}
-	var params [][]byte
-	for _, a := range args {
-		params = append(params, []byte(a))
-	}
-	return f.Conn.ExecParams(ctx, sql, params, nil, nil, nil).Read().Err
-}
+func (f *Filler) quotedName() string { return "'" + strings.ReplaceAll(f.Name, "'", "''") + "'" }
+
+func (f *Filler) ask(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
 
 func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
 	if s == nil {
@@ -104,8 +98,8 @@ func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
 }
 
 func (f *Filler) fillTable(ctx context.Context, t Table) error {
-	rows, err := f.Conn.Exec(ctx, "select 1 from "+t.Name+" limit 1").ReadAll()
-	if err != nil || len(rows[0].Rows) > 0 {
+	rows, err := f.Conn.Exec(ctx, "select * from "+t.Name+" limit 1").ReadAll()
+	if err != nil || len(rows) > 0 && len(rows[0].Rows) > 0 {
 		return err
 	}
 	count, err := f.Client.Evaluate(t.Count)

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"strconv"
+	"strings"
+)
+
+// An operation is a statement that a key-value store can run:
+//
+//	create table [if not exists] t (k type primary key, c type, ...)
+//	drop table [if exists] t
+//	select *|c, ... from t where k = v
+//	select *|c, ... from t [where k >= v order by k] limit n
+//	select count(*) [as name] from t
+//	insert into t [(c, ...)] values (v, ...) [on conflict (k) do nothing]
+//	update t set c = v, ... where k = v
+//	delete from t where k = v
+//
+// Values are literals. They are stored as text, whatever the type of their column.
+type operation struct {
+	verb, table string
+	columns     []string // none: all of the table
+	values      row
+	keyColumn   string // that the statement takes for the primary key
+	key         string
+	isRange     bool   // from key on
+	limit       int    // of a scan; -1 for one row by its key
+	countAs     string // the name of the column count(*); "" for other queries
+	textKey     bool
+	lenient     bool // IF EXISTS, IF NOT EXISTS or ON CONFLICT DO NOTHING
+}
+
+// A parser consumes the tokens of a statement. After the first mismatch its results are meaningless.
+type parser struct {
+	rest   statement
+	failed bool
+	op     operation
+}
+
+func parseOperation(s statement) (*operation, error) {
+	p := &parser{rest: s, op: operation{verb: s[0].name(), limit: -1}}
+	switch {
+	case p.accept("create", "table"):
+		p.parseCreate()
+	case p.accept("drop", "table"):
+		p.op.lenient = p.accept("if", "exists")
+		p.op.table = p.identifier()
+	case p.accept("select"):
+		p.parseSelect()
+	case p.accept("insert", "into"):
+		p.parseInsert()
+	case p.accept("update"):
+		p.parseUpdate()
+	case p.accept("delete", "from"):
+		p.op.table = p.identifier()
+		p.parseKeyCondition()
+	}
+	if p.failed || len(p.rest) > 0 {
+		return nil, errorf(featureNotSupported, "a key-value store runs single statements by primary key, as those of ycsb, not: %.100s", s)
+	}
+	return &p.op, nil
+}
+
+func (p *parser) parseCreate() {
+	p.op.lenient = p.accept("if", "not", "exists")
+	p.op.table = p.identifier()
+	p.expect("(")
+	for more := true; more; more = p.accept(",") {
+		column, columnType := p.identifier(), p.identifier()
+		if p.accept("(") { // a length
+			p.literal()
+			p.expect(")")
+		}
+		p.accept("not", "null")
+		if p.accept("primary", "key") {
+			p.op.keyColumn, p.op.textKey = column, columnType == "text" || columnType == "varchar"
+		}
+		p.op.columns = append(p.op.columns, column)
+	}
+	p.expect(")")
+	p.failed = p.failed || p.op.keyColumn == ""
+}
+
+func (p *parser) parseSelect() {
+	if p.accept("count", "(", "*", ")") {
+		if p.op.countAs = "count"; p.accept("as") {
+			p.op.countAs = p.identifier()
+		}
+	} else if !p.accept("*") {
+		p.op.columns = p.identifiers()
+	}
+	p.expect("from")
+	p.op.table = p.identifier()
+	switch {
+	case p.op.countAs != "":
+	case p.rest.index("limit") < 0:
+		p.parseKeyCondition()
+	default:
+		p.parseRange()
+	}
+}
+
+func (p *parser) parseRange() {
+	if p.op.isRange = p.accept("where"); p.op.isRange {
+		p.op.keyColumn = p.identifier()
+		p.expect(">", "=")
+		p.op.key = p.keyLiteral()
+		p.expect("order", "by", p.op.keyColumn)
+	}
+	p.expect("limit")
+	n, err := strconv.ParseUint(string(p.literal()), 10, 31)
+	p.op.limit, p.failed = int(n), p.failed || err != nil
+}
+
+func (p *parser) parseInsert() {
+	p.op.table = p.identifier()
+	if p.accept("(") {
+		p.op.columns = p.identifiers()
+		p.expect(")")
+	}
+	p.expect("values", "(")
+	for more := true; more; more = p.accept(",") {
+		p.op.values = append(p.op.values, p.literal())
+	}
+	p.expect(")")
+	if p.op.lenient = p.accept("on", "conflict", "("); p.op.lenient {
+		p.op.keyColumn = p.identifier()
+		p.expect(")", "do", "nothing")
+	}
+}
+
+func (p *parser) parseUpdate() {
+	p.op.table = p.identifier()
+	p.expect("set")
+	for more := true; more; more = p.accept(",") {
+		p.op.columns = append(p.op.columns, p.identifier())
+		p.expect("=")
+		p.op.values = append(p.op.values, p.literal())
+	}
+	p.parseKeyCondition()
+}
+
+func (p *parser) parseKeyCondition() {
+	p.expect("where")
+	p.op.keyColumn = p.identifier()
+	p.expect("=")
+	p.op.key = p.keyLiteral()
+}
+
+// accept consumes the words if they are next.
+func (p *parser) accept(words ...string) bool {
+	ok := p.rest.hasPrefix(words...)
+	if ok {
+		p.rest = p.rest[len(words):]
+	}
+	return ok
+}
+
+func (p *parser) expect(words ...string) { p.failed = !p.accept(words...) || p.failed }
+
+func (p *parser) next() token {
+	if len(p.rest) == 0 {
+		p.failed = true
+		return token{text: ";"}
+	}
+	t := p.rest[0]
+	p.rest = p.rest[1:]
+	return t
+}
+
+// identifier returns a name without quotes. Such a name has no character that separates the parts of a key.
+func (p *parser) identifier() string {
+	t := p.next()
+	p.failed = p.failed || !isWordByte(t.text[0]) || isDigit(t.text[0])
+	return t.name()
+}
+
+func (p *parser) identifiers() (names []string) {
+	for more := true; more; more = p.accept(",") {
+		names = append(names, p.identifier())
+	}
+	return names
+}
+
+// literal returns a constant as text, nil for NULL.
+func (p *parser) literal() []byte {
+	sign := ""
+	if p.accept("-") {
+		sign = "-"
+	}
+	switch t := p.next(); {
+	case isDigit(t.text[0]):
+		return []byte(sign + t.text)
+	case sign != "":
+	case t.text[0] == '\'':
+		return []byte(t.unquote())
+	case t.is("true"), t.is("false"):
+		return []byte(strings.ToLower(t.text[:1]))
+	case t.is("null"):
+		return nil
+	}
+	p.failed = true
+	return nil
+}
+
+func (p *parser) keyLiteral() string {
+	key := p.literal()
+	p.failed = p.failed || key == nil
+	return string(key)
+}

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+)
+
+// A redisStore keeps a record in a hash, and the keys of a table in a sorted set for scans, as YCSB's own client does. Scripts make
+// operations on both atomic. They use keys that they are not given, so Redis Cluster is not supported.
+type redisStore struct{ client *redis.Client }
+
+func connectRedis(_ context.Context, address string) (database, error) {
+	options, err := redis.ParseURL(address)
+	if err != nil { // it would quote the password
+		return nil, errors.New("expected an address such as redis://user:password@db1:6379/0")
+	}
+	return openRedis(options), nil
+}
+
+func openRedis(options *redis.Options) database {
+	logging.Disable()                                              // clients get the errors
+	options.MaxRetries, options.ReadTimeout = -1, -1               // phantom retries, and has its own timeout
+	options.PoolSize, options.ContextTimeoutEnabled = 10_000, true // a connection for each client that phantom can have
+	options.Protocol, options.DisableIdentity = 2, true            // the replies of scripts are flat lists
+	return &keyValueDB{store: redisStore{redis.NewClient(options)}}
+}
+
+func startRedis(ctx context.Context, box *sandbox) (database, error) {
+	program, err := findProgram("redis-server", "redis-server")
+	if err != nil {
+		return nil, err
+	}
+	socket := filepath.Join(box.sockets, "redis")
+	args := []string{"--port", "0", "--unixsocket", socket, "--dir", box.data, "--save", "", "--appendonly", "yes", "--appendfsync", "always"}
+	return box.start(ctx, program, args, func(context.Context) (database, error) {
+		return openRedis(&redis.Options{Network: "unix", Addr: socket}), nil
+	})
+}
+
+func (s redisStore) close() { _ = s.client.Close() }
+
+// describe reports one copy: a write does not wait for replicas.
+func (s redisStore) describe(ctx context.Context) (serverInfo, error) {
+	server := s.client.InfoMap(ctx, "server")
+	if server.Err() != nil {
+		return serverInfo{}, server.Err()
+	}
+	info := serverInfo{version: "Redis " + server.Item("Server", "redis_version"), copies: 1, cache: "all data"}
+	config, err := s.client.ConfigGet(ctx, "*append*").Result()
+	switch {
+	case err != nil: // hosted servers refuse CONFIG
+	case config["appendonly"] == "yes" && config["appendfsync"] == "always" && config["no-appendfsync-on-rewrite"] != "yes":
+		info.fsync = "on"
+	default:
+		info.fsync = "off"
+	}
+	return info, nil
+}
+
+// redisKeys returns the keys of a record's hash and of its table's sorted set.
+func redisKeys(table, key string) []string {
+	return []string{keyPrefix + table + "/" + key, keyPrefix + table}
+}
+
+// appendFields appends the names and values of a record in turns.
+func appendFields(args []any, r record) []any {
+	for name, value := range r {
+		args = append(args, name, value)
+	}
+	return args
+}
+
+var (
+	insertScript = redis.NewScript(`
+		if redis.call('zadd', KEYS[2], 'nx', 0, ARGV[1]) == 0 then return 0 end
+		redis.call('hset', KEYS[1], unpack(ARGV, 2))
+		return 1`)
+	updateScript = redis.NewScript(`
+		if redis.call('exists', KEYS[1]) == 1 then redis.call('hset', KEYS[1], unpack(ARGV)) end
+		return 0`)
+	scanScript = redis.NewScript(`
+		local records = {}
+		for i, key in ipairs(redis.call('zrangebylex', KEYS[2], '[' .. ARGV[1], '+', 'limit', 0, ARGV[2])) do
+			records[i] = redis.call('hgetall', KEYS[1] .. key)
+		end
+		return records`)
+	// dropScript removes some records, and returns their number. All at once would block the server.
+	dropScript = redis.NewScript(`
+		local popped = redis.call('zpopmin', KEYS[2], 1000)
+		for i = 1, #popped, 2 do redis.call('del', KEYS[1] .. popped[i]) end
+		return #popped / 2`)
+)
+
+func (s redisStore) read(ctx context.Context, table, key string) (record, error) {
+	r, err := s.client.HGetAll(ctx, redisKeys(table, key)[0]).Result()
+	if len(r) == 0 {
+		return nil, err
+	}
+	return r, err
+}
+
+func (s redisStore) scan(ctx context.Context, table, from string, limit int) ([]record, error) {
+	hashes, err := scanScript.Run(ctx, s.client, redisKeys(table, ""), from, limit).Slice()
+	records := make([]record, len(hashes))
+	for i, hash := range hashes {
+		records[i] = record{}
+		for fields := hash.([]any); len(fields) > 1; fields = fields[2:] {
+			records[i][fields[0].(string)] = fields[1].(string)
+		}
+	}
+	return records, err
+}
+
+func (s redisStore) count(ctx context.Context, table string) (int64, error) {
+	return s.client.ZCard(ctx, redisKeys(table, "")[1]).Result()
+}
+
+func (s redisStore) insert(ctx context.Context, table, key string, r record) (bool, error) {
+	return insertScript.Run(ctx, s.client, redisKeys(table, key), appendFields([]any{key}, r)...).Bool()
+}
+
+func (s redisStore) update(ctx context.Context, table, key string, changes record) error {
+	return updateScript.Run(ctx, s.client, redisKeys(table, key)[:1], appendFields(nil, changes)...).Err()
+}
+
+func (s redisStore) remove(ctx context.Context, table, key string) error {
+	keys := redisKeys(table, key)
+	_, err := s.client.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		p.Del(ctx, keys[0])
+		p.ZRem(ctx, keys[1], key)
+		return nil
+	})
+	return err
+}
+
+func (s redisStore) load(ctx context.Context, table string, records map[string]record) error {
+	_, err := s.client.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		for key, r := range records {
+			keys := redisKeys(table, key)
+			p.HSet(ctx, keys[0], appendFields(nil, r)...)
+			p.ZAdd(ctx, keys[1], redis.Z{Member: key})
+		}
+		return nil
+	})
+	return err
+}
+
+func (s redisStore) drop(ctx context.Context, table string) error {
+	for {
+		if n, err := dropScript.Run(ctx, s.client, redisKeys(table, "")).Int(); err != nil || n == 0 {
+			return err
+		}
+	}
+}

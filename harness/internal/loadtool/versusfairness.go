@@ -1,0 +1,66 @@
+package loadtool
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An assumption is a guarantee that the user states for a server that does not report it (--assume).
+type assumption struct{ server, setting, value string }
+
+var assumptionForm = regexp.MustCompile(`^(\S+)\s+(\w+)=(\S.*)$`)
+
+// parseAssumption reads "crdb copies=3".
+func parseAssumption(text string) (assumption, error) {
+	m := assumptionForm.FindStringSubmatch(text)
+	if m == nil || m[2] != "copies" && !slices.Contains(guarantees, m[2]) {
+		return assumption{}, fmt.Errorf("expected a server and its copies, %s, such as 'crdb copies=3'", strings.Join(guarantees, ", "))
+	}
+	if n, _ := strconv.Atoi(m[3]); m[2] == "copies" && n < 1 {
+		return assumption{}, errors.New("expected 1 or more copies")
+	}
+	return assumption{m[1], m[2], m[3]}, nil
+}
+
+// assume fills in a guarantee. It does not overrule a server.
+func (x *contender) assume(a assumption) error {
+	known := x.server.settings[a.setting]
+	if a.setting == "copies" && x.server.copies > 0 {
+		known = strconv.Itoa(x.server.copies)
+	}
+	switch {
+	case known == a.value:
+		return nil
+	case known != "":
+		return fmt.Errorf("--assume %s=%s: the server reports %s", a.setting, a.value, known)
+	case a.setting == "copies":
+		x.server.copies, _ = strconv.Atoi(a.value)
+	default:
+		x.server.settings[a.setting] = a.value
+	}
+	x.assumed = append(x.assumed, a.setting)
+	return nil
+}
+
+// difference returns the difference between the guarantees of two servers, "" if there is none.
+func difference(a, b serverInfo) string {
+	if a.copies == 0 || b.copies == 0 {
+		return "how many copies a commit waits for is not known"
+	}
+	if a.copies != b.copies {
+		return fmt.Sprintf("a commit waits for %d and %d copies", b.copies, a.copies)
+	}
+	for _, name := range guarantees {
+		switch was, is := a.settings[name], b.settings[name]; {
+		case was != is:
+			return fmt.Sprintf("%s is %q and %q", name, is, was)
+		case is == "":
+			return name + " is not known"
+		}
+	}
+	return ""
+}
