@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 
 	"github.com/axiomhq/hyperloglog"
 	"github.com/cespare/xxhash/v2"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/row"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -38,12 +36,7 @@ type StatisticsCollector struct {
 	dense    bool
 	sample   sample
 
-	decoder *Decoder
-	keys    []string        // of rows that Add has collected
-	ends    []int           // of their values in data
-	data    strings.Builder // which makes one string for all of them
-	last    int             // its length the last time
-	batch   batch.Batch
+	decoder *BatchDecoder // nil before the first Add
 	hashes  []uint64
 	tags    []uint64
 	values  []value.Value
@@ -81,12 +74,10 @@ func newSketch(columns int, sparse bool) *hyperloglog.Sketch {
 
 // Add counts a stored row. It can return errors of earlier rows.
 func (c *StatisticsCollector) Add(key string, data []byte) error {
-	if len(c.keys) == 0 {
-		c.data.Grow(c.last + c.last/8)
+	if c.decoder == nil {
+		c.decoder = c.table.BatchDecoder()
 	}
-	_, _ = c.data.Write(data) // never fails
-	c.keys, c.ends = append(c.keys, key), append(c.ends, c.data.Len())
-	if len(c.keys) < batch.Size {
+	if c.decoder.Add(key, data) < batch.Size {
 		return nil
 	}
 	return c.flush()
@@ -94,36 +85,16 @@ func (c *StatisticsCollector) Add(key string, data []byte) error {
 
 // flush decodes and counts the rows that Add has collected.
 func (c *StatisticsCollector) flush() error {
-	if len(c.keys) == 0 {
+	if c.decoder == nil {
 		return nil
 	}
-	if c.decoder == nil {
-		all := make([]int, len(c.table.Columns))
-		for i := range all {
-			all[i] = i
-			c.batch.Columns = append(c.batch.Columns, new(batch.Vector))
-		}
-		c.decoder = c.table.Decoder(all)
+	b, _, err := c.decoder.Decode(func(e *LargeError, columns []*batch.Vector, row int) error {
+		return e.Whole(columns, row, largeValueHash)
+	})
+	if err == nil && b.Rows > 0 {
+		c.AddBatch(b)
 	}
-	data, from := c.data.String(), 0
-	c.last = len(data)
-	c.data.Reset()
-	c.batch.Rows = len(c.keys)
-	c.decoder.Begin(c.batch.Columns, len(c.keys))
-	for i, key := range c.keys {
-		err := c.decoder.Decode(key, data[from:c.ends[i]], c.batch.Columns, i)
-		var large *LargeError
-		if errors.As(err, &large) {
-			err = large.Whole(c.batch.Columns, i, largeValueHash)
-		}
-		if err != nil {
-			return sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, c.table.Name, err)
-		}
-		from = c.ends[i]
-	}
-	c.keys, c.ends = c.keys[:0], c.ends[:0]
-	c.AddBatch(&c.batch)
-	return nil
+	return err
 }
 
 // largeValueHash returns a text that represents a large value without reading it. Equal values usually have the

@@ -34,9 +34,7 @@ func (g *group) add(row []*batch.Vector, from hlc.Timestamp) {
 	for i, c := range g.columns {
 		c.AppendValue(row[i], 0)
 	}
-	if from > 0 {
-		g.validFrom, g.lastChange = append(g.validFrom, from), max(g.lastChange, from)
-	}
+	g.validFrom, g.lastChange = append(g.validFrom, from), max(g.lastChange, from)
 	if g.validTo != nil {
 		g.validTo = append(g.validTo, hlc.Max)
 	}
@@ -108,6 +106,8 @@ func newKeys(list []string) keys {
 		k.common = k.common[:len(k.common)-1]
 	}
 	var rest strings.Builder
+	rest.Grow(len(list) * (len(last) - len(k.common)))
+	k.ends = make([]uint32, 0, len(list))
 	for _, key := range list {
 		rest.WriteString(key[len(k.common):])
 		k.ends = append(k.ends, uint32(rest.Len()))

@@ -20,6 +20,7 @@ import (
 // A mirror has the columns of a table's rows in a key range.
 type mirror struct {
 	start, end string // keys
+	table      *catalog.Table
 	decoder    *catalog.Decoder
 	once       sync.Once
 	size       atomic.Int64 // estimated bytes
@@ -49,7 +50,7 @@ func newMirror(t *catalog.Table, start, end string) *mirror {
 	for i := range all {
 		all[i] = i
 	}
-	m := &mirror{start: start, end: end, decoder: t.Decoder(all), latest: map[string]int32{}, large: make([]bool, len(all))}
+	m := &mirror{start: start, end: end, table: t, decoder: t.Decoder(all), latest: map[string]int32{}, large: make([]bool, len(all))}
 	for range all {
 		m.scratch = append(m.scratch, new(batch.Vector))
 	}
@@ -117,27 +118,20 @@ var errUnread = errors.New("mirror: the rows were not read to the end")
 // readRows reads the existing rows. It needs no lock, because readers wait for ready.
 func (m *mirror) readRows(r *mvcc.Reader, room int64) (err error) {
 	defer func() { err = errors.Join(err, r.Close()) }()
-	var list []string
+	rows := m.table.BatchDecoder()
 	bad := r.Last(m.start, m.end, func(key string, v *mvcc.Version) bool {
 		// A deletion still counts for newest: the mirror cannot answer reads before it.
 		m.newest = max(m.newest, v.TS)
-		if v.Deleted {
+		if v.Deleted || rows.Add(key, v.Value) < batch.Size {
 			return true
 		}
-		if err = m.add(key, v.Value, 0); err != nil {
-			return false
-		}
-		if list = append(list, strings.Clone(key)); len(list) == batch.Size {
-			m.sealGroup(list)
-			list = list[:0]
-		}
-		if m.size.Load() > room {
+		if err = m.addSealedGroup(rows); err == nil && m.size.Load() > room {
 			err = errFull
 		}
 		return err == nil
 	})
-	if len(list) > 0 {
-		m.sealGroup(list)
+	if err == nil {
+		err = m.addSealedGroup(rows)
 	}
 	return errors.Join(err, bad)
 }
@@ -160,21 +154,34 @@ func (m *mirror) finishBuild(err error) {
 	m.pending = nil
 }
 
-// sealGroup seals the last group. list has the keys of its rows.
-func (m *mirror) sealGroup(list []string) {
-	k := newKeys(list)
-	m.built = append(m.built, k)
-	m.size.Add(k.bytes() + m.groups[len(m.groups)-1].seal())
+// addSealedGroup adds the rows that a decoder has collected, if any, as versions that are older than the mirror.
+func (m *mirror) addSealedGroup(rows *catalog.BatchDecoder) error {
+	b, list, err := rows.Decode(func(e *catalog.LargeError, _ []*batch.Vector, _ int) error {
+		m.noteLarge(e)
+		return nil
+	})
+	if err != nil || b.Rows == 0 {
+		return err
+	}
+	g, k := &group{rows: b.Rows, columns: b.Columns}, newKeys(list)
+	m.groups, m.built, m.liveRows = append(m.groups, g), append(m.built, k), m.liveRows+b.Rows
+	m.size.Add(k.bytes() + g.seal())
+	return nil
 }
 
-// add appends a version that is valid since the timestamp from, or since the mirror was built if from is 0.
+// noteLarge excludes the columns with large values from the mirror.
+func (m *mirror) noteLarge(e *catalog.LargeError) {
+	for _, c := range e.Places {
+		m.large[c] = true
+	}
+}
+
+// add appends a version that is valid since the timestamp from.
 func (m *mirror) add(key string, data []byte, from hlc.Timestamp) error {
 	m.decoder.Begin(m.scratch, 1)
 	err := m.decoder.Decode(key, string(data), m.scratch, 0)
 	if large := (*catalog.LargeError)(nil); errors.As(err, &large) {
-		for _, c := range large.Places {
-			m.large[c] = true
-		}
+		m.noteLarge(large)
 	} else if err != nil {
 		return err
 	}
@@ -382,15 +389,17 @@ func (r *scan) columnsOf(g *group) ([]*batch.Packed, []batch.Zone) {
 // rows but no shard.
 func Sealed(t *catalog.Table, rows iter.Seq2[string, []byte], size int, columns []int, skip func([]batch.Zone) bool) (func() (*batch.Batch, error), error) {
 	m := newMirror(t, "", "")
-	var list []string
+	decoder := t.BatchDecoder()
 	for key, data := range rows {
-		if err := m.add(key, data, 0); err != nil {
+		if decoder.Add(key, data) < size {
+			continue
+		}
+		if err := m.addSealedGroup(decoder); err != nil {
 			return nil, err
 		}
-		if list = append(list, key); len(list) == size {
-			m.sealGroup(list)
-			list = list[:0]
-		}
+	}
+	if err := m.addSealedGroup(decoder); err != nil {
+		return nil, err
 	}
 	return m.read(0, columns, skip, false), nil
 }

@@ -15,6 +15,10 @@ import (
 // tableBytes is the size from which on a staged file is finished.
 const tableBytes = 32 << 20
 
+// stagedBlockBytes is the size of the blocks of a staged file. Pebble's 4 KiB cost a scan a read and an allocation for every
+// hundred rows.
+const stagedBlockBytes = 16 << 10
+
 // stagedTables are SSTables with all rows of a store. Each also has a range deletion from its first key to
 // that of the next file, so that together they replace the store's rows when Pebble ingests them.
 type stagedTables struct {
@@ -48,7 +52,9 @@ func (e *Engine) createStagedTable() (name string, w *sstable.Writer, err error)
 	if err != nil {
 		return "", nil, err
 	}
-	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), e.options.MakeWriterOptions(0, e.db.TableFormat())), nil
+	o := e.options.MakeWriterOptions(0, e.db.TableFormat())
+	o.BlockSize = stagedBlockBytes
+	return name, sstable.NewWriter(objstorageprovider.NewFileWritable(f), o), nil
 }
 
 // createFile creates the next file.
