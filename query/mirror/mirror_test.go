@@ -73,15 +73,13 @@ func TestMirrorOfThePast(t *testing.T) {
 	for a := range int64(2_500) {
 		first = append(first, change(2*a))
 	}
-	var list []string
+	decoder := table.BatchDecoder()
 	for _, c := range first { // in the order of their keys
-		require.NoError(t, m.add(c.Key, c.Value, 0))
-		if list = append(list, c.Key); len(list) == batch.Size {
-			m.sealGroup(list)
-			list = nil
+		if decoder.Add(c.Key, c.Value) == batch.Size {
+			require.NoError(t, m.addSealedGroup(decoder))
 		}
 	}
-	m.sealGroup(list)
+	require.NoError(t, m.addSealedGroup(decoder))
 	m.earliest, m.ready = now, true
 	for range 6_000 {
 		now++
