@@ -125,6 +125,7 @@ func TestTabsThatReadNothing(t *testing.T) {
 func TestLongRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := livepage.New(about())
+		p.Begin(livepage.Fault, "crash")()
 		for i := range 4000 {
 			latency := time.Millisecond
 			if i == 2000 {
@@ -140,6 +141,7 @@ func TestLongRuns(t *testing.T) {
 		require.Less(t, len(e.Points), 1300)
 		require.InDelta(t, 3999, e.Points[len(e.Points)-1].At, 0)
 		require.Len(t, e.About.Marks, 500)
+		require.Equal(t, "crash", e.About.Marks[0].Text, "faults outlast the marks of the server")
 		peaks := 0
 		for i, x := range e.Points {
 			require.InDelta(t, 100, x.Done[0], 1e-9)

@@ -222,12 +222,16 @@ func (p *Page) AddCurve(name string, h *measure.Histogram) {
 	}
 }
 
-// addMark adds a mark. If there are too many, it replaces the oldest one that is not a phase.
+// addMark adds a mark. If there are too many, it replaces the oldest one of the server's own activity, which is most of them in a long
+// run. Only if there is none does a fault or an alert go.
 func (p *Page) addMark(m Mark) {
 	p.change(func(a *About) {
 		all := a.Marks
 		if len(all) == maxMarks {
-			oldest := max(0, slices.IndexFunc(all, func(m Mark) bool { return !isPhase(m) }))
+			oldest := slices.IndexFunc(all, func(m Mark) bool { return m.Kind == Work || m.Kind == Event })
+			if oldest < 0 {
+				oldest = max(0, slices.IndexFunc(all, func(m Mark) bool { return !isPhase(m) }))
+			}
 			all = slices.Concat(all[:oldest], all[oldest+1:])
 		}
 		a.Marks = append(all[:len(all):len(all)], m)

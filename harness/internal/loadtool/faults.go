@@ -74,6 +74,14 @@ func (r *faultRecorder) forget(from, to time.Duration) {
 	r.quietFrom, r.quietTo = from, to
 }
 
+// isQuiet reports whether no fault is near now.
+func (r *faultRecorder) isQuiet() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.clock.Now()
+	return r.quietFrom <= now && now < r.quietTo
+}
+
 // inject has the faults of a plan happen, at nodes that the seed decides.
 func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -143,9 +151,10 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 
 // measureWithFaults measures the phases while things happen.
 func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, faults *faultPlan, r *summary) {
-	witness := p.startWitness(ctx)
+	witness := p.newWitness(ctx)
 	target := &faultTarget{Cluster: p.cluster, plan: p}
 	recorder := &faultRecorder{target: target, own: target.own(), clock: measure.StartClock(), nodes: len(p.nodes), watcher: p.watcher}
+	witness.start(ctx, recorder.isQuiet)
 	w.Ended = recorder.add
 	w.MaxWait = p.timeout // long waits during a fault are what this measures
 	injecting, stop := context.WithCancel(ctx)

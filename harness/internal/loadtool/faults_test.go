@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
@@ -147,6 +150,29 @@ func TestFaultsOfPhases(t *testing.T) {
 		require.Equal(t, []string{"1m40s crash", "3m20s restart", "5m10s backup", "5m21s backup", "5m32s backup", "5m43s backup"}, begun)
 		require.Equal(t, []string{"backup"}, plan.left())
 		require.Equal(t, (163-70)+(260-170)+(360-280), len(r.outcomes), "what is due far from faults is not kept")
+	})
+}
+
+// The clients that check the history add no load far from faults.
+func TestHistoryClientsPauseBetweenFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &faultRecorder{target: &fakeTarget{began: time.Now()}, clock: measure.StartClock(), nodes: 3}
+		node, err := pgconn.ParseConfig("host=127.0.0.1 sslmode=disable")
+		require.NoError(t, err)
+		var tries [10]atomic.Int64 // by minute
+		node.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+			tries[r.clock.Now()/time.Minute].Add(1)
+			return nil, errors.New("no server")
+		}
+		w := &witness{plan: &plan{nodes: []*pgconn.Config{node}}}
+		w.start(t.Context(), r.isQuiet)
+		r.inject(t.Context(), &faultPlan{due: []dueFault{{fault.Crash, 2 * time.Minute}}, length: time.Hour}, 7)
+		time.Sleep(3 * time.Minute)
+		w.stop()
+		w.clients.Wait()
+		for minute, isNear := range []bool{false, true, true, true, false} {
+			require.Equal(t, isNear, tries[minute].Load() > 0, "minute %d", minute)
+		}
 	})
 }
 

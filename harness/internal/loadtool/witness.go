@@ -41,10 +41,9 @@ type testimony struct {
 	err          error
 }
 
-// startWitness has the clients begin.
-func (p *plan) startWitness(ctx context.Context) *witness {
+// newWitness creates the lists, and finds the isolation level.
+func (p *plan) newWitness(ctx context.Context) *witness {
 	w := &witness{plan: p}
-	ctx, w.stop = context.WithCancel(ctx)
 	conn, _, err := p.dial(ctx, 0)
 	if err != nil {
 		w.err = err
@@ -60,11 +59,20 @@ func (p *plan) startWitness(ctx context.Context) *witness {
 		return w
 	}
 	w.level = levelOf(string(all[0].Rows[0][0]))
-	for i := range witnessClients {
-		random := rand.New(rand.NewPCG(p.options.Seed, uint64(i)))
-		w.clients.Go(func() { w.work(ctx, i, random) })
-	}
 	return w
+}
+
+// start starts the clients. They pause while isQuiet reports that no fault is near: in a long run with few faults, they would be most of
+// the load and of the growth of the data.
+func (w *witness) start(ctx context.Context, isQuiet func() bool) {
+	ctx, w.stop = context.WithCancel(ctx)
+	if w.err != nil {
+		return
+	}
+	for i := range witnessClients {
+		random := rand.New(rand.NewPCG(w.plan.options.Seed, uint64(i)))
+		w.clients.Go(func() { w.work(ctx, i, random, isQuiet) })
+	}
 }
 
 // levelOf returns the guarantees of an isolation level by its PostgreSQL name.
@@ -81,9 +89,12 @@ func levelOf(name string) isolation.Level {
 }
 
 // work runs transactions on random nodes until ctx ends.
-func (w *witness) work(ctx context.Context, client int, random *rand.Rand) {
+func (w *witness) work(ctx context.Context, client int, random *rand.Rand, isQuiet func() bool) {
 	var conn *pgconn.PgConn
 	for pace.Sleep(ctx, witnessEvery) {
+		if isQuiet() {
+			continue
+		}
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // a client leaves a node that does not answer
 		if conn == nil || conn.IsClosed() {
 			conn, _, _ = w.plan.dial(short, random.IntN(len(w.plan.nodes))) // or it tries again
