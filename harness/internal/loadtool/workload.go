@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -56,9 +57,17 @@ func (p *plan) openWorkload(name, mixName string) error {
 	if p.mix, err = load.NewMix(kinds...); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	if err := cmp.Or(p.addPhasesAndLevels(w), p.addChecks(w)); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// addPhasesAndLevels adds the service levels of a workload, and its phases unless the user has asked for another load.
+func (p *plan) addPhasesAndLevels(w *workload.Workload) error {
 	phases, err := parsePhases(w.Phases)
 	if err != nil {
-		return fmt.Errorf("%s: [phases]: %w", name, err)
+		return fmt.Errorf("[phases]: %w", err)
 	}
 	if p.rateText == "" && len(p.phases) == 0 {
 		p.phases = phases
@@ -69,16 +78,21 @@ func (p *plan) openWorkload(name, mixName string) error {
 			err = fmt.Errorf("%s: there is no phase %s", text, l.phase)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: [levels]: %w", name, err)
+			return fmt.Errorf("[levels]: %w", err)
 		}
 		if l.phase == "" || hasPhase(p.phases, l.phase) { // else the user asked for another load
 			p.levels = append(p.levels, l)
 		}
 	}
+	return nil
+}
+
+// addChecks adds the checks of a workload that apply to the mix.
+func (p *plan) addChecks(w *workload.Workload) error {
 	for _, text := range w.Checks {
 		check, err := parseCheck(text)
 		if err != nil {
-			return fmt.Errorf("%s: [checks]: %w", name, err)
+			return fmt.Errorf("[checks]: %w", err)
 		}
 		if check.isAbout(p) {
 			p.checks = append(p.checks, check)

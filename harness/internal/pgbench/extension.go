@@ -95,41 +95,11 @@ func (c *Client) extend(s *step, next int) (int, error) {
 	case setText:
 		c.setText(s.variable, s.text.fill(c, (*variable).asText))
 	case setLetters:
-		least, err := c.integer(s.expression)
-		if err != nil {
-			return next, err
-		}
-		most, err := c.integer(s.most)
-		if err != nil {
-			return next, err
-		}
-		if least < 0 || most < least || most > maxLetters {
-			return next, fmt.Errorf("%d to %d letters: expected 0 to %d", least, most, maxLetters)
-		}
-		c.setText(s.variable, c.letters(int(c.rand.uniform(least, most))))
+		return next, c.setRandomLetters(s)
 	case setPick:
-		i, err := c.integer(s.expression)
-		if err != nil {
-			return next, err
-		}
-		if i < 0 || i >= int64(len(s.choices)) {
-			return next, fmt.Errorf("word %d: expected 0 to %d", i, len(s.choices)-1)
-		}
-		c.setText(s.variable, s.choices[i])
+		return next, c.setChoice(s)
 	case setDate, setTime:
-		n, err := c.integer(s.expression)
-		if err != nil {
-			return next, err
-		}
-		seconds, layout := n, time.DateTime+"+00"
-		if s.action == setDate {
-			n = max(min(n, maxSeconds), -maxSeconds)
-			seconds, layout = n*24*60*60, time.DateOnly
-		}
-		if seconds < -maxSeconds || seconds > maxSeconds {
-			return next, fmt.Errorf("%d is too far from 1970", n)
-		}
-		c.setText(s.variable, time.Unix(seconds, 0).UTC().Format(layout))
+		return next, c.setTimestamp(s)
 	case repeat:
 		times, err := c.integer(s.expression)
 		if err != nil || times < 1 {
@@ -152,6 +122,54 @@ func (c *Client) extend(s *step, next int) (int, error) {
 		c.emit(s.text)
 	}
 	return next, nil
+}
+
+// setRandomLetters runs \letters.
+func (c *Client) setRandomLetters(s *step) error {
+	least, err := c.integer(s.expression)
+	if err != nil {
+		return err
+	}
+	most, err := c.integer(s.most)
+	if err != nil {
+		return err
+	}
+	if least < 0 || most < least || most > maxLetters {
+		return fmt.Errorf("%d to %d letters: expected 0 to %d", least, most, maxLetters)
+	}
+	c.setText(s.variable, c.letters(int(c.rand.uniform(least, most))))
+	return nil
+}
+
+// setChoice runs \pick.
+func (c *Client) setChoice(s *step) error {
+	i, err := c.integer(s.expression)
+	if err != nil {
+		return err
+	}
+	if i < 0 || i >= int64(len(s.choices)) {
+		return fmt.Errorf("word %d: expected 0 to %d", i, len(s.choices)-1)
+	}
+	c.setText(s.variable, s.choices[i])
+	return nil
+}
+
+// setTimestamp runs \date and \time.
+func (c *Client) setTimestamp(s *step) error {
+	n, err := c.integer(s.expression)
+	if err != nil {
+		return err
+	}
+	seconds, layout := n, time.DateTime+"+00"
+	if s.action == setDate {
+		n = max(min(n, maxSeconds), -maxSeconds)
+		seconds, layout = n*24*60*60, time.DateOnly
+	}
+	if seconds < -maxSeconds || seconds > maxSeconds {
+		return fmt.Errorf("%d is too far from 1970", n)
+	}
+	c.setText(s.variable, time.Unix(seconds, 0).UTC().Format(layout))
+	return nil
 }
 
 // maxLetters bounds a random text, and maxSeconds how far dates are from 1970: their years have four digits.
