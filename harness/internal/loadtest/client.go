@@ -11,36 +11,36 @@ import (
 // A client runs one operation at a time.
 type client struct {
 	*run
-	id     int
-	random *rand.Rand
-	queue  *queue
-	free   time.Duration // since when it does nothing
+	id        int
+	random    *rand.Rand
+	queue     *queue
+	idleSince time.Duration // since when it does nothing
 
-	part      *part // the phase of its current operations, to which the recorders belong
+	phase     *phaseState // the phase of its current operations, to which the recorders belong
 	recorders []*measure.Recorder
 	lag       *measure.Recorder
 }
 
 func (r *run) newClient(id int, q *queue) *client {
 	c := &client{run: r, id: id, random: rand.New(rand.NewPCG(r.Seed, uint64(id))), queue: q}
-	c.record(r.now)
+	c.switchPhase(r.current)
 	return c
 }
 
-// record has the client record the operations of a phase.
-func (c *client) record(p *part) {
-	if c.part == p {
+// switchPhase has the client record the operations of a phase.
+func (c *client) switchPhase(p *phaseState) {
+	if c.phase == p {
 		return
 	}
 	c.flush()
-	c.part, c.lag, c.recorders = p, p.lag.Recorder(), nil
+	c.phase, c.lag, c.recorders = p, p.lag.Recorder(), nil
 	for _, pool := range p.kinds {
 		c.recorders = append(c.recorders, pool.Recorder())
 	}
 }
 
 func (c *client) flush() {
-	if c.part == nil {
+	if c.phase == nil {
 		return
 	}
 	c.lag.Flush()
@@ -49,17 +49,17 @@ func (c *client) flush() {
 	}
 }
 
-// loop runs operations in a closed loop.
-func (c *client) loop(ctx context.Context, length time.Duration) {
+// runClosedLoop runs operations in a closed loop.
+func (c *client) runClosedLoop(ctx context.Context, length time.Duration) {
 	defer c.flush()
 	for now := c.clock.Now(); now < length && ctx.Err() == nil; now = c.clock.Now() {
 		kind := c.Mix.Pick(c.random)
-		c.end(now, kind, c.Do(ctx, c.id, kind))
+		c.recordOperation(now, kind, c.Do(ctx, c.id, kind))
 	}
 }
 
-// serve does the operations that are due.
-func (c *client) serve(ctx context.Context) {
+// runOpenLoop does the operations that are due.
+func (c *client) runOpenLoop(ctx context.Context) {
 	defer c.flush()
 	for {
 		a, ok := c.queue.pop()
@@ -67,24 +67,24 @@ func (c *client) serve(ctx context.Context) {
 			return
 		}
 		c.waiting.Add(-1)
-		c.record(a.part)
+		c.switchPhase(a.phase)
 		// Of the delay since the due time, only the time in which no client was free is the system's. The rest is the generator's.
-		c.lag.Record(a.offered - a.due + c.clock.Now() - max(a.offered, c.free))
+		c.lag.Record(a.offered - a.due + c.clock.Now() - max(a.offered, c.idleSince))
 		if a.step != nil {
-			c.end(a.due, a.step.Kind, a.step.Do(ctx))
+			c.recordOperation(a.due, a.step.Kind, a.step.Do(ctx))
 		} else {
 			kind := c.Mix.Pick(c.random)
-			c.end(a.due, kind, c.Do(ctx, c.id, kind))
+			c.recordOperation(a.due, kind, c.Do(ctx, c.id, kind))
 		}
-		a.part.open.Add(-1)
-		c.free = c.clock.Now()
+		a.phase.pending.Add(-1)
+		c.idleSince = c.clock.Now()
 	}
 }
 
-// end records an operation that is over.
-func (c *client) end(due time.Duration, kind int, err error) {
+// recordOperation records an operation that is over.
+func (c *client) recordOperation(due time.Duration, kind int, err error) {
 	now := c.clock.Now()
-	c.part.last.Store(int64(now)) // clients end nearly in the order of their clocks
+	c.phase.lastEvent.Store(int64(now)) // clients end nearly in the order of their clocks
 	if c.Ended != nil {
 		c.Ended(due, now, err)
 	}
@@ -93,7 +93,7 @@ func (c *client) end(due time.Duration, kind int, err error) {
 		return
 	}
 	c.recorders[kind].Fail()
-	c.part.mu.Lock()
-	defer c.part.mu.Unlock()
-	c.part.errors.Add(err)
+	c.phase.mu.Lock()
+	defer c.phase.mu.Unlock()
+	c.phase.errors.Add(err)
 }

@@ -23,121 +23,121 @@ type Phase struct {
 // RunPhases runs consecutive phases without a pause: operations that are still queued at the end of a phase add to the load of the next.
 // Each phase that began has a result, with the operations that were due in it.
 func (w *Workload) RunPhases(ctx context.Context, phases ...Phase) []*Result {
-	r := w.start("a client")
-	r.enter(0)
+	r := w.newRun("a client")
+	r.beginPhase(0)
 	for id := range w.Clients {
 		c := r.newClient(id, r.queue)
-		r.clients.Go(func() { c.serve(ctx) })
+		r.clients.Go(func() { c.runOpenLoop(ctx) })
 	}
 	begin := time.Duration(0)
 	for i, phase := range phases {
 		if i > 0 {
-			r.enter(begin)
+			r.beginPhase(begin)
 		}
-		if !r.offer(ctx, phase, w.Seed+uint64(i)) {
+		if !r.generateArrivals(ctx, phase, w.Seed+uint64(i)) {
 			break
 		}
 		begin += phase.Length
 	}
-	r.drop(r.queue.close(ctx.Err() != nil || r.isTooLate))
+	r.countDropped(r.queue.close(ctx.Err() != nil || r.dropsQueued))
 	return r.finish()
 }
 
-// A part has the measurements of a phase.
-type part struct {
-	begin  time.Duration   // on the run's clock
-	kinds  []*measure.Pool // watched
-	lag    measure.Pool
-	result *Result      // of the generator until the run is over
-	open   atomic.Int64 // operations that are due and not over
-	last   atomic.Int64 // the time at which one was over, or the last was due
-	isOpen atomic.Bool  // more operations will be due
+// A phaseState has the measurements of a phase.
+type phaseState struct {
+	begin        time.Duration   // on the run's clock
+	kinds        []*measure.Pool // watched
+	lag          measure.Pool
+	result       *Result      // of the generator until the run is over
+	pending      atomic.Int64 // operations that are due and not over
+	lastEvent    atomic.Int64 // the time at which one was over, or the last was due
+	isGenerating atomic.Bool  // more operations will be due
 
 	// Of the goroutine that watches.
-	slices []Slice
-	cut    time.Duration // the end of the last slice
-	isTold bool          // no slice will follow
+	slices   []Slice
+	sliceEnd time.Duration // the end of the last slice
+	isFinal  bool          // no slice will follow
 
 	mu     sync.Mutex
 	errors errorkinds.Counts // guarded by mu
 }
 
-// enter begins a phase.
-func (r *run) enter(begin time.Duration) {
-	p := &part{begin: begin, cut: begin, result: &Result{}}
+// beginPhase begins a phase.
+func (r *run) beginPhase(begin time.Duration) {
+	p := &phaseState{begin: begin, sliceEnd: begin, result: &Result{}}
 	for range r.Mix.Len() {
 		pool := new(measure.Pool)
 		pool.Watch()
 		p.kinds = append(p.kinds, pool)
 	}
-	p.isOpen.Store(true)
-	if r.now == nil {
-		r.watching.Go(r.watch)
+	p.isGenerating.Store(true)
+	if r.current == nil {
+		r.slicer.Go(r.cutSlices)
 	} else {
-		r.now.isOpen.Store(false)
+		r.current.isGenerating.Store(false)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.parts, r.now = append(r.parts, p), p
+	r.phases, r.current = append(r.phases, p), p
 }
 
-// offer puts the operations of a phase on the queue when they are due. It returns false if the run ends.
-func (r *run) offer(ctx context.Context, phase Phase, seed uint64) bool {
-	p, waiter := r.now, pace.NewSharing(r.clock)
+// generateArrivals puts the operations of a phase on the queue when they are due. It returns false if the run ends.
+func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bool {
+	p, waiter := r.current, pace.NewSharing(r.clock)
 	next := phase.Schedule.Starts(phase.Length, seed)
-	for due := next(); due < phase.Length && pace.Sleep(ctx, p.begin+due-soon-r.clock.Now()); due = next() {
-		if !r.push(r.queue, arrival{due: p.begin + due, offered: waiter.Until(p.begin + due)}) {
+	for due := next(); due < phase.Length && pace.Sleep(ctx, p.begin+due-uninterruptibleWait-r.clock.Now()); due = next() {
+		if !r.enqueue(r.queue, arrival{due: p.begin + due, offered: waiter.Until(p.begin + due)}) {
 			return false
 		}
 	}
 	// What waits when the last operation is due is more than chance if it takes the clients long to do.
 	waiting, oldest := r.queue.waiting()
-	r.judgeBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
+	r.checkBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
 	return ctx.Err() == nil
 }
 
-// soon is how long before an operation is due the generator can no longer be interrupted.
-const soon = 10 * time.Millisecond
+// uninterruptibleWait is how long before an operation is due the generator can no longer be interrupted.
+const uninterruptibleWait = 10 * time.Millisecond
 
-// push puts an operation on a queue. It returns false if those before it have waited too long.
-func (r *run) push(q *queue, a arrival) bool {
-	result := r.now.result
-	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > cmp.Or(r.MaxWait, longestWait) {
+// enqueue puts an operation on a queue. It returns false if those before it have waited too long.
+func (r *run) enqueue(q *queue, a arrival) bool {
+	result := r.current.result
+	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > cmp.Or(r.MaxWait, defaultMaxWait) {
 		result.Overloaded = fmt.Sprintf("after %v an operation had waited %v for %s, and %d others with it",
-			a.offered.Round(time.Millisecond), (a.offered - oldest).Round(time.Millisecond), r.awaits, r.waiting.Load()-1)
-		r.isTooLate = true
+			a.offered.Round(time.Millisecond), (a.offered - oldest).Round(time.Millisecond), r.waitsFor, r.waiting.Load()-1)
+		r.dropsQueued = true
 		return false
 	}
-	a.part = r.now
-	a.part.open.Add(1)
-	a.part.last.Store(int64(a.offered))
+	a.phase = r.current
+	a.phase.pending.Add(1)
+	a.phase.lastEvent.Store(int64(a.offered))
 	result.Offered++
 	result.MaxWaiting = max(result.MaxWaiting, r.waiting.Add(1))
 	q.push(a)
 	return true
 }
 
-// longestWait for a client is that of a system which keeps up.
-const longestWait = 10 * time.Second
+// defaultMaxWait for a client is that of a system which keeps up.
+const defaultMaxWait = 10 * time.Second
 
-// judgeBacklog looks at the operations that wait at the end of a phase.
-func (r *run) judgeBacklog(waiting, clients int64, longest time.Duration) {
-	result := r.now.result
-	r.isTooLate = false
-	if waiting > clients && float64(waiting) > behindShare*float64(result.Offered) {
-		result.Overloaded = fmt.Sprintf("%d of %d operations waited for %s in the end, the oldest for %v", waiting, result.Offered, r.awaits, longest.Round(time.Millisecond))
-		r.isTooLate = longest > longestWait
+// checkBacklog looks at the operations that wait at the end of a phase.
+func (r *run) checkBacklog(waiting, clients int64, longest time.Duration) {
+	result := r.current.result
+	r.dropsQueued = false
+	if waiting > clients && float64(waiting) > maxBacklogShare*float64(result.Offered) {
+		result.Overloaded = fmt.Sprintf("%d of %d operations waited for %s in the end, the oldest for %v", waiting, result.Offered, r.waitsFor, longest.Round(time.Millisecond))
+		r.dropsQueued = longest > defaultMaxWait
 	}
 }
 
-// behindShare of all operations may still wait when the last is due.
-const behindShare = 0.05
+// maxBacklogShare of all operations may still wait when the last is due.
+const maxBacklogShare = 0.05
 
-// drop counts operations that no client will begin.
-func (r *run) drop(all []arrival) {
+// countDropped counts operations that no client will begin.
+func (r *run) countDropped(all []arrival) {
 	for _, a := range all {
-		a.part.result.Dropped++
-		a.part.open.Add(-1)
+		a.phase.result.Dropped++
+		a.phase.pending.Add(-1)
 		r.waiting.Add(-1)
 	}
 }

@@ -9,7 +9,7 @@ import (
 type arrival struct {
 	due     time.Duration // when it is meant to start
 	offered time.Duration // when the generator had it ready
-	part    *part
+	phase   *phaseState
 	step    *Step // of a recorded session; nil: the client chooses a random operation
 }
 

@@ -42,11 +42,11 @@ func (w *Workload) Run(ctx context.Context, s load.Schedule, length time.Duratio
 	if s != nil {
 		return w.RunPhases(ctx, Phase{s, length})[0]
 	}
-	r := w.start("")
-	r.enter(0)
+	r := w.newRun("")
+	r.beginPhase(0)
 	for id := range w.Clients {
 		c := r.newClient(id, nil)
-		r.clients.Go(func() { c.loop(ctx, length) })
+		r.clients.Go(func() { c.runClosedLoop(ctx, length) })
 	}
 	return r.finish()[0]
 }
@@ -54,24 +54,24 @@ func (w *Workload) Run(ctx context.Context, s load.Schedule, length time.Duratio
 // A run is one pass of a workload.
 type run struct {
 	*Workload
-	clock     measure.Clock
-	awaits    string // what operations wait for; "" in a closed loop
-	queue     *queue
-	clients   sync.WaitGroup
-	waiting   atomic.Int64                            // operations that wait for a client
-	backlog   func() (waiting int, due time.Duration) // how many these are, and when the first was due
-	isTooLate bool                                    // queued operations are dropped at the end
-	now       *part                                   // the last one
+	clock       measure.Clock
+	waitsFor    string // what operations wait for; "" in a closed loop
+	queue       *queue
+	clients     sync.WaitGroup
+	waiting     atomic.Int64                            // operations that wait for a client
+	backlog     func() (waiting int, due time.Duration) // how many these are, and when the first was due
+	dropsQueued bool                                    // queued operations are dropped at the end
+	current     *phaseState                             // the last one
 
-	mu    sync.Mutex
-	parts []*part // guarded by mu
+	mu     sync.Mutex
+	phases []*phaseState // guarded by mu
 
-	stop     chan struct{}
-	watching sync.WaitGroup
+	stop   chan struct{}
+	slicer sync.WaitGroup
 }
 
-func (w *Workload) start(awaits string) *run {
-	r := &run{Workload: w, awaits: awaits, queue: newQueue(), clock: measure.StartClock(), stop: make(chan struct{})}
+func (w *Workload) newRun(waitsFor string) *run {
+	r := &run{Workload: w, waitsFor: waitsFor, queue: newQueue(), clock: measure.StartClock(), stop: make(chan struct{})}
 	r.backlog = r.queue.waiting
 	return r
 }
@@ -79,18 +79,18 @@ func (w *Workload) start(awaits string) *run {
 // finish waits for the operations under way, and returns a result for each phase.
 func (r *run) finish() (all []*Result) {
 	r.clients.Wait()
-	r.now.isOpen.Store(false)
-	r.now.last.Store(int64(r.clock.Now()))
+	r.current.isGenerating.Store(false)
+	r.current.lastEvent.Store(int64(r.clock.Now()))
 	close(r.stop)
-	r.watching.Wait()
-	for _, p := range r.parts {
-		all = append(all, r.sum(p))
+	r.slicer.Wait()
+	for _, p := range r.phases {
+		all = append(all, r.phaseResult(p))
 	}
 	return all
 }
 
-// watch cuts the measurements into slices until stop is closed.
-func (r *run) watch() {
+// cutSlices cuts the measurements into slices until stop is closed.
+func (r *run) cutSlices() {
 	ticks := time.NewTicker(cmp.Or(r.Slice, time.Second))
 	defer ticks.Stop()
 	total := Slice{}
@@ -109,7 +109,7 @@ func (r *run) watch() {
 		retries = r.countRetries()
 		total.Retries = retries - before
 		r.mu.Lock()
-		parts := r.parts
+		parts := r.phases
 		r.mu.Unlock()
 		for _, p := range parts {
 			p.cutSlice(&total)
@@ -128,41 +128,41 @@ func (r *run) countRetries() int64 {
 }
 
 // cutSlice ends a slice of a phase, and adds it to that of the run.
-func (p *part) cutSlice(total *Slice) {
-	if p.isTold || total.End <= p.cut {
+func (p *phaseState) cutSlice(total *Slice) {
+	if p.isFinal || total.End <= p.sliceEnd {
 		return
 	}
-	p.isTold = !p.isOpen.Load() && p.open.Load() == 0 // before the figures are read, so that these are the last
-	s := Slice{Begin: p.cut - p.begin, End: total.End - p.begin, Waiting: total.Waiting, Oldest: total.Oldest, Retries: total.Retries}
+	p.isFinal = !p.isGenerating.Load() && p.pending.Load() == 0 // before the figures are read, so that these are the last
+	s := Slice{Begin: p.sliceEnd - p.begin, End: total.End - p.begin, Waiting: total.Waiting, Oldest: total.Oldest, Retries: total.Retries}
 	for i, pool := range p.kinds {
 		c, failed := pool.Interval()
 		s.Kinds = append(s.Kinds, SliceKind{c, failed})
 		total.Kinds[i].Add(c)
 		total.Kinds[i].Failed += failed
 	}
-	p.cut = total.End
+	p.sliceEnd = total.End
 	p.slices = append(p.slices, s)
 }
 
-// sum returns the result of a phase.
-func (r *run) sum(p *part) *Result {
+// phaseResult returns the result of a phase.
+func (r *run) phaseResult(p *phaseState) *Result {
 	result := p.result
-	result.Elapsed, result.Slices = time.Duration(p.last.Load())-p.begin, p.slices
+	result.Elapsed, result.Slices = time.Duration(p.lastEvent.Load())-p.begin, p.slices
 	result.Errors, result.Latency = p.errors, new(measure.Histogram)
 	for i, pool := range p.kinds {
 		h := pool.Histogram()
 		result.Kinds = append(result.Kinds, KindResult{r.Mix.Kind(i).Name, h, pool.Failed()})
 		result.Latency.Merge(h)
 	}
-	if r.awaits == "" {
+	if r.waitsFor == "" {
 		result.Offered = result.Latency.Count() + result.Errors.Total()
 		return result
 	}
 	result.Lag = p.lag.Histogram()
-	result.Invalid = pace.Late(times(result.Lag), times(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
+	result.Invalid = pace.Late(summarize(result.Lag), summarize(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
 	return result
 }
 
-func times(h *measure.Histogram) pace.Times {
+func summarize(h *measure.Histogram) pace.Times {
 	return pace.Times{Count: h.Count(), Mean: h.Mean(), P99: h.Quantile(0.99)}
 }

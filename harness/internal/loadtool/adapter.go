@@ -35,7 +35,7 @@ var standardSystems = []string{"etcd", "mariadb", "redis"}
 var systemForm = regexp.MustCompile(`^[a-z][a-z0-9]*$`)
 
 func (p *plan) defineAdapterFlag(fs *flag.FlagSet) {
-	p.adapters = map[string]hookCommand{}
+	p.adapters = map[string]commandLine{}
 	fs.Func("adapter", "`system=command` of a program that translates statements for servers at system://ADDRESS", func(text string) (err error) {
 		system, command, _ := strings.Cut(text, "=")
 		if !systemForm.MatchString(system) || slices.Contains([]string{"postgres", "postgresql", "phantomdb"}, system) {
@@ -75,7 +75,7 @@ func (p *plan) connectThroughAdapter(ctx context.Context, server string) (stop f
 		if err != nil {
 			return nil, err
 		}
-		command = hookCommand{program}
+		command = commandLine{program}
 	}
 	a, address, err := startAdapter(ctx, append(slices.Clone(command), server))
 	if err == nil {

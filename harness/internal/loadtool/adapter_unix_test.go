@@ -77,14 +77,14 @@ func TestComparisonWithAnAdapter(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.NoError(t, v.prepare(t.Context(), console, Servers{}))
-	require.Equal(t, "store", v.all[0].name, "without the password")
+	require.Equal(t, "store", v.compared[0].name, "without the password")
 	require.Equal(t, []versusRow{
 		{"version", []string{"Store 1.0", "Store 1.0"}}, {"copies", []string{"3", "2 (assumed)"}}, {"reached through", []string{"adapter", "relay"}},
 	}, v.facts())
-	require.Equal(t, v.relay.listener.Addr().String(), v.all[1].clients.all[0].conn.Conn().RemoteAddr().String())
+	require.Equal(t, v.relay.listener.Addr().String(), v.compared[1].clients.all[0].conn.Conn().RemoteAddr().String())
 
-	v.all[0].plan.warmUp, v.all[0].plan.length = 0, 20e6
-	require.ErrorContains(t, v.all[0].measureCapacity(t.Context()), "store: no transaction succeeded")
+	v.compared[0].plan.warmUp, v.compared[0].plan.length = 0, 20e6
+	require.ErrorContains(t, v.compared[0].measureCapacity(t.Context()), "store: no transaction succeeded")
 
 	require.NoFileExists(t, program+".ended")
 	v.close()

@@ -34,7 +34,7 @@ func (r *summary) writeArtifacts(folder string) error {
 func (r *summary) writeRun(dir, process string, order int, run measurement) error {
 	x := run.result
 	s := artifact.Sample{
-		Package: textPackage, Name: r.caseOf(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Errors.Total(), Values: valuesOf(x, x.Latency, x.Errors.Total()),
+		Package: textPackage, Name: r.benchmarkName(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Errors.Total(), Values: valuesOf(x, x.Latency, x.Errors.Total()),
 		Seed: r.plan.options.Seed, Start: run.begin, Elapsed: int64(x.Elapsed), Invalid: x.Invalid,
 	}
 	if order == len(r.runs)-1 { // what grows does so over all of them

@@ -18,11 +18,11 @@ import (
 // writeText writes benchmark text.
 func (r *summary) writeText(c *cli.Console, path string) error {
 	if path == "-" {
-		r.text(c.Out)
+		r.writeBenchmarkText(c.Out)
 		return nil
 	}
 	return wholefile.Write(path, func(w io.Writer) error {
-		r.text(w)
+		r.writeBenchmarkText(w)
 		return nil
 	})
 }
@@ -35,15 +35,15 @@ func beginText(w io.Writer) {
 }
 
 // endText writes the last line of go test, so that tools know that the results are complete. If the database has lost data, it is FAIL.
-func endText(w io.Writer, sound bool) {
-	if sound {
+func endText(w io.Writer, passed bool) {
+	if passed {
 		fmt.Fprintln(w, "PASS")
 	} else {
 		fmt.Fprintf(w, "FAIL\nFAIL\t%s\t0s\n", textPackage)
 	}
 }
 
-func (r *summary) text(w io.Writer) {
+func (r *summary) writeBenchmarkText(w io.Writer) {
 	beginText(w)
 	fmt.Fprintf(w, "server: %s\n", r.server.version)
 	for _, name := range slices.Sorted(maps.Keys(r.server.settings)) {
@@ -51,32 +51,32 @@ func (r *summary) text(w io.Writer) {
 	}
 	_ = measure.WriteUnits(w)
 	for _, run := range r.runs {
-		name, x := r.caseOf(run), run.result
+		name, x := r.benchmarkName(run), run.result
 		if x.Invalid != "" {
 			fmt.Fprintf(w, "%s\t%d\t1 invalid\n# %s: %s\n", name, x.Done(), name, x.Invalid)
 			continue
 		}
 		writeResultLines(w, name, x)
 		r.faultsOf(run.phase).writeLines(w, name)
-		spikeLine(w, name, run.spike)
+		writeSpikeLine(w, name, run.spike)
 	}
-	if h := r.witness; h.err == nil && h.transactions > 0 && len(r.runs) > 0 {
-		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", r.caseOf(r.runs[len(r.runs)-1]), h.transactions)
+	if h := r.history; h.err == nil && h.transactions > 0 && len(r.runs) > 0 {
+		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", r.benchmarkName(r.runs[len(r.runs)-1]), h.transactions)
 	}
 	for _, f := range r.plan.growth.findings() {
-		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.caseOf(r.runs[len(r.runs)-1]), f.Text)
+		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.benchmarkName(r.runs[len(r.runs)-1]), f.Text)
 	}
-	endText(w, len(r.losses()) == 0)
+	endText(w, len(r.correctnessErrors()) == 0)
 }
 
-// caseOf returns the name of a measurement in benchmark text.
-func (r *summary) caseOf(run measurement) string {
+// benchmarkName returns the name of a measurement in benchmark text.
+func (r *summary) benchmarkName(run measurement) string {
 	load := "load=" + cmp.Or(run.load, "max")
 	switch {
 	case r.plan.recording != nil:
 		load = "speed=" + run.load
 	case !r.plan.isCurve():
-		load = "rate=" + rateWord(run.load)
+		load = "rate=" + rateParameter(run.load)
 	}
 	if run.phase != "" {
 		load = "phase=" + run.phase + "/" + load
@@ -100,16 +100,16 @@ func (r *summary) caseName(parameters string) string {
 
 // writeResultLines writes a line for all transactions of a result, and one for each kind.
 func writeResultLines(w io.Writer, name string, x *loadtest.Result) {
-	line(w, name, x, x.Latency, x.Errors.Total())
+	writeBenchmarkLine(w, name, x, x.Latency, x.Errors.Total())
 	if len(x.Kinds) > 1 {
 		for _, k := range x.Kinds {
-			line(w, name+"/kind="+k.Name, x, k.Latency, k.Failed)
+			writeBenchmarkLine(w, name+"/kind="+k.Name, x, k.Latency, k.Failed)
 		}
 	}
 }
 
-// line writes a line of benchmark text.
-func line(w io.Writer, name string, x *loadtest.Result, h *measure.Histogram, failed int64) {
+// writeBenchmarkLine writes a line of benchmark text.
+func writeBenchmarkLine(w io.Writer, name string, x *loadtest.Result, h *measure.Histogram, failed int64) {
 	fmt.Fprintf(w, "%s\t%d", name, h.Count()+failed)
 	values := valuesOf(x, h, failed)
 	for _, u := range measure.Units() {

@@ -24,9 +24,9 @@ type check struct {
 	empty bool        // the question must return no row
 	sql   string
 
-	begin *big.Rat // the number before the run
-	held  int      // how often it was compared
-	wrong string   // the first time that it was not as expected
+	initial     *big.Rat // the number before the run
+	evaluations int      // how often it was compared
+	violation   string   // the first time that it was not as expected
 }
 
 // A checkTerm is the amount by which the checked number grows with each transaction of a script.
@@ -82,31 +82,31 @@ type checker struct {
 	plan   *plan
 	counts []outcomeCounts
 	conn   *pgconn.PgConn
-	turn   int
+	next   int
 }
 
 // newChecker reads the numbers as they are before the run.
 func (l *clientPool) newChecker(ctx context.Context) (*checker, error) {
 	c := &checker{plan: l.plan, counts: l.counts}
 	for _, check := range l.plan.checks {
-		n, err := c.ask(ctx, check)
+		n, err := c.queryNumber(ctx, check)
 		if err != nil {
 			return nil, fmt.Errorf("--check %q: %w", check.text, err)
 		}
-		check.begin = n
+		check.initial = n
 	}
 	return c, nil
 }
 
-// follow evaluates the checks every second until ctx ends. Each query reads a snapshot, which must have all transactions that were
+// evaluateUntilDone evaluates the checks every second until ctx ends. Each query reads a snapshot, which must have all transactions that were
 // acknowledged before the query, and none that begin after it.
-func (c *checker) follow(ctx context.Context) {
+func (c *checker) evaluateUntilDone(ctx context.Context) {
 	ticks := time.NewTicker(time.Second)
 	defer ticks.Stop()
 	for {
 		select {
 		case <-ticks.C:
-			c.compareNext(ctx)
+			c.evaluateNext(ctx)
 		case <-ctx.Done():
 			return
 		}
@@ -119,60 +119,60 @@ func (c *checker) close() {
 	}
 }
 
-// compareNext evaluates the next check, in turns.
-func (c *checker) compareNext(ctx context.Context) {
+// evaluateNext evaluates the next check, in turns.
+func (c *checker) evaluateNext(ctx context.Context) {
 	if n := len(c.plan.checks); n > 0 {
-		c.compareOne(ctx, c.plan.checks[c.turn%n], false)
-		c.turn++
+		c.evaluate(ctx, c.plan.checks[c.next%n], false)
+		c.next++
 	}
 }
 
-// compare compares all after the run. Only transactions whose outcome is not known leave room then.
-func (c *checker) compare(ctx context.Context) {
+// evaluateFinal compares all after the run. Only transactions whose outcome is not known leave room then.
+func (c *checker) evaluateFinal(ctx context.Context) {
 	for _, check := range c.plan.checks {
-		c.compareOne(ctx, check, true)
+		c.evaluate(ctx, check, true)
 	}
 }
 
-// compareOne compares a check, unless it was wrong before.
-func (c *checker) compareOne(ctx context.Context, check *check, last bool) {
-	if check.wrong != "" {
+// evaluate compares a check, unless it was wrong before.
+func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
+	if check.violation != "" {
 		return
 	}
-	defer c.plan.watcher.checked(check)
-	before := c.expect(check, func(n *outcomeCounts) int64 { return n.acknowledged.Load() })
-	found, err := c.ask(ctx, check)
+	defer c.plan.watcher.showCheck(check)
+	before := c.termCounts(check, func(n *outcomeCounts) int64 { return n.acknowledged.Load() })
+	found, err := c.queryNumber(ctx, check)
 	switch {
 	case err != nil && last:
-		check.wrong = "could not be compared in the end: " + err.Error()
+		check.violation = "could not be compared in the end: " + err.Error()
 		return
 	case err != nil: // as may be while a node is down
 		return
 	}
-	check.held++
+	check.evaluations++
 	if check.empty {
 		if found.Sign() != 0 {
-			check.wrong = fmt.Sprintf("%s rows", found.RatString())
+			check.violation = fmt.Sprintf("%s rows", found.RatString())
 		}
 		return
 	}
-	after := c.expect(check, func(n *outcomeCounts) int64 {
+	after := c.termCounts(check, func(n *outcomeCounts) int64 {
 		failed := n.failed.Load() // before begun, so that none is missing that may be there
 		return n.begun.Load() - failed
 	})
-	grown := new(big.Rat).Sub(found, check.begin)
+	grown := new(big.Rat).Sub(found, check.initial)
 	low, high := check.bounds(before, after)
 	if grown.Cmp(new(big.Rat).SetInt64(low)) < 0 || grown.Cmp(new(big.Rat).SetInt64(high)) > 0 {
 		expected := fmt.Sprint(low)
 		if low != high {
 			expected = fmt.Sprintf("%d to %d", low, high)
 		}
-		check.wrong = fmt.Sprintf("it had grown by %s, expected %s", grown.RatString(), expected)
+		check.violation = fmt.Sprintf("it had grown by %s, expected %s", grown.RatString(), expected)
 	}
 }
 
-// expect returns a count for each term.
-func (c *checker) expect(check *check, count func(*outcomeCounts) int64) []int64 {
+// termCounts returns a count for each term.
+func (c *checker) termCounts(check *check, count func(*outcomeCounts) int64) []int64 {
 	var all []int64
 	for _, t := range check.terms {
 		if t.kind < 0 { // a script that the mix leaves out
@@ -192,8 +192,8 @@ func (check *check) bounds(acknowledged, possible []int64) (low, high int64) {
 	return low, high
 }
 
-// ask returns the number that a question is about: that of rows where there must be none. A null is 0.
-func (c *checker) ask(ctx context.Context, check *check) (*big.Rat, error) {
+// queryNumber returns the number that a question is about: that of rows where there must be none. A null is 0.
+func (c *checker) queryNumber(ctx context.Context, check *check) (*big.Rat, error) {
 	if c.conn == nil || c.conn.IsClosed() {
 		conn, _, err := c.plan.dial(ctx, 0)
 		if err != nil {
@@ -224,10 +224,10 @@ func (c *checker) ask(ctx context.Context, check *check) (*big.Rat, error) {
 // writeChecks tells how the checks went, and whether all held.
 func (p *plan) writeChecks(c *cli.Console) {
 	for _, check := range p.checks {
-		if check.wrong != "" {
-			fmt.Fprintf(c.Out, "\n%s %s: %s\n", c.Paint(cli.Red, "wrong:"), check.text, check.wrong)
+		if check.violation != "" {
+			fmt.Fprintf(c.Out, "\n%s %s: %s\n", c.Paint(cli.Red, "wrong:"), check.text, check.violation)
 		} else {
-			fmt.Fprintf(c.Out, "\n%s %s, compared %d times, the last time after the run\n", c.Paint(cli.Green, "holds:"), check.text, check.held)
+			fmt.Fprintf(c.Out, "\n%s %s, compared %d times, the last time after the run\n", c.Paint(cli.Green, "holds:"), check.text, check.evaluations)
 		}
 	}
 }

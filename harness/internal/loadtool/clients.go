@@ -18,11 +18,11 @@ import (
 
 // A clientPool runs the scripts of a plan, each over its own connection.
 type clientPool struct {
-	plan    *plan
-	all     []*client
-	counts  []outcomeCounts // by script
-	retries atomic.Int64
-	defect  atomic.Pointer[string] // the first error by which the server says that it is at fault
+	plan          *plan
+	all           []*client
+	counts        []outcomeCounts // by script
+	retries       atomic.Int64
+	internalError atomic.Pointer[string] // the first error by which the server says that it is at fault
 }
 
 type client struct {
@@ -91,14 +91,14 @@ func (l *clientPool) close() {
 // errUnknown is the error of a transaction that may have been committed.
 var errUnknown = errors.New("the connection broke, and the outcome is not known")
 
-// do runs a script, and counts its outcome.
-func (l *clientPool) do(ctx context.Context, client, kind int) error {
+// runAndCount runs a script, and counts its outcome.
+func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n := &l.counts[kind]
 	n.begun.Add(1)
-	err := l.run(ctx, l.all[client], l.plan.scripts[kind])
+	err := l.runWithRetries(ctx, l.all[client], l.plan.scripts[kind])
 	if answer := new(pgconn.PgError); errors.As(err, &answer) && strings.HasPrefix(answer.Code, "XX") {
 		text := strings.TrimSpace(err.Error() + " " + answer.Detail)
-		l.defect.CompareAndSwap(nil, &text)
+		l.internalError.CompareAndSwap(nil, &text)
 	}
 	switch {
 	case err == nil:
@@ -106,20 +106,20 @@ func (l *clientPool) do(ctx context.Context, client, kind int) error {
 	case !errors.Is(err, errUnknown):
 		n.failed.Add(1)
 	}
-	l.plan.watcher.failed(err)
+	l.plan.watcher.countError(err)
 	return err
 }
 
-// run runs a script. It begins it anew after a conflict, and on another connection if that broke, unless the transaction may have
+// runWithRetries runs a script. It begins it anew after a conflict, and on another connection if that broke, unless the transaction may have
 // been committed. An interrupt lets it end, so that its outcome is known.
-func (l *clientPool) run(ctx context.Context, c *client, script *pgbench.Script) error {
+func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbench.Script) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.plan.timeout)
 	defer cancel()
 	once := c.Run
 	for try := 1; ; try++ {
 		err := l.reconnectIfClosed(ctx, c)
 		if err == nil {
-			err = l.try(ctx, once, script)
+			err = l.runOnce(ctx, once, script)
 			once = c.Retry
 		}
 		if err == nil {
@@ -129,7 +129,7 @@ func (l *clientPool) run(ctx context.Context, c *client, script *pgbench.Script)
 		if errors.As(err, &e) && e.Unknown {
 			return errUnknown
 		}
-		if try == l.plan.tries || ctx.Err() != nil || !isTransient(err, c.conn.IsClosed()) {
+		if try == l.plan.maxTries || ctx.Err() != nil || !isTransient(err, c.conn.IsClosed()) {
 			return err
 		}
 		if answer := new(pgconn.PgError); errors.As(err, &answer) && answer.Code == "57P03" { // the node does not serve now; others may
@@ -142,11 +142,11 @@ func (l *clientPool) run(ctx context.Context, c *client, script *pgbench.Script)
 	}
 }
 
-// try runs a script once, with the timeout of the client.
-func (l *clientPool) try(ctx context.Context, once func(context.Context, *pgbench.Script) error, script *pgbench.Script) error {
-	if l.plan.patience > 0 {
+// runOnce runs a script once, with the timeout of the client.
+func (l *clientPool) runOnce(ctx context.Context, once func(context.Context, *pgbench.Script) error, script *pgbench.Script) error {
+	if l.plan.tryTimeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, l.plan.patience)
+		ctx, cancel = context.WithTimeout(ctx, l.plan.tryTimeout)
 		defer cancel()
 	}
 	return once(ctx, script)

@@ -7,7 +7,7 @@ import (
 )
 
 // A Cluster is a cluster on this machine. Its nodes are numbered from 1, and keep their addresses when they restart. It injects the
-// faults of ownKinds by itself.
+// faults of clusterKinds by itself.
 type Cluster interface {
 	fault.Crasher
 	fault.Stopper
@@ -42,9 +42,9 @@ const (
 )
 
 var (
-	// nodeKinds are the faults of package fault that a Cluster has, ownKinds its others, and statementKinds those of any server.
-	nodeKinds = []fault.Kind{fault.Crash, fault.Restart, fault.Pause, fault.Partition, fault.OneWay, fault.SlowDisk}
-	ownKinds  = []fault.Kind{Clock, FullDisk, RollingRestart, AddNode, RemoveNode, Backup}
+	// nodeKinds are the faults of package fault that a Cluster has, clusterKinds its others, and statementKinds those of any server.
+	nodeKinds    = []fault.Kind{fault.Crash, fault.Restart, fault.Pause, fault.Partition, fault.OneWay, fault.SlowDisk}
+	clusterKinds = []fault.Kind{Clock, FullDisk, RollingRestart, AddNode, RemoveNode, Backup}
 
 	statementKinds = []fault.Kind{indexBuild, analyze}
 )

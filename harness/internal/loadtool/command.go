@@ -115,7 +115,7 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 		return cli.StatusBadInput
 	}
 	defer p.watcher.finish(livepage.Status{State: "open", Sentence: "Nothing was measured."}, nil)
-	if err := p.load(ctx, c, r); err != nil {
+	if err := p.prepareAndMeasure(ctx, c, r); err != nil {
 		return fail(ctx, c, err)
 	}
 	if p.drop {
@@ -127,7 +127,7 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 		return cli.StatusBadInput
 	}
 	if p.out != "-" {
-		p.write(c, r)
+		p.printResults(c, r)
 	}
 	if ctx.Err() != nil {
 		return cli.StatusInterrupted
@@ -162,12 +162,12 @@ func fail(ctx context.Context, c *cli.Console, err error) int {
 	return cli.StatusMissing
 }
 
-// load fills or removes the tables of a workload, and measures.
-func (p *plan) load(ctx context.Context, c *cli.Console, r *summary) error {
+// prepareAndMeasure fills or removes the tables of a workload, and measures.
+func (p *plan) prepareAndMeasure(ctx context.Context, c *cli.Console, r *summary) error {
 	if p.recording != nil {
 		return p.measureWithChecks(ctx, c, &clientPool{plan: p}, r)
 	}
-	shared, err := p.prepare(ctx, c)
+	shared, err := p.prepareTables(ctx, c)
 	if err != nil || p.drop {
 		return err
 	}
@@ -179,15 +179,15 @@ func (p *plan) load(ctx context.Context, c *cli.Console, r *summary) error {
 	return p.measureWithChecks(ctx, c, clients, r)
 }
 
-// write prints the results for people.
-func (p *plan) write(c *cli.Console, r *summary) {
+// printResults prints the results for people.
+func (p *plan) printResults(c *cli.Console, r *summary) {
 	r.writeTable(c)
 	r.writeSpikes(c)
 	if p.recording != nil {
 		p.recording.write(c)
 	}
 	r.writeFaults(c)
-	r.writeWitness(c)
+	r.writeHistoryResult(c)
 	p.growth.write(c)
 	p.writeChecks(c)
 }

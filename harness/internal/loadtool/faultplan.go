@@ -12,7 +12,7 @@ import (
 )
 
 func (p *plan) defineFaultFlags(fs *flag.FlagSet) {
-	all := joinKinds(slices.Concat(nodeKinds, ownKinds, statementKinds))
+	all := joinKinds(slices.Concat(nodeKinds, clusterKinds, statementKinds))
 	fs.Func("faults", "`kinds` of what happens beside the load, in turns every 10 s, with commas between: "+all, func(text string) error {
 		p.faults = append(p.faults, parseFaults(text)...)
 		return nil
@@ -51,16 +51,16 @@ func (p *plan) checkFaults() error {
 	case len(ofPhases) == 0 && len(p.faults) == 0:
 		p.faults = p.hookKinds()
 	}
-	if len(p.faults) > 0 && (len(p.loads()) == 0 || p.wholeLength() < faultFirst+faultEvery) {
-		return fmt.Errorf("--faults needs --rate or --phase, and %v or more", faultFirst+faultEvery)
+	if len(p.faults) > 0 && (len(p.requestedPhases()) == 0 || p.totalDuration() < firstFaultAt+faultPeriod) {
+		return fmt.Errorf("--faults needs --rate or --phase, and %v or more", firstFaultAt+faultPeriod)
 	}
 	for _, ph := range p.phases {
-		if least := time.Duration(len(ph.faults)+1) * faultEvery; len(ph.faults) > 0 && ph.length < least {
+		if least := time.Duration(len(ph.faults)+1) * faultPeriod; len(ph.faults) > 0 && ph.length < least {
 			return fmt.Errorf("phase %s: its %d faults need %v or more", ph.name, len(ph.faults), least)
 		}
 	}
 	kinds := slices.Concat(p.faults, ofPhases)
-	return errors.Join(p.checkKinds(kinds), p.checkAdded(kinds))
+	return errors.Join(p.checkKinds(kinds), p.checkAddRemovePairs(kinds))
 }
 
 func (p *plan) checkKinds(kinds []fault.Kind) error {
@@ -69,7 +69,7 @@ func (p *plan) checkKinds(kinds []fault.Kind) error {
 		can = append(can, indexBuild)
 	}
 	if p.localNodes >= 3 {
-		can = append(append(can, nodeKinds...), ownKinds...)
+		can = append(append(can, nodeKinds...), clusterKinds...)
 	}
 	for _, kind := range kinds {
 		if !slices.Contains(can, kind) {
@@ -79,8 +79,8 @@ func (p *plan) checkKinds(kinds []fault.Kind) error {
 	return nil
 }
 
-// checkAdded returns an error unless each node that is added is removed again before the next one.
-func (p *plan) checkAdded(kinds []fault.Kind) error {
+// checkAddRemovePairs returns an error unless each node that is added is removed again before the next one.
+func (p *plan) checkAddRemovePairs(kinds []fault.Kind) error {
 	added := 0
 	for _, kind := range kinds {
 		switch kind {
@@ -99,60 +99,60 @@ func (p *plan) checkAdded(kinds []fault.Kind) error {
 	return nil
 }
 
-// A dueFault is a scheduled fault that has not begun.
-type dueFault struct {
+// A scheduledFault is a scheduled fault that has not begun.
+type scheduledFault struct {
 	kind fault.Kind
 	at   time.Duration
 }
 
 // A faultPlan is the schedule of faults during a load: either some kinds in turns until the end, or single faults at given times.
 type faultPlan struct {
-	turns  []fault.Kind
-	due    []dueFault    // without turns
-	length time.Duration // of the load
+	rotation  []fault.Kind
+	scheduled []scheduledFault // without turns
+	length    time.Duration    // of the load
 }
 
 // faultPlan returns nil if nothing is to happen.
 func (p *plan) faultPlan() *faultPlan {
-	f := &faultPlan{turns: slices.Clone(p.faults), length: p.wholeLength()}
+	f := &faultPlan{rotation: slices.Clone(p.faults), length: p.totalDuration()}
 	begin := time.Duration(0)
 	for _, ph := range p.phases {
 		for i, kind := range ph.faults { // at even distances
-			f.due = append(f.due, dueFault{kind, begin + time.Duration(i+1)*ph.length/time.Duration(len(ph.faults)+1)})
+			f.scheduled = append(f.scheduled, scheduledFault{kind, begin + time.Duration(i+1)*ph.length/time.Duration(len(ph.faults)+1)})
 		}
 		begin += ph.length
 	}
-	if len(f.turns)+len(f.due) == 0 {
+	if len(f.rotation)+len(f.scheduled) == 0 {
 		return nil
 	}
 	return f
 }
 
 // next returns the next fault, which begins at earliest or later. It returns false if there is none, or not enough time for it.
-func (f *faultPlan) next(earliest time.Duration) (next dueFault, ok bool) {
+func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) {
 	switch {
-	case len(f.turns) > 0:
-		next = dueFault{f.turns[0], earliest}
-	case len(f.due) > 0:
-		next = f.due[0]
+	case len(f.rotation) > 0:
+		next = scheduledFault{f.rotation[0], earliest}
+	case len(f.scheduled) > 0:
+		next = f.scheduled[0]
 		next.at = max(next.at, earliest)
 	default:
 		return next, false
 	}
-	if next.at+faultEvery > f.length {
+	if next.at+faultPeriod > f.length {
 		return next, false
 	}
-	if len(f.turns) > 0 {
-		f.turns = append(f.turns[1:], next.kind)
+	if len(f.rotation) > 0 {
+		f.rotation = append(f.rotation[1:], next.kind)
 	} else {
-		f.due = f.due[1:]
+		f.scheduled = f.scheduled[1:]
 	}
 	return next, true
 }
 
-// left returns the faults that had their moments and did not happen, because those before took too long.
-func (f *faultPlan) left() (names []string) {
-	for _, d := range f.due {
+// skipped returns the faults that had their moments and did not happen, because those before took too long.
+func (f *faultPlan) skipped() (names []string) {
+	for _, d := range f.scheduled {
 		names = append(names, string(d.kind))
 	}
 	return names

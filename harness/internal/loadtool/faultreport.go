@@ -50,7 +50,7 @@ func (r *summary) writeFaults(c *cli.Console) {
 		return
 	}
 	fmt.Fprintf(c.Out, "\nFaults: transactions a second and p99 before, during and after each. A second is missed if more than %.3g %% of its transactions failed or took longer than %s.\n\n",
-		100*r.faults.level.share, human(r.faults.level.limit))
+		100*r.faults.level.share, formatDuration(r.faults.level.limit))
 	t.Write(c, c.Out)
 }
 
@@ -66,9 +66,9 @@ func (r *summary) faultTable() *cli.Table {
 		if e.node > 0 {
 			node = fmt.Sprint(e.node)
 		}
-		texts := []string{string(e.kind), node, e.from.Round(time.Second).String(), human(e.to - e.from)}
+		texts := []string{string(e.kind), node, e.from.Round(time.Second).String(), formatDuration(e.to - e.from)}
 		if e.invalid == "" {
-			texts = append(texts, e.before.String(), e.during.String(), e.after.String(), human(e.outage), human(e.recovery), e.missed.String(), fmt.Sprint(e.failed), fmt.Sprint(e.unknown), "")
+			texts = append(texts, e.before.String(), e.during.String(), e.after.String(), formatDuration(e.outage), formatDuration(e.recovery), e.missed.String(), fmt.Sprint(e.failed), fmt.Sprint(e.unknown), "")
 		} else {
 			texts = append(append(texts, slices.Repeat([]string{""}, len(head)-len(texts)-1)...), "does not count: "+e.invalid)
 		}
@@ -81,18 +81,18 @@ func (r *summary) faultTable() *cli.Table {
 	return t
 }
 
-func human(d time.Duration) string { return measure.Human(float64(d), "-ns") }
+func formatDuration(d time.Duration) string { return measure.Human(float64(d), "-ns") }
 
 func (w window) String() string {
 	if w.p99 == 0 { // none that was due then succeeded
-		return perSecond(w.rate) + "/s -"
+		return formatRate(w.rate) + "/s -"
 	}
-	return perSecond(w.rate) + "/s " + human(w.p99)
+	return formatRate(w.rate) + "/s " + formatDuration(w.p99)
 }
 
 // faultsOf returns the faults that began in a phase.
 func (r *summary) faultsOf(name string) faultEffects {
-	all, phases := faultEffects{level: r.faults.level}, r.plan.loads()
+	all, phases := faultEffects{level: r.faults.level}, r.plan.requestedPhases()
 	for _, e := range r.faults.list {
 		if phases[phaseAt(phases, e.from)].name == name {
 			all.list = append(all.list, e)

@@ -17,12 +17,12 @@ import (
 
 // Faults occur one at a time, with time to recover in between. Many short faults give less noisy results than a long one.
 const (
-	faultFirst = 5 * time.Second
-	faultFor   = 2 * time.Second
-	faultRest  = 8 * time.Second // after one is healed, until the next
-	faultEvery = faultFor + faultRest
-	// slowBy is the delay of each sync on a slow disk.
-	slowBy = 100 * time.Millisecond
+	firstFaultAt  = 5 * time.Second
+	faultDuration = 2 * time.Second
+	faultGap      = 8 * time.Second // after one is healed, until the next
+	faultPeriod   = faultDuration + faultGap
+	// slowDiskDelay is the delay of each sync on a slow disk.
+	slowDiskDelay = 100 * time.Millisecond
 )
 
 // An injectedFault lasts until it was healed: a node that crashed serves again.
@@ -45,11 +45,11 @@ type faultRecorder struct {
 		Affected() int
 		Recover(ctx context.Context) error
 	}
-	own    []fault.Kind // that the target injects by itself
-	clock  measure.Clock
-	nodes  int
-	faults []injectedFault // of the goroutine that injects them, as are the errors
-	errs   []error
+	customKinds []fault.Kind // that the target injects by itself
+	clock       measure.Clock
+	nodes       int
+	faults      []injectedFault // of the goroutine that injects them, as are the errors
+	errs        []error
 	// watcher shows the faults on the live page.
 	watcher *watcher
 
@@ -67,8 +67,8 @@ func (r *faultRecorder) add(due, end time.Duration, err error) {
 	}
 }
 
-// forget drops the outcomes of transactions that were due between two times, to bound the memory of long runs.
-func (r *faultRecorder) forget(from, to time.Duration) {
+// setQuietPeriod drops the outcomes of transactions that were due between two times, to bound the memory of long runs.
+func (r *faultRecorder) setQuietPeriod(from, to time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.quietFrom, r.quietTo = from, to
@@ -85,27 +85,27 @@ func (r *faultRecorder) isQuiet() bool {
 // inject has the faults of a plan happen, at nodes that the seed decides.
 func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	healed, earliest := -effectFor, faultFirst
+	healed, earliest := -attributionWindow, firstFaultAt
 	for next, ok := plan.next(earliest); ok; next, ok = plan.next(earliest) {
-		r.forget(healed+effectFor, next.at-calmFor)
+		r.setQuietPeriod(healed+attributionWindow, next.at-baselineWindow)
 		if !pace.Sleep(ctx, next.at-r.clock.Now()) {
 			return
 		}
-		if err := r.recover(ctx); err != nil {
+		if err := r.awaitRecovery(ctx); err != nil {
 			r.errs = append(r.errs, err)
 		}
 		r.injectOne(ctx, next.kind, 1+random.Uint64N(uint64(r.nodes)))
 		healed = r.clock.Now()
-		earliest = healed + faultRest
+		earliest = healed + faultGap
 	}
-	r.forget(healed+effectFor, math.MaxInt64)
+	r.setQuietPeriod(healed+attributionWindow, math.MaxInt64)
 }
 
-// recoverFor is how long nodes have to be whole again before the next fault.
-const recoverFor = 30 * time.Second
+// recoveryTimeout is how long nodes have to be whole again before the next fault.
+const recoveryTimeout = 30 * time.Second
 
-func (r *faultRecorder) recover(ctx context.Context) error {
-	short, cancel := context.WithTimeout(ctx, recoverFor)
+func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
+	short, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
 	if err := r.target.Recover(short); ctx.Err() == nil {
 		return err
@@ -115,7 +115,7 @@ func (r *faultRecorder) recover(ctx context.Context) error {
 
 // injectOne has one fault happen and heals it.
 func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uint64) {
-	p, e := fault.Plan{Own: r.own, Safety: faultFor}, fault.Event{Kind: kind, For: faultFor, Nodes: []uint64{node}}
+	p, e := fault.Plan{Own: r.customKinds, Safety: faultDuration}, fault.Event{Kind: kind, For: faultDuration, Nodes: []uint64{node}}
 	for i := range r.nodes {
 		p.Nodes = append(p.Nodes, uint64(i+1))
 	}
@@ -123,7 +123,7 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 	case fault.OneWay:
 		e.Nodes = append(e.Nodes, node%uint64(r.nodes)+1)
 	case fault.SlowDisk:
-		e.Amount = slowBy
+		e.Amount = slowDiskDelay
 	case FullDisk, RollingRestart, AddNode, RemoveNode, Backup, indexBuild, analyze: // these end by themselves
 		e.For, p.Safety = 1, 1
 	}
@@ -133,7 +133,7 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 		f.node = 0
 	}
 	r.target.Affected()
-	healed := r.watcher.fault(f)
+	healed := r.watcher.markFault(f)
 	err := fault.Run(ctx, p, r.target)
 	healed()
 	f.to = r.clock.Now()
@@ -151,25 +151,25 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 
 // measureWithFaults measures the phases while things happen.
 func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, faults *faultPlan, r *summary) {
-	witness := p.newWitness(ctx)
+	history := p.newHistoryChecker(ctx)
 	target := &faultTarget{Cluster: p.cluster, plan: p}
-	recorder := &faultRecorder{target: target, own: target.own(), clock: measure.StartClock(), nodes: len(p.nodes), watcher: p.watcher}
-	witness.start(ctx, recorder.isQuiet)
+	recorder := &faultRecorder{target: target, customKinds: target.customKinds(), clock: measure.StartClock(), nodes: len(p.nodes), watcher: p.watcher}
+	history.start(ctx, recorder.isQuiet)
 	w.Ended = recorder.add
 	w.MaxWait = p.timeout // long waits during a fault are what this measures
 	injecting, stop := context.WithCancel(ctx)
 	defer stop()
 	var work sync.WaitGroup
 	work.Go(func() { recorder.inject(injecting, faults, p.options.Seed) })
-	p.measurePhases(ctx, progress, w, p.loads(), r)
-	lasted := min(p.wholeLength(), recorder.clock.Now()) // an overload ends a run before its time
+	p.measurePhases(ctx, progress, w, p.requestedPhases(), r)
+	lasted := min(p.totalDuration(), recorder.clock.Now()) // an overload ends a run before its time
 	stop()
 	work.Wait()
-	if err := recorder.recover(ctx); err != nil {
+	if err := recorder.awaitRecovery(ctx); err != nil {
 		recorder.errs = append(recorder.errs, err)
 	}
-	r.witness = witness.check(ctx)
+	r.history = history.check(ctx)
 	r.faultErrors = recorder.errs
 	r.faults = recorder.effects(lasted, p.faultLevel())
-	r.notBegun = append(r.notBegun, faults.left()...)
+	r.skipped = append(r.skipped, faults.skipped()...)
 }

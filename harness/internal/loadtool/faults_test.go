@@ -107,8 +107,8 @@ func (f *fakeTarget) Affected() int {
 func TestFaultsInTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeTarget{began: time.Now(), wrong: errors.New("node 2 has ended by itself")}
-		r := &faultRecorder{target: f, own: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}
-		r.inject(t.Context(), &faultPlan{turns: []fault.Kind{fault.Crash, fault.OneWay, Backup}, length: 57 * time.Second}, 7)
+		r := &faultRecorder{target: f, customKinds: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}
+		r.inject(t.Context(), &faultPlan{rotation: []fault.Kind{fault.Crash, fault.OneWay, Backup}, length: 57 * time.Second}, 7)
 		var faults []string
 		for _, x := range r.faults {
 			faults = append(faults, fmt.Sprintf("%v %v %s%s", x.from, x.to, x.kind, x.invalid))
@@ -119,8 +119,8 @@ func TestFaultsInTurns(t *testing.T) {
 		require.Len(t, r.errs, 5, "four of Recover, and one of the backup")
 		require.ErrorContains(t, r.errs[3], "no folder")
 		require.Contains(t, f.lines[0], "5s crash ")
-		again := &faultRecorder{target: &fakeTarget{began: time.Now()}, own: r.own, clock: measure.StartClock(), nodes: 3}
-		again.inject(t.Context(), &faultPlan{turns: []fault.Kind{fault.Crash, fault.OneWay, Backup}, length: 57 * time.Second}, 7)
+		again := &faultRecorder{target: &fakeTarget{began: time.Now()}, customKinds: r.customKinds, clock: measure.StartClock(), nodes: 3}
+		again.inject(t.Context(), &faultPlan{rotation: []fault.Kind{fault.Crash, fault.OneWay, Backup}, length: 57 * time.Second}, 7)
 		require.Equal(t, r.faults, again.faults, "the seed decides the nodes")
 	})
 }
@@ -136,7 +136,7 @@ func TestFaultsOfPhases(t *testing.T) {
 		}
 		require.Equal(t, "50..100", p.phases[0].rate)
 		plan := p.faultPlan()
-		r := &faultRecorder{target: &fakeTarget{began: time.Now()}, own: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}
+		r := &faultRecorder{target: &fakeTarget{began: time.Now()}, customKinds: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}
 		for due := 0; due < 360; due++ {
 			time.AfterFunc(time.Duration(due)*time.Second+time.Millisecond, func() { r.add(time.Duration(due)*time.Second, time.Duration(due)*time.Second+1, nil) })
 		}
@@ -148,7 +148,7 @@ func TestFaultsOfPhases(t *testing.T) {
 			begun = append(begun, fmt.Sprintf("%v %s", f.from, f.kind))
 		}
 		require.Equal(t, []string{"1m40s crash", "3m20s restart", "5m10s backup", "5m21s backup", "5m32s backup", "5m43s backup"}, begun)
-		require.Equal(t, []string{"backup"}, plan.left())
+		require.Equal(t, []string{"backup"}, plan.skipped())
 		require.Equal(t, (163-70)+(260-170)+(360-280), len(r.outcomes), "what is due far from faults is not kept")
 	})
 }
@@ -164,9 +164,9 @@ func TestHistoryClientsPauseBetweenFaults(t *testing.T) {
 			tries[r.clock.Now()/time.Minute].Add(1)
 			return nil, errors.New("no server")
 		}
-		w := &witness{plan: &plan{nodes: []*pgconn.Config{node}}}
+		w := &historyChecker{plan: &plan{nodes: []*pgconn.Config{node}}}
 		w.start(t.Context(), r.isQuiet)
-		r.inject(t.Context(), &faultPlan{due: []dueFault{{fault.Crash, 2 * time.Minute}}, length: time.Hour}, 7)
+		r.inject(t.Context(), &faultPlan{scheduled: []scheduledFault{{fault.Crash, 2 * time.Minute}}, length: time.Hour}, 7)
 		time.Sleep(3 * time.Minute)
 		w.stop()
 		w.clients.Wait()
@@ -183,7 +183,7 @@ func TestFaultIsCutShort(t *testing.T) {
 		r := &faultRecorder{target: f, clock: measure.StartClock(), nodes: 3}
 		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 		defer cancel()
-		r.inject(ctx, &faultPlan{turns: []fault.Kind{fault.Crash}, length: time.Hour}, 7)
+		r.inject(ctx, &faultPlan{rotation: []fault.Kind{fault.Crash}, length: time.Hour}, 7)
 		require.Len(t, f.lines, 2)
 		require.Contains(t, f.lines[1], "7s restart")
 		require.Len(t, r.faults, 1)

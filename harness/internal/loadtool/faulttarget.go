@@ -15,9 +15,9 @@ type faultTarget struct {
 	affected int // by hooks and statements
 }
 
-// own returns the kinds that the target injects by itself.
-func (t *faultTarget) own() []fault.Kind {
-	return slices.Concat(t.plan.hookKinds(), statementKinds, ownKinds)
+// customKinds returns the kinds that the target injects by itself.
+func (t *faultTarget) customKinds() []fault.Kind {
+	return slices.Concat(t.plan.hookKinds(), statementKinds, clusterKinds)
 }
 
 // Affected implements Cluster.

@@ -10,12 +10,12 @@ import (
 
 const (
 	// These are the lengths of the windows before and after a fault. Both fit between two faults.
-	beforeFor = 3 * time.Second
-	afterFor  = faultRest - beforeFor
-	// effectFor is how long after it was healed a fault can be to blame, unless the next one begins before.
-	effectFor = time.Minute
-	// calmFor is the time before the first fault from which the baseline latency is taken.
-	calmFor = 30 * time.Second
+	beforeWindow = 3 * time.Second
+	afterWindow  = faultGap - beforeWindow
+	// attributionWindow is how long after it was healed a fault can be to blame, unless the next one begins before.
+	attributionWindow = time.Minute
+	// baselineWindow is the time before the first fault from which the baseline latency is taken.
+	baselineWindow = 30 * time.Second
 )
 
 // A faultLevel is the baseline service level: at most a share of the transactions takes longer than a limit.
@@ -57,7 +57,7 @@ type outcomes struct {
 	at   func(outcome) time.Duration
 }
 
-func (r *faultRecorder) inOrderOf(at func(outcome) time.Duration) outcomes {
+func (r *faultRecorder) sortedBy(at func(outcome) time.Duration) outcomes {
 	all := slices.Clone(r.outcomes)
 	slices.SortFunc(all, func(a, b outcome) int { return cmp.Compare(at(a), at(b)) })
 	return outcomes{all, at}
@@ -75,18 +75,18 @@ func (o outcomes) between(from, to time.Duration) []outcome {
 
 // effects returns the effects of all faults, and the service level by which they were judged.
 func (r *faultRecorder) effects(length time.Duration, level faultLevel) faultEffects {
-	due := r.inOrderOf(func(o outcome) time.Duration { return o.due })
-	ended := r.inOrderOf(func(o outcome) time.Duration { return o.end })
+	due := r.sortedBy(func(o outcome) time.Duration { return o.due })
+	ended := r.sortedBy(func(o outcome) time.Duration { return o.end })
 	if level.limit == 0 {
-		var calm measure.Histogram
+		var baseline measure.Histogram
 		if len(r.faults) > 0 {
 			for _, o := range ended.between(0, r.faults[0].from) {
 				if !o.failed {
-					calm.Record(o.end - o.due)
+					baseline.Record(o.end - o.due)
 				}
 			}
 		}
-		level.limit = max(5*calm.Quantile(0.99), 50*time.Millisecond)
+		level.limit = max(5*baseline.Quantile(0.99), 50*time.Millisecond)
 	}
 	all := faultEffects{level: level}
 	for i, f := range r.faults {
@@ -94,15 +94,15 @@ func (r *faultRecorder) effects(length time.Duration, level faultLevel) faultEff
 		if i+1 < len(r.faults) {
 			next = r.faults[i+1].from
 		}
-		until := min(next, f.to+effectFor)
-		if f.invalid == "" && f.to+afterFor > length {
+		until := min(next, f.to+attributionWindow)
+		if f.invalid == "" && f.to+afterWindow > length {
 			f.invalid = "the run ended too soon after it"
 		}
 		e := faultEffect{
-			injectedFault: f, outage: longestGap(ended, f.from, until), before: windowOf(due, ended, f.from-beforeFor, f.from),
-			during: windowOf(due, ended, f.from, f.to), after: windowOf(due, ended, f.to, min(f.to+afterFor, until)),
+			injectedFault: f, outage: longestGap(ended, f.from, until), before: measureWindow(due, ended, f.from-beforeWindow, f.from),
+			during: measureWindow(due, ended, f.from, f.to), after: measureWindow(due, ended, f.to, min(f.to+afterWindow, until)),
 		}
-		e.judge(caughtIn(due, f.from, next, until), until, level)
+		e.measureViolations(affectedTransactions(due, f.from, next, until), until, level)
 		all.list = append(all.list, e)
 	}
 	return all
@@ -119,11 +119,11 @@ func longestGap(ended outcomes, from, until time.Duration) (gap time.Duration) {
 	return max(gap, until-last)
 }
 
-// caughtIn returns the transactions that a fault can affect: those that are due after its begin, and those that were running then, which
+// affectedTransactions returns the transactions that a fault can affect: those that are due after its begin, and those that were running then, which
 // count as due at its begin. next is the begin of the next fault.
-func caughtIn(due outcomes, from, next, until time.Duration) (all []outcome) {
-	for _, o := range due.between(from-beforeFor, until) {
-		if o.due >= next-beforeFor && o.end >= next || o.due < from && o.end < from {
+func affectedTransactions(due outcomes, from, next, until time.Duration) (all []outcome) {
+	for _, o := range due.between(from-beforeWindow, until) {
+		if o.due >= next-beforeWindow && o.end >= next || o.due < from && o.end < from {
 			continue // of the next one, or over before
 		}
 		all = append(all, o)
@@ -131,16 +131,16 @@ func caughtIn(due outcomes, from, next, until time.Duration) (all []outcome) {
 	return all
 }
 
-// judge holds each second from the fault on against the level.
-func (e *faultEffect) judge(all []outcome, until time.Duration, level faultLevel) {
+// measureViolations holds each second from the fault on against the level.
+func (e *faultEffect) measureViolations(all []outcome, until time.Duration, level faultLevel) {
 	type second struct{ begun, beyond int }
 	seconds := make([]second, max(until-e.from, 0)/time.Second+1)
 	at := func(o outcome) *second { return &seconds[max(o.due-e.from, 0)/time.Second] }
-	beyond := func(o outcome) bool { return o.failed || o.end-o.due > level.limit }
+	violates := func(o outcome) bool { return o.failed || o.end-o.due > level.limit }
 	for _, o := range all {
 		e.begun++
 		at(o).begun++
-		if beyond(o) {
+		if violates(o) {
 			at(o).beyond++
 		}
 		if o.failed {
@@ -157,14 +157,14 @@ func (e *faultEffect) judge(all []outcome, until time.Duration, level faultLevel
 		}
 	}
 	for _, o := range all {
-		if beyond(o) && misses(at(o)) {
+		if violates(o) && misses(at(o)) {
 			e.recovery = max(e.recovery, o.end-e.to)
 		}
 	}
 }
 
-// windowOf looks at the time between two moments.
-func windowOf(due, ended outcomes, from, to time.Duration) (w window) {
+// measureWindow looks at the time between two moments.
+func measureWindow(due, ended outcomes, from, to time.Duration) (w window) {
 	done := 0
 	for _, o := range ended.between(from, to) {
 		if !o.failed {

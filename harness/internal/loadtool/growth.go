@@ -18,21 +18,21 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A growth keeps how large servers are while they are loaded.
-type growth struct {
+// A growthMonitor keeps how large servers are while they are loaded.
+type growthMonitor struct {
 	addresses []string // of nodes of PhantomDB that tell their metrics, as the user gave them
-	servers   []*serverSize
+	servers   []*serverSeries
 }
 
-// A serverSize is the course of one server.
-type serverSize struct {
+// A serverSeries is the course of one server.
+type serverSeries struct {
 	name    string
 	read    func(context.Context) map[string]float64                         // by column name, without unknown ones
 	profile func(ctx context.Context, name string) (*profile.Profile, error) // nil: it tells none
 	artifact.Series
 	starts    []int   // where a new process begins in the series
 	allocated float64 // by the process so far
-	taken     []takenProfile
+	samples   []profileSample
 }
 
 // The columns of a series. Package drift looks for leaks in the columns with these names. The size of the data may grow.
@@ -57,13 +57,13 @@ var nodeMetrics = map[string]string{
 // allocatedValue is not a column. It only decreases when the process restarts, and so detects restarts.
 const allocatedValue = "allocated"
 
-// metered is a Cluster whose nodes tell their metrics.
-type metered interface {
+// metricsSource is a Cluster whose nodes tell their metrics.
+type metricsSource interface {
 	// MetricsAddresses returns a function that returns the current metrics addresses of all nodes, "" for a node that is down.
 	MetricsAddresses() func() []string
 }
 
-func (p *plan) defineGrowth(fs *flag.FlagSet) {
+func (p *plan) defineGrowthFlags(fs *flag.FlagSet) {
 	fs.Func("metrics", "`address` of a node's --http, for its memory and disk over the run; several may be given", appendTo(&p.growth.addresses))
 }
 
@@ -73,12 +73,12 @@ type node struct {
 	address func() string
 }
 
-// tellingNodes returns the nodes that tell their metrics, as far as they are known.
-func (p *plan) tellingNodes() (all []node) {
+// nodesWithMetrics returns the nodes that tell their metrics, as far as they are known.
+func (p *plan) nodesWithMetrics() (all []node) {
 	for _, address := range p.growth.addresses {
 		all = append(all, node{address, func() string { return address }})
 	}
-	if c, ok := p.cluster.(metered); ok {
+	if c, ok := p.cluster.(metricsSource); ok {
 		addresses := c.MetricsAddresses()
 		for i := range addresses() {
 			all = append(all, node{fmt.Sprintf("node %d", i+1), func() string { return addresses()[i] }})
@@ -87,22 +87,22 @@ func (p *plan) tellingNodes() (all []node) {
 	return all
 }
 
-// openGrowth finds out which servers tell their size.
-func (p *plan) openGrowth(ctx context.Context) {
+// findGrowthSources finds out which servers tell their size.
+func (p *plan) findGrowthSources(ctx context.Context) {
 	g := &p.growth
-	for _, n := range p.tellingNodes() {
-		s := g.add(n.name, func(ctx context.Context) map[string]float64 { return readNode(ctx, n.address()) })
+	for _, n := range p.nodesWithMetrics() {
+		s := g.add(n.name, func(ctx context.Context) map[string]float64 { return scrapeSizes(ctx, n.address()) })
 		s.profile = func(ctx context.Context, name string) (*profile.Profile, error) {
 			return nodemetrics.Profile(ctx, n.address(), name)
 		}
 	}
-	if len(g.servers) == 0 && len(p.readDatabase(ctx)) > 0 {
-		g.add("database", p.readDatabase)
+	if len(g.servers) == 0 && len(p.queryDatabaseSize(ctx)) > 0 {
+		g.add("database", p.queryDatabaseSize)
 	}
 }
 
-func (g *growth) add(name string, read func(context.Context) map[string]float64) *serverSize {
-	s := &serverSize{name: name, read: read}
+func (g *growthMonitor) add(name string, read func(context.Context) map[string]float64) *serverSeries {
+	s := &serverSeries{name: name, read: read}
 	for _, c := range growthColumns {
 		c.Kind = artifact.Gauge
 		s.Columns = append(s.Columns, c)
@@ -111,8 +111,8 @@ func (g *growth) add(name string, read func(context.Context) map[string]float64)
 	return s
 }
 
-// readNode reads the metrics of a node.
-func readNode(ctx context.Context, address string) map[string]float64 {
+// scrapeSizes reads the metrics of a node.
+func scrapeSizes(ctx context.Context, address string) map[string]float64 {
 	values := map[string]float64{}
 	for name, v := range nodemetrics.Read(ctx, address) {
 		if column := nodeMetrics[name]; column != "" {
@@ -122,8 +122,8 @@ func readNode(ctx context.Context, address string) map[string]float64 {
 	return values
 }
 
-// readDatabase queries the size of the database, the only metric that is available by SQL.
-func (p *plan) readDatabase(ctx context.Context) map[string]float64 {
+// queryDatabaseSize queries the size of the database, the only metric that is available by SQL.
+func (p *plan) queryDatabaseSize(ctx context.Context) map[string]float64 {
 	conn, _, err := p.dial(ctx, 0)
 	if err != nil {
 		return nil
@@ -137,29 +137,29 @@ func (p *plan) readDatabase(ctx context.Context) map[string]float64 {
 }
 
 const (
-	// growthTimes is how often a run looks at the size of servers, and growthLeast the shortest time between.
-	growthTimes = 500
-	growthLeast = time.Second
-	// growthWait is how long a server may take to tell.
-	growthWait = 5 * time.Second
+	// growthSamples is how often a run looks at the size of servers, and minSampleInterval the shortest time between.
+	growthSamples     = 500
+	minSampleInterval = time.Second
+	// sampleTimeout is how long a server may take to tell.
+	sampleTimeout = 5 * time.Second
 )
 
-// follow looks at the size of all servers until ctx ends. length is about how long that is.
-func (g *growth) follow(ctx context.Context, length time.Duration) {
+// sampleUntilDone looks at the size of all servers until ctx ends. length is about how long that is.
+func (g *growthMonitor) sampleUntilDone(ctx context.Context, length time.Duration) {
 	if len(g.servers) == 0 {
 		return
 	}
-	begin, ticks := time.Now(), time.NewTicker(max(length/growthTimes, growthLeast))
+	begin, ticks := time.Now(), time.NewTicker(max(length/growthSamples, minSampleInterval))
 	defer ticks.Stop()
 	for {
 		var reading sync.WaitGroup
 		for _, s := range g.servers {
 			reading.Go(func() {
-				asking, cancel := context.WithTimeout(ctx, growthWait)
+				asking, cancel := context.WithTimeout(ctx, sampleTimeout)
 				defer cancel()
 				at := time.Since(begin)
 				s.addValues(at, s.read(asking))
-				s.takeProfiles(asking, at, length/profileTimes)
+				s.sampleProfiles(asking, at, length/profileSamples)
 			})
 		}
 		reading.Wait()
@@ -171,7 +171,7 @@ func (g *growth) follow(ctx context.Context, length time.Duration) {
 	}
 }
 
-func (s *serverSize) addValues(at time.Duration, values map[string]float64) {
+func (s *serverSeries) addValues(at time.Duration, values map[string]float64) {
 	if len(values) == 0 {
 		return
 	}
@@ -191,7 +191,7 @@ func (s *serverSize) addValues(at time.Duration, values map[string]float64) {
 }
 
 // last returns the last value of a column, NaN if there is none.
-func (s *serverSize) last(column string) float64 {
+func (s *serverSeries) last(column string) float64 {
 	if c, _ := s.Column(column); len(c.Values) > 0 {
 		return c.Values[len(c.Values)-1]
 	}
@@ -199,12 +199,12 @@ func (s *serverSize) last(column string) float64 {
 }
 
 // write prints the final sizes of the servers, their growth, and forecasts of when a limit is reached.
-func (g *growth) write(c *cli.Console) {
+func (g *growthMonitor) write(c *cli.Console) {
 	for _, s := range g.servers {
 		var facts []string
 		for _, x := range []struct{ column, text string }{{memoryColumn, "B of memory"}, {goroutinesColumn, " goroutines"}, {dataColumn, "B of data"}} {
 			if v := s.last(x.column); !math.IsNaN(v) {
-				facts = append(facts, amount(v)+x.text)
+				facts = append(facts, formatSI(v)+x.text)
 			}
 		}
 		if len(facts) == 0 {
@@ -218,8 +218,8 @@ func (g *growth) write(c *cli.Console) {
 	}
 }
 
-// amount formats a number with three digits.
-func amount(v float64) string {
+// formatSI formats a number with three digits.
+func formatSI(v float64) string {
 	for _, u := range []struct {
 		size float64
 		name string
@@ -234,19 +234,19 @@ func amount(v float64) string {
 const day = 24 * 60 * 60
 
 // forecast returns when the disk will be full at the current rate of growth.
-func (s *serverSize) forecast() string {
+func (s *serverSeries) forecast() string {
 	data, _ := s.Column(dataColumn)
-	mean, reach, ok := growthRate(s.Ends, data.Values)
+	mean, margin, ok := growthRate(s.Ends, data.Values)
 	if !ok {
 		return ""
 	}
-	if mean <= reach {
+	if mean <= margin {
 		return "; the data do not grow for sure"
 	}
-	text := fmt.Sprintf("; with this load the data grow by %sB a day (%sB to %sB)", amount(mean*day), amount((mean-reach)*day), amount((mean+reach)*day))
+	text := fmt.Sprintf("; with this load the data grow by %sB a day (%sB to %sB)", formatSI(mean*day), formatSI((mean-margin)*day), formatSI((mean+margin)*day))
 	if free := s.last(freeColumn); !math.IsNaN(free) {
 		days := func(rate float64) string { return fmt.Sprintf("%.3g", free/rate/day) }
-		text += fmt.Sprintf(", and the disk is full in %s days (%s to %s)", days(mean), days(mean+reach), days(mean-reach))
+		text += fmt.Sprintf(", and the disk is full in %s days (%s to %s)", days(mean), days(mean+margin), days(mean-margin))
 	}
 	return text
 }
@@ -261,7 +261,7 @@ const (
 
 // growthRate returns the mean growth of a value per second over the run, with its margin of error. It returns false if the run was too
 // short.
-func growthRate(at, values []float64) (mean, reach float64, ok bool) {
+func growthRate(at, values []float64) (mean, margin float64, ok bool) {
 	last := len(values) - 1
 	if last < 3*growthParts || at[last] <= at[0] {
 		return 0, 0, false
@@ -273,6 +273,6 @@ func growthRate(at, values []float64) (mean, reach float64, ok bool) {
 		off := (values[to]-values[from])/(at[to]-at[from]) - mean
 		squares += off * off
 	}
-	reach = measure.Student(growthConfidence, growthParts+1) * math.Sqrt(squares/(growthParts-1)/growthParts)
-	return mean, reach, !math.IsNaN(mean + reach)
+	margin = measure.Student(growthConfidence, growthParts+1) * math.Sqrt(squares/(growthParts-1)/growthParts)
+	return mean, margin, !math.IsNaN(mean + margin)
 }

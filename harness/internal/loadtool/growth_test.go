@@ -23,7 +23,7 @@ func growthWithProfiles(t *testing.T, read func(seconds float64) map[string]floa
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		var g growth
+		var g growthMonitor
 		begin := time.Now()
 		s := g.add("db1", func(context.Context) map[string]float64 { return read(time.Since(begin).Seconds()) })
 		if profiles != nil {
@@ -31,7 +31,7 @@ func growthWithProfiles(t *testing.T, read func(seconds float64) map[string]floa
 				return profiles(time.Since(begin).Seconds(), name), nil
 			}
 		}
-		g.follow(ctx, time.Hour)
+		g.sampleUntilDone(ctx, time.Hour)
 		var text bytes.Buffer
 		g.write(&cli.Console{Out: &text})
 		out = text.String()
@@ -79,19 +79,19 @@ func heapOf(kept, cached float64) *profile.Profile {
 // A restart in the middle of a run hides no leak, and the functions whose memory has grown are named.
 func TestLeakOfTheLongestLife(t *testing.T) {
 	const restart = 1000
-	life := func(at float64) float64 {
+	uptime := func(at float64) float64 {
 		if at >= restart {
 			return at - restart
 		}
 		return at
 	}
 	out := growthWithProfiles(t, func(at float64) map[string]float64 {
-		return map[string]float64{goroutinesColumn: 50, heapColumn: 5e7 + 1e5*life(at), allocatedValue: 1e6 * (1 + life(at))}
+		return map[string]float64{goroutinesColumn: 50, heapColumn: 5e7 + 1e5*uptime(at), allocatedValue: 1e6 * (1 + uptime(at))}
 	}, func(at float64, name string) *profile.Profile {
 		if name != "heap" {
 			return &profile.Profile{}
 		}
-		return heapOf(1e5*life(at), 5e7)
+		return heapOf(1e5*uptime(at), 5e7)
 	})
 	require.Contains(t, out, "leak: heap-live changes by 3.6e+08 B an hour")
 	require.Regexp(t, `most of it is of txn\.\(\*table\)\.keep \(\+1[56][0-9] MB\)\n`, out)

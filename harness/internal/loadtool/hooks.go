@@ -15,10 +15,10 @@ import (
 )
 
 // A faultHook has the user's commands that begin and heal a fault.
-type faultHook struct{ begin, heal hookCommand }
+type faultHook struct{ begin, heal commandLine }
 
-// A hookCommand is a program and its arguments. It runs without a shell, so that no argument is expanded.
-type hookCommand []string
+// A commandLine is a program and its arguments. It runs without a shell, so that no argument is expanded.
+type commandLine []string
 
 // addHook reads "crash=./stop.sh {node}".
 func (p *plan) addHook(text string, heals bool) error {
@@ -64,7 +64,7 @@ func (p *plan) checkHooks() error {
 }
 
 // splitWords divides a command at its spaces. Words can stand in quotes of either kind, and a backslash means itself.
-func splitWords(text string) (words hookCommand, err error) {
+func splitWords(text string) (words commandLine, err error) {
 	var word strings.Builder
 	quote, begun := rune(0), false
 	for _, r := range text {
@@ -96,11 +96,11 @@ func splitWords(text string) (words hookCommand, err error) {
 	return words, nil
 }
 
-// hookFor is how long a command may take.
-const hookFor = time.Minute
+// hookTimeout is how long a command may take.
+const hookTimeout = time.Minute
 
 // run runs the command for a node, whose number and address it can name.
-func (h hookCommand) run(ctx context.Context, p *plan, node uint64) error {
+func (h commandLine) run(ctx context.Context, p *plan, node uint64) error {
 	if h == nil {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (h hookCommand) run(ctx context.Context, p *plan, node uint64) error {
 	for i := range words {
 		words[i] = fill.Replace(words[i])
 	}
-	ctx, cancel := context.WithTimeout(ctx, hookFor)
+	ctx, cancel := context.WithTimeout(ctx, hookTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.WaitDelay = time.Second // a program that it has left behind may keep its output open

@@ -14,7 +14,7 @@ import (
 )
 
 func TestHookWords(t *testing.T) {
-	for text, want := range map[string]hookCommand{
+	for text, want := range map[string]commandLine{
 		`./stop.sh {node}`:            {"./stop.sh", "{node}"},
 		` a  "b c" d'"e'f ''`:         {"a", "b c", `d"ef`, ""},
 		`echo $HOME; rm * | \n > out`: {"echo", "$HOME;", "rm", "*", "|", `\n`, ">", "out"}, // no shell

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// profileTimes is how often a run takes the profiles of nodes, and profileLeast the shortest time between.
-	profileTimes = 20
-	profileLeast = 3 * time.Second
+	// profileSamples is how often a run takes the profiles of nodes, and minProfileInterval the shortest time between.
+	profileSamples     = 20
+	minProfileInterval = 3 * time.Second
 	// module has the functions that a leak is charged to.
 	module = "github.com/phantomdb/phantomdb"
 )
@@ -26,18 +26,18 @@ var leakProfiles = map[string]struct{ name, value string }{
 	memoryColumn: {"heap", "inuse_space"}, heapColumn: {"heap", "inuse_space"}, goroutinesColumn: {"goroutine", "goroutine"},
 }
 
-// A takenProfile is a profile of a node.
-type takenProfile struct {
+// A profileSample is a profile of a node.
+type profileSample struct {
 	at       float64 // in seconds
 	profiles map[string]*profile.Profile
 }
 
-// takeProfiles keeps the profiles of a server that tells them, now and then.
-func (s *serverSize) takeProfiles(ctx context.Context, at, apart time.Duration) {
-	if n := len(s.taken); s.profile == nil || n > 0 && at.Seconds() < s.taken[n-1].at+max(apart, profileLeast).Seconds() {
+// sampleProfiles keeps the profiles of a server that tells them, now and then.
+func (s *serverSeries) sampleProfiles(ctx context.Context, at, interval time.Duration) {
+	if n := len(s.samples); s.profile == nil || n > 0 && at.Seconds() < s.samples[n-1].at+max(interval, minProfileInterval).Seconds() {
 		return
 	}
-	t := takenProfile{at.Seconds(), map[string]*profile.Profile{}}
+	t := profileSample{at.Seconds(), map[string]*profile.Profile{}}
 	for _, x := range leakProfiles {
 		if t.profiles[x.name] != nil {
 			continue
@@ -48,11 +48,11 @@ func (s *serverSize) takeProfiles(ctx context.Context, at, apart time.Duration) 
 		}
 		t.profiles[x.name] = p.Compact()
 	}
-	s.taken = append(s.taken, t)
+	s.samples = append(s.samples, t)
 }
 
-// longestLife returns the measurements of the process that ran longest, because a restart hides leaks.
-func (s *serverSize) longestLife() *artifact.Series {
+// longestUptime returns the measurements of the process that ran longest, because a restart hides leaks.
+func (s *serverSeries) longestUptime() *artifact.Series {
 	from, to := 0, 0
 	for i, begin := range s.starts {
 		end := len(s.Ends)
@@ -63,21 +63,21 @@ func (s *serverSize) longestLife() *artifact.Series {
 			from, to = begin, end
 		}
 	}
-	life := &artifact.Series{Interval: s.Interval, Ends: s.Ends[from:to]}
+	uptime := &artifact.Series{Interval: s.Interval, Ends: s.Ends[from:to]}
 	for _, c := range s.Columns {
 		c.Values = c.Values[from:to]
-		life.Columns = append(life.Columns, c)
+		uptime.Columns = append(uptime.Columns, c)
 	}
-	return life
+	return uptime
 }
 
 // findings name what leaks, each with the functions whose memory or goroutines have grown.
-func (s *serverSize) findings() []artifact.Finding {
-	life := s.longestLife()
-	found := drift.Find(life)
+func (s *serverSeries) findings() []artifact.Finding {
+	uptime := s.longestUptime()
+	found := drift.Find(uptime)
 	for i := range found {
 		column, _, _ := strings.Cut(found[i].Text, " ")
-		if grown := s.grown(life, column); len(grown) > 0 {
+		if grown := s.leakSources(uptime, column); len(grown) > 0 {
 			found[i].Text += "; most of it is of " + strings.Join(grown, ", ")
 		}
 	}
@@ -85,7 +85,7 @@ func (s *serverSize) findings() []artifact.Finding {
 }
 
 // findings returns the findings of all servers.
-func (g *growth) findings() (all []artifact.Finding) {
+func (g *growthMonitor) findings() (all []artifact.Finding) {
 	for _, s := range g.servers {
 		for _, f := range s.findings() {
 			all = append(all, artifact.Finding{Reason: f.Reason, Text: s.name + ": " + f.Text})
@@ -94,15 +94,15 @@ func (g *growth) findings() (all []artifact.Finding) {
 	return all
 }
 
-// mostGrown is how many functions stand behind a leak.
-const mostGrown = 3
+// maxLeakSources is how many functions stand behind a leak.
+const maxLeakSources = 3
 
-// grown compares the first profile after a third of a process's life, in which its caches fill, with the last one.
-func (s *serverSize) grown(life *artifact.Series, column string) (texts []string) {
-	begin, end := life.Ends[len(life.Ends)/3], life.Ends[len(life.Ends)-1]
+// leakSources compares the first profile after a third of a process's life, in which its caches fill, with the last one.
+func (s *serverSeries) leakSources(uptime *artifact.Series, column string) (texts []string) {
+	begin, end := uptime.Ends[len(uptime.Ends)/3], uptime.Ends[len(uptime.Ends)-1]
 	var first, last *profile.Profile
 	kind := leakProfiles[column]
-	for _, t := range s.taken {
+	for _, t := range s.samples {
 		if t.at < begin || t.at > end {
 			continue
 		}
@@ -122,8 +122,8 @@ func (s *serverSize) grown(life *artifact.Series, column string) (texts []string
 		unit = ""
 	}
 	for _, c := range costs {
-		if c.Head > c.Base && len(texts) < mostGrown {
-			texts = append(texts, fmt.Sprintf("%s (+%s%s)", c.Function, amount(c.Head-c.Base), unit))
+		if c.Head > c.Base && len(texts) < maxLeakSources {
+			texts = append(texts, fmt.Sprintf("%s (+%s%s)", c.Function, formatSI(c.Head-c.Base), unit))
 		}
 	}
 	return texts

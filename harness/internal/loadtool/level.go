@@ -14,13 +14,13 @@ import (
 
 // A serviceLevel is a limit for the latency of transactions, or for the share that fails.
 type serviceLevel struct {
-	text     string
-	phase    string  // the phase that it applies to; "": all phases without a level of their own
-	script   string  // the kind that it is about; "": all
-	quantile float64 // of the latency; 0: see the following
-	figure   string  // avg, max, errors
-	latency  time.Duration
-	share    float64 // of errors
+	text      string
+	phase     string  // the phase that it applies to; "": all phases without a level of their own
+	script    string  // the kind that it is about; "": all
+	quantile  float64 // of the latency; 0: see the following
+	statistic string  // avg, max, errors
+	latency   time.Duration
+	share     float64 // of errors
 }
 
 var levelForm = regexp.MustCompile(`^(?:(\S+):\s*)?(?:(\S+)\s+)?(p[0-9.]+|avg|max|errors)\s*<\s*([0-9.]+\s*\S*)$`)
@@ -32,9 +32,9 @@ func parseServiceLevel(text string) (serviceLevel, error) {
 	if m == nil {
 		return l, fmt.Errorf("expected a level such as 'p99 < 20ms' or 'errors < 0.1%%'")
 	}
-	l.phase, l.script, l.figure = m[1], m[2], m[3]
+	l.phase, l.script, l.statistic = m[1], m[2], m[3]
 	limit := strings.ReplaceAll(m[4], " ", "")
-	if l.figure == "errors" {
+	if l.statistic == "errors" {
 		number, percent := strings.CutSuffix(limit, "%")
 		share, err := strconv.ParseFloat(number, 64)
 		if percent {
@@ -50,9 +50,9 @@ func parseServiceLevel(text string) (serviceLevel, error) {
 	if l.latency, err = time.ParseDuration(limit); err != nil || l.latency <= 0 {
 		return l, fmt.Errorf("%s: expected a time such as 20ms", limit)
 	}
-	if number, ok := strings.CutPrefix(l.figure, "p"); ok {
+	if number, ok := strings.CutPrefix(l.statistic, "p"); ok {
 		if l.quantile, err = strconv.ParseFloat(number, 64); err != nil || !(l.quantile > 0 && l.quantile < 100) {
-			return l, fmt.Errorf("%s: expected a percentile such as p99", l.figure)
+			return l, fmt.Errorf("%s: expected a percentile such as p99", l.statistic)
 		}
 		l.quantile /= 100
 	}
@@ -62,27 +62,27 @@ func parseServiceLevel(text string) (serviceLevel, error) {
 // levelsOf returns the levels of a phase.
 func (p *plan) levelsOf(phase string) (all []serviceLevel) {
 	for _, l := range p.levels {
-		if p.applies(l, phase) {
+		if p.levelApplies(l, phase) {
 			all = append(all, l)
 		}
 	}
 	return all
 }
 
-// applies reports whether a service level applies to a phase. A level for the phase replaces the one for all phases.
-func (p *plan) applies(l serviceLevel, phase string) bool {
+// levelApplies reports whether a service level applies to a phase. A level for the phase replaces the one for all phases.
+func (p *plan) levelApplies(l serviceLevel, phase string) bool {
 	return l.phase == phase || l.phase == "" && !slices.ContainsFunc(p.levels, func(own serviceLevel) bool {
-		return own.phase == phase && own.script == l.script && own.figure == l.figure
+		return own.phase == phase && own.script == l.script && own.statistic == l.statistic
 	})
 }
 
-// judge says how a result misses the level, or returns "".
-func (l serviceLevel) judge(p *plan, r *loadtest.Result) string {
+// violationInResult says how a result misses the level, or returns "".
+func (l serviceLevel) violationInResult(p *plan, r *loadtest.Result) string {
 	if l.script != "" {
 		k := r.Kinds[p.kindOf(l.script)]
-		return l.miss(k.Latency, k.Failed)
+		return l.violation(k.Latency, k.Failed)
 	}
-	return l.miss(r.Latency, r.Errors.Total())
+	return l.violation(r.Latency, r.Errors.Total())
 }
 
 // latencies are the latencies of a run or of a part of it.
@@ -93,9 +93,9 @@ type latencies interface {
 	Quantile(q float64) time.Duration
 }
 
-// miss says how transactions miss the level, or returns "".
-func (l serviceLevel) miss(latency latencies, failed int64) string {
-	if l.figure == "errors" {
+// violation says how transactions miss the level, or returns "".
+func (l serviceLevel) violation(latency latencies, failed int64) string {
+	if l.statistic == "errors" {
 		if share := float64(failed) / float64(max(latency.Count()+failed, 1)); share >= l.share {
 			return fmt.Sprintf("%s: %.3g %% failed", l.text, 100*share)
 		}
@@ -105,7 +105,7 @@ func (l serviceLevel) miss(latency latencies, failed int64) string {
 		return l.text + ": no transaction succeeded"
 	}
 	var was time.Duration
-	switch l.figure {
+	switch l.statistic {
 	case "avg":
 		was = time.Duration(latency.Mean())
 	case "max":

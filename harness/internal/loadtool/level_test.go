@@ -9,10 +9,10 @@ import (
 
 func TestServiceLevels(t *testing.T) {
 	for text, want := range map[string]serviceLevel{
-		"p99 < 20ms":             {figure: "p99", quantile: 0.99, latency: 20 * time.Millisecond},
-		"checkout p99.9 < 1.5 s": {script: "checkout", figure: "p99.9", quantile: 0.999, latency: 1500 * time.Millisecond},
-		"errors<0.1%":            {figure: "errors", share: 0.001},
-		"avg < 1s":               {figure: "avg", latency: time.Second},
+		"p99 < 20ms":             {statistic: "p99", quantile: 0.99, latency: 20 * time.Millisecond},
+		"checkout p99.9 < 1.5 s": {script: "checkout", statistic: "p99.9", quantile: 0.999, latency: 1500 * time.Millisecond},
+		"errors<0.1%":            {statistic: "errors", share: 0.001},
+		"avg < 1s":               {statistic: "avg", latency: time.Second},
 	} {
 		l, err := parseServiceLevel(text)
 		require.NoError(t, err)

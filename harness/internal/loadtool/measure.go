@@ -18,39 +18,39 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 		return err
 	}
 	defer checks.close()
-	p.openGrowth(ctx)
+	p.findGrowthSources(ctx)
 	measuring, stop := context.WithCancel(ctx)
 	var following sync.WaitGroup
-	following.Go(func() { checks.follow(measuring) })
-	following.Go(func() { p.watcher.followNodes(measuring) })
-	following.Go(func() { p.growth.follow(measuring, p.wholeLength()) })
+	following.Go(func() { checks.evaluateUntilDone(measuring) })
+	following.Go(func() { p.watcher.scrapeUntilDone(measuring) })
+	following.Go(func() { p.growth.sampleUntilDone(measuring, p.totalDuration()) })
 	p.measure(ctx, c, clients, r)
 	stop()
 	following.Wait()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout)
 	defer cancel()
-	checks.compare(last)
-	r.defect = clients.defect.Load()
+	checks.evaluateFinal(last)
+	r.internalError = clients.internalError.Load()
 	return nil
 }
 
-// loads returns the phases that are asked for. There are none for a curve.
-func (p *plan) loads() []phase {
+// requestedPhases returns the phases that are asked for. There are none for a curve.
+func (p *plan) requestedPhases() []phase {
 	if p.rate == nil {
 		return p.phases
 	}
 	return []phase{{length: p.length, rate: p.rateText, schedule: p.rate}}
 }
 
-// wholeLength returns about how long the run takes.
-func (p *plan) wholeLength() time.Duration {
+// totalDuration returns about how long the run takes.
+func (p *plan) totalDuration() time.Duration {
 	if len(p.phases) == 0 {
 		return p.length
 	}
-	return lengthOf(p.phases)
+	return sumDurations(p.phases)
 }
 
-func lengthOf(phases []phase) (length time.Duration) {
+func sumDurations(phases []phase) (length time.Duration) {
 	for _, ph := range phases {
 		length += ph.length
 	}
@@ -59,7 +59,7 @@ func lengthOf(phases []phase) (length time.Duration) {
 
 // newWorkload returns what clients do.
 func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
-	return &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.do, LagShare: p.lag, Retries: clients.retries.Load}
+	return &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.runAndCount, LagShare: p.maxLagShare, Retries: clients.retries.Load}
 }
 
 // measure measures the given rate, phases or recording, or else a latency curve over growing rates.
@@ -71,8 +71,8 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 		p.replay(ctx, progress, r)
 		return
 	}
-	if phases := p.loads(); len(phases) > 0 {
-		p.warmUpFor(ctx, w, phases)
+	if phases := p.requestedPhases(); len(phases) > 0 {
+		p.warmUpPhases(ctx, w, phases)
 		if faults := p.faultPlan(); faults != nil {
 			p.measureWithFaults(ctx, progress, w, faults, r)
 		} else {
@@ -80,8 +80,8 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 		}
 		return
 	}
-	p.warm(ctx, w, nil)
-	p.follow(progress, w, phase{title: "as many as it can do", length: p.length})
+	p.runWarmUp(ctx, w, nil)
+	p.showProgress(progress, w, phase{title: "as many as it can do", length: p.length})
 	capacity := w.Run(ctx, nil, p.length)
 	r.add("", capacity)
 	for _, share := range curveShares {
@@ -90,8 +90,8 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 			return
 		}
 		s := load.Poisson(rate)
-		p.warm(ctx, w, s)
-		p.follow(progress, w, phase{rate: fmt.Sprintf("%.0f", rate), length: p.length})
+		p.runWarmUp(ctx, w, s)
+		p.showProgress(progress, w, phase{rate: fmt.Sprintf("%.0f", rate), length: p.length})
 		r.add(fmt.Sprintf("%g", share), w.Run(ctx, s, p.length))
 	}
 }
@@ -102,25 +102,25 @@ var curveShares = []float64{0.1, 0.3, 0.5, 0.7, 0.9}
 // minCurveRate is the least rate of the curve, in transactions a second. Below, a measurement has a handful of them.
 const minCurveRate = 0.5
 
-func (p *plan) warm(ctx context.Context, w *loadtest.Workload, s load.Schedule) {
+func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Schedule) {
 	if p.warmUp > 0 {
-		w.Watch = p.watcher.warm()
+		w.Watch = p.watcher.beginWarmUp()
 		w.Run(ctx, s, p.warmUp)
 	}
 }
 
-// follow shows how a measurement goes.
-func (p *plan) follow(progress *cli.Progress, w *loadtest.Workload, phases ...phase) {
-	p.watcher.measure(phases[0], 0)
-	length, now := lengthOf(phases), 0 // the phase
+// showProgress shows how a measurement goes.
+func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases ...phase) {
+	p.watcher.beginMeasurement(phases[0], 0)
+	length, now := sumDurations(phases), 0 // the phase
 	begin, last := time.Now(), ""
 	lines := make(chan string, 1)
 	w.Watch = func(s loadtest.Slice) {
 		if i := phaseAt(phases, s.Begin+(s.End-s.Begin)/2); i > now {
 			now = i
-			p.watcher.measure(phases[now], s.End-s.Begin)
+			p.watcher.beginMeasurement(phases[now], s.End-s.Begin)
 		}
-		p.watcher.slice(s)
+		p.watcher.addSlice(s)
 		var done, failed int64
 		for _, k := range s.Kinds {
 			done, failed = done+k.Count(), failed+k.Failed

@@ -98,7 +98,7 @@ func checkPhases(all []phase) error {
 
 // scalePhases scales the lengths of all phases so that their sum is --for: a day can be replayed within an hour.
 func (p *plan) scalePhases() error {
-	share := float64(p.length) / float64(lengthOf(p.phases))
+	share := float64(p.length) / float64(sumDurations(p.phases))
 	for i := range p.phases {
 		ph := &p.phases[i]
 		if ph.length = time.Duration(share * float64(ph.length)).Round(time.Millisecond); ph.length < time.Second {
@@ -112,10 +112,10 @@ func hasPhase(all []phase, name string) bool {
 	return slices.ContainsFunc(all, func(ph phase) bool { return ph.name == name })
 }
 
-// warmUpFor has the load begin before the first phase, unless that is a warm-up itself.
-func (p *plan) warmUpFor(ctx context.Context, w *loadtest.Workload, phases []phase) {
+// warmUpPhases has the load begin before the first phase, unless that is a warm-up itself.
+func (p *plan) warmUpPhases(ctx context.Context, w *loadtest.Workload, phases []phase) {
 	if first := phases[0]; first.name != warmPhase {
-		p.warm(ctx, w, beginning{first.schedule, first.length})
+		p.runWarmUp(ctx, w, schedulePrefix{first.schedule, first.length})
 	}
 }
 
@@ -126,24 +126,24 @@ func (p *plan) measurePhases(ctx context.Context, progress *cli.Progress, w *loa
 		all = append(all, loadtest.Phase{Schedule: ph.schedule, Length: ph.length})
 	}
 	if slices.ContainsFunc(phases, phase.isSpike) {
-		w.MaxWait = lengthOf(phases) // overload is allowed: the queue is measured
+		w.MaxWait = sumDurations(phases) // overload is allowed: the queue is measured
 	}
-	p.follow(progress, w, phases...)
+	p.showProgress(progress, w, phases...)
 	begin := time.Now()
 	results := w.RunPhases(ctx, all...)
 	for i, x := range results {
 		if phases[i].name != warmPhase {
-			r.addMeasurement(phases[i].measured(x, begin))
+			r.addMeasurement(phases[i].newMeasurement(x, begin))
 		}
 		begin = begin.Add(phases[i].length)
 	}
 	for _, ph := range phases[len(results):] {
-		r.notBegun = append(r.notBegun, ph.name)
+		r.skipped = append(r.skipped, ph.name)
 	}
 }
 
-// measured returns the measurement of the phase.
-func (ph phase) measured(x *loadtest.Result, begin time.Time) measurement {
+// newMeasurement returns the measurement of the phase.
+func (ph phase) newMeasurement(x *loadtest.Result, begin time.Time) measurement {
 	m := measurement{load: ph.rate, phase: ph.name, result: x, begin: begin}
 	if ph.isSpike() {
 		e := spikeEffectOf(x, ph.length)
@@ -179,13 +179,13 @@ func (ph phase) String() string {
 
 func (ph phase) isSpike() bool { return strings.HasPrefix(ph.rate, spikePrefix+":") }
 
-// A beginning is the first part of a schedule that stretches over a longer time.
-type beginning struct {
+// A schedulePrefix is the first part of a schedule that stretches over a longer time.
+type schedulePrefix struct {
 	load.Schedule
 	whole time.Duration
 }
 
 // Starts implements load.Schedule.
-func (b beginning) Starts(_ time.Duration, seed uint64) load.Starts {
+func (b schedulePrefix) Starts(_ time.Duration, seed uint64) load.Starts {
 	return b.Schedule.Starts(b.whole, seed)
 }

@@ -23,31 +23,31 @@ import (
 
 // A plan is the parsed command line.
 type plan struct {
-	nodes     []*pgconn.Config
-	mix       load.Mix
-	scripts   []*pgbench.Script // in the order of the mix
-	options   pgbench.Options
-	clients   int
-	rate      load.Schedule // nil: a curve
-	rateText  string
-	phases    []phase    // replaces a constant rate
-	recording *recording // replaces the scripts
-	length    time.Duration
-	hasLength bool // it was asked for
-	warmUp    time.Duration
-	timeout   time.Duration
-	tries     int
-	patience  time.Duration // after which a client gives up a try; 0: never
-	lag       float64
-	levels    []serviceLevel
-	checks    []*check
-	out       string
-	hasScale  bool
-	isBuiltin bool // a script needs the tables of pgbench
-	workload  *workload.Workload
-	mixName   string
-	page      string
-	growth    growth
+	nodes       []*pgconn.Config
+	mix         load.Mix
+	scripts     []*pgbench.Script // in the order of the mix
+	options     pgbench.Options
+	clients     int
+	rate        load.Schedule // nil: a curve
+	rateText    string
+	phases      []phase    // replaces a constant rate
+	recording   *recording // replaces the scripts
+	length      time.Duration
+	hasLength   bool // it was asked for
+	warmUp      time.Duration
+	timeout     time.Duration
+	maxTries    int
+	tryTimeout  time.Duration // after which a client gives up a try; 0: never
+	maxLagShare float64
+	levels      []serviceLevel
+	checks      []*check
+	out         string
+	hasScale    bool
+	isBuiltin   bool // a script needs the tables of pgbench
+	workload    *workload.Workload
+	mixName     string
+	page        string
+	growth      growthMonitor
 	// Of the page that shows the run.
 	watch    string // its address; "": none
 	baseline *livepage.Earlier
@@ -60,7 +60,7 @@ type plan struct {
 	artifacts  string
 	drop       bool
 	// Of servers that do not speak PostgreSQL's protocol.
-	adapters map[string]hookCommand // by system, as --adapter gives them
+	adapters map[string]commandLine // by system, as --adapter gives them
 	adapted  string                 // the server, if it is behind an adapter
 }
 
@@ -75,8 +75,8 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	fs := flag.NewFlagSet("load", flag.ContinueOnError)
 	var w workloadFlags
 	w.define(fs, p)
-	log := p.defineLoad(fs)
-	p.defineGrowth(fs)
+	log := p.defineLoadFlags(fs)
+	p.defineGrowthFlags(fs)
 	fs.Func("level", "`level` to hold, such as 'p99 < 20ms'", func(text string) error {
 		l, err := parseServiceLevel(text)
 		p.levels = append(p.levels, l)
@@ -84,7 +84,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	})
 	fs.BoolVar(&p.drop, "drop", false, "remove the tables of a workload, and measure nothing")
 	fs.IntVar(&p.localNodes, "nodes", 0, "`number` of nodes of PhantomDB that are started on this machine for the run, in place of an address")
-	fs.BoolFunc("watch", "show the run in a browser while it goes on, at a free port of this machine or at --watch=ADDRESS", p.readWatch)
+	fs.BoolFunc("watch", "show the run in a browser while it goes on, at a free port of this machine or at --watch=ADDRESS", p.parseWatchAddress)
 	fs.Func("baseline", "`file` of an earlier --page, whose range stands behind the lines", func(text string) (err error) {
 		p.baseline, err = livepage.ReadEarlier(text)
 		return err
@@ -95,7 +95,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	err = p.readLoad()
+	err = p.parseLoad()
 	log.paths, rest = cutLogs(rest)
 	if len(log.paths) > 0 {
 		p.recording = log
@@ -105,7 +105,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 		rest, wrong = w.read(fs, p, rest)
 		err = errors.Join(err, wrong)
 	}
-	if err := errors.Join(err, p.readNodes(rest), p.checkLoad(log), p.check()); err != nil {
+	if err := errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.validate()); err != nil {
 		cli.Complain(c, "load", err)
 		return nil, err
 	}
@@ -136,9 +136,9 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
 	fs.DurationVar(&p.warmUp, "warmup", 2*time.Second, "`duration` of the same load before it, which is not measured")
 	fs.DurationVar(&p.timeout, "timeout", 30*time.Second, "`duration` after which a transaction has failed")
-	fs.IntVar(&p.tries, "max-tries", 10, "`number` of tries that a transaction has")
-	fs.DurationVar(&p.patience, "try-timeout", 0, "`duration` after which a client gives up a try and begins anew, as applications do; default: it waits")
-	fs.Float64Var(&p.lag, "lag", pace.LagShare, "`share` of the mean latency that this program may add itself; beyond it there are no figures")
+	fs.IntVar(&p.maxTries, "max-tries", 10, "`number` of tries that a transaction has")
+	fs.DurationVar(&p.tryTimeout, "try-timeout", 0, "`duration` after which a client gives up a try and begins anew, as applications do; default: it waits")
+	fs.Float64Var(&p.maxLagShare, "lag", pace.LagShare, "`share` of the mean latency that this program may add itself; beyond it there are no figures")
 	fs.Func("check", "`check` of what is in the database, such as 'order = select count(*) from orders'", func(text string) error {
 		check, err := parseCheck(text)
 		p.checks = append(p.checks, check)
@@ -183,7 +183,7 @@ func isScript(arg string) bool {
 	return err == nil && !info.IsDir() || strings.HasSuffix(name, ".sql") && !strings.Contains(name, "://")
 }
 
-func (p *plan) readNodes(addresses []string) error {
+func (p *plan) parseAddresses(addresses []string) error {
 	if p.localNodes > 0 && len(addresses) == 0 {
 		return nil // until they are started
 	}
@@ -214,7 +214,7 @@ func (p *plan) addNodes(addresses []string) error {
 	return errors.Join(errs...)
 }
 
-func (p *plan) check() error {
+func (p *plan) validate() error {
 	var errs []error
 	if !slices.Contains([]pgbench.Protocol{pgbench.Simple, pgbench.Extended, pgbench.Prepared}, p.options.Protocol) {
 		errs = append(errs, fmt.Errorf("-M is %s, expected simple, extended or prepared", p.options.Protocol))
@@ -222,8 +222,8 @@ func (p *plan) check() error {
 	if p.clients < 1 || p.clients > maxClients {
 		errs = append(errs, fmt.Errorf("-c is %d, expected 1 to %d", p.clients, maxClients))
 	}
-	if !(p.lag > 0 && p.lag <= 1) {
-		errs = append(errs, fmt.Errorf("--lag is %g, expected a share above 0, up to 1", p.lag))
+	if !(p.maxLagShare > 0 && p.maxLagShare <= 1) {
+		errs = append(errs, fmt.Errorf("--lag is %g, expected a share above 0, up to 1", p.maxLagShare))
 	}
 	if p.localNodes < 0 || p.localNodes > maxLocalNodes {
 		errs = append(errs, fmt.Errorf("--nodes is %d, expected up to %d", p.localNodes, maxLocalNodes))
@@ -232,11 +232,11 @@ func (p *plan) check() error {
 	if p.baseline != nil && p.watch == "" && p.page == "" {
 		errs = append(errs, errors.New("--baseline stands behind the lines of a page: expected --watch or --page too"))
 	}
-	if p.tries < 1 {
-		errs = append(errs, fmt.Errorf("--max-tries is %d, expected 1 or more", p.tries))
+	if p.maxTries < 1 {
+		errs = append(errs, fmt.Errorf("--max-tries is %d, expected 1 or more", p.maxTries))
 	}
-	if p.length < time.Second || p.warmUp < 0 || p.timeout <= 0 || p.patience < 0 {
-		errs = append(errs, fmt.Errorf("--for %v, --warmup %v, --timeout %v, --try-timeout %v: expected 1s or more, 0 or more, above 0, and 0 or more", p.length, p.warmUp, p.timeout, p.patience))
+	if p.length < time.Second || p.warmUp < 0 || p.timeout <= 0 || p.tryTimeout < 0 {
+		errs = append(errs, fmt.Errorf("--for %v, --warmup %v, --timeout %v, --try-timeout %v: expected 1s or more, 0 or more, above 0, and 0 or more", p.length, p.warmUp, p.timeout, p.tryTimeout))
 	}
 	for _, l := range p.levels {
 		if l.script != "" && p.mix.Len() > 0 && p.kindOf(l.script) < 0 {

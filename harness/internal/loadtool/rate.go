@@ -17,16 +17,16 @@ const (
 	replayPrefix = "replay"
 )
 
-// spikeShare is the part of the time in which a spike lasts, in its middle, and spikeTimes the load if only one rate is given.
+// spikeShare is the part of the time in which a spike lasts, in its middle, and defaultSpikeFactor the load if only one rate is given.
 const (
-	spikeShare = 0.1
-	spikeTimes = 10
+	spikeShare         = 0.1
+	defaultSpikeFactor = 10
 )
 
 var errRate = errors.New("expected 500, 500..3000, 500,1000,2000, spike:500..5000, sine:500..1500x3 or replay:FILE")
 
-// defineLoad defines the flags that say what load there is and when. It returns what those say of a log.
-func (p *plan) defineLoad(fs *flag.FlagSet) *recording {
+// defineLoadFlags defines the flags that say what load there is and when. It returns what those say of a log.
+func (p *plan) defineLoadFlags(fs *flag.FlagSet) *recording {
 	log := &recording{}
 	fs.StringVar(&p.rateText, "rate", "", "`transactions` a second; default: the curve")
 	fs.Func("phase", "`phase` of a run with several, such as 'rush 1m 500..3000': a name, a time and a rate", func(text string) error {
@@ -56,8 +56,8 @@ func (p *plan) checkLoad(log *recording) error {
 	return errors.Join(errs...)
 }
 
-// readLoad reads the rate or the phases that the user asks for.
-func (p *plan) readLoad() (err error) {
+// parseLoad reads the rate or the phases that the user asks for.
+func (p *plan) parseLoad() (err error) {
 	if p.rateText == "" {
 		return checkPhases(p.phases)
 	}
@@ -104,7 +104,7 @@ func parseRate(text string) (load.Schedule, error) {
 	case shape == spikePrefix && isRange:
 		s = load.Spike(rates[0], rates[1], spikeShare).Random()
 	case shape == spikePrefix && len(rates) == 1:
-		s = load.Spike(rates[0], spikeTimes*rates[0], spikeShare).Random()
+		s = load.Spike(rates[0], defaultSpikeFactor*rates[0], spikeShare).Random()
 	case shape == sinePrefix && isRange:
 		s = load.Sine((rates[0]+rates[1])/2, (rates[1]-rates[0])/2, waves).Random()
 	default:
@@ -145,8 +145,8 @@ func replayStarts(path string) (load.Schedule, error) {
 	return s, nil
 }
 
-// rateWord returns what stands for a rate in the names of benchmarks.
-func rateWord(text string) string {
+// rateParameter returns what stands for a rate in the names of benchmarks.
+func rateParameter(text string) string {
 	if shape, _, _ := strings.Cut(text, ":"); shape == replayPrefix {
 		return shape
 	}

@@ -30,15 +30,15 @@ type recording struct {
 	statements int
 	kinds      []load.Kind // by their first statement; the weight of one is its number of statements
 	// Missing information in the log, and possible errors.
-	lacks    map[jsonlog.Lack]int
-	others   map[string]int // statements in other databases
-	users    map[string]bool
-	older    int // sessions that had begun before the log
-	mayBeCut int
-	broken   int
-	tooLong  int
+	missing             map[jsonlog.Lack]int
+	otherDatabases      map[string]int // statements in other databases
+	users               map[string]bool
+	preexistingSessions int // sessions that had begun before the log
+	mayBeCut            int
+	broken              int
+	tooLong             int
 	// Of the replay: statements that failed in the log, and now again or not.
-	failedBoth, failedBefore int64
+	failedAgain, succeededNow int64
 }
 
 // A recordedSession has the log's information on a session.
@@ -117,9 +117,9 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 			return err
 		}
 	}
-	rec.sessions, rec.lacks, rec.others, rec.users = map[string]*recordedSession{}, map[jsonlog.Lack]int{}, map[string]int{}, map[string]bool{}
+	rec.sessions, rec.missing, rec.otherDatabases, rec.users = map[string]*recordedSession{}, map[jsonlog.Lack]int{}, map[string]int{}, map[string]bool{}
 	older := map[string]bool{}
-	l, err := rec.each(ctx, func(e *jsonlog.Entry) {
+	l, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {
 		if rec.add(e) && e.IsOlder {
 			older[e.Session] = true
 		}
@@ -127,7 +127,7 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	rec.older = len(older)
+	rec.preexistingSessions = len(older)
 	rec.broken, rec.tooLong = l.Broken()
 	if rec.statements == 0 {
 		return fmt.Errorf("%s: no statement in database %s: expected a log with log_statement = all", strings.Join(rec.paths, ", "), rec.database)
@@ -140,8 +140,8 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	return err
 }
 
-// each calls f with each record of a client.
-func (rec *recording) each(ctx context.Context, f func(*jsonlog.Entry)) (*jsonlog.Log, error) {
+// forEachEntry calls f with each record of a client.
+func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) (*jsonlog.Log, error) {
 	l, err := jsonlog.Open(rec.paths...)
 	if err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func (rec *recording) each(ctx context.Context, f func(*jsonlog.Entry)) (*jsonlo
 // chooseDatabase selects the statements of the address's database. If the log has only one database, its name can differ.
 func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 	counts := map[string]int{}
-	_, err := rec.each(ctx, func(e *jsonlog.Entry) {
+	_, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {
 		if e.Statement != nil {
 			counts[e.Database]++
 		}
@@ -193,11 +193,11 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 		return false
 	}
 	if e.Database != rec.database {
-		rec.others[e.Database]++
+		rec.otherDatabases[e.Database]++
 		return false
 	}
 	if st.Lacks != "" {
-		rec.lacks[st.Lacks]++
+		rec.missing[st.Lacks]++
 		return false
 	}
 	if s == nil {
@@ -240,19 +240,19 @@ func (p *plan) replay(ctx context.Context, progress *cli.Progress, r *summary) {
 			if err != nil { // the end: it was read before
 				return nil
 			}
-			if s := sessions.of(e); s != nil {
+			if s := sessions.sessionOf(e); s != nil {
 				return s.step(e)
 			}
 		}
 	}
-	w := &loadtest.Workload{Mix: p.mix, LagShare: p.lag, MaxWait: p.timeout, Retries: sessions.retries.Load}
-	p.follow(progress, w, phase{title: fmt.Sprintf("the log at speed %g", rec.speed), length: p.length})
+	w := &loadtest.Workload{Mix: p.mix, LagShare: p.maxLagShare, MaxWait: p.timeout, Retries: sessions.retries.Load}
+	p.showProgress(progress, w, phase{title: fmt.Sprintf("the log at speed %g", rec.speed), length: p.length})
 	sessions.connectFirst(ctx)
 	connecting, stop := context.WithCancel(ctx)
 	defer stop()
 	sessions.work.Go(func() { sessions.connectAhead(connecting) })
 	r.add(fmt.Sprintf("%g", rec.speed), w.Replay(ctx, next))
-	rec.failedBoth, rec.failedBefore = sessions.both.Load(), sessions.before.Load()
+	rec.failedAgain, rec.succeededNow = sessions.failedAgain.Load(), sessions.succeededNow.Load()
 }
 
 // String describes the recording.
@@ -267,26 +267,26 @@ func (rec *recording) write(c *cli.Console) {
 			fmt.Fprintf(c.Out, "%8d %s\n", n, what)
 		}
 	}
-	if rec.failedBoth+rec.failedBefore > 0 {
+	if rec.failedAgain+rec.succeededNow > 0 {
 		fmt.Fprintln(c.Out, "\nstatements that had failed in the log:")
-		say(int(rec.failedBoth), "failed again")
-		say(int(rec.failedBefore), "succeeded now")
+		say(int(rec.failedAgain), "failed again")
+		say(int(rec.succeededNow), "succeeded now")
 	}
-	if len(rec.lacks)+len(rec.others)+rec.broken+rec.tooLong > 0 {
+	if len(rec.missing)+len(rec.otherDatabases)+rec.broken+rec.tooLong > 0 {
 		fmt.Fprintln(c.Out, "\nnot replayed:")
 	}
-	for _, lack := range slices.Sorted(maps.Keys(rec.lacks)) {
-		say(rec.lacks[lack], string(lack))
+	for _, lack := range slices.Sorted(maps.Keys(rec.missing)) {
+		say(rec.missing[lack], string(lack))
 	}
-	for _, database := range slices.Sorted(maps.Keys(rec.others)) {
-		say(rec.others[database], "statements in database "+database)
+	for _, database := range slices.Sorted(maps.Keys(rec.otherDatabases)) {
+		say(rec.otherDatabases[database], "statements in database "+database)
 	}
 	say(rec.broken, "records that are broken")
 	say(rec.tooLong, fmt.Sprintf("records of more than %d MiB", jsonlog.MaxRecordBytes>>20))
-	if rec.older+rec.mayBeCut > 0 || len(rec.users) > 1 {
+	if rec.preexistingSessions+rec.mayBeCut > 0 || len(rec.users) > 1 {
 		fmt.Fprintln(c.Out, "\nperhaps otherwise than then:")
 	}
-	say(rec.older, "sessions that began before the log: it lacks their settings, temporary tables and open transactions")
+	say(rec.preexistingSessions, "sessions that began before the log: it lacks their settings, temporary tables and open transactions")
 	say(rec.mayBeCut, "statements with a parameter that ends in '...', as one does that log_parameter_max_length cut")
 	if len(rec.users) > 1 {
 		say(len(rec.users), "users, whose sessions were all of the one of the address")

@@ -24,8 +24,8 @@ type replayedSessions struct {
 	all     []*replayedSession
 	work    sync.WaitGroup // connects
 	retries atomic.Int64
-	// both counts statements that failed in the log and in the replay, and before those that failed only in the log.
-	both, before atomic.Int64
+	// failedAgain counts statements that failed in the log and in the replay, and before those that failed only in the log.
+	failedAgain, succeededNow atomic.Int64
 }
 
 // A replayedSession runs the statements of a recorded session over its own connection.
@@ -106,18 +106,18 @@ func (r *replayedSessions) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	for _, s := range r.all {
-		s.end(ctx)
+		s.disconnect(ctx)
 	}
 }
 
-func (s *replayedSession) end(ctx context.Context) {
+func (s *replayedSession) disconnect(ctx context.Context) {
 	if s.conn != nil {
 		_ = s.conn.Close(ctx)
 	}
 }
 
-// of returns the session of a log record, nil if its statement is not replayed.
-func (r *replayedSessions) of(e *jsonlog.Entry) *replayedSession {
+// sessionOf returns the session of a log record, nil if its statement is not replayed.
+func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
 	s := r.plan.recording.sessions[e.Session]
 	if s == nil || e.Statement == nil || e.Statement.Lacks != "" {
 		return nil
@@ -136,10 +136,10 @@ func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.plan.timeout)
 			defer cancel()
 			<-s.ready
-			err := s.do(ctx, e.Statement, failed)
-			s.plan.watcher.failed(err)
+			err := s.runStatement(ctx, e.Statement, failed)
+			s.plan.watcher.countError(err)
 			if isLast {
-				s.end(ctx)
+				s.disconnect(ctx)
 			}
 			return err
 		},
@@ -149,20 +149,20 @@ func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
 // errLost is the error of the remaining statements in a transaction whose connection broke.
 var errLost = errors.New("the connection broke before in the transaction")
 
-// do runs a statement. A failure is no error if the statement also failed in the log.
-func (s *replayedSession) do(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
+// runStatement runs a statement. A failure is no error if the statement also failed in the log.
+func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	if s.isLost {
 		s.isLost = !endsTransaction(st.SQL)
 		return errLost
 	}
-	err := s.try(ctx, st, failedBefore)
+	err := s.runWithRetries(ctx, st, failedBefore)
 	switch {
 	case s.conn == nil || s.conn.IsClosed():
 		s.isLost = (len(s.transaction) > 0 || s.isPartial) && !endsTransaction(st.SQL)
 		s.transaction, s.isPartial = nil, false
 	case s.conn.TxStatus() == 'I':
 		s.transaction, s.isPartial = nil, false
-	case err != nil || len(s.transaction) == maxRepeated:
+	case err != nil || len(s.transaction) == maxRetriedStatements:
 		s.transaction, s.isPartial = nil, true
 	case !s.isPartial:
 		s.transaction = append(s.transaction, st)
@@ -171,25 +171,25 @@ func (s *replayedSession) do(ctx context.Context, st *jsonlog.Statement, failedB
 		return err
 	}
 	if err == nil {
-		s.before.Add(1)
+		s.succeededNow.Add(1)
 	} else {
-		s.both.Add(1)
+		s.failedAgain.Add(1)
 	}
 	return nil
 }
 
-// maxRepeated bounds the statements of a transaction that can begin anew.
-const maxRepeated = 10_000
+// maxRetriedStatements bounds the statements of a transaction that can begin anew.
+const maxRetriedStatements = 10_000
 
-// try does a statement, and begins its transaction anew after a conflict, unless the client did so itself in the log.
-func (s *replayedSession) try(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
+// runWithRetries does a statement, and begins its transaction anew after a conflict, unless the client did so itself in the log.
+func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	all := []*jsonlog.Statement{st}
 	for try := 1; ; try++ {
-		mayBeDone, err := s.sendAll(ctx, all)
-		if err == nil || failedBefore || s.isPartial || try == s.plan.tries || ctx.Err() != nil {
+		mayBeCommitted, err := s.sendAll(ctx, all)
+		if err == nil || failedBefore || s.isPartial || try == s.plan.maxTries || ctx.Err() != nil {
 			return err
 		}
-		if mayBeDone {
+		if mayBeCommitted {
 			return errUnknown
 		}
 		closed := s.conn == nil || s.conn.IsClosed()
@@ -206,15 +206,15 @@ func (s *replayedSession) try(ctx context.Context, st *jsonlog.Statement, failed
 	}
 }
 
-// sendAll sends statements until one fails. mayBeDone says that the transaction may still have been committed.
-func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement) (mayBeDone bool, err error) {
+// sendAll sends statements until one fails. mayBeCommitted says that the transaction may still have been committed.
+func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement) (mayBeCommitted bool, err error) {
 	if err := s.reconnect(ctx); err != nil {
 		return false, err
 	}
 	for _, st := range all {
 		status := s.conn.TxStatus()
 		if err := s.send(ctx, st); err != nil {
-			decides := pgbench.Decides(jsonlog.FirstWord(st.SQL), status) || isSeveral(st.SQL)
+			decides := pgbench.Decides(jsonlog.FirstWord(st.SQL), status) || isMultiStatement(st.SQL)
 			return decides && s.conn.IsClosed() && !pgconn.SafeToRetry(err), err
 		}
 	}
@@ -232,8 +232,10 @@ func endsTransaction(sql string) bool {
 	return false
 }
 
-// isSeveral reports whether a text may have more than one statement.
-func isSeveral(sql string) bool { return strings.Contains(strings.TrimRight(sql, "; \t\r\n"), ";") }
+// isMultiStatement reports whether a text may have more than one statement.
+func isMultiStatement(sql string) bool {
+	return strings.Contains(strings.TrimRight(sql, "; \t\r\n"), ";")
+}
 
 // send sends a statement by the same protocol as in the log: simple or extended.
 func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error {
@@ -246,7 +248,7 @@ func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error
 		}
 		err := s.conn.Exec(ctx, st.SQL).Close()
 		if err == nil {
-			s.follow(st.SQL)
+			s.trackPrepared(st.SQL)
 		}
 		return err
 	}
@@ -269,8 +271,8 @@ func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error
 	return err
 }
 
-// follow keeps track of the prepared statements that the server has.
-func (s *replayedSession) follow(sql string) {
+// trackPrepared keeps track of the prepared statements that the server has.
+func (s *replayedSession) trackPrepared(sql string) {
 	switch jsonlog.FirstWord(sql) {
 	case "prepare":
 		s.defined[sql] = true

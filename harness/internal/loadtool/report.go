@@ -14,16 +14,16 @@ import (
 
 // A summary gathers the measurements of a plan.
 type summary struct {
-	plan   *plan
-	server serverInfo
-	runs   []measurement
-	defect *string // nil: none
+	plan          *plan
+	server        serverInfo
+	runs          []measurement
+	internalError *string // nil: none
 	// Of a run with faults.
 	faults      faultEffects
 	faultErrors []error // faults that went wrong, and nodes that did not recover
-	witness     testimony
+	history     historyResult
 
-	notBegun []string // phases that an overloaded server has not seen
+	skipped []string // phases that an overloaded server has not seen
 }
 
 // A measurement is one measurement. Its load is a rate as it was asked for, a share of the capacity, or "" for the capacity itself.
@@ -43,13 +43,13 @@ func (r *summary) add(load string, result *loadtest.Result) {
 func (r *summary) addMeasurement(run measurement) {
 	if run.result.Lag != nil { // the latency of a closed loop is that of its number of clients
 		for _, l := range r.plan.levelsOf(run.phase) {
-			if miss := l.judge(r.plan, run.result); miss != "" {
+			if miss := l.violationInResult(r.plan, run.result); miss != "" {
 				run.missed = append(run.missed, miss)
 			}
 		}
 	}
 	r.runs = append(r.runs, run)
-	r.plan.watcher.measured(r)
+	r.plan.watcher.endMeasurement(r)
 }
 
 // status is the exit status.
@@ -60,18 +60,18 @@ func (r *summary) status() int {
 			continue
 		}
 		measured++
-		if len(run.missed) == 0 && run.result.Overloaded == "" && run.result.Lag != nil && (run.spike == nil || run.spike.trouble == "") {
+		if len(run.missed) == 0 && run.result.Overloaded == "" && run.result.Lag != nil && (run.spike == nil || run.spike.diagnosis == "") {
 			good++
 		}
 	}
-	held := good > 0 && len(r.notBegun) == 0
+	held := good > 0 && len(r.skipped) == 0
 	if !r.plan.isCurve() {
 		held = held && good == len(r.runs)
 	}
 	switch {
 	case measured == 0:
 		return cli.StatusMissing
-	case !held || len(r.losses()) > 0:
+	case !held || len(r.correctnessErrors()) > 0:
 		return cli.StatusMiss
 	}
 	return cli.StatusOK
@@ -88,16 +88,16 @@ func (r *summary) writeTable(c *cli.Console) {
 	}
 	fmt.Fprintf(c.Out, "%s%s, %s\n\n", r.server.version, r.settings(), what)
 	r.table().Write(c, c.Out)
-	if len(r.notBegun) > 0 {
-		fmt.Fprintf(c.Out, "\nnot begun: %s\n", strings.Join(r.notBegun, ", "))
+	if len(r.skipped) > 0 {
+		fmt.Fprintf(c.Out, "\nnot begun: %s\n", strings.Join(r.skipped, ", "))
 	}
 	for _, run := range r.runs {
 		if len(run.result.Errors) > 0 {
-			fmt.Fprintf(c.Out, "\n%s: failed: %v\n", r.nameOf(run), run.result.Errors)
+			fmt.Fprintf(c.Out, "\n%s: failed: %v\n", r.rowName(run), run.result.Errors)
 		}
 	}
-	if r.defect != nil {
-		fmt.Fprintf(c.Out, "\n%s a defect of the server, by its own account: %s\n", c.Paint(cli.Red, "wrong:"), *r.defect)
+	if r.internalError != nil {
+		fmt.Fprintf(c.Out, "\n%s a defect of the server, by its own account: %s\n", c.Paint(cli.Red, "wrong:"), *r.internalError)
 	}
 }
 
@@ -131,7 +131,7 @@ func (r *summary) scripts() string {
 	return strings.Join(names, " ")
 }
 
-func (r *summary) nameOf(run measurement) string {
+func (r *summary) rowName(run measurement) string {
 	switch {
 	case r.plan.recording != nil:
 		return "speed " + run.load
@@ -158,10 +158,10 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 	}
 	asked := ""
 	if x.Lag != nil {
-		asked = perSecond(float64(x.Offered) / max(x.Elapsed.Seconds(), 1e-9))
+		asked = formatRate(float64(x.Offered) / max(x.Elapsed.Seconds(), 1e-9))
 	}
 	row := func(name, asked string, h *measure.Histogram, failed int64, remark string) {
-		cells := []string{name, asked, perSecond(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9)), "", "", "", "", remark}
+		cells := []string{name, asked, formatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9)), "", "", "", "", remark}
 		if h.Count() > 0 && x.Invalid == "" {
 			cells[5] = measure.Human(float64(h.Max()), "-ns")
 			for _, p := range measure.Percentiles(h.Count()) {
@@ -183,7 +183,7 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 		}
 		t.Add(texts...)
 	}
-	row(r.nameOf(run), asked, x.Latency, x.Errors.Total(), remark)
+	row(r.rowName(run), asked, x.Latency, x.Errors.Total(), remark)
 	if len(x.Kinds) > 1 {
 		for _, k := range x.Kinds {
 			row("  "+k.Name, "", k.Latency, k.Failed, "")
@@ -191,4 +191,4 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 	}
 }
 
-func perSecond(rate float64) string { return measure.Human(rate, "ops/s") }
+func formatRate(rate float64) string { return measure.Human(rate, "ops/s") }

@@ -27,8 +27,8 @@ var addressWords = map[string]bool{"host": true, "hostaddr": true, "port": true,
 
 // open finds or starts the server that an argument names: postgres, phantomdb, phantomdb:3, a system with an adapter, an address, or
 // NAME=ADDRESS.
-func (s Servers) open(ctx context.Context, arg string, p *plan) (*contender, error) {
-	x := &contender{plan: p, name: arg, stop: func() {}}
+func (s Servers) open(ctx context.Context, arg string, p *plan) (*comparedServer, error) {
+	x := &comparedServer{plan: p, name: arg, stop: func() {}}
 	if m := startedForm.FindStringSubmatch(arg); m != nil {
 		nodes := 1
 		if m[1] != "" {

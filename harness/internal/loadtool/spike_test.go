@@ -80,11 +80,11 @@ func loadCrowded(t *testing.T, args ...string) (out string, status int) {
 		p.nodes[0].DialFunc = server.dial
 		r := &summary{plan: p}
 		require.NoError(t, p.openPage(c, r))
-		require.NoError(t, p.load(t.Context(), c, r))
+		require.NoError(t, p.prepareAndMeasure(t.Context(), c, r))
 		p.watcher.finish(r.verdict(false), nil)
 		require.NoError(t, p.writeFiles(c, r))
-		p.write(c, r)
-		r.text(&text)
+		p.printResults(c, r)
+		r.writeBenchmarkText(&text)
 		out, status = text.String(), r.status()
 		time.Sleep(time.Minute) // until connections that clients gave up are closed
 	})

@@ -11,7 +11,7 @@ import (
 // verdict tells in a sentence how the run ended.
 func (r *summary) verdict(interrupted bool) livepage.Status {
 	problems, status := r.problems(), r.status()
-	s := livepage.Status{State: "kept", Sentence: r.figures()}
+	s := livepage.Status{State: "kept", Sentence: r.successSentence()}
 	switch {
 	case interrupted:
 		s.State, s.Sentence = "open", "The run was interrupted."
@@ -26,14 +26,14 @@ func (r *summary) verdict(interrupted bool) livepage.Status {
 	return s
 }
 
-// losses returns the violations that no load excuses: failed checks, and faults that did not heal.
-func (r *summary) losses() (all []string) {
+// correctnessErrors returns the violations that no load excuses: failed checks, and faults that did not heal.
+func (r *summary) correctnessErrors() (all []string) {
 	for _, check := range r.plan.checks {
-		if check.wrong != "" {
-			all = append(all, check.text+": "+check.wrong)
+		if check.violation != "" {
+			all = append(all, check.text+": "+check.violation)
 		}
 	}
-	for _, err := range append(slices.Clip(r.faultErrors), r.witness.err) {
+	for _, err := range append(slices.Clip(r.faultErrors), r.history.err) {
 		if err != nil {
 			all = append(all, err.Error())
 		}
@@ -43,7 +43,7 @@ func (r *summary) losses() (all []string) {
 
 // problems returns all violations. Missed service levels at the end of a latency curve are none.
 func (r *summary) problems() []string {
-	all := r.losses()
+	all := r.correctnessErrors()
 	for _, run := range r.runs {
 		name, overloaded := "", "Overloaded: "
 		if run.phase != "" {
@@ -51,33 +51,33 @@ func (r *summary) problems() []string {
 		}
 		switch x := run.result; {
 		case x.Invalid != "":
-			all = append(all, r.nameOf(run)+": no figures: "+x.Invalid)
+			all = append(all, r.rowName(run)+": no figures: "+x.Invalid)
 		case r.plan.isCurve():
 		case x.Overloaded != "":
 			all = append(all, overloaded+x.Overloaded)
-		case run.spike != nil && run.spike.trouble != "":
-			all = append(all, name+run.spike.trouble)
+		case run.spike != nil && run.spike.diagnosis != "":
+			all = append(all, name+run.spike.diagnosis)
 		default:
 			all = append(all, run.missed...)
 		}
 	}
-	if len(r.notBegun) > 0 {
-		all = append(all, "not begun: "+strings.Join(r.notBegun, ", "))
+	if len(r.skipped) > 0 {
+		all = append(all, "not begun: "+strings.Join(r.skipped, ", "))
 	}
 	return all
 }
 
-// figures summarizes a run without problems.
-func (r *summary) figures() string {
+// successSentence summarizes a run without problems.
+func (r *summary) successSentence() string {
 	most := ""
 	for _, run := range r.runs {
 		if x := run.result; x.Lag != nil && x.Invalid == "" && x.Overloaded == "" && len(run.missed) == 0 {
-			most = perSecond(x.Rate()) + " transactions a second"
+			most = formatRate(x.Rate()) + " transactions a second"
 		}
 	}
 	switch {
 	case r.plan.isCurve() && len(r.runs) > 0:
-		return "It can do " + perSecond(r.runs[0].result.Rate()) + " transactions a second, and keeps up with " + most + "."
+		return "It can do " + formatRate(r.runs[0].result.Rate()) + " transactions a second, and keeps up with " + most + "."
 	case len(r.runs) == 1:
 		return "All is well at " + most + "."
 	}

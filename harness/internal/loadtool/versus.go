@@ -60,14 +60,14 @@ type comparison struct {
 	isolation   string
 	rounds      int
 	servers     []string
-	all         []*contender
+	compared    []*comparedServer
 	rates       []float64
 	assumptions []assumption
 	relay       *relay // nil unless a server has an adapter
 }
 
-// A contender is one server of a comparison.
-type contender struct {
+// A comparedServer is one server of a comparison.
+type comparedServer struct {
 	name          string
 	plan          *plan
 	server        serverInfo
@@ -131,15 +131,15 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 		return nil, err
 	}
 	v.servers, err = w.read(fs, v.plan, rest)
-	if err := errors.Join(err, v.plan.check(), v.check()); err != nil {
+	if err := errors.Join(err, v.plan.validate(), v.validate()); err != nil {
 		cli.Complain(c, "versus", err)
 		return nil, err
 	}
 	return v, nil
 }
 
-// check returns the errors of the flags and servers that only a comparison has.
-func (v *comparison) check() error {
+// validate returns the errors of the flags and servers that only a comparison has.
+func (v *comparison) validate() error {
 	var errs []error
 	var names []string
 	for _, arg := range v.servers {
@@ -173,12 +173,12 @@ func (v *comparison) prepare(ctx context.Context, c *cli.Console, servers Server
 		if err != nil {
 			return err
 		}
-		v.all = append(v.all, x)
+		v.compared = append(v.compared, x)
 	}
 	if err := v.equalizeHops(); err != nil {
 		return err
 	}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		if err := x.prepare(ctx, c, v.isolation, v.assumptions); err != nil {
 			return fmt.Errorf("%s: %w", x.name, err)
 		}
@@ -188,13 +188,13 @@ func (v *comparison) prepare(ctx context.Context, c *cli.Console, servers Server
 
 // equalizeHops puts the servers without an adapter behind a relay, if others have one.
 func (v *comparison) equalizeHops() (err error) {
-	if !slices.ContainsFunc(v.all, func(x *contender) bool { return x.plan.adapted != "" }) {
+	if !slices.ContainsFunc(v.compared, func(x *comparedServer) bool { return x.plan.adapted != "" }) {
 		return nil
 	}
 	if v.relay, err = newRelay(); err != nil {
 		return err
 	}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		if x.relayed = x.plan.adapted == ""; x.relayed {
 			for _, node := range x.plan.nodes {
 				node.DialFunc = v.relay.wrap(node.DialFunc)
@@ -211,10 +211,10 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	}
 	progress := cli.StartProgress(c, "versus")
 	defer progress.Close()
-	tell := func(round int, x *contender, what string) {
+	tell := func(round int, x *comparedServer, what string) {
 		progress.Tell(fmt.Sprintf("round %d of %d: %s, %s", round+1, v.rounds, x.name, what))
 	}
-	if err := v.turns(ctx, func(round int, x *contender) error {
+	if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
 		tell(round, x, "as many as it can do")
 		return x.measureCapacity(ctx)
 	}); err != nil {
@@ -224,13 +224,13 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	if len(v.rates) == 0 {
 		v.rates = v.chooseRates()
 	}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		x.runs = make([][]*loadtest.Result, len(v.rates))
 	}
 	for i, rate := range v.rates {
-		if err := v.turns(ctx, func(round int, x *contender) error {
-			if rate < x.median() {
-				tell(round, x, perSecond(rate))
+		if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
+			if rate < x.medianCapacity() {
+				tell(round, x, formatRate(rate))
 				x.runs[i] = append(x.runs[i], x.run(ctx, load.Poisson(rate)))
 			}
 			return nil
@@ -240,17 +240,17 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	}
 	after, cancel := context.WithTimeout(ctx, v.plan.timeout)
 	defer cancel()
-	for _, x := range v.all {
-		x.checks.compare(after)
+	for _, x := range v.compared {
+		x.checks.evaluateFinal(after)
 	}
 	return nil
 }
 
-// turns calls do for each server, in every round. Each round begins with another server: the first has a machine that rested.
-func (v *comparison) turns(ctx context.Context, do func(round int, x *contender) error) error {
+// runRounds calls do for each server, in every round. Each round begins with another server: the first has a machine that rested.
+func (v *comparison) runRounds(ctx context.Context, do func(round int, x *comparedServer) error) error {
 	for round := range v.rounds {
-		for i := range v.all {
-			err := do(round, v.all[(round+i)%len(v.all)])
+		for i := range v.compared {
+			err := do(round, v.compared[(round+i)%len(v.compared)])
 			if err = cmp.Or(context.Cause(ctx), err); err != nil {
 				return err
 			}
@@ -263,8 +263,8 @@ func (v *comparison) turns(ctx context.Context, do func(round int, x *contender)
 // of them adds lower ones, so that it has a curve too.
 func (v *comparison) chooseRates() (rates []float64) {
 	var capacities []float64
-	for _, x := range v.all {
-		capacities = append(capacities, x.median())
+	for _, x := range v.compared {
+		capacities = append(capacities, x.medianCapacity())
 	}
 	slices.Sort(capacities)
 	shares := curveShares
@@ -285,7 +285,7 @@ func (v *comparison) chooseRates() (rates []float64) {
 }
 
 func (v *comparison) close() {
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		if x.checks != nil {
 			x.checks.close()
 		}
@@ -311,7 +311,7 @@ func (p *plan) forServer() *plan {
 }
 
 // prepare connects to a server that runs, and fills the tables.
-func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation string, assumptions []assumption) error {
+func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation string, assumptions []assumption) error {
 	for _, node := range x.plan.nodes {
 		node.RuntimeParams["default_transaction_isolation"] = isolation
 		node.RuntimeParams["synchronous_commit"] = "on"
@@ -329,7 +329,7 @@ func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation strin
 	if err != nil {
 		return err
 	}
-	shared, err := x.plan.prepare(ctx, c)
+	shared, err := x.plan.prepareTables(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -341,7 +341,7 @@ func (x *contender) prepare(ctx context.Context, c *cli.Console, isolation strin
 }
 
 // measureCapacity runs one round in a closed loop. It fails if the server cannot run the workload at all.
-func (x *contender) measureCapacity(ctx context.Context) error {
+func (x *comparedServer) measureCapacity(ctx context.Context) error {
 	r := x.run(ctx, nil)
 	if r.Done() == 0 {
 		return fmt.Errorf("%s: no transaction succeeded: %v", x.name, r.Errors)
@@ -352,20 +352,20 @@ func (x *contender) measureCapacity(ctx context.Context) error {
 }
 
 // run measures a load after a warm-up with the same load.
-func (x *contender) run(ctx context.Context, s load.Schedule) *loadtest.Result {
+func (x *comparedServer) run(ctx context.Context, s load.Schedule) *loadtest.Result {
 	p := x.plan
 	w := p.newWorkload(x.clients)
-	p.warm(ctx, w, s)
+	p.runWarmUp(ctx, w, s)
 	return w.Run(ctx, s, p.length)
 }
 
-// median returns how many transactions a second the server can do.
-func (x *contender) median() float64 {
+// medianCapacity returns how many transactions a second the server can do.
+func (x *comparedServer) medianCapacity() float64 {
 	return measure.Median(slices.Sorted(slices.Values(x.capacities)))
 }
 
 // latency returns a quantile at a rate: the median of the rounds. It reports false if the server was not measured there.
-func (x *contender) latency(rate int, q float64) (time.Duration, bool) {
+func (x *comparedServer) latency(rate int, q float64) (time.Duration, bool) {
 	var all []float64
 	for _, r := range x.runs[rate] {
 		if r.Invalid == "" && r.Done() > 0 {

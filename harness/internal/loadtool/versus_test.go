@@ -35,7 +35,7 @@ func compared(t *testing.T) *comparison {
 		return &loadtest.Result{Latency: h, Elapsed: time.Second}
 	}
 	durable := map[string]string{"fsync": "on", "synchronous_commit": "on", "default_transaction_isolation": "read committed"}
-	return &comparison{plan: p, rounds: 2, rates: []float64{100, 500}, all: []*contender{
+	return &comparison{plan: p, rounds: 2, rates: []float64{100, 500}, compared: []*comparedServer{
 		{name: "one", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{1000, 800},
 			runs: [][]*loadtest.Result{{result(time.Millisecond), result(3 * time.Millisecond)}, {result(2 * time.Millisecond), result(2 * time.Millisecond)}}},
 		{name: "<two>", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{300, 320},
@@ -64,20 +64,20 @@ func TestComparisonOfServers(t *testing.T) {
 	require.Equal(t, []float64{100, 500}, shown.Rates)
 	require.InDelta(t, 4e6, shown.Lines[1].P99[0], 1e5)
 	require.True(t, math.IsNaN(shown.Lines[1].P99[1]))
-	v.text(&text)
+	v.writeBenchmarkText(&text)
 	require.Regexp(t, regexp.MustCompile(`(?m)^BenchmarkLoad/script=order/clients=5/server=one/rate=100\t2000\t`), text.String())
 }
 
 // Servers that do not promise the same get no ratio.
 func TestNoRatioOfUnequalServers(t *testing.T) {
-	for want, change := range map[string]func(*contender){
-		"a commit waits for 3 and 1 copies":                        func(x *contender) { x.server.copies = 3 },
-		"how many copies a commit waits for is not known":          func(x *contender) { x.server.copies = 0 },
-		`fsync is "off" and "on"`:                                  func(x *contender) { x.server.settings = map[string]string{"fsync": "off"} },
-		`default_transaction_isolation is "" and "read committed"`: func(x *contender) { delete(x.server.settings, "default_transaction_isolation") },
+	for want, change := range map[string]func(*comparedServer){
+		"a commit waits for 3 and 1 copies":                        func(x *comparedServer) { x.server.copies = 3 },
+		"how many copies a commit waits for is not known":          func(x *comparedServer) { x.server.copies = 0 },
+		`fsync is "off" and "on"`:                                  func(x *comparedServer) { x.server.settings = map[string]string{"fsync": "off"} },
+		`default_transaction_isolation is "" and "read committed"`: func(x *comparedServer) { delete(x.server.settings, "default_transaction_isolation") },
 	} {
 		v := compared(t)
-		change(v.all[1])
+		change(v.compared[1])
 		require.Equal(t, []string{"no ratio of <two> to one: " + want}, v.ratios())
 	}
 }
@@ -85,18 +85,18 @@ func TestNoRatioOfUnequalServers(t *testing.T) {
 // Two servers that are silent about a guarantee are not equal in it, until the user says so.
 func TestAssumedGuarantees(t *testing.T) {
 	v := compared(t)
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		delete(x.server.settings, "fsync")
 	}
 	require.Equal(t, []string{"no ratio of <two> to one: fsync is not known"}, v.ratios())
-	v.all[1].server.copies = 0
-	for _, x := range v.all {
+	v.compared[1].server.copies = 0
+	for _, x := range v.compared {
 		require.NoError(t, x.assume(assumption{setting: "fsync", value: "on"}))
 		require.NoError(t, x.assume(assumption{setting: "copies", value: "1"}))
 	}
 	require.Contains(t, v.ratios()[0], "0.35 times")
 	require.Contains(t, v.facts(), versusRow{"copies", []string{"1", "1 (assumed)"}})
-	require.ErrorContains(t, v.all[0].assume(assumption{setting: "copies", value: "3"}), "the server reports 1")
+	require.ErrorContains(t, v.compared[0].assume(assumption{setting: "copies", value: "3"}), "the server reports 1")
 }
 
 // Distributed databases have PostgreSQL's view of standbys, but not their replicas in it.
@@ -116,9 +116,9 @@ func TestCopiesOfServers(t *testing.T) {
 func TestComparisonTellsWhatIsMissing(t *testing.T) {
 	v := compared(t)
 	require.Equal(t, cli.StatusOK, v.status())
-	v.all[0].capacityRuns = []*loadtest.Result{{}}
-	v.all[0].capacityRuns[0].Errors.Add(errors.New("refused"))
-	for _, r := range v.all[0].runs[1] {
+	v.compared[0].capacityRuns = []*loadtest.Result{{}}
+	v.compared[0].capacityRuns[0].Errors.Add(errors.New("refused"))
+	for _, r := range v.compared[0].runs[1] {
 		r.Errors.Add(errors.New("refused"))
 		r.Invalid = "the generator was late"
 	}
@@ -130,13 +130,13 @@ func TestComparisonTellsWhatIsMissing(t *testing.T) {
 func TestTurnsOfServers(t *testing.T) {
 	v := compared(t)
 	var order []string
-	require.NoError(t, v.turns(t.Context(), func(_ int, x *contender) error { order = append(order, x.name); return nil }))
+	require.NoError(t, v.runRounds(t.Context(), func(_ int, x *comparedServer) error { order = append(order, x.name); return nil }))
 	require.Equal(t, []string{"one", "<two>", "<two>", "one"}, order)
 	require.Equal(t, []float64{90, 270, 450, 630, 810}, v.chooseRates())
-	v.all[1].capacities = []float64{100}
+	v.compared[1].capacities = []float64{100}
 	require.Equal(t, []float64{30, 70, 90, 270, 450, 630, 810}, v.chooseRates(), "a slow server has a curve too")
 	ctx, cancel := context.WithCancel(t.Context())
-	require.ErrorIs(t, v.turns(ctx, func(int, *contender) error { cancel(); return nil }), context.Canceled)
+	require.ErrorIs(t, v.runRounds(ctx, func(int, *comparedServer) error { cancel(); return nil }), context.Canceled)
 }
 
 func TestServersOfArguments(t *testing.T) {

@@ -27,7 +27,7 @@ func parseAssumption(text string) (assumption, error) {
 }
 
 // assume fills in a guarantee. It does not overrule a server.
-func (x *contender) assume(a assumption) error {
+func (x *comparedServer) assume(a assumption) error {
 	known := x.server.settings[a.setting]
 	if a.setting == "copies" && x.server.copies > 0 {
 		known = strconv.Itoa(x.server.copies)
@@ -46,8 +46,8 @@ func (x *contender) assume(a assumption) error {
 	return nil
 }
 
-// difference returns the difference between the guarantees of two servers, "" if there is none.
-func difference(a, b serverInfo) string {
+// guaranteeDifference returns the difference between the guarantees of two servers, "" if there is none.
+func guaranteeDifference(a, b serverInfo) string {
 	if a.copies == 0 || b.copies == 0 {
 		return "how many copies a commit waits for is not known"
 	}

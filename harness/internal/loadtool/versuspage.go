@@ -16,14 +16,14 @@ import (
 //go:embed versus.html
 var versusText string
 
-// servedRows are rows of a table with a column for each server.
-type servedRows struct {
+// tableRows are rows of a table with a column for each server.
+type tableRows struct {
 	Servers []string
 	Rows    []versusRow
 }
 
 var versusPage = sync.OnceValue(func() *template.Template {
-	rows := func(servers []string, rows []versusRow) servedRows { return servedRows{servers, rows} }
+	rows := func(servers []string, rows []versusRow) tableRows { return tableRows{servers, rows} }
 	return template.Must(template.New("versus").Funcs(template.FuncMap{"rows": rows}).Parse(versusText))
 })
 
@@ -55,8 +55,8 @@ func (v *comparison) writePage(w io.Writer, t versusTable) error {
 
 func (v *comparison) curves() versusCurves {
 	c := versusCurves{Rates: v.rates}
-	for _, x := range v.all {
-		l := versusCurve{Name: x.name, Most: x.median()}
+	for _, x := range v.compared {
+		l := versusCurve{Name: x.name, Most: x.medianCapacity()}
 		for i := range v.rates {
 			p99 := math.NaN()
 			if d, ok := x.latency(i, 0.99); ok {

@@ -39,9 +39,9 @@ func (p *plan) title() string {
 	return strings.TrimSuffix(p.workload.Name+" "+p.mixName, " ")
 }
 
-func (v *comparison) row(name string, cell func(*contender) string) versusRow {
+func (v *comparison) row(name string, cell func(*comparedServer) string) versusRow {
 	r := versusRow{Name: name}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		r.Cells = append(r.Cells, cell(x))
 	}
 	return r
@@ -50,15 +50,15 @@ func (v *comparison) row(name string, cell func(*contender) string) versusRow {
 // facts returns what decides whether the comparison is fair.
 func (v *comparison) facts() []versusRow {
 	settings := map[string]string{}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		maps.Copy(settings, x.server.settings)
 	}
-	rows := []versusRow{v.row("version", func(x *contender) string { return x.server.version })}
+	rows := []versusRow{v.row("version", func(x *comparedServer) string { return x.server.version })}
 	for _, name := range append(slices.Sorted(maps.Keys(settings)), "copies") {
-		rows = append(rows, v.row(name, func(x *contender) string { return x.setting(name) }))
+		rows = append(rows, v.row(name, func(x *comparedServer) string { return x.setting(name) }))
 	}
 	if v.relay != nil {
-		rows = append(rows, v.row("reached through", func(x *contender) string {
+		rows = append(rows, v.row("reached through", func(x *comparedServer) string {
 			if x.relayed {
 				return "relay"
 			}
@@ -69,7 +69,7 @@ func (v *comparison) facts() []versusRow {
 }
 
 // setting returns a setting of the server, or its number of copies, for the table.
-func (x *contender) setting(name string) string {
+func (x *comparedServer) setting(name string) string {
 	value := x.server.settings[name]
 	if name == "copies" && x.server.copies > 0 {
 		value = fmt.Sprint(x.server.copies)
@@ -82,31 +82,31 @@ func (x *contender) setting(name string) string {
 
 func (v *comparison) table() versusTable {
 	t := versusTable{Facts: v.facts()}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		t.Servers = append(t.Servers, x.name)
 	}
-	t.Figures = append(t.Figures, v.row("all it can do", func(x *contender) string { return perSecond(x.median()) }))
+	t.Figures = append(t.Figures, v.row("all it can do", func(x *comparedServer) string { return formatRate(x.medianCapacity()) }))
 	for i, rate := range v.rates {
 		for _, q := range []struct {
 			name string
 			q    float64
 		}{{"p50", 0.5}, {"p99", 0.99}} {
-			t.Figures = append(t.Figures, v.row(q.name+" at "+perSecond(rate), func(x *contender) string { return x.cell(i, q.q) }))
+			t.Figures = append(t.Figures, v.row(q.name+" at "+formatRate(rate), func(x *comparedServer) string { return x.latencyCell(i, q.q) }))
 		}
 	}
-	t.Ratios = slices.Concat(v.ratios(), v.invalid(), v.failures())
-	for _, x := range v.all {
+	t.Ratios = slices.Concat(v.ratios(), v.invalidRuns(), v.failures())
+	for _, x := range v.compared {
 		for _, check := range x.plan.checks {
-			if check.wrong != "" {
-				t.Checks = append(t.Checks, fmt.Sprintf("wrong: %s: %s: %s", x.name, check.text, check.wrong))
+			if check.violation != "" {
+				t.Checks = append(t.Checks, fmt.Sprintf("wrong: %s: %s: %s", x.name, check.text, check.violation))
 			}
 		}
 	}
 	return t
 }
 
-// cell returns a latency, or why there is none.
-func (x *contender) cell(rate int, q float64) string {
+// latencyCell returns a latency, or why there is none.
+func (x *comparedServer) latencyCell(rate int, q float64) string {
 	if len(x.runs[rate]) == 0 {
 		return "more than it can do"
 	}
@@ -121,13 +121,13 @@ func (x *contender) cell(rate int, q float64) string {
 	return text
 }
 
-// invalid says which measurements have no figures, and why.
-func (v *comparison) invalid() (all []string) {
-	for _, x := range v.all {
+// invalidRuns says which measurements have no figures, and why.
+func (v *comparison) invalidRuns() (all []string) {
+	for _, x := range v.compared {
 		for i, rate := range v.rates {
 			for _, r := range x.runs[i] {
 				if r.Invalid != "" {
-					all = append(all, fmt.Sprintf("%s at %s does not count once: %s", x.name, perSecond(rate), r.Invalid))
+					all = append(all, fmt.Sprintf("%s at %s does not count once: %s", x.name, formatRate(rate), r.Invalid))
 				}
 			}
 		}
@@ -137,7 +137,7 @@ func (v *comparison) invalid() (all []string) {
 
 // failures counts the failed transactions of each server by error. No latency has them.
 func (v *comparison) failures() (all []string) {
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		var counts errorkinds.Counts
 		for _, r := range append(slices.Concat(x.runs...), x.capacityRuns...) {
 			counts.Merge(r.Errors)
@@ -151,9 +151,9 @@ func (v *comparison) failures() (all []string) {
 
 // ratios compares each server with the first one, if both have the same guarantees.
 func (v *comparison) ratios() (all []string) {
-	first := v.all[0]
-	for _, x := range v.all[1:] {
-		if why := difference(first.server, x.server); why != "" {
+	first := v.compared[0]
+	for _, x := range v.compared[1:] {
+		if why := guaranteeDifference(first.server, x.server); why != "" {
 			all = append(all, fmt.Sprintf("no ratio of %s to %s: %s", x.name, first.name, why))
 			continue
 		}
@@ -172,12 +172,12 @@ func (v *comparison) write(c *cli.Console) error {
 	t := v.table()
 	var errs []error
 	if v.plan.out == "-" {
-		v.text(c.Out)
+		v.writeBenchmarkText(c.Out)
 	} else {
 		fmt.Fprintf(c.Out, "%s, %d clients, %d rounds of %v\n\n", v.plan.title(), v.plan.clients, v.rounds, v.plan.length)
 		t.print(c)
 		if v.plan.out != "" {
-			errs = append(errs, wholefile.Write(v.plan.out, func(w io.Writer) error { v.text(w); return nil }))
+			errs = append(errs, wholefile.Write(v.plan.out, func(w io.Writer) error { v.writeBenchmarkText(w); return nil }))
 		}
 	}
 	if v.plan.page != "" {
@@ -208,11 +208,11 @@ func (t versusTable) print(c *cli.Console) {
 	}
 }
 
-// text writes benchmark text, in which the server is a part of each name: benchstat -col /server compares them.
-func (v *comparison) text(w io.Writer) {
+// writeBenchmarkText writes benchmark text, in which the server is a part of each name: benchstat -col /server compares them.
+func (v *comparison) writeBenchmarkText(w io.Writer) {
 	beginText(w)
 	_ = measure.WriteUnits(w)
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		name := (&summary{plan: x.plan}).caseName("server=" + strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
 		for _, r := range x.capacityRuns {
 			writeResultLines(w, name+"/load=max", r)
@@ -229,14 +229,14 @@ func (v *comparison) text(w io.Writer) {
 }
 
 func (v *comparison) status() int {
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		for _, check := range x.plan.checks {
-			if check.wrong != "" {
+			if check.violation != "" {
 				return cli.StatusMiss
 			}
 		}
 	}
-	for _, x := range v.all {
+	for _, x := range v.compared {
 		for i, runs := range x.runs {
 			if _, ok := x.latency(i, 0.5); !ok && len(runs) > 0 {
 				return cli.StatusMissing

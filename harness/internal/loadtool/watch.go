@@ -28,15 +28,15 @@ type watcher struct {
 
 	mu sync.Mutex
 	// Guarded by mu.
-	used    []usage // of the last seconds
-	errors  errorkinds.Counts
-	checks  map[*check]livepage.Cell
-	results livepage.Table
-	warms   bool // what runs is not measured
-	phase   int  // which measurement it is, from 0 on
-	levels  []watchedLevel
-	recent  []recentSlice
-	from    time.Duration // where the phase begins, in the time of slices
+	used     []usage // of the last seconds
+	errors   errorkinds.Counts
+	checks   map[*check]livepage.Cell
+	results  livepage.Table
+	isWarmUp bool // what runs is not measured
+	phase    int  // which measurement it is, from 0 on
+	levels   []watchedLevel
+	recent   []recentSlice
+	from     time.Duration // where the phase begins, in the time of slices
 }
 
 // A recentSlice is a slice, and the sum of its kinds.
@@ -48,10 +48,10 @@ type recentSlice struct {
 // A watchedLevel is a level, and how it stands.
 type watchedLevel struct {
 	serviceLevel
-	applies bool          // to what runs now
-	missed  string        // how the last seconds miss it; "": they hold it
-	lost    time.Duration // for how long it did not hold
-	end     func()        // ends its alert
+	applies  bool          // to what runs now
+	missed   string        // how the last seconds miss it; "": they hold it
+	lost     time.Duration // for how long it did not hold
+	endAlert func()        // ends its alert
 }
 
 // openPage makes the page that --watch and --page ask for, and says where it is.
@@ -59,7 +59,7 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	if p.watch == "" && p.page == "" {
 		return nil
 	}
-	w := &watcher{plan: p, phase: -1, warms: true, checks: map[*check]livepage.Cell{}}
+	w := &watcher{plan: p, phase: -1, isWarmUp: true, checks: map[*check]livepage.Cell{}}
 	about := livepage.About{
 		Title: "phantom load", Facts: append([]string{r.server.version + r.settings()}, fmt.Sprintf("%d clients", p.clients), r.scripts()),
 		Status: livepage.Status{State: "none", Sentence: "The load begins."},
@@ -75,7 +75,7 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	for _, l := range p.levels {
 		w.levels = append(w.levels, watchedLevel{serviceLevel: l})
 	}
-	for _, n := range p.tellingNodes() {
+	for _, n := range p.nodesWithMetrics() {
 		w.nodes = append(w.nodes, &watchedNode{node: n})
 	}
 	about.Charts = nodeCharts(w.nodes)
@@ -91,8 +91,8 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	return nil
 }
 
-// readWatch parses the address of --watch. The default is a free port of this machine.
-func (p *plan) readWatch(text string) (err error) {
+// parseWatchAddress parses the address of --watch. The default is a free port of this machine.
+func (p *plan) parseWatchAddress(text string) (err error) {
 	if text == "true" {
 		text = "127.0.0.1:0"
 	}
@@ -100,20 +100,20 @@ func (p *plan) readWatch(text string) (err error) {
 	return err
 }
 
-// warm shows a warm-up on the page. The caller passes each slice of it to the returned function.
-func (w *watcher) warm() func(loadtest.Slice) {
+// beginWarmUp shows a warm-up on the page. The caller passes each slice of it to the returned function.
+func (w *watcher) beginWarmUp() func(loadtest.Slice) {
 	if w == nil {
 		return nil
 	}
 	w.page.Start()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.warms, w.recent = true, nil
-	return w.slice
+	w.isWarmUp, w.recent = true, nil
+	return w.addSlice
 }
 
-// measure shows a measurement, or a phase of one, that began some time ago.
-func (w *watcher) measure(ph phase, ago time.Duration) {
+// beginMeasurement shows a measurement, or a phase of one, that began some time ago.
+func (w *watcher) beginMeasurement(ph phase, ago time.Duration) {
 	if w == nil {
 		return
 	}
@@ -122,36 +122,36 @@ func (w *watcher) measure(ph phase, ago time.Duration) {
 	w.page.SetStatus(livepage.Status{State: "none", Sentence: "Load: " + ph.String() + "."})
 	w.phase++
 	w.page.BeginPhase(ph.String(), ago, ph.length)
-	w.warms, w.recent = ph.name == warmPhase, nil
+	w.isWarmUp, w.recent = ph.name == warmPhase, nil
 	for i := range w.levels {
 		l := &w.levels[i]
-		if l.applies = w.plan.applies(l.serviceLevel, ph.name); !l.applies {
-			l.hold()
+		if l.applies = w.plan.levelApplies(l.serviceLevel, ph.name); !l.applies {
+			l.clearAlert()
 			l.missed = ""
 		}
 	}
 }
 
-// measured ends a measurement, and shows the results of all.
-func (w *watcher) measured(r *summary) {
+// endMeasurement ends a measurement, and shows the results of all.
+func (w *watcher) endMeasurement(r *summary) {
 	if w == nil {
 		return
 	}
 	table, last := pageTable("Loads", r.table()), r.runs[len(r.runs)-1]
 	if last.result.Invalid == "" {
-		w.page.AddCurve(r.nameOf(last), last.result.Latency)
+		w.page.AddCurve(r.rowName(last), last.result.Latency)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.results = table
 	for i := range w.levels {
-		w.levels[i].hold()
+		w.levels[i].clearAlert()
 	}
 	w.page.EndPhase()
 }
 
-// fault marks a fault, until healed is called.
-func (w *watcher) fault(f injectedFault) (healed func()) {
+// markFault marks a fault, until healed is called.
+func (w *watcher) markFault(f injectedFault) (healed func()) {
 	if w == nil {
 		return func() {}
 	}
@@ -162,41 +162,41 @@ func (w *watcher) fault(f injectedFault) (healed func()) {
 	return w.page.Begin(livepage.Fault, text)
 }
 
-// failed counts an error.
-func (w *watcher) failed(err error) {
+// countError counts an error.
+func (w *watcher) countError(err error) {
 	if w == nil || err == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.warms {
+	if !w.isWarmUp {
 		w.errors.Add(err)
 	}
 }
 
-// checked tells how a check stands.
-func (w *watcher) checked(c *check) {
+// showCheck tells how a check stands.
+func (w *watcher) showCheck(c *check) {
 	if w == nil {
 		return
 	}
-	cell := livepage.Cell{Text: fmt.Sprintf("holds, compared %d times", c.held), State: "kept"}
+	cell := livepage.Cell{Text: fmt.Sprintf("holds, compared %d times", c.evaluations), State: "kept"}
 	switch {
-	case c.wrong == "" && c.held == 0:
+	case c.violation == "" && c.evaluations == 0:
 		cell = livepage.Cell{Text: "not compared yet"}
-	case c.wrong != "":
-		cell = livepage.Cell{Text: "wrong: " + c.wrong, State: "missed"}
+	case c.violation != "":
+		cell = livepage.Cell{Text: "wrong: " + c.violation, State: "missed"}
 	}
 	w.mu.Lock()
 	before := w.checks[c]
 	w.checks[c] = cell
 	w.mu.Unlock()
-	if c.wrong != "" && before.State != "missed" {
-		w.page.Begin(livepage.Lost, c.text+": "+c.wrong)
+	if c.violation != "" && before.State != "missed" {
+		w.page.Begin(livepage.Lost, c.text+": "+c.violation)
 	}
 }
 
-// slice adds the last second.
-func (w *watcher) slice(s loadtest.Slice) {
+// addSlice adds the last second.
+func (w *watcher) addSlice(s loadtest.Slice) {
 	if w == nil {
 		return
 	}
@@ -230,8 +230,8 @@ func (w *watcher) slice(s loadtest.Slice) {
 		w.recent = w.recent[1:]
 	}
 	x.More = w.nodeValues(w.doneRate())
-	if !w.warms {
-		w.judge(s)
+	if !w.isWarmUp {
+		w.evaluateLevels(s)
 		if w.plan.baseline != nil {
 			x.Earlier = w.plan.baseline.Around(w.phase, s.End-w.from)
 		}
@@ -239,8 +239,8 @@ func (w *watcher) slice(s loadtest.Slice) {
 	w.page.Add(x, w.tables())
 }
 
-// judge tells which levels the last seconds hold. The caller holds w.mu.
-func (w *watcher) judge(s loadtest.Slice) {
+// evaluateLevels tells which levels the last seconds hold. The caller holds w.mu.
+func (w *watcher) evaluateLevels(s loadtest.Slice) {
 	if w.plan.isCurve() && w.phase == 0 {
 		return // a closed loop: its latency is that of its number of clients
 	}
@@ -249,28 +249,28 @@ func (w *watcher) judge(s loadtest.Slice) {
 		if !l.applies {
 			continue
 		}
-		sum := w.lately(w.plan.kindOf(l.script))
+		sum := w.recentTotal(w.plan.kindOf(l.script))
 		if sum.Count()+sum.Failed+int64(s.Waiting) == 0 {
 			continue // none was due
 		}
-		if l.missed = l.miss(withWaiting(sum, s, l.script), sum.Failed); l.missed == "" {
-			l.hold()
+		if l.missed = l.violation(withWaiting(sum, s, l.script), sum.Failed); l.missed == "" {
+			l.clearAlert()
 			continue
 		}
-		if l.lost += s.End - s.Begin; l.end == nil {
-			l.end = w.page.Begin(livepage.Lost, l.missed)
+		if l.lost += s.End - s.Begin; l.endAlert == nil {
+			l.endAlert = w.page.Begin(livepage.Lost, l.missed)
 		}
 	}
 }
 
 // doneRate returns how many transactions succeeded in each of the last seconds. The caller holds w.mu.
 func (w *watcher) doneRate() float64 {
-	sum := w.lately(-1)
+	sum := w.recentTotal(-1)
 	return float64(sum.Count()) / max((w.recent[len(w.recent)-1].End-w.recent[0].Begin).Seconds(), 1e-9)
 }
 
-// lately returns the last seconds of a kind of transactions, or of all if it is none. The caller holds w.mu.
-func (w *watcher) lately(kind int) (sum loadtest.SliceKind) {
+// recentTotal returns the last seconds of a kind of transactions, or of all if it is none. The caller holds w.mu.
+func (w *watcher) recentTotal(kind int) (sum loadtest.SliceKind) {
 	for _, s := range w.recent {
 		k := s.all
 		if kind >= 0 {
@@ -295,11 +295,11 @@ func withWaiting(sum loadtest.SliceKind, s loadtest.Slice, script string) latenc
 	return h
 }
 
-// hold ends the alert of a level.
-func (l *watchedLevel) hold() {
-	if l.end != nil {
-		l.end()
-		l.end = nil
+// clearAlert ends the alert of a level.
+func (l *watchedLevel) clearAlert() {
+	if l.endAlert != nil {
+		l.endAlert()
+		l.endAlert = nil
 	}
 }
 

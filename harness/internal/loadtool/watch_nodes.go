@@ -28,15 +28,15 @@ const (
 	memoryMetric      = "phantomdb_rss_bytes"
 )
 
-// nodeAnswerFor is the timeout for reading the metrics of a node, so that a stalled node does not delay the others.
-const nodeAnswerFor = 500 * time.Millisecond
+// scrapeTimeout is the timeout for reading the metrics of a node, so that a stalled node does not delay the others.
+const scrapeTimeout = 500 * time.Millisecond
 
 // A watchedNode is a node on the live page.
 type watchedNode struct {
 	node
-	now     map[string]float64 // its metrics; nil while it does not answer
-	last    map[string]float64 // when it answered last
-	working map[string]func()  // functions that end the marks of its background work
+	current   map[string]float64 // its metrics; nil while it does not answer
+	previous  map[string]float64 // when it answered last
+	openMarks map[string]func()  // functions that end the marks of its background work
 }
 
 // A usage has the resources that all nodes have used since the begin.
@@ -64,15 +64,15 @@ func nodeCharts(nodes []*watchedNode) []livepage.Chart {
 	return all
 }
 
-// followNodes updates the page with the nodes' metrics until ctx ends.
-func (w *watcher) followNodes(ctx context.Context) {
+// scrapeUntilDone updates the page with the nodes' metrics until ctx ends.
+func (w *watcher) scrapeUntilDone(ctx context.Context) {
 	if w == nil || len(w.nodes) == 0 {
 		return
 	}
 	ticks := time.NewTicker(time.Second)
 	defer ticks.Stop()
 	for {
-		w.readNodes(ctx)
+		w.scrapeNodes(ctx)
 		select {
 		case <-ticks.C:
 		case <-ctx.Done():
@@ -81,9 +81,9 @@ func (w *watcher) followNodes(ctx context.Context) {
 	}
 }
 
-// readNodes looks at all nodes once.
-func (w *watcher) readNodes(running context.Context) {
-	ctx, cancel := context.WithTimeout(running, nodeAnswerFor)
+// parseAddresses looks at all nodes once.
+func (w *watcher) scrapeNodes(running context.Context) {
+	ctx, cancel := context.WithTimeout(running, scrapeTimeout)
 	defer cancel()
 	answers := make([]map[string]float64, len(w.nodes))
 	var asking sync.WaitGroup
@@ -94,12 +94,12 @@ func (w *watcher) readNodes(running context.Context) {
 	}
 	asking.Wait()
 	if running.Err() == nil { // else it cut the answers short
-		w.noteNodes(time.Now(), answers)
+		w.recordNodeMetrics(time.Now(), answers)
 	}
 }
 
-// noteNodes marks what nodes did since they were looked at last.
-func (w *watcher) noteNodes(at time.Time, answers []map[string]float64) {
+// recordNodeMetrics marks what nodes did since they were looked at last.
+func (w *watcher) recordNodeMetrics(at time.Time, answers []map[string]float64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	total := usage{at: at}
@@ -108,19 +108,19 @@ func (w *watcher) noteNodes(at time.Time, answers []map[string]float64) {
 	}
 	var elections []string
 	for i, n := range w.nodes {
-		n.now = answers[i]
-		if n.now == nil {
+		n.current = answers[i]
+		if n.current == nil {
 			continue
 		}
-		if won := n.grown(electionsMetric); won > 0 {
+		if won := n.increase(electionsMetric); won > 0 {
 			elections = append(elections, fmt.Sprintf("%s won %.0f", n.name, won))
 		}
-		total.cpu += n.grown(userMetric) + n.grown(systemMetric)
-		total.written += n.grown(writtenMetric)
-		w.markWork(n, "flushes", n.grown(flushesMetric) > 0)
-		w.markWork(n, "compacts", n.grown(compactionsMetric) > 0)
-		w.markWork(n, "collects garbage", n.grown(gcMetric) >= heavyGCSeconds)
-		n.last = n.now
+		total.cpu += n.increase(userMetric) + n.increase(systemMetric)
+		total.written += n.increase(writtenMetric)
+		w.markWork(n, "flushes", n.increase(flushesMetric) > 0)
+		w.markWork(n, "compacts", n.increase(compactionsMetric) > 0)
+		w.markWork(n, "collects garbage", n.increase(gcMetric) >= heavyGCSeconds)
+		n.previous = n.current
 	}
 	w.used = append(w.used, total)
 	for at.Sub(w.used[0].at) > levelWindow+levelWindow/20 {
@@ -131,10 +131,10 @@ func (w *watcher) noteNodes(at time.Time, answers []map[string]float64) {
 	}
 }
 
-// grown returns the increase of a counter since the last call. The counters of a restarted node begin at 0. The first call returns 0.
-func (n *watchedNode) grown(metric string) float64 {
-	before, known := n.last[metric]
-	now := n.now[metric]
+// increase returns the increase of a counter since the last call. The counters of a restarted node begin at 0. The first call returns 0.
+func (n *watchedNode) increase(metric string) float64 {
+	before, known := n.previous[metric]
+	now := n.current[metric]
 	switch {
 	case !known:
 		return 0
@@ -149,16 +149,16 @@ const heavyGCSeconds = 0.1
 
 // markWork shows a mark while a node is busy with background work.
 func (w *watcher) markWork(n *watchedNode, what string, isBusy bool) {
-	end := n.working[what]
+	end := n.openMarks[what]
 	switch {
 	case isBusy && end == nil:
-		if n.working == nil {
-			n.working = map[string]func(){}
+		if n.openMarks == nil {
+			n.openMarks = map[string]func(){}
 		}
-		n.working[what] = w.page.Begin(livepage.Work, n.name+" "+what)
+		n.openMarks[what] = w.page.Begin(livepage.Work, n.name+" "+what)
 	case !isBusy && end != nil:
 		end()
-		delete(n.working, what)
+		delete(n.openMarks, what)
 	}
 }
 
@@ -178,8 +178,8 @@ func (w *watcher) nodeValues(rate float64) (values artifact.Floats) {
 	if len(charts) > 2 {
 		for _, n := range w.nodes {
 			leads := math.NaN()
-			if n.now != nil {
-				leads = n.now[leadsMetric]
+			if n.current != nil {
+				leads = n.current[leadsMetric]
 			}
 			values = append(values, leads)
 		}
@@ -192,8 +192,8 @@ func (w *watcher) nodeTable() livepage.Table {
 	t := livepage.Table{Title: "Nodes", Head: []string{"node", "", "leads", "copies", "memory"}, Right: []bool{false, false, true, true, true}}
 	for _, n := range w.nodes {
 		row := []livepage.Cell{{Text: n.name}, {Text: "does not answer", State: "missed"}, {}, {}, {}}
-		if n.now != nil {
-			row = []livepage.Cell{{Text: n.name}, {Text: "serves", State: "kept"}, {Text: fmt.Sprint(n.now[leadsMetric])}, {Text: fmt.Sprint(n.now[copiesMetric])}, {Text: amount(n.now[memoryMetric]) + "B"}}
+		if n.current != nil {
+			row = []livepage.Cell{{Text: n.name}, {Text: "serves", State: "kept"}, {Text: fmt.Sprint(n.current[leadsMetric])}, {Text: fmt.Sprint(n.current[copiesMetric])}, {Text: formatSI(n.current[memoryMetric]) + "B"}}
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -50,9 +50,9 @@ func (w *watcher) kindTable() livepage.Table {
 		Right: []bool{false, true, true, true, true},
 	}
 	for i := range w.plan.mix.Len() {
-		k, p50, most := w.lately(i), "", ""
+		k, p50, most := w.recentTotal(i), "", ""
 		if k.Count() > 0 {
-			p50, most = human(k.Quantile(0.5)), human(k.Max())
+			p50, most = formatDuration(k.Quantile(0.5)), formatDuration(k.Max())
 		}
 		t.Rows = append(t.Rows, []livepage.Cell{{Text: w.plan.mix.Kind(i).Name}, {Text: fmt.Sprint(k.Count())}, {Text: p50}, {Text: most}, {Text: fmt.Sprint(k.Failed)}})
 	}

@@ -48,19 +48,19 @@ func watchedRun(t *testing.T, levels ...string) *plan {
 	r := &summary{plan: p}
 	require.NoError(t, p.openPage(&cli.Console{Err: &bytes.Buffer{}}, r))
 	begin, failed := time.Now(), errors.New("no luck")
-	w := &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: 1, MaxWait: time.Minute, Watch: p.watcher.slice, Do: func(_ context.Context, _, kind int) error {
+	w := &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: 1, MaxWait: time.Minute, Watch: p.watcher.addSlice, Do: func(_ context.Context, _, kind int) error {
 		now := time.Since(begin)
 		if now > 5*time.Second && now < 8*time.Second {
 			time.Sleep(8*time.Second - now)
 		}
 		time.Sleep(time.Millisecond)
 		if kind == 1 && now > 25*time.Second {
-			p.watcher.failed(failed)
+			p.watcher.countError(failed)
 			return failed
 		}
 		return nil
 	}}
-	p.watcher.measure(phase{rate: "100", length: p.length}, 0)
+	p.watcher.beginMeasurement(phase{rate: "100", length: p.length}, 0)
 	r.add("100", w.Run(t.Context(), p.rate, p.length))
 	p.watcher.finish(r.verdict(false), nil)
 	return p
@@ -105,7 +105,7 @@ func TestManyKinds(t *testing.T) {
 	p.mix, err = load.NewMix(kinds...)
 	require.NoError(t, err)
 	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
-	p.watcher.slice(loadtest.Slice{End: time.Second, Kinds: make([]loadtest.SliceKind, 7)})
+	p.watcher.addSlice(loadtest.Slice{End: time.Second, Kinds: make([]loadtest.SliceKind, 7)})
 	a := shown(t, p)
 	require.Empty(t, a.Kinds)
 	require.Len(t, a.Tables, 1)
@@ -117,10 +117,10 @@ func TestWrongCheckIsAnAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := watchedRun(t)
 		wrong := p.checks[0]
-		p.watcher.checked(wrong)
-		wrong.wrong = "it had grown by 1, expected 2"
-		p.watcher.checked(wrong)
-		p.watcher.checked(wrong)
+		p.watcher.showCheck(wrong)
+		wrong.violation = "it had grown by 1, expected 2"
+		p.watcher.showCheck(wrong)
+		p.watcher.showCheck(wrong)
 		a := shown(t, p)
 		require.Len(t, a.Marks, 2)
 		require.Equal(t, "constant = select 1: it had grown by 1, expected 2", a.Marks[1].Text)
@@ -144,13 +144,13 @@ func TestNodesOnThePage(t *testing.T) {
 		for second, answers := range [][]map[string]float64{
 			{tell(5, 1, 10), tell(7, 0, 1)}, {tell(5, 2, 10.5), nil}, {tell(6, 3, 11), tell(2, 0, 0.5)}, {tell(6, 3, 11), tell(2, 0, 0.5)}, // the second node has started again
 		} {
-			p.watcher.noteNodes(time.Now(), answers)
+			p.watcher.recordNodeMetrics(time.Now(), answers)
 			for range 100 {
 				recorder.Record(time.Millisecond)
 			}
 			recorder.Flush()
 			done, _ := pool.Interval()
-			p.watcher.slice(loadtest.Slice{Begin: time.Duration(second) * time.Second, End: time.Duration(second+1) * time.Second, Kinds: []loadtest.SliceKind{{Capture: done}}})
+			p.watcher.addSlice(loadtest.Slice{Begin: time.Duration(second) * time.Second, End: time.Duration(second+1) * time.Second, Kinds: []loadtest.SliceKind{{Capture: done}}})
 			time.Sleep(time.Second)
 		}
 		a := shown(t, p)
@@ -170,8 +170,8 @@ func TestNodesOnThePage(t *testing.T) {
 func TestOnlyHeavyGarbageCollectionIsMarked(t *testing.T) {
 	p := &plan{page: "page.html", cluster: twoNodes{}}
 	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
-	p.watcher.noteNodes(time.Now(), []map[string]float64{{gcMetric: 1}, {gcMetric: 1}})
-	p.watcher.noteNodes(time.Now(), []map[string]float64{{gcMetric: 1.01}, {gcMetric: 1.3}})
+	p.watcher.recordNodeMetrics(time.Now(), []map[string]float64{{gcMetric: 1}, {gcMetric: 1}})
+	p.watcher.recordNodeMetrics(time.Now(), []map[string]float64{{gcMetric: 1.01}, {gcMetric: 1.3}})
 	marks := shown(t, p).Marks
 	require.Len(t, marks, 1)
 	require.Equal(t, "node 2 collects garbage", marks[0].Text)
@@ -187,7 +187,7 @@ func TestNodeWithoutAnAnswer(t *testing.T) {
 	p := &plan{page: "page.html"}
 	p.growth.addresses = []string{silent.Addr().String(), node.URL}
 	require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
-	p.watcher.readNodes(t.Context())
+	p.watcher.scrapeNodes(t.Context())
 	rows := p.watcher.nodeTable().Rows
 	require.Equal(t, "does not answer", rows[0][1].Text)
 	require.Equal(t, "3", rows[1][2].Text)
@@ -202,16 +202,16 @@ func (twoNodes) MetricsAddresses() func() []string {
 
 func TestAddressOfThePage(t *testing.T) {
 	p := &plan{}
-	require.NoError(t, p.readWatch("true"))
+	require.NoError(t, p.parseWatchAddress("true"))
 	require.Equal(t, "127.0.0.1:0", p.watch)
-	require.Error(t, p.readWatch("nowhere"))
-	require.NoError(t, p.readWatch("0"))
+	require.Error(t, p.parseWatchAddress("nowhere"))
+	require.NoError(t, p.parseWatchAddress("0"))
 	var out bytes.Buffer
 	r := &summary{plan: p}
 	require.NoError(t, p.openPage(&cli.Console{Err: &out}, r))
 	defer p.watcher.finish(livepage.Status{}, nil)
 	require.Regexp(t, `^the run is at http://127\.0\.0\.1:[0-9]+/\n$`, out.String())
 	q := &plan{}
-	require.NoError(t, q.readWatch(out.String()[len("the run is at http://"):out.Len()-2]))
+	require.NoError(t, q.parseWatchAddress(out.String()[len("the run is at http://"):out.Len()-2]))
 	require.ErrorContains(t, q.openPage(&cli.Console{Err: &out}, &summary{plan: q}), "--watch: ")
 }

@@ -94,20 +94,20 @@ func (p *plan) addChecks(w *workload.Workload) error {
 		if err != nil {
 			return fmt.Errorf("[checks]: %w", err)
 		}
-		if check.isAbout(p) {
+		if check.appliesTo(p) {
 			p.checks = append(p.checks, check)
 		}
 	}
 	return nil
 }
 
-// isAbout reports whether the check applies to the plan: it names one of the scripts, or none.
-func (check *check) isAbout(p *plan) bool {
+// appliesTo reports whether the check applies to the plan: it names one of the scripts, or none.
+func (check *check) appliesTo(p *plan) bool {
 	return len(check.terms) == 0 || slices.ContainsFunc(check.terms, func(t checkTerm) bool { return p.kindOf(t.script) >= 0 })
 }
 
-// prepare creates and fills the tables of a workload, or drops them, and returns a client with the variables for all clients.
-func (p *plan) prepare(ctx context.Context, c *cli.Console) (*pgbench.Client, error) {
+// prepareTables creates and fills the tables of a workload, or drops them, and returns a client with the variables for all clients.
+func (p *plan) prepareTables(ctx context.Context, c *cli.Console) (*pgbench.Client, error) {
 	w := p.workload
 	if w == nil {
 		return nil, nil

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	witnessTable   = "phantom_load_lists"
-	witnessClients = 4
-	// witnessEvery is how long a client rests. The load on the server is small that way.
-	witnessEvery = 50 * time.Millisecond
+	historyTable   = "phantom_load_lists"
+	historyClients = 4
+	// historyThinkTime is how long a client rests. The load on the server is small that way.
+	historyThinkTime = 50 * time.Millisecond
 )
 
-// A witness checks the isolation level during faults: additional clients run transactions on lists, whose history package isolation can
+// A historyChecker checks the isolation level during faults: additional clients run transactions on lists, whose history package isolation can
 // check. The transactions of a workload are less suitable, because they rarely read each other's writes.
-type witness struct {
+type historyChecker struct {
 	plan    *plan
 	lists   *listhistory.Recorder
 	level   isolation.Level
@@ -34,23 +34,23 @@ type witness struct {
 	err     error
 }
 
-// A testimony is the result of a witness.
-type testimony struct {
+// A historyResult is the result of a witness.
+type historyResult struct {
 	level        isolation.Level
 	transactions int
 	err          error
 }
 
-// newWitness creates the lists, and finds the isolation level.
-func (p *plan) newWitness(ctx context.Context) *witness {
-	w := &witness{plan: p}
+// newHistoryChecker creates the lists, and finds the isolation level.
+func (p *plan) newHistoryChecker(ctx context.Context) *historyChecker {
+	w := &historyChecker{plan: p}
 	conn, _, err := p.dial(ctx, 0)
 	if err != nil {
 		w.err = err
 		return w
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	if w.lists, w.err = listhistory.Create(ctx, conn, witnessTable); w.err != nil {
+	if w.lists, w.err = listhistory.Create(ctx, conn, historyTable); w.err != nil {
 		return w
 	}
 	all, err := conn.Exec(ctx, "show transaction_isolation").ReadAll()
@@ -58,25 +58,25 @@ func (p *plan) newWitness(ctx context.Context) *witness {
 		w.err = err
 		return w
 	}
-	w.level = levelOf(string(all[0].Rows[0][0]))
+	w.level = parseIsolationLevel(string(all[0].Rows[0][0]))
 	return w
 }
 
 // start starts the clients. They pause while isQuiet reports that no fault is near: in a long run with few faults, they would be most of
 // the load and of the growth of the data.
-func (w *witness) start(ctx context.Context, isQuiet func() bool) {
+func (w *historyChecker) start(ctx context.Context, isQuiet func() bool) {
 	ctx, w.stop = context.WithCancel(ctx)
 	if w.err != nil {
 		return
 	}
-	for i := range witnessClients {
+	for i := range historyClients {
 		random := rand.New(rand.NewPCG(w.plan.options.Seed, uint64(i)))
-		w.clients.Go(func() { w.work(ctx, i, random, isQuiet) })
+		w.clients.Go(func() { w.runClient(ctx, i, random, isQuiet) })
 	}
 }
 
-// levelOf returns the guarantees of an isolation level by its PostgreSQL name.
-func levelOf(name string) isolation.Level {
+// parseIsolationLevel returns the guarantees of an isolation level by its PostgreSQL name.
+func parseIsolationLevel(name string) isolation.Level {
 	switch {
 	case strings.Contains(name, "strict"):
 		return isolation.StrictSerializable
@@ -88,10 +88,10 @@ func levelOf(name string) isolation.Level {
 	return isolation.ReadCommitted
 }
 
-// work runs transactions on random nodes until ctx ends.
-func (w *witness) work(ctx context.Context, client int, random *rand.Rand, isQuiet func() bool) {
+// runClient runs transactions on random nodes until ctx ends.
+func (w *historyChecker) runClient(ctx context.Context, client int, random *rand.Rand, isQuiet func() bool) {
 	var conn *pgconn.PgConn
-	for pace.Sleep(ctx, witnessEvery) {
+	for pace.Sleep(ctx, historyThinkTime) {
 		if isQuiet() {
 			continue
 		}
@@ -110,7 +110,7 @@ func (w *witness) work(ctx context.Context, client int, random *rand.Rand, isQui
 }
 
 // check stops the clients, and checks their history.
-func (w *witness) check(ctx context.Context) (t testimony) {
+func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	w.stop()
 	w.clients.Wait()
 	t.level = w.level
@@ -127,14 +127,14 @@ func (w *witness) check(ctx context.Context) (t testimony) {
 	defer conn.Close(ctx)
 	t.transactions, t.err = w.lists.Check(ctx, conn, w.level)
 	if t.err == nil { // else the lists are evidence
-		_, t.err = conn.Exec(ctx, "drop table "+witnessTable).ReadAll()
+		_, t.err = conn.Exec(ctx, "drop table "+historyTable).ReadAll()
 	}
 	return t
 }
 
-// writeWitness tells how that went.
-func (r *summary) writeWitness(c *cli.Console) {
-	switch t := r.witness; {
+// writeHistoryResult tells how that went.
+func (r *summary) writeHistoryResult(c *cli.Console) {
+	switch t := r.history; {
 	case t.err != nil:
 		fmt.Fprintf(c.Out, "\n%s transactions on lists beside the load: %v\n", c.Paint(cli.Red, "wrong:"), t.err)
 	case t.transactions > 0:

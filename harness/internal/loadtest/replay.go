@@ -25,29 +25,29 @@ type Step struct {
 // Replay does the steps of sessions, which next returns in the order in which they are due until it returns nil. Sessions do not
 // wait for each other. Clients and Do of the workload have no effect, nor have the weights of its mix.
 func (w *Workload) Replay(ctx context.Context, next func() *Step) *Result {
-	r := &replay{run: w.start("those before in the session"), queues: map[int]*queue{}}
+	r := &replay{run: w.newRun("those before in the session"), queues: map[int]*queue{}}
 	r.backlog = r.waitingSteps
-	r.enter(0)
+	r.beginPhase(0)
 	waiter, inTime := pace.NewSharing(r.clock), true
-	for s := next(); s != nil && inTime && pace.Sleep(ctx, s.Due-soon-r.clock.Now()); s = next() {
+	for s := next(); s != nil && inTime && pace.Sleep(ctx, s.Due-uninterruptibleWait-r.clock.Now()); s = next() {
 		q := r.queueOf(ctx, s.Session)
-		inTime = r.push(q, arrival{due: s.Due, offered: waiter.Until(s.Due), step: s})
+		inTime = r.enqueue(q, arrival{due: s.Due, offered: waiter.Until(s.Due), step: s})
 		if s.IsLast {
 			q.close(false)
 		}
 	}
-	open := r.open()
-	if waiting, due := r.backlog(); inTime && waiting > 0 && r.clock.Now()-due > longestBurst {
-		r.judgeBacklog(int64(waiting), int64(len(open)), r.clock.Now()-due)
+	open := r.openQueues()
+	if waiting, due := r.backlog(); inTime && waiting > 0 && r.clock.Now()-due > maxFinalLag {
+		r.checkBacklog(int64(waiting), int64(len(open)), r.clock.Now()-due)
 	}
 	for _, q := range open {
-		r.drop(q.close(ctx.Err() != nil || r.isTooLate))
+		r.countDropped(q.close(ctx.Err() != nil || r.dropsQueued))
 	}
 	return r.finish()[0]
 }
 
-// longestBurst is the maximum time by which queued operations may lag at the end of a recording, which can end at any moment.
-const longestBurst = time.Second
+// maxFinalLag is the maximum time by which queued operations may lag at the end of a recording, which can end at any moment.
+const maxFinalLag = time.Second
 
 // A replay has a queue and a client for each session.
 type replay struct {
@@ -75,7 +75,7 @@ func (r *replay) queueOf(ctx context.Context, session int) *queue {
 		c = r.newClient(session, q)
 	}
 	r.clients.Go(func() {
-		c.serve(ctx)
+		c.runOpenLoop(ctx)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.queues, session)
@@ -84,8 +84,8 @@ func (r *replay) queueOf(ctx context.Context, session int) *queue {
 	return q
 }
 
-// open returns the queues of the sessions that are not over.
-func (r *replay) open() (all []*queue) {
+// openQueues returns the queues of the sessions that are not over.
+func (r *replay) openQueues() (all []*queue) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, q := range r.queues {
@@ -96,7 +96,7 @@ func (r *replay) open() (all []*queue) {
 
 // waitingSteps returns how many steps wait for those before them in their sessions, and when the first was due.
 func (r *replay) waitingSteps() (waiting int, due time.Duration) {
-	for _, q := range r.open() {
+	for _, q := range r.openQueues() {
 		if n, first := q.waiting(); n > 0 {
 			if waiting == 0 || first < due {
 				due = first
