@@ -14,7 +14,7 @@ type client struct {
 	id        int
 	random    *rand.Rand
 	queue     *queue
-	idleSince time.Duration // since when it does nothing
+	idleSince time.Duration // when its last operation ended
 
 	phase     *phaseState // the phase of its current operations, to which the recorders belong
 	recorders []*measure.Recorder
@@ -27,7 +27,7 @@ func (r *run) newClient(id int, q *queue) *client {
 	return c
 }
 
-// switchPhase has the client record the operations of a phase.
+// switchPhase directs the client's recorders to a phase.
 func (c *client) switchPhase(p *phaseState) {
 	if c.phase == p {
 		return
@@ -58,7 +58,7 @@ func (c *client) runClosedLoop(ctx context.Context, length time.Duration) {
 	}
 }
 
-// runOpenLoop does the operations that are due.
+// runOpenLoop runs the operations of the queue until it is closed.
 func (c *client) runOpenLoop(ctx context.Context) {
 	defer c.flush()
 	for {
@@ -81,7 +81,7 @@ func (c *client) runOpenLoop(ctx context.Context) {
 	}
 }
 
-// recordOperation records an operation that is over.
+// recordOperation records the latency or the error of a finished operation.
 func (c *client) recordOperation(due time.Duration, kind int, err error) {
 	now := c.clock.Now()
 	c.phase.lastEvent.Store(int64(now)) // clients end nearly in the order of their clocks

@@ -48,12 +48,12 @@ type phaseState struct {
 	begin        time.Duration   // on the run's clock
 	kinds        []*measure.Pool // watched
 	lag          measure.Pool
-	result       *Result      // of the generator until the run is over
+	result       *Result      // owned by the generator until the run ends
 	pending      atomic.Int64 // operations that are due and not over
 	lastEvent    atomic.Int64 // the time at which one was over, or the last was due
 	isGenerating atomic.Bool  // more operations will be due
 
-	// Of the goroutine that watches.
+	// Owned by the goroutine that cuts slices.
 	slices   []Slice
 	sliceEnd time.Duration // the end of the last slice
 	isFinal  bool          // no slice will follow
@@ -90,7 +90,7 @@ func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bo
 			return false
 		}
 	}
-	// What waits when the last operation is due is more than chance if it takes the clients long to do.
+	// The backlog at the last arrival shows whether the clients have kept up.
 	waiting, oldest := r.queue.waiting()
 	r.checkBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
 	return ctx.Err() == nil
@@ -117,10 +117,10 @@ func (r *run) enqueue(q *queue, a arrival) bool {
 	return true
 }
 
-// defaultMaxWait for a client is that of a system which keeps up.
+// defaultMaxWait is the longest wait for a client in a system that is not overloaded.
 const defaultMaxWait = 10 * time.Second
 
-// checkBacklog looks at the operations that wait at the end of a phase.
+// checkBacklog reports an overload if too many operations are queued at the end of a phase.
 func (r *run) checkBacklog(waiting, clients int64, longest time.Duration) {
 	result := r.current.result
 	r.dropsQueued = false
@@ -130,7 +130,7 @@ func (r *run) checkBacklog(waiting, clients int64, longest time.Duration) {
 	}
 }
 
-// maxBacklogShare of all operations may still wait when the last is due.
+// maxBacklogShare is the share of all operations that may be queued when the last one is due.
 const maxBacklogShare = 0.05
 
 // countDropped counts operations that no client will begin.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// An arrival is an operation of an open loop, in moments of the run's clock.
+// An arrival is an operation of an open loop. Its times are on the run's clock.
 type arrival struct {
 	due     time.Duration // when it is meant to start
 	offered time.Duration // when the generator had it ready

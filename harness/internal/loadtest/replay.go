@@ -12,9 +12,9 @@ import (
 type Step struct {
 	// Session is its number. The steps of a session follow each other.
 	Session int
-	// Due is when it begins if the one before it is over.
+	// Due is its intended start. It also waits for the previous step of its session.
 	Due time.Duration
-	// Kind is that of the mix.
+	// Kind is its index in the mix.
 	Kind int
 	// Do does it.
 	Do func(ctx context.Context) error

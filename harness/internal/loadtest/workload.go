@@ -14,7 +14,7 @@ import (
 
 // A Workload defines the operations of the clients. Do, Clients and Mix have no default.
 type Workload struct {
-	// Clients is how many operations can be under way.
+	// Clients is the maximum number of concurrent operations.
 	Clients int
 	// Mix draws the kind of each operation.
 	Mix load.Mix
@@ -28,7 +28,7 @@ type Workload struct {
 	LagShare float64
 	// Slice is the length of the intervals with separate measurements. Default: 1 s.
 	Slice time.Duration
-	// Retries returns how often operations have begun anew so far. Default: never.
+	// Retries returns the number of retries so far. Default: none.
 	Retries func() int64
 	// Ended is called with each operation, from many goroutines: when it was due, when it was over, and how. Default: nothing.
 	Ended func(due, end time.Duration, err error)
@@ -76,7 +76,7 @@ func (w *Workload) newRun(waitsFor string) *run {
 	return r
 }
 
-// finish waits for the operations under way, and returns a result for each phase.
+// finish waits for the running operations, and returns a result for each phase.
 func (r *run) finish() (all []*Result) {
 	r.clients.Wait()
 	r.current.isGenerating.Store(false)

@@ -27,7 +27,7 @@ func (r *summary) writeText(c *cli.Console, path string) error {
 	})
 }
 
-// textPackage stands where benchmark text has the package. Baselines expect the form of an import path.
+// textPackage is the package line of the benchmark text. Baselines expect the form of an import path.
 const textPackage = "github.com/phantomdb/phantomdb/load"
 
 func beginText(w io.Writer) {

@@ -17,11 +17,11 @@ import (
 )
 
 // A check compares a number in the database with the transactions that were acknowledged: since the begin of the run it must
-// have grown by them. Or a question must have no answer.
+// have grown by them. An empty check instead requires that its query returns no row.
 type check struct {
 	text  string
 	terms []checkTerm // none: the number is constant
-	empty bool        // the question must return no row
+	empty bool        // the query must return no row
 	sql   string
 
 	initial     *big.Rat // the number before the run
@@ -127,14 +127,14 @@ func (c *checker) evaluateNext(ctx context.Context) {
 	}
 }
 
-// evaluateFinal compares all after the run. Only transactions whose outcome is not known leave room then.
+// evaluateFinal evaluates all checks after the run. Only transactions with an unknown outcome widen their bounds then.
 func (c *checker) evaluateFinal(ctx context.Context) {
 	for _, check := range c.plan.checks {
 		c.evaluate(ctx, check, true)
 	}
 }
 
-// evaluate compares a check, unless it was wrong before.
+// evaluate compares a check with its bounds, unless it has failed before.
 func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 	if check.violation != "" {
 		return
@@ -192,7 +192,7 @@ func (check *check) bounds(acknowledged, possible []int64) (low, high int64) {
 	return low, high
 }
 
-// queryNumber returns the number that a question is about: that of rows where there must be none. A null is 0.
+// queryNumber returns the result of a check's query, or its number of rows for an empty check. NULL counts as 0.
 func (c *checker) queryNumber(ctx context.Context, check *check) (*big.Rat, error) {
 	if c.conn == nil || c.conn.IsClosed() {
 		conn, _, err := c.plan.dial(ctx, 0)
@@ -221,7 +221,7 @@ func (c *checker) queryNumber(ctx context.Context, check *check) (*big.Rat, erro
 	return n, nil
 }
 
-// writeChecks tells how the checks went, and whether all held.
+// writeChecks prints the result of each check.
 func (p *plan) writeChecks(c *cli.Console) {
 	for _, check := range p.checks {
 		if check.violation != "" {

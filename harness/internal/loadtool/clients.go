@@ -110,7 +110,7 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	return err
 }
 
-// runWithRetries runs a script. It begins it anew after a conflict, and on another connection if that broke, unless the transaction may have
+// runWithRetries runs a script. It retries after a conflict, and on another connection if that broke, unless the transaction may have
 // been committed. An interrupt lets it end, so that its outcome is known.
 func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbench.Script) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.plan.timeout)
@@ -163,7 +163,7 @@ func (l *clientPool) reconnectIfClosed(ctx context.Context, c *client) error {
 	return nil
 }
 
-// isTransient reports whether a transaction that failed may succeed if it begins anew: after a conflict, on a server that starts
+// isTransient reports whether a retry of a failed transaction may succeed: after a conflict, on a server that starts
 // or ends, and without a connection.
 func isTransient(err error, closed bool) bool {
 	var e *pgconn.PgError

@@ -19,7 +19,7 @@ type Cluster interface {
 	Addresses() []string
 	// Affected returns how often nodes have met faults since the last call.
 	Affected() int
-	// Recover waits until all nodes are whole. It starts those again that have ended by themselves, and returns an error that names
+	// Recover waits until all nodes are healthy. It restarts those that have exited unexpectedly, and returns an error that names
 	// them.
 	Recover(ctx context.Context) error
 	// Close stops the nodes and removes their data.

@@ -3,7 +3,7 @@
 //
 // command.go has the command and its help, and plan.go parses its flags. measure.go measures rates and latency curves, phases.go
 // consecutive phases, and replay.go replays a PostgreSQL log. clients.go runs the transactions. check.go compares the database with the
-// acknowledged transactions, spike.go detects metastable failures, growth.go leaks, and faults.go injects faults. report.go,
-// benchtext.go and artifacts.go write the results, and watch.go updates the live page. versus.go compares servers, and adapter.go starts
-// the program that translates for a server of another system.
+// acknowledged transactions, spike.go detects metastable failures, growth.go leaks, faults.go injects faults, and history.go checks
+// isolation. report.go, benchtext.go and artifacts.go write the results, and watch.go updates the live page. versus.go compares servers,
+// and adapter.go starts the program that translates for a server of another system.
 package loadtool

@@ -108,11 +108,11 @@ type scheduledFault struct {
 // A faultPlan is the schedule of faults during a load: either some kinds in turns until the end, or single faults at given times.
 type faultPlan struct {
 	rotation  []fault.Kind
-	scheduled []scheduledFault // without turns
+	scheduled []scheduledFault // without a rotation
 	length    time.Duration    // of the load
 }
 
-// faultPlan returns nil if nothing is to happen.
+// faultPlan returns the schedule of faults, nil if the run has none.
 func (p *plan) faultPlan() *faultPlan {
 	f := &faultPlan{rotation: slices.Clone(p.faults), length: p.totalDuration()}
 	begin := time.Duration(0)
@@ -150,7 +150,7 @@ func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) 
 	return next, true
 }
 
-// skipped returns the faults that had their moments and did not happen, because those before took too long.
+// skipped returns the scheduled faults that were not injected, because earlier ones took too long.
 func (f *faultPlan) skipped() (names []string) {
 	for _, d := range f.scheduled {
 		names = append(names, string(d.kind))

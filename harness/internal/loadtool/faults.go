@@ -30,7 +30,7 @@ type injectedFault struct {
 	kind     fault.Kind
 	node     uint64 // 0: it is about all of them
 	from, to time.Duration
-	invalid  string // why it tells nothing
+	invalid  string // why the sample does not count; "" if it does
 }
 
 // An outcome is that of one transaction.
@@ -82,7 +82,7 @@ func (r *faultRecorder) isQuiet() bool {
 	return r.quietFrom <= now && now < r.quietTo
 }
 
-// inject has the faults of a plan happen, at nodes that the seed decides.
+// inject injects the faults of a plan, at nodes chosen by the seed.
 func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	healed, earliest := -attributionWindow, firstFaultAt
@@ -101,7 +101,7 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 	r.setQuietPeriod(healed+attributionWindow, math.MaxInt64)
 }
 
-// recoveryTimeout is how long nodes have to be whole again before the next fault.
+// recoveryTimeout is how long nodes may take to become healthy before the next fault.
 const recoveryTimeout = 30 * time.Second
 
 func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
@@ -113,7 +113,7 @@ func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
 	return nil
 }
 
-// injectOne has one fault happen and heals it.
+// injectOne injects one fault and heals it.
 func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uint64) {
 	p, e := fault.Plan{Own: r.customKinds, Safety: faultDuration}, fault.Event{Kind: kind, For: faultDuration, Nodes: []uint64{node}}
 	for i := range r.nodes {
@@ -149,7 +149,7 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 	r.faults = append(r.faults, f)
 }
 
-// measureWithFaults measures the phases while things happen.
+// measureWithFaults measures the phases while it injects faults, and checks the history afterwards.
 func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, faults *faultPlan, r *summary) {
 	history := p.newHistoryChecker(ctx)
 	target := &faultTarget{Cluster: p.cluster, plan: p}

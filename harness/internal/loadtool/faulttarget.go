@@ -102,7 +102,7 @@ func (t *faultTarget) buildIndex(ctx context.Context) error {
 	return nil
 }
 
-// analyze has the server look at all rows for its statistics.
+// analyze collects the statistics of all tables.
 func (t *faultTarget) analyze(ctx context.Context) error {
 	conn, _, err := t.plan.dial(ctx, 0)
 	if err != nil {

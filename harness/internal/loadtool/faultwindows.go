@@ -12,7 +12,7 @@ const (
 	// These are the lengths of the windows before and after a fault. Both fit between two faults.
 	beforeWindow = 3 * time.Second
 	afterWindow  = faultGap - beforeWindow
-	// attributionWindow is how long after it was healed a fault can be to blame, unless the next one begins before.
+	// attributionWindow is how long after its healing slow transactions are attributed to a fault, unless the next one begins.
 	attributionWindow = time.Minute
 	// baselineWindow is the time before the first fault from which the baseline latency is taken.
 	baselineWindow = 30 * time.Second
@@ -63,7 +63,7 @@ func (r *faultRecorder) sortedBy(at func(outcome) time.Duration) outcomes {
 	return outcomes{all, at}
 }
 
-// between returns those from one moment until before another one.
+// between returns the outcomes in the interval [from, to).
 func (o outcomes) between(from, to time.Duration) []outcome {
 	find := func(t time.Duration) int {
 		i, _ := slices.BinarySearchFunc(o.list, t, func(x outcome, t time.Duration) int { return cmp.Compare(o.at(x), t) })
@@ -124,14 +124,14 @@ func longestGap(ended outcomes, from, until time.Duration) (gap time.Duration) {
 func affectedTransactions(due outcomes, from, next, until time.Duration) (all []outcome) {
 	for _, o := range due.between(from-beforeWindow, until) {
 		if o.due >= next-beforeWindow && o.end >= next || o.due < from && o.end < from {
-			continue // of the next one, or over before
+			continue // attributed to the next fault, or finished before this one
 		}
 		all = append(all, o)
 	}
 	return all
 }
 
-// measureViolations holds each second from the fault on against the level.
+// measureViolations counts the seconds after the fault that violate the level, and finds the recovery time.
 func (e *faultEffect) measureViolations(all []outcome, until time.Duration, level faultLevel) {
 	type second struct{ begun, beyond int }
 	seconds := make([]second, max(until-e.from, 0)/time.Second+1)
@@ -163,7 +163,7 @@ func (e *faultEffect) measureViolations(all []outcome, until time.Duration, leve
 	}
 }
 
-// measureWindow looks at the time between two moments.
+// measureWindow returns the throughput and the latency in the interval [from, to).
 func measureWindow(due, ended outcomes, from, to time.Duration) (w window) {
 	done := 0
 	for _, o := range ended.between(from, to) {

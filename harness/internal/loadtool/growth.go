@@ -18,17 +18,17 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A growthMonitor keeps how large servers are while they are loaded.
+// A growthMonitor samples the memory and disk usage of servers during a run.
 type growthMonitor struct {
-	addresses []string // of nodes of PhantomDB that tell their metrics, as the user gave them
+	addresses []string // metrics addresses of PhantomDB nodes, from --metrics
 	servers   []*serverSeries
 }
 
-// A serverSeries is the course of one server.
+// A serverSeries has the samples of one server.
 type serverSeries struct {
 	name    string
 	read    func(context.Context) map[string]float64                         // by column name, without unknown ones
-	profile func(ctx context.Context, name string) (*profile.Profile, error) // nil: it tells none
+	profile func(ctx context.Context, name string) (*profile.Profile, error) // nil: it serves no profiles
 	artifact.Series
 	starts    []int   // where a new process begins in the series
 	allocated float64 // by the process so far
@@ -57,7 +57,7 @@ var nodeMetrics = map[string]string{
 // allocatedValue is not a column. It only decreases when the process restarts, and so detects restarts.
 const allocatedValue = "allocated"
 
-// metricsSource is a Cluster whose nodes tell their metrics.
+// metricsSource is a Cluster whose nodes serve metrics.
 type metricsSource interface {
 	// MetricsAddresses returns a function that returns the current metrics addresses of all nodes, "" for a node that is down.
 	MetricsAddresses() func() []string
@@ -73,7 +73,7 @@ type node struct {
 	address func() string
 }
 
-// nodesWithMetrics returns the nodes that tell their metrics, as far as they are known.
+// nodesWithMetrics returns the nodes whose metrics addresses are known.
 func (p *plan) nodesWithMetrics() (all []node) {
 	for _, address := range p.growth.addresses {
 		all = append(all, node{address, func() string { return address }})
@@ -87,7 +87,7 @@ func (p *plan) nodesWithMetrics() (all []node) {
 	return all
 }
 
-// findGrowthSources finds out which servers tell their size.
+// findGrowthSources finds the servers that report their size.
 func (p *plan) findGrowthSources(ctx context.Context) {
 	g := &p.growth
 	for _, n := range p.nodesWithMetrics() {
@@ -137,14 +137,14 @@ func (p *plan) queryDatabaseSize(ctx context.Context) map[string]float64 {
 }
 
 const (
-	// growthSamples is how often a run looks at the size of servers, and minSampleInterval the shortest time between.
+	// growthSamples is the number of samples of a server's size in a run, at least minSampleInterval apart.
 	growthSamples     = 500
 	minSampleInterval = time.Second
-	// sampleTimeout is how long a server may take to tell.
+	// sampleTimeout bounds one sample of a server.
 	sampleTimeout = 5 * time.Second
 )
 
-// sampleUntilDone looks at the size of all servers until ctx ends. length is about how long that is.
+// sampleUntilDone samples the size of all servers until ctx ends. length is the expected duration.
 func (g *growthMonitor) sampleUntilDone(ctx context.Context, length time.Duration) {
 	if len(g.servers) == 0 {
 		return

@@ -19,7 +19,7 @@ import (
 const (
 	historyTable   = "phantom_load_lists"
 	historyClients = 4
-	// historyThinkTime is how long a client rests. The load on the server is small that way.
+	// historyThinkTime is the pause between the transactions of a client, which keeps their load small.
 	historyThinkTime = 50 * time.Millisecond
 )
 
@@ -34,7 +34,7 @@ type historyChecker struct {
 	err     error
 }
 
-// A historyResult is the result of a witness.
+// A historyResult is the verdict of a historyChecker.
 type historyResult struct {
 	level        isolation.Level
 	transactions int
@@ -132,7 +132,7 @@ func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	return t
 }
 
-// writeHistoryResult tells how that went.
+// writeHistoryResult prints whether the history satisfies the isolation level.
 func (r *summary) writeHistoryResult(c *cli.Console) {
 	switch t := r.history; {
 	case t.err != nil:

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// profileSamples is how often a run takes the profiles of nodes, and minProfileInterval the shortest time between.
+	// profileSamples is the number of profiles of a node in a run, at least minProfileInterval apart.
 	profileSamples     = 20
 	minProfileInterval = 3 * time.Second
 	// module has the functions that a leak is charged to.
@@ -32,7 +32,7 @@ type profileSample struct {
 	profiles map[string]*profile.Profile
 }
 
-// sampleProfiles keeps the profiles of a server that tells them, now and then.
+// sampleProfiles fetches the heap and goroutine profiles of a server, at most once in an interval.
 func (s *serverSeries) sampleProfiles(ctx context.Context, at, interval time.Duration) {
 	if n := len(s.samples); s.profile == nil || n > 0 && at.Seconds() < s.samples[n-1].at+max(interval, minProfileInterval).Seconds() {
 		return
@@ -43,7 +43,7 @@ func (s *serverSeries) sampleProfiles(ctx context.Context, at, interval time.Dur
 			continue
 		}
 		p, err := s.profile(ctx, x.name)
-		if err != nil { // it is down, or tells its own machine alone
+		if err != nil { // the node is down, or serves profiles only to its own machine
 			return
 		}
 		t.profiles[x.name] = p.Compact()
@@ -71,7 +71,7 @@ func (s *serverSeries) longestUptime() *artifact.Series {
 	return uptime
 }
 
-// findings name what leaks, each with the functions whose memory or goroutines have grown.
+// findings returns the leaks, each with the functions whose memory or goroutines have grown.
 func (s *serverSeries) findings() []artifact.Finding {
 	uptime := s.longestUptime()
 	found := drift.Find(uptime)
@@ -94,10 +94,10 @@ func (g *growthMonitor) findings() (all []artifact.Finding) {
 	return all
 }
 
-// maxLeakSources is how many functions stand behind a leak.
+// maxLeakSources is the number of functions that are named for a leak.
 const maxLeakSources = 3
 
-// leakSources compares the first profile after a third of a process's life, in which its caches fill, with the last one.
+// leakSources returns the functions that have grown most. It skips the first third of the uptime, in which caches fill.
 func (s *serverSeries) leakSources(uptime *artifact.Series, column string) (texts []string) {
 	begin, end := uptime.Ends[len(uptime.Ends)/3], uptime.Ends[len(uptime.Ends)-1]
 	var first, last *profile.Profile

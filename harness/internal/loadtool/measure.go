@@ -57,7 +57,7 @@ func sumDurations(phases []phase) (length time.Duration) {
 	return length
 }
 
-// newWorkload returns what clients do.
+// newWorkload returns the plan's mix as a workload of the load generator.
 func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
 	return &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.runAndCount, LagShare: p.maxLagShare, Retries: clients.retries.Load}
 }
@@ -109,7 +109,7 @@ func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Sched
 	}
 }
 
-// showProgress shows how a measurement goes.
+// showProgress updates the progress line and the live page during a measurement.
 func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases ...phase) {
 	p.watcher.beginMeasurement(phases[0], 0)
 	length, now := sumDurations(phases), 0 // the phase

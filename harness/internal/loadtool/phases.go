@@ -31,10 +31,10 @@ const warmPhase = "warm"
 // maxPhases bounds the memory: each phase has its own latencies.
 const maxPhases = 50
 
-// phaseName leaves out names that end like a number of processors, which benchmark text has behind a hyphen.
+// phaseName excludes names that end like the processor count of a benchmark, such as -8.
 var phaseName = regexp.MustCompile(`^[a-z0-9]+(-[a-z][a-z0-9]*)*$`)
 
-// faultsWord stands before the faults of a phase.
+// faultsWord precedes the faults of a phase.
 const faultsWord = "with"
 
 // parsePhase reads "rush 1m 500..3000" or "night 10m 50 with backup,analyze".
@@ -112,7 +112,7 @@ func hasPhase(all []phase, name string) bool {
 	return slices.ContainsFunc(all, func(ph phase) bool { return ph.name == name })
 }
 
-// warmUpPhases has the load begin before the first phase, unless that is a warm-up itself.
+// warmUpPhases runs the start of the first phase as a warm-up, unless that phase is one itself.
 func (p *plan) warmUpPhases(ctx context.Context, w *loadtest.Workload, phases []phase) {
 	if first := phases[0]; first.name != warmPhase {
 		p.runWarmUp(ctx, w, schedulePrefix{first.schedule, first.length})
@@ -152,7 +152,7 @@ func (ph phase) newMeasurement(x *loadtest.Result, begin time.Time) measurement 
 	return m
 }
 
-// phaseAt returns which phase there is at a moment. The last one has no end.
+// phaseAt returns the index of the phase at a time. The last phase has no end.
 func phaseAt(phases []phase, at time.Duration) int {
 	for i, ph := range phases {
 		if at -= ph.length; at < 0 {

@@ -112,7 +112,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	return p, nil
 }
 
-// workloadFlags say what clients do, and how often it is measured.
+// workloadFlags are the flags that load and versus share.
 type workloadFlags struct {
 	files, builtins []string
 	protocol        string

@@ -25,7 +25,7 @@ const (
 
 var errRate = errors.New("expected 500, 500..3000, 500,1000,2000, spike:500..5000, sine:500..1500x3 or replay:FILE")
 
-// defineLoadFlags defines the flags that say what load there is and when. It returns what those say of a log.
+// defineLoadFlags defines the flags of the offered load. It returns the recording that the flags of a replay fill in.
 func (p *plan) defineLoadFlags(fs *flag.FlagSet) *recording {
 	log := &recording{}
 	fs.StringVar(&p.rateText, "rate", "", "`transactions` a second; default: the curve")
@@ -145,7 +145,7 @@ func replayStarts(path string) (load.Schedule, error) {
 	return s, nil
 }
 
-// rateParameter returns what stands for a rate in the names of benchmarks.
+// rateParameter formats a rate for the name of a benchmark.
 func rateParameter(text string) string {
 	if shape, _, _ := strings.Cut(text, ":"); shape == replayPrefix {
 		return shape

@@ -104,7 +104,7 @@ func (p *plan) checkReplay(w *workloadFlags, rest []string) error {
 	return err
 }
 
-// maxSpeed is that of a month in three seconds.
+// maxSpeed replays a month in three seconds.
 const maxSpeed = 1_000_000
 
 // readLog reads the log before the replay, to find the database, the duration, and the last statement of each session.
@@ -223,7 +223,7 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 // maxKindWeight is that of package load.
 const maxKindWeight = 1_000_000
 
-// due returns when a moment of the log comes in the replay.
+// due converts a time in the log to a time in the replay.
 func (rec *recording) due(at time.Duration) time.Duration {
 	return time.Duration(float64(at-rec.begin) / rec.speed)
 }

@@ -24,7 +24,7 @@ type replayedSessions struct {
 	all     []*replayedSession
 	work    sync.WaitGroup // connects
 	retries atomic.Int64
-	// failedAgain counts statements that failed in the log and in the replay, and before those that failed only in the log.
+	// failedAgain counts statements that failed in the log and in the replay, and succeededNow those that failed only in the log.
 	failedAgain, succeededNow atomic.Int64
 }
 
@@ -35,14 +35,14 @@ type replayedSession struct {
 	next  int           // of the statements
 	ready chan struct{} // closed when conn is there, or could not be made
 
-	// Of the goroutine that does the statements.
+	// Owned by the goroutine that runs the statements.
 	conn     *pgconn.PgConn // nil: none could be made yet
 	node     int
 	prepared map[string]string // the texts of the prepared statements of the extended protocol, by their names
 	defined  map[string]bool   // the texts of PREPARE
 	// transaction has the statements of the open transaction, to retry it; nil if a retry is impossible.
 	transaction []*jsonlog.Statement
-	isPartial   bool // the transaction cannot begin anew
+	isPartial   bool // the transaction cannot be retried
 	isLost      bool // its connection broke; its remaining statements are skipped
 }
 
@@ -86,7 +86,7 @@ func (r *replayedSessions) connectAhead(ctx context.Context) {
 
 func (s *replayedSession) connect(ctx context.Context) {
 	defer close(s.ready)
-	_ = s.reconnect(ctx) // the first statement tries again, and tells
+	_ = s.reconnect(ctx) // the first statement tries again, and reports the error
 }
 
 func (s *replayedSession) reconnect(ctx context.Context) error {
@@ -178,10 +178,10 @@ func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statemen
 	return nil
 }
 
-// maxRetriedStatements bounds the statements of a transaction that can begin anew.
+// maxRetriedStatements bounds the statements that are kept to retry a transaction.
 const maxRetriedStatements = 10_000
 
-// runWithRetries does a statement, and begins its transaction anew after a conflict, unless the client did so itself in the log.
+// runWithRetries runs a statement, and retries its transaction after a conflict, unless the client did so itself in the log.
 func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	all := []*jsonlog.Statement{st}
 	for try := 1; ; try++ {
@@ -221,7 +221,7 @@ func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement)
 	return false, nil
 }
 
-// endsTransaction reports whether no transaction is open behind a statement.
+// endsTransaction reports whether a statement commits or rolls back.
 func endsTransaction(sql string) bool {
 	switch jsonlog.FirstWord(sql) {
 	case "commit", "end", "abort":

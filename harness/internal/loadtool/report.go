@@ -23,10 +23,10 @@ type summary struct {
 	faultErrors []error // faults that went wrong, and nodes that did not recover
 	history     historyResult
 
-	skipped []string // phases that an overloaded server has not seen
+	skipped []string // phases and faults that the run did not reach
 }
 
-// A measurement is one measurement. Its load is a rate as it was asked for, a share of the capacity, or "" for the capacity itself.
+// A measurement is the result at one load: a requested rate, a share of the capacity, or "" for the capacity itself.
 type measurement struct {
 	load   string
 	phase  string // "" unless there are several

@@ -104,8 +104,8 @@ func readText(path string) (string, error) {
 	return text, nil
 }
 
-// kindName returns what stands for a script in the names of benchmarks: that of its file, in small letters. Names that were taken
-// get a letter behind them.
+// kindName returns the name of a script in benchmarks: its file name in lower case. A duplicate
+// gets a letter as a suffix.
 func kindName(path string, taken []load.Kind) string {
 	base := strings.ToLower(filepath.Base(path))
 	base = strings.TrimSuffix(base, filepath.Ext(base))

@@ -14,21 +14,21 @@ type spikeEffect struct {
 	maxQueued int64         // for a client, at most
 	baseline  time.Duration // the median latency before the spike, in its slowest second
 	recovery  time.Duration // from the end of the spike until transactions were as fast as before, or until the end of the run
-	// diagnosis says why they never were, and is empty if they were.
+	// diagnosis says why the server did not recover, and is empty if it did.
 	diagnosis string
 }
 
 const (
-	// recoveredSeconds in a row end a spike. One alone may be chance.
+	// recoveredSeconds is the number of consecutive recovered seconds that end a spike. A single one may be noise.
 	recoveredSeconds = 3
 	// A second counts as recovered if its latency is at most recoveredFactor times that before the spike, plus recoveredSlack.
 	recoveredFactor = 2
 	recoveredSlack  = time.Millisecond
-	// recoveredErrorShare is the share of transactions that may fail in a calm second.
+	// recoveredErrorShare is the share of transactions that may fail in a recovered second.
 	recoveredErrorShare = 0.1
 )
 
-// spikeEffectOf looks at the slices of a run of a length with a spike in its middle.
+// spikeEffectOf measures the recovery from a spike in the middle of a run.
 func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 	half := time.Duration(spikeShare / 2 * float64(length))
 	from, to := length/2-half, length/2+half
@@ -73,7 +73,7 @@ func isRecovered(s loadtest.Slice, limit time.Duration) bool {
 	return all.Count() > 0 && all.Quantile(0.5) <= limit && float64(all.Failed) <= recoveredErrorShare*float64(all.Count()+all.Failed)
 }
 
-// diagnoseNoRecovery tells why a server has not recovered: by the second half of the time that it had, in which the load was that of before.
+// diagnoseNoRecovery returns why a server has not recovered, judged by the second half of the time after the spike.
 func diagnoseNoRecovery(before, after []loadtest.Slice) string {
 	tail := after[len(after)/2:]
 	was, is := sumSlices(before), sumSlices(tail)
@@ -96,7 +96,7 @@ func diagnoseNoRecovery(before, after []loadtest.Slice) string {
 }
 
 const (
-	// minCatchUpShare is the share of transactions by which a server must be ahead of the load to recover one day.
+	// minCatchUpShare is the share by which throughput must exceed the offered rate for the queue to count as draining.
 	minCatchUpShare = 0.02
 	// retryStormShare is the ratio of retries to due transactions from which retries are reported as a cause.
 	retryStormShare = 0.2
@@ -108,7 +108,7 @@ type sliceSum struct {
 	time, median          time.Duration
 }
 
-// retryRate returns how many transactions began anew in a second.
+// retryRate returns the retries per second.
 func (s sliceSum) retryRate() float64 { return float64(s.retries) / max(s.time.Seconds(), 1e-9) }
 
 func sumSlices(all []loadtest.Slice) (sum sliceSum) {
@@ -122,7 +122,7 @@ func sumSlices(all []loadtest.Slice) (sum sliceSum) {
 	return sum
 }
 
-// writeSpikes prints what became of transactions after each spike.
+// writeSpikes prints the queue length and the recovery time of each spike.
 func (r *summary) writeSpikes(c *cli.Console) {
 	for _, run := range r.runs {
 		e := run.spike

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 )
 
-// verdict tells in a sentence how the run ended.
+// verdict returns the final status of the run for the live page.
 func (r *summary) verdict(interrupted bool) livepage.Status {
 	problems, status := r.problems(), r.status()
 	s := livepage.Status{State: "kept", Sentence: r.successSentence()}

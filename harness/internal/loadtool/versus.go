@@ -246,7 +246,7 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	return nil
 }
 
-// runRounds calls do for each server, in every round. Each round begins with another server: the first has a machine that rested.
+// runRounds calls do for each server, in every round. The order rotates, because the first server finds an idle machine.
 func (v *comparison) runRounds(ctx context.Context, do func(round int, x *comparedServer) error) error {
 	for round := range v.rounds {
 		for i := range v.compared {

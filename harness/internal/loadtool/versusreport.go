@@ -31,7 +31,7 @@ type versusRow struct {
 	Cells []string
 }
 
-// title names what clients do.
+// title returns the name of the workload or of its scripts.
 func (p *plan) title() string {
 	if p.workload == nil {
 		return (&summary{plan: p}).scripts()

@@ -32,7 +32,7 @@ type watcher struct {
 	errors   errorkinds.Counts
 	checks   map[*check]livepage.Cell
 	results  livepage.Table
-	isWarmUp bool // what runs is not measured
+	isWarmUp bool // the current load is not measured
 	phase    int  // which measurement it is, from 0 on
 	levels   []watchedLevel
 	recent   []recentSlice
@@ -45,10 +45,10 @@ type recentSlice struct {
 	all loadtest.SliceKind
 }
 
-// A watchedLevel is a level, and how it stands.
+// A watchedLevel is a service level with its current state.
 type watchedLevel struct {
 	serviceLevel
-	applies  bool          // to what runs now
+	applies  bool          // to the current phase
 	missed   string        // how the last seconds miss it; "": they hold it
 	lost     time.Duration // for how long it did not hold
 	endAlert func()        // ends its alert
@@ -174,7 +174,7 @@ func (w *watcher) countError(err error) {
 	}
 }
 
-// showCheck tells how a check stands.
+// showCheck updates the state of a check on the page.
 func (w *watcher) showCheck(c *check) {
 	if w == nil {
 		return
@@ -239,7 +239,7 @@ func (w *watcher) addSlice(s loadtest.Slice) {
 	w.page.Add(x, w.tables())
 }
 
-// evaluateLevels tells which levels the last seconds hold. The caller holds w.mu.
+// evaluateLevels raises and clears the alerts of service levels over levelWindow. The caller holds w.mu.
 func (w *watcher) evaluateLevels(s loadtest.Slice) {
 	if w.plan.isCurve() && w.phase == 0 {
 		return // a closed loop: its latency is that of its number of clients
@@ -263,13 +263,13 @@ func (w *watcher) evaluateLevels(s loadtest.Slice) {
 	}
 }
 
-// doneRate returns how many transactions succeeded in each of the last seconds. The caller holds w.mu.
+// doneRate returns the throughput over levelWindow. The caller holds w.mu.
 func (w *watcher) doneRate() float64 {
 	sum := w.recentTotal(-1)
 	return float64(sum.Count()) / max((w.recent[len(w.recent)-1].End-w.recent[0].Begin).Seconds(), 1e-9)
 }
 
-// recentTotal returns the last seconds of a kind of transactions, or of all if it is none. The caller holds w.mu.
+// recentTotal sums the slices in levelWindow for a kind of transaction, or for all if kind is negative. The caller holds w.mu.
 func (w *watcher) recentTotal(kind int) (sum loadtest.SliceKind) {
 	for _, s := range w.recent {
 		k := s.all

@@ -81,7 +81,7 @@ func (w *watcher) scrapeUntilDone(ctx context.Context) {
 	}
 }
 
-// parseAddresses looks at all nodes once.
+// scrapeNodes reads the metrics of all nodes once.
 func (w *watcher) scrapeNodes(running context.Context) {
 	ctx, cancel := context.WithTimeout(running, scrapeTimeout)
 	defer cancel()
@@ -98,7 +98,7 @@ func (w *watcher) scrapeNodes(running context.Context) {
 	}
 }
 
-// recordNodeMetrics marks what nodes did since they were looked at last.
+// recordNodeMetrics marks the elections and background work since the previous scrape, and adds up the resource usage.
 func (w *watcher) recordNodeMetrics(at time.Time, answers []map[string]float64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -187,7 +187,7 @@ func (w *watcher) nodeValues(rate float64) (values artifact.Floats) {
 	return values
 }
 
-// nodeTable tells how the nodes are. The caller holds w.mu.
+// nodeTable returns the state of each node. The caller holds w.mu.
 func (w *watcher) nodeTable() livepage.Table {
 	t := livepage.Table{Title: "Nodes", Head: []string{"node", "", "leads", "copies", "memory"}, Right: []bool{false, false, true, true, true}}
 	for _, n := range w.nodes {

@@ -43,7 +43,7 @@ func (w *watcher) drawsKinds() bool {
 	return w.plan.mix.Len() > 1 && w.plan.mix.Len() <= livepage.MaxKinds
 }
 
-// kindTable tells how long each kind of transactions takes. The caller holds w.mu.
+// kindTable returns the recent latencies by kind of transaction. The caller holds w.mu.
 func (w *watcher) kindTable() livepage.Table {
 	t := livepage.Table{
 		Title: fmt.Sprintf("Kinds of transactions in the last %v", levelWindow), Head: []string{"kind", "done", "p50", "max", "failed"},
