@@ -22,10 +22,11 @@ func connectRedis(_ context.Context, address string) (database, error) {
 }
 
 func openRedis(options *redis.Options) database {
-	logging.Disable()                                              // clients get the errors
-	options.MaxRetries, options.ReadTimeout = -1, -1               // phantom retries, and has its own timeout
-	options.PoolSize, options.ContextTimeoutEnabled = 10_000, true // a connection for each client that phantom can have
-	options.Protocol, options.DisableIdentity = 2, true            // the replies of scripts are flat lists
+	logging.Disable() // clients get the errors
+	// phantom retries, and has its own timeout.
+	options.MaxRetries, options.DialerRetries, options.ReadTimeout, options.ContextTimeoutEnabled = -1, 1, -1, true
+	options.PoolSize = 10_000 // a connection for each client that phantom can have
+	options.Protocol = 2      // so that the replies of scripts are flat lists
 	return &keyValueDB{store: redisStore{redis.NewClient(options)}}
 }
 

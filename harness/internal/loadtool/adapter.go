@@ -2,6 +2,7 @@ package loadtool
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -129,7 +130,7 @@ func startAdapter(ctx context.Context, command []string) (a *adapter, address st
 	}
 	if address == "" {
 		a.stop()
-		return nil, "", fmt.Errorf("it printed no address: %s", strings.TrimSpace(a.stderr.String()))
+		return nil, "", errors.New(cmp.Or(strings.TrimSpace(a.stderr.String()), "it exited without an address"))
 	}
 	return a, address, nil
 }

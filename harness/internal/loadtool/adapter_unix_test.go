@@ -96,7 +96,7 @@ func TestComparisonWithAnAdapter(t *testing.T) {
 
 func TestAdapterThatDoesNotStart(t *testing.T) {
 	_, _, err := startAdapter(t.Context(), []string{"/bin/sh", "-c", "echo no such server >&2"})
-	require.EqualError(t, err, "it printed no address: no such server")
+	require.EqualError(t, err, "no such server")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

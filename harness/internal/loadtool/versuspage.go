@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/internal/webpage"
 )
 
@@ -48,7 +49,7 @@ func (v *comparison) writePage(w io.Writer, t versusTable) error {
 		Charts             template.JS
 		Data               versusCurves
 	}{
-		t, v.plan.title(), fmt.Sprintf("%d clients, %d rounds of %v at each rate, in turns", v.plan.clients, v.rounds, v.plan.length),
+		t, v.plan.title(), fmt.Sprintf("%d clients, %s of %v at each rate, in turns", v.plan.clients, plural.Of(v.rounds, "round"), v.plan.length),
 		time.Now().Format("2 January 2006, 15:04 MST"), webpage.ChartStyle(), webpage.Style(), webpage.Charts(), v.curves(),
 	})
 }
