@@ -10,7 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/consensus/folder"
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 // An identity names the node that a directory belongs to. It is first written with only Request,
@@ -37,7 +37,7 @@ func Owner(fs vfs.FS, dir string) (cluster uint64, node consensus.NodeID, joined
 // readIdentity returns the zero identity for a new directory.
 func readIdentity(fs vfs.FS, dir string) (identity, error) {
 	var id identity
-	b, err := readWholeFile(fs, fs.PathJoin(dir, identityName))
+	b, err := folder.ReadFile(fs, fs.PathJoin(dir, identityName))
 	if errors.Is(err, os.ErrNotExist) {
 		return id, nil
 	}
@@ -63,7 +63,7 @@ func (id identity) write(fs vfs.FS, dir string) error {
 	id.Format = max(id.Format, meta.FirstFormat)
 	b, err := json.MarshalIndent(id, "", "\t")
 	if err == nil {
-		err = replaceFile(fs, dir, identityName, append(b, '\n'))
+		err = folder.ReplaceFile(fs, dir, identityName, append(b, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("cluster: store the identity of node %d: %w", id.Node, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 // A clusterView is the node's latest known State of the meta group. It never moves back.
@@ -42,7 +43,7 @@ const viewFileName = "cluster.book"
 // load reads the view that the node stored before its last stop, for the addresses of the other
 // nodes.
 func (v *clusterView) load() error {
-	b, err := readWholeFile(v.fs, v.fs.PathJoin(v.dir, viewFileName))
+	b, err := folder.ReadFile(v.fs, v.fs.PathJoin(v.dir, viewFileName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -64,7 +65,7 @@ func (v *clusterView) load() error {
 // save stores the view, so that the node finds the others after a restart.
 func (v *clusterView) save() error {
 	d := v.state.Load().Whole()
-	return replaceFile(v.fs, v.dir, viewFileName, d.Append(nil))
+	return folder.ReplaceFile(v.fs, v.dir, viewFileName, d.Append(nil))
 }
 
 // confirm records that the state was the latest at a time.

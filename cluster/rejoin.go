@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 // A node that lost its folder rejoins with an empty one and keeps its id, which is known from its
@@ -33,7 +34,7 @@ const lostFolderName = "lost.json"
 func (l *lostFolder) write(fs vfs.FS, dir string) error {
 	b, err := json.Marshal(l)
 	if err == nil {
-		err = replaceFile(fs, dir, lostFolderName, append(b, '\n'))
+		err = folder.ReplaceFile(fs, dir, lostFolderName, append(b, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("cluster: store the list of lost replicas: %w", err)
@@ -43,7 +44,7 @@ func (l *lostFolder) write(fs vfs.FS, dir string) error {
 
 func readLostFolder(fs vfs.FS, dir string) (*lostFolder, error) {
 	l := new(lostFolder)
-	b, err := readWholeFile(fs, fs.PathJoin(dir, lostFolderName))
+	b, err := folder.ReadFile(fs, fs.PathJoin(dir, lostFolderName))
 	if errors.Is(err, os.ErrNotExist) {
 		return l, nil
 	}

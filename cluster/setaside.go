@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 // savedMembersName is the file with the addresses of the other nodes that SetAside writes.
@@ -48,7 +50,7 @@ func SetAside(fs vfs.FS, dir, into string) error {
 	if err := fs.MkdirAll(fs.PathJoin(dir, into), 0o750); err != nil {
 		return err
 	}
-	if err := replaceFile(fs, dir, savedMembersName, b); err != nil { // first: without it a node with an empty folder could create a new cluster
+	if err := folder.ReplaceFile(fs, dir, savedMembersName, b); err != nil { // first: without it a node with an empty folder could create a new cluster
 		return err
 	}
 	for _, name := range names {
@@ -67,7 +69,7 @@ var nodeFiles = map[string]bool{identityName: true, viewFileName: true, lostFold
 
 // useSavedMembers makes a node whose files were set aside rejoin its former cluster.
 func (o *Options) useSavedMembers() error {
-	b, err := readWholeFile(o.FS, o.FS.PathJoin(o.Dir, savedMembersName))
+	b, err := folder.ReadFile(o.FS, o.FS.PathJoin(o.Dir, savedMembersName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/phantomdb/phantomdb/consensus/folder"
 	"github.com/phantomdb/phantomdb/consensus/stream"
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 const (
@@ -110,7 +110,7 @@ func (m *Machine) checkpoint(ctx context.Context, s *state) error {
 	}
 	fs := m.fs()
 	name := fs.PathJoin(m.options.Dir, flushName)
-	err := writeFile(fs, name, func(w io.Writer) error {
+	err := folder.WriteFile(fs, name, func(w io.Writer) error {
 		_, err := s.writeTo(ctx, w)
 		return err
 	})
@@ -118,24 +118,6 @@ func (m *Machine) checkpoint(ctx context.Context, s *state) error {
 		return err
 	}
 	return m.installCheckpoint(name, s.index)
-}
-
-// writeFile creates a file, writes it with fill and syncs it. It removes the file after an error.
-func writeFile(fs vfs.FS, name string, fill func(io.Writer) error) error {
-	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	err = fill(file)
-	if err == nil {
-		err = file.Sync()
-	}
-	err = errors.Join(err, file.Close())
-	if err != nil {
-		// The first error counts. The next Open removes the file if this fails.
-		_ = fs.Remove(name)
-	}
-	return err
 }
 
 // installCheckpoint renames a synced file to the newest checkpoint and removes the older ones. The

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 // Stage implements consensus.StateMachine. It copies the stream to a synced temporary file while it
@@ -28,7 +29,7 @@ func (m *Machine) Stage(r io.Reader) (consensus.Staged, error) {
 	fs := m.fs()
 	name = fs.PathJoin(m.options.Dir, name)
 	var s state
-	err := writeFile(fs, name, func(w io.Writer) (err error) {
+	err := folder.WriteFile(fs, name, func(w io.Writer) (err error) {
 		s, err = readState(io.TeeReader(r, &copyingWriter{w: w}), false)
 		return err
 	})

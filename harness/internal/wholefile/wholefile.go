@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/internal/atomicfile"
 )
 
 // Temporary ends the names of files that are not complete yet, unless Create is told another ending.
@@ -96,15 +98,11 @@ func (f *File) Commit() error {
 		f.committed = true
 		return f.Close()
 	}
-	err := errors.Join(f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), f.path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+	if err := atomicfile.Rename(f.File, f.path); err != nil {
+		return err
 	}
 	f.committed = true
-	return SyncFolder(filepath.Dir(f.path))
+	return atomicfile.SyncFolder(filepath.Dir(f.path))
 }
 
 // Discard discards the new content. Anything written in place remains.
@@ -132,16 +130,4 @@ func Write(path string, write func(io.Writer) error) error {
 		return errors.Join(err, f.Discard())
 	}
 	return f.Commit()
-}
-
-// SyncFolder makes the names in a folder durable. Windows does not need that.
-func SyncFolder(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
