@@ -364,36 +364,6 @@ func (c *Coordinator) finish() {
 	c.out = append(c.out, Output{Kind: Finished})
 }
 
-// check returns an error if an invariant is violated.
-func (c *Coordinator) check() error {
-	anchors := 0
-	for i, p := range c.parts {
-		switch {
-		case p.retired:
-			continue
-		case p.anchor:
-			anchors++
-		}
-		if c.phase > resolving && !p.resolved {
-			return fmt.Errorf("commit: %v, and part %d is not resolved", c.phase, i)
-		}
-		if (c.phase == refreshing || c.phase == committing) && !p.prepared {
-			return fmt.Errorf("commit: %v, and part %d is not prepared", c.phase, i)
-		}
-	}
-	switch {
-	case anchors != 1:
-		return fmt.Errorf("commit: %d parts have the anchor", anchors)
-	case c.acked && (c.phase == preparing || c.phase == refreshing || c.phase == aborting):
-		return fmt.Errorf("commit: acknowledged %v while %v", c.outcome, c.phase)
-	case !c.acked && c.phase >= resolving:
-		return fmt.Errorf("commit: %v, and not acknowledged", c.phase)
-	case c.outcome.Status == Committed && c.outcome.TS < c.plan.TS:
-		return fmt.Errorf("commit: %v before %v", c.outcome, c.plan.TS)
-	}
-	return nil
-}
-
 func (c *Coordinator) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v %v", c.plan.Protocol, c.phase)

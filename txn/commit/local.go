@@ -42,30 +42,6 @@ type Key struct {
 	Conflict bool
 }
 
-// check returns an error if the state is inconsistent.
-func (l Local) check() error {
-	for i, k := range l.Keys {
-		n := 0
-		for _, is := range []bool{k.Intent != 0, k.Applied != 0, k.Buried} {
-			if is {
-				n++
-			}
-		}
-		switch {
-		case n > 1:
-			return fmt.Errorf("commit: key %d has %+v", i, k)
-		case k.Intent != 0 && !k.Holder.Zero():
-			return fmt.Errorf("commit: key %d has an intent beside that of %v", i, k.Holder)
-		case k.Applied != 0 && (l.Record.Status == Staging || l.Record.Status == Aborted):
-			return fmt.Errorf("commit: key %d was applied, and the record is %v", i, l.Record)
-		}
-	}
-	if l.Record.Status == Expired {
-		return fmt.Errorf("commit: record %v", l.Record)
-	}
-	return nil
-}
-
 // An Effect is the change that a request makes to a shard. The driver knows the values of the intents.
 type Effect struct {
 	// Lay lists the keys that get an intent with the timestamp LayTS.

@@ -256,21 +256,6 @@ func (r *Recovery) finish() {
 	r.out = append(r.out, Output{Kind: Finished})
 }
 
-// check returns an error if an invariant is violated.
-func (r *Recovery) check() error {
-	switch {
-	case len(r.keys) != len(r.answered):
-		return fmt.Errorf("commit: %d keys and %d answers", len(r.keys), len(r.answered))
-	case !slices.IsSorted(r.keys):
-		return fmt.Errorf("commit: keys %v", r.keys)
-	case r.stage == clearing && !(r.keysComplete && r.outcome.Status == Committed):
-		return fmt.Errorf("commit: %v of a transaction %v, whole=%t", r.stage, r.outcome, r.keysComplete)
-	case (r.stage == preventing || r.stage == deciding) && r.record.Status != Staging:
-		return fmt.Errorf("commit: %v, and it was %v", r.stage, r.record)
-	}
-	return nil
-}
-
 func (r *Recovery) String() string {
 	var b strings.Builder
 	b.WriteString(r.stage.String())
