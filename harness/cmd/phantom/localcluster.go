@@ -116,31 +116,10 @@ func (f *localCluster) begin(i int) error {
 	if m.gate == nil {
 		m.home = listen
 	}
-	program := m.program
-	if program == "" {
-		var err error
-		if program, err = os.Executable(); err != nil {
-			return err
-		}
+	cmd, err := f.serveCommandOf(i, listen)
+	if err != nil {
+		return err
 	}
-	sql := "127.0.0.1:0"
-	if f.keepPorts && m.clients != "" {
-		sql = m.clients
-	}
-	cmd := exec.Command(program, "serve", "--data", filepath.Join(f.dir, fmt.Sprint("node", i)), "--listen", listen, "--advertise", m.home,
-		"--join", f.members[0].home, "--sql", sql, "--http", "127.0.0.1:0", "--new", "--found-after", "1ms", "--drain", "10s")
-	cmd.Args = append(append(cmd.Args, f.sizes...), f.flags...)
-	if f.faulty {
-		cmd.Args = append(cmd.Args, "--"+testFaultsFlag)
-	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: f.apart}
-	for _, kv := range os.Environ() {
-		if !strings.HasPrefix(kv, "PHANTOM") { // which are for this process
-			cmd.Env = append(cmd.Env, kv)
-		}
-	}
-	cmd.Env = append(cmd.Env, f.env...)
-	cmd.Stderr = &m.log
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return err
@@ -163,6 +142,37 @@ func (f *localCluster) begin(i int) error {
 		}
 	}(m.lines)
 	return nil
+}
+
+// serveCommandOf returns the command that runs node i, listening for other nodes at listen.
+func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
+	m := f.members[i-1]
+	program := m.program
+	if program == "" {
+		var err error
+		if program, err = os.Executable(); err != nil {
+			return nil, err
+		}
+	}
+	sql := "127.0.0.1:0"
+	if f.keepPorts && m.clients != "" {
+		sql = m.clients
+	}
+	cmd := exec.Command(program, "serve", "--data", filepath.Join(f.dir, fmt.Sprint("node", i)), "--listen", listen, "--advertise", m.home,
+		"--join", f.members[0].home, "--sql", sql, "--http", "127.0.0.1:0", "--new", "--found-after", "1ms", "--drain", "10s")
+	cmd.Args = append(append(cmd.Args, f.sizes...), f.flags...)
+	if f.faulty {
+		cmd.Args = append(cmd.Args, "--"+testFaultsFlag)
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: f.apart}
+	for _, kv := range os.Environ() {
+		if !strings.HasPrefix(kv, "PHANTOM") { // which are for this process
+			cmd.Env = append(cmd.Env, kv)
+		}
+	}
+	cmd.Env = append(cmd.Env, f.env...)
+	cmd.Stderr = &m.log
+	return cmd, nil
 }
 
 // await waits until a process serves, and reports false if it does not come to that.

@@ -31,15 +31,12 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", exposition.ContentType)
 	e := exposition.NewWriter(w)
 	defer func() { _ = e.Flush() }() // an error means that the scraper has gone
-	e.Metric("phantomdb_build_info", exposition.Gauge, "What runs; always 1.", exposition.Of(1, "version", version(), "go", runtime.Version()))
-	serves, ready := n.ready.Load(), 0.0
-	if n.unready(r.Context()) == nil {
-		ready = 1
-	}
-	e.Metric("phantomdb_ready", exposition.Gauge, "Whether clients may come.", exposition.Of(ready))
+	e.Metric("phantomdb_build_info", exposition.Gauge, "Version of the program and of Go; always 1.", exposition.Of(1, "version", version(), "go", runtime.Version()))
+	started := n.ready.Load()
+	exposeScalars(e, flagGauge("phantomdb_ready", "1 if the node can serve clients, otherwise 0.", n.unready(r.Context()) == nil))
 	n.exposeProcess(e)
 	n.exposeDisk(e)
-	if !serves {
+	if !started {
 		return
 	}
 	n.exposeClock(e)
@@ -50,13 +47,12 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 
 // exposeClock writes the metrics of clock skew.
 func (n *server) exposeClock(e exposition.Writer) {
-	p, wrong := n.node.Participant(), 0.0
-	if p.CheckClock() != nil {
-		wrong = 1
-	}
-	e.Metric("phantomdb_clock_wrong", exposition.Gauge, "1 if the node refuses transactions because its clock is wrong, otherwise 0.", exposition.Of(wrong))
-	e.Metric("phantomdb_clock_apart_seconds", exposition.Gauge, "Minimum clock offset to the node whose clock differs most.", exposition.Of(p.ClockOffsets().Worst.Seconds()))
-	e.Metric("phantomdb_clock_bound_seconds", exposition.Gauge, "Maximum clock offset between nodes (--clock-bound).", exposition.Of(n.config.node.ClockBound.Seconds()))
+	p := n.node.Participant()
+	exposeScalars(e,
+		flagGauge("phantomdb_clock_wrong", "1 if the node refuses transactions because its clock is wrong, otherwise 0.", p.CheckClock() != nil),
+		gauge("phantomdb_clock_apart_seconds", "Minimum clock offset to the node whose clock differs most.", p.ClockOffsets().Worst.Seconds()),
+		gauge("phantomdb_clock_bound_seconds", "Maximum clock offset between nodes (--clock-bound).", n.config.node.ClockBound.Seconds()),
+	)
 }
 
 // exposeProcess writes the metrics of the operating system and the Go runtime.
@@ -88,35 +84,52 @@ func (n *server) exposeDisk(e exposition.Writer) {
 		}
 		return nil
 	})
-	e.Metric("phantomdb_data_bytes", exposition.Gauge, "Size of the files in the node's folder.", exposition.Of(float64(size)))
+	exposeScalars(e, gauge("phantomdb_data_bytes", "Size of the files in the node's folder.", size))
 	if u, err := vfs.Default.GetDiskUsage(dir); err == nil {
-		e.Metric("phantomdb_disk_free_bytes", exposition.Gauge, "Free space of the file system with the node's folder.", exposition.Of(float64(u.AvailBytes)))
+		exposeScalars(e, gauge("phantomdb_disk_free_bytes", "Free space of the file system with the node's folder.", u.AvailBytes))
 	}
 }
 
-// A counter is a metric that only grows.
-type counter struct {
-	name, help string
-	value      uint64
+// A scalar is a metric with one sample and no labels.
+type scalar struct {
+	name, kind, help string
+	value            float64
 }
 
-func exposeCounters(e exposition.Writer, prefix string, list []counter) {
-	for _, c := range list {
-		e.Metric(prefix+c.name+"_total", exposition.Counter, c.help, exposition.Of(float64(c.value)))
+func gauge[T int | int64 | uint64 | float64](name, help string, value T) scalar {
+	return scalar{name, exposition.Gauge, help, float64(value)}
+}
+
+// flagGauge returns a gauge that is 1 or 0.
+func flagGauge(name, help string, set bool) scalar {
+	if set {
+		return gauge(name, help, 1)
+	}
+	return gauge(name, help, 0)
+}
+
+func counter(name, help string, value uint64) scalar {
+	return scalar{name, exposition.Counter, help, float64(value)}
+}
+
+func exposeScalars(e exposition.Writer, list ...scalar) {
+	for _, s := range list {
+		e.Metric(s.name, s.kind, s.help, exposition.Of(s.value))
 	}
 }
 
+// exposeSQL writes the metrics of SQL connections and statements.
 func exposeSQL(e exposition.Writer, s pgwire.Stats) {
-	e.Metric("phantomdb_sql_connections", exposition.Gauge, "Open SQL connections.", exposition.Of(float64(s.Connections)))
-	exposeCounters(e, "phantomdb_sql_", []counter{
-		{"accepted", "Accepted SQL connections.", s.Accepted},
-		{"refused", "Refused SQL connections: connection limit reached, or authentication failed.", s.Refused},
-		{"errors", "Failed statements.", s.Errors},
-		{"canceled", "Canceled statements.", s.Canceled},
-		{"defects", "Panics in statements, or in parts of them that other nodes have sent. The log has the details.", s.Defects},
-		{"received_bytes", "Bytes received from SQL clients.", s.BytesIn},
-		{"sent_bytes", "Bytes sent to SQL clients.", s.BytesOut},
-	})
+	exposeScalars(e,
+		gauge("phantomdb_sql_connections", "Open SQL connections.", s.Connections),
+		counter("phantomdb_sql_accepted_total", "Accepted SQL connections.", s.Accepted),
+		counter("phantomdb_sql_refused_total", "Refused SQL connections: connection limit reached, or authentication failed.", s.Refused),
+		counter("phantomdb_sql_errors_total", "Failed statements.", s.Errors),
+		counter("phantomdb_sql_canceled_total", "Canceled statements.", s.Canceled),
+		counter("phantomdb_sql_defects_total", "Panics in statements, or in parts of them that other nodes have sent. The log has the details.", s.Defects),
+		counter("phantomdb_sql_received_bytes_total", "Bytes received from SQL clients.", s.BytesIn),
+		counter("phantomdb_sql_sent_bytes_total", "Bytes sent to SQL clients.", s.BytesOut),
+	)
 	var list []exposition.Sample
 	total := uint64(0)
 	for i, count := range s.Latency {
@@ -145,28 +158,21 @@ func (n *server) exposeReplicas(e exposition.Writer) {
 		}
 	})
 	s, t := host.Stats(), n.node.Participant().Stats()
-	for _, g := range []struct {
-		name, help string
-		value      float64
-	}{
-		{"replicas", "Replicas on the node.", float64(replicas)},
-		{"replicas_leading", "Replicas on the node that lead their shard.", float64(leads)},
-		{"replicas_stopped", "Replicas on the node that stopped after an error.", float64(stopped)},
-		{"pending_bytes", "Size of writes that are queued or being replicated.", float64(s.PendingBytes)},
-	} {
-		e.Metric("phantomdb_"+g.name, exposition.Gauge, g.help, exposition.Of(g.value))
-	}
-	exposeCounters(e, "phantomdb_", []counter{
-		{"commands_applied", "Commands applied by replicas on the node.", s.Applied},
-		{"elections_won", "Elections won by replicas on the node.", s.Elections},
-		{"overloads", "Writes refused because of overload.", s.Overloads},
-		{"stalls", "Times the node stalled and lost its leaderships.", s.Stalls},
-		{"snapshots_sent", "Snapshots sent to other nodes.", s.SnapshotsSent},
-		{"snapshots_received", "Snapshots received from other nodes.", s.SnapshotsReceived},
-		{"distributed_transactions", "Committed or aborted transactions over several shards of clients on this node.", t.Commits},
-		{"flushes", "Flushes of memtables to disk.", t.Flushes},
-		{"compactions", "Compactions of the storage engine.", t.Compactions},
-	})
+	exposeScalars(e,
+		gauge("phantomdb_replicas", "Replicas on the node.", replicas),
+		gauge("phantomdb_replicas_leading", "Replicas on the node that lead their shard.", leads),
+		gauge("phantomdb_replicas_stopped", "Replicas on the node that stopped after an error.", stopped),
+		gauge("phantomdb_pending_bytes", "Size of writes that are queued or being replicated.", s.PendingBytes),
+		counter("phantomdb_commands_applied_total", "Commands applied by replicas on the node.", s.Applied),
+		counter("phantomdb_elections_won_total", "Elections won by replicas on the node.", s.Elections),
+		counter("phantomdb_overloads_total", "Writes refused because of overload.", s.Overloads),
+		counter("phantomdb_stalls_total", "Times the node stalled and lost its leaderships.", s.Stalls),
+		counter("phantomdb_snapshots_sent_total", "Snapshots sent to other nodes.", s.SnapshotsSent),
+		counter("phantomdb_snapshots_received_total", "Snapshots received from other nodes.", s.SnapshotsReceived),
+		counter("phantomdb_distributed_transactions_total", "Committed or aborted transactions over several shards of clients on this node.", t.Commits),
+		counter("phantomdb_flushes_total", "Flushes of memtables to disk.", t.Flushes),
+		counter("phantomdb_compactions_total", "Compactions of the storage engine.", t.Compactions),
+	)
 }
 
 // exposeWire writes the metrics of network traffic between nodes.
@@ -180,5 +186,5 @@ func exposeWire(e exposition.Writer, s transport.Stats) {
 	}
 	e.Metric("phantomdb_wire_bytes_total", exposition.Counter, "Bytes between this node and others.", bytes...)
 	e.Metric("phantomdb_wire_messages_total", exposition.Counter, "Messages between this node and others.", messages...)
-	e.Metric("phantomdb_wire_reconnects_total", exposition.Counter, "Connections that were made again.", exposition.Of(float64(s.Reconnects)))
+	exposeScalars(e, counter("phantomdb_wire_reconnects_total", "Reconnections to other nodes.", s.Reconnects))
 }

@@ -118,41 +118,7 @@ var errReported = errors.New("told")
 func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {
 	s := &serveConfig{node: phantomdb.Options{}}
 	fs := flag.NewFlagSet("serve", flag.ContinueOnError)
-	config := fs.String("config", "", "configuration `file` with lines such as: listen = 10.0.0.1:7400")
-	fs.StringVar(&s.node.Dir, "data", "", "data `folder` of the node; never start another node with it")
-	fs.StringVar(&s.node.Listen, "listen", "127.0.0.1:7400", "`address` to listen on for other nodes")
-	fs.StringVar(&s.node.Advertise, "advertise", "", "`address` of this node for other nodes; default: --listen")
-	fs.Func("join", "`addresses` of one or more nodes of the cluster, separated by commas", cli.List(&s.node.Join))
-	fs.BoolVar(&s.node.New, "new", false, "create a new cluster if the folder is empty, despite --join or --certs; only for the first start of the first node")
-	fs.DurationVar(&s.node.FoundAfter, "found-after", 5*time.Second, "`duration` for which a node with --new looks for an existing cluster at --join before it creates one")
-	fs.BoolVar(&s.trust, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs")
-	fs.Func("locality", "`names` of region, zone, rack and so on, the widest first, separated by commas; replicas are spread over them", cli.List(&s.node.Locality))
-	fs.StringVar(&s.certs, "certs", "", "`folder` with the node's certificate, from phantom cert node")
-	fs.StringVar(&s.users, "users", "", "`file` with the SQL users, from phantom user; default: no passwords, and only clients on this machine")
-	fs.StringVar(&s.sql, "sql", "127.0.0.1:5432", "`address` to listen on for SQL clients")
-	fs.StringVar(&s.http, "http", "127.0.0.1:7480", "`address` for /, /healthz, /readyz, /metrics and /debug/pprof, or none")
-	fs.BoolVar(&s.open, "http-open", false, "accept --http requests from other machines, without a password")
-	level := fs.String("level", txn.Serializable.String(), "default `isolation` level: read-committed, snapshot, serializable or strict")
-	fs.DurationVar(&s.node.ClockBound, "clock-bound", 250*time.Millisecond, "maximum `duration` by which the clocks of two nodes differ")
-	fs.DurationVar(&s.node.Lease, "lease", 400*time.Millisecond, "`duration` of leader leases; after a failure, no other node can lead before it is over")
-	fs.DurationVar(&s.node.DeadAfter, "dead-after", 5*time.Minute, "`duration` after which an unreachable node is dead, and its replicas are replaced")
-	fs.IntVar(&s.node.Buckets, "buckets", 0, "default `number` of shards of a new table; default: tables share a shard until it grows too large")
-	fs.Func("shard-size", "`size` above which a shard is split; default: 256MiB", size(&s.node.ShardBytes))
-	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the machine's", size(&s.node.MemoryBytes))
-	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist; applies to the whole cluster until a node starts with --strict-databases=false", func(text string) error {
-		strict, err := strconv.ParseBool(text)
-		s.strict = &strict
-		return err
-	})
-	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", size(&s.node.TransactionBytes))
-	fs.DurationVar(&s.node.MaxSnapshotAge, "max-snapshot-age", 12*time.Hour, "maximum `duration` for which old row versions are kept for open transactions")
-	fs.IntVar(&s.clients, "connections", 10_000, "maximum `number` of SQL connections")
-	s.message = 256 << 20
-	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", size(&s.message))
-	fs.DurationVar(&s.drain, "drain", 30*time.Second, "maximum `duration` of a graceful shutdown, for clients to finish and leaderships to be transferred")
-	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
-	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
-	fs.BoolVar(&s.faults, testFaultsFlag, false, "for tests only: inject disk and clock faults by commands on standard input, lose unsynced data when killed, and exit at the end of the input; needs a new folder")
+	config, level := s.declareFlags(fs)
 	rest, err := self.Parse(c, fs, args)
 	if errors.Is(err, cli.ErrHelp) {
 		return nil, err
@@ -180,6 +146,47 @@ func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, 
 	}
 	errs = append(errs, checkAddress("sql", s.sql), s.checkSQL(), checkHTTP(s.http, s.open), s.checkNodes(), asFlags(s.node.Validate()))
 	return s, errors.Join(errs...)
+}
+
+// declareFlags declares the flags of serve. It returns the two values that need further parsing: the name of the
+// configuration file and the isolation level.
+func (s *serveConfig) declareFlags(fs *flag.FlagSet) (config, level *string) {
+	config = fs.String("config", "", "configuration `file` with lines such as: listen = 10.0.0.1:7400")
+	fs.StringVar(&s.node.Dir, "data", "", "data `folder` of the node; never start another node with it")
+	fs.StringVar(&s.node.Listen, "listen", "127.0.0.1:7400", "`address` to listen on for other nodes")
+	fs.StringVar(&s.node.Advertise, "advertise", "", "`address` of this node for other nodes; default: --listen")
+	fs.Func("join", "`addresses` of one or more nodes of the cluster, separated by commas", cli.List(&s.node.Join))
+	fs.BoolVar(&s.node.New, "new", false, "create a new cluster if the folder is empty, despite --join or --certs; only for the first start of the first node")
+	fs.DurationVar(&s.node.FoundAfter, "found-after", 5*time.Second, "`duration` for which a node with --new looks for an existing cluster at --join before it creates one")
+	fs.BoolVar(&s.trust, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs")
+	fs.Func("locality", "`names` of region, zone, rack and so on, the widest first, separated by commas; replicas are spread over them", cli.List(&s.node.Locality))
+	fs.StringVar(&s.certs, "certs", "", "`folder` with the node's certificate, from phantom cert node")
+	fs.StringVar(&s.users, "users", "", "`file` with the SQL users, from phantom user; default: no passwords, and only clients on this machine")
+	fs.StringVar(&s.sql, "sql", "127.0.0.1:5432", "`address` to listen on for SQL clients")
+	fs.StringVar(&s.http, "http", "127.0.0.1:7480", "`address` for /, /healthz, /readyz, /metrics and /debug/pprof, or none")
+	fs.BoolVar(&s.open, "http-open", false, "accept --http requests from other machines, without a password")
+	level = fs.String("level", txn.Serializable.String(), "default `isolation` level: read-committed, snapshot, serializable or strict")
+	fs.DurationVar(&s.node.ClockBound, "clock-bound", 250*time.Millisecond, "maximum `duration` by which the clocks of two nodes differ")
+	fs.DurationVar(&s.node.Lease, "lease", 400*time.Millisecond, "`duration` of leader leases; after a failure, no other node can lead before it is over")
+	fs.DurationVar(&s.node.DeadAfter, "dead-after", 5*time.Minute, "`duration` after which an unreachable node is dead, and its replicas are replaced")
+	fs.IntVar(&s.node.Buckets, "buckets", 0, "default `number` of shards of a new table; default: tables share a shard until it grows too large")
+	fs.Func("shard-size", "`size` above which a shard is split; default: 256MiB", size(&s.node.ShardBytes))
+	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the machine's", size(&s.node.MemoryBytes))
+	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist; applies to the whole cluster until a node starts with --strict-databases=false", func(text string) error {
+		strict, err := strconv.ParseBool(text)
+		s.strict = &strict
+		return err
+	})
+	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", size(&s.node.TransactionBytes))
+	fs.DurationVar(&s.node.MaxSnapshotAge, "max-snapshot-age", 12*time.Hour, "maximum `duration` for which old row versions are kept for open transactions")
+	fs.IntVar(&s.clients, "connections", 10_000, "maximum `number` of SQL connections")
+	s.message = 256 << 20
+	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", size(&s.message))
+	fs.DurationVar(&s.drain, "drain", 30*time.Second, "maximum `duration` of a graceful shutdown, for clients to finish and leaderships to be transferred")
+	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
+	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
+	fs.BoolVar(&s.faults, testFaultsFlag, false, "for tests only: inject disk and clock faults by commands on standard input, lose unsynced data when killed, and exit at the end of the input; needs a new folder")
+	return config, level
 }
 
 // parseLevel returns the isolation level that --level names. The name of each level is one word.

@@ -135,6 +135,28 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 	for _, n := range r.Notices {
 		c.Remark("compare", "%s", n)
 	}
+	writeComparisonTable(c, r, all)
+	fmt.Fprintln(c.Out)
+	told := map[string]bool{}
+	for _, row := range r.Changes {
+		if row.Note != "" && !told[row.Note] {
+			told[row.Note] = true
+			fmt.Fprintf(c.Out, "%s %s: %s\n", row.Title(), row.Unit, row.Note)
+		}
+	}
+	for _, one := range []struct {
+		list []string
+		file string
+	}{{r.OnlyOld, r.Old}, {r.OnlyNew, r.New}} {
+		for _, name := range one.list {
+			fmt.Fprintf(c.Out, "only in %s: %s\n", one.file, name)
+		}
+	}
+	fmt.Fprintf(c.Out, "%s\n\n%s\n  %s\n", r.Sentence, r.Caution, r.Gate)
+}
+
+// writeComparisonTable prints the rows and their geometric means. Unless all is set, a long table omits equivalent rows.
+func writeComparisonTable(c *cli.Console, r *compare.Comparison, all bool) {
 	rows, others := selectRows(r.WorstFirst(), all,
 		func(r *compare.Row) gate.Verdict {
 			if r.Changed {
@@ -175,21 +197,4 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 	if others != "" {
 		fmt.Fprintln(c.Out, others)
 	}
-	fmt.Fprintln(c.Out)
-	told := map[string]bool{}
-	for _, row := range r.Changes {
-		if row.Note != "" && !told[row.Note] {
-			told[row.Note] = true
-			fmt.Fprintf(c.Out, "%s %s: %s\n", row.Title(), row.Unit, row.Note)
-		}
-	}
-	for _, one := range []struct {
-		list []string
-		file string
-	}{{r.OnlyOld, r.Old}, {r.OnlyNew, r.New}} {
-		for _, name := range one.list {
-			fmt.Fprintf(c.Out, "only in %s: %s\n", one.file, name)
-		}
-	}
-	fmt.Fprintf(c.Out, "%s\n\n%s\n  %s\n", r.Sentence, r.Caution, r.Gate)
 }

@@ -295,6 +295,12 @@ func (s *runSpec) measure(ctx context.Context, c *cli.Console, p *caseProgress, 
 		cli.Complain(c, "run", err)
 		return cli.StatusBadInput
 	}
+	return s.printResults(c, r, p, cases, file, status)
+}
+
+// printResults prints the table of the results in file, and what to do next. It returns the exit status of the run.
+func (s *runSpec) printResults(c *cli.Console, r *recorder, p *caseProgress, cases []benchCase, file string, status int) int {
+	rows, all := p.counts()
 	set := r.readBack(file)
 	if err := s.writeTable(c, set, file, status); err != nil {
 		cli.Complain(c, "run", err)

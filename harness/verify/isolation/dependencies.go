@@ -12,21 +12,11 @@ func (a *analysis) addEdge(from, to int32, kind kind, key int32) {
 	}
 }
 
-// addAuxNode adds an auxiliary node: see edge.
-func (a *analysis) addAuxNode() int32 {
-	a.nodes++
-	return int32(a.nodes - 1)
-}
-
-// addOrderedEdges adds the edges of a key whose order of values is known.
+// addOrderedEdges adds the edges of a key whose version order is known.
 func (a *analysis) addOrderedEdges(k int32, p *keyState, reads []externalRead) {
-	writer := func(i int) (int32, bool) {
-		w, ok := p.writes[p.order[i]]
-		return w.txn, ok && a.committed[w.txn]
-	}
 	last := int32(-1)
 	for i := range p.order {
-		w, ok := writer(i)
+		w, ok := a.committedWriter(p, i)
 		if ok && last >= 0 {
 			a.addEdge(last, w, ww, k)
 		}
@@ -34,27 +24,52 @@ func (a *analysis) addOrderedEdges(k int32, p *keyState, reads []externalRead) {
 			last = w
 		}
 	}
-	// Elements that no transaction has read come last, in an unknown order.
-	var unread []int32
+	a.addReadEdges(k, p, reads, a.addUnreadAppends(k, p, last))
+}
+
+// committedWriter returns the transaction that wrote the i-th version of a key, and whether it has committed.
+func (a *analysis) committedWriter(p *keyState, i int) (int32, bool) {
+	w, ok := p.writes[p.order[i]]
+	return w.txn, ok && a.committed[w.txn]
+}
+
+// unreadAppends are the committed appends to a list that no transaction has read. They come last, in an unknown order.
+type unreadAppends struct {
+	writers []int32 // sorted
+	node    int32   // auxiliary node that precedes all writers, -1 if there are none
+}
+
+func (u unreadAppends) hasWriter(txn int32) bool {
+	_, ok := slices.BinarySearch(u.writers, txn)
+	return ok
+}
+
+// addUnreadAppends orders the unread appends to a key after last, the writer of its last ordered version or -1.
+func (a *analysis) addUnreadAppends(k int32, p *keyState, last int32) unreadAppends {
+	u := unreadAppends{node: -1}
 	for v, w := range p.writes {
 		if _, ok := p.position[v]; !ok && a.committed[w.txn] && p.isList {
-			unread = append(unread, w.txn)
+			u.writers = append(u.writers, w.txn)
 		}
 	}
-	slices.Sort(unread)
-	unread = slices.Compact(unread)
-	wrote := func(txn int32) bool { _, ok := slices.BinarySearch(unread, txn); return ok }
-	unreadNode := int32(-1)
-	if len(unread) > 0 {
-		unreadNode = a.addAuxNode()
-		for _, w := range unread {
-			a.edges = append(a.edges, edge{unreadNode, w, k, pass})
-		}
-		if last >= 0 && !wrote(last) {
-			a.edges = append(a.edges, edge{last, unreadNode, k, ww})
-		}
+	if len(u.writers) == 0 {
+		return u
 	}
-	readAll := int32(-1) // the first transaction that read all elements with a known position, and appended one without
+	slices.Sort(u.writers)
+	u.writers = slices.Compact(u.writers)
+	u.node = a.addAuxNode()
+	for _, w := range u.writers {
+		a.edges = append(a.edges, edge{u.node, w, k, pass})
+	}
+	if last >= 0 && !u.hasWriter(last) {
+		a.edges = append(a.edges, edge{last, u.node, k, ww})
+	}
+	return u
+}
+
+// addReadEdges adds the read dependencies (wr) and anti-dependencies (rw) of a key whose version order is known.
+func (a *analysis) addReadEdges(k int32, p *keyState, reads []externalRead, unread unreadAppends) {
+	readAll := int32(-1) // the first transaction that read all ordered versions, and made an unread append
 	for _, r := range reads {
 		at := -1
 		if r.value != 0 {
@@ -63,26 +78,34 @@ func (a *analysis) addOrderedEdges(k int32, p *keyState, reads []externalRead) {
 				continue
 			}
 			at = int(i)
-			if w, ok := writer(at); ok {
+			if w, ok := a.committedWriter(p, at); ok {
 				a.addEdge(w, r.txn, wr, k)
 			}
 		}
-		// The next value by another transaction; a transaction's own next value follows by ww.
-		if at+1 < len(p.order) {
-			if w, ok := writer(at + 1); ok {
+		switch {
+		case at+1 < len(p.order):
+			// The next version by another transaction; a transaction's own next version follows by ww.
+			if w, ok := a.committedWriter(p, at+1); ok {
 				a.addEdge(r.txn, w, rw, k)
 			}
-		} else if unreadNode >= 0 && !wrote(r.txn) {
-			a.edges = append(a.edges, edge{r.txn, unreadNode, k, rw})
-		} else if unreadNode >= 0 && readAll >= 0 && readAll != r.txn {
-			a.reportTransaction(LostUpdate, r.txn, "reads %d values of %s and appends another one, as T%d does", at+1, p.name, readAll)
-		} else if unreadNode >= 0 && readAll < 0 {
+		case unread.node < 0:
+		case !unread.hasWriter(r.txn):
+			a.edges = append(a.edges, edge{r.txn, unread.node, k, rw})
+		case readAll < 0:
 			readAll = r.txn
-			for _, w := range unread {
+			for _, w := range unread.writers {
 				a.addEdge(readAll, w, rw, k)
 			}
+		case readAll != r.txn:
+			a.reportTransaction(LostUpdate, r.txn, "reads %d values of %s and appends another one, as T%d does", at+1, p.name, readAll)
 		}
 	}
+}
+
+// addAuxNode adds an auxiliary node: see edge.
+func (a *analysis) addAuxNode() int32 {
+	a.nodes++
+	return int32(a.nodes - 1)
 }
 
 // addUnorderedEdges adds the edges of a register of whose values only some pairs are ordered.

@@ -51,70 +51,85 @@ func newGraph(nodes int, edges []edge) *graph {
 // components numbers the strongly connected components of the graph with only some kinds of
 // edges, by Tarjan's algorithm (1972) without recursion. Components of a single node get -1.
 func (g *graph) components(kinds kind) (component []int32, count int32) {
-	component = make([]int32, g.nodes)
-	low, index := make([]int32, g.nodes), make([]int32, g.nodes) // index 0: not visited
-	next := make([]int32, g.nodes)                               // by node: its next edge to visit
-	open := make([]bool, g.nodes)
-	var stack, path []int32
-	clock := int32(0)
-	for i := range component {
-		component[i] = -1
+	t := tarjan{
+		graph: g, kinds: kinds, component: slices.Repeat([]int32{-1}, int(g.nodes)), onStack: make([]bool, g.nodes),
+		index: make([]int32, g.nodes), lowLink: make([]int32, g.nodes), nextEdge: make([]int32, g.nodes),
 	}
+	var path []int32 // of the depth-first search
 	for root := range int32(g.nodes) {
-		if index[root] != 0 {
+		if t.index[root] != 0 {
 			continue
 		}
 		path = append(path, root)
 		for len(path) > 0 {
 			n := path[len(path)-1]
-			if index[n] == 0 {
-				clock++
-				index[n], low[n], next[n], open[n] = clock, clock, g.first[n], true
-				stack = append(stack, n)
-			}
-			down := false
-			for ; next[n] < g.first[n+1]; next[n]++ {
-				e := g.edges[next[n]]
-				if e.kind&kinds == 0 {
-					continue
-				}
-				if index[e.to] == 0 {
-					path = append(path, e.to)
-					down = true
-					break
-				}
-				if open[e.to] {
-					low[n] = min(low[n], low[e.to])
-				}
-			}
-			if down {
+			if child, ok := t.nextChild(n); ok {
+				path = append(path, child)
 				continue
 			}
 			path = path[:len(path)-1]
 			if len(path) > 0 {
-				up := path[len(path)-1]
-				low[up] = min(low[up], low[n])
+				parent := path[len(path)-1]
+				t.lowLink[parent] = min(t.lowLink[parent], t.lowLink[n])
 			}
-			if low[n] != index[n] {
-				continue
+			if t.lowLink[n] == t.index[n] {
+				t.popComponent(n)
 			}
-			at := len(stack) - 1
-			for stack[at] != n {
-				at--
-			}
-			if n != stack[len(stack)-1] {
-				for _, m := range stack[at:] {
-					component[m] = count
-				}
-				count++
-			}
-			for _, m := range stack[at:] {
-				open[m] = false
-			}
-			stack = stack[:at]
 		}
 	}
-	return component, count
+	return t.component, t.count
+}
+
+// A tarjan is the state of a search for strongly connected components.
+type tarjan struct {
+	graph *graph
+	kinds kind
+
+	// By node. An index of 0 means that the node is unvisited.
+	index, lowLink, nextEdge, component []int32
+	onStack                             []bool
+
+	stack          []int32
+	visited, count int32 // numbers of nodes and components so far
+}
+
+// nextChild visits n if it is new, and follows its edges up to the next unvisited node.
+func (t *tarjan) nextChild(n int32) (child int32, ok bool) {
+	g := t.graph
+	if t.index[n] == 0 {
+		t.visited++
+		t.index[n], t.lowLink[n], t.nextEdge[n], t.onStack[n] = t.visited, t.visited, g.first[n], true
+		t.stack = append(t.stack, n)
+	}
+	for ; t.nextEdge[n] < g.first[n+1]; t.nextEdge[n]++ {
+		switch e := g.edges[t.nextEdge[n]]; {
+		case e.kind&t.kinds == 0:
+		case t.index[e.to] == 0:
+			return e.to, true
+		case t.onStack[e.to]:
+			t.lowLink[n] = min(t.lowLink[n], t.lowLink[e.to])
+		}
+	}
+	return 0, false
+}
+
+// popComponent removes the component with a root from the stack, and numbers it if it has several nodes.
+func (t *tarjan) popComponent(root int32) {
+	at := len(t.stack) - 1
+	for t.stack[at] != root {
+		at--
+	}
+	members := t.stack[at:]
+	t.stack = t.stack[:at]
+	for _, m := range members {
+		t.onStack[m] = false
+	}
+	if len(members) > 1 {
+		for _, m := range members {
+			t.component[m] = t.count
+		}
+		t.count++
+	}
 }
 
 // A search finds short cycles by breadth-first search. It keeps its buffers from one cycle to
