@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb"
 )
 
-func TestOptionsTellAllThatIsWrong(t *testing.T) {
+func TestAllInvalidOptionsAreReported(t *testing.T) {
 	require.NoError(t, phantomdb.Options{Dir: "x"}.Validate())
 	err := phantomdb.Options{
 		Listen: "0.0.0.0:7400", Join: []string{"a"}, FoundAfter: -1, Locality: []string{""}, Key: "k", Level: 9, ClockBound: 1,
@@ -42,7 +42,7 @@ func TestOptionsTellAllThatIsWrong(t *testing.T) {
 }
 
 // A folder with anything else in it is not touched, and one that is used neither.
-func TestFoldersOfOthers(t *testing.T) {
+func TestForeignFoldersAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "letter"), nil, 0o600))
 	_, err := phantomdb.Start(t.Context(), phantomdb.Options{Dir: dir})

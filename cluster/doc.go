@@ -3,8 +3,7 @@
 //
 // A [Node] runs the Raft groups of a consensus.Host. One of them, the meta group, replicates a [meta.State]:
 // which nodes and shards exist, and which replicas each node should have. Every node follows that State and
-// creates or removes its replicas accordingly. While the meta group has no majority, everything but such
-// changes goes on.
+// creates or removes its replicas accordingly. While the meta group has no majority, only such changes are blocked.
 //
 // # Life cycle of a node
 //

@@ -20,8 +20,8 @@ const (
 	unreachedAfter = 10 * time.Second
 )
 
-// An UnavailableError means that this node cannot hear enough of a shard's nodes to reach its
-// leader. The request certainly had no effect.
+// An UnavailableError means that this node cannot reach enough of a shard's nodes to find its leader. The request
+// certainly had no effect.
 type UnavailableError struct {
 	Shard meta.ShardID
 	// Nodes have the shard's voters. Missing are those of them that are silent.

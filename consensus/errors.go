@@ -13,8 +13,8 @@ var (
 	// ErrRejected: the proposal was not applied and never will be. It is safe to retry, perhaps on
 	// another node.
 	ErrRejected = errors.New("rejected")
-	// ErrUnknown: the proposal may have been applied, or may still be. A retry with the same
-	// session and sequence tells.
+	// ErrUnknown: the proposal may have been applied, or may still be. A retry with the same session and sequence
+	// returns the outcome.
 	ErrUnknown = errors.New("outcome unknown")
 )
 

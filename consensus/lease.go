@@ -308,7 +308,7 @@ func (r *replica) withdrawSupport() {
 }
 
 // askLeader asks a silent leader, whose node is alive, whether it still leads. It answers with
-// heartbeats if it does, else with a release. The question goes to the supported node, because a
+// heartbeats if it does, else with a release. The request goes to the supported node, because a
 // leader that left the configuration has no address there.
 func (r *replica) askLeader() {
 	if r.fortification.peer != nil {

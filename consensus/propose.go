@@ -14,8 +14,8 @@ import (
 //   - Applied: a nil error.
 //   - Not applied: an error that wraps ErrRejected. Propose rejects a command early, with an
 //     *OverloadError, if a quota is exhausted.
-//   - Unknown: an error that wraps ErrUnknown. Only a retry with the same session and sequence
-//     tells. A cancelled context returns a *PendingError, since the command may be in flight.
+//   - Unknown: an error that wraps ErrUnknown. Only a retry with the same session and sequence resolves it. A
+//     cancelled context returns a *PendingError, since the command may be in flight.
 //
 // A session adds ErrSequenceExpired, for a retry below its window, and ErrNoSession, once it has
 // expired: the outcome of the earlier attempt is then lost. ErrResultTooLarge means that the

@@ -123,7 +123,7 @@ func (h *Host) AskRemoved(g GroupID, members []Member) error {
 // onRemoved handles a notice that this replica was removed. The replica destroys itself once a
 // majority of the voters have sent one, because they no longer need it. Until then it asks the
 // others, at most once per tick: each answer is another notice, and while the voters disagree about
-// the configuration each notice would cause another question.
+// the configuration each notice would cause another request.
 func (r *replica) onRemoved(m *controlMessage) {
 	d := codec.Read(m.payload)
 	id, voters := ReplicaID(d.Uvarint()), decodeMembers(&d)

@@ -23,7 +23,7 @@ func TestShortRunsAllocateNothingOfTheHarness(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%d", name, clients), func(t *testing.T) {
 				for _, count := range []string{"200x", "500x"} {
 					res, failed := bench(t, count, func(b *testing.B) { Run(b, s, func(*Client) error { return nil }) })
-					tail.drain()
+					pendingOutput.drain()
 					require.False(t, failed)
 					require.Less(t, res.Extra["B/op"], 64.0, "%s", count)
 				}

@@ -202,7 +202,7 @@ func TestLostArtifactsFailTheRun(t *testing.T) {
 		require.NoError(t, os.RemoveAll(b.ArtifactDir())) // what a full disk does, too
 	})
 	require.False(t, failed, "the measurement stands")
-	_, remarks := tail.drain()
+	_, remarks := pendingOutput.drain()
 	require.Len(t, remarks, 1)
 	require.True(t, l.close(), "and the loss is remembered")
 	require.False(t, (*artifactWriter)(nil).close())
@@ -234,7 +234,7 @@ func TestProfilesEnd(t *testing.T) {
 	})
 	require.False(t, failed)
 	require.Zero(t, runtime.SetMutexProfileFraction(-1))
-	tail.drain() // a benchmark without a name has no record
+	pendingOutput.drain() // a benchmark without a name has no record
 }
 
 //go:noinline

@@ -14,7 +14,7 @@ import (
 // A benchmarkGroup is a set of benchmarks with the same -benchtime, which package testing runs together.
 type benchmarkGroup struct {
 	benchtime string   // "" leaves -benchtime as it is
-	others    []string // top-level benchmarks that belong to other parts
+	others    []string // top-level benchmarks that belong to other groups
 }
 
 // groupByLength groups the benchmarks by the length that the mode gives their cases. Package testing has one
@@ -64,7 +64,7 @@ func runGroups(m *testing.M, list []benchmarkGroup) (code int, err error) {
 			err = setFlag("test.benchtime", one.benchtime)
 		}
 		if settings().list {
-			// A benchmark that does not end in Begin shall end soon.
+			// A benchmark that does not call Begin should still end soon.
 			listedLength = flagText("test.benchtime")
 			err = firstError(err, setFlag("test.benchtime", "1x"), setFlag("test.count", "1"))
 		}
@@ -82,7 +82,7 @@ func runGroups(m *testing.M, list []benchmarkGroup) (code int, err error) {
 		if status := m.Run(); code == 0 {
 			code = status
 		}
-		tail.print(os.Stdout, os.Stderr)
+		pendingOutput.print(os.Stdout, os.Stderr)
 	}
 	return code, nil
 }
@@ -179,13 +179,11 @@ func mayMatch(pattern, name string) bool {
 	return err != nil || re.MatchString(name)
 }
 
-// listPrefix begins the lines on standard error that name the cases of a run
-// with PHANTOM_LIST=1, in the order in which they would run. Behind the name
-// stands how long the case would last, in the words of -benchtime.
+// listPrefix begins the lines on standard error that name the cases of a run with PHANTOM_LIST=1, in the order in
+// which they would run. The name is followed by the length of the case, in the syntax of -benchtime.
 const listPrefix = "# case "
 
-// listedLength is the length of the part that is being listed. It belongs to
-// the goroutine of Main until the benchmarks run, and does not change then.
+// listedLength is the length of the group that is being listed. Main writes it before the benchmarks run.
 var listedLength string
 
 // Begin declares that b is about to start its system. From then on the watchdog watches b, and a run that only

@@ -82,7 +82,7 @@ func Capacity(b *testing.B, s Spec, slo SLO, op Op) CapacityResult {
 	}
 	t := newTrial(b, &s, op)
 	defer t.stopClients()
-	x := &search{trial: t, slo: slo, arrivals: poisson, limit: math.Inf(1), lowestUnproven: math.Inf(1)}
+	x := &capacitySearch{trial: t, slo: slo, arrivals: poisson, limit: math.Inf(1), lowestUnproven: math.Inf(1)}
 	x.run()
 	t.stopClients()
 	t.failIfBroken()
@@ -91,28 +91,28 @@ func Capacity(b *testing.B, s Spec, slo SLO, op Op) CapacityResult {
 
 func poisson(rate float64) load.Schedule { return load.Poisson(rate) }
 
-// A search finds the capacity of a system: the highest arrival rate at which it meets a service level.
-type search struct {
+// A capacitySearch finds the capacity of a system: the highest arrival rate at which it meets a service level.
+type capacitySearch struct {
 	*trial
 	slo      SLO
 	arrivals func(rate float64) load.Schedule
 	began    measure.Clock
 
 	// Invariant: rate < edge <= limit.
-	rate           float64 // the highest that held; 0 means none yet
+	rate           float64 // the highest rate that met the level; 0 means none yet
 	lowestUnproven float64 // the lowest that did not show that it holds
-	limit          float64 // the lowest that broke
-	broke          string  // why
-	doubt          string  // why the results of the last step are invalid, "" if they are valid
+	limit          float64 // the lowest rate that violated the level
+	violation      string  // why it violated the level
+	contradiction  string  // why the results of the last step are invalid, "" if they are valid
 
 	steps          int
 	confirms       int
 	passes         int    // steps that were done twice count double
-	unconfirmedWhy string // why the last confirming step confirmed nothing
+	unconfirmedWhy string // why the last confirming step failed
 }
 
 // run runs the whole search within the first iteration of b.Loop, as an open loop does.
-func (x *search) run() {
+func (x *capacitySearch) run() {
 	done := false
 	for x.b.Loop() {
 		if done {
@@ -133,7 +133,7 @@ func (x *search) run() {
 
 // warmUpRate warms up the system in a closed loop, and returns half of the rate that the clients reached, from
 // which the search starts.
-func (x *search) warmUpRate() float64 {
+func (x *capacitySearch) warmUpRate() float64 {
 	begin := time.Now()
 	x.clients.warmUp(x.spec.Warmup, x.count, x.length)
 	x.failIfBroken()
@@ -146,7 +146,7 @@ const maxOffered = 1e6
 
 // bisect doubles or halves the rate until the capacity lies between two measured rates, then halves the
 // interval between them.
-func (x *search) bisect(rate float64) {
+func (x *capacitySearch) bisect(rate float64) {
 	for x.steps < maxSteps && x.hasTime() {
 		enough := x.measureStep(rate)
 		switch {
@@ -171,13 +171,13 @@ func (x *search) bisect(rate float64) {
 
 // hasTime reports whether there is time for another step of the bisection. The rest of the run is reserved for
 // confirm.
-func (x *search) hasTime() bool {
+func (x *capacitySearch) hasTime() bool {
 	return x.count > 0 || x.began.Now() < time.Duration(searchShare*float64(x.length))
 }
 
 // confirm measures the rate that the bisection found in a longer run. If the service level is not met, it tries
 // lower rates.
-func (x *search) confirm() {
+func (x *capacitySearch) confirm() {
 	found := x.rate
 	x.rate = 0 // until shown again
 	for _, part := range ladder {
@@ -197,7 +197,7 @@ func (x *search) confirm() {
 			x.unconfirmedWhy = fmt.Sprintf("a confirming step of %v is too short: want %v, and a -benchtime of %v", window, least, 2*least)
 			return
 		}
-		if x.doubt != "" {
+		if x.contradiction != "" {
 			o = undecided
 		}
 		if x.updateBracket(rate, o, why); o == met {
@@ -211,19 +211,19 @@ func (x *search) confirm() {
 //
 // A step is repeated once if its figures contradict each other, or if late operations came in one burst. A step
 // that meets the level counts even if the load generator was late, because that only adds to the latencies.
-func (x *search) measureStep(rate float64) (enough bool) {
+func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 	x.steps++
-	// Twice as long as the fewest operations take, if there is time for that.
+	// Twice the time of the minimum number of operations, if the budget allows.
 	needed := time.Duration(2 * float64(x.slo.minOperations()) / rate * float64(time.Second))
 	window := max(time.Duration(stepShare*float64(x.length)), min(needed, x.length/4))
 	if x.count > 0 {
 		window = load.Length(x.arrivals(rate), x.count)
 	}
 	l, o, why := x.judgeRate(rate, window, likely)
-	if x.doubt != "" || o == undecided && x.hasTime() {
+	if x.contradiction != "" || o == undecided && x.hasTime() {
 		l, o, why = x.judgeRate(rate, window, likely)
 	}
-	if x.doubt != "" {
+	if x.contradiction != "" {
 		o = undecided
 	}
 	x.updateBracket(rate, o, why)
@@ -232,35 +232,35 @@ func (x *search) measureStep(rate float64) (enough bool) {
 
 // judgeRate runs arrivals at a rate for a window, and judges the service level. It sets x.doubt if the figures
 // contradict each other.
-func (x *search) judgeRate(rate float64, window time.Duration, c confidence) (l *sloCounter, o sloVerdict, why string) {
+func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c confidence) (l *sloCounter, o sloVerdict, why string) {
 	l, overflow := x.measureRate(rate, window)
 	o, why = l.judge(math.MaxInt64, c)
 	if behind := x.saturation(overflow); behind != "" {
 		o, why = broken, behind
 	}
 	k := x.passStats()
-	x.doubt = ""
+	x.contradiction = ""
 	if k.ops >= minCheckedOps {
-		x.doubt = k.checkLittlesLaw()
+		x.contradiction = k.checkLittlesLaw()
 	}
-	if x.doubt == "" && o != met && k.ops >= minCheckedOps {
-		// What counts is how much of the limit the lag takes up.
+	if x.contradiction == "" && o != met && k.ops >= minCheckedOps {
+		// The generator's lag matters relative to the latency limit.
 		k.mean, k.p99 = float64(x.slo.Latency), x.slo.Latency
-		x.doubt = k.checkGeneratorLag()
+		x.contradiction = k.checkGeneratorLag()
 	}
 	return l, o, why
 }
 
 // measureRate runs arrivals at a rate until the window ends or the service level is certainly broken. It
 // returns overflow if more operations queued than a stable system would have.
-func (x *search) measureRate(rate float64, window time.Duration) (l *sloCounter, overflow bool) {
+func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *sloCounter, overflow bool) {
 	x.spec.Schedule = x.arrivals(rate)
-	// A queue that takes ten limits to drain is a queue that grows.
+	// A backlog that takes ten times the limit to drain means saturation.
 	queue := int64(x.spec.Clients) + int64(rate*(10*x.slo.Latency+100*time.Millisecond).Seconds())
 	x.start()
 	begin := x.clients.clock.Now()
 	l = newSLOCounter(x.slo, begin, window, rate)
-	for _, m := range x.clients.members {
+	for _, m := range x.clients.workers {
 		m.open.slo = l
 	}
 	look := l.slice
@@ -280,7 +280,7 @@ func (x *search) measureRate(rate float64, window time.Duration) (l *sloCounter,
 }
 
 // saturation returns why the system did not keep up with the arrivals, or "" if it did.
-func (x *search) saturation(overflow bool) string {
+func (x *capacitySearch) saturation(overflow bool) string {
 	r := &x.trial.openPass
 	if overflow {
 		return fmt.Sprintf("saturated: %d operations waited", r.backlog)
@@ -294,13 +294,13 @@ func (x *search) saturation(overflow bool) string {
 }
 
 // updateBracket moves the lower or the upper end of the bracket, according to the verdict on a rate.
-func (x *search) updateBracket(rate float64, o sloVerdict, why string) {
+func (x *capacitySearch) updateBracket(rate float64, o sloVerdict, why string) {
 	switch o {
 	case met:
 		x.rate = max(x.rate, rate)
 	case broken:
 		if rate < x.limit {
-			x.limit, x.broke = rate, why
+			x.limit, x.violation = rate, why
 		}
 		fallthrough
 	default:
@@ -309,14 +309,14 @@ func (x *search) updateBracket(rate float64, o sloVerdict, why string) {
 }
 
 // report prints the benchmark line.
-func (x *search) report() CapacityResult {
-	r := CapacityResult{Result: x.result(), Rate: x.rate, Limit: x.limit, Broke: x.broke, Steps: x.steps, Confirms: x.confirms}
-	if r.Rate == 0 && x.doubt != "" {
-		r.Invalid = x.doubt
-		markInvalid(x.b, x.meter, x.doubt)
+func (x *capacitySearch) report() CapacityResult {
+	r := CapacityResult{Result: x.result(), Rate: x.rate, Limit: x.limit, Broke: x.violation, Steps: x.steps, Confirms: x.confirms}
+	if r.Rate == 0 && x.contradiction != "" {
+		r.Invalid = x.contradiction
+		markInvalid(x.b, x.meter, x.contradiction)
 		return r
 	}
-	r.Invalid = "" // whatever a step was that came to nothing
+	r.Invalid = "" // failed steps do not invalidate the result
 	x.b.ReportMetric(float64(x.steps), "steps")
 	x.b.ReportMetric(float64(x.confirms), "confirms")
 	if r.Ops == 0 {
@@ -325,16 +325,16 @@ func (x *search) report() CapacityResult {
 		r.Result.report(x.b, x.trial)
 	}
 	if r.Rate == 0 {
-		tail.remark(fmt.Sprintf("# capacity %s: no rate was shown to meet %v in %d steps%s", x.b.Name(), x.slo, x.steps, reasonSuffix(cmp.Or(x.unconfirmedWhy, r.Broke))))
+		pendingOutput.remark(fmt.Sprintf("# capacity %s: no rate was shown to meet %v in %d steps%s", x.b.Name(), x.slo, x.steps, reasonSuffix(cmp.Or(x.unconfirmedWhy, r.Broke))))
 		return r
 	}
 	x.b.ReportMetric(r.Rate, "capacity-ops/s")
 	if math.IsInf(r.Limit, 1) {
-		tail.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, and nothing broke it", x.b.Name(), r.Rate, x.slo))
+		pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, and nothing broke it", x.b.Name(), r.Rate, x.slo))
 		return r
 	}
 	x.b.ReportMetric(r.Limit, "capacity-limit-ops/s")
-	tail.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, %.4g/s do not%s", x.b.Name(), r.Rate, x.slo, r.Limit, reasonSuffix(r.Broke)))
+	pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, %.4g/s do not%s", x.b.Name(), r.Rate, x.slo, r.Limit, reasonSuffix(r.Broke)))
 	return r
 }
 

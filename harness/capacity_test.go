@@ -43,7 +43,7 @@ func exponential(mean time.Duration) func() time.Duration {
 func capacityOf(t *testing.T, benchtime string, s Spec, slo SLO, op func() Op) (c CapacityResult, res testing.BenchmarkResult, remarks []string) {
 	t.Helper()
 	res = inBubble(t, benchtime, func(b *testing.B) { c = Capacity(b, s, slo, op()) })
-	_, remarks = tail.drain()
+	_, remarks = pendingOutput.drain()
 	return c, res, remarks
 }
 
@@ -188,13 +188,13 @@ func TestCapacityNeedsLength(t *testing.T) {
 // A generator that cannot keep up must not be taken for a system that cannot:
 // its rate shows nothing.
 func TestCapacityOfALateGenerator(t *testing.T) {
-	var x *search
+	var x *capacitySearch
 	inBubble(t, "500x", func(b *testing.B) {
 		s := Spec{Clients: 4, Schedule: load.Poisson(1), Overload: true}
 		require.NoError(b, s.validate())
 		slo := SLO{Latency: time.Second}
 		require.NoError(b, slo.validate())
-		x = &search{slo: slo, limit: math.Inf(1), lowestUnproven: math.Inf(1), trial: &trial{
+		x = &capacitySearch{slo: slo, limit: math.Inf(1), lowestUnproven: math.Inf(1), trial: &trial{
 			b: b, spec: &s, clients: newClientPool(b.Context(), s, lasting(time.Millisecond)), count: 2000,
 		}}
 		defer x.clients.stop()
@@ -204,7 +204,7 @@ func TestCapacityOfALateGenerator(t *testing.T) {
 			_ = x // the step was the work
 		}
 	})
-	require.Contains(t, x.doubt, "the generator was late")
+	require.Contains(t, x.contradiction, "the generator was late")
 	require.Zero(t, x.rate)
 	require.Equal(t, 1000.0, x.lowestUnproven)
 	require.True(t, math.IsInf(x.limit, 1), "nothing was shown to break")
@@ -267,7 +267,7 @@ func TestCapacityEndsInTime(t *testing.T) {
 		Capacity(b, Spec{Clients: 512}, SLO{Latency: 50 * time.Millisecond}, (&server{service: exponential(time.Millisecond)}).op)
 		took = time.Since(begin)
 	})
-	tail.drain()
+	pendingOutput.drain()
 	require.Less(t, took, 20*time.Second)
 }
 

@@ -18,7 +18,7 @@ const progressInterval = time.Second
 // A clientPool runs the clients of one benchmark run. In a closed loop, its workers share the operations of a
 // phase, and each takes its next one itself. In an open loop, they execute arrivals.
 type clientPool struct {
-	members []*worker
+	workers []*worker
 	pool    measure.Pool
 	kinds   []*measure.Pool // one for each kind of a mix
 	lag     measure.Pool    // of an open loop's workers
@@ -90,17 +90,17 @@ func newClientPool(ctx context.Context, s Spec, op Op) *clientPool {
 		if s.Schedule != nil {
 			m.open.lag, m.open.timeline = c.lag.Recorder(), new(latencyTimeline)
 		}
-		c.members = append(c.members, m)
+		c.workers = append(c.workers, m)
 	}
 	if s.Clients > 1 || s.Schedule != nil {
-		// The starts of an open loop are known ahead, and a buffer keeps
-		// clients busy that are behind them. A closed loop must have none.
+		// The arrivals of an open loop are known in advance, and a buffer keeps clients busy that lag behind the
+		// schedule. A closed loop must be unbuffered.
 		buffer := 0
 		if s.Schedule != nil {
 			buffer = arrivalBuffer
 		}
 		c.permits = make(chan permit, buffer)
-		for _, m := range c.members {
+		for _, m := range c.workers {
 			c.done.Go(func() { c.runWorker(m) })
 		}
 	}
@@ -179,7 +179,7 @@ func (m *worker) afterFlush(clock measure.Clock, end time.Duration) time.Duratio
 // operation may be running.
 func (c *clientPool) beginIdleTime() time.Duration {
 	now := c.clock.Now()
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		m.idleSince, m.idleTime = now, 0
 	}
 	return now
@@ -188,7 +188,7 @@ func (c *clientPool) beginIdleTime() time.Duration {
 // idleTime returns the total time that workers spent outside of operations since beginIdleTime: waiting for
 // permits and flushing latencies.
 func (c *clientPool) idleTime() (sum time.Duration) {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		sum += m.idleTime + c.loopEnd - m.idleSince
 	}
 	return sum
@@ -232,7 +232,7 @@ func (c *clientPool) warmUp(asked, count int, length time.Duration) {
 	if asked < 0 {
 		return
 	}
-	s := loopPhase{clients: len(c.members), minPerClient: 1}
+	s := loopPhase{clients: len(c.workers), minPerClient: 1}
 	least := s.clients
 	if asked > 0 {
 		least, length, s.minPerClient = asked, 0, 0
@@ -252,7 +252,7 @@ func (c *clientPool) warmUp(asked, count int, length time.Duration) {
 
 // reset discards the measurements of the warm-up.
 func (c *clientPool) reset() {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		m.recorder.Discard()
 		m.ops, m.errors, m.failed, m.first, m.failures = 0, 0, 0, nil, nil
 		m.resetKinds()
@@ -280,7 +280,7 @@ func (c *clientPool) stop() {
 
 // flushLatencies moves buffered latencies from the workers to the pool. No operation may be running.
 func (c *clientPool) flushLatencies() {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		m.recorder.Flush()
 		for _, k := range m.kinds {
 			k.recorder.Flush()
@@ -292,14 +292,14 @@ func (c *clientPool) flushLatencies() {
 }
 
 func (c *clientPool) ops() (n int64) {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		n += m.ops
 	}
 	return n
 }
 
 func (c *clientPool) errors() (n int64) {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		n += m.errors
 	}
 	return n
@@ -307,7 +307,7 @@ func (c *clientPool) errors() (n int64) {
 
 // errorKinds returns the failed operations of all workers by kind of error.
 func (c *clientPool) errorKinds() (all errorkinds.Counts) {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		all.Merge(m.failures)
 	}
 	return all
@@ -317,7 +317,7 @@ func (c *clientPool) errorKinds() (all errorkinds.Counts) {
 func (c *clientPool) failed() bool { return c.ops() > 0 && c.errors() == c.ops() }
 
 func (c *clientPool) firstError() error {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		if m.first != nil {
 			return m.first
 		}
@@ -327,7 +327,7 @@ func (c *clientPool) firstError() error {
 
 // lostWorkers reports whether an operation has ended a worker's goroutine.
 func (c *clientPool) lostWorkers() bool {
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		if m.exited {
 			return true
 		}

@@ -14,7 +14,7 @@ func overdue(count int, length, elapsed time.Duration) bool {
 // loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of
 // operations.
 func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (n int) {
-	m := c.members[0]
+	m := c.workers[0]
 	start := c.beginIdleTime()
 	begin, reported, late := start, start, false
 	for b.Loop() {
@@ -44,7 +44,7 @@ func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (
 // issued.
 func (c *clientPool) runLoop(b *testing.B, count int, length time.Duration) int {
 	late := false
-	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.members), next: func() bool { return !late && b.Loop() }}
+	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.workers), next: func() bool { return !late && b.Loop() }}
 	if !b.Loop() {
 		return b.N
 	}
@@ -70,7 +70,7 @@ func (c *clientPool) runLoop(b *testing.B, count int, length time.Duration) int 
 // permits of the same size, so that both passes measure the same. A permit takes at most progressInterval, so that the
 // watchdog sees progress.
 func (c *clientPool) repeatLoop(count int, took time.Duration) {
-	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.members)}
+	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.workers)}
 	pace := float64(count) / float64(s.clients) / max(took.Seconds(), 1e-9) // of one client
 	atOnce := int(min(max(pace*progressInterval.Seconds(), 1), maxBatch))
 	s.batch = func(given, _ int, _ time.Duration) int { return min(permitSize(count-given, s.clients), atOnce) }

@@ -19,9 +19,8 @@ type Counters struct {
 	WireBytes         int64 // bytes sent between nodes
 	Messages          int64 // messages sent between nodes
 	Proposals         int64 // commands that groups have applied, each once and not by replica
-	// Elections is the number of elected leaders. The measured part is meant to have none, so
-	// it is printed as a count for the run and not per operation: any other value than 0 means
-	// that the line measured something else.
+	// Elections is the number of leader elections. The measured part should have none, so it is printed as a total
+	// and not per operation: any other value than 0 means that elections have distorted the result.
 	Elections int64
 	// CPU is the processor time of the system's processes, if it has others than this one,
 	// whose own is added.

@@ -11,10 +11,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
-// tail holds what must not be printed before package testing has ended its own
-// lines: it writes a benchmark's name, runs it and then writes the figures, and
-// anything between loses the line. Main empties it.
-var tail deferredOutput
+// pendingOutput holds text that must wait until package testing has ended its line: it prints a benchmark's name,
+// runs it and then prints the values, and any output in between breaks the line. Main flushes it.
+var pendingOutput deferredOutput
 
 // A deferredOutput has lines and remarks that are printed at the end of the process.
 type deferredOutput struct {
@@ -81,7 +80,7 @@ func reportKinds(b *testing.B, m *meter, r Result) {
 		if procs != 1 {
 			suffix = fmt.Sprintf("-%d", procs)
 		}
-		tail.line(fmt.Sprintf("%s%s\t%s", name, suffix, line))
+		pendingOutput.line(fmt.Sprintf("%s%s\t%s", name, suffix, line))
 		m.watcher.addKind(artifact.Kind{Tag: k.Name, Name: name, Iterations: int64(k.Ops), Values: units})
 	}
 }

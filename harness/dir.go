@@ -15,7 +15,7 @@ import (
 
 // Dir returns an empty directory for the data of a case, under PHANTOM_DIR or,
 // by default, in the benchmark's temporary directory. It is removed when b
-// ends. It may lie in memory: for data that must be durable see DurableDir.
+// ends. It may be in memory: for data that must be durable see DurableDir.
 func Dir(b *testing.B) string {
 	b.Helper()
 	Begin(b)

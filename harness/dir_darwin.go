@@ -15,6 +15,6 @@ func fileSystem(dir string) string {
 	return unix.ByteSliceToString(st.Fstypename[:])
 }
 
-// flush makes the data of f durable. Sync asks the drive to empty its cache
-// here (F_FULLFSYNC), which a plain fsync does not.
+// flush makes the data of f durable. On macOS, Sync also flushes the drive's cache (F_FULLFSYNC), unlike a plain
+// fsync.
 func flush(f *os.File) error { return f.Sync() }

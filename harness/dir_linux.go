@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// magics are the file systems worth a name, by the number statfs gives them.
-var magics = map[uint32]string{
+// fileSystemNames maps the magic numbers of statfs to the names of common file systems.
+var fileSystemNames = map[uint32]string{
 	unix.TMPFS_MAGIC:           "tmpfs",
 	unix.RAMFS_MAGIC:           "ramfs",
 	unix.EXT4_SUPER_MAGIC:      "ext4",
@@ -27,11 +27,11 @@ func fileSystem(dir string) string {
 		return "unknown"
 	}
 	magic := uint32(st.Type)
-	if name, ok := magics[magic]; ok {
+	if name, ok := fileSystemNames[magic]; ok {
 		return name
 	}
 	return fmt.Sprintf("0x%x", magic)
 }
 
-// flush makes the data of f durable, without its times.
+// flush makes the data of f durable, but not its timestamps (fdatasync).
 func flush(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }

@@ -10,9 +10,9 @@ import (
 
 // A diskUse is the size of a benchmark's data directories at one moment. Unknown values are NaN.
 type diskUse struct {
-	bytes   float64
-	entries float64 // files and directories
-	cut     bool    // there were too many entries to look at each
+	bytes     float64
+	entries   float64 // files and directories
+	truncated bool    // there were too many entries to stat them all
 }
 
 // The size of a file takes a system call, its name does not. Beyond the first bound, entries
@@ -25,12 +25,12 @@ const (
 // readDiskUse measures the data directories of the benchmark. Only the long-running mode does so.
 func (w *watcher) readDiskUse() diskUse {
 	u := diskUse{bytes: unknown, entries: unknown}
-	if !w.ledger.drift {
+	if !w.artifacts.drift {
 		return u
 	}
-	w.ledger.mu.Lock()
-	dirs := w.ledger.dirs[w.b]
-	w.ledger.mu.Unlock()
+	w.artifacts.mu.Lock()
+	dirs := w.artifacts.dirs[w.b]
+	w.artifacts.mu.Unlock()
 	if len(dirs) == 0 {
 		return u
 	}
@@ -51,8 +51,8 @@ func (w *watcher) readDiskUse() diskUse {
 			return nil
 		})
 	}
-	u.cut = entries > maxDiskSizes
-	if !u.cut {
+	u.truncated = entries > maxDiskSizes
+	if !u.truncated {
 		u.bytes = float64(sum)
 	}
 	if entries <= maxDiskEntries {
@@ -65,7 +65,7 @@ func (w *watcher) readDiskUse() diskUse {
 // Otherwise a leak could go unnoticed.
 func (w *watcher) unknownSizeFinding() []artifact.Finding {
 	for _, r := range w.rows {
-		if r.disk.cut {
+		if r.disk.truncated {
 			return []artifact.Finding{{Reason: "disk", Text: fmt.Sprintf(
 				"the data directories hold more than %d files and directories after %.4g s: their size is unknown, and beyond %d their number",
 				maxDiskSizes, r.at.Seconds(), maxDiskEntries)}}

@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
-// hasDataFlush is false: flush is F_FULLFSYNC here, which is what Sync does too.
+// hasDataFlush is false: both flush and Sync are F_FULLFSYNC on macOS.
 const hasDataFlush = false
 
 func describeMachine(e *artifact.Environment) {

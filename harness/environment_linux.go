@@ -2,7 +2,7 @@ package harness
 
 import "github.com/phantomdb/phantomdb/harness/artifact"
 
-// hasDataFlush says that flush leaves a file's times alone.
+// hasDataFlush is true: flush is fdatasync, which differs from Sync.
 const hasDataFlush = true
 
 func describeMachine(e *artifact.Environment) { describeLinux(e, "/") }

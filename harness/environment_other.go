@@ -6,5 +6,5 @@ import "github.com/phantomdb/phantomdb/harness/artifact"
 
 const hasDataFlush = false
 
-// describeMachine tells nothing on platforms that are not supported yet.
+// describeMachine does nothing on unsupported platforms.
 func describeMachine(*artifact.Environment) {}

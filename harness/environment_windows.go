@@ -12,7 +12,7 @@ import (
 // hasDataFlush is false: there is one way to flush a file here.
 const hasDataFlush = false
 
-// describeMachine tells processor and version; memory and load stay absent.
+// describeMachine sets the processor and the system's version. Memory and load stay absent.
 func describeMachine(e *artifact.Environment) {
 	e.CPU = os.Getenv("PROCESSOR_IDENTIFIER")
 	v := windows.RtlGetVersion()

@@ -30,12 +30,12 @@ type artifactWriter struct {
 	environment artifact.Environment
 	pkg         string
 
-	mu     sync.Mutex
-	order  int                     // samples so far
-	index  map[string]int          // of them by name
-	open   map[*testing.B]*watcher // benchmarks between their measured part and their end
-	dirs   map[*testing.B][]string // their data directories
-	broken int                     // records that could not be written
+	mu          sync.Mutex
+	order       int                     // samples so far
+	index       map[string]int          // of them by name
+	open        map[*testing.B]*watcher // benchmarks between their measured part and their end
+	dirs        map[*testing.B][]string // their data directories
+	writeErrors int                     // records that could not be written
 }
 
 // newArtifactWriter returns a writer for the artifacts that the run asks for, nil if there are none.
@@ -96,16 +96,16 @@ func (l *artifactWriter) close() (broken bool) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.broken > 0
+	return l.writeErrors > 0
 }
 
 // reportLoss queues a remark that artifacts of b could not be written. The measurement remains valid, but the
 // process ends with a non-zero status.
 func (l *artifactWriter) reportLoss(b *testing.B, err error) {
 	l.mu.Lock()
-	l.broken++
+	l.writeErrors++
 	l.mu.Unlock()
-	tail.remark(fmt.Sprintf("# harness: artifacts of %s: %v", b.Name(), err))
+	pendingOutput.remark(fmt.Sprintf("# harness: artifacts of %s: %v", b.Name(), err))
 }
 
 // watchDir adds a data directory of b to those whose size is measured, until b ends.

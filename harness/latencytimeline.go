@@ -6,13 +6,12 @@ import (
 )
 
 const (
-	// maxSlices bounds a timeline; it joins them in pairs when it needs more, so
-	// that of any run that is not very short 20 to 40 are left.
+	// maxSlices bounds a timeline. Slices are merged in pairs beyond it, so all but very short runs have 20 to 40.
 	maxSlices = 40
 	// firstShift makes the first slices 65 us long, by powers of two.
 	firstShift = 16
-	// fewestSlices with arrivals are needed for a verdict.
-	fewestSlices = 10
+	// minSlices is the number of slices with arrivals that a verdict needs.
+	minSlices = 10
 
 	// minDeviations is the minimum rise in standard deviations of the sum of random steps between slices. A queue that is
 	// barely not overloaded reaches it once in some thousand passes.
@@ -33,10 +32,10 @@ const (
 type latencyTimeline struct {
 	begin  time.Duration // on the pool's clock
 	shift  uint          // a slice is 1<<shift nanoseconds long
-	slices [maxSlices]slice
+	slices [maxSlices]timeSlice
 }
 
-type slice struct {
+type timeSlice struct {
 	n   int64   // operations due in it
 	sum float64 // of their latencies, in ns
 }
@@ -61,7 +60,7 @@ func (c *latencyTimeline) add(due, took time.Duration) {
 func (c *latencyTimeline) mergeSlices() {
 	for i := range maxSlices / 2 {
 		a, b := c.slices[2*i], c.slices[2*i+1]
-		c.slices[i] = slice{a.n + b.n, a.sum + b.sum}
+		c.slices[i] = timeSlice{a.n + b.n, a.sum + b.sum}
 	}
 	clear(c.slices[maxSlices/2:])
 	c.shift++
@@ -85,8 +84,8 @@ func (c *latencyTimeline) merge(other *latencyTimeline) {
 type latencyTrend struct {
 	first, last float64 // mean latency of the first and of the last slice, in ns
 	mean        float64 // of all
-	sure        float64 // the rise in standard deviations; 0: unknown
-	faster      bool    // more was offered in the second half than in the first
+	zScore      float64 // the rise in standard deviations; 0: unknown
+	isRamp      bool    // more was offered in the second half than in the first
 }
 
 // trend returns the trend of the mean latency over the slices.
@@ -97,10 +96,10 @@ type latencyTrend struct {
 // standard deviation as well, so it does not count as a trend.
 func (c *latencyTimeline) trend() latencyTrend {
 	list := c.slicesWithArrivals()
-	if len(list) < fewestSlices {
+	if len(list) < minSlices {
 		return latencyTrend{}
 	}
-	var all slice
+	var all timeSlice
 	halves := [2]int64{}
 	for i, s := range list {
 		all.n += s.n
@@ -111,7 +110,7 @@ func (c *latencyTimeline) trend() latencyTrend {
 	}
 	g := latencyTrend{first: list[0].mean(), last: list[len(list)-1].mean(), mean: all.mean()}
 	// Poisson arrivals differ by their root; a twentieth is not a ramp.
-	g.faster = float64(halves[1]-halves[0]) > 3*math.Sqrt(float64(all.n))+float64(all.n)/20
+	g.isRamp = float64(halves[1]-halves[0]) > 3*math.Sqrt(float64(all.n))+float64(all.n)/20
 	steps := float64(len(list) - 1)
 	drift := (g.last - g.first) / steps
 	var squares float64
@@ -120,15 +119,15 @@ func (c *latencyTimeline) trend() latencyTrend {
 		squares += d * d
 	}
 	if g.last > g.first {
-		g.sure = drift * math.Sqrt(steps) / max(math.Sqrt(squares/(steps-1)), 1e-3)
+		g.zScore = drift * math.Sqrt(steps) / max(math.Sqrt(squares/(steps-1)), 1e-3)
 	}
 	return g
 }
 
 // slicesWithArrivals returns the slices that have arrivals. If the last one has less than half of the mean
 // number, it is merged with its neighbour, as its mean would be noisier.
-func (c *latencyTimeline) slicesWithArrivals() []slice {
-	var list []slice
+func (c *latencyTimeline) slicesWithArrivals() []timeSlice {
+	var list []timeSlice
 	var n int64
 	for _, s := range c.slices {
 		if s.n > 0 {
@@ -144,7 +143,7 @@ func (c *latencyTimeline) slicesWithArrivals() []slice {
 	return list
 }
 
-func (s slice) mean() float64 { return s.sum / float64(s.n) }
+func (s timeSlice) mean() float64 { return s.sum / float64(s.n) }
 
 // fallsBehind reports whether operations fell further and further behind their schedule, given the maximum
 // number of concurrent ones. The rise must be significant, a large part of the mean latency, and more than the
@@ -152,9 +151,9 @@ func (s slice) mean() float64 { return s.sum / float64(s.n) }
 // false if the arrival rate itself rises, as latencies then rise with it.
 func (g latencyTrend) fallsBehind(offered, clients int, window time.Duration) bool {
 	rise := g.last - g.first
-	if g.faster || g.sure < minDeviations || rise < minLatencyShare*g.mean {
+	if g.isRamp || g.zScore < minDeviations || rise < minLatencyShare*g.mean {
 		return false
 	}
-	apart := float64(window) / float64(max(offered, 1)) // arrivals
-	return rise >= min(minWindowShare*float64(window), float64(clients)*apart)
+	interarrival := float64(window) / float64(max(offered, 1)) // arrivals
+	return rise >= min(minWindowShare*float64(window), float64(clients)*interarrival)
 }

@@ -16,7 +16,7 @@ import (
 // One client whose operations take a millisecond, so that a thousand a second
 // are all that it can do. In virtual time the answers are exact.
 func TestOverloadIsSeenByItsGrowth(t *testing.T) {
-	defer tail.drain()
+	defer pendingOutput.drain()
 	run := func(benchtime string, clients int, s load.Schedule, seed uint64, op Op) (r Result) {
 		inBubble(t, benchtime, func(b *testing.B) {
 			r = Run(b, Spec{Clients: clients, Schedule: s, Seed: seed, Warmup: -1}, op)
@@ -66,7 +66,7 @@ func oneAtATime(d time.Duration) Op {
 // What is not overload: operations that take a good part of the run, a rate that
 // rises, a stall near the end, and a system that becomes slower.
 func TestSlowIsNotBehind(t *testing.T) {
-	defer tail.drain()
+	defer pendingOutput.drain()
 	var begin time.Time
 	since := func() time.Duration { return time.Since(begin) }
 	for name, c := range map[string]struct {
@@ -170,7 +170,7 @@ func TestTimelineFolds(t *testing.T) {
 		back.reset(time.Second)
 		back.merge(&whole)
 		require.Equal(t, whole, back, "the other way round")
-		var all slice
+		var all timeSlice
 		for i, s := range whole.slices {
 			all.n, all.sum = all.n+s.n, all.sum+s.sum
 			if s.n > 0 {
@@ -191,13 +191,13 @@ func TestWhatIsBehind(t *testing.T) {
 	// Ten seconds at 1000/s with 100 clients. The queue is 100 ms long; a share of the window
 	// is 20 ms.
 	is := func(clients int, g latencyTrend) bool { return g.fallsBehind(10_000, clients, 10*time.Second) }
-	sound := latencyTrend{first: 5e6, last: 26e6, mean: 20e6, sure: 4}
+	sound := latencyTrend{first: 5e6, last: 26e6, mean: 20e6, zScore: 4}
 	require.True(t, is(100, sound))
 	g := sound
-	g.faster = true
+	g.isRamp = true
 	require.False(t, is(100, g), "at a rate that rises")
 	g = sound
-	g.sure = 3.4
+	g.zScore = 3.4
 	require.False(t, is(100, g), "by chance")
 	g = sound
 	g.mean = 43e6
@@ -229,7 +229,7 @@ func TestGrowthWithoutArrivals(t *testing.T) {
 	var l latencyTimeline
 	l.reset(0)
 	require.Equal(t, latencyTrend{}, l.trend())
-	for i := range fewestSlices - 1 {
+	for i := range minSlices - 1 {
 		l.add(time.Duration(i)*time.Second, time.Duration(i)*time.Second)
 	}
 	require.Equal(t, latencyTrend{}, l.trend(), "too few slices")
@@ -239,6 +239,6 @@ func TestGrowthWithoutArrivals(t *testing.T) {
 		l.add(time.Duration(i)*time.Second, 0)
 	}
 	g := l.trend()
-	require.False(t, math.IsNaN(g.sure))
+	require.False(t, math.IsNaN(g.zScore))
 	require.False(t, g.fallsBehind(100, 1, 100*time.Second), fmt.Sprintf("%+v", g))
 }

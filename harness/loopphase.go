@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// maxAhead bounds the operations that a phase has asked for and that have not begun.
+// maxAhead bounds the operations that a phase has requested from b.Loop and not yet begun.
 const maxAhead = 8
 
 // A loopPhase is a part of a closed loop whose operations the workers share. Each worker takes its next
@@ -20,8 +20,8 @@ type loopPhase struct {
 	clients      int         // workers that take part
 	next         func() bool // requests one more operation; false: there is none. Called under mu
 	minPerClient int         // operations that each client performs without a call of next
-	// batch returns how many operations a client may take at once, by how many
-	// were given out and done so far. Without it: one.
+	// batch returns how many operations a client may take at once, given the numbers issued and completed so far. If
+	// it is nil, one.
 	batch func(given, done int, elapsed time.Duration) int
 	begin time.Duration // when elapsed counts from, on the pool's clock
 
@@ -56,7 +56,7 @@ func (c *clientPool) runPhase(s *loopPhase) {
 	s.prefetch = int64(min(max(s.clients/8, 1), maxAhead))
 	s.issued.Add(int64(s.minPerClient * s.clients))
 	if c.permits == nil {
-		s.runWorker(c.members[0])
+		s.runWorker(c.workers[0])
 		return
 	}
 	s.unstarted.Add(s.clients)

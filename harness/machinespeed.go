@@ -10,7 +10,7 @@ import (
 const (
 	// referenceRounds is odd, so that the median is a sample.
 	referenceRounds = 15
-	// referenceSteps make a round of a millisecond or two.
+	// referenceSteps is the length of the reference computation, which takes a millisecond or two.
 	referenceSteps = 1 << 18
 	// referenceWords fill 256 KiB: more than the first cache of a processor holds,
 	// less than the second.

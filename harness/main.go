@@ -43,15 +43,15 @@ func run(m *testing.M, ignore []goleak.Option) int {
 	}
 	register(flag.CommandLine, p)
 	flag.Parse()
-	if p.refused != nil {
-		fmt.Fprintln(os.Stderr, "#", p.refused)
+	if p.flagErr != nil {
+		fmt.Fprintln(os.Stderr, "#", p.flagErr)
 		return 2
 	}
 	if flag.NArg() > 0 {
 		rejectArguments(os.Stderr, flag.Args())
 		return 2
 	}
-	chosen.Store(p)
+	currentParams.Store(p)
 
 	list := []benchmarkGroup{{}}
 	if pattern := flagText("test.bench"); pattern != "" {
@@ -68,7 +68,7 @@ func run(m *testing.M, ignore []goleak.Option) int {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "#", err)
 	}
-	guard.Store(nil)
+	processWatchdog.Store(nil)
 	if broken := evidence.Swap(nil).close(); broken && code == 0 {
 		code = 1
 	}
@@ -127,7 +127,7 @@ func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 	fmt.Fprintf(os.Stderr, "# phantom: %v\n", p)
 	printGroupLengths(os.Stderr, list)
 	if p.watchdog > 0 {
-		guard.Store(newWatchdog(p.watchdog))
+		processWatchdog.Store(newWatchdog(p.watchdog))
 	}
 	return list, printConfiguration(os.Stdout, p)
 }

@@ -61,7 +61,7 @@ func labelOf(m *dto.Metric, name string) string {
 }
 
 // Metrics are there while the run goes on, and grow.
-func TestMetricsWhileARunGoesOn(t *testing.T) {
+func TestMetricsDuringARun(t *testing.T) {
 	l := keeping(t, &artifactWriter{pkg: "example.org/x"})
 	live, err := serveMetrics("127.0.0.1:0", l)
 	require.NoError(t, err)

@@ -65,8 +65,8 @@ func (m *worker) resetKinds() {
 func (c *clientPool) kindResults() []KindResult {
 	var list []KindResult
 	for i, pool := range c.kinds {
-		k := KindResult{Name: c.members[0].mix.Kind(i).Name, Latency: pool.Histogram()}
-		for _, m := range c.members {
+		k := KindResult{Name: c.workers[0].mix.Kind(i).Name, Latency: pool.Histogram()}
+		for _, m := range c.workers {
 			k.Ops += int(m.kinds[i].ops)
 			k.Errors += m.kinds[i].errors
 		}

@@ -23,7 +23,7 @@ func readsAndWrites(t testing.TB) load.Mix {
 	return m
 }
 
-func TestMixTellsKindsApart(t *testing.T) {
+func TestMixSeparatesKinds(t *testing.T) {
 	for _, s := range []Spec{{Clients: 1}, {Clients: 8}, {Clients: 8, Schedule: load.Constant(1000)}} {
 		s.Mix = readsAndWrites(t)
 		var mu sync.Mutex
@@ -43,7 +43,7 @@ func TestMixTellsKindsApart(t *testing.T) {
 				return nil
 			})
 		})
-		tail.drain()
+		pendingOutput.drain()
 		require.Empty(t, r.Invalid)
 		require.Len(t, r.Kinds, 2)
 		read, write := r.Kinds[0], r.Kinds[1]
@@ -77,7 +77,7 @@ func TestKindsFollowTheSeed(t *testing.T) {
 				return nil
 			})
 		})
-		tail.drain()
+		pendingOutput.drain()
 		return s.String()
 	}
 	a := kinds(4, false)

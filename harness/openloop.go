@@ -82,7 +82,7 @@ func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, l
 	r := openPass{begin: c.clock.Now()}
 	w := pace.New(c.clock, reportAnyProgress)
 	reported := r.begin
-	for _, m := range c.members {
+	for _, m := range c.workers {
 		m.open.timeline.reset(r.begin)
 	}
 	free := r.begin // since when the generator has not been waiting for clients

@@ -167,7 +167,7 @@ func (d dawdler) Starts(length time.Duration, seed uint64) load.Starts {
 }
 
 func TestLateGeneratorIsInvalid(t *testing.T) {
-	defer tail.drain()
+	defer pendingOutput.drain()
 	var r Result
 	var ops atomic.Int64
 	res := inBubble(t, "200x", func(b *testing.B) {
@@ -177,7 +177,7 @@ func TestLateGeneratorIsInvalid(t *testing.T) {
 	require.Contains(t, r.Invalid, "the generator was late by")
 	require.EqualValues(t, 400, ops.Load(), "measured once more")
 	require.Equal(t, map[string]float64{"ns/op": 0, "invalid": 1}, res.Extra, "no figure that could be compared")
-	_, remarks := tail.drain()
+	_, remarks := pendingOutput.drain()
 	require.Len(t, remarks, 1)
 	require.Contains(t, remarks[0], ": invalid twice: the generator was late by")
 
@@ -218,7 +218,7 @@ func (s lateOnce) Starts(length time.Duration, seed uint64) load.Starts {
 }
 
 func TestOverloadIsInvalidUnlessWanted(t *testing.T) {
-	defer tail.drain()
+	defer pendingOutput.drain()
 	over := Spec{Clients: 2, Schedule: load.Constant(1000), Warmup: -1} // the server does 200/s
 	// The last is longer than the buffer could tell.
 	for _, benchtime := range []string{"500x", "1s", "20000x"} {
@@ -241,7 +241,7 @@ func TestOverloadIsInvalidUnlessWanted(t *testing.T) {
 
 // A run of a length must end though its backlog would last for hours.
 func TestOverloadEndsInTime(t *testing.T) {
-	defer tail.drain()
+	defer pendingOutput.drain()
 	var r Result
 	inBubble(t, "1s", func(b *testing.B) {
 		r = Run(b, Spec{Schedule: load.Constant(100_000), Overload: true, Warmup: -1}, lasting(10*time.Millisecond))
@@ -271,7 +271,7 @@ func TestContradictions(t *testing.T) {
 			k.finalLag = 101 * time.Millisecond
 		},
 		"saturated: the mean latency rose from 1ms to 81ms over the run, at 1000/s": func(k *passStats) {
-			k.trend = latencyTrend{first: 1e6, last: 81e6, mean: 41e6, sure: 30}
+			k.trend = latencyTrend{first: 1e6, last: 81e6, mean: 41e6, zScore: 30}
 		},
 		"1000 operations were done, and the latencies of 999 recorded": func(k *passStats) { k.recordedOps-- },
 		"latencies add up to 21s, and 20 clients had 20s": func(k *passStats) {
@@ -359,5 +359,5 @@ func TestOpenLoopOnARealClock(t *testing.T) {
 		require.InEpsilon(t, 2000, res.Extra["offered-ops/s"], 1e-6)
 		require.Contains(t, res.Extra, "lag-avg-ns")
 	}
-	tail.drain()
+	pendingOutput.drain()
 }

@@ -28,8 +28,8 @@ var ranges = map[string]struct {
 	"queries":      {1, 1_000_000_000, "operations of a case of BenchmarkQueries", false},
 }
 
-// vocabularies lists the words that an axis of words knows.
-var vocabularies = map[string]struct {
+// axisWords lists the valid values of each axis that is not numeric.
+var axisWords = map[string]struct {
 	words []string
 	usage string
 }{
@@ -138,7 +138,7 @@ func parseNumber(key, s string) (int, error) {
 }
 
 func wordParameter(key string) parameter {
-	v := vocabularies[key]
+	v := axisWords[key]
 	want := strings.Join(v.words[:len(v.words)-1], ", ") + " or " + v.words[len(v.words)-1]
 	return parameter{key, v.usage + " (" + want + "); pins the axis", false, func(p *params, s string) error {
 		if !slices.Contains(v.words, s) {
@@ -182,7 +182,7 @@ func (p *params) setDuration(s string) error {
 	if err != nil || d < time.Millisecond || d > maxDuration {
 		return fmt.Errorf("want a duration from 1ms to %v, such as 60s", maxDuration)
 	}
-	p.span = d
+	p.seriesLength = d
 	return nil
 }
 

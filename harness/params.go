@@ -15,39 +15,39 @@ import (
 
 // A params has the parameters of a run. It does not change after Main has read it.
 type params struct {
-	mode       Mode
-	full       bool
-	dir        string // "" selects the benchmark's temporary directory
-	diskUnsafe bool
-	strict     bool
-	list       bool
-	seed       uint64
-	watchdog   time.Duration // 0 disables it
-	metrics    string        // address of live metrics; "" disables them
-	profiles   []string      // of each benchmark
-	numbers    map[string]int
-	words      map[string]string
-	targets    []*url.URL      // nil: benchmarks start the measured system
-	span       time.Duration   // of a case that draws a series
-	given      map[string]bool // the parameters that the user set
-	refused    error           // why the value of a flag was, if package flag would show a password with it
+	mode         Mode
+	full         bool
+	dir          string // "" selects the benchmark's temporary directory
+	diskUnsafe   bool
+	strict       bool
+	list         bool
+	seed         uint64
+	watchdog     time.Duration // 0 disables it
+	metrics      string        // address of live metrics; "" disables them
+	profiles     []string      // of each benchmark
+	numbers      map[string]int
+	words        map[string]string
+	targets      []*url.URL      // nil: benchmarks start the measured system
+	seriesLength time.Duration   // of a case that draws a series
+	given        map[string]bool // the parameters that the user set
+	flagErr      error           // error of a flag whose value package flag must not print, because it has a password
 }
 
-// chosen is set by Main. Packages without it see the environment alone.
-var chosen atomic.Pointer[params]
+// currentParams is set by Main. Packages without it see the environment alone.
+var currentParams atomic.Pointer[params]
 
 // settings returns the parameters. If Main has not run it reads them from the environment, and panics if they
 // are invalid, as it has no caller to return an error to.
 func settings() *params {
-	if p := chosen.Load(); p != nil {
+	if p := currentParams.Load(); p != nil {
 		return p
 	}
 	p, err := fromEnvironment(os.LookupEnv)
 	if err != nil {
 		panic(err)
 	}
-	chosen.CompareAndSwap(nil, p)
-	return chosen.Load()
+	currentParams.CompareAndSwap(nil, p)
+	return currentParams.Load()
 }
 
 // CurrentMode returns the mode of this run.
@@ -61,8 +61,8 @@ func Quick() bool { return settings().mode == ModeQuick && !settings().full }
 // rather than a centre case and variations of one axis (PHANTOM_MATRIX=full).
 func Full() bool { return settings().full }
 
-// Points returns the points of an axis, or of a product of axes, that a benchmark
-// should take: few, which tell most, or with the full matrix all of them.
+// Points returns the points of an axis, or of a product of axes, that a benchmark should measure: the few most
+// informative ones, or all with the full matrix.
 func Points[T any](few, all []T) []T {
 	if Full() {
 		return all
@@ -110,7 +110,7 @@ func (p *params) targetsWithoutPasswords() string {
 		}
 		list = append(list, bare.String())
 	}
-	return none(strings.Join(list, ","))
+	return orNone(strings.Join(list, ","))
 }
 
 // Axis returns the values a benchmark should take along an axis: those given,
@@ -129,7 +129,7 @@ func Axis[T int | string](key string, values ...T) []T {
 			return []T{any(*pinned).(T)}
 		}
 	case *string:
-		if _, ok := vocabularies[key]; ok {
+		if _, ok := axisWords[key]; ok {
 			*pinned = p.words[key]
 			return []T{any(*pinned).(T)}
 		}
@@ -163,7 +163,7 @@ func (p *params) queries() int      { return p.number("queries") }
 
 func (p *params) duration() time.Duration {
 	if p.given["duration"] {
-		return p.span
+		return p.seriesLength
 	}
 	return p.preset().duration
 }
@@ -204,7 +204,7 @@ func register(fs *flag.FlagSet, p *params) {
 		set := func(text string) error {
 			err := k.apply(p, text)
 			if err != nil && k.isSecret() {
-				p.refused = fmt.Errorf("harness: -%s: %w", name, err)
+				p.flagErr = fmt.Errorf("harness: -%s: %w", name, err)
 				return nil
 			}
 			return err
@@ -236,7 +236,7 @@ func (p *params) table() []Setting {
 		"mode": string(p.mode), "matrix": "quick", "seed": strconv.FormatUint(p.seed, 10),
 		"duration": p.duration().String(), "watchdog": p.watchdog.String(), "dir": p.dataDir(),
 		"disk-unsafe": strconv.FormatBool(p.diskUnsafe), "strict": strconv.FormatBool(p.strict),
-		"list": strconv.FormatBool(p.list), "metrics": none(p.metrics), "profile": none(strings.Join(p.profiles, ",")),
+		"list": strconv.FormatBool(p.list), "metrics": orNone(p.metrics), "profile": orNone(strings.Join(p.profiles, ",")),
 		"target": p.targetsWithoutPasswords(),
 	}
 	if p.full {
@@ -262,8 +262,8 @@ func (p *params) table() []Setting {
 	return table
 }
 
-// none returns "none" for an empty setting.
-func none(s string) string {
+// orNone returns "none" for an empty setting.
+func orNone(s string) string {
 	if s == "" {
 		return "none"
 	}

@@ -39,7 +39,7 @@ func TestParametersFromEnvironment(t *testing.T) {
 	require.NoError(t, err)
 	want := &params{
 		mode: ModeStandard, full: true, dir: dir, diskUnsafe: true, strict: true, seed: 42,
-		watchdog: 3 * time.Minute, span: 90 * time.Second,
+		watchdog: 3 * time.Minute, seriesLength: 90 * time.Second,
 		numbers: map[string]int{"nodes": 5, "clients": 8, "groups": 3, "transactions": 7, "queries": 9, "data": 2 << 20},
 		words:   map[string]string{"disk": "shared", "net": "tcp"},
 		given:   map[string]bool{},
@@ -157,8 +157,8 @@ func with(t testing.TB, change func(*params)) {
 	p := *old
 	p.numbers, p.words, p.given = map[string]int{}, map[string]string{}, map[string]bool{}
 	change(&p)
-	chosen.Store(&p)
-	t.Cleanup(func() { chosen.Store(old) })
+	currentParams.Store(&p)
+	t.Cleanup(func() { currentParams.Store(old) })
 }
 
 func TestPinnedAxisHasOneValue(t *testing.T) {

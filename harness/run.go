@@ -95,13 +95,13 @@ func (s *Spec) validate() error {
 type Result struct {
 	Ops     int           // measured operations, failed ones included
 	Errors  int64         // failed ones among them
-	Elapsed time.Duration // wall time until the last operation came back
+	Elapsed time.Duration // wall time until the last operation returned
 	Latency *measure.Histogram
 	Kinds   []KindResult // in the order of Spec.Mix
 	// Lag is how late the harness itself was with the operations of an open
 	// loop; nil in a closed one.
 	Lag *measure.Histogram
-	// Invalid says why the figures must not be used, and is empty if they may.
+	// Invalid is the reason why the results must not be used, empty if they are valid.
 	Invalid string
 }
 
@@ -159,7 +159,7 @@ func (r Result) report(b *testing.B, t *trial) {
 		if enoughFor99(r.Lag.Count()) {
 			b.ReportMetric(float64(r.Lag.Quantile(0.99)), "lag-p99-ns")
 		}
-		m.to.hasCPU = false // it includes that of the generator: see waiter
+		m.to.hasCPU = false // it would include the load generator: see waiter
 	}
 	reportCosts(b, r.Ops, m.from, m.to)
 	m.reportAllocations(b, r.Ops)

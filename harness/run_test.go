@@ -95,7 +95,7 @@ func TestSlowOperationEndsInTime(t *testing.T) {
 // A millisecond an operation: permits must not grow before the first of them
 // have come back, or b.Loop takes what was handed out for what was done. It asked
 // for a million operations.
-func TestPermitsGrowByWhatIsDone(t *testing.T) {
+func TestPermitsGrowWithCompletedOperations(t *testing.T) {
 	const clients = 64
 	r := runs{perClient: make([]atomic.Int64, clients), work: func() { time.Sleep(time.Millisecond) }}
 	res, failed := bench(t, "200ms", func(b *testing.B) { Run(b, Spec{Clients: clients, Warmup: -1}, r.op) })
@@ -368,7 +368,7 @@ func TestSecondPassGoesOutInBatches(t *testing.T) {
 		var pool *clientPool
 		pool = newClientPool(t.Context(), s, func(c *Client) error {
 			ops.Add(1)
-			for m := int64(pool.members[c.ID].share.lastBatch); ; {
+			for m := int64(pool.workers[c.ID].share.lastBatch); ; {
 				if old := most.Load(); m <= old || most.CompareAndSwap(old, m) {
 					return nil
 				}
@@ -386,7 +386,7 @@ func TestSecondPassGoesOutInBatches(t *testing.T) {
 		s.Start = func() { passes++ }
 		tr := &trial{b: b, spec: &s, count: 5000}
 		tr.clients = newClientPool(b.Context(), s, func(c *Client) error {
-			m := tr.clients.members[c.ID]
+			m := tr.clients.workers[c.ID]
 			if passes == 1 {
 				m.failed = 1e18
 				return nil
@@ -428,7 +428,7 @@ func TestRunAllocatesNothingPerOperation(t *testing.T) {
 		if res.Extra["invalid"] == 0 {
 			require.Less(t, res.Extra["allocs/op"], 0.005, "%d clients in an open loop", clients)
 		}
-		tail.drain()
+		pendingOutput.drain()
 	}
 }
 
@@ -456,7 +456,7 @@ func TestLoopEndsThoughOperationsBecomeSlow(t *testing.T) {
 	}
 }
 
-func TestFailedOperationsAreToldByKind(t *testing.T) {
+func TestFailedOperationsAreCountedByKind(t *testing.T) {
 	_, stderr, status := child(t, "failing", nil, append(benchArgs, "-test.benchtime=100x")...)
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, "# errors BenchmarkChild/failing=1: 25 of 100 operations failed: 25 x the row is gone\n")

@@ -23,7 +23,7 @@ var unknown = math.NaN()
 func (w *watcher) finish() {
 	defer func() {
 		if err := w.meters.Close(); err != nil {
-			w.ledger.reportLoss(w.b, err)
+			w.artifacts.reportLoss(w.b, err)
 		}
 	}()
 	switch {
@@ -37,13 +37,13 @@ func (w *watcher) finish() {
 		writeMissing(w.b, "invalid twice: "+w.invalid)
 	}
 	series := w.series()
-	if w.ledger.drift {
+	if w.artifacts.drift {
 		w.findings = append(append(w.findings, drift.Find(&series)...), w.unknownSizeFinding()...)
 		for _, f := range w.findings {
 			remark(w.b, f)
 		}
 	}
-	if !w.ledger.artifacts {
+	if !w.artifacts.artifacts {
 		return
 	}
 	dir := w.b.ArtifactDir()
@@ -54,20 +54,20 @@ func (w *watcher) finish() {
 		artifact.WriteSample(dir, w.sample()),
 	)
 	if err != nil {
-		w.ledger.reportLoss(w.b, err)
+		w.artifacts.reportLoss(w.b, err)
 	}
 }
 
 // sample returns the record of the benchmark line.
 func (w *watcher) sample() artifact.Sample {
 	p := settings()
-	order, index := w.ledger.sampleNumber(w.b.Name())
+	order, index := w.artifacts.sampleNumber(w.b.Name())
 	s := artifact.Sample{
-		Package: w.ledger.pkg, Name: w.b.Name(), Procs: runtime.GOMAXPROCS(0),
-		Process: w.ledger.environment.ID, Order: order, Index: index,
+		Package: w.artifacts.pkg, Name: w.b.Name(), Procs: runtime.GOMAXPROCS(0),
+		Process: w.artifacts.environment.ID, Order: order, Index: index,
 		Iterations: int64(w.b.N), Values: lineOf(w.b), Kinds: w.kinds,
 		Mode: string(p.mode), Parameters: map[string]string{}, Seed: cmp.Or(w.spec.Seed, p.seed),
-		Commit: w.ledger.environment.Commit, Modified: w.ledger.environment.Modified,
+		Commit: w.artifacts.environment.Commit, Modified: w.artifacts.environment.Modified,
 		Start: w.began, Elapsed: int64(w.elapsed), Invalid: w.invalid, Findings: w.findings,
 	}
 	for _, t := range p.table() {
@@ -75,9 +75,9 @@ func (w *watcher) sample() artifact.Sample {
 			s.Parameters[t.Name] = t.Value
 		}
 	}
-	if len(w.ledger.profiles) > 0 {
+	if len(w.artifacts.profiles) > 0 {
 		s.Findings = append(s.Findings, artifact.Finding{Reason: "profile",
-			Text: "measured under profiles (" + strings.Join(w.ledger.profiles, ", ") + "), which cost time"})
+			Text: "measured under profiles (" + strings.Join(w.artifacts.profiles, ", ") + "), which cost time"})
 	}
 	return s
 }
@@ -127,7 +127,7 @@ func (w *watcher) writeLatency(dir string) error {
 
 // remark queues a finding for the end of the output on standard error.
 func remark(b *testing.B, f artifact.Finding) {
-	tail.remark("# " + f.Reason + " " + b.Name() + ": " + f.Text)
+	pendingOutput.remark("# " + f.Reason + " " + b.Name() + ": " + f.Text)
 }
 
 // tellErrors remarks which of b's operations failed.

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 )
 
-// Limits of the checks that tell an invalid measurement from a noisy one.
+// Limits of the checks that distinguish an invalid measurement from a noisy one.
 const (
 	// minCheckedOps is the minimum number of operations for the checks. With fewer, one pause of the machine could
 	// fail them.
@@ -68,7 +68,7 @@ func (t *trial) passStats() passStats {
 		latencySum: latency.Mean() * float64(latency.Count()), mean: latency.Mean(), p99: latency.Quantile(0.99),
 		overload: t.spec.Overload,
 	}
-	for _, m := range t.clients.members {
+	for _, m := range t.clients.workers {
 		k.latencySum += m.failed
 	}
 	if t.spec.Schedule == nil {
@@ -80,7 +80,7 @@ func (t *trial) passStats() passStats {
 	k.inFlightTime, k.lagSum = -t.openPass.arrivalSum, t.openPass.lagSum
 	var all latencyTimeline
 	all.reset(t.openPass.begin)
-	for _, m := range t.clients.members {
+	for _, m := range t.clients.workers {
 		k.inFlightTime += m.open.completionSum
 		all.merge(m.open.timeline)
 	}
@@ -174,5 +174,5 @@ func markInvalid(b *testing.B, m *meter, why string) {
 	b.ReportMetric(0, "ns/op") // which is then not printed
 	b.ReportMetric(1, "invalid")
 	m.watcher.markInvalid(why)
-	tail.remark("# skipped " + b.Name() + ": invalid twice: " + why)
+	pendingOutput.remark("# skipped " + b.Name() + ": invalid twice: " + why)
 }

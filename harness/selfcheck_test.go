@@ -85,7 +85,7 @@ func TestDroppedLatenciesAreSeen(t *testing.T) {
 				time.Sleep(20 * time.Millisecond)
 			}
 			return nil
-		}, func(c *clientPool) { members = c.members })
+		}, func(c *clientPool) { members = c.workers })
 		require.Contains(t, k.contradiction(), " operations were done, and the latencies of ")
 		k.recordedOps = k.ops // as if it had counted them
 		if s.Schedule != nil {
@@ -137,7 +137,7 @@ func TestClientsAccountForTheirTime(t *testing.T) {
 		// The end of the last one, moved.
 		members[c.ID].failed -= 19e6
 		return nil
-	}, func(c *clientPool) { members = c.members })
+	}, func(c *clientPool) { members = c.workers })
 	require.Equal(t, k.ops, k.recordedOps)
 	require.Contains(t, k.contradiction(), "latencies add up to 2s, and 20 clients were in operations for 40s of 40s")
 }
@@ -148,7 +148,7 @@ func TestClientsNoteWhatTheyDoBetween(t *testing.T) {
 		const ms = time.Millisecond
 		c := newClientPool(t.Context(), Spec{Clients: 1, Seed: 1}, lasting(10*ms))
 		defer c.stop()
-		m := c.members[0]
+		m := c.workers[0]
 		for range 2 { // the second begin forgets the first
 			require.Equal(t, c.clock.Now(), c.beginIdleTime())
 			time.Sleep(1 * ms)

@@ -27,7 +27,7 @@ func (w *watcher) series() artifact.Series {
 			Name: c.name, Unit: c.unit, Kind: artifact.Counter, Source: systemSource,
 		}, func(r row) float64 { return float64(c.of(&r.counters)) }))
 	}
-	if w.ledger.drift {
+	if w.artifacts.drift {
 		s.Columns = append(s.Columns, w.column(artifact.Column{
 			Name: "disk-used", Unit: "B", Kind: artifact.Gauge, Source: "files in the data directories",
 		}, func(r row) float64 { return r.disk.bytes }), w.column(artifact.Column{
@@ -162,7 +162,7 @@ func gcShare(m artifact.Meters) []artifact.Meter {
 		End: number(*gc.Delta / used)}}
 }
 
-// systemSource is where counters of the system under measurement come from.
+// systemSource is the source of meters that come from the counters of the system under test.
 const systemSource = "counters of the system"
 
 // activeCounters returns the system's counters that are not zero, with those of each message class.

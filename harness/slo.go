@@ -53,8 +53,8 @@ type confidence struct{ z, t float64 }
 var (
 	// certain is wrong once in a hundred times, on one side.
 	certain = confidence{z: 2.33, t: 2.54}
-	// likely is enough for a search to go on from, since its end is confirmed. Were
-	// it certain, steps too short to be would hold the search far below.
+	// likely suffices for a step of the capacity search, whose result is confirmed at the end. If steps had to be
+	// certain, short ones would keep the search far below the capacity.
 	likely = confidence{z: 1, t: 1}
 )
 

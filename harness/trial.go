@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// A trial is the measured part of a Run. It is repeated once if its figures contradict each other.
+// A trial is the measured part of a Run. It is repeated once if it fails the consistency checks.
 type trial struct {
 	b       *testing.B
 	spec    *Spec
@@ -80,7 +80,7 @@ func (t *trial) start() {
 	t.meter = startMeter(t.b, t.spec, t.clients.tracks(t.spec.Mix)...)
 }
 
-// stop ends a pass and checks its figures.
+// stop ends a pass and checks its results for consistency.
 func (t *trial) stop() {
 	t.meter.stop()
 	t.elapsed = t.meter.elapsed
@@ -95,7 +95,7 @@ func (t *trial) stop() {
 // operations of the first, in permits of the same size.
 func (t *trial) runClosedLoop() {
 	t.start()
-	if len(t.clients.members) == 1 {
+	if len(t.clients.workers) == 1 {
 		t.ops = t.clients.loopInline(t.b, t.count, t.length)
 	} else {
 		t.ops = t.clients.runLoop(t.b, t.count, t.length)

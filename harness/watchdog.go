@@ -11,12 +11,11 @@ import (
 	"time"
 )
 
-// guard is the watchdog of this process; Main sets it, nil means none.
+// processWatchdog is set by Main; nil means none.
 //
-// The -timeout of go test ends with the tests: a benchmark that hangs would
-// hang for ever. The watchdog measures silence rather than length, so that it
-// fits a case of 200 ms and one of an hour.
-var guard atomic.Pointer[watchdog]
+// The -timeout of go test ends with the tests, so a benchmark could hang forever. The watchdog limits the time
+// without progress rather than the total time, so that it fits a case of 200 ms and one of an hour.
+var processWatchdog atomic.Pointer[watchdog]
 
 // A watchdog ends the process if no benchmark makes progress for a time limit.
 type watchdog struct {
@@ -32,7 +31,7 @@ type watchdog struct {
 // with b. It is safe for concurrent use. Until the next call the limit also includes the length of a case,
 // because a plain loop of b.Loop reports no progress before its end.
 func reportProgress(b *testing.B) {
-	w := guard.Load()
+	w := processWatchdog.Load()
 	if w == nil {
 		return
 	}
@@ -43,7 +42,7 @@ func reportProgress(b *testing.B) {
 
 // reportAnyProgress tells the watchdog that operations complete.
 func reportAnyProgress() {
-	if w := guard.Load(); w != nil {
+	if w := processWatchdog.Load(); w != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.armed > 0 {

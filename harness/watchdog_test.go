@@ -13,8 +13,8 @@ func TestWatchdogMeasuresSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fired := 0
 		w := &watchdog{limit: time.Minute, fire: func() { fired++ }}
-		guard.Store(w)
-		defer guard.Store(nil)
+		processWatchdog.Store(w)
+		defer processWatchdog.Store(nil)
 		reportAnyProgress() // no run is watched yet
 
 		w.watchBenchmark(0)
@@ -47,8 +47,8 @@ func TestWatchdogAllowsForTheLength(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fired := 0
 		w := &watchdog{limit: time.Minute, fire: func() { fired++ }}
-		guard.Store(w)
-		defer guard.Store(nil)
+		processWatchdog.Store(w)
+		defer processWatchdog.Store(nil)
 		for range 2 { // the first has no timer yet
 			w.watchBenchmark(time.Hour)
 			time.Sleep(time.Hour + 59*time.Second)
@@ -85,8 +85,8 @@ func TestWatchdogOverMicro(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			fired, n := 0, 0
 			inBubble(t, c.benchtime, func(b *testing.B) {
-				guard.Store(&watchdog{limit: 13 * time.Minute, fire: func() { fired++ }})
-				defer guard.Store(nil)
+				processWatchdog.Store(&watchdog{limit: 13 * time.Minute, fire: func() { fired++ }})
+				defer processWatchdog.Store(nil)
 				Micro(b, func() error {
 					if n++; n == c.hangs {
 						time.Sleep(time.Hour)

@@ -10,8 +10,7 @@ import (
 )
 
 const (
-	// shortestInterval keeps the cost of watching, some 20 us an interval,
-	// out of the figures.
+	// shortestInterval keeps the cost of a reading, about 20 us, negligible.
 	shortestInterval = 100 * time.Millisecond
 	// wantedIntervals is how many a run of known length is cut into.
 	wantedIntervals = 200
@@ -30,11 +29,11 @@ type latencyTrack struct {
 // end.
 type watcher struct {
 	// Fixed at the start.
-	b      *testing.B
-	ledger *artifactWriter
-	spec   *Spec
-	tracks []latencyTrack
-	first  time.Duration // length of an interval at the start
+	b         *testing.B
+	artifacts *artifactWriter
+	spec      *Spec
+	tracks    []latencyTrack
+	first     time.Duration // length of an interval at the start
 	// perLoop says that only the benchmark's goroutine may read the system's counters, because
 	// its operations replace parts of the system.
 	perLoop bool
@@ -90,7 +89,7 @@ func watch(b *testing.B, s *Spec, perLoop bool, tracks ...latencyTrack) *watcher
 	}
 	_, length := benchtime()
 	w := &watcher{
-		b: b, ledger: l, spec: s, tracks: tracks, perLoop: perLoop,
+		b: b, artifacts: l, spec: s, tracks: tracks, perLoop: perLoop,
 		interval: max(shortestInterval, length/wantedIntervals),
 		meters:   measure.OpenMeters(),
 	}
@@ -251,6 +250,6 @@ func (w *watcher) stop() {
 	w.mu.Unlock()
 	w.asking.Wait() // the benchmark may close its system now
 	if err := w.profile.stop(); err != nil {
-		w.ledger.reportLoss(w.b, err)
+		w.artifacts.reportLoss(w.b, err)
 	}
 }

@@ -309,7 +309,7 @@ func TestDiskUse(t *testing.T) {
 	require.Len(t, w.findings, 1)
 	require.Equal(t, "disk", w.findings[0].Reason)
 	require.Contains(t, w.findings[0].Text, "more than 10000 files")
-	tail.drain()
+	pendingOutput.drain()
 
 	w, s = watched(t, &artifactWriter{}, "1x", func(b *testing.B) {
 		dir := Dir(b)

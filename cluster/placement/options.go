@@ -14,7 +14,7 @@ type Options struct {
 	Count float64
 	// Load is the same tolerance for operations, CPU and bytes. Default: 0.1.
 	Load float64
-	// Settle is how far balancing goes on, relative to Count and Load. It is less than 1, so that
+	// Settle is how far balancing continues, relative to Count and Load. It is less than 1, so that
 	// small changes of load do not start it again. Default: 0.5.
 	Settle float64
 	// PerNode bounds the replicas that are copied to a node at once, and those copied from it. Four

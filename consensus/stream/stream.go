@@ -121,7 +121,7 @@ func NewReader(r io.Reader, magic string) (*Reader, error) {
 	}
 	c.crc = crc32.Checksum(head, castagnoli)
 	if start := string(head); start != magic {
-		// A valid chunk tells a later version from a damaged byte.
+		// A valid chunk distinguishes a later version from a damaged byte.
 		if last := MagicBytes - 1; start[:last] == magic[:last] && start[last] > magic[last] && c.readChunk() == nil {
 			return nil, fmt.Errorf("starts with %q, this program reads %q: start the later version that wrote it", start, magic)
 		}

@@ -13,7 +13,7 @@ type Case struct {
 	Row  *results.Row
 	Seed string         // "" if it is unknown
 	Rows []*results.Row // all rows of the same benchmark and machine, including this one
-	// What follows is of one sample, whose measured part lasted Seconds.
+	// The following fields describe one sample, whose measured part lasted Seconds.
 	Seconds  float64
 	Meters   *artifact.Meters
 	Machine  *artifact.Environment

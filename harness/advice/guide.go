@@ -27,8 +27,8 @@ type Step struct {
 	Latency float64 `json:"latency_ns"`
 }
 
-// Guide returns the questions that the cases can answer, with the most telling case for each. Cases that miss
-// an expectation are preferred.
+// Guide returns the questions that the cases can answer, with the most informative case for each. Cases that miss an
+// expectation are preferred.
 func Guide(cases []*Case) (paths []Path) {
 	for _, find := range []func([]*Case) *Path{longestTail, idleProcessors, worstScaling} {
 		if p := find(cases); p != nil {
@@ -38,9 +38,9 @@ func Guide(cases []*Case) (paths []Path) {
 	return paths
 }
 
-// pick returns the case with the largest positive value. It prefers cases that miss an expectation in one of
+// pickCase returns the case with the largest positive value. It prefers cases that miss an expectation in one of
 // the units, then cases with meters.
-func pick(cases []*Case, units []string, value func(*Case) float64) (best *Case) {
+func pickCase(cases []*Case, units []string, value func(*Case) float64) (best *Case) {
 	most, highest := 0.0, 0
 	for _, c := range cases {
 		rank := 0
@@ -65,7 +65,7 @@ func longestTail(cases []*Case) *Path {
 		}
 		return 0
 	}
-	c := pick(cases, []string{"avg-ns", "p50-ns", "p90-ns", "p99-ns", "p99.9-ns", "max-ns"}, tail)
+	c := pickCase(cases, []string{"avg-ns", "p50-ns", "p90-ns", "p99-ns", "p99.9-ns", "max-ns"}, tail)
 	if c == nil {
 		return nil
 	}
@@ -84,7 +84,7 @@ func idleProcessors(cases []*Case) *Path {
 		}
 		return max(1-c.usedProcessors()/float64(c.Row.Procs), 1e-3)
 	}
-	c := pick(cases, []string{"ops/s"}, unused)
+	c := pickCase(cases, []string{"ops/s"}, unused)
 	if c == nil {
 		return nil
 	}
@@ -107,7 +107,7 @@ func worstScaling(cases []*Case) *Path {
 			more := float64(sizeOf(c.Row, key)) / float64(sizeOf(steps[0], key))
 			return more * steps[0].Median("ops/s") / c.median("ops/s")
 		}
-		c := pick(cases, []string{"ops/s"}, lost)
+		c := pickCase(cases, []string{"ops/s"}, lost)
 		if c == nil {
 			continue
 		}

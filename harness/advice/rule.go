@@ -12,7 +12,7 @@ import (
 type Fact struct {
 	Name  string  `json:"name"`
 	Value float64 `json:"value"`
-	Unit  string  `json:"unit"` // that of a benchmark line; "share" is one of 1
+	Unit  string  `json:"unit"` // as in a benchmark line; "share" is a fraction of 1
 }
 
 // A Change is the expected change of a quantity.
@@ -20,7 +20,7 @@ type Change struct {
 	Unit string  `json:"unit"`
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
-	How  string  `json:"how"` // it follows
+	How  string  `json:"how"` // how To was derived
 }
 
 // Factor returns the expected value relative to the present one.
@@ -31,8 +31,8 @@ func (c Change) Factor() float64 { return c.To / c.From }
 type Advice struct {
 	Rule     string `json:"rule"`
 	Evidence []Fact `json:"evidence"`
-	Against  []Fact `json:"against,omitempty"` // what contradicts it
-	// Gain is the most that there is to get where the bottleneck is gone.
+	Against  []Fact `json:"against,omitempty"` // contradicting evidence
+	// Gain is the upper bound of the improvement if the bottleneck is removed.
 	Gain Change `json:"gain"`
 	// Test is the expected result of WhatIf if the premise is true.
 	Test   Change          `json:"test"`
@@ -45,9 +45,9 @@ type Advice struct {
 type Rule struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
-	Premise string `json:"premise"` // why the evidence means what the title says
+	Premise string `json:"premise"` // why the evidence indicates this bottleneck
 	Remedy  string `json:"remedy"`
-	// judge returns nil unless the evidence is there. It leaves Rule and Command out.
+	// judge returns nil without evidence of the bottleneck. It does not set Rule and Command.
 	judge func(c *Case) *Advice
 }
 

@@ -21,7 +21,7 @@ func adviseDiskSync(c *Case) *Advice {
 	}
 	sync := float64(probe.P50)
 	a := &Advice{Evidence: []Fact{{"a sync of this disk, by itself", sync, "ns"}, {"p50 of an operation", p50, "p50-ns"}, {"syncs of all nodes", each, "fsyncs/op"}}}
-	// A probe that was slower than half of the operations says that the disk varies.
+	// A probe that was slower than the median operation shows that the disk's latency varies.
 	rest := max(p50-sync, c.latencyWithoutDisk(), 0.05*p50)
 	a.Gain = Change{"p50-ns", p50, rest, "an operation waits for one sync at least"}
 	a.Test = Change{"p50-ns", p50, rest, "the same in memory"}
@@ -50,7 +50,7 @@ func adviseLockContention(c *Case) *Advice {
 		return nil
 	}
 	wait := perSecond / rate
-	// More than the latency: most of the waiting is not that of operations.
+	// The wait exceeds the latency, so most of it happens outside of operations.
 	if wait < waitShare*mean || wait > mean {
 		return nil
 	}

@@ -36,7 +36,7 @@ func folder(t *testing.T, root string, s Sample) string {
 	return dir
 }
 
-func TestWhatIsWrittenIsRead(t *testing.T) {
+func TestRecordsRoundTrip(t *testing.T) {
 	root := t.TempDir()
 	want := sample("BenchmarkPut/clients=4", 0, map[string]float64{"ns/op": 1234.5678, "ops/s": 1e6 / 3})
 	want.Kinds = []Kind{{Tag: "read", Name: "BenchmarkPut/clients=4/kind=read", Iterations: 60, Values: map[string]float64{"ns/op": 7}}}
@@ -98,7 +98,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	require.Empty(t, left)
 }
 
-func TestFilesThatAreNotThere(t *testing.T) {
+func TestMissingFiles(t *testing.T) {
 	root := t.TempDir()
 	folder(t, root, sample("BenchmarkX", 0, nil))
 	tree, err := Load(root)
@@ -283,7 +283,7 @@ func TestFoldersStandInOrder(t *testing.T) {
 	}
 }
 
-func TestFloatsKnowWhatIsUnknown(t *testing.T) {
+func TestUnknownFloatsAreNull(t *testing.T) {
 	text, err := json.Marshal(Floats{1, math.NaN(), math.Inf(1), -2.5})
 	require.NoError(t, err)
 	require.JSONEq(t, `[1,null,null,-2.5]`, string(text))

@@ -2,14 +2,13 @@ package artifact
 
 import "math"
 
-// boundLine is a line of a folder that Bind has given away: kind is -1 for the
-// sample's own.
+// A boundLine is a result line of a folder that Bind has matched. kind is -1 for the sample's main line.
 type boundLine struct {
 	folder *Folder
 	kind   int
 }
 
-// Bind finds the sample that a line of benchmark text came from: the first one
+// Bind finds the sample of a line of benchmark text: the first one
 // of that package and name, in the order of time, whose values print as those
 // given and which no earlier call has found. name is as printed, with the
 // suffix for GOMAXPROCS; values are the line's own numbers by their own units,
@@ -45,24 +44,23 @@ func (t *Tree) index() {
 		own := f.Sample.Line()
 		t.lines[own] = append(t.lines[own], boundLine{f, -1})
 		for i := range f.Sample.Kinds {
-			name := line(f.Sample.Kinds[i].Name, f.Sample.Procs)
+			name := printedName(f.Sample.Kinds[i].Name, f.Sample.Procs)
 			t.lines[name] = append(t.lines[name], boundLine{f, i})
 		}
 	}
 }
 
 func (t *Tree) bindLine(l boundLine, values, printed map[string]float64) bool {
-	if t.bound[l] || !agree(values, printed) {
+	if t.bound[l] || !valuesMatch(values, printed) {
 		return false
 	}
 	t.bound[l] = true
 	return true
 }
 
-// agree reports whether values could have been printed as those given. Units
-// that one side lacks are passed over, since package testing adds some of its
-// own, but one must be common to both.
-func agree(values, printed map[string]float64) bool {
+// valuesMatch reports whether values equal the printed ones, up to rounding. It ignores units that one side lacks,
+// since package testing adds some, but at least one unit must be common to both.
+func valuesMatch(values, printed map[string]float64) bool {
 	common := 0
 	for unit, p := range printed {
 		v, ok := values[unit]
@@ -70,8 +68,8 @@ func agree(values, printed map[string]float64) bool {
 			continue
 		}
 		common++
-		// Package testing prints four digits or more, the smallest numbers to
-		// seven places, and these two units cut to an integer.
+		// Package testing prints at least four digits, the smallest numbers with seven decimals, and truncates these
+		// two units to an integer.
 		tolerance := math.Abs(p)*0.0006 + 1e-7
 		if unit == "B/op" || unit == "allocs/op" {
 			tolerance = 1

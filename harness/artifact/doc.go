@@ -1,5 +1,4 @@
-// Package artifact holds what a benchmark leaves behind beside its line: the
-// types of the records, one writer and one reader for them.
+// Package artifact defines, writes and reads the files that a benchmark produces in addition to its result line.
 //
 // Under go test -artifacts every sample has a directory of its own:
 //
@@ -7,24 +6,23 @@
 //	latency.hlog  latencies of each interval, in the log format of HdrHistogram
 //	series.json   ops, quantiles and meters of each interval
 //	meters.json   every meter over the measured part
-//	cpu.pprof …   profiles, where they were asked for
+//	cpu.pprof …   profiles, if requested
 //
 // A case that could not be measured leaves missing.json instead, and each
-// process one environment.json, to which its samples refer by id. Where the
-// directories lie is the business of package testing; Load finds the records by
-// their names, however deep.
+// process one environment.json, to which its samples refer by id. Package testing chooses the directories; Load finds
+// the records by name, at any depth.
 //
-// # Promises
+// # Guarantees
 //
-//   - A record is complete or not there: it is written aside and renamed.
-//   - What was not measured is absent, or null in a column, and never zero.
+//   - Records are written atomically, by renaming a temporary file.
+//   - An unmeasured value is absent, or null in a column, and never zero.
 //   - A sample can be bound to its line in the text: Tree.Bind compares
 //     package, name and the values as printed.
 //   - A reader ignores fields that it does not know, so that a writer may add
 //     some, and refuses a schema that it does not know.
-//   - Reading is safe on files of strangers: sizes and counts are bounded,
+//   - Reading is safe on untrusted files: sizes and counts are bounded,
 //     symbolic links and pipes are not followed, and an error names the file,
-//     what stands there and what was expected.
+//     the invalid value and the expected one.
 //
 // # Concurrency
 //

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Environment is the machine and the settings of one process. What the
-// platform did not tell is absent.
+// Environment describes the machine and the settings of one process. Fields that the platform does not provide are
+// absent.
 type Environment struct {
 	Schema int `json:"schema"`
 	// ID names the process; samples refer to it.
@@ -22,15 +22,14 @@ type Environment struct {
 	Arch   string `json:"arch"`
 	Kernel string `json:"kernel,omitempty"`
 	Go     string `json:"go"`
-	// Virtualization names the hypervisor, "yes" where the platform tells no
-	// more, and is absent where it does not tell.
+	// Virtualization names the hypervisor. It is "yes" if the name is unknown, and absent if none was detected.
 	Virtualization string `json:"virtualization,omitempty"`
 
-	// FileSystem is that of the data directory; Disk was probed on it.
+	// FileSystem is the file system of the data directory, on which Disk was measured.
 	FileSystem string     `json:"file_system,omitempty"`
 	Disk       *DiskProbe `json:"disk,omitempty"`
-	// Compute is the median time of a fixed computation on one processor. Together
-	// with Disk it is the reference that figures of different days are divided by.
+	// Compute is the median time of a fixed computation on one processor. Together with Disk it is the reference by
+	// which results of different days are normalized.
 	Compute *Probe `json:"compute,omitempty"`
 	// Loopback is the median round trip of one byte over TCP on this host.
 	Loopback *Probe `json:"loopback,omitempty"`
@@ -43,17 +42,16 @@ type Environment struct {
 	Modified bool   `json:"modified,omitempty"`
 }
 
-// A DiskProbe is what it takes to overwrite one block of an allocated file and
-// make it durable.
+// A DiskProbe is the time to overwrite one block of an allocated file and make it durable.
 type DiskProbe struct {
 	Block int `json:"block_bytes"`
-	// Fsync flushes data and times, Fdatasync data alone; the latter is what
-	// the log uses and is absent where the platform has none.
+	// Fsync flushes data and metadata, Fdatasync only data. The Raft log uses Fdatasync, which is absent on platforms
+	// without it.
 	Fsync     *Probe `json:"fsync,omitempty"`
 	Fdatasync *Probe `json:"fdatasync,omitempty"`
 }
 
-// A Probe is a small measurement of its own.
+// A Probe is a short calibration measurement.
 type Probe struct {
 	P50   int64 `json:"p50_ns"`
 	Count int   `json:"count"`

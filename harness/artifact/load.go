@@ -14,8 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// Bounds of what Load reads, in bytes and in files. The sizes are several times
-// those of the largest run of this project.
+// Limits of Load, in bytes and in files. The sizes are several times those of this project's largest run.
 const (
 	maxRecordBytes = 4 << 20
 	maxSeriesBytes = 32 << 20
@@ -24,10 +23,10 @@ const (
 	maxComplaints  = 20
 )
 
-// A Tree is what a directory of artifacts holds.
+// A Tree is the content of a directory of artifacts.
 type Tree struct {
-	// Folders are all samples by time, those that are not valid too: see
-	// Sample.Invalid. Such a case stands in Missing as well.
+	// Folders are all samples in order of time, including invalid ones (see Sample.Invalid), whose cases are also
+	// listed in Missing.
 	Folders      []*Folder
 	Missing      []Missing
 	Environments map[string]Environment // by id
@@ -36,18 +35,16 @@ type Tree struct {
 	lines map[string][]boundLine // by name as printed; nil before the first Bind
 }
 
-// A Folder is one sample and the files beside it.
+// A Folder is one sample with its other files.
 type Folder struct {
 	Dir    string
 	Sample Sample
-	// Files are the names of those known to this package that are there.
+	// Files lists the existing files that this package knows.
 	Files []string
 }
 
-// Load reads every record below dir. Series, meters and latencies are read when
-// they are asked for, since a tree may hold thousands. When a record cannot be
-// read, Load returns no tree and an error that names the first twenty such
-// files.
+// Load reads every record below dir. Series, meters and latencies are read on demand, since a tree may hold
+// thousands. If a record is unreadable, Load returns no tree and an error that names the first twenty such files.
 func Load(dir string) (*Tree, error) { return load(dir, maxRecords) }
 
 func load(dir string, limit int) (*Tree, error) {
@@ -58,8 +55,8 @@ func load(dir string, limit int) (*Tree, error) {
 		if err != nil {
 			return err
 		}
-		// Links are not followed: WalkDir does not descend into them, and
-		// readFile refuses what is not a plain file.
+		// Symbolic links are not followed: WalkDir does not descend into them, and readFile only accepts regular
+		// files.
 		if d.IsDir() || d.Name() != SampleFile && d.Name() != MissingFile && d.Name() != EnvironmentFile {
 			return nil
 		}
@@ -144,7 +141,7 @@ func (f *Folder) Latency() (l measure.Log, ok bool, err error) {
 		return l, false, nil
 	}
 	path := filepath.Join(f.Dir, LatencyFile)
-	err = open(path, maxLogBytes, func(r io.Reader) (err error) {
+	err = readRegularFile(path, maxLogBytes, func(r io.Reader) (err error) {
 		l, err = measure.ReadLog(r, maxInterval*8)
 		return err
 	})
@@ -152,7 +149,7 @@ func (f *Folder) Latency() (l measure.Log, ok bool, err error) {
 }
 
 func readRecord(path string, limit int64, into record) error {
-	return open(path, limit, func(r io.Reader) error {
+	return readRegularFile(path, limit, func(r io.Reader) error {
 		d := json.NewDecoder(r)
 		if err := d.Decode(into); err != nil {
 			return fmt.Errorf("want one JSON object of schema %d: %w", Schema, err)
@@ -164,9 +161,9 @@ func readRecord(path string, limit int64, into record) error {
 	})
 }
 
-// open hands a plain file of at most limit bytes to read. Anything else could
-// block for ever (a pipe) or lead elsewhere (a link).
-func open(path string, limit int64, read func(io.Reader) error) error {
+// readRegularFile passes a regular file of at most limit bytes to read. Other files could block forever (a pipe) or
+// lead elsewhere (a link).
+func readRegularFile(path string, limit int64, read func(io.Reader) error) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err // names the path

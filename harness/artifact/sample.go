@@ -11,8 +11,7 @@ import (
 // changes; a new field alone does not raise it.
 const Schema = 1
 
-// A Sample is one line of a benchmark: what was measured, under what
-// conditions, and whether it may be believed.
+// A Sample is one result line of a benchmark: its values, the conditions of the run, and whether it is valid.
 type Sample struct {
 	Schema int `json:"schema"`
 
@@ -34,11 +33,10 @@ type Sample struct {
 	// printing rounded them.
 	Iterations int64              `json:"iterations"`
 	Values     map[string]float64 `json:"values"`
-	// Kinds are the further lines that the same run printed, one for each kind
-	// of operation in a mix.
+	// Kinds are the additional lines of the same run, one for each kind of operation in a mix.
 	Kinds []Kind `json:"kinds,omitempty"`
 
-	// Mode and Parameters are what the run was asked for, defaults included.
+	// Mode and Parameters are the settings of the run, including defaults.
 	Mode       string            `json:"mode,omitempty"`
 	Parameters map[string]string `json:"parameters,omitempty"`
 	Seed       uint64            `json:"seed"`
@@ -47,13 +45,13 @@ type Sample struct {
 	Commit   string `json:"commit,omitempty"`
 	Modified bool   `json:"modified,omitempty"`
 
-	// Start and Elapsed are of the measured part.
+	// Start and Elapsed describe the measured part.
 	Start   time.Time `json:"start"`
 	Elapsed int64     `json:"elapsed_ns"`
 
 	// Invalid says why the values must not be used; empty means they may.
 	Invalid string `json:"invalid,omitempty"`
-	// Findings are remarks that leave the values as they are, such as a leak.
+	// Findings are observations that do not invalidate the values, such as a leak.
 	Findings []Finding `json:"findings,omitempty"`
 }
 
@@ -66,7 +64,7 @@ type Kind struct {
 	Values     map[string]float64 `json:"values"`
 }
 
-// A Finding is something noticed about a sample.
+// A Finding is an observation about a sample.
 type Finding struct {
 	// Reason is one word for tools: "leak", "drift", "disk", "profile".
 	Reason string `json:"reason"`
@@ -85,21 +83,20 @@ type Missing struct {
 	Time    time.Time `json:"time"`
 }
 
-// Line returns the name as the benchmark text prints it, with -N behind it
-// where GOMAXPROCS is N and not 1.
-func (s *Sample) Line() string { return line(s.Name, s.Procs) }
+// Line returns the name as in benchmark text, with the suffix -N if GOMAXPROCS is N and not 1.
+func (s *Sample) Line() string { return printedName(s.Name, s.Procs) }
 
 // Line returns the name as the text would have printed it.
-func (m *Missing) Line() string { return line(m.Name, m.Procs) }
+func (m *Missing) Line() string { return printedName(m.Name, m.Procs) }
 
-func line(name string, procs int) string {
+func printedName(name string, procs int) string {
 	if procs == 1 {
 		return name
 	}
 	return fmt.Sprintf("%s-%d", name, procs)
 }
 
-// bounds of what a record may hold. No run of this project comes near them.
+// Limits of a record, far above any run of this project.
 const (
 	maxText     = 4 << 10 // of a name or a sentence, in bytes
 	maxEntries  = 1 << 10 // values, parameters, kinds or findings
@@ -172,8 +169,7 @@ func checkName(what, name string) error {
 	return nil
 }
 
-// checkValues refuses units that the text could not carry, and values that are
-// not numbers.
+// checkValues rejects units that benchmark text cannot represent, and values that are not finite.
 func checkValues(values map[string]float64) error {
 	for unit, v := range values {
 		if unit == "" || len(unit) > 100 || strings.ContainsAny(unit, " \t\r\n") {

@@ -21,7 +21,7 @@ const (
 // A Series is a run cut into intervals. All columns are as long as Ends.
 type Series struct {
 	Schema int `json:"schema"`
-	// Interval is the length aimed at; the real ones follow from Ends.
+	// Interval is the nominal length. The actual lengths follow from Ends.
 	Interval int64 `json:"interval_ns"`
 	// Ends are the ends of the intervals, in seconds since Sample.Start. The
 	// first interval begins at 0.
@@ -29,7 +29,7 @@ type Series struct {
 	Columns []Column `json:"columns"`
 }
 
-// A Column is one quantity through the run.
+// A Column is the time series of one quantity.
 type Column struct {
 	Name   string `json:"name"`
 	Unit   string `json:"unit"`
@@ -94,12 +94,12 @@ type Meter struct {
 	// Start and End are the readings at both ends.
 	Start *float64 `json:"start,omitempty"`
 	End   *float64 `json:"end,omitempty"`
-	// Delta is End - Start of a counter, and PerOp that over the operations.
+	// Delta is End - Start of a counter, and PerOp is Delta per operation.
 	Delta *float64 `json:"delta,omitempty"`
 	PerOp *float64 `json:"per_op,omitempty"`
-	// Max is the largest reading of a gauge, the ends and the samples between.
+	// Max is the largest of all readings of a gauge.
 	Max *float64 `json:"max,omitempty"`
-	// Quantiles are of a distribution, within the resolution of its source.
+	// Quantiles describe a distribution, within the resolution of its source.
 	Quantiles map[string]float64 `json:"quantiles,omitempty"`
 }
 
@@ -138,8 +138,7 @@ func checkMeter(name, unit, kind string) error {
 	return nil
 }
 
-// Floats are numbers of which some are unknown: NaN here, null in JSON, which
-// has no NaN.
+// Floats are numbers that may be unknown: NaN in Go, null in JSON.
 type Floats []float64
 
 // MarshalJSON writes unknown and infinite numbers as null.

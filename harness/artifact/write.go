@@ -10,8 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// Names of the files of a sample, and of the two records that stand beside
-// samples.
+// File names of a sample, and of the two other kinds of record.
 const (
 	SampleFile      = "sample.json"
 	SeriesFile      = "series.json"
@@ -21,7 +20,7 @@ const (
 	EnvironmentFile = "environment.json"
 )
 
-// Profiles are the files that a profile on request leaves.
+// Profiles are the file names of the optional profiles.
 var Profiles = []string{"cpu.pprof", "heap.pprof", "mutex.pprof", "block.pprof", "trace.out"}
 
 // A record is a value that this package writes and reads.
@@ -63,8 +62,7 @@ func WriteLatency(dir string, l measure.Log) error {
 	return writeWhole(dir, LatencyFile, func(w io.Writer) error { return l.Write(w) })
 }
 
-// writeRecord refuses what the reader would refuse, while the one to blame is
-// still there.
+// writeRecord validates a record as the reader does, so that a defect is reported by the process that caused it.
 func writeRecord(dir, name string, r record) error {
 	if err := r.check(); err != nil {
 		return fmt.Errorf("artifact: %s: %w", name, err)

@@ -22,15 +22,14 @@ var counters = []string{
 const (
 	allowFactor = 1.5
 	allowLeast  = 0.02
-	// allowMost is the widest band worth writing: beyond it the counter hangs
-	// on timing, and says little about the code.
-	allowMost = 0.10
+	// maxTolerance is the widest useful band. A counter that varies more depends on timing, and says little about the
+	// code.
+	maxTolerance = 0.10
 )
 
-// Next to an operation that allocates nothing, timers of the system and the
-// runtime still do, at any moment and some tens at once. A hundredth of an
-// allocation covers that from ten thousand operations on, and is far below the
-// change that a band of 0 is there for.
+// Timers of the system and the runtime allocate in bursts of some tens, even if the operation does not. A hundredth
+// of an allocation covers that from ten thousand operations on, and is far below the change that a band of 0 must
+// detect.
 const (
 	strayMallocs = 0.01
 	strayLeast   = 10_000
@@ -82,7 +81,7 @@ func deriveBand(row *results.Row, unit string) string {
 	switch {
 	case strings.HasPrefix(unit, "exact-"):
 		shortest = 1
-	case shortest >= defaultLeast:
+	case shortest >= defaultMinOps:
 		shortest = 0
 	}
 	if value == 0 {
@@ -98,7 +97,7 @@ func deriveBand(row *results.Row, unit string) string {
 		return bandText(row, unit, value, "0", len(values), shortest)
 	}
 	share := max(off/value*allowFactor, allowLeast)
-	if share > allowMost {
+	if share > maxTolerance {
 		return fmt.Sprintf("# %s: %s deviates by %.1f %% from its median %.4g: no band\n\n", row.Name, unit, 100*off/value, value)
 	}
 	return bandText(row, unit, value, fmt.Sprintf("%.0f%%", math.Ceil(100*share)), len(values), shortest)

@@ -46,7 +46,7 @@ func TestDerive(t *testing.T) {
 	require.ErrorContains(t, err, "field reason is empty")
 }
 
-func TestDeriveWidensByWhatItSaw(t *testing.T) {
+func TestDeriveWidensByObservedDeviation(t *testing.T) {
 	var out strings.Builder
 	_, err := baseline.Derive(&out, twenty(func(i int) string { return fmt.Sprintf("%d wire-B/op", 1000+40*(i/19)) }))
 	require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestDeriveKnowsOfFewOperations(t *testing.T) {
 	require.Contains(t, out.String(), "runs: 20\nleast: 40\nreason:\n")
 }
 
-func TestDeriveTellsOfFailedWrites(t *testing.T) {
+func TestDeriveReportsFailedWrites(t *testing.T) {
 	_, err := baseline.Derive(brokenPipe{}, twenty(func(int) string { return "8 msgs/op" }))
 	require.ErrorContains(t, err, "baseline: derive: broken pipe")
 	_, err = baseline.Derive(brokenPipe{}, text("quick", "Get 1 B/op"))

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// module is what a bench field without a dot in its first element lies in.
+// module is the import path that a bench field is relative to if its first element has no dot.
 const module = "github.com/phantomdb/phantomdb"
 
 // A Kind is the kind of an expectation: a level, a band or a scaling law.
@@ -27,19 +27,20 @@ type Entry struct {
 	Package string // import path
 	Bench   string // without "Benchmark" and processors; one key may be *
 	Unit    string
-	// Limit is that of a level or a law. It is known to be missed while Known is kept, if that is set.
+	// Limit is the bound of a level or a law. Known is an optional weaker bound: while it holds, a miss of Limit is a
+	// known failure.
 	Limit, Known Limit
-	// Value and Allow are those of a band: Value-Allow to Value+Allow pass.
+	// Value and Allow define a band: Value-Allow to Value+Allow pass.
 	Value, Allow float64
 	relative     bool // Allow was written as a share of Value
 	// Runs is how many samples a band was derived from.
 	Runs int
-	// Law is efficiency or loss, From and To the numbers of nodes it spans.
-	// Points are those that must have been measured beside the two.
+	// Law is efficiency or loss. From and To are the numbers of nodes that it spans, and Points are further sizes
+	// that must be measured.
 	Law      string
 	From, To int
 	Points   []int
-	// Modes are those whose results count; none means all.
+	// Modes are the modes whose results count; empty means all.
 	Modes []string
 	// Least is the smallest number of operations of a sample that counts.
 	Least  int
@@ -52,11 +53,11 @@ type Entry struct {
 type Limit struct {
 	Op    string // <, <=, > or >=
 	Value float64
-	Text  string // as written, for what people read
+	Text  string // as written, for messages
 }
 
-// keeps reports whether a value is within the limit.
-func (l Limit) keeps(v float64) bool {
+// isMetBy reports whether a value is within the limit.
+func (l Limit) isMetBy(v float64) bool {
 	switch l.Op {
 	case "<":
 		return v < l.Value
@@ -94,11 +95,10 @@ const (
 	LawLoss = "loss"
 )
 
-// defaultLeast is the number of operations below which a sample says too little,
-// unless an entry knows better.
-const defaultLeast = 100
+// defaultMinOps is the default of Entry.Least.
+const defaultMinOps = 100
 
-// minRuns is the smallest number of samples that a band may rest on.
+// minRuns is the minimum number of samples for a band.
 const minRuns = 20
 
 // check returns an error if the fields of an entry contradict each other.
@@ -113,7 +113,7 @@ func (e *Entry) check() error {
 	case strings.Count(e.Bench, "=*") > 1:
 		return fmt.Errorf("bench %s: expected at most one key with the value *", e.Bench)
 	}
-	if k := e.Known; k.Op != "" && (k.upper() != e.Limit.upper() || e.Limit.keeps(k.Value)) {
+	if k := e.Known; k.Op != "" && (k.upper() != e.Limit.upper() || e.Limit.isMetBy(k.Value)) {
 		return fmt.Errorf("known %s: expected a bound that is easier to keep than %s", k.Text, e.Limit.Text)
 	}
 	switch e.Kind {

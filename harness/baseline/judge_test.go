@@ -114,7 +114,7 @@ func TestProcessorsAreIgnoredWhenBinding(t *testing.T) {
 	require.Equal(t, 2, list[1].Procs)
 }
 
-func TestPackagesAreTold(t *testing.T) {
+func TestPackagesAreDistinguished(t *testing.T) {
 	set := results.Read("text", strings.NewReader("phantom-mode: standard\npkg: p.other\nBenchmarkPut/disk=sync 5000 4e6 avg-ns\n"))
 	require.Equal(t, baseline.Missing, judge(t, latency, set)[0].Verdict, "a benchmark of the same name elsewhere")
 }

@@ -115,9 +115,9 @@ type parser struct {
 	entries []*Entry
 	errs    []error
 
-	entry  *Entry // nil between entries
-	bad    bool   // the entry has been complained about
-	fields []field
+	entry    *Entry // nil between entries
+	hasError bool   // an error was reported for the entry
+	fields   []field
 }
 
 type field struct {
@@ -127,7 +127,7 @@ type field struct {
 
 // addError records an error at a line.
 func (p *parser) addError(line int, format string, args ...any) {
-	p.bad = true
+	p.hasError = true
 	p.errs = append(p.errs, &SyntaxError{p.file, line, fmt.Errorf(format, args...)})
 }
 
@@ -162,7 +162,7 @@ func (p *parser) parseLine(text string) {
 
 // beginEntry starts an entry at its first line.
 func (p *parser) beginEntry(text string) {
-	p.entry, p.bad, p.fields = &Entry{File: p.file, Line: p.line, Least: defaultLeast}, false, nil
+	p.entry, p.hasError, p.fields = &Entry{File: p.file, Line: p.line, Least: defaultMinOps}, false, nil
 	words := strings.Fields(text)
 	if len(words) != 2 || !slices.Contains([]Kind{Level, Band, Scaling}, Kind(words[0])) {
 		p.addError(p.line, "%q: expected level, band or scaling and a name of one word", truncate(text))
@@ -178,10 +178,10 @@ func (p *parser) finishEntry() {
 		return
 	}
 	p.entry = nil
-	if p.bad {
+	if p.hasError {
 		return
 	}
-	// The unit first: what a number means depends on it.
+	// The unit comes first, because it determines how numbers are parsed.
 	slices.SortStableFunc(p.fields, func(a, b field) int {
 		return strings.Compare(strconv.FormatBool(b.name == "unit"), strconv.FormatBool(a.name == "unit"))
 	})
@@ -192,7 +192,7 @@ func (p *parser) finishEntry() {
 			p.addError(f.line, "%s %s: %w", e.Kind, e.Name, err)
 		}
 	}
-	if p.bad {
+	if p.hasError {
 		return
 	}
 	if e.Kind == Band && (!given["value"] || !given["allow"]) {
@@ -200,7 +200,7 @@ func (p *parser) finishEntry() {
 		return
 	}
 	if e.relative {
-		e.Allow *= e.Value // wherever the two stand
+		e.Allow *= e.Value // in either order of the two fields
 	}
 	if err := e.check(); err != nil {
 		p.addError(e.Line, "%s %s: %w", e.Kind, e.Name, err)
@@ -209,8 +209,8 @@ func (p *parser) finishEntry() {
 	p.entries = append(p.entries, e)
 }
 
-// fieldsOf are the fields that each kind has beside those of all.
-var fieldsOf = map[Kind][]string{
+// kindFields are the fields of each kind, in addition to the common ones.
+var kindFields = map[Kind][]string{
 	Level:   {"limit", "known"},
 	Band:    {"value", "allow", "runs"},
 	Scaling: {"limit", "known", "law", "from", "to", "points"},
@@ -220,8 +220,8 @@ var commonFields = []string{"bench", "unit", "modes", "least", "reason"}
 
 // set parses the value of one field.
 func (e *Entry) set(name, value string) (err error) {
-	if !slices.Contains(commonFields, name) && !slices.Contains(fieldsOf[e.Kind], name) {
-		return fmt.Errorf("field %s: expected one of %s, %s", name, strings.Join(commonFields, ", "), strings.Join(fieldsOf[e.Kind], ", "))
+	if !slices.Contains(commonFields, name) && !slices.Contains(kindFields[e.Kind], name) {
+		return fmt.Errorf("field %s: expected one of %s, %s", name, strings.Join(commonFields, ", "), strings.Join(kindFields[e.Kind], ", "))
 	}
 	if value == "" {
 		return fmt.Errorf("field %s is empty: expected a value", name)

@@ -12,8 +12,8 @@ import (
 
 // A point is the throughput per node of a cluster with n nodes.
 type point struct {
-	n   int
-	per results.Summary
+	n       int
+	perNode results.Summary
 }
 
 // judgeScaling judges a scaling law by the rows of one benchmark. Rows with different numbers of processors or
@@ -102,7 +102,7 @@ func (e *Entry) missingPoints(points []point) string {
 // smallest.
 func (f *Finding) judgeEfficiency(points []point) {
 	at := func(n int) results.Summary {
-		return points[slices.IndexFunc(points, func(p point) bool { return p.n == n })].per
+		return points[slices.IndexFunc(points, func(p point) bool { return p.n == n })].perNode
 	}
 	f.Summary = at(f.Entry.To).Over(at(f.Entry.From))
 	f.judgeLimit()
@@ -119,7 +119,7 @@ func (f *Finding) judgeLoss(points []point) {
 		if last.n < f.Entry.From || p.n > f.Entry.To {
 			continue
 		}
-		r := p.per.Over(last.per)
+		r := p.perNode.Over(last.perNode)
 		lost := func(share float64) float64 { return 1 - math.Pow(share, 1/float64(p.n-last.n)) }
 		pair := Finding{Entry: f.Entry, Summary: results.Summary{N: r.N, Median: lost(r.Median), Low: lost(r.High), High: lost(r.Low)}}
 		pair.judgeLimit()

@@ -15,14 +15,13 @@ type Statement struct {
 	Benchmark  string  `json:"benchmark"`
 	Processors int     `json:"processors,omitempty"`
 	Mode       string  `json:"mode,omitempty"`
-	// Unit is that of Value, Low and High; "" for a law of scaling, whose value
-	// is a ratio.
+	// Unit applies to Value, Low and High. It is "" for a scaling law, whose value is a ratio.
 	Unit     string `json:"unit,omitempty"`
 	Expected string `json:"expected"`
-	// Samples are those that the verdict rests on; without any there is no value.
+	// Samples is the number of samples used for the verdict. Without samples there is no value.
 	Samples int      `json:"samples"`
 	Value   *float64 `json:"value,omitempty"` // the median
-	// Low and High bound the median at 95 % where there are samples enough.
+	// Low and High are the 95 % confidence interval of the median, if there are enough samples.
 	Low  *float64 `json:"low,omitempty"`
 	High *float64 `json:"high,omitempty"`
 	// Margin is a share of the limit, or of a band's allowance.

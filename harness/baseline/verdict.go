@@ -16,13 +16,11 @@ type Verdict string
 const (
 	Pass Verdict = "pass"
 	Miss Verdict = "miss"
-	// Known means that the limit is missed, and by no more than the entry says is known.
+	// Known means that the limit is missed, but the entry's Known limit holds.
 	Known Verdict = "known miss"
-	// Noise means that the limit lies inside the interval of the samples, so
-	// that they do not tell.
+	// Noise means that the confidence interval of the samples contains the limit.
 	Noise Verdict = "within noise"
-	// Missing means that the benchmark, its unit, or enough operations of it
-	// are not there.
+	// Missing means that the results lack the benchmark or its unit, or have too few operations.
 	Missing Verdict = "missing"
 	// NotApplicable means that there are no results of the entry's modes.
 	NotApplicable Verdict = "not applicable"
@@ -32,13 +30,12 @@ const (
 type Finding struct {
 	Entry   *Entry
 	Verdict Verdict
-	// Row is the benchmark as the results name it; the entry's where there is
-	// none. Procs and Mode are those of the row.
+	// Row is the benchmark's name in the results, or in the entry if there are no results. Procs and Mode describe
+	// the row.
 	Row   string
 	Procs int
 	Mode  string
-	// Summary is that of the samples, or of the quantity that a law derives
-	// from them. N is 0 if nothing was measured.
+	// Summary summarizes the samples, or the quantity that a law derives from them. N is 0 if nothing was measured.
 	Summary results.Summary
 	// Margin is the distance to the limit in the good direction, as a share of
 	// the limit; for a band, the share of the allowance that is left. Negative:
@@ -112,8 +109,8 @@ func (e *Entry) judge(rows []*results.Row, set *results.Set) []Finding {
 	return list
 }
 
-// checkElections lowers a kept expectation to noise if samples had unplanned elections, as these measured
-// something else. A missed one remains missed.
+// checkElections turns a pass into Noise if samples had unplanned elections, which distort the measurement. A miss
+// remains a miss.
 func (f *Finding) checkElections(row *results.Row) {
 	n := 0
 	for _, v := range row.Values(electionsUnit) {
@@ -153,7 +150,7 @@ func missingSamples(row *results.Row, set *results.Set) string {
 			}
 		}
 	}
-	// An invalid sample has both a line and a remark, a skipped one the remark.
+	// An invalid sample has both a result line and a remark, a skipped one only the remark.
 	invalid := row.Invalid()
 	lost := max(skips, invalid)
 	if lost == 0 {
@@ -276,9 +273,9 @@ func (f *Finding) judgeLimit() {
 	l := f.Entry.Limit
 	f.Margin = l.margin(f.Summary.Median)
 	switch known := f.Entry.Known; {
-	case l.keeps(f.Summary.Median):
+	case l.isMetBy(f.Summary.Median):
 		f.Verdict = Pass
-	case known.Op != "" && known.keeps(f.Summary.Median):
+	case known.Op != "" && known.isMetBy(f.Summary.Median):
 		f.Verdict = Known
 	default:
 		f.Verdict = Miss

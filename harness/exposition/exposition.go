@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ContentType is that of the text over HTTP.
+// ContentType is the HTTP content type of the text format.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
 // The kinds of metric.
@@ -74,7 +74,7 @@ func (w Writer) Metric(name, kind, help string, samples ...Sample) {
 
 func (w Writer) write(parts ...string) {
 	for _, p := range parts {
-		_, _ = w.out.WriteString(p) // Flush tells
+		_, _ = w.out.WriteString(p) // Flush returns the error
 	}
 }
 

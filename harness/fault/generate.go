@@ -13,8 +13,8 @@ type Options struct {
 	Seed uint64
 	// Nodes are the nodes that may break, at least one, each once. Required.
 	Nodes []uint64
-	// Kinds are the kinds of fault to draw from. Default: Kinds(). Give
-	// Supported(target) for what a target can do.
+	// Kinds are the kinds of fault to draw from. Default: Kinds(). Use Supported(target) for those that a target
+	// supports.
 	Kinds []Kind
 	// Safety is the length of the phase of faults. Default: 10 s.
 	Safety time.Duration
@@ -38,8 +38,7 @@ type Options struct {
 	_       struct{}
 }
 
-// maxEvents bounds a plan: beyond it the faults, not the system, would be what
-// a test measures.
+// maxEvents bounds a plan. With more, a test would mostly measure the fault injection.
 const maxEvents = 10_000
 
 func (o *Options) validate() error {

@@ -218,7 +218,7 @@ type onlyCrash struct{ calls int }
 func (o *onlyCrash) Crash(uint64) error   { o.calls++; return nil }
 func (o *onlyCrash) Restart(uint64) error { o.calls++; return nil }
 
-func TestRunRefusesWhatTheTargetCannot(t *testing.T) {
+func TestRunRefusesUnsupportedFaults(t *testing.T) {
 	o := &onlyCrash{}
 	require.Equal(t, []Kind{Crash}, Supported(o))
 	p := Plan{Nodes: five, Safety: time.Second, Events: []Event{

@@ -59,7 +59,7 @@ func Moves(s *Series) []Move {
 			seen[name] = true
 			u, isJudged := s.unit(name)
 			if !isJudged && s.Settled() {
-				continue // an exact counter regressed, and times have nothing to say
+				continue // an exact counter regressed, so times are irrelevant
 			}
 			e := signedRankEstimate(s.ratios(u, pairs))
 			if (e.P < movedAlpha || u.class == Exact || s.hasConstantCount(u)) && math.Abs(e.Center) > math.Log1p(float64(s.floor(u))) {

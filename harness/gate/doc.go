@@ -8,10 +8,11 @@
 // # How it decides
 //
 // First, all benchmarks are screened. A quantity is flagged if Wilcoxon's signed-rank test has p < 0.05 and the
-// effect exceeds the floor of its class: 5 % for times and rates, 15 % for tail latencies, and for counters 1 % or
-// the variation of the base. Among sixty quantities some are flagged by chance. So the flagged ones are confirmed
-// with new pairs: the effect must again exceed the floor in the same direction, with a family-wise error rate of
-// 0.005 (Holm's method). Exact counters, and allocations that are the same in each run of a side, need no test.
+// effect exceeds the threshold (floor) of its class: 5 % for times and rates, 15 % for tail latencies, and for
+// counters 1 % or the variation of the base. Among sixty quantities some are flagged by chance. So the flagged ones
+// are confirmed with new pairs: the effect must again exceed the floor in the same direction, with a family-wise
+// error rate of 0.005 (Holm's method). Exact counters, and allocations that are the same in each run of a side, need
+// no test.
 //
 // The values of both sides are those of a typical pair, so that their ratio is the effect. The medians of all runs
 // can show the opposite if the speed of the machine changes.

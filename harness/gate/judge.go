@@ -16,9 +16,9 @@ type Verdict string
 const (
 	Regress Verdict = "regress"
 	Improve Verdict = "improve"
-	// Equivalent means that the effect is below the floor, with confidence.
+	// Equivalent means that the effect is significantly below the unit's threshold.
 	Equivalent Verdict = "equivalent"
-	// Inconclusive means that the effect may be above or below the floor: more pairs would decide.
+	// Inconclusive means that the effect may be above or below the threshold: more pairs would decide.
 	Inconclusive Verdict = "inconclusive"
 	// Unstable means that even four times as many pairs would not decide: the benchmark must become
 	// longer or less noisy.
@@ -89,10 +89,10 @@ type Row struct {
 	// Accepted is the reason for which a regression is wanted. The row fails no gate then.
 	Accepted string `json:"accepted,omitempty"`
 
-	unit     unit
-	flagged  bool    // by the first pairs
-	screened float64 // the effect that they had
-	steady   bool    // a count that is the same in every run of a side
+	unit           unit
+	flagged        bool    // by the first pairs
+	screenedEffect float64 // the effect in the first pairs
+	steady         bool    // a count that is the same in every run of a side
 }
 
 // Again reports whether the row must be measured again: the screen flagged it, and its pairs are
@@ -101,7 +101,7 @@ func (r *Row) Again() bool { return r.flagged && r.Class != Exact && !r.Confirme
 
 // Worse returns how much worse the head was in the screen, as the logarithm of a ratio. It is negative if the
 // head was better.
-func (r *Row) Worse() float64 { return r.screened * r.unit.worse() }
+func (r *Row) Worse() float64 { return r.screenedEffect * r.unit.worse() }
 
 // alpha is the probability that the screen flags one row of equal sides. confirmAlpha is the
 // probability that any row of equal sides is confirmed.
@@ -228,7 +228,7 @@ func (s *Series) judgeUnit(u unit) *Row {
 	r.Base, r.Head = u.adjustedMedians(s.Screen, e.Center)
 	r.Detectable = detectable(e, r.floor())
 	r.flagged = e.P < alpha && math.Abs(e.Center) > r.floor()
-	r.screened = e.Center
+	r.screenedEffect = e.Center
 	r.setUnflaggedVerdict(e)
 	return r
 }
@@ -250,12 +250,12 @@ func (r *Row) judgeConstantCount(ratio float64) {
 	r.setEstimate(Estimate{Center: ratio, Low: ratio, High: ratio, P: 1})
 	r.Detectable, r.steady = r.Floor, true
 	if r.Verdict = Equivalent; math.Abs(ratio) > r.floor() {
-		r.P, r.flagged, r.Confirmed, r.screened = 0, true, true, ratio
+		r.P, r.flagged, r.Confirmed, r.screenedEffect = 0, true, true, ratio
 		r.Verdict = r.direction(ratio)
 	}
 }
 
-// floor returns the smallest effect that counts for a unit.
+// floor returns the threshold of a unit: the smallest effect of practical significance.
 func (s *Series) floor(u unit) Share {
 	if u.class != Counter {
 		return Share(floors[u.class])
@@ -353,7 +353,7 @@ func confirm(list []*retest, rows int) {
 		sure = sure && e.P < confirmAlpha/float64(rows-i)
 		r.setEstimate(e)
 		switch {
-		case sure && e.Center*r.screened < 0:
+		case sure && e.Center*r.screenedEffect < 0:
 			r.Verdict, r.Note = Unstable, "the pairs that were to confirm it say the opposite"
 		case sure && math.Abs(e.Center) > r.floor():
 			r.Verdict, r.Confirmed = r.direction(e.Center), true
@@ -378,8 +378,8 @@ func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
 	}
 }
 
-// confirms reports whether so many pairs can confirm any of the rows. All ratios have the same sign
-// by chance with a probability of 2^(1-pairs).
+// confirms reports whether that number of pairs can confirm any of the rows. All ratios have the same sign by chance
+// with a probability of 2^(1-pairs).
 func confirms(pairs, rows int) bool {
 	return math.Ldexp(1, 1-pairs) < confirmAlpha/float64(rows)
 }

@@ -207,7 +207,7 @@ func TestCountersFromNothing(t *testing.T) {
 }
 
 // A counter that is known to deviate by 8 % has that floor.
-func TestBandsAreFloors(t *testing.T) {
+func TestBandsRaiseThresholds(t *testing.T) {
 	s := series("msgs/op", steps(12, 100, 0), steps(12, 105, 0.0001))
 	s.Confirm = series("msgs/op", steps(24, 100, 0), steps(24, 105, 0.0001)).Screen
 	require.Equal(t, Regress, one(t, s).Verdict)

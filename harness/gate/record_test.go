@@ -8,7 +8,7 @@ import (
 )
 
 // What benchmarks and commits say cannot hide a verdict, nor call people.
-func TestSummaryIsNoMarkdownOfOthers(t *testing.T) {
+func TestSummaryEscapesMarkdown(t *testing.T) {
 	const evil = "a|b<!--`@all"
 	r := &Record{
 		Sentence: "1 regressed", Base: evil, Head: evil, Machine: evil, Remarks: []string{evil}, Changed: []string{evil},

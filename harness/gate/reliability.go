@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Sentences describes how reliable the gate is: its false alarms, and what it catches. Of equal sides, which are measured to find
-// that out, it describes all sizes of regressions.
+// Sentences describes the gate's false alarm rate and its statistical power. For an A/A test, which is run to measure
+// these, it lists the power for all sizes of regressions.
 func (c *Calibration) Sentences() []string {
 	if c.Pairs == 0 {
 		return nil
@@ -18,7 +18,7 @@ func (c *Calibration) Sentences() []string {
 	var mostly []string
 	for i := 0; i < len(c.Power); {
 		var sizes []string
-		class, sure := c.Power[i].Class, Share(0) // sure is the smallest size that is mostly caught
+		class, sure := c.Power[i].Class, Share(0) // sure is the smallest size that is usually detected
 		for ; i < len(c.Power) && c.Power[i].Class == class; i++ {
 			p := c.Power[i]
 			sizes = append(sizes, fmt.Sprintf("by %.0f %% in %.0f %%", 100*p.Effect, 100*p.Caught))

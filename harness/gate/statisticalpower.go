@@ -161,7 +161,7 @@ func (r *Row) rescreen(d []float64, p Plan) *retest {
 		return nil
 	}
 	copied := *r
-	copied.screened = center
+	copied.screenedEffect = center
 	return &retest{row: &copied, ratios: d[p.Screen:]}
 }
 

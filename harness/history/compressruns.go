@@ -49,7 +49,7 @@ func (s *Store) packMonth(month string, all []runLocation) (int, error) {
 			_, _, err = decode(k.id, file)
 		}
 		if err != nil {
-			continue // Load tells of it
+			continue // Load reports it
 		}
 		w, err := z.Create(k.id + ".txt")
 		if err == nil {

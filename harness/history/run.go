@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
-// Schema is the version of what the store writes. It rises when the meaning of a field changes.
+// Schema is the version of the store's files. It rises when the meaning of a field changes.
 const Schema = 1
 
 // A Run describes a text of results.
@@ -25,8 +25,8 @@ type Run struct {
 	ID string `json:"-"`
 	// Schema is set by Add.
 	Schema int `json:"schema"`
-	// Environment tells the commit and the machine. Its probes are medians of those
-	// of all processes of the run; they are absent if they were not measured.
+	// Environment describes the commit and the machine. Its probes are the medians over all processes of the run;
+	// they are absent if they were not measured.
 	Environment artifact.Environment `json:"environment"`
 	// Source is the name of the file that the text came from.
 	Source string `json:"source,omitempty"`

@@ -31,15 +31,15 @@ func (k Key) compare(o Key) int {
 type Series struct {
 	Key
 	Machine string `json:"machine"`
-	// By names the part of the reference by which the values are scaled: they are then what the machine would have
-	// given at its median speed. It is empty for values as measured.
+	// By names the part of the reference by which the values are normalized to the machine's median speed. It is
+	// empty for raw values.
 	By     string  `json:"by,omitempty"`
 	Points []Point `json:"points"`
 	// Noise is the standard deviation between neighbours, relative to the median.
 	Noise float64 `json:"noise"`
 
-	synced bool // the operations of the benchmark wait for the disk
-	better int  // 1 if a higher value is better, -1 if a lower one is, 0 if that is unknown
+	diskBound bool // the operations of the benchmark wait for the disk
+	better    int  // 1 if a higher value is better, -1 if a lower one is, 0 if that is unknown
 }
 
 // A Point summarizes the samples of a run.
@@ -53,7 +53,7 @@ type Point struct {
 	run *Run
 }
 
-// The parts of the reference: what the same fixed work took on the machine during the run.
+// The parts of the reference: the times of fixed calibration work on the machine during the run.
 const (
 	byCompute = "computing" // a fixed computation
 	bySync    = "syncing"   // an fsync of one block
@@ -112,7 +112,7 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 				if b := runs[i].Results.Better(unit); b != 0 {
 					s.better = b // the latest run with a declaration decides
 				}
-				s.synced = s.synced || median(syncs) > 0
+				s.diskBound = s.diskBound || median(syncs) > 0
 				v := median(values)
 				s.Points = append(s.Points, Point{Run: runs[i].ID, Commit: runs[i].Commit(), Value: v, Measured: v, Samples: len(values), run: &runs[i].Run})
 			}
@@ -125,7 +125,7 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 // unitsOf returns the selected units of a row.
 func unitsOf(row *results.Row, match *regexp.Regexp) []string {
 	if match == nil {
-		return row.Telling()
+		return row.ComparableUnits()
 	}
 	var units []string
 	for _, s := range row.Samples {
@@ -144,7 +144,7 @@ func (s *Series) references() (parts []string) {
 		return nil
 	}
 	for _, part := range []string{byCompute, bySync} {
-		if part == bySync && (!s.synced || strings.HasPrefix(s.Unit, "cpu-")) {
+		if part == bySync && (!s.diskBound || strings.HasPrefix(s.Unit, "cpu-")) {
 			continue
 		}
 		if !slices.ContainsFunc(s.Points, func(p Point) bool { return referenceOf(p.run, part) <= 0 }) {

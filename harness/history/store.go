@@ -201,7 +201,7 @@ func readEntry(k runLocation) ([]byte, error) {
 	return readBounded(f)
 }
 
-// maxFile has room for the largest text that results reads, and for what stands above it.
+// maxFile allows for the largest text that package results reads, and its header.
 const maxFile = results.MaxFileBytes + 1<<20
 
 func readBounded(r io.Reader) ([]byte, error) {

@@ -237,7 +237,7 @@ func measured(runs []Stored, compute, sync []float64) []Stored {
 	return runs
 }
 
-func TestReferenceTellsMachines(t *testing.T) {
+func TestReferenceExplainsMachineChanges(t *testing.T) {
 	r := random()
 	steady := func(n int) []float64 { return noisy(r, n, 0.005, 0, 0) }
 	both := func(a, b []float64) []float64 {
@@ -307,7 +307,7 @@ func TestCasesThatAreGone(t *testing.T) {
 	require.Equal(t, []string{"gone +30 14..15"}, told(runs))
 }
 
-func TestWhatElseChanged(t *testing.T) {
+func TestRelatedChanges(t *testing.T) {
 	runs := history(raise(noisy(random(), 40, 0.01, 0, 0), 25, 0.3), "ns/op")
 	for i := range runs {
 		runs[i].Environment.Go = "go1.26"

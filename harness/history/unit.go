@@ -7,13 +7,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// A class is a set of units with the same floor: levels that differ by less count as equal.
+// A class is a set of units with the same threshold (floor): levels that differ by less count as equal.
 type class int
 
 const (
 	timeClass    class = iota // times and rates
 	tailClass                 // high percentiles
-	counterClass              // what is counted for each operation
+	counterClass              // counts per operation
 )
 
 func (c class) floor() float64 {

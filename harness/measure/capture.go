@@ -123,8 +123,8 @@ func (c *Capture) Histogram() *Histogram {
 	return h
 }
 
-// subBuckets is how many buckets a power of two of values is divided into: the
-// least power of two that keeps three digits, as HdrHistogram lays them out.
+// subBuckets is the number of buckets per power of two: the smallest power of two that keeps three significant
+// digits, as in HdrHistogram.
 const subBuckets = 1 << 10
 
 // buckets is the number of buckets up to MaxLatency.
@@ -194,7 +194,7 @@ func (t *intervalCounts) capture() Capture {
 			continue
 		}
 		if cap(t.arena)-len(t.arena) < maxPacked {
-			// A new block begins with what there is of this interval.
+			// A new block begins with the data of this interval so far.
 			block := make(sparseBuckets, 0, max(arenaBlock, 2*(len(t.arena)-from)))
 			t.arena, from = append(block, t.arena[from:]...), 0
 		}

@@ -157,7 +157,7 @@ func TestPoolIsReadWhileItIsWritten(t *testing.T) {
 	same(t, pool.Histogram(), &sum)
 }
 
-func TestIntervalSeesWhatIsHeldBack(t *testing.T) {
+func TestIntervalIncludesBufferedLatencies(t *testing.T) {
 	var pool Pool
 	pool.Watch()
 	r := pool.Recorder()
@@ -197,7 +197,7 @@ func TestRecordingIntoAWatchedPoolAllocatesNothing(t *testing.T) {
 	var pool Pool
 	pool.Watch()
 	r := pool.Recorder()
-	for range pending {
+	for range bufferedLatencies {
 		r.Record(time.Second)
 	}
 	require.Zero(t, testing.AllocsPerRun(1000, func() { r.Record(3 * time.Millisecond) }))

@@ -9,7 +9,7 @@ import "time"
 // operations would take no time, and the others a whole step. See clock_windows.go.
 type Clock struct {
 	epoch   time.Time
-	counter counter // nothing but on Windows
+	counter counter // only used on Windows
 }
 
 // StartClock returns a Clock that starts at zero.

@@ -7,12 +7,12 @@
 // A Histogram keeps three significant digits of every latency from 1 ns to one
 // hour, and the exact count, sum, smallest and largest value. Recording
 // allocates nothing after the first value. A percentile is stated only when
-// enough values stand beyond it (see Percentiles), because the 99.9th
+// enough values exceed it (see Percentiles), because the 99.9th
 // percentile of fifty values is the largest of them under another name.
 //
 // A meter that a platform lacks is absent, never zero: CPU returns ok = false,
-// and Meters does not list it. Linux tells most, by small files of /proc; other
-// platforms tell what the Go runtime and getrusage know.
+// and Meters does not list it. Linux provides most meters, from small files of /proc; other platforms have those of
+// the Go runtime and getrusage.
 //
 // Every unit is declared once, here, with the direction that is better. A line
 // that carried an undeclared unit would not be judged.

@@ -28,7 +28,7 @@ func humanTime(ns float64) string {
 		size time.Duration
 		name string
 	}{{time.Second, "s"}, {time.Millisecond, "ms"}, {time.Microsecond, "us"}} {
-		// What would be rounded to 1000 of the smaller unit is one of this one.
+		// A value that would round to 1000 of the smaller unit uses this one.
 		if v := ns / float64(u.size); math.Abs(v) >= 999.5 {
 			return fmt.Sprintf("%.0f %s", v, u.name)
 		} else if math.Abs(v) >= 0.9995 {

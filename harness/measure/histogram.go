@@ -7,8 +7,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// MaxLatency is the largest latency a Histogram tells apart. Longer ones are
-// counted as MaxLatency in the percentiles; Max and Mean still see the truth.
+// MaxLatency is the largest latency that a Histogram resolves. Longer ones count as MaxLatency in percentiles; Max
+// and Mean stay exact.
 const MaxLatency = time.Hour
 
 // digits is the number of significant decimal digits kept: an error of at most
@@ -42,7 +42,7 @@ func (h *Histogram) Record(d time.Duration) {
 	h.max = max(h.max, d)
 	h.count++
 	h.sum += float64(d)
-	// The value was clamped into the tracked range, so no error can come back.
+	// The value was clamped to the tracked range, so this cannot fail.
 	_ = h.hdr.RecordValue(int64(min(d, MaxLatency)))
 }
 
@@ -136,8 +136,8 @@ type Percentile struct {
 	Unit string
 }
 
-// percentiles lists what a line may state, and the values each one needs: ten
-// beyond it, that is 10/(1-q).
+// percentiles lists the percentiles of a result line, and the number of values that each needs so that ten exceed it:
+// 10/(1-q).
 var percentiles = []struct {
 	Percentile
 	need int64

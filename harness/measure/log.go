@@ -32,7 +32,7 @@ type Interval struct {
 	Latency  *Histogram // nil is empty
 }
 
-// logVersion is that of the format, which readers look for.
+// logVersion is the version of the log format, which readers check.
 const logVersion = hdrhistogram.HISTOGRAM_LOG_FORMAT_VERSION
 
 // Write writes the log as text. It includes empty intervals, as these are often the interesting ones.

@@ -178,7 +178,7 @@ func TestRecordersShareAPool(t *testing.T) {
 func TestRecordingAllocatesNothing(t *testing.T) {
 	var pool Pool
 	r := pool.Recorder()
-	for range pending {
+	for range bufferedLatencies {
 		r.Record(time.Second)
 	}
 	require.Zero(t, testing.AllocsPerRun(1000, func() { r.Record(3 * time.Millisecond) }))

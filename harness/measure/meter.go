@@ -20,7 +20,7 @@ const (
 // A Meter is one quantity that the platform provides.
 type Meter struct {
 	Name string // as in meters.json: lower-case words joined by dashes
-	// Unit is ns, B or Hz, and 1 for what is counted.
+	// Unit is ns, B or Hz, or 1 for counts.
 	Unit   string
 	Kind   Kind
 	Source string // where the reading comes from, so that it can be checked
@@ -33,15 +33,15 @@ type Meter struct {
 type Meters struct {
 	sources []source
 	list    []Meter
-	present []int     // of all meters of all sources, those in list
+	present []int     // indexes of the meters in list among those of all sources
 	all     []float64 // scratch for one reading of them
-	spreads []Spread  // what Distributions lists, empty
+	spreads []Spread  // the histograms that Distributions lists, without counts
 	runtime *runtimeSource
 }
 
 // A source provides several meters with one read: a file, or a system call.
 type source interface {
-	// meters lists what the source may tell.
+	// meters lists the meters that the source may provide.
 	meters() []Meter
 	// read sets one value for each meter, NaN where there is none.
 	read(into []float64)

@@ -11,17 +11,15 @@ import (
 	"strings"
 )
 
-// The files of Linux are read here without a library: it is eight small files,
-// the one library for them parses every file there is into structures of its
-// own at each reading, and a reading within a measured run must not allocate.
-// Nothing in this file needs Linux, so its tests run everywhere.
+// This file parses /proc without a library: only eight small files are needed, and the usual library allocates at
+// each reading, which a measured run must not. The parsers do not need Linux, so their tests run everywhere.
 
 // clockTick is the unit of processor times in /proc/stat, in nanoseconds:
 // USER_HZ has been 100 on every platform that Go runs on.
 const clockTick = 1e9 / 100
 
-// maxProcBytes bounds what is read of a file. All that is wanted stands within
-// it; /proc/stat goes on with a line for every processor.
+// maxProcBytes bounds the bytes read from a file. All needed fields come before that; /proc/stat continues with a
+// line per processor.
 const maxProcBytes = 4096
 
 // A procSource reads meters from one file of /proc or /sys.
@@ -49,8 +47,7 @@ func (p *procSource) read(into []float64) {
 	for i := range into {
 		into[i] = math.NaN()
 	}
-	// Whatever the error is, mostly the end of the file: what could be read
-	// counts, and what is missing in it stays NaN.
+	// Ignore the error, usually the end of the file: fields that were not read stay NaN.
 	n, _ := p.file.ReadAt(p.buf, 0)
 	p.parse(p.buf[:n], into)
 }
@@ -138,7 +135,7 @@ func parseIO(text []byte, into []float64) {
 
 func statMeters() []Meter {
 	return []Meter{
-		// All processors together. What this process did not use of it, others did.
+		// The total of all processors. The difference to this process's time belongs to other programs.
 		{Name: "machine-cpu", Unit: "ns", Kind: Counter},
 		{Name: "machine-idle", Unit: "ns", Kind: Counter},
 		{Name: "machine-steal", Unit: "ns", Kind: Counter},

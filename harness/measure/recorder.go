@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// pending is how many latencies a Recorder holds back before it takes the lock
-// of its Pool: 1 KiB a client, and one lock for 128 operations.
-const pending = 128
+// bufferedLatencies is how many latencies a Recorder buffers before it locks its Pool: 1 KiB per client, and one lock
+// per 128 operations.
+const bufferedLatencies = 128
 
 // A Pool collects the latencies of many clients in one Histogram.
 //
@@ -76,7 +76,7 @@ func (p *Pool) Failed() (n int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.recorders {
-		n += r.failed.Load() - r.forgotten
+		n += r.failed.Load() - r.failedBeforeReset
 	}
 	return n
 }
@@ -87,8 +87,8 @@ func (p *Pool) collectFromRecorders() (failed int64) {
 	for _, r := range p.recorders {
 		r.moveToPool()
 		n := r.failed.Load()
-		failed += n - r.told
-		r.told = n
+		failed += n - r.failedReported
+		r.failedReported = n
 	}
 	return failed
 }
@@ -99,8 +99,8 @@ func (p *Pool) Reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.recorders {
-		r.told = r.failed.Load()
-		r.forgotten = r.told
+		r.failedReported = r.failed.Load()
+		r.failedBeforeReset = r.failedReported
 	}
 	p.h.Reset()
 	if p.interval != nil {
@@ -121,18 +121,16 @@ type Recorder struct {
 	pool    *Pool
 	watched bool
 	n       int
-	buf     [pending]time.Duration
+	buf     [bufferedLatencies]time.Duration
 
-	// A watched pool reads buf while its owner writes on. seen says how far
-	// that is safe, handed how far it was read already.
-	// Invariant: handed <= seen <= n.
-	seen   atomic.Int32
-	handed int32 // guarded by pool.mu
+	// A watched pool reads buf while its owner appends. published is the prefix that is safe to read, consumed the
+	// prefix that was read. Invariant: consumed <= published <= n.
+	published atomic.Int32
+	consumed  int32 // guarded by pool.mu
 
 	failed atomic.Int64
-	// Guarded by pool.mu: failures that the pool has handed on, and those among
-	// them that came before a Reset.
-	told, forgotten int64
+	// Guarded by pool.mu: the failures that the pool has reported, and how many of them preceded a Reset.
+	failedReported, failedBeforeReset int64
 }
 
 // Record records one latency. It reports whether it flushed the buffer, which takes a microsecond or two. A
@@ -141,9 +139,9 @@ func (r *Recorder) Record(d time.Duration) (flushed bool) {
 	r.buf[r.n] = d
 	r.n++
 	if r.watched {
-		r.seen.Store(int32(r.n))
+		r.published.Store(int32(r.n))
 	}
-	if r.n < pending {
+	if r.n < bufferedLatencies {
 		return false
 	}
 	r.Flush()
@@ -163,7 +161,7 @@ func (r *Recorder) Flush() {
 		return
 	}
 	r.pool.mu.Lock()
-	for _, d := range r.buf[r.handed:r.n] {
+	for _, d := range r.buf[r.consumed:r.n] {
 		r.pool.record(d)
 	}
 	r.clearBuffer()
@@ -180,15 +178,15 @@ func (r *Recorder) Discard() {
 // moveToPool adds the buffered latencies that the pool has not read yet. The caller holds pool.mu and need not
 // be the recorder's owner.
 func (r *Recorder) moveToPool() {
-	seen := r.seen.Load()
-	for _, d := range r.buf[r.handed:seen] {
+	seen := r.published.Load()
+	for _, d := range r.buf[r.consumed:seen] {
 		r.pool.record(d)
 	}
-	r.handed = seen
+	r.consumed = seen
 }
 
 // clearBuffer empties the buffer. The caller holds pool.mu and is the recorder's owner.
 func (r *Recorder) clearBuffer() {
-	r.n, r.handed = 0, 0
-	r.seen.Store(0)
+	r.n, r.consumed = 0, 0
+	r.published.Store(0)
 }

@@ -8,7 +8,7 @@ import (
 // A Spread is a histogram of the Go runtime, such as that of scheduling latencies.
 type Spread struct {
 	Meter
-	// counts[i] values lay from edges[i] to edges[i+1], in seconds.
+	// counts[i] values were between edges[i] and edges[i+1], in seconds.
 	edges  []float64
 	counts []uint64
 }
@@ -42,8 +42,7 @@ func (s Spread) QuantileSince(earlier Spread, q float64) (ns float64, ok bool) {
 	return 0, false
 }
 
-// runtimeMeters are the figures asked of runtime/metrics, with what one unit of
-// theirs is in ours.
+// runtimeMeters are the metrics read from runtime/metrics, with the factors that convert their units.
 var runtimeMeters = []struct {
 	Meter
 	scale float64
@@ -55,7 +54,7 @@ var runtimeMeters = []struct {
 	{Meter{"allocated", "B", Counter, "/gc/heap/allocs:bytes"}, 1},
 	{Meter{"allocated-objects", "1", Counter, "/gc/heap/allocs:objects"}, 1},
 	{Meter{"gc-cycles", "1", Counter, "/gc/cycles/total:gc-cycles"}, 1},
-	// Estimated by the runtime, and moved on at the end of a cycle only.
+	// Estimated by the runtime, and updated only at the end of a GC cycle.
 	{Meter{"gc-cpu", "ns", Counter, "/cpu/classes/gc/total:cpu-seconds"}, 1e9},
 	{Meter{"mutex-wait", "ns", Counter, "/sync/mutex/wait/total:seconds"}, 1e9},
 }
@@ -96,7 +95,7 @@ func (r *runtimeSource) read(into []float64) {
 		case metrics.KindFloat64:
 			into[i] = v.Float64() * m.scale
 		default:
-			into[i] = math.NaN() // a later Go may drop a figure
+			into[i] = math.NaN() // a later Go version may drop a metric
 		}
 	}
 }

@@ -55,8 +55,8 @@ func TheilSen(xs, ys []float64, confidence float64) (t Trend, ok bool) {
 	}
 	pairs := float64(len(slopes))
 	slope := Median(slopes)
-	// Widening the ranks instead would have no room left for growth that is plain
-	// but not straight: its residuals resemble each other most.
+	// Widening the interval of ranks instead would hide growth that is clear but not linear, whose residuals are
+	// strongly autocorrelated.
 	r := autocorrelation(xs, ys, slope)
 	wider := math.Sqrt((1+r)/(1-r)) * studentQuantile(normal, float64(n)*(1-r)/(1+r)) / normal
 	return Trend{
@@ -76,8 +76,8 @@ func Student(confidence float64, points int) float64 {
 // through some independent points. It uses the first two terms of the Cornish-Fisher expansion (1960). These
 // are too small below three degrees of freedom, so fewer count as three.
 func studentQuantile(normal, points float64) float64 {
-	z, free := normal, max(points-2, 3)
-	return z + (z*z*z+z)/(4*free) + (5*math.Pow(z, 5)+16*z*z*z+3*z)/(96*free*free)
+	z, degrees := normal, max(points-2, 3)
+	return z + (z*z*z+z)/(4*degrees) + (5*math.Pow(z, 5)+16*z*z*z+3*z)/(96*degrees*degrees)
 }
 
 // Median returns the median of sorted values, of which there must be at least one.
@@ -89,33 +89,33 @@ func Median(sorted []float64) float64 {
 	return sorted[middle]
 }
 
-// maxResemblance keeps the bounds finite: at it, 200 points are worth one.
-const maxResemblance = 0.99
+// maxAutocorrelation keeps the bounds finite: at it, 200 points are worth one.
+const maxAutocorrelation = 0.99
 
-// autocorrelation estimates the first autocorrelation of the residuals, from 0 to maxResemblance. n correlated
+// autocorrelation estimates the first autocorrelation of the residuals, from 0 to maxAutocorrelation. n correlated
 // points have as much information about their mean as n(1-r)/(1+r) independent ones (Bayley and Hammersley
 // 1946). Hamed and Rao (1998) correct the variance of Kendall's statistic in this way with all
 // autocorrelations; one is less noisy, and too cautious for oscillating values. Fitting the line hides (2+4r)/n
 // of the autocorrelation, which is added back (Kendall 1954, Marriott and Pope 1954).
 func autocorrelation(xs, ys []float64, slope float64) float64 {
-	rest := make([]float64, len(xs))
+	residuals := make([]float64, len(xs))
 	mean := 0.0
 	for i := range xs {
-		rest[i] = ys[i] - slope*xs[i]
-		mean += rest[i] / float64(len(xs))
+		residuals[i] = ys[i] - slope*xs[i]
+		mean += residuals[i] / float64(len(xs))
 	}
 	var products, squares float64
-	for i, v := range rest {
+	for i, v := range residuals {
 		squares += (v - mean) * (v - mean)
 		if i > 0 {
-			products += (v - mean) * (rest[i-1] - mean)
+			products += (v - mean) * (residuals[i-1] - mean)
 		}
 	}
 	if products <= 0 {
 		return 0
 	}
 	r := products / squares
-	return min(r+(2+4*r)/float64(len(xs)), maxResemblance)
+	return min(r+(2+4*r)/float64(len(xs)), maxAutocorrelation)
 }
 
 // finitePoints returns the points whose values are numbers, at most maxTrendPoints of them.

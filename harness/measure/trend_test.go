@@ -96,7 +96,7 @@ func wander(rnd *rand.Rand, share float64) func(int) float64 {
 // Neighbours that resemble each other must not make the bounds too sure: without
 // a correction they held the slope in 30 % of the cases at 0.9, for the 90 %
 // promised, and in 17 % at 0.97.
-func TestTheilSenCoversWhatWanders(t *testing.T) {
+func TestTheilSenCoversAutocorrelatedNoise(t *testing.T) {
 	for _, share := range []float64{0, 0.5, 0.9, 0.97} {
 		held := 0
 		for seed := range uint64(200) {

@@ -48,7 +48,7 @@ var units = []Unit{
 	{"elections", "lower"},
 	{"load-cv", "lower"},
 	{"load-max", "lower"},
-	// Of the machines of a model.
+	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},
 	{"frames/op", "lower"},
@@ -91,12 +91,12 @@ var units = []Unit{
 	{"transfer-share", "lower"},
 	{"merge-share", "lower"},
 	{"writes/s", "higher"},
-	// What clients notice while something else is measured.
+	// The impact of a disturbance on clients.
 	{"client-errors/op", "lower"},
 	{"pause-ns", "lower"},
-	{"recover-ns", "lower"},  // from the end of it until all is as fast as before
+	{"recover-ns", "lower"},  // from its end until the performance has recovered
 	{"missed-ns", "lower"},   // beyond the service level
-	{"calm-ops/s", "higher"}, // without what is measured
+	{"calm-ops/s", "higher"}, // without the disturbance
 	{"unknown-ops", "lower"},
 	{"waiting-ops", "lower"}, // for a client, at most
 	// Stages of a transaction; commit-ns is one too.
@@ -113,16 +113,15 @@ var units = []Unit{
 	{"insert-ns", "lower"},
 	{"delete-ns", "lower"},
 	{"handover-p50-ns", "lower"}, // from one holder's commit to the next one's write
-	// What a protocol costs in steps that no timing has a part in.
+	// Protocol costs that do not depend on timing.
 	{exactPrefix + "msgs/op", "lower"},
 	{exactPrefix + "wire-B/op", "lower"},
 	{exactPrefix + "fsyncs/op", "lower"},
 	{exactPrefix + "disk-B/op", "lower"},
 }
 
-// exactPrefix begins the units whose values are the same in every sample, so
-// that the tools show a difference of one and warn when there is noise. A
-// counter earns it by a hundred repetitions without a deviation.
+// exactPrefix begins the units whose values are equal in every sample, so that tools show a difference of one and
+// warn about noise. A counter gets it after a hundred repetitions without a deviation.
 const exactPrefix = "exact-"
 
 // builtin are the units that package testing and the tools declare.

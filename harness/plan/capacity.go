@@ -16,7 +16,7 @@ type Capacity struct {
 	Procs   int
 	// Rate is in operations per second.
 	Rate results.Summary
-	// Vain are the searches beside these that found no load at which the level was kept.
+	// Vain is the number of further searches that found no load within the service level.
 	Vain int
 	// Broke is the lowest load that did not keep it, 0 if none was tried.
 	Broke float64

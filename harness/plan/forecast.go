@@ -56,8 +56,8 @@ func ReadLoads(r io.Reader) ([]Load, error) {
 	return list, nil
 }
 
-// MinLoads is the number of loads below which there is no forecast: the interval of a line
-// through fewer is so wide that it says nothing.
+// MinLoads is the minimum number of loads for a forecast. With fewer, the prediction interval is too wide to be
+// useful.
 const MinLoads = 8
 
 // A Forecast is a linear regression of loads over time.
@@ -138,7 +138,7 @@ func (f *Forecast) backtest() float64 {
 	return off[len(off)/2]
 }
 
-// Confidence is that of the interval of a forecast.
+// Confidence is the level of a forecast's prediction interval.
 const Confidence = 0.95
 
 // Last returns the latest time that can be predicted: the history, extended by half of its length.

@@ -18,7 +18,7 @@ func (m *Model) markdownAdvice(s *strings.Builder) {
 		b := &m.Advice[i]
 		fmt.Fprintf(s, "**%s.** %s %s\n\n| case | measured | to gain at most | what if |\n|---|---|---|---|\n", escape(b.Title), escape(b.Premise), escape(b.Remedy))
 		for _, a := range b.Shown() {
-			fmt.Fprintf(s, "| %s | %s | %s | %s%s: %s |\n", escape(a.Name), a.evidence(), changeText(a.Gain), changeText(a.Test), a.Outcome.text(a.Test.Unit), escape(a.Command))
+			fmt.Fprintf(s, "| %s | %s | %s | %s%s: %s |\n", escape(a.Name), a.evidenceText(), changeText(a.Gain), changeText(a.Test), a.Outcome.text(a.Test.Unit), escape(a.Command))
 		}
 		if n := b.More(); n > 0 {
 			fmt.Fprintf(s, "\nAnd %s.\n", plural.Of(n, "more case"))
@@ -30,8 +30,8 @@ func (m *Model) markdownAdvice(s *strings.Builder) {
 	}
 }
 
-// evidence lists the facts for and against the advice.
-func (a *Advised) evidence() string {
+// evidenceText lists the facts for and against the advice.
+func (a *Advised) evidenceText() string {
 	text := listFacts(a.Evidence)
 	if len(a.Against) > 0 {
 		text += "; against it: " + listFacts(a.Against)

@@ -26,7 +26,7 @@ type Input struct {
 	Artifacts *artifact.Tree
 	// Sources name the files of results.
 	Sources []string
-	// Made is when the report is made.
+	// Made is the creation time of the report.
 	Made time.Time
 }
 

@@ -61,7 +61,7 @@ func TestMachinesStandApart(t *testing.T) {
 	require.Contains(t, m.Notices[0].Text, "machine 2 (1 sample) is linux/amd64, d, data on ext4")
 }
 
-func TestNoticesNameWhatIsMissing(t *testing.T) {
+func TestNoticesNameMissingSamples(t *testing.T) {
 	m := build(t, fromText(t, head+"BenchmarkX-2 100 1e6 avg-ns\n--- FAIL: BenchmarkY\n# skipped BenchmarkZ: invalid twice: late\n# phantom: incomplete: after 1 of 2 samples\n"))
 	require.Equal(t, []Notice{
 		{"failed", "BenchmarkY failed: expected it to pass", "results.txt:8"},
@@ -114,7 +114,7 @@ func TestNoIntervalFromFewSamples(t *testing.T) {
 }
 
 // A number that only some of the samples state says so.
-func TestFewSamplesAreTold(t *testing.T) {
+func TestFewSamplesGetANotice(t *testing.T) {
 	m := build(t, fixture(t))
 	require.Contains(t, written(t, m.WriteMarkdown), " | 8.80\u202fms (n = 1) | ")
 	require.Contains(t, written(t, m.WriteHTML), "8.80 <i>ms</i><small>n = 1</small>")

@@ -101,8 +101,7 @@ func (m *Model) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// maxOverlay is the most curves in one chart: there are as many colours that readers can tell
-// apart.
+// maxOverlay is the maximum number of curves in one chart, which is the number of distinguishable colours.
 const maxOverlay = 6
 
 // limitCases returns the subsystems with at most limit cases, and the number of these.
@@ -130,7 +129,7 @@ func shortPackage(pkg string) string {
 // A bar draws the margin of an expectation: to the right of the centre it is kept, to the left missed.
 type bar struct {
 	Left, Width float64 // percent
-	Kept, Over  bool    // Over: longer than there is room
+	Kept, Over  bool    // Over: longer than the available width
 }
 
 func marginBar(e Expectation) *bar {

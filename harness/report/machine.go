@@ -22,8 +22,8 @@ func (b *builder) machineFacts() {
 	slices.SortFunc(list, func(x, y artifact.Environment) int { return cmp.Or(x.Start.Compare(y.Start), cmp.Compare(x.ID, y.ID)) })
 	for i := range b.model.Machines {
 		m := &b.model.Machines[i]
-		// Go asks the processor for its name and artifacts ask the system, which may have its own for
-		// a virtual one. So the name counts only where it must tell two machines apart.
+		// Go reads the processor's name from CPUID, and artifacts from the system, which may name a virtual processor
+		// differently. So the name is only used where it must distinguish two machines.
 		alike := func(x Machine) bool { return x.OS == m.OS && x.Arch == m.Arch && x.FileSystem == m.FileSystem }
 		named := len(slices.DeleteFunc(slices.Clone(b.model.Machines), func(x Machine) bool { return !alike(x) })) > 1
 		mine := slices.DeleteFunc(slices.Clone(list), func(e artifact.Environment) bool {

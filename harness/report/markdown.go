@@ -10,8 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
-// maxMarkdown bounds the Markdown form, in bytes: the summary of a job takes one
-// mebibyte and drops a longer one whole.
+// maxMarkdown bounds the Markdown report in bytes: GitHub drops a job summary above 1 MiB entirely.
 const maxMarkdown = 900 << 10
 
 // WriteMarkdown writes the model for the summary of a job: verdict, notices,

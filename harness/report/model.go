@@ -80,7 +80,7 @@ type Quantity struct {
 	Better string  `json:"better,omitempty"`
 	N      int     `json:"n"`
 	Median float64 `json:"median"`
-	// Low and High bound the median at 95 % where there are samples enough.
+	// Low and High are the 95 % confidence interval of the median, if there are enough samples.
 	Low  *float64 `json:"low,omitempty"`
 	High *float64 `json:"high,omitempty"`
 }
@@ -130,7 +130,7 @@ func (c *Case) Get(unit string) (Quantity, bool) {
 
 // An Evidence has the artifacts of a case.
 type Evidence struct {
-	// Sample says which one the series and the heat map are of.
+	// Sample names the sample that the series and the heat map show.
 	Sample    string    `json:"sample"`
 	Start     time.Time `json:"start"`
 	Seed      uint64    `json:"seed"`
@@ -144,7 +144,7 @@ type Evidence struct {
 
 // A Curve is latency by percentile, over all samples of a case.
 type Curve struct {
-	Count int64 `json:"count"` // latencies behind it
+	Count int64 `json:"count"` // number of latencies
 	// Nines is -log10(1-q) of each point: 1 is 90 %, 2 is 99 %. The curve ends
 	// where fewer than ten values lie beyond.
 	Nines []float64 `json:"nines"`

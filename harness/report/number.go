@@ -122,7 +122,7 @@ func scale3(v float64) string {
 	return fmt.Sprintf("%.2g", v)
 }
 
-// titles are what columns are called where the unit itself would not tell.
+// titles are the column titles of units whose names are not self-explanatory.
 var titles = map[string]string{
 	"ops/s": "operations", "entries/s": "entries", "MB/s": "data", "ns/op": "time per op",
 	"avg-ns": "mean", "min-ns": "min", "p50-ns": "p50", "p90-ns": "p90", "p99-ns": "p99", "p99.9-ns": "p99.9", "max-ns": "max",
@@ -145,7 +145,7 @@ func unitTitle(unit string) string {
 	return unit
 }
 
-// Kinds of units, by the table they stand in.
+// Kinds of units, by the table that shows them.
 const (
 	rateGroup = iota
 	latencyGroup

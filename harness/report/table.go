@@ -14,8 +14,8 @@ type grid struct {
 	Title   string
 	Columns []column
 	Rows    []gridRow
-	// Axis describes the range glyphs of the rows; empty if there are none. They
-	// stand before column RangeAt, the first of the latencies.
+	// Axis describes the range glyphs of the rows; empty if there are none. They precede column RangeAt, the first of
+	// the latencies.
 	Axis    string
 	RangeAt int
 }
@@ -67,7 +67,7 @@ func grids(x *Benchmark) []grid {
 	if len(main) == 0 || slices.Contains(rest, "ns/op") && len(latencies) == 0 {
 		main = append(main, "ns/op")
 	}
-	// Where there is a distribution, the time per operation says nothing new.
+	// With a latency distribution, the time per operation is redundant.
 	rest = slices.DeleteFunc(rest, func(u string) bool { return u == "ns/op" })
 	if costs := &units[costGroup]; slices.Contains(*costs, "mallocs/op") {
 		// The same count, with the fraction that allocs/op loses.

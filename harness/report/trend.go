@@ -31,7 +31,7 @@ type trendView struct{ *TrendPage }
 type trendGroup struct {
 	Range   string
 	Time    time.Time
-	Also    string // what else changed then
+	Also    string // other changes at the same point
 	Changes []history.Change
 }
 

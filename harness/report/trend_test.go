@@ -40,7 +40,7 @@ func TestTrendForms(t *testing.T) {
 	golden(t, "trend.md", written(t, p.WriteMarkdown))
 }
 
-func TestTrendSaysWhatThereIs(t *testing.T) {
+func TestTrendPageSummarizesItsRuns(t *testing.T) {
 	torn := trendOf(24, 0, 1)
 	torn.Problems = []results.Problem{{File: "a.txt", Text: "torn"}}
 	for _, c := range []struct {

@@ -13,8 +13,8 @@ const skipMark = "# skipped Benchmark"
 // settingsMark begins the harness's comment line on the parameters of a process.
 const settingsMark = "# phantom: mode"
 
-// figures matches a result whose name is on an earlier line.
-var figures = regexp.MustCompile(`^\s*\d+\s+[0-9.]+ ns/op`)
+// valuesWithoutName matches a result whose name is on an earlier line.
+var valuesWithoutName = regexp.MustCompile(`^\s*\d+\s+[0-9.]+ ns/op`)
 
 // A packageOutput is the output of one package in one run.
 type packageOutput struct {
@@ -80,7 +80,7 @@ func (p *parser) parseMessages() {
 			p.reportTruncated(n)
 			s.open = 0
 		case strings.HasPrefix(line, "Benchmark") && (p.isBenchmarkName(n) || p.failedInSample(n)):
-		case strings.HasPrefix(line, "Benchmark"), figures.MatchString(line):
+		case strings.HasPrefix(line, "Benchmark"), valuesWithoutName.MatchString(line):
 			p.addProblem(Syntax, n, "a result that is cut into pieces, %q: expected a whole line", truncate(line))
 		}
 	}

@@ -1,18 +1,16 @@
 // Package results reads benchmark text into samples that a program can judge.
 //
 // The format is that of go.dev/design/14313-benchmark-format, and golang.org/x/perf
-// parses it. It may be the output of any Go benchmark, in any of the forms in which
-// people keep it; package benchtext, which is internal, takes these away. Reading a
-// file never fails at the first bad line: everything that is wrong is collected as a
-// Problem, a sentence with file and line, and the caller decides by its Kind what it
-// may go on with.
+// parses it. It may be the output of any Go benchmark, even inside logs or mails, which the internal package
+// benchtext unwraps. Reading a file never fails at the first bad line: everything that is wrong is collected as a
+// Problem, a sentence with file and line, and the caller decides by its Kind whether to continue.
 //
-// # Promises
+// # Guarantees
 //
 //   - A line that looks like a result either becomes a sample or a problem.
-//   - The results of a run that failed or was cut count up to there.
-//   - A value keeps the unit that the benchmark printed (avg-ns, not avg-sec), and the
-//     text says wherever it likes which way a unit gets better.
+//   - The results of a run that failed or was truncated count up to that point.
+//   - A value keeps the unit that the benchmark printed (avg-ns, not avg-sec), and a Unit line anywhere in the text
+//     sets its direction.
 //   - A number at the end of a name is that of the processors only if the other names
 //     of the run agree.
 //   - Samples, rows and problems come in the order of the text, that of several

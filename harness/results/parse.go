@@ -105,13 +105,13 @@ func (p *parser) reportTruncated(line int) {
 	p.addProblem(Truncated, line, "the text ends in the middle of a line: the result of %s is left out", strings.TrimPrefix(textAfter(p.text(line), ""), "Benchmark"))
 }
 
-// difference matches the last column of benchcmp. It prints an old and a new value after a name, which
+// benchcmpDelta matches the last column of benchcmp. It prints an old and a new value after a name, which
 // could be taken for a count and a value.
-var difference = regexp.MustCompile(`^[+-][0-9.]+%$`)
+var benchcmpDelta = regexp.MustCompile(`^[+-][0-9.]+%$`)
 
 func (p *parser) addSample(r *benchfmt.Result) {
 	_, line := r.Pos()
-	if difference.MatchString(r.Values[0].Unit) {
+	if benchcmpDelta.MatchString(r.Values[0].Unit) {
 		if p.parsed[line] = true; !p.compared {
 			p.compared = true
 			p.addProblem(Syntax, line, "an old and a new figure, as benchcmp prints them: expected results")

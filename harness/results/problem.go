@@ -8,7 +8,7 @@ type Kind int
 const (
 	// Unreadable is a file that cannot be opened, or has no benchmark text.
 	Unreadable Kind = iota
-	// Syntax is a line that looks like a result and is none.
+	// Syntax is a line that looks like a result but is malformed.
 	Syntax
 	// Truncated is a file that ends in the middle of a line.
 	Truncated
@@ -37,11 +37,11 @@ func (k Kind) Partial() bool {
 	return k == Failed || k == Interrupted || k == Syntax || k == Truncated
 }
 
-// Strange reports whether the only problem is that the results come from other benchmarks than this
+// IsForeign reports whether the only problem is that the results come from other benchmarks than this
 // harness's.
-func (k Kind) Strange() bool { return k == Foreign || k == UnknownUnit }
+func (k Kind) IsForeign() bool { return k == Foreign || k == UnknownUnit }
 
-// A Problem is something wrong with a file. Text says what, and what was expected.
+// A Problem is a defect of a file. Text describes it, and what was expected.
 type Problem struct {
 	Kind Kind
 	File string

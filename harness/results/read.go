@@ -47,9 +47,9 @@ func Read(name string, r io.Reader) *Set {
 	return s
 }
 
-// Plain converts a file for benchstat: it keeps the lines that go test printed, and removes what logs,
+// ToPlainText converts a file for benchstat: it keeps the lines that go test printed, and removes what logs,
 // mails and go test -json have added. It returns other files unchanged.
-func Plain(file []byte) []byte {
+func ToPlainText(file []byte) []byte {
 	lines, err := benchtext.Parse(file)
 	if err != nil {
 		return file

@@ -46,7 +46,7 @@ type Value struct {
 	Value float64
 }
 
-// A Machine has what must be equal for results to be comparable.
+// A Machine has the properties that must be equal for results to be comparable.
 type Machine struct {
 	OS, Arch, CPU string // as package testing prints them
 	FileSystem    string // of the data directory, as the harness prints it

@@ -169,15 +169,15 @@ func TestEveryFormOfAFile(t *testing.T) {
 				w.Line = s.Line
 				require.Equal(t, &w, s)
 			}
-			plain := results.Plain([]byte(form(theirs)))
+			plain := results.ToPlainText([]byte(form(theirs)))
 			require.Len(t, read(string(plain)).Samples, len(want.Samples))
-			require.Equal(t, string(plain), string(results.Plain(plain)), "what is plain stays so")
+			require.Equal(t, string(plain), string(results.ToPlainText(plain)), "what is plain stays so")
 		})
 	}
 }
 
 // The results of a run that ended early count, and its end is told with its cause.
-func TestWhatIsLeftOfARun(t *testing.T) {
+func TestResultsOfAnIncompleteRun(t *testing.T) {
 	first, _, _ := strings.Cut(theirs, "BenchmarkDecode")
 	for _, c := range []struct {
 		name, end string
@@ -207,7 +207,7 @@ func TestWhatIsLeftOfARun(t *testing.T) {
 }
 
 // A file without results is refused by what it is.
-func TestWhatIsNoResult(t *testing.T) {
+func TestLinesThatAreNotResults(t *testing.T) {
 	const want = ": expected the output of go test -run='^$' -bench=."
 	for _, c := range []struct{ name, text, want string }{
 		{"empty", " \n", "bench.txt: no benchmark results: the file is empty" + want},

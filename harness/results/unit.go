@@ -7,8 +7,8 @@ import "slices"
 var redundantUnits = []string{"min-ns", "max-ns", "p50-ns", "p90-ns", "p99.9-ns", "offered-ops/s", "lag-avg-ns", "lag-p99-ns", "invalid", "steps", "confirms",
 	"verified-ops", "elections", "capacity-limit-ops/s"}
 
-// Telling returns the units of a row that are worth comparing, in the order of its lines.
-func (r *Row) Telling() []string {
+// ComparableUnits returns the units of a row that are worth comparing, in the order of its lines.
+func (r *Row) ComparableUnits() []string {
 	var units []string
 	for _, s := range r.Samples {
 		for _, v := range s.Values {

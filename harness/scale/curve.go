@@ -15,8 +15,8 @@ import (
 // An Axis is the quantity that grows along a curve: nodes, clients or processors.
 type Axis string
 
-// The axes, by the keys in the names of benchmarks. A shard is a group of Raft.
-// Processors are the number behind a name, go test's -cpu.
+// The axes, by their keys in benchmark names. A shard is a Raft group. Processors are the suffix of a name, set by go
+// test -cpu.
 const (
 	Nodes      Axis = "nodes"
 	Shards     Axis = "groups"
@@ -49,8 +49,8 @@ type Curve struct {
 // A Step is a benchmark at one size.
 type Step struct {
 	Size int
-	// Rate is the throughput that was measured, in operations per second. PerCPU is that of
-	// a second of processor time; N is 0 where it was not measured.
+	// Rate is the measured throughput in operations per second, and PerCPU in operations per CPU-second. Its N is 0
+	// if it was not measured.
 	Rate, PerCPU results.Summary
 	// Work is the compared quantity: see Curve.Measure.
 	Work results.Summary

@@ -131,7 +131,7 @@ func TestBottleneck(t *testing.T) {
 }
 
 // The meters of a run tell of what its line does not: other programs, the disk, mutexes.
-func TestMetersTellWhatWasBusy(t *testing.T) {
+func TestMetersIdentifyTheBottleneck(t *testing.T) {
 	dir := t.TempDir()
 	sample := artifact.Sample{
 		Package: "example.com/a", Name: "BenchmarkP/clients=2", Procs: 2, Process: "p", Values: map[string]float64{"ops/s": 10, "cpu-ns/op": 100}, Elapsed: 1000,

@@ -110,8 +110,7 @@ func medianPerSize(points []Point) ([]Point, error) {
 
 // bootstrap fits the law again to points with resampled residuals.
 func (f *Fit) bootstrap(points []Point, deviations []float64) {
-	// Three parameters bring the law closer to the points than the truth is, and few
-	// points know little of how far that is.
+	// With three fitted parameters the residuals underestimate the error, and few points estimate it poorly.
 	spare := float64(len(points) - 3)
 	widen := math.Sqrt(float64(len(points))/spare) * studentFactor(spare)
 	r := rand.New(rand.NewPCG(1, uint64(len(points))))

@@ -21,7 +21,7 @@ func measured(l Law, noise float64, seed uint64, sizes ...float64) []Point {
 // The measurements of Gunther's book "Guerrilla Capacity Planning", which other
 // programs have fitted too: sigma 0.02773, kappa 1.0434e-4, lambda 89.99, and the
 // highest throughput, 1884, at 96.
-func TestFitAgreesWithWhatIsPublished(t *testing.T) {
+func TestFitAgreesWithPublishedResults(t *testing.T) {
 	f, err := FitLaw([]Point{{1, 65}, {18, 996}, {36, 1652}, {72, 1853}, {108, 1829}, {144, 1775}, {216, 1702}})
 	require.NoError(t, err)
 	require.InDelta(t, 0.02773, f.Sigma, 1e-5)
@@ -33,7 +33,7 @@ func TestFitAgreesWithWhatIsPublished(t *testing.T) {
 	require.Greater(t, f.PeakIn.High, 96.5)
 }
 
-func TestFitFindsWhatWasPutIn(t *testing.T) {
+func TestFitRecoversKnownParameters(t *testing.T) {
 	sizes := []float64{1, 2, 4, 8, 16, 32, 64}
 	for _, law := range []Law{{1000, 0.05, 0.0005}, {7e6, 0.3, 0}, {3, 0, 0.001}, {50, 0, 0}, {1000, 1, 0.01}} {
 		f, err := FitLaw(measured(law, 0, 1, sizes...))
@@ -107,7 +107,7 @@ func TestPredictionsStayWithinReach(t *testing.T) {
 }
 
 // Throughput that has nothing to do with the size follows no law, and the fit says so.
-func TestWhatDoesNotScale(t *testing.T) {
+func TestCurvesThatDoNotScale(t *testing.T) {
 	f, err := FitLaw([]Point{{1, 100}, {2, 900}, {4, 80}, {8, 1200}, {16, 90}, {32, 1000}, {64, 120}})
 	require.NoError(t, err)
 	require.Greater(t, f.Misfit, MaxMisfit)

@@ -11,8 +11,8 @@ import (
 // A Model compares a benchmark in virtual time with the same one in real time.
 type Model struct {
 	Package, Name string // with * for the time
-	// Virtual and Real are operations per second of processor time. Other programs take
-	// processors away from a real run, and few of its operations.
+	// Virtual and Real are operations per CPU-second. Other programs reduce the throughput of a real run, but hardly
+	// this ratio.
 	Virtual, Real results.Summary
 	// Others is the share of the processors that other programs used during the real-time runs, 0 if unknown. The
 	// larger it is, the less the error says about the model, because the fixed costs of a cluster take more of the

@@ -11,8 +11,8 @@ type Law struct {
 	Lambda float64
 	// Sigma is contention: the serial share of the work. Without Kappa it bounds the throughput at Lambda/Sigma.
 	Sigma float64
-	// Kappa is crosstalk: what each pair costs to agree. Above zero there is a size
-	// beyond which more is less.
+	// Kappa is the crosstalk: the cost of coherence between each pair. If it is above zero, throughput falls beyond
+	// some size.
 	Kappa float64
 }
 

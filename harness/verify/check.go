@@ -14,10 +14,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// DefaultTimeout bounds a check unless told otherwise.
+// DefaultTimeout is the default time limit of a check.
 const DefaultTimeout = 30 * time.Second
 
-// ErrUndecided says that the search did not end in time. It proves nothing.
+// ErrUndecided means that the search timed out. The history may or may not be linearizable.
 var ErrUndecided = errors.New("verify: undecided")
 
 // A Violation is a key whose history is not linearizable.
@@ -25,18 +25,17 @@ type Violation struct {
 	Key string
 	// Calls are the operations on Key, in the order they were made.
 	Calls []string
-	// Explained is the longest order found that explains a part of them, and
-	// State what the register holds after it.
+	// Explained is the longest partial linearization found, and State the value of the register after it.
 	Explained []string
 	State     string
-	// Stuck are the operations that had to come next, and do not fit.
+	// Stuck are the operations that could come next, none of which is consistent with State.
 	Stuck []string
 
 	info porcupine.LinearizationInfo
 }
 
-// shown bounds the lines of each list in an error.
-const shown = 30
+// maxShown bounds the lines of each list in an error.
+const maxShown = 30
 
 // Error explains the violation, with the operations around it.
 func (v *Violation) Error() string {
@@ -45,14 +44,14 @@ func (v *Violation) Error() string {
 		v.Key, len(v.Calls), len(v.Explained), v.State)
 	list(&s, v.Stuck, 0)
 	s.WriteString("the order so far, its end:\n")
-	list(&s, v.Explained, max(0, len(v.Explained)-shown))
+	list(&s, v.Explained, max(0, len(v.Explained)-maxShown))
 	return s.String()
 }
 
 func list(s *strings.Builder, lines []string, from int) {
 	for i, line := range lines[from:] {
-		if i == shown {
-			fmt.Fprintf(s, "  and %d more\n", len(lines)-from-shown)
+		if i == maxShown {
+			fmt.Fprintf(s, "  and %d more\n", len(lines)-from-maxShown)
 			return
 		}
 		fmt.Fprintf(s, "  %s\n", line)
@@ -85,7 +84,7 @@ func (h *History) Check(timeout time.Duration) error {
 		left := max(time.Until(deadline), time.Millisecond)
 		switch porcupine.CheckOperationsTimeout(model, porcupineOperations(calls), left) {
 		case porcupine.Illegal:
-			return explain(key, calls, timeout)
+			return explainViolation(key, calls, timeout)
 		case porcupine.Unknown:
 			return fmt.Errorf("%w: key %q: %d operations, %d of unknown outcome, in %v",
 				ErrUndecided, key, len(calls), countUnknownOutcomes(calls), timeout)
@@ -103,9 +102,9 @@ func countUnknownOutcomes(calls []Call) (n int) {
 	return n
 }
 
-// explain repeats the search for a key and keeps the partial linearizations that the report needs. These take
+// explainViolation repeats the search for a key and keeps the partial linearizations that the report needs. These take
 // too much memory to keep for valid histories.
-func explain(key string, calls []Call, timeout time.Duration) *Violation {
+func explainViolation(key string, calls []Call, timeout time.Duration) *Violation {
 	v := &Violation{Key: key, State: register{}.String()}
 	for i := range calls {
 		v.Calls = append(v.Calls, calls[i].String())

@@ -1,19 +1,15 @@
-// Package verify decides whether what clients saw could have been one register
-// per key, read and written one operation at a time.
+// Package verify checks that a history of operations on one register per key is linearizable.
 //
-// Clients record each call in a History: when it was made, when it was
-// answered, and the answer. Check looks for an order of the operations that
-// respects those times and explains every answer, which is linearizability
-// (Herlihy and Wing, 1990). The search is that of the porcupine library; keys
-// are checked one by one, since a history is linearizable exactly if each
-// object's part of it is.
+// Clients record each call in a History: its invocation time, its response time and its result. Check looks for an
+// order of the operations that respects those times and explains every result (Herlihy and
+// Wing, 1990). The search uses the porcupine library; keys are checked one by one, since a history is
+// linearizable exactly if each object's part of it is.
 //
 // # Outcomes
 //
 // A call ends in one of three ways. Answered: it happened between call and
-// answer. Failed: it certainly never happened, and is forgotten. Unknown, which
-// is also what a call without an end is: it may have happened at any time from
-// the call on, or never. A read of unknown outcome says nothing.
+// answer. Failed: it certainly never happened, and is forgotten. Unknown, which includes calls that never end: it may
+// have happened at any time from the call on, or never. A read of unknown outcome is ignored.
 //
 // A caller that reports a failure which did happen, or an answer it did not
 // get, makes the check worthless; in doubt the outcome is unknown.

@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// DefaultMaxOps is how many operations a History holds unless told otherwise:
-// about 200 MB.
+// DefaultMaxOps is the default capacity of a History, which takes about 200 MB.
 const DefaultMaxOps = 1 << 20
 
-// ErrFull says that a History could not hold every operation. What it holds
-// proves nothing: a missing write looks like a read of nothing ever written.
+// ErrFull means that a History has dropped operations. It cannot be checked: after a dropped write, a read would
+// return a value that was never written.
 var ErrFull = errors.New("verify: history is full")
 
 // A History records the operations of concurrent clients on registers, one for each key. A register is absent
@@ -74,8 +73,8 @@ type Call struct {
 
 // A callAnswer has the answer to a client. Which fields are valid depends on the operation.
 type callAnswer struct {
-	found      bool   // get: a value was there; put, delete: one had been there
-	checkFound bool   // put, delete: the client was told found
+	found      bool   // get: the key had a value; put, delete: it had one before
+	checkFound bool   // put, delete: the reply included found
 	value      string // get
 	sum        int64  // add
 	done       bool   // add: the register was absent or a number
@@ -111,8 +110,8 @@ func (h *History) call(c *Call) *Call {
 		return c
 	}
 	h.calls = append(h.calls, c)
-	// The clock is read last, behind the wait for the lock: the request has
-	// not left yet, and a shorter interval leaves fewer orders to search.
+	// Read the clock last, after the wait for the lock: the request is not sent yet, and a shorter interval leaves
+	// fewer orders to search.
 	c.called = time.Since(h.began)
 	return c
 }

@@ -77,8 +77,7 @@ func porcupineOperations(calls []Call) []porcupine.Operation {
 		op := porcupine.Operation{ClientId: c.client, Input: c, Call: int64(c.called), Return: int64(c.returned)}
 		if c.result == unknown {
 			op.Return = math.MaxInt64
-			// Its client goes on meanwhile, so the picture shows it as a client
-			// of its own, below all others.
+			// Its client continues meanwhile, so the visualization shows the operation as an additional client.
 			op.ClientId = lost
 			lost++
 		}

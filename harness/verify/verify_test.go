@@ -309,7 +309,7 @@ func (r *recorder) Fatalf(format string, v ...any) {
 	runtime.Goexit()
 }
 
-func TestRequireTellsSeedAndDraws(t *testing.T) {
+func TestRequireReportsSeedAndDraws(t *testing.T) {
 	h := NewHistory(0)
 	h.Put(1, "x", "a").OK()
 	tick()

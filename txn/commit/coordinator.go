@@ -12,7 +12,7 @@ import (
 type phase uint8
 
 const (
-	preparing  phase = iota // all parts to lay their intents
+	preparing  phase = iota // all parts to write their intents
 	refreshing              // the driver to refresh the reads
 	committing              // the anchor to record the commit
 	aborting                // the anchor to record the abort; it may answer that a recovery has committed

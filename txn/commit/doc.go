@@ -5,14 +5,13 @@
 // writes is a participant, and replicates in its log, so that it outlives its leader:
 //
 //   - intents: a key, the transaction, and the earliest timestamp for the write;
-//   - tombstones: the transaction must not lay an intent at this key any more;
+//   - tombstones: the transaction must not write an intent at this key any more;
 //   - versions, which intents become, and which name their transaction;
 //   - in the shard of one of the keys, the anchor, the transaction's [Record]: Staging, Committed or
 //     Aborted. The first decision in the anchor's log is the outcome.
 //
-// [Local] evaluates the requests of a participant, as functions from what its leader knows to what
-// changes. [Coordinator] and [Recovery] are state machines. A driver owns the network, the time, the
-// log and the values.
+// [Local] evaluates the requests of a participant, as pure functions from its leader's state to an effect.
+// [Coordinator] and [Recovery] are state machines. A driver owns the network, the time, the log and the values.
 //
 // # Two phases, or one round
 //
@@ -25,7 +24,7 @@
 // intents. It lists all keys that the transaction will write. Once they all have an intent the
 // transaction is committed, and anyone can verify that. Its timestamp is the latest one of the
 // intents if the record is Floating, which means that the intents protect all reads; otherwise it is
-// that of the record, provided that no intent is later. The decision only records what holds already:
+// that of the record, provided that no intent is later. The decision only makes that implicit commit explicit:
 //
 //	prepare, stage ---> all prepared: acknowledge ---> decide ---> resolve, forget
 //
@@ -47,11 +46,11 @@
 // has not. An abort therefore leaves a tombstone at each key without a version. The anchor needs
 // none, because its record stays.
 //
-// Aborted records and tombstones are kept for a window of time. A transaction that is older than the
-// window's edge, or that a fence against its coordinator's node covers, begins nothing: it gets no
-// new intent and no new record. One below the edge without a record is Expired: its outcome is
-// unknown. An intent that it left is dropped: it cannot belong to a committed transaction, whose
-// record stays, at any age, until all of its intents are resolved.
+// Aborted records and tombstones are kept for a retention window, whose lower bound is called the edge. A transaction
+// that is older than the edge, or that a fence against its coordinator's node covers, begins nothing: it gets no new
+// intent and no new record. One below the edge without a record is Expired: its outcome is unknown. An intent that it
+// left is dropped: it cannot belong to a committed transaction, whose record stays, at any age, until all of its
+// intents are resolved.
 //
 // # What the driver guarantees
 //
@@ -63,8 +62,8 @@
 //   - It removes aborted records and tombstones once the edge has passed the start of their
 //     transaction. It removes a Committed record without keys, which no recovery can remove, when no
 //     shard has an intent of the transaction. It never removes other records.
-//   - Key.Conflict is a version, not a lock, and stays until the edge has passed the start. What a
-//     lock table refuses is Local.Refuse.
+//   - Key.Conflict is a version, not a lock, and stays until the edge has passed the start. A refusal by the lock
+//     table is Local.Refuse.
 //   - A shard that does not have all keys of a request does not evaluate it, and the coordinator is
 //     told with Resplit.
 //   - The window is longer than a transaction may take with all its retries, which keep its start.

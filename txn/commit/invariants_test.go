@@ -66,7 +66,7 @@ func (r *Recovery) check() error {
 		return fmt.Errorf("commit: %d keys and %d answers", len(r.keys), len(r.answered))
 	case !slices.IsSorted(r.keys):
 		return fmt.Errorf("commit: keys %v", r.keys)
-	case r.stage == clearing && !(r.keysComplete && r.outcome.Status == Committed):
+	case r.stage == removingRecord && !(r.keysComplete && r.outcome.Status == Committed):
 		return fmt.Errorf("commit: %v of a transaction %v, whole=%t", r.stage, r.outcome, r.keysComplete)
 	case (r.stage == preventing || r.stage == deciding) && r.record.Status != Staging:
 		return fmt.Errorf("commit: %v, and it was %v", r.stage, r.record)

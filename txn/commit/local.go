@@ -34,7 +34,7 @@ type Key struct {
 	Intent hlc.Timestamp
 	// Applied is the timestamp of the transaction's version, 0 if there is none.
 	Applied hlc.Timestamp
-	// Buried says that a tombstone keeps the transaction from laying an intent here.
+	// Buried means that a tombstone prevents the transaction from writing an intent here.
 	Buried bool
 	// Holder is another transaction with an intent at the key, or zero.
 	Holder id.Txn
@@ -52,7 +52,7 @@ type Effect struct {
 	CommitTS hlc.Timestamp
 	// Drop lists the keys whose intent is removed.
 	Drop []string
-	// Bury lists the keys that get a tombstone: the transaction can no longer lay an intent there.
+	// Bury lists the keys that get a tombstone: the transaction can no longer write an intent there.
 	Bury []string
 	// Put is the new record, Pending for no change.
 	Put Record
@@ -88,11 +88,11 @@ func (e Effect) String() string {
 	return strings.Join(list, "; ")
 }
 
-// cannotBegin reports whether the transaction can lay no further intents and get no record in this shard,
+// cannotBegin reports whether the transaction can write no further intents and get no record in this shard,
 // because it is fenced or too old.
 func (l Local) cannotBegin(t id.Txn) bool { return l.Fenced || t.Start < l.Edge }
 
-// Prepare lays intents with the timestamp ts, or with a higher one that m requires.
+// Prepare writes intents with the timestamp ts, or with a higher one that m requires.
 func (l Local) Prepare(m Prepare, ts hlc.Timestamp) (Effect, PrepareReply) {
 	switch l.Record.Status {
 	case Committed:
@@ -222,19 +222,19 @@ func (l Local) Decide(m Decide) (Effect, DecideReply) {
 	return e, DecideReply{Outcome: r.outcome()}
 }
 
-// resolveIntents turns intents into versions, or removes them. After an abort, a late or repeated Prepare
-// could still lay an intent, so keysToBar get a tombstone.
+// resolveIntents turns intents into versions, or removes them. After an abort, a late or repeated Prepare could still
+// write an intent, so the keys get tombstones.
 func (l Local) resolveIntents(t id.Txn, keys []string, commit bool, ts hlc.Timestamp) Effect {
 	if commit {
 		return Effect{Commit: l.keysWhere(keys, Key.hasIntent), CommitTS: ts}
 	}
-	return Effect{Drop: l.keysWhere(keys, Key.hasIntent), Bury: l.keysToBar(t, keys, false)}
+	return Effect{Drop: l.keysWhere(keys, Key.hasIntent), Bury: l.keysNeedingTombstone(t, keys, false)}
 }
 
-// keysToBar returns the keys that need a tombstone to keep the transaction from laying an intent later. The
-// anchor needs none, because its record has the same effect. If only is true, keys with an intent are left
+// keysNeedingTombstone returns the keys that need a tombstone to prevent a later intent of the transaction. The
+// anchor needs none, because its record has the same effect. If withoutIntent is true, keys with an intent are left
 // out, because the intent stays.
-func (l Local) keysToBar(t id.Txn, keys []string, withoutIntent bool) []string {
+func (l Local) keysNeedingTombstone(t id.Txn, keys []string, withoutIntent bool) []string {
 	if l.cannotBegin(t) {
 		return nil
 	}
@@ -264,7 +264,7 @@ func (l Local) Prevent(m Prevent) (Effect, PreventReply) {
 			r.Keys[i].What, r.Keys[i].TS = Present, k.Intent
 		}
 	}
-	return Effect{Bury: l.keysToBar(m.Txn, m.Keys, true)}, r
+	return Effect{Bury: l.keysNeedingTombstone(m.Txn, m.Keys, true)}, r
 }
 
 // Query returns the transaction's record. If the transaction is pending and m has a reason, it aborts it

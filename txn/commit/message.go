@@ -183,7 +183,7 @@ type Finding uint8
 
 // The findings.
 const (
-	Missing Finding = iota // no intent, and it can never lay one
+	Missing Finding = iota // no intent, and it can never write one
 	Present                // an intent
 	Applied                // a version
 )

@@ -22,12 +22,12 @@ type Hint struct {
 type stage uint8
 
 const (
-	querying   stage = iota // the anchor to return the record
-	preventing              // the shards to return the state of the promised keys
-	deciding                // the anchor to record the decision
-	settling                // the shards to resolve the intents
-	clearing                // the anchor to remove the record
-	over
+	querying         stage = iota // the anchor to return the record
+	preventing                    // the shards to return the state of the promised keys
+	deciding                      // the anchor to record the decision
+	resolvingIntents              // the shards to resolve the intents
+	removingRecord                // the anchor to remove the record
+	recovered
 )
 
 func (s stage) String() string {
@@ -73,7 +73,7 @@ func (r *Recovery) addKeys(keys []string) {
 
 // Outcome returns the outcome of the transaction, which is Pending until it is certain.
 func (r *Recovery) Outcome() Outcome {
-	if r.stage < settling {
+	if r.stage < resolvingIntents {
 		return Outcome{}
 	}
 	return r.outcome
@@ -105,9 +105,9 @@ func (r *Recovery) send() {
 			d.Promises = r.keys
 		}
 		m = d
-	case settling:
+	case resolvingIntents:
 		m = Resolve{Txn: r.txn, Keys: r.unanswered(), Commit: r.outcome.Status == Committed, TS: r.outcome.TS}
-	case clearing:
+	case removingRecord:
 		m = Forget{Txn: r.txn}
 	default:
 		return
@@ -158,14 +158,14 @@ func (r *Recovery) handleReply(reply Reply) {
 			r.handleFound(m.Keys)
 		}
 	case ResolveReply:
-		if r.stage == settling {
+		if r.stage == resolvingIntents {
 			for _, k := range m.Keys {
 				r.markAnswered(k)
 			}
 			r.finishResolving()
 		}
 	case ForgetReply:
-		if r.stage == clearing {
+		if r.stage == removingRecord {
 			r.finish()
 		}
 	default:
@@ -232,8 +232,8 @@ func (r *Recovery) resolveIntents(o Outcome) {
 	}
 	r.outcome = o
 	r.out = append(r.out, Output{Kind: Ack, Outcome: o})
-	if r.stage = settling; len(r.keys) > 0 {
-		r.enterStage(settling)
+	if r.stage = resolvingIntents; len(r.keys) > 0 {
+		r.enterStage(resolvingIntents)
 		return
 	}
 	r.finishResolving()
@@ -245,14 +245,14 @@ func (r *Recovery) finishResolving() {
 	switch {
 	case !r.allAnswered():
 	case r.keysComplete && r.outcome.Status == Committed:
-		r.enterStage(clearing)
+		r.enterStage(removingRecord)
 	default:
 		r.finish()
 	}
 }
 
 func (r *Recovery) finish() {
-	r.stage = over
+	r.stage = recovered
 	r.out = append(r.out, Output{Kind: Finished})
 }
 

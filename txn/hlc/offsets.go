@@ -17,8 +17,8 @@ type Offsets struct {
 // The estimate of a peer is the most accurate of its latest round trips. Clocks drift, so round
 // trips older than staleAfter do not count.
 const (
-	tripsKept  = 8
-	staleAfter = 10 * time.Second
+	maxRoundTrips = 8
+	staleAfter    = 10 * time.Second
 )
 
 // A Trip is a round trip that asked a peer for its time. Sent and Received are times of this node's
@@ -33,7 +33,7 @@ func (o Offset) AtLeast() time.Duration { return max(0, o.Ahead.Abs()-o.Error) }
 
 // A window holds the latest round trips to a peer.
 type window struct {
-	trips [tripsKept]Trip
+	trips [maxRoundTrips]Trip
 	next  int
 }
 
@@ -55,7 +55,7 @@ func (o *Offsets) Add(peer uint64, t Trip) error {
 		w = &window{}
 		o.peers[peer] = w
 	}
-	w.trips[w.next%tripsKept] = t
+	w.trips[w.next%maxRoundTrips] = t
 	w.next++
 	return nil
 }
@@ -71,16 +71,16 @@ func (o *Offsets) Forget(peer uint64) {
 func (o *Offsets) Of(peer uint64, now time.Time) (Offset, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.of(peer, now)
+	return o.bestEstimate(peer, now)
 }
 
-// of returns the best estimate for a peer: that of the shortest round trip.
-func (o *Offsets) of(peer uint64, now time.Time) (best Offset, ok bool) {
+// bestEstimate returns the best estimate for a peer: that of the shortest round trip.
+func (o *Offsets) bestEstimate(peer uint64, now time.Time) (best Offset, ok bool) {
 	w := o.peers[peer]
 	if w == nil {
 		return Offset{}, false
 	}
-	for _, t := range w.trips[:min(w.next, tripsKept)] {
+	for _, t := range w.trips[:min(w.next, maxRoundTrips)] {
 		// This clock may have been set, in either direction.
 		if now.Sub(t.Received).Abs() > staleAfter {
 			continue
@@ -104,7 +104,7 @@ type Verdict struct {
 }
 
 // Fence reports whether the node must stop serving, because its clock is too far from those of a
-// majority of all nodes, itself included. Two nodes alone cannot tell which clock is wrong.
+// majority of all nodes, itself included. Two nodes alone cannot determine which clock is wrong.
 func (v Verdict) Fence() bool { return 2*v.Far > v.Peers+1 }
 
 // Judge compares this node's clock with those of all its peers.
@@ -113,17 +113,17 @@ func (o *Offsets) Judge(peers []uint64, now time.Time) Verdict {
 	defer o.mu.Unlock()
 	v := Verdict{Peers: len(peers)}
 	for _, peer := range peers {
-		e, ok := o.of(peer, now)
+		e, ok := o.bestEstimate(peer, now)
 		if !ok {
 			continue
 		}
 		v.Known++
-		apart := e.AtLeast()
-		if apart > o.bound*4/5 {
+		offset := e.AtLeast()
+		if offset > o.bound*4/5 {
 			v.Far++
 		}
-		if apart > v.Worst {
-			v.Worst, v.Node = apart, peer
+		if offset > v.Worst {
+			v.Worst, v.Node = offset, peer
 		}
 	}
 	return v

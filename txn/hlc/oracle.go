@@ -132,15 +132,15 @@ func (o *Oracle) reserve(ctx context.Context, from Timestamp) <-chan struct{} {
 // arrive during a request share the next one: a timestamp requested before a call could be below
 // one that the caller has already seen. Use NewOracleClient.
 type OracleClient struct {
-	ask func(ctx context.Context, count int) (Timestamp, error)
+	request func(ctx context.Context, count int) (Timestamp, error)
 
-	mu      sync.Mutex
-	asking  bool      // guarded by mu
-	waiting []*ticket // guarded by mu
+	mu       sync.Mutex
+	inFlight bool               // guarded by mu
+	waiting  []*timestampWaiter // guarded by mu
 }
 
-// A ticket is a waiting call.
-type ticket struct {
+// A timestampWaiter is a waiting call.
+type timestampWaiter struct {
 	at   Timestamp
 	err  error
 	done chan struct{}
@@ -152,16 +152,16 @@ const requestTimeout = time.Second
 // NewOracleClient returns a client of the oracle behind ask, which is Oracle.Take or calls it on
 // another node. A request that takes longer than a second fails for all its callers.
 func NewOracleClient(ask func(ctx context.Context, count int) (Timestamp, error)) *OracleClient {
-	return &OracleClient{ask: ask}
+	return &OracleClient{request: ask}
 }
 
 // Timestamp implements Source. A call whose context ends may leave a timestamp unused.
 func (c *OracleClient) Timestamp(ctx context.Context) (Timestamp, error) {
-	t := &ticket{done: make(chan struct{})}
+	t := &timestampWaiter{done: make(chan struct{})}
 	c.mu.Lock()
 	c.waiting = append(c.waiting, t)
-	if !c.asking {
-		c.asking = true
+	if !c.inFlight {
+		c.inFlight = true
 		go c.run()
 	}
 	c.mu.Unlock()
@@ -186,13 +186,13 @@ func (c *OracleClient) run() {
 		batch := slices.Clone(c.waiting[:min(len(c.waiting), MaxBatch)])
 		c.waiting = slices.Delete(c.waiting, 0, len(batch))
 		if len(batch) == 0 {
-			c.asking, c.waiting = false, nil
+			c.inFlight, c.waiting = false, nil
 			c.mu.Unlock()
 			return
 		}
 		c.mu.Unlock()
 		try, cancel := context.WithTimeout(context.Background(), requestTimeout)
-		first, err := c.ask(try, len(batch))
+		first, err := c.request(try, len(batch))
 		cancel()
 		for i, t := range batch {
 			t.at, t.err = first+Timestamp(i), err

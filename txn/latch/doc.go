@@ -10,8 +10,8 @@
 //	Add       -   yes    -      Add: increments, which commute
 //	Write     -    -     -
 //
-// A writer whose result is known can hand its latch on a key on ([Guard.AdmitNext]) before it is
-// replicated. The next request that waits in mode Chain then goes on, and builds on that result. All
+// A writer whose result is known can pass on its latch on a key ([Guard.AdmitNext]) before it is
+// replicated. The next request that waits in mode Chain then proceeds, and builds on that result. All
 // others still wait. Otherwise Chain is like Write.
 //
 // # Guarantees
@@ -31,7 +31,7 @@
 //
 //  1. In the queue of a key exactly the longest prefix whose latches are compatible with each other is
 //     clear: no other point blocks those. The prefix has one mode, except that one chained latch may
-//     follow those that were handed on.
+//     follow those that were passed on.
 //  2. The count of a request is the number of its points that are not clear, plus the number of pairs
 //     of one of its latches and a conflicting one of an earlier request, at least one of which is a
 //     span. The request is granted exactly if the count is 0.

@@ -304,14 +304,14 @@ func TestMemory(t *testing.T) {
 		g.Release()
 	}))
 	var all []Guard
-	for i := range 2 * spares {
+	for i := range 2 * maxSpares {
 		all = append(all, acquire(t, m, Point(fmt.Sprint(i), Write)))
 	}
 	for _, g := range all {
 		g.Release()
 	}
-	require.Len(t, m.sets, spares)
-	require.Len(t, m.queues, spares)
+	require.Len(t, m.sets, maxSpares)
+	require.Len(t, m.queues, maxSpares)
 	m.sets = nil
 	acquire(t, m, points(largeSet+1)...).Release()
 	require.Empty(t, m.sets)

@@ -24,7 +24,7 @@ type Manager struct {
 	closed error                     // guarded by mu; the argument of Close, nil before
 	seq    uint64                    // guarded by mu; number of the latest set
 	points btree.Map[string, *queue] // guarded by mu
-	spans  line                      // guarded by mu
+	spans  waitList                  // guarded by mu
 	parked set                       // guarded by mu; root of the ring of waiting sets
 	drains map[*drain]struct{}       // guarded by mu
 	count  int                       // guarded by mu; waiting sets and drains. Invariant: count <= maxWaiting.
@@ -32,8 +32,8 @@ type Manager struct {
 	queues []*queue                  // guarded by mu; unused, for later requests
 }
 
-// spares bounds how many unused sets and queues are kept.
-const spares = 1024
+// maxSpares bounds how many unused sets and queues are kept.
+const maxSpares = 1024
 
 // New returns a manager without latches.
 func New(o Options) (*Manager, error) {

@@ -26,11 +26,11 @@ type latch struct {
 	prev, next *latch
 }
 
-// A line is a list of latches in the order of their requests.
-type line struct{ head, tail *latch }
+// A waitList is a list of latches in the order of their requests.
+type waitList struct{ head, tail *latch }
 
 // push appends a latch to the queue.
-func (l *line) push(x *latch) {
+func (l *waitList) push(x *latch) {
 	x.prev, x.next = l.tail, nil
 	if l.tail == nil {
 		l.head = x
@@ -40,7 +40,7 @@ func (l *line) push(x *latch) {
 	l.tail = x
 }
 
-func (l *line) remove(x *latch) {
+func (l *waitList) remove(x *latch) {
 	if x.prev == nil {
 		l.head = x.next
 	} else {
@@ -55,7 +55,7 @@ func (l *line) remove(x *latch) {
 
 // A queue has the latches on one key.
 type queue struct {
-	line
+	waitList
 	blocked *latch // the first latch that an earlier one in the queue blocks; may be nil
 }
 
@@ -69,7 +69,7 @@ type drain struct {
 // enter appends a set to the queues of its keys. It is granted if its count is 0. The caller
 // holds mu.
 func (m *Manager) enter(want []Want) *set {
-	s := m.fresh()
+	s := m.allocateSet()
 	m.seq++
 	s.seq = m.seq
 	if cap(s.latches) < len(want) {
@@ -99,13 +99,13 @@ func (m *Manager) enter(want []Want) *set {
 			s.count++
 			m.advance(x.queue)
 		}
-		s.count += m.pairs(x)
+		s.count += m.countSpanConflicts(x)
 	}
 	return s
 }
 
-// pairs counts the earlier latches that conflict with x, if one of the two is a span.
-func (m *Manager) pairs(x *latch) (n int) {
+// countSpanConflicts counts the earlier latches that conflict with x, if one of the two is a span.
+func (m *Manager) countSpanConflicts(x *latch) (n int) {
 	for o := m.spans.head; o != nil && o.set.seq < x.set.seq; o = o.next {
 		if o.conflicts(x.Want) {
 			n++
@@ -190,7 +190,7 @@ func (m *Manager) leaveQueue(x *latch) {
 		return
 	}
 	m.points.Delete(x.start)
-	if len(m.queues) < spares {
+	if len(m.queues) < maxSpares {
 		m.queues = append(m.queues, q)
 	}
 }
@@ -267,8 +267,8 @@ func (m *Manager) queueOf(key string) *queue {
 	return q
 }
 
-// fresh returns an unused set.
-func (m *Manager) fresh() *set {
+// allocateSet returns an unused set.
+func (m *Manager) allocateSet() *set {
 	n := len(m.sets)
 	if n == 0 {
 		return &set{manager: m}
@@ -286,7 +286,7 @@ func (m *Manager) recycle(s *set) {
 	clear(s.latches) // releases the memory of the keys
 	clear(s.watchers)
 	*s = set{manager: m, ready: s.ready, latches: s.latches[:0], watchers: s.watchers[:0]}
-	if len(m.sets) < spares && cap(s.latches) <= largeSet {
+	if len(m.sets) < maxSpares && cap(s.latches) <= largeSet {
 		m.sets = append(m.sets, s)
 	}
 }

@@ -68,7 +68,7 @@ func (t *Table) checkHolds(q *queue, complain func(string, ...any)) {
 	}
 }
 
-func (t *Table) checkWait(w *wait, edges map[id.Key][]id.Key, complain func(string, ...any)) {
+func (t *Table) checkWait(w *waiter, edges map[id.Key][]id.Key, complain func(string, ...any)) {
 	if !w.queued || w.next == nil && w.queue.last != w || w.next != nil && w.next.prev != w {
 		complain("%q: line is broken at %v", w.queue.key, w.owner.id)
 	}

@@ -59,7 +59,7 @@ func searchPath(o *owner) (all []id.Key) {
 // visitBlockers visits the owners that a request waits for, and perhaps its own. In a long queue it visits
 // only enough of them to reach the others through them, or through a request that the same search has
 // visited.
-func (w *wait) visitBlockers(search uint64, visit func(*owner)) {
+func (w *waiter) visitBlockers(search uint64, visit func(*owner)) {
 	w.search = search
 	for p := w.prev; p != nil; p = p.prev {
 		if p.mode.Conflicts(w.mode) {

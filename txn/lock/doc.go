@@ -1,6 +1,6 @@
 // Package lock is the lock table of one shard: which transactions hold locks on its keys, and
-// which wait for them. The table is volatile; what must outlast a leader is in the log,
-// and comes back by [Table.Restore].
+// which wait for them. The table is volatile; locks that must survive a change of leader are intents in the log,
+// which [Table.Restore] restores.
 //
 // # Modes
 //
@@ -17,9 +17,9 @@
 //
 // A lock is pending as long as only this table knows of it: its owner can be wounded.
 // It is prepared once an intent for it is in the log or on the way there. An owner with a
-// prepared lock is never wounded. It should ask for no more locks, and a request that waits
-// for it has it pushed, see Options.Push. A wounded owner loses all its locks in this table
-// at once, and hears of it by its next request, by [Table.Check], and by Options.Wounded.
+// prepared lock is never wounded. It should ask for no more locks, and a request that waits for it pushes it, see
+// Options.Push. A wounded owner loses all its locks in this table at once, and learns of that by its next request, by
+// [Table.Check], and by Options.Wounded.
 //
 // # Policies
 //
@@ -45,7 +45,7 @@
 //   - Under WoundWait a queue is in the order of age. In the order of arrival an older
 //     request could wait behind a younger one with which it does not conflict, and whose
 //     owner may wait for the older one elsewhere: a deadlock, or a wound for an owner without
-//     a lock. A transaction keeps its age when it is tried again, so it comes first at last.
+//     a lock. A transaction keeps its age when it is retried, so it eventually comes first.
 //
 // # Invariants
 //

@@ -87,18 +87,18 @@ func TestRefusesBadInput(t *testing.T) {
 // The table frees memory after a peak.
 func TestMemory(t *testing.T) {
 	table := newTable(t, Options{})
-	for i := range 2 * spares {
+	for i := range 2 * maxSpares {
 		now1 := fmt.Sprint(i)
 		require.NoError(t, table.Acquire(t.Context(), txn(1+i), now1, Exclusive))
 		require.NoError(t, table.Acquire(t.Context(), txn(1+i), "all", Shared))
 	}
-	for i := range 2 * spares {
+	for i := range 2 * maxSpares {
 		table.ReleaseAll(txn(1 + i))
 	}
 	require.NoError(t, table.check())
-	require.Len(t, table.freeHolds, spares)
-	require.Len(t, table.freeOwners, spares)
-	require.Len(t, table.freeQueues, spares)
+	require.Len(t, table.freeHolds, maxSpares)
+	require.Len(t, table.freeOwners, maxSpares)
+	require.Len(t, table.freeQueues, maxSpares)
 	table.freeOwners, table.freeQueues = nil, nil
 	for i := range largeList + 1 {
 		require.NoError(t, table.Acquire(t.Context(), txn(1+i), "all", Shared))

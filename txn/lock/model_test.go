@@ -22,7 +22,7 @@ type walk struct {
 	r        *rand.Rand
 	table    *Table
 	parallel bool // an owner may have several concurrent requests
-	waits    map[int][]*wait
+	waits    map[int][]*waiter
 	ended    map[int]bool // has lost its locks
 	ready    map[int]bool // has prepared, and makes no more requests
 	round    int
@@ -45,7 +45,7 @@ func fatal(err error) bool {
 // note records the results of requests.
 func (w *walk) note() {
 	for i, list := range w.waits {
-		var left []*wait
+		var left []*waiter
 		for _, x := range list {
 			if x.queued {
 				left = append(left, x)
@@ -181,7 +181,7 @@ func TestWalk(t *testing.T) {
 				for round := range 150 {
 					w := &walk{
 						t: t, r: rand.New(rand.NewPCG(seed, uint64(round))), parallel: parallel, round: round,
-						waits: map[int][]*wait{}, ended: map[int]bool{}, ready: map[int]bool{},
+						waits: map[int][]*waiter{}, ended: map[int]bool{}, ready: map[int]bool{},
 					}
 					w.table = newTable(t, Options{
 						Policy: policy,

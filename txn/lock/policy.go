@@ -4,7 +4,7 @@ import "github.com/phantomdb/phantomdb/txn/id"
 
 // applyPolicy wounds younger holders under WoundWait. Under WaitDie it returns a *DieError if the request
 // must not wait, and changes nothing.
-func (t *Table) applyPolicy(w *wait) error {
+func (t *Table) applyPolicy(w *waiter) error {
 	switch t.opts.Policy {
 	case WoundWait:
 		// Requests ahead in the queue are older: see "Queues" in the package comment.
@@ -28,7 +28,7 @@ func (t *Table) applyPolicy(w *wait) error {
 
 // olderConflict returns an older owner that a request waits for. A prepared owner does not
 // count, since it waits for no lock.
-func (w *wait) olderConflict() (id.Key, bool) {
+func (w *waiter) olderConflict() (id.Key, bool) {
 	for _, h := range w.conflictingHolds() {
 		if h.owner.prepared == 0 && h.owner.id.Compare(w.owner.id) < 0 {
 			return h.owner.id, true
@@ -44,7 +44,7 @@ func (w *wait) olderConflict() (id.Key, bool) {
 
 // refuseOvertaken refuses the requests that an upgrade has overtaken in the queue, where WaitDie does not let
 // them wait for it.
-func (t *Table) refuseOvertaken(w *wait) {
+func (t *Table) refuseOvertaken(w *waiter) {
 	for p := w.next; p != nil; {
 		next := p.next
 		if by := w.owner.id; p.mode.Conflicts(w.mode) && by.Compare(p.owner.id) < 0 {
@@ -127,7 +127,7 @@ func (t *Table) abort(o *owner, err error) {
 }
 
 // pushHolders pushes the prepared owners for which a request waits.
-func (t *Table) pushHolders(w *wait) {
+func (t *Table) pushHolders(w *waiter) {
 	for _, h := range w.conflictingHolds() {
 		t.pushHolder(h, w.owner.id)
 	}

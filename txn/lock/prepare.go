@@ -93,15 +93,15 @@ func (t *Table) Restore(who id.Key, mode Mode, keys ...string) error {
 		}
 	}
 	t.aborted.forget(who)
-	var made []*hold
+	var restored []*hold
 	for _, key := range keys {
-		made = append(made, t.prepare(o, key, mode))
+		restored = append(restored, t.prepare(o, key, mode))
 	}
 	// After the new locks are in place, so that no waiter gets those of the victims.
 	for _, v := range victims {
 		t.wound(v.who, who, v.key)
 	}
-	for _, h := range made {
+	for _, h := range restored {
 		t.pushIfAwaited(h)
 	}
 	return nil

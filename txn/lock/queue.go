@@ -10,7 +10,7 @@ import (
 type owner struct {
 	id       id.Key
 	holds    []*hold
-	waits    []*wait
+	waits    []*waiter
 	prepared int  // number of prepared locks
 	pushed   bool // Options.Push has been called since the first lock was prepared
 	// pushedByOlder says that Options.Push was called for an older transaction. It implies pushed.
@@ -30,8 +30,8 @@ type hold struct {
 	i, j     int // indexes in owner.holds and queue.holds
 }
 
-// A wait is a waiting request.
-type wait struct {
+// A waiter is a waiting request.
+type waiter struct {
 	owner   *owner
 	queue   *queue
 	mode    Mode // joined with the mode that the owner has
@@ -39,8 +39,8 @@ type wait struct {
 	ready   chan struct{}
 
 	queued     bool
-	err        error // why it ended without a lock; written before ready gets its token
-	prev, next *wait // in the queue
+	err        error   // why it ended without a lock; written before ready gets its token
+	prev, next *waiter // in the queue
 	search     uint64
 }
 
@@ -49,7 +49,7 @@ type queue struct {
 	key         string
 	holds       []*hold
 	held        [Add + 1]int // number of holds by mode
-	first, last *wait
+	first, last *waiter
 }
 
 // holdOf returns the lock of an owner on a key, nil if it has none.
@@ -85,7 +85,7 @@ func (q *queue) heldAgainst(mode Mode, own *hold) bool {
 }
 
 // conflictingHolds returns the locks of other owners that a request waits for.
-func (w *wait) conflictingHolds() []*hold {
+func (w *waiter) conflictingHolds() []*hold {
 	var all []*hold
 	for _, h := range w.queue.holds {
 		if h.owner != w.owner && h.mode.Conflicts(w.mode) {
@@ -96,7 +96,7 @@ func (w *wait) conflictingHolds() []*hold {
 }
 
 // blocked reports whether a request has to wait.
-func (w *wait) blocked() bool {
+func (w *waiter) blocked() bool {
 	if w.queue.heldAgainst(w.mode, holdOf(w.owner, w.queue)) {
 		return true
 	}
@@ -109,7 +109,7 @@ func (w *wait) blocked() bool {
 }
 
 // grantable returns the first request without a conflict, nil if there is none.
-func (q *queue) grantable() *wait {
+func (q *queue) grantable() *waiter {
 	excluded := uint8(0) // modes that conflict with a request ahead, as bits
 	for w := q.first; w != nil; w = w.next {
 		if excluded&(1<<w.mode) == 0 && !q.heldAgainst(w.mode, holdOf(w.owner, q)) {
@@ -124,7 +124,7 @@ func (q *queue) grantable() *wait {
 }
 
 // insertAfter inserts a request after another one, or at the front if that is nil.
-func (q *queue) insertAfter(w, behind *wait) {
+func (q *queue) insertAfter(w, behind *waiter) {
 	w.prev, w.next = behind, q.first
 	if behind != nil {
 		w.next = behind.next
@@ -140,7 +140,7 @@ func (q *queue) insertAfter(w, behind *wait) {
 }
 
 // unlink removes a waiting request from the queue.
-func (q *queue) unlink(w *wait) {
+func (q *queue) unlink(w *waiter) {
 	if w.prev != nil {
 		w.prev.next = w.next
 	} else {
@@ -156,7 +156,7 @@ func (q *queue) unlink(w *wait) {
 
 // insertionPoint returns the request after which a new one belongs, nil for the front. See "Queues" in the
 // package comment.
-func (q *queue) insertionPoint(w *wait, p Policy) (behind *wait) {
+func (q *queue) insertionPoint(w *waiter, p Policy) (behind *waiter) {
 	behind = q.last
 	switch {
 	case p == WoundWait:
@@ -176,12 +176,12 @@ func (q *queue) insertionPoint(w *wait, p Policy) (behind *wait) {
 }
 
 // sameGroup reports whether two requests of one owner belong next to each other.
-func (w *wait) sameGroup(o *wait) bool {
+func (w *waiter) sameGroup(o *waiter) bool {
 	return o != w && o.owner == w.owner && o.queue == w.queue && o.upgrade == w.upgrade
 }
 
 // waiting returns the requests in the order of the queue.
-func (q *queue) waiting() (all []*wait) {
+func (q *queue) waiting() (all []*waiter) {
 	for w := q.first; w != nil; w = w.next {
 		all = append(all, w)
 	}
@@ -189,7 +189,7 @@ func (q *queue) waiting() (all []*wait) {
 }
 
 // removeWait removes a request from those of its owner.
-func (o *owner) removeWait(w *wait) {
+func (o *owner) removeWait(w *waiter) {
 	i := slices.Index(o.waits, w)
 	o.waits = slices.Delete(o.waits, i, i+1)
 }

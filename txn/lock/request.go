@@ -8,7 +8,7 @@ import (
 
 // request grants a lock at once, or returns the request that waits for it, or an error. The caller holds mu,
 // as for all functions below.
-func (t *Table) request(who id.Key, key string, mode Mode) (*wait, error) {
+func (t *Table) request(who id.Key, key string, mode Mode) (*waiter, error) {
 	if t.closed != nil {
 		return nil, t.closed
 	}
@@ -32,8 +32,8 @@ func (t *Table) request(who id.Key, key string, mode Mode) (*wait, error) {
 }
 
 // enqueue puts a request into the queue of its key and applies the policy.
-func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*wait, error) {
-	w := &wait{owner: o, queue: q, mode: mode, upgrade: upgrade, ready: make(chan struct{}, 1), queued: true}
+func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*waiter, error) {
+	w := &waiter{owner: o, queue: q, mode: mode, upgrade: upgrade, ready: make(chan struct{}, 1), queued: true}
 	o.waits = append(o.waits, w)
 	t.stats.Waiting++
 	q.insertAfter(w, q.insertionPoint(w, t.opts.Policy))
@@ -72,7 +72,7 @@ func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*wait, err
 }
 
 // refuseToWait removes a request that would have to wait under NoWait.
-func (t *Table) refuseToWait(w *wait) error {
+func (t *Table) refuseToWait(w *waiter) error {
 	t.pushHolders(w)
 	t.stats.Conflicts++
 	h := w.conflictingHolds()[0] // no other request waits under NoWait, so the conflict is with a holder
@@ -155,7 +155,7 @@ func (t *Table) grantWaiters(q *queue) {
 }
 
 // dequeue removes a request from its queue.
-func (t *Table) dequeue(w *wait) {
+func (t *Table) dequeue(w *waiter) {
 	w.queued = false
 	w.queue.unlink(w)
 	w.owner.removeWait(w)
@@ -163,7 +163,7 @@ func (t *Table) dequeue(w *wait) {
 }
 
 // failWait ends a request with an error.
-func (t *Table) failWait(w *wait, err error) {
+func (t *Table) failWait(w *waiter, err error) {
 	t.dequeue(w)
 	w.err = err
 	w.ready <- struct{}{}
@@ -219,7 +219,7 @@ func (t *Table) removeHold(h *hold) {
 		}
 	}
 	*h = hold{}
-	if len(t.freeHolds) < spares {
+	if len(t.freeHolds) < maxSpares {
 		t.freeHolds = append(t.freeHolds, h)
 	}
 }
@@ -253,7 +253,7 @@ func (t *Table) forgetUnusedQueue(q *queue) {
 	}
 	delete(t.keys, q.key)
 	*q = queue{holds: q.holds}
-	if len(t.freeQueues) < spares && cap(q.holds) <= largeList {
+	if len(t.freeQueues) < maxSpares && cap(q.holds) <= largeList {
 		t.freeQueues = append(t.freeQueues, q)
 	}
 }
@@ -281,7 +281,7 @@ func (t *Table) forgetUnusedOwner(o *owner) {
 	}
 	delete(t.owners, o.id)
 	*o = owner{holds: o.holds, waits: o.waits}
-	if len(t.freeOwners) < spares && cap(o.holds) <= largeList {
+	if len(t.freeOwners) < maxSpares && cap(o.holds) <= largeList {
 		t.freeOwners = append(t.freeOwners, o)
 	}
 }

@@ -61,8 +61,8 @@ type Table struct {
 	freeOwners []*owner
 }
 
-// spares bounds the structs of each kind that are kept for reuse.
-const spares = 1024
+// maxSpares bounds the structs of each kind that are kept for reuse.
+const maxSpares = 1024
 
 // New returns a table without locks.
 func New(o Options) (*Table, error) {
@@ -192,7 +192,7 @@ func validateRequest(who id.Key, mode Mode) error {
 }
 
 // await waits for the outcome of a request.
-func (t *Table) await(ctx context.Context, w *wait) error {
+func (t *Table) await(ctx context.Context, w *waiter) error {
 	select {
 	case <-w.ready:
 		return w.err

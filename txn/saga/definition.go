@@ -90,7 +90,7 @@ type Retry struct {
 	// 0.5 to 1.5 spreads the retries. Defaults: 10 ms, 10 s.
 	Initial, Max time.Duration
 	// Attempts is the maximum number of attempts, and Deadline the time since the first attempt after which a failure is
-	// final. Both start anew when another orchestrator takes over. Default: no bound.
+	// final. Both restart when another orchestrator takes over. Default: no bound.
 	Attempts int
 	Deadline time.Duration
 	_        struct{}

@@ -131,7 +131,7 @@ func TestUnknownOutcomeOfStart(t *testing.T) {
 }
 
 // An orchestrator retries at increasing intervals while the database rejects its requests.
-func TestDatabaseTakesNothing(t *testing.T) {
+func TestBackoffWhileDatabaseRejectsRequests(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	var asked atomic.Int64
 	var back atomic.Bool

@@ -16,7 +16,7 @@ var (
 )
 
 // runJob executes a job and returns its result.
-func (r *run) runJob(j *job) result {
+func (r *run) runJob(j *job) jobResult {
 	if j.kind == writeRecord {
 		return r.commitJob(j, func(tx *txn.Tx, rec *record) error {
 			*rec = j.record
@@ -66,9 +66,9 @@ func (r *run) newContext(j *job, tx *txn.Tx) *Context {
 
 // callExternal calls an external system. The intention to call is already stored. Before a retry it checks
 // that the saga still belongs to this orchestrator and has not begun to compensate.
-func (r *run) callExternal(j *job, f Func) result {
+func (r *run) callExternal(j *job, f Func) jobResult {
 	if err := r.o.ctx.Err(); err != nil {
-		return result{job: j, outcome: retryLater, err: err}
+		return jobResult{job: j, outcome: retryLater, err: err}
 	}
 	if j.isRetry {
 		var guarded error
@@ -78,9 +78,9 @@ func (r *run) callExternal(j *job, f Func) result {
 		})
 		switch {
 		case errors.Is(guarded, errStale):
-			return result{job: j, outcome: stale}
+			return jobResult{job: j, outcome: stale}
 		case err != nil:
-			return result{job: j, outcome: retryLater, err: err}
+			return jobResult{job: j, outcome: retryLater, err: err}
 		}
 	}
 	out, err := f(r.o.ctx, r.newContext(j, nil))
@@ -90,43 +90,43 @@ func (r *run) callExternal(j *job, f Func) result {
 	case err == nil:
 		return r.callResult(j, out)
 	case errors.As(err, &no) || errors.As(err, &not):
-		return result{job: j, outcome: failed, err: err}
+		return jobResult{job: j, outcome: failed, err: err}
 	}
-	return result{job: j, outcome: unknown, err: err}
+	return jobResult{job: j, outcome: unknown, err: err}
 }
 
 // checkCall asks the step's check for the outcome of a call.
-func (r *run) checkCall(j *job, f CheckFunc) result {
+func (r *run) checkCall(j *job, f CheckFunc) jobResult {
 	v, out, err := f(r.o.ctx, r.newContext(j, nil))
 	switch {
 	case err == nil && v == Happened:
 		return r.callResult(j, out)
 	case err == nil && v == NotHappened:
-		return result{job: j, outcome: failed, err: Transient(errors.New("saga: the call did not happen"))}
+		return jobResult{job: j, outcome: failed, err: Transient(errors.New("saga: the call did not happen"))}
 	case err == nil:
 		err = errors.New("saga: it is not known whether the call happened")
 	}
-	return result{job: j, outcome: unknown, err: err}
+	return jobResult{job: j, outcome: unknown, err: err}
 }
 
 // callResult returns the result of a call that happened. If its output is too large to store, the outcome
 // counts as unknown, and an operator has to resolve the step.
-func (r *run) callResult(j *job, out []byte) result {
+func (r *run) callResult(j *job, out []byte) jobResult {
 	if len(out) > maxOutput {
-		return result{job: j, outcome: unknown, err: &InputError{ID: r.id, Text: fmt.Sprintf("a call returns %d bytes, expected at most %d", len(out), maxOutput)}}
+		return jobResult{job: j, outcome: unknown, err: &InputError{ID: r.id, Text: fmt.Sprintf("a call returns %d bytes, expected at most %d", len(out), maxOutput)}}
 	}
 	rec := j.base
 	rec.undo, rec.state, rec.note, rec.attempts = j.undo, Finished, "", j.attempt
 	if !j.undo {
 		rec.output = out
 	}
-	return result{job: j, outcome: answered, record: rec}
+	return jobResult{job: j, outcome: answered, record: rec}
 }
 
 // commitJob runs the transaction of a job: the writes of fn, and the record of the step. A transaction that
 // may have committed has the outcome inDoubt.
-func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) result {
-	res := result{job: j}
+func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
+	res := jobResult{job: j}
 	var guarded, own error // errors of checkUnchanged and of the job's own work in the last attempt
 	err := r.o.client.Run(r.o.ctx, readWrite, func(tx *txn.Tx) error {
 		res.record, res.written, own = j.base, nil, nil
@@ -205,7 +205,7 @@ func loadRecord(ctx context.Context, tx *txn.Tx, id ID, h *header, step int) (re
 
 // storeResult writes the step's record: into the header if the job writes the header, otherwise into the
 // step's own row.
-func (r *run) storeResult(tx *txn.Tx, res *result) error {
+func (r *run) storeResult(tx *txn.Tx, res *jobResult) error {
 	j, now := res.job, tx.At().Time().UnixMicro()
 	if j.step >= 0 {
 		res.record.rev, res.record.since = j.base.rev+1, now

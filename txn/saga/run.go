@@ -23,7 +23,7 @@ type run struct {
 	// mu guards the fields below. Only loop writes most of them, so it reads them without mu.
 	mu    sync.Mutex
 	h     *header // as last read or written; steps has newer records
-	steps []progress
+	steps []stepProgress
 	// unstored says that the saga has no header yet; the first step's transaction writes it. storeEarly says that the
 	// first step has failed, so that the header is written without it.
 	unstored, storeEarly bool
@@ -40,16 +40,16 @@ type run struct {
 	waits bool // the run counts towards Options.Waiting, not Options.Limit; only loop uses it
 }
 
-// progress is the state of a step in memory. Its record may be ahead of the stored one.
-type progress struct {
+// stepProgress is the state of a step in memory. Its record may be ahead of the stored one.
+type stepProgress struct {
 	record
-	dirty           bool    // the record has a failed attempt that is not stored
-	busy            bool    // a job of the step is running
-	callRecorded    bool    // the stored state is Called or Parked; if state is Pending, the call had no effect yet
-	unsaved         *record // the next job must store this record
-	deferredFailure *result // the failure to handle when unsaved is stored
-	failures        int     // in a row
-	checks          int     // number of times that the outcome remained unknown
+	dirty           bool       // the record has a failed attempt that is not stored
+	busy            bool       // a job of the step is running
+	callRecorded    bool       // the stored state is Called or Parked; if state is Pending, the call had no effect yet
+	unsaved         *record    // the next job must store this record
+	deferredFailure *jobResult // the failure to handle when unsaved is stored
+	failures        int        // in a row
+	checks          int        // number of times that the outcome remained unknown
 	firstAttempt    time.Time
 	nextAttempt     time.Time // earliest time of the next job
 }
@@ -61,7 +61,7 @@ func (o *Orchestrator) newRun(id ID, g *graph) *run {
 // loop runs the saga until it ends, another orchestrator takes it over, or this one is closed.
 func (r *run) loop() {
 	defer r.release()
-	results := make(chan result)
+	results := make(chan jobResult)
 	for busy := 0; ; {
 		jobs, wait, over := r.planJobs(busy)
 		if over && busy == 0 {
@@ -69,7 +69,7 @@ func (r *run) loop() {
 		}
 		if len(jobs) > 0 && !r.acquireSlot() {
 			for _, j := range jobs {
-				r.handleResult(result{job: j, outcome: retryLater, err: r.o.closeReason()})
+				r.handleResult(jobResult{job: j, outcome: retryLater, err: r.o.closeReason()})
 			}
 			continue
 		}
@@ -204,32 +204,32 @@ func (r *run) refreshInterval() time.Duration {
 	return d << min(r.idleRefreshes, 4)
 }
 
-// An outcome says how a job ended.
-type outcome byte
+// An jobOutcome says how a job ended.
+type jobOutcome byte
 
 const (
-	committed  outcome = iota // the transaction has committed
-	answered                  // the call has happened; its result is not stored yet
-	unknown                   // the outcome of the call is unknown
-	failed                    // the action has failed without effect
-	retryLater                // the job has failed without effect, for a reason other than its action
-	stale                     // the job had no effect, because the saga's rows have changed
-	inDoubt                   // it is unknown whether the transaction has committed
+	committed  jobOutcome = iota // the transaction has committed
+	answered                     // the call has happened; its result is not stored yet
+	unknown                      // the outcome of the call is unknown
+	failed                       // the action has failed without effect
+	retryLater                   // the job has failed without effect, for a reason other than its action
+	stale                        // the job had no effect, because the saga's rows have changed
+	inDoubt                      // it is unknown whether the transaction has committed
 )
 
-// A result is the outcome of a job.
-type result struct {
+// A jobResult is the outcome of a job.
+type jobResult struct {
 	*job
-	outcome outcome
+	outcome jobOutcome
 	record  record
 	written *header // nil if the transaction did not write the header
 	err     error
 }
 
 // handleResult updates the progress of a step with the result of its job.
-func (r *run) handleResult(res result) {
+func (r *run) handleResult(res jobResult) {
 	r.mu.Lock()
-	var p *progress
+	var p *stepProgress
 	if res.step >= 0 {
 		p = &r.steps[res.step]
 		p.busy = false
@@ -284,7 +284,7 @@ func (r *run) handleResult(res result) {
 // clearUnsentCall makes a step Pending again if the transaction in doubt was the one that records the
 // intention to call. This run knows that it has not made the call, so the outcome of the call is not in
 // doubt.
-func (r *run) clearUnsentCall(res *result) {
+func (r *run) clearUnsentCall(res *jobResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if res.kind != writeRecord || res.job.record.state != Called || r.err != nil {
@@ -296,13 +296,13 @@ func (r *run) clearUnsentCall(res *result) {
 }
 
 // handleCommitted updates the run after a transaction has committed.
-func (r *run) handleCommitted(p *progress, res *result, now time.Time) {
+func (r *run) handleCommitted(p *stepProgress, res *jobResult, now time.Time) {
 	r.txFailures = 0
 	if p != nil {
 		if no := p.deferredFailure; no != nil {
 			defer r.handleFailure(p, no, now)
 		}
-		*p = progress{record: res.record, callRecorded: p.callRecorded, failures: p.failures, firstAttempt: p.firstAttempt}
+		*p = stepProgress{record: res.record, callRecorded: p.callRecorded, failures: p.failures, firstAttempt: p.firstAttempt}
 		switch res.record.state {
 		case Pending:
 			p.callRecorded = false
@@ -311,7 +311,7 @@ func (r *run) handleCommitted(p *progress, res *result, now time.Time) {
 		case Parked:
 			p.nextAttempt = now.Add(r.retryPolicy(res.step, res.undo).backoff(1, rand.Float64()))
 		case Finished:
-			*p = progress{record: res.record}
+			*p = stepProgress{record: res.record}
 		}
 	}
 	if res.written == nil || res.written.token != r.h.token {
@@ -331,7 +331,7 @@ func (r *run) handleCommitted(p *progress, res *result, now time.Time) {
 
 // handleFailure schedules the retry of a failed step. If the failure is final, the saga compensates, or the
 // step is stuck if it must be done.
-func (r *run) handleFailure(p *progress, res *result, now time.Time) {
+func (r *run) handleFailure(p *stepProgress, res *jobResult, now time.Time) {
 	if p.failures++; p.firstAttempt.IsZero() {
 		p.firstAttempt = now
 	}

@@ -53,7 +53,7 @@ func (o *Orchestrator) Start(ctx context.Context, id ID, name string, ver uint32
 	}
 	if mine {
 		r.mu.Lock()
-		r.g, r.unstored, r.h, r.steps = g, true, h, make([]progress, len(g.steps))
+		r.g, r.unstored, r.h, r.steps = g, true, h, make([]stepProgress, len(g.steps))
 		r.mu.Unlock()
 		go r.loop()
 	}

@@ -118,7 +118,7 @@ func (o *Orchestrator) expired(tx *txn.Tx, h *header) bool {
 }
 
 // deleteExpired deletes all rows of those sagas that are still expired. In the meantime another orchestrator
-// may have deleted one, and a client may have started it anew.
+// may have deleted one, and a client may have started it again.
 func (o *Orchestrator) deleteExpired(ctx context.Context, ids []ID) error {
 	return o.client.Run(ctx, readWrite, func(tx *txn.Tx) error {
 		for _, id := range ids {

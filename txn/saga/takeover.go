@@ -110,12 +110,12 @@ func (r *run) adoptHeader(h *header) {
 	}
 	r.h = h
 	if r.steps == nil {
-		r.steps = make([]progress, len(h.steps))
+		r.steps = make([]stepProgress, len(h.steps))
 	}
 	for i := range h.steps {
 		p := &r.steps[i]
 		if rec := h.steps[i]; rec.rev > p.rev {
-			*p = progress{record: rec, busy: p.busy, callRecorded: rec.state == Called || rec.state == Parked}
+			*p = stepProgress{record: rec, busy: p.busy, callRecorded: rec.state == Called || rec.state == Parked}
 		}
 	}
 	if r.unstored {

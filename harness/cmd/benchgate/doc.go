@@ -1,8 +1,8 @@
-// Command benchgate tells whether a change made the benchmarks of a Go module slower. It needs nothing but Go and git:
+// Command benchgate decides whether a change made the benchmarks of a Go module slower. It needs nothing but Go and git:
 //
 //	go run github.com/phantomdb/phantomdb/harness/cmd/benchgate@latest gate                     # the working tree against the default branch
 //	go run github.com/phantomdb/phantomdb/harness/cmd/benchgate@latest compare old.txt new.txt  # two files of results
-//	go run github.com/phantomdb/phantomdb/harness/cmd/benchgate@latest -h                       # all of it
+//	go run github.com/phantomdb/phantomdb/harness/cmd/benchgate@latest -h                       # all commands
 //
 // Its subcommands are those of phantom with the same names.
 package main

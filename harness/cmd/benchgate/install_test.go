@@ -186,7 +186,7 @@ func TestForeignRepository(t *testing.T) {
 // requireRegression runs benchgate in the working directory.
 func requireRegression(t *testing.T) {
 	t.Helper()
-	out, errs, err := goCommand("run", address+"@"+release, "gate", "--pairs", "6", "--confirm", "9", "--benchtime", "100x")
+	out, errs, err := goCommand("run", importPath+"@"+release, "gate", "--pairs", "6", "--confirm", "9", "--benchtime", "100x")
 	require.ErrorContains(t, err, "exit status 1", "%s", errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 .* example\.com/shop Order$`, out, errs)
 	require.Regexp(t, `only that again: go run \S+/benchgate@`+release+` gate [0-9a-f]{12} --packages=\. --bench='\^BenchmarkOrder\$'\n$`, out)

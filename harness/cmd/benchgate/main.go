@@ -10,24 +10,24 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/program"
 )
 
-// address is what the go command runs it by.
-const address = "github.com/phantomdb/phantomdb/harness/cmd/benchgate"
+// importPath is the argument by which go run starts this program.
+const importPath = "github.com/phantomdb/phantomdb/harness/cmd/benchgate"
 
 func main() {
 	cli.SelectToolchain()
 	ctx, stop := cli.UntilInterrupt()
-	status := line().Dispatch(ctx, cli.NewConsole(os.Stdin, os.Stdout, os.Stderr, os.Getenv), os.Args[1:])
+	status := commandLine().Dispatch(ctx, cli.NewConsole(os.Stdin, os.Stdout, os.Stderr, os.Getenv), os.Args[1:])
 	stop()
 	os.Exit(status)
 }
 
-// line makes benchgate the program that runs, and returns its commands.
-func line() *cli.CommandLine {
+// commandLine registers benchgate as the running program, and returns its commands.
+func commandLine() *cli.CommandLine {
 	version := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version = info.Main.Version
 	}
-	program.Set(program.Program{Name: "benchgate", Call: "benchgate", Go: []string{"run", address + "@" + published(version)}})
+	program.Set(program.Program{Name: "benchgate", Call: "benchgate", Go: []string{"run", importPath + "@" + published(version)}})
 	return &cli.CommandLine{
 		About: "benchgate tells whether a change made the benchmarks of a Go module slower, and why.",
 		Start: `  {program} gate                      the working tree against the default branch

@@ -12,24 +12,24 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// activityEvery is the sampling interval of the status page, and activityFor how long samples are kept.
+// activityInterval is the sampling interval of the status page, and activityRetention how long samples are kept.
 const (
-	activityEvery = 2 * time.Second
-	activityFor   = 5 * time.Minute
+	activityInterval  = 2 * time.Second
+	activityRetention = 5 * time.Minute
 )
 
 // A point is a sample of the node's SQL activity.
 type point struct {
 	At         int64    `json:"at"` // milliseconds since 1970
 	Statements float64  `json:"statements"`
-	Errors     float64  `json:"errors"` // both in a second
-	P50        *float64 `json:"p50_ms"` // nil where nothing was asked
+	Errors     float64  `json:"errors"` // both per second
+	P50        *float64 `json:"p50_ms"` // nil without statements
 	P99        *float64 `json:"p99_ms"`
-	CPU        *float64 `json:"cpu_ms"` // processor time of the node for a statement
+	CPU        *float64 `json:"cpu_ms"` // processor time of the node per statement
 	Clients    int      `json:"clients"`
 }
 
-// A mark is something that the node did, as package livepage has them.
+// A mark is an event of the node on the timeline, in the format of package livepage.
 type mark struct {
 	Kind string `json:"kind"`
 	Text string `json:"text"`
@@ -37,7 +37,7 @@ type mark struct {
 	To   int64  `json:"to"`
 }
 
-// A nodeReading has the counters behind a point.
+// A nodeReading has the counters from which a point is computed.
 type nodeReading struct {
 	sql                             pgwire.Stats
 	cpu                             time.Duration
@@ -50,7 +50,7 @@ func (n *server) readActivity() nodeReading {
 	return nodeReading{n.sql.Stats(), user + system, n.node.Cluster().Host().Stats().Elections, t.Flushes, t.Compactions}
 }
 
-// An activity has the points of the last minutes, and what happened meanwhile.
+// An activity has the points and marks of the last minutes.
 type activity struct {
 	mu     sync.Mutex
 	points []point // guarded by mu
@@ -65,7 +65,7 @@ func (a *activity) list() ([]point, []mark) {
 
 // recordPoints records a point at each interval until ctx ends.
 func (a *activity) recordPoints(ctx context.Context, read func() nodeReading) {
-	t := time.NewTicker(activityEvery)
+	t := time.NewTicker(activityInterval)
 	defer t.Stop()
 	before, at := read(), time.Now()
 	for {
@@ -80,21 +80,21 @@ func (a *activity) recordPoints(ctx context.Context, read func() nodeReading) {
 	}
 }
 
-// add adds what happened between two readings, and forgets what is old.
+// add records the activity between two readings, and drops old points and marks.
 func (a *activity) add(before, now nodeReading, from, to time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.points = append(a.points, newPoint(before, now, to, to.Sub(from)))
-	a.points = slices.Delete(a.points, 0, max(0, len(a.points)-int(activityFor/activityEvery)))
+	a.points = slices.Delete(a.points, 0, max(0, len(a.points)-int(activityRetention/activityInterval)))
 	if won := now.elections - before.elections; won > 0 {
 		a.marks = append(a.marks, mark{livepage.Event, "elections: won " + fmt.Sprint(won), to.UnixMilli(), to.UnixMilli()})
 	}
 	a.markWork("flushes", now.flushes > before.flushes, from, to)
 	a.markWork("compacts", now.compactions > before.compactions, from, to)
-	a.marks = slices.DeleteFunc(a.marks, func(m mark) bool { return m.To < to.Add(-activityFor).UnixMilli() })
+	a.marks = slices.DeleteFunc(a.marks, func(m mark) bool { return m.To < to.Add(-activityRetention).UnixMilli() })
 }
 
-// markWork marks what storage does in the background. What goes on is one mark. The caller holds a.mu.
+// markWork marks background work of the storage engine. Continuous work extends one mark. The caller holds a.mu.
 func (a *activity) markWork(text string, isBusy bool, from, to time.Time) {
 	if !isBusy {
 		return

@@ -23,9 +23,9 @@ import (
 )
 
 // addresses are those at which clients find the nodes of a fleet.
-func (f *fleet) addresses() string {
+func (f *testCluster) addresses() string {
 	var list []string
-	for _, m := range f.members {
+	for _, m := range f.nodes {
 		m.mu.Lock()
 		list = append(list, m.sql)
 		m.mu.Unlock()
@@ -47,7 +47,7 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	for i := range 6 {
 		f.ask(1, fmt.Sprintf("insert into filler select g + %d, repeat(md5(g::text), 32) from generate_series(1, 1000) g", i*1000))
 	}
-	require.NoError(t, f.settled(t.Context())) // so that one node can go
+	require.NoError(t, f.awaitReplicated(t.Context())) // so that one node can go
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	for i := range 3 {
@@ -65,7 +65,7 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	f.kill(3)
 
 	to := launch(t, 3)
-	require.NoError(t, to.settled(t.Context()))
+	require.NoError(t, to.awaitReplicated(t.Context()))
 	into, err := openBackupNode(to.addresses())
 	require.NoError(t, err)
 	defer into.close(t.Context())
@@ -90,11 +90,11 @@ func TestMovedFolders(t *testing.T) {
 	to := launchIn(t, t.TempDir(), nil, 0)
 	require.NoError(t, os.CopyFS(to.dir, os.DirFS(f.dir)))
 	for i := range 3 { // none is ready alone
-		to.members = append(to.members, new(member))
+		to.nodes = append(to.nodes, new(localNode))
 		to.begin(i + 1)
 	}
 	for i := range 3 {
-		require.True(t, to.await(i+1))
+		require.True(t, to.awaitServing(i+1))
 	}
 	require.Equal(t, "2", string(to.ask(3, "select count(*) from t")[0][0]))
 }
@@ -111,7 +111,7 @@ func TestLostFolder(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		require.NoError(t, f.settled(ctx))
+		require.NoError(t, f.awaitReplicated(ctx))
 		f.kill(but)
 		require.Equal(t, "2", string(f.ask(3, "select count(*) from t")[0][0]))
 		f.start(but)
@@ -132,9 +132,9 @@ func TestLostFolder(t *testing.T) {
 	require.NoError(t, os.Rename(home, filepath.Join(f.dir, "new")))
 	require.NoError(t, os.Rename(old, home))
 	f.begin(3)
-	require.Error(t, f.members[2].process.Wait())
-	require.Contains(t, f.members[2].log.String(), "a copy of its directory")
-	f.members[2].process = nil
+	require.Error(t, f.nodes[2].process.Wait())
+	require.Contains(t, f.nodes[2].log.String(), "a copy of its directory")
+	f.nodes[2].process = nil
 }
 
 // A node that has lost its folder is known by its certificate, at another address too, and comes back as the node that it was.
@@ -153,25 +153,25 @@ func TestLostFolderWithCertificate(t *testing.T) {
 		f.add()
 	}
 	f.ask(1, "create table t (id int primary key); insert into t values (1), (2)")
-	require.NoError(t, f.settled(t.Context()))
+	require.NoError(t, f.awaitReplicated(t.Context()))
 	f.kill(3)
 	require.NoError(t, os.RemoveAll(filepath.Join(f.dir, "node3")))
-	f.members[2].home = ""
+	f.nodes[2].advertised = ""
 	f.start(3)
-	time.Sleep(statusFor) // for which nodes give the same answer about the cluster
-	require.Contains(t, f.members[2].log.String(), "this node was a member and its folder is empty")
-	require.NoError(t, f.settled(t.Context()))
+	time.Sleep(statusTimeout) // for which nodes give the same answer about the cluster
+	require.Contains(t, f.nodes[2].log.String(), "this node was a member and its folder is empty")
+	require.NoError(t, f.awaitReplicated(t.Context()))
 	f.kill(2)
 	require.Equal(t, "2", string(f.ask(3, "select count(*) from t")[0][0]))
 }
 
 // A backup and a restore that were interrupted are completed by the same command, given again.
-func TestInterruptedCommandsGoOn(t *testing.T) {
+func TestInterruptedCommandsResume(t *testing.T) {
 	from, to, dir := launchIn(t, t.TempDir(), nil, 1), launchIn(t, t.TempDir(), nil, 1), t.TempDir()
 	from.ask(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
 	const sum = "select count(*), min(id), max(id), sum(length(text)), min(text), max(text) from t"
 	// interrupt has a command end when it has done its first range.
-	interrupt := func(f *fleet, run func(ctx context.Context, n *backupNode, progress func(backup.Progress)) error) {
+	interrupt := func(f *testCluster, run func(ctx context.Context, n *backupNode, progress func(backup.Progress)) error) {
 		t.Helper()
 		n, err := openBackupNode(f.addresses())
 		require.NoError(t, err)

@@ -60,8 +60,8 @@ func (n *backupNode) Backup(ctx context.Context, command string, message []byte)
 	}
 }
 
-// remarkWaits makes p report why a command is retried.
-func (n *backupNode) remarkWaits(p *cli.Progress, command string) {
+// reportRetries makes p report why a command is retried.
+func (n *backupNode) reportRetries(p *cli.Progress, command string) {
 	n.waits = func(err error) {
 		text := strings.Join(strings.Fields(err.Error()), " ")
 		p.Remark(fmt.Sprintf("phantom %s: tries again for up to %v: %s", command, backupTries, text))

@@ -55,7 +55,7 @@ func runCert(_ context.Context, c *cli.Console, self *cli.Command, args []string
 	if s.args, err = self.Parse(c, fs, args); err != nil {
 		return cli.StatusOf(err)
 	}
-	where, err := s.make()
+	where, err := s.writeFiles()
 	if err != nil {
 		cli.Complain(c, "cert", err)
 		return cli.StatusBadInput
@@ -64,8 +64,8 @@ func runCert(_ context.Context, c *cli.Console, self *cli.Command, args []string
 	return cli.StatusOK
 }
 
-// make writes the files and returns their folder.
-func (s *certSpec) make() (string, error) {
+// writeFiles writes the files and returns their folder.
+func (s *certSpec) writeFiles() (string, error) {
 	if s.days < 1 || s.days > 3650 {
 		return "", fmt.Errorf("--days is %d, expected 1 to 3650", s.days)
 	}

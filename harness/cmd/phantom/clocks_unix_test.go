@@ -26,7 +26,7 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 		t.Skip("this test starts processes")
 	}
 	f := launch(t, 0)
-	f.faulty, f.flags = true, []string{"--level", "strict"}
+	f.testFaults, f.flags = true, []string{"--level", "strict"}
 	for range 3 {
 		f.add()
 	}
@@ -48,12 +48,12 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 	defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()
 	f.inject(2, "clock 1s")
 	f.ready(2, "the node's clock is wrong")
-	told := scrape(t, f.members[1].web())
+	told := scrape(t, f.nodes[1].web())
 	require.Zero(t, told["phantomdb_ready"].GetMetric()[0].GetGauge().GetValue())
 	require.Contains(t, told, "phantomdb_replicas", "which the node has all the same")
-	_, page := get(t, "http://"+f.members[1].web()+"/status.json", "")
+	_, page := get(t, "http://"+f.nodes[1].web()+"/status.json", "")
 	require.Contains(t, page, "This node is for tests (--test-faults): it loses data when it is killed. Now the clock is wrong by 1s.")
-	require.Contains(t, f.members[1].log.String(), "this node is for tests")
+	require.Contains(t, f.nodes[1].log.String(), "this node is for tests")
 	c.goOn("without node 2, whose clock is wrong")
 	_, err = conn.Exec(t.Context(), "select count(*) from lists").ReadAll()
 	var refused *pgconn.PgError
@@ -71,16 +71,16 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 	stop()
 	work.Wait()
 	c.audit(isolation.StrictSerializable)
-	require.NoError(t, f.members[2].stdin.Close())
-	require.NoError(t, f.members[2].reap(), "it ends with its input")
+	require.NoError(t, f.nodes[2].stdin.Close())
+	require.NoError(t, f.nodes[2].reap(), "it ends with its input")
 }
 
 // ready waits until a node says that it can serve, or why it cannot.
-func (f *fleet) ready(i int, want string) {
+func (f *testCluster) ready(i int, want string) {
 	f.t.Helper()
 	var got string
 	require.Eventually(f.t, func() bool {
-		r, err := http.Get("http://" + f.members[i-1].http + "/readyz")
+		r, err := http.Get("http://" + f.nodes[i-1].http + "/readyz")
 		if err != nil {
 			return false
 		}

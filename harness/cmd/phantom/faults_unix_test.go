@@ -62,7 +62,7 @@ func TestShellIsAskedToEnd(t *testing.T) {
 
 // A crowd is clients that transfer money and append to lists at any node.
 type crowd struct {
-	f         *fleet
+	f         *testCluster
 	lists     *listhistory.Recorder
 	committed atomic.Int64
 	mu        sync.Mutex
@@ -70,7 +70,7 @@ type crowd struct {
 }
 
 // newCrowd makes what clients work on.
-func newCrowd(f *fleet) *crowd {
+func newCrowd(f *testCluster) *crowd {
 	f.t.Helper()
 	f.ask(1, "create table accounts (id int primary key, balance int not null)")
 	for i := range accounts {
@@ -114,7 +114,7 @@ func TestProcessesUnderFaults(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 1000))
 	for range rounds {
 		for _, fault := range rng.Perm(faults) {
-			c.fault(fault, 1+rng.IntN(len(f.members)))
+			c.fault(fault, 1+rng.IntN(len(f.nodes)))
 		}
 	}
 	if rounds > 1 {
@@ -163,10 +163,10 @@ func (c *crowd) fault(kind, victim int) {
 		c.goOn(fmt.Sprint("without node ", victim, ", whose disk hangs"))
 		f.inject(victim, "heal")
 	case 7:
-		other := 1 + victim%len(f.members)
-		f.part(victim, other, true)
+		other := 1 + victim%len(f.nodes)
+		f.partition(victim, other, true)
 		c.goOn(fmt.Sprint("while nodes ", victim, " and ", other, " do not hear each other"))
-		f.part(victim, other, false)
+		f.partition(victim, other, false)
 	}
 	c.goOn("with all")
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// A fleet is a local cluster for tests, with which it ends.
-type fleet struct {
+// A testCluster is a local cluster for tests, with which it ends.
+type testCluster struct {
 	*localCluster
 	t testing.TB
 }
 
 // launch starts a database of so many nodes, with the links between them in the test's hands.
-func launch(t testing.TB, nodes int) *fleet {
+func launch(t testing.TB, nodes int) *testCluster {
 	t.Helper()
-	return launchIn(t, t.TempDir(), newLinks(), nodes)
+	return launchIn(t, t.TempDir(), newLinkProxy(), nodes)
 }
 
 // launchIn starts a database whose nodes keep their data below a folder.
-func launchIn(t testing.TB, dir string, l *links, nodes int) *fleet {
+func launchIn(t testing.TB, dir string, l *linkProxy, nodes int) *testCluster {
 	t.Helper()
-	f := &fleet{t: t, localCluster: &localCluster{
-		dir: dir, links: l, env: []string{commandVar + "=" + commandPlain}, sizes: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
+	f := &testCluster{t: t, localCluster: &localCluster{
+		dir: dir, links: l, env: []string{commandVar + "=" + commandPlain}, sizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
 	}}
 	t.Cleanup(f.end)
 	for range nodes {
@@ -41,10 +41,10 @@ func launchIn(t testing.TB, dir string, l *links, nodes int) *fleet {
 
 // launchFaulty starts a database whose processes lose what was not synced when they are killed, and
 // which inject reaches.
-func launchFaulty(t *testing.T, nodes int) *fleet {
+func launchFaulty(t *testing.T, nodes int) *testCluster {
 	t.Helper()
 	f := launch(t, 0)
-	f.faulty = true
+	f.testFaults = true
 	for range nodes {
 		f.add()
 	}
@@ -52,8 +52,8 @@ func launchFaulty(t *testing.T, nodes int) *fleet {
 }
 
 // end kills what is left, and shows what the processes had to say if the test has failed.
-func (f *fleet) end() {
-	for i, m := range f.members {
+func (f *testCluster) end() {
+	for i, m := range f.nodes {
 		if m.process != nil {
 			if f.t.Failed() && harness.CurrentMode() == harness.ModeStandard {
 				// It writes down what its goroutines do.
@@ -63,8 +63,8 @@ func (f *fleet) end() {
 			}
 			f.kill(i + 1)
 		}
-		if m.gate != nil {
-			_ = m.gate.Close()
+		if m.proxy != nil {
+			_ = m.proxy.Close()
 		}
 		if f.t.Failed() {
 			f.t.Logf("node %d:\n%s", i+1, m.log.String())
@@ -76,41 +76,41 @@ func (f *fleet) end() {
 }
 
 // add starts one node more, which joins the others.
-func (f *fleet) add() {
+func (f *testCluster) add() {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.add())
 }
 
 // start starts a node, again if it ran before.
-func (f *fleet) start(i int) {
+func (f *testCluster) start(i int) {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.start(i))
 }
 
 // begin starts a process, which await waits for.
-func (f *fleet) begin(i int) {
+func (f *testCluster) begin(i int) {
 	f.t.Helper()
-	require.NoError(f.t, f.localCluster.begin(i))
+	require.NoError(f.t, f.localCluster.launch(i))
 }
 
 // try starts a node, and reports whether it serves.
-func (f *fleet) try(i int) bool {
+func (f *testCluster) try(i int) bool {
 	f.t.Helper()
 	f.begin(i)
-	return f.await(i)
+	return f.awaitServing(i)
 }
 
 // inject has a node of a faulty fleet fail from now on.
-func (f *fleet) inject(i int, fault string) {
+func (f *testCluster) inject(i int, fault string) {
 	f.t.Helper()
 	_, err := f.localCluster.inject(i, fault)
 	require.NoError(f.t, err)
 }
 
 // ends waits until a process ends by itself, with an error.
-func (f *fleet) ends(i int) {
+func (f *testCluster) ends(i int) {
 	f.t.Helper()
-	m := f.members[i-1]
+	m := f.nodes[i-1]
 	patience := time.AfterFunc(time.Minute, func() { _ = m.process.Process.Kill() })
 	err := m.reap()
 	require.Error(f.t, err)
@@ -118,26 +118,26 @@ func (f *fleet) ends(i int) {
 }
 
 // leave asks a node to stop, which it does in good order.
-func (f *fleet) leave(i int) {
+func (f *testCluster) leave(i int) {
 	f.t.Helper()
-	require.NoError(f.t, f.localCluster.leave(i))
+	require.NoError(f.t, f.localCluster.shutDown(i))
 }
 
 // pause suspends or resumes a node.
-func (f *fleet) pause(i int, still bool) {
+func (f *testCluster) pause(i int, still bool) {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.pause(i, still))
 }
 
 // web is where people and their monitoring find a node.
-func (m *member) web() string {
+func (m *localNode) web() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.http
 }
 
 // connect connects a client to a node, if that is up.
-func (f *fleet) connect(ctx context.Context, i int) (*pgconn.PgConn, error) {
+func (f *testCluster) connect(ctx context.Context, i int) (*pgconn.PgConn, error) {
 	at, err := f.address(i)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (f *fleet) connect(ctx context.Context, i int) (*pgconn.PgConn, error) {
 }
 
 // ask runs statements at a node and returns the rows of the last one.
-func (f *fleet) ask(i int, statements string) [][][]byte {
+func (f *testCluster) ask(i int, statements string) [][][]byte {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	defer cancel()

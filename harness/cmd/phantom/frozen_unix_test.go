@@ -48,7 +48,7 @@ func TestFrozenNodeHoldsUpNoStatement(t *testing.T) {
 	for i := range rows {
 		f.ask(1, fmt.Sprintf("insert into t values (%d, 0); insert into u values (%d, 0)", i, i))
 	}
-	require.NoError(t, f.settled(t.Context()), "without a node there must be a majority of each shard")
+	require.NoError(t, f.awaitReplicated(t.Context()), "without a node there must be a majority of each shard")
 	victims := []int{1 + rng.IntN(3)}
 	if harness.CurrentMode() == harness.ModeStandard {
 		victims = append(victims, 1, 2, 3, 1, 2, 3)
@@ -82,7 +82,7 @@ func TestFrozenNodeHoldsUpNoStatement(t *testing.T) {
 }
 
 // during repeats a statement at a node until it has been run to its end some times behind a moment.
-func (f *fleet) during(t *testing.T, node int, moment <-chan struct{}, begun *sync.WaitGroup, sql func() string) {
+func (f *testCluster) during(t *testing.T, node int, moment <-chan struct{}, begun *sync.WaitGroup, sql func() string) {
 	first := sync.OnceFunc(begun.Done)
 	defer first()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // far longer than anything takes, as the node is frozen until then
@@ -119,7 +119,7 @@ func TestWithoutMajority(t *testing.T) {
 	}
 	f := launch(t, 3)
 	f.ask(1, "create table t (id int primary key, v int not null); insert into t values (1, 1), (2, 2)")
-	require.NoError(t, f.settled(t.Context()))
+	require.NoError(t, f.awaitReplicated(t.Context()))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c, err := f.connect(ctx, 1)
@@ -133,8 +133,8 @@ func TestWithoutMajority(t *testing.T) {
 		require.ErrorAs(t, err, &known, sql)
 		if known.Code != "40003" { // which a commit that was under way ends with
 			require.Equal(t, "57P03", known.Code, "%s: %v", sql, err)
-			require.Contains(t, known.Message, f.members[1].home)
-			require.Contains(t, known.Message, f.members[2].home)
+			require.Contains(t, known.Message, f.nodes[1].advertised)
+			require.Contains(t, known.Message, f.nodes[2].advertised)
 		}
 		_, err = c.Exec(ctx, "rollback").ReadAll()
 		require.NoError(t, err)

@@ -13,19 +13,19 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// A keyboard reads lines from a terminal, with a history.
-type keyboard struct {
+// A lineEditor reads lines from a terminal, with a history.
+type lineEditor struct {
 	file  *os.File
 	lines *term.Terminal
 }
 
 // openKeyboard returns nil if standard input is not a terminal.
-func openKeyboard(c *cli.Console) *keyboard {
+func openKeyboard(c *cli.Console) *lineEditor {
 	in, ok := c.In.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
 		return nil
 	}
-	return &keyboard{in, term.NewTerminal(struct {
+	return &lineEditor{in, term.NewTerminal(struct {
 		io.Reader
 		io.Writer
 	}{in, c.Out}, "")}
@@ -33,7 +33,7 @@ func openKeyboard(c *cli.Console) *keyboard {
 
 // line reads one line. The terminal is only in raw mode meanwhile, so that an interrupt reaches the process
 // while a statement runs.
-func (k *keyboard) line(ctx context.Context, prompt string) (string, error) {
+func (k *lineEditor) line(ctx context.Context, prompt string) (string, error) {
 	before, err := term.MakeRaw(int(k.file.Fd()))
 	if err != nil {
 		return "", err
@@ -53,7 +53,7 @@ func (k *keyboard) line(ctx context.Context, prompt string) (string, error) {
 var plainCommands = map[string]string{"help": `\?`, "quit": `\q`, "exit": `\q`}
 
 // interact runs the statements that are typed in, until the input or ctx ends.
-func (s *shell) interact(ctx context.Context, k *keyboard) int {
+func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 	fmt.Fprintf(s.c.Out, "%s at %s; \\q ends, phantom sql -h helps\n", s.conn.ParameterStatus("server_version"), s.conn.Conn().RemoteAddr())
 	text := ""
 	for {

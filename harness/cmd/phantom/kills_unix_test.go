@@ -22,7 +22,7 @@ import (
 
 // A ledger is what clients were told of rows that they inserted, each once.
 type ledger struct {
-	f  *fleet
+	f  *testCluster
 	mu sync.Mutex
 	// Guarded by mu: the last row that was tried, what became of them, and what was said.
 	last           int
@@ -37,7 +37,7 @@ func (l *ledger) write(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		if conn == nil || conn.IsClosed() {
-			conn, _ = l.f.connect(short, 1+rng.IntN(len(l.f.members)))
+			conn, _ = l.f.connect(short, 1+rng.IntN(len(l.f.nodes)))
 		}
 		if conn == nil {
 			time.Sleep(time.Millisecond)
@@ -114,28 +114,28 @@ func (l *ledger) check(from int) {
 }
 
 // outage kills all nodes at once, and starts them again.
-func (f *fleet) outage() {
+func (f *testCluster) outage() {
 	f.t.Helper()
-	for _, m := range f.members {
+	for _, m := range f.nodes {
 		_ = m.process.Process.Kill()
 	}
-	for i, m := range f.members {
+	for i, m := range f.nodes {
 		_ = m.reap() // that it was killed
 		f.begin(i + 1)
 	}
-	for i := range f.members {
-		if !f.await(i + 1) {
+	for i := range f.nodes {
+		if !f.awaitServing(i + 1) {
 			f.start(i + 1)
 		}
 	}
 }
 
 // insist runs a statement at one node after the other until one has done it, and returns its rows.
-func (f *fleet) insist(statement string) [][][]byte {
+func (f *testCluster) insist(statement string) [][][]byte {
 	f.t.Helper()
 	var last error
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-		for i := range f.members {
+		for i := range f.nodes {
 			ctx, cancel := context.WithTimeout(f.t.Context(), 5*time.Second)
 			c, err := f.connect(ctx, i+1)
 			if err == nil {

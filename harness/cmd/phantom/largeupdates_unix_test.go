@@ -18,13 +18,13 @@ const updatedRows = 9_000
 
 // An updater sets all rows of one table to the same number, a higher one each time, and reads them meanwhile.
 type updater struct {
-	f            *fleet
+	f            *testCluster
 	tried, acked atomic.Int64 // the highest numbers
 	reads        atomic.Int64
 	torn         atomic.Pointer[string] // a read that saw a part of an update
 }
 
-func newUpdater(f *fleet) *updater {
+func newUpdater(f *testCluster) *updater {
 	f.t.Helper()
 	f.ask(1, "create table numbered (id int primary key, n int) shard by hash (id) buckets 4")
 	f.ask(1, fmt.Sprintf("insert into numbered select i, 0 from generate_series(1, %d) i", updatedRows))

@@ -22,7 +22,7 @@ import (
 // A loadCluster is the database that phantom load --nodes starts.
 type loadCluster struct {
 	*localCluster
-	added    []int // nodes beside the first ones
+	added    []int // nodes added after the start
 	affected int   // since the last call of Affected
 }
 
@@ -31,7 +31,7 @@ func startLoadCluster(nodes int, faulty bool) (loadtool.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &loadCluster{localCluster: &localCluster{dir: dir, links: newLinks(), keepPorts: true, apart: true, faulty: faulty}}
+	c := &loadCluster{localCluster: &localCluster{dir: dir, links: newLinkProxy(), keepPorts: true, ownProcessGroup: true, testFaults: faulty}}
 	for range nodes {
 		if err := c.add(); err != nil {
 			c.Close()
@@ -42,9 +42,9 @@ func startLoadCluster(nodes int, faulty bool) (loadtool.Cluster, error) {
 }
 
 func (c *loadCluster) Addresses() (all []string) {
-	for _, m := range c.members {
+	for _, m := range c.nodes {
 		m.mu.Lock()
-		all = append(all, clientAddress(m.clients))
+		all = append(all, clientAddress(m.lastSQL))
 		m.mu.Unlock()
 	}
 	return all
@@ -58,7 +58,7 @@ func (c *loadCluster) Close() {
 // Recover implements loadtool.Cluster.
 func (c *loadCluster) Recover(ctx context.Context) error {
 	var errs []error
-	for i, m := range c.members {
+	for i, m := range c.nodes {
 		if m.process == nil || !m.hasEnded() {
 			continue
 		}
@@ -67,12 +67,12 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 		c.kill(i + 1)
 		errs = append(errs, c.start(i+1))
 	}
-	return errors.Join(append(errs, c.healthy(ctx))...)
+	return errors.Join(append(errs, c.awaitHealthy(ctx))...)
 }
 
 // Affected implements loadtool.Cluster.
 func (c *loadCluster) Affected() int {
-	n := c.affected + c.links.takeHeld()
+	n := c.affected + c.links.takeBlockedCount()
 	c.affected = 0
 	return n
 }
@@ -85,7 +85,7 @@ func (c *loadCluster) Crash(node uint64) error {
 
 func (c *loadCluster) Stop(node uint64) error {
 	c.affected++
-	return c.leave(int(node))
+	return c.shutDown(int(node))
 }
 
 func (c *loadCluster) Restart(node uint64) error { return c.start(int(node)) }
@@ -98,34 +98,34 @@ func (c *loadCluster) Pause(node uint64) error {
 func (c *loadCluster) Resume(node uint64) error { return c.pause(int(node), false) }
 
 func (c *loadCluster) Cut(from, to uint64) error {
-	c.links.set(from, to, true)
+	c.links.setCut(from, to, true)
 	return nil
 }
 
 func (c *loadCluster) Heal(from, to uint64) error {
-	c.links.set(from, to, false)
+	c.links.setCut(from, to, false)
 	return nil
 }
 
 func (c *loadCluster) SlowDisk(node uint64, delay time.Duration) error {
-	return c.tell(int(node), fmt.Sprint("slow ", delay))
+	return c.injectFault(int(node), fmt.Sprint("slow ", delay))
 }
 
-// tell has a node fail, or heal.
-func (c *loadCluster) tell(node int, what string) error {
+// injectFault injects a fault into a node, or heals it.
+func (c *loadCluster) injectFault(node int, what string) error {
 	n, err := c.inject(node, what)
 	c.affected += n
 	return err
 }
 
-// clockAhead is further than the clocks of nodes may be apart (--clock-bound).
+// clockAhead exceeds the maximum clock offset (--clock-bound).
 const clockAhead = time.Second
 
 // Begin implements fault.Injector.
 func (c *loadCluster) Begin(ctx context.Context, e fault.Event) error {
 	switch e.Kind {
 	case loadtool.Clock:
-		return c.tell(int(e.Nodes[0]), fmt.Sprint("clock ", clockAhead))
+		return c.injectFault(int(e.Nodes[0]), fmt.Sprint("clock ", clockAhead))
 	case loadtool.FullDisk:
 		return c.fillDisk(ctx, int(e.Nodes[0]))
 	case loadtool.RollingRestart:
@@ -143,13 +143,13 @@ func (c *loadCluster) End(e fault.Event) error {
 	node := int(e.Nodes[0])
 	switch e.Kind {
 	case loadtool.Clock:
-		return c.tell(node, "clock 0s")
+		return c.injectFault(node, "clock 0s")
 	case loadtool.FullDisk:
 	default:
 		return nil
 	}
 	before := c.affected
-	if err := c.tell(node, "room"); err == nil && c.affected == before {
+	if err := c.injectFault(node, "room"); err == nil && c.affected == before {
 		return nil
 	}
 	c.affected++
@@ -157,12 +157,13 @@ func (c *loadCluster) End(e fault.Event) error {
 	return c.start(node)
 }
 
-// fullFor is how long a node may do without more room.
-const fullFor = 20 * time.Second
+// diskFullTimeout is how long a node may survive a full disk.
+const diskFullTimeout = 20 * time.Second
 
-// fillDisk leaves a node without room until it has ended. Files of a node grow in steps, so that it takes large rows beside the load.
+// fillDisk keeps a node's disk full until the node has stopped. Its files grow in steps, so fillDisk inserts large
+// rows in addition to the load.
 func (c *loadCluster) fillDisk(ctx context.Context, node int) error {
-	if err := c.tell(node, "full "+filepath.Join(c.dir, fmt.Sprint("node", node))); err != nil {
+	if err := c.injectFault(node, "full "+filepath.Join(c.dir, fmt.Sprint("node", node))); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -176,22 +177,22 @@ func (c *loadCluster) fillDisk(ctx context.Context, node int) error {
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	sql := "create table if not exists phantom_load_large (body text)"
-	for !c.members[node-1].hasEnded() && ctx.Err() == nil && time.Since(began) < fullFor {
-		if _, err := conn.Exec(context.WithoutCancel(ctx), sql).ReadAll(); err == nil { // else it is tried again
+	for !c.nodes[node-1].hasEnded() && ctx.Err() == nil && time.Since(began) < diskFullTimeout {
+		if _, err := conn.Exec(context.WithoutCancel(ctx), sql).ReadAll(); err == nil { // retried after an error
 			sql = "insert into phantom_load_large values (repeat('x', 1000000))"
 		}
 	}
-	_, _ = conn.Exec(context.WithoutCancel(ctx), "drop table phantom_load_large").ReadAll() // or it goes with the cluster
+	_, _ = conn.Exec(context.WithoutCancel(ctx), "drop table phantom_load_large").ReadAll() // otherwise it is deleted with the cluster
 	return nil
 }
 
-// restartAll restarts one node after the other, as for an upgrade.
+// restartAll performs a rolling restart, as for an upgrade.
 func (c *loadCluster) restartAll(ctx context.Context) error {
-	for i, m := range c.members {
+	for i, m := range c.nodes {
 		if m.process == nil {
 			continue
 		}
-		if err := errors.Join(c.leave(i+1), c.start(i+1), c.healthy(ctx)); err != nil {
+		if err := errors.Join(c.shutDown(i+1), c.start(i+1), c.awaitHealthy(ctx)); err != nil {
 			return err
 		}
 		c.affected++
@@ -204,7 +205,7 @@ func (c *loadCluster) addNode(ctx context.Context) error {
 	if err := c.add(); err != nil {
 		return err
 	}
-	node := len(c.members)
+	node := len(c.nodes)
 	c.added = append(c.added, node)
 	for {
 		s, err := c.status(ctx)
@@ -238,7 +239,7 @@ func (c *loadCluster) removeNode(ctx context.Context) error {
 	}
 	c.added = slices.Delete(c.added, len(c.added)-1, len(c.added))
 	c.affected++
-	c.kill(node) // which ends by itself
+	c.kill(node) // it exits by itself
 	return nil
 }
 

@@ -4,9 +4,9 @@ package main
 
 import "slices"
 
-// MetricsAddresses returns what tells where the nodes that there are now have their metrics, "" for one that is down.
+// MetricsAddresses returns a function that returns the HTTP address of each current node, "" while it is down.
 func (f *localCluster) MetricsAddresses() func() []string {
-	members := slices.Clone(f.members)
+	members := slices.Clone(f.nodes)
 	return func() (all []string) {
 		for _, m := range members {
 			m.mu.Lock()

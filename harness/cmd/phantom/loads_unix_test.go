@@ -20,7 +20,7 @@ const loadRows = 6_000
 
 // A loader fills one table after the other by COPY, and gives some an index.
 type loader struct {
-	f *fleet
+	f *testCluster
 	// outcomes are by table what the client was told: true if the rows are there, false if not, and nil if that is unknown.
 	outcomes []*bool
 	indexed  []bool // a unique index was made

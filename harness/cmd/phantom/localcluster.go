@@ -22,33 +22,34 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// A localCluster is a database of processes on this machine.
+// A localCluster is a cluster of processes on this machine.
 type localCluster struct {
-	dir     string    // each node keeps its data in a folder below
-	program string    // of nodes that are added. Empty: this one
-	sizes   []string  // flags of all nodes
-	flags   []string  // more of them
-	env     []string  // beside the variables of this process that do not begin with PHANTOM
-	links   *links    // by which nodes talk, or nil if they do without this process
-	members []*member // node i at i-1
-	// keepPorts has a node that starts again serve clients where it did before.
+	dir       string       // parent of the nodes' data folders
+	program   string       // binary of new nodes; empty: this program
+	sizeFlags []string     // flags of all nodes
+	flags     []string     // further flags of all nodes
+	env       []string     // added to this process's variables, except those that begin with PHANTOM
+	links     *linkProxy   // carries the traffic between nodes; nil if they connect directly
+	nodes     []*localNode // node i at i-1
+	// keepPorts makes a restarted node listen on its previous SQL address.
 	keepPorts bool
-	// apart keeps an interrupt at the terminal from the nodes: it is for this process, which ends them.
-	apart bool
-	// faulty has nodes fail when inject says so, and end with this process whatever happens to it.
-	faulty bool
+	// ownProcessGroup keeps an interrupt at the terminal from reaching the nodes. This process stops them.
+	ownProcessGroup bool
+	// testFaults starts nodes with --test-faults: they accept inject, and exit with this process even if it is
+	// killed.
+	testFaults bool
 }
 
-// A member is one node, whether it runs or not.
-type member struct {
-	gate net.Listener // of this process, in front of the node; nil without links
-	home string       // where other nodes find it
-	// program is what runs the node. Empty: this program.
+// A localNode is one node, running or not.
+type localNode struct {
+	proxy      net.Listener // this process's listener in front of the node; nil without links
+	advertised string       // address for other nodes
+	// program is the node's binary. Empty: this program.
 	program string
 	mu      sync.Mutex
-	// Guarded by mu: where the process listens, and where clients find it, empty while it is down.
+	// Guarded by mu: the addresses of the process, empty while it is down.
 	listen, sql, http string
-	clients           string // the last sql
+	lastSQL           string // the last value of sql
 
 	process *exec.Cmd
 	stdin   io.WriteCloser
@@ -56,29 +57,29 @@ type member struct {
 	log     cli.Buffer  // of all its processes
 }
 
-// add starts one node more, which joins the others.
+// add starts another node, which joins the cluster.
 func (f *localCluster) add() error {
-	m := &member{program: f.program}
-	f.members = append(f.members, m)
+	m := &localNode{program: f.program}
+	f.nodes = append(f.nodes, m)
 	if f.links != nil {
 		var err error
-		if m.gate, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+		if m.proxy, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			return err
 		}
-		m.home = m.gate.Addr().String()
+		m.advertised = m.proxy.Addr().String()
 		f.links.work.Go(func() { f.links.serve(m) })
 	}
-	return f.start(len(f.members))
+	return f.start(len(f.nodes))
 }
 
 // close kills the nodes that run.
 func (f *localCluster) close() {
-	for i, m := range f.members {
+	for i, m := range f.nodes {
 		if m.process != nil {
 			f.kill(i + 1)
 		}
-		if m.gate != nil {
-			_ = m.gate.Close()
+		if m.proxy != nil {
+			_ = m.proxy.Close()
 		}
 	}
 	if f.links != nil {
@@ -86,24 +87,24 @@ func (f *localCluster) close() {
 	}
 }
 
-// start starts a node, again if it ran before.
+// start starts or restarts a node.
 func (f *localCluster) start(i int) error {
 	for range 5 { // another program may have taken its port
-		if err := f.begin(i); err != nil {
+		if err := f.launch(i); err != nil {
 			return err
 		}
-		if f.await(i) {
+		if f.awaitServing(i) {
 			return nil
 		}
 	}
-	return fmt.Errorf("node %d does not start:\n%s", i, f.members[i-1].log.String())
+	return fmt.Errorf("node %d does not start:\n%s", i, f.nodes[i-1].log.String())
 }
 
-// begin starts a process, which await waits for.
-func (f *localCluster) begin(i int) error {
-	m := f.members[i-1]
-	listen := m.home
-	if m.gate != nil || listen == "" {
+// launch starts the process of a node, without waiting for it: see awaitServing.
+func (f *localCluster) launch(i int) error {
+	m := f.nodes[i-1]
+	listen := m.advertised
+	if m.proxy != nil || listen == "" {
 		free, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return err
@@ -113,8 +114,8 @@ func (f *localCluster) begin(i int) error {
 			return err
 		}
 	}
-	if m.gate == nil {
-		m.home = listen
+	if m.proxy == nil {
+		m.advertised = listen
 	}
 	cmd, err := f.serveCommandOf(i, listen)
 	if err != nil {
@@ -146,7 +147,7 @@ func (f *localCluster) begin(i int) error {
 
 // serveCommandOf returns the command that runs node i, listening for other nodes at listen.
 func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
-	m := f.members[i-1]
+	m := f.nodes[i-1]
 	program := m.program
 	if program == "" {
 		var err error
@@ -155,18 +156,18 @@ func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
 		}
 	}
 	sql := "127.0.0.1:0"
-	if f.keepPorts && m.clients != "" {
-		sql = m.clients
+	if f.keepPorts && m.lastSQL != "" {
+		sql = m.lastSQL
 	}
-	cmd := exec.Command(program, "serve", "--data", filepath.Join(f.dir, fmt.Sprint("node", i)), "--listen", listen, "--advertise", m.home,
-		"--join", f.members[0].home, "--sql", sql, "--http", "127.0.0.1:0", "--new", "--found-after", "1ms", "--drain", "10s")
-	cmd.Args = append(append(cmd.Args, f.sizes...), f.flags...)
-	if f.faulty {
+	cmd := exec.Command(program, "serve", "--data", filepath.Join(f.dir, fmt.Sprint("node", i)), "--listen", listen, "--advertise", m.advertised,
+		"--join", f.nodes[0].advertised, "--sql", sql, "--http", "127.0.0.1:0", "--new", "--found-after", "1ms", "--drain", "10s")
+	cmd.Args = append(append(cmd.Args, f.sizeFlags...), f.flags...)
+	if f.testFaults {
 		cmd.Args = append(cmd.Args, "--"+testFaultsFlag)
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: f.apart}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: f.ownProcessGroup}
 	for _, kv := range os.Environ() {
-		if !strings.HasPrefix(kv, "PHANTOM") { // which are for this process
+		if !strings.HasPrefix(kv, "PHANTOM") { // these configure only this process
 			cmd.Env = append(cmd.Env, kv)
 		}
 	}
@@ -175,9 +176,9 @@ func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// await waits until a process serves, and reports false if it does not come to that.
-func (f *localCluster) await(i int) bool {
-	m, told := f.members[i-1], map[string]string{}
+// awaitServing waits until a process serves clients. It returns false if the start fails.
+func (f *localCluster) awaitServing(i int) bool {
+	m, told := f.nodes[i-1], map[string]string{}
 	for line := range m.lines {
 		name, value, ok := strings.Cut(line, " ")
 		if !ok {
@@ -189,19 +190,19 @@ func (f *localCluster) await(i int) bool {
 	}
 	if told["ready"] != "yes" {
 		f.kill(i)
-		if m.gate == nil {
-			m.home = ""
+		if m.proxy == nil {
+			m.advertised = ""
 		}
 		return false
 	}
 	m.mu.Lock()
-	m.sql, m.http, m.clients = told["sql"], told["http"], told["sql"]
+	m.sql, m.http, m.lastSQL = told["sql"], told["http"], told["sql"]
 	m.mu.Unlock()
 	return true
 }
 
-// reap waits for a process that was told to end.
-func (m *member) reap() error {
+// reap waits for a process to exit after a signal.
+func (m *localNode) reap() error {
 	m.mu.Lock()
 	m.sql, m.http = "", ""
 	m.mu.Unlock()
@@ -213,22 +214,23 @@ func (m *member) reap() error {
 	return err
 }
 
-// kill ends a node as a power failure would, but for what the system still writes.
+// kill sends SIGKILL to a node. Unlike a power failure, that keeps the writes in the page cache.
 func (f *localCluster) kill(i int) {
-	m := f.members[i-1]
+	m := f.nodes[i-1]
 	_ = m.process.Process.Kill()
-	_ = m.reap() // that it was killed
+	_ = m.reap() // the error only reports the signal
 }
 
-// leave asks a node to stop, which it does in good order.
-func (f *localCluster) leave(i int) error {
-	m := f.members[i-1]
+// shutDown stops a node gracefully.
+func (f *localCluster) shutDown(i int) error {
+	m := f.nodes[i-1]
 	return errors.Join(m.process.Process.Signal(syscall.SIGTERM), m.reap())
 }
 
-// inject has a faulty node fail, in a way that package nodefault describes. It returns how often the node has met its former faults.
+// inject injects a fault of package nodefault into a node with testFaults. It returns how often the previous faults
+// were triggered.
 func (f *localCluster) inject(i int, fault string) (affected int, err error) {
-	m := f.members[i-1]
+	m := f.nodes[i-1]
 	if _, err := fmt.Fprintln(m.stdin, fault); err != nil {
 		return 0, fmt.Errorf("node %d: %w", i, err)
 	}
@@ -242,8 +244,8 @@ func (f *localCluster) inject(i int, fault string) (affected int, err error) {
 	return affected, nil
 }
 
-// hasEnded reports whether a process that was not told to has ended.
-func (m *member) hasEnded() bool {
+// hasEnded reports whether a process has exited unexpectedly.
+func (m *localNode) hasEnded() bool {
 	select {
 	case _, ok := <-m.lines:
 		return !ok
@@ -258,17 +260,18 @@ func (f *localCluster) pause(i int, still bool) error {
 	if still {
 		s = syscall.SIGSTOP
 	}
-	return f.members[i-1].process.Process.Signal(s)
+	return f.nodes[i-1].process.Process.Signal(s)
 }
 
-// settled waits until all shards have their copies, and these lack nothing: another node may stop then.
-func (f *localCluster) settled(ctx context.Context) error {
+// awaitReplicated waits until all shards are fully replicated and all replicas have caught up. Another node may then
+// stop.
+func (f *localCluster) awaitReplicated(ctx context.Context) error {
 	for {
 		s, err := f.status(ctx)
 		missing := err != nil || s.Cluster == nil || s.Verdict.State != "kept" || len(s.Cluster.Moves) > 0
 		if !missing {
 			for _, shard := range s.Cluster.Shards {
-				missing = missing || len(shard.Members) < min(3, len(f.members)) || shard.Lag > 0
+				missing = missing || len(shard.Members) < min(3, len(f.nodes)) || shard.Lag > 0
 			}
 		}
 		if !missing {
@@ -283,7 +286,7 @@ func (f *localCluster) settled(ctx context.Context) error {
 
 // web returns where the first node that serves answers HTTP.
 func (f *localCluster) web() (address string, err error) {
-	for _, m := range f.members {
+	for _, m := range f.nodes {
 		m.mu.Lock()
 		address = m.http
 		m.mu.Unlock()
@@ -294,7 +297,7 @@ func (f *localCluster) web() (address string, err error) {
 	return "", errors.New("no node serves")
 }
 
-// status asks a node what its page shows.
+// status returns the content of a node's status page.
 func (f *localCluster) status(ctx context.Context) (s status, err error) {
 	at, err := f.web()
 	if err != nil {
@@ -320,19 +323,20 @@ func readPage(ctx context.Context, address, path string) (code int, text []byte,
 	if err != nil {
 		return 0, nil, err
 	}
-	defer func() { _ = a.Body.Close() }() // it was read
+	defer func() { _ = a.Body.Close() }() // the body was read
 	text, err = io.ReadAll(a.Body)
 	return a.StatusCode, text, err
 }
 
-// healthy waits until each node that runs has caught up, and all shards have their copies. Clients may be at work meanwhile.
-func (f *localCluster) healthy(ctx context.Context) error {
+// awaitHealthy waits until each running node has caught up and all shards are fully replicated. Clients may run
+// meanwhile.
+func (f *localCluster) awaitHealthy(ctx context.Context) error {
 	for {
 		s, err := f.status(ctx)
 		if err == nil && s.Verdict.State != "kept" {
 			err = errors.New(s.Verdict.Sentence + " " + s.Verdict.Detail)
 		}
-		for _, m := range f.members {
+		for _, m := range f.nodes {
 			m.mu.Lock()
 			at := m.http
 			m.mu.Unlock()
@@ -355,9 +359,9 @@ func (f *localCluster) healthy(ctx context.Context) error {
 	}
 }
 
-// address is where clients find a node, if that is up.
+// address returns the SQL address of a node, if it is up.
 func (f *localCluster) address(i int) (string, error) {
-	m := f.members[i-1]
+	m := f.nodes[i-1]
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sql == "" {
@@ -368,17 +372,17 @@ func (f *localCluster) address(i int) (string, error) {
 
 func clientAddress(sql string) string { return "postgres://test@" + sql + "/?sslmode=disable" }
 
-// isolate cuts a node off from the others, or takes that back.
+// isolate partitions a node from all others, or heals that partition.
 func (f *localCluster) isolate(i int, cut bool) {
-	for j := range f.members {
+	for j := range f.nodes {
 		if other := j + 1; other != i {
-			f.part(i, other, cut)
+			f.partition(i, other, cut)
 		}
 	}
 }
 
-// part has two nodes not hear each other, while others hear both, or takes that back.
-func (f *localCluster) part(i, j int, cut bool) {
-	f.links.set(uint64(i), uint64(j), cut)
-	f.links.set(uint64(j), uint64(i), cut)
+// partition cuts the link between two nodes, which all others still reach, or heals it.
+func (f *localCluster) partition(i, j int, cut bool) {
+	f.links.setCut(uint64(i), uint64(j), cut)
+	f.links.setCut(uint64(j), uint64(i), cut)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
-// localServers are those that phantom versus starts for a comparison.
+// localServers are the servers that phantom versus starts for a comparison.
 var localServers = loadtool.Servers{
 	PhantomDB: startLoadCluster,
 	PostgreSQL: func(ctx context.Context) (address string, stop func(), err error) {

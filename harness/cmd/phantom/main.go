@@ -17,11 +17,11 @@ func main() {
 func execute(c *cli.Console) int {
 	ctx, stop := cli.UntilInterrupt()
 	defer stop()
-	return phantomLine().Dispatch(ctx, c, os.Args[1:])
+	return commandLine().Dispatch(ctx, c, os.Args[1:])
 }
 
-// phantomLine returns all commands: those for benchmarks and those for the database.
-func phantomLine() *cli.CommandLine {
+// commandLine returns all commands: those for benchmarks and those for the database.
+func commandLine() *cli.CommandLine {
 	return &cli.CommandLine{
 		About: "phantom runs nodes of PhantomDB, and its benchmarks.",
 		Start: `  {program} run                  the quick suite, in minutes

@@ -38,11 +38,11 @@ func TestMain(m *testing.M) {
 // phantom runs the command with a go command of the test.
 func phantom(t *testing.T, run cli.GoTest, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
-	return clitest.Run(t, phantomLine(), run, args...)
+	return clitest.Run(t, commandLine(), run, args...)
 }
 
 func dispatch(ctx context.Context, c *cli.Console, args []string) int {
-	return phantomLine().Dispatch(ctx, c, args)
+	return commandLine().Dispatch(ctx, c, args)
 }
 
 func TestHelpTeaches(t *testing.T) {
@@ -50,11 +50,11 @@ func TestHelpTeaches(t *testing.T) {
 		out, errs, status := phantom(t, clitest.NoGo, args...)
 		require.Zero(t, status)
 		require.Empty(t, errs)
-		for _, cmd := range phantomLine().Commands {
+		for _, cmd := range commandLine().Commands {
 			require.Contains(t, out, "  "+cmd.Name+" ")
 		}
 	}
-	for _, cmd := range phantomLine().Commands {
+	for _, cmd := range commandLine().Commands {
 		for _, args := range [][]string{{cmd.Name, "-h"}, {cmd.Name, "--help"}, {"help", cmd.Name}, {cmd.Name, "x", "-h"}} {
 			out, errs, status := phantom(t, clitest.NoGo, args...)
 			require.Zero(t, status, args)

@@ -33,7 +33,7 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	defer func() { _ = e.Flush() }() // an error means that the scraper has gone
 	e.Metric("phantomdb_build_info", exposition.Gauge, "Version of the program and of Go; always 1.", exposition.Of(1, "version", version(), "go", runtime.Version()))
 	started := n.ready.Load()
-	exposeScalars(e, flagGauge("phantomdb_ready", "1 if the node can serve clients, otherwise 0.", n.unready(r.Context()) == nil))
+	exposeScalars(e, flagGauge("phantomdb_ready", "1 if the node can serve clients, otherwise 0.", n.readinessError(r.Context()) == nil))
 	n.exposeProcess(e)
 	n.exposeDisk(e)
 	if !started {
@@ -72,10 +72,10 @@ func (n *server) exposeProcess(e exposition.Writer) {
 	}
 }
 
-// exposeDisk writes how large the node's folder is, and how much room it has.
+// exposeDisk writes the size of the node's folder and the free disk space.
 func (n *server) exposeDisk(e exposition.Writer) {
 	dir, size := n.config.node.Dir, int64(0)
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // files come and go meanwhile
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // files may be created and removed meanwhile
 		if err != nil || d.IsDir() {
 			return nil
 		}

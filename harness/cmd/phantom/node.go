@@ -119,14 +119,14 @@ func (s *serveConfig) logTo(w io.Writer, level slog.Leveler) slog.Handler {
 	return slog.NewTextHandler(w, o)
 }
 
-// filesBeside is about how many files and connections a node opens besides those of clients.
-const filesBeside = 2_000
+// reservedFiles estimates the files and connections that a node opens in addition to client connections.
+const reservedFiles = 2_000
 
 // openSQL starts the SQL server. The channel receives its error if it ends unexpectedly.
 func (n *server) openSQL() (<-chan error, error) {
 	o := n.config.optionsSQL()
 	o.Logger = n.logger
-	if most, need := openFiles(), uint64(o.MaxConnections)+filesBeside; most < need {
+	if most, need := openFiles(), uint64(o.MaxConnections)+reservedFiles; most < need {
 		n.logger.Warn("phantom: --connections needs more open files than the node may have: raise its limit (ulimit -n, LimitNOFILE)", "limit", most, "needed", need)
 	}
 	var err error

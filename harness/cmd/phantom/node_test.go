@@ -395,7 +395,7 @@ func TestMarksOfTheStatusPage(t *testing.T) {
 	a.add(nodeReading{}, nodeReading{flushes: 1}, at, at.Add(2*time.Second))
 	_, marks := a.list()
 	require.Equal(t, []mark{{"event", "elections: won 2", 8000, 8000}, {"work", "flushes", 6000, 10000}}, marks)
-	a.add(nodeReading{}, nodeReading{}, at, at.Add(activityFor+time.Second))
+	a.add(nodeReading{}, nodeReading{}, at, at.Add(activityRetention+time.Second))
 	points, marks := a.list()
 	require.Len(t, points, 6)
 	require.Equal(t, "flushes", marks[0].Text)

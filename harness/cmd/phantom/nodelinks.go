@@ -9,47 +9,48 @@ import (
 	"sync"
 )
 
-// links pass on what nodes send each other, unless the link is cut: then it waits, as it does in a network that loses everything.
-type links struct {
+// A linkProxy forwards the traffic between nodes. On a cut link it holds the data back, as TCP does in a network that
+// drops all packets.
+type linkProxy struct {
 	work sync.WaitGroup
 
 	mu      sync.Mutex
 	changed *sync.Cond
 	cut     map[link]bool // guarded by mu
-	held    int           // what has waited at a cut link; guarded by mu
-	ended   bool          // guarded by mu
+	blocked int           // number of times that data waited at a cut link; guarded by mu
+	closed  bool          // guarded by mu
 	conns   []net.Conn    // guarded by mu
 }
 
-// A link is what one node sends to another.
+// A link is one direction between two nodes.
 type link struct{ from, to uint64 }
 
-func newLinks() *links {
-	l := &links{cut: map[link]bool{}}
+func newLinkProxy() *linkProxy {
+	l := &linkProxy{cut: map[link]bool{}}
 	l.changed = sync.NewCond(&l.mu)
 	return l
 }
 
-// set cuts what one node sends to another, or lets it pass again.
-func (l *links) set(from, to uint64, cut bool) {
+// setCut cuts or heals the link from one node to another.
+func (l *linkProxy) setCut(from, to uint64, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cut[link{from, to}] = cut
 	l.changed.Broadcast()
 }
 
-// takeHeld returns how often something has waited at a cut link since the last call.
-func (l *links) takeHeld() int {
+// takeBlockedCount returns how often data has waited at a cut link since the last call.
+func (l *linkProxy) takeBlockedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.held
-	l.held = 0
+	n := l.blocked
+	l.blocked = 0
 	return n
 }
 
-func (l *links) close() {
+func (l *linkProxy) close() {
 	l.mu.Lock()
-	l.ended = true
+	l.closed = true
 	l.changed.Broadcast()
 	for _, c := range l.conns {
 		_ = c.Close()
@@ -58,50 +59,49 @@ func (l *links) close() {
 	l.work.Wait()
 }
 
-// pass waits until one node can reach another, and reports false if it never will.
-func (l *links) pass(from, to uint64) bool {
+// awaitOpen waits until a link is not cut. It returns false if the proxy is closed first.
+func (l *linkProxy) awaitOpen(from, to uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cut[link{from, to}] {
-		l.held++
+		l.blocked++
 	}
-	for l.cut[link{from, to}] && !l.ended {
+	for l.cut[link{from, to}] && !l.closed {
 		l.changed.Wait()
 	}
-	return !l.ended
+	return !l.closed
 }
 
-// keep notes a connection, which ends with the links.
-func (l *links) keep(c net.Conn) {
+// track registers a connection, to be closed with the proxy.
+func (l *linkProxy) track(c net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conns = append(l.conns, c); l.ended {
+	if l.conns = append(l.conns, c); l.closed {
 		_ = c.Close()
 	}
 }
 
-// serve takes the connections to a node.
-func (l *links) serve(m *member) {
+// serve accepts the connections to a node.
+func (l *linkProxy) serve(m *localNode) {
 	for {
-		c, err := m.gate.Accept()
+		c, err := m.proxy.Accept()
 		if err != nil {
 			return
 		}
-		l.keep(c)
-		l.work.Go(func() { l.connect(c, m) })
+		l.track(c)
+		l.work.Go(func() { l.forward(c, m) })
 	}
 }
 
-// connect passes on a connection, whose first bytes name both nodes: see hello in package
-// transport.
-func (l *links) connect(c net.Conn, m *member) {
+// forward forwards a connection. Its first bytes name both nodes: see hello in package transport.
+func (l *linkProxy) forward(c net.Conn, m *localNode) {
 	defer c.Close()
 	hello := make([]byte, 36)
 	if _, err := io.ReadFull(c, hello); err != nil {
 		return
 	}
 	from, to := binary.LittleEndian.Uint64(hello[16:]), binary.LittleEndian.Uint64(hello[24:])
-	if !l.pass(from, to) {
+	if !l.awaitOpen(from, to) {
 		return
 	}
 	m.mu.Lock()
@@ -112,7 +112,7 @@ func (l *links) connect(c net.Conn, m *member) {
 		return
 	}
 	defer d.Close()
-	l.keep(d)
+	l.track(d)
 	if _, err := d.Write(hello); err != nil {
 		return
 	}
@@ -122,14 +122,14 @@ func (l *links) connect(c net.Conn, m *member) {
 	both.Wait()
 }
 
-// copy passes on what arrives by a link.
-func (l *links) copy(to, from net.Conn, by link) {
+// copy forwards the data of one link.
+func (l *linkProxy) copy(to, from net.Conn, by link) {
 	defer to.Close()
 	defer from.Close()
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(buf)
-		if n > 0 && l.pass(by.from, by.to) {
+		if n > 0 && l.awaitOpen(by.from, by.to) {
 			if _, err := to.Write(buf[:n]); err != nil {
 				return
 			}

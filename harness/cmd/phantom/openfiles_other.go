@@ -4,5 +4,5 @@ package main
 
 import "math"
 
-// openFiles is how many files the process may have open, as far as it knows.
+// openFiles returns the limit of open files, as far as it is known.
 func openFiles() uint64 { return math.MaxUint64 }

@@ -52,7 +52,7 @@ first operation of a connection is not measured.
 	}
 }
 
-// maxProbeRate bounds what a probe asks, in operations per second: it watches and does not load.
+// maxProbeRate bounds the operations per second: a probe monitors a database and must not load it.
 const maxProbeRate = 100
 
 // A probeConfig is the configuration of a probe.

@@ -190,18 +190,18 @@ func TestProbeDownTime(t *testing.T) {
 		p := proberOf(t, "a:1", "b:1")
 		second := func(n int) time.Duration { return time.Duration(n) * time.Second }
 		time.Sleep(second(5))
-		p.tally.succeed(1, kindRead, second(4))
-		p.tally.fail(0, second(1), &pgconn.PgError{Severity: "ERROR", Message: "retry", Code: "40001"})
+		p.tally.recordSuccess(1, kindRead, second(4))
+		p.tally.recordFailure(0, second(1), &pgconn.PgError{Severity: "ERROR", Message: "retry", Code: "40001"})
 		time.Sleep(second(5))
 		require.Zero(t, p.tally.downtime(), "the other node serves")
-		p.tally.fail(1, second(7), errors.New("reset"))
-		p.tally.fail(0, second(8), errors.New("reset"))
+		p.tally.recordFailure(1, second(7), errors.New("reset"))
+		p.tally.recordFailure(0, second(8), errors.New("reset"))
 		require.Equal(t, second(3), p.tally.downtime())
 		time.Sleep(second(1))
-		p.tally.succeed(0, kindWrite, second(11))
+		p.tally.recordSuccess(0, kindWrite, second(11))
 		time.Sleep(second(1))
 		require.Equal(t, second(4), p.tally.downtime())
-		p.tally.fail(0, second(9), errors.New("reset"))
+		p.tally.recordFailure(0, second(9), errors.New("reset"))
 		time.Sleep(second(1))
 		require.Equal(t, second(6), p.tally.downtime(), "what was counted is not counted again")
 		f := p.tally.findings(p.config)
@@ -225,18 +225,18 @@ func TestProbeOfNothing(t *testing.T) {
 // To connect is no service level, nor is it one that all may fail.
 func TestProbeThatTimesNothing(t *testing.T) {
 	for name, note := range map[string]func(*tally){
-		"connects": func(l *tally) { l.succeed(0, kindConnect, 0) },
-		"fails":    func(l *tally) { l.fail(0, 0, errors.New("reset")) },
+		"connects": func(l *tally) { l.recordSuccess(0, kindConnect, 0) },
+		"fails":    func(l *tally) { l.recordFailure(0, 0, errors.New("reset")) },
 	} {
 		p := proberOf(t, "a:1", "--errors=1")
 		note(p.tally)
 		require.Equal(t, cli.StatusMissing, p.tally.findings(p.config).Status, name)
-		p.tally.succeed(0, kindRead, 0)
+		p.tally.recordSuccess(0, kindRead, 0)
 		require.Zero(t, p.tally.findings(p.config).Status, name)
 	}
 }
 
-func TestProbeTellsAllThatIsWrong(t *testing.T) {
+func TestProbeReportsAllInvalidFlags(t *testing.T) {
 	_, errs, status := phantom(t, clitest.NoGo, "probe", "--rate=0", "--for=-1s", "--errors=2", "--p99=0s", "--http=0.0.0.0:80")
 	require.Equal(t, cli.StatusBadInput, status)
 	for _, want := range []string{"no addresses: ", "--for is -1s", "--errors is 2, ", "--p99 is 0s", "--http is 0.0.0.0:80, expected an address of this machine"} {

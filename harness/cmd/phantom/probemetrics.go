@@ -24,7 +24,7 @@ func (p *prober) routes() http.Handler {
 	if p.config.open {
 		return mux
 	}
-	return localhttp.RequireLocalHost(mux, orOpen)
+	return localhttp.RequireLocalHost(mux, httpOpenHint)
 }
 
 // expose writes the metrics. All of them exist from the start with the value 0, because Prometheus cannot

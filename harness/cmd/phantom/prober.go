@@ -25,7 +25,7 @@ const (
 	probeWrite = `insert into phantom_probe (id, writes, at) values ($1, 1, now())
 		on conflict (id) do update set writes = phantom_probe.writes + 1, at = now() returning writes`
 	probeRead   = `select writes from phantom_probe where id = $1`
-	probeAsk    = `select 0` // until there is a row to read
+	probePing   = `select 0` // until there is a row to read
 	probeDelete = `delete from phantom_probe where id = $1 returning writes`
 )
 
@@ -101,14 +101,14 @@ func (p *prober) probeNode(ctx context.Context, node int) {
 			return
 		}
 		if p.clock.Now()-due > p.config.timeout {
-			p.tally.fail(node, due, errSkipped)
+			p.tally.recordFailure(node, due, errSkipped)
 			continue
 		}
 		// An interrupt lets the current operation finish, so that its outcome is known.
 		if kind, err := p.probeOnce(context.WithoutCancel(ctx), node, turn); err != nil {
-			p.tally.fail(node, due, err)
+			p.tally.recordFailure(node, due, err)
 		} else {
-			p.tally.succeed(node, kind, due)
+			p.tally.recordSuccess(node, kind, due)
 		}
 	}
 }
@@ -178,7 +178,7 @@ func (p *prober) write(ctx context.Context, n *probedNode) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if last := n.lastAcknowledged(); writes <= last {
-		p.tally.lose(last + 1 - writes)
+		p.tally.recordLost(last + 1 - writes)
 		n.acks = nil // other nodes may still see the lost writes
 	}
 	if len(n.acks) == maxAcks {
@@ -203,10 +203,10 @@ func (p *prober) createTable(ctx context.Context, conn *pgconn.PgConn) error {
 	defer p.creating.Unlock()
 	// If two probes create the table at the same time, PostgreSQL returns an error to one of them. Any other problem
 	// also makes the next statement fail.
-	_, made := conn.Exec(ctx, probeTable).ReadAll()
+	_, createErr := conn.Exec(ctx, probeTable).ReadAll()
 	_, err := conn.Exec(ctx, probeOld).ReadAll()
 	if err != nil {
-		return errors.Join(made, err)
+		return errors.Join(createErr, err)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (p *prober) read(ctx context.Context, node int, of *probedNode) error {
 	acks := append([]ack(nil), of.acks...)
 	of.mu.Unlock()
 	if len(acks) == 0 {
-		_, err := queryInt(ctx, p.nodes[node].conn, probeAsk)
+		_, err := queryInt(ctx, p.nodes[node].conn, probePing)
 		return err
 	}
 	writes, err := queryInt(ctx, p.nodes[node].conn, probeRead, of.id)
@@ -268,7 +268,7 @@ func (p *prober) deleteRows(ctx context.Context) {
 				continue
 			}
 			if last := row.lastAcknowledged(); k == 0 && writes < last {
-				p.tally.lose(last - writes)
+				p.tally.recordLost(last - writes)
 			}
 			break
 		}

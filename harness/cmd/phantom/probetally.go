@@ -64,9 +64,9 @@ func newTally(clock measure.Clock, nodes []string) *tally {
 	return t
 }
 
-// succeed records a successful operation that was due at due. Its latency counts from then on, to avoid
+// recordSuccess records a successful operation that was due at due. Its latency counts from then on, to avoid
 // coordinated omission.
-func (t *tally) succeed(node int, kind probeKind, due time.Duration) {
+func (t *tally) recordSuccess(node int, kind probeKind, due time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.clock.Now()
@@ -77,8 +77,8 @@ func (t *tally) succeed(node int, kind probeKind, due time.Duration) {
 	t.lastSuccess = now
 }
 
-// fail records a failed operation.
-func (t *tally) fail(node int, due time.Duration, err error) {
+// recordFailure records a failed operation.
+func (t *tally) recordFailure(node int, due time.Duration, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := &t.nodes[node]
@@ -93,8 +93,8 @@ func (t *tally) fail(node int, due time.Duration, err error) {
 	t.errors[class].Last = err.Error()
 }
 
-// lose records lost writes.
-func (t *tally) lose(writes int64) {
+// recordLost records lost writes.
+func (t *tally) recordLost(writes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lost += writes

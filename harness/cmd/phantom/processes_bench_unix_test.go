@@ -43,8 +43,8 @@ func BenchmarkProcesses(b *testing.B) {
 }
 
 // counters are the totals of all nodes, which must be up.
-func (f *fleet) counters() (c harness.Counters) {
-	for _, m := range f.members {
+func (f *testCluster) counters() (c harness.Counters) {
+	for _, m := range f.nodes {
 		told := scrape(f.t, m.web())
 		sum := func(name string) (v float64) {
 			for _, s := range told[name].GetMetric() {

@@ -16,8 +16,8 @@ const (
 	readyWithin = 900 * time.Millisecond
 )
 
-// unready returns the reason why clients should use other nodes, nil if the node is ready.
-func (n *server) unready(ctx context.Context) error {
+// readinessError returns the reason why clients should use other nodes, nil if the node is ready.
+func (n *server) readinessError(ctx context.Context) error {
 	if !n.ready.Load() {
 		return errors.New("the node starts or stops")
 	}
@@ -34,7 +34,7 @@ func (n *server) unready(ctx context.Context) error {
 
 // serveReady serves the readiness check.
 func (n *server) serveReady(w http.ResponseWriter, r *http.Request) {
-	if err := n.unready(r.Context()); err != nil {
+	if err := n.readinessError(r.Context()); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}

@@ -64,7 +64,7 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		return cli.StatusBadInput
 	}
 	if *cancel {
-		_, err = askRemoval(ctx, rest[1], node, true)
+		_, err = requestRemovalStep(ctx, rest[1], node, true)
 	} else {
 		progress := cli.StartProgress(c, fmt.Sprintf("removing node %d", node))
 		err = removeNode(ctx, rest[1], node, progress.Tell)
@@ -85,10 +85,10 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	return cli.StatusOK
 }
 
-// removeNode has a node removed by another one, and waits for it.
+// removeNode asks one node to remove another, and waits until it is removed.
 func removeNode(ctx context.Context, address string, node uint64, tell func(string)) error {
 	for {
-		left, err := askRemoval(ctx, address, node, false)
+		left, err := requestRemovalStep(ctx, address, node, false)
 		if err != nil || left == 0 {
 			return err
 		}
@@ -101,19 +101,19 @@ func removeNode(ctx context.Context, address string, node uint64, tell func(stri
 	}
 }
 
-// A removal is the answer to a request for one: how many copies the node still has, or has to get.
+// A removal is the reply to a removal request: the number of replicas that are on the node or moving to it.
 type removal struct {
 	Left int `json:"left"`
 }
 
-// askRemoval has a node take the next step of a removal, or take it back.
-func askRemoval(ctx context.Context, address string, node uint64, cancel bool) (left int, err error) {
+// requestRemovalStep asks a node for the next step of a removal, or to cancel it.
+func requestRemovalStep(ctx context.Context, address string, node uint64, cancel bool) (left int, err error) {
 	var r removal
 	err = askNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), &r)
 	return r.Left, err
 }
 
-// serveRemove takes the next step of removing a node: its copies begin to move, or the node goes if it has none.
+// serveRemove performs the next step of a removal: it decommissions the node, or removes it once it has no replicas.
 func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 	id, err := strconv.ParseUint(r.FormValue("node"), 10, 64)
 	switch {
@@ -135,7 +135,7 @@ func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(removal{left}) // an error means that the reader has gone
 }
 
-// remove returns how many copies a node that is being removed still has. It is removed when there are none.
+// remove returns how many replicas a decommissioned node still has, and removes the node if there are none.
 func (n *server) remove(ctx context.Context, id consensus.NodeID, cancel bool) (left int, err error) {
 	at := n.node.Cluster()
 	if cancel {
@@ -159,7 +159,7 @@ func (n *server) remove(ctx context.Context, id consensus.NodeID, cancel bool) (
 	if left > 0 {
 		return left, nil
 	}
-	if err := at.Remove(ctx, id); errors.Is(err, meta.ErrHolds) { // a copy is on its way to it
+	if err := at.Remove(ctx, id); errors.Is(err, meta.ErrHolds) { // a replica is still moving to it
 		return 1, nil
 	} else if err != nil {
 		return 0, err

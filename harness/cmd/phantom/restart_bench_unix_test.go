@@ -47,14 +47,14 @@ func BenchmarkRestart(b *testing.B) {
 			if by == "term" {
 				end = f.leave
 			}
-			harness.Events(b, harness.Spec{Elsewhere: true, Ready: f.settled}, func(i int) (harness.Event, error) { return c.restart(b.Context(), i, end) })
+			harness.Events(b, harness.Spec{Elsewhere: true, Ready: f.awaitReplicated}, func(i int) (harness.Event, error) { return c.restart(b.Context(), i, end) })
 		})
 	}
 }
 
 // clerks are clients that count up rows, each its own, and what they were told.
 type clerks struct {
-	f                          *fleet
+	f                          *testCluster
 	done, failed, unknown, all atomic.Int64 // statements
 }
 
@@ -63,7 +63,7 @@ func (c *clerks) restart(ctx context.Context, round int, end func(node int)) (ha
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	victim := c.f.busiest()
-	probe, err := c.f.connect(ctx, victim%len(c.f.members)+1)
+	probe, err := c.f.connect(ctx, victim%len(c.f.nodes)+1)
 	if err != nil {
 		return harness.Event{}, err
 	}
@@ -110,7 +110,7 @@ func (c *clerks) restart(ctx context.Context, round int, end func(node int)) (ha
 	c.f.start(victim)
 	e.Values["ready-ns"] = float64(time.Since(began))
 	c.audit()
-	return e, c.f.settled(ctx)
+	return e, c.f.awaitReplicated(ctx)
 }
 
 // count counts up rows of client i until load ends and it has been answered once more, and returns
@@ -124,7 +124,7 @@ func (c *clerks) count(ctx, load context.Context, i int, rng *rand.Rand) (pause 
 	}()
 	for last := time.Now(); ctx.Err() == nil; {
 		if conn == nil || conn.IsClosed() {
-			if conn, _ = c.f.connect(ctx, 1+rng.IntN(len(c.f.members))); conn == nil {
+			if conn, _ = c.f.connect(ctx, 1+rng.IntN(len(c.f.nodes))); conn == nil {
 				time.Sleep(time.Millisecond)
 				continue
 			}
@@ -164,9 +164,9 @@ func (c *clerks) audit() {
 }
 
 // busiest is the node that leads most shards.
-func (f *fleet) busiest() (node int) {
+func (f *testCluster) busiest() (node int) {
 	most := -1.0
-	for i, m := range f.members {
+	for i, m := range f.nodes {
 		if leads := scrape(f.t, m.web())["phantomdb_replicas_leading"].GetMetric()[0].GetGauge().GetValue(); leads > most {
 			node, most = i+1, leads
 		}

@@ -74,7 +74,7 @@ func restore(ctx context.Context, c *cli.Console, folder, address string, o back
 		return backup.Cancel(ctx, n, f, o)
 	}
 	began, p := time.Now(), cli.StartProgress(c, "restore begins")
-	n.remarkWaits(p, "restore")
+	n.reportRetries(p, "restore")
 	o.Progress = tellProgress(p, "written")
 	m, err := backup.Restore(ctx, n, f, o)
 	p.Close()

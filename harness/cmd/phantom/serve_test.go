@@ -38,7 +38,7 @@ func TestServeReadsFlagsVariablesAndLines(t *testing.T) {
 	require.True(t, s.open)
 }
 
-func TestServeTellsAllThatIsWrong(t *testing.T) {
+func TestServeReportsAllInvalidFlags(t *testing.T) {
 	env := map[string]string{"PHANTOMDB_LEASE": "soon", "PHANTOMDB_LEVEL": "high", "PHANTOMDB_TEST_FAULTS": "true"}
 	_, err := serveWith(t, env, "listen\nconfig = x\ncolour = red\nsql = 1\nsql = 2\nmemory = 4GB\ntest-faults = true\n", "here", "--http", "0.0.0.0:80", "--drain", "0s")
 	for _, want := range []string{

@@ -181,13 +181,13 @@ func (s *shell) script(ctx context.Context, text string) error {
 			in, copies := copyOf(statement)
 			if copies = copies && in && s.inline; copies {
 				var rows string
-				rows, rest = rowsBehind(text[p.End:])
+				rows, rest = cutCopyData(text[p.End:])
 				s.rows = strings.NewReader(rows)
 			}
 			if err := s.run(ctx, statement); err != nil {
 				return err
 			}
-			if copies { // what seemed to be further statements were rows
+			if copies { // the following lines were COPY data, not statements
 				break
 			}
 		}
@@ -274,9 +274,9 @@ func (s *shell) run(ctx context.Context, statement string) error {
 	case copies && in && s.rows == nil:
 		return errors.New(`COPY FROM STDIN: expected the rows in a file: \copy TABLE from FILE`)
 	case copies && in:
-		return s.copy(ctx, &copying{sql: statement, from: s.rows})
+		return s.copy(ctx, &copyCommand{sql: statement, from: s.rows})
 	case copies:
-		return s.copy(ctx, &copying{sql: statement, to: s.c.Out})
+		return s.copy(ctx, &copyCommand{sql: statement, to: s.c.Out})
 	}
 	return s.whileRunning(ctx, func(running context.Context, conn *pgconn.PgConn, hide func()) error {
 		began := time.Now()
@@ -377,7 +377,7 @@ func withDetails(err error, statement string) error {
 	return errors.New(text + detailsText(e.Detail, e.Hint, e.Where))
 }
 
-// detailsText formats what a message has beside its text.
+// detailsText formats the fields of a message other than its text.
 func detailsText(detail, hint, where string) (text string) {
 	for _, more := range []struct{ name, text string }{{"DETAIL", detail}, {"HINT", hint}, {"CONTEXT", where}} {
 		if more.text != "" {

@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// A copying is a COPY that exchanges rows with this program.
-type copying struct {
+// A copyCommand is a COPY that exchanges rows with this program.
+type copyCommand struct {
 	sql  string
 	from io.Reader // of the rows; nil if the server sends them
 	to   io.Writer
@@ -29,7 +29,7 @@ func copyOf(statement string) (in, copies bool) {
 		return false, false
 	}
 	list, err := parse.Parse(statement)
-	if err != nil || len(list) != 1 { // the server tells what is wrong
+	if err != nil || len(list) != 1 { // the server reports the error
 		return false, false
 	}
 	c := list[0].Stmt.GetCopyStmt()
@@ -42,7 +42,7 @@ func (s *shell) copyFile(ctx context.Context, arg string) (err error) {
 	if err != nil {
 		return err
 	}
-	c := &copying{sql: "copy " + of + " to stdout " + options}
+	c := &copyCommand{sql: "copy " + of + " to stdout " + options}
 	if in {
 		f, err := os.Open(name)
 		if err != nil {
@@ -62,7 +62,7 @@ func (s *shell) copyFile(ctx context.Context, arg string) (err error) {
 }
 
 // copy runs a COPY. It prints the number of rows, unless the rows themselves are printed.
-func (s *shell) copy(ctx context.Context, c *copying) error {
+func (s *shell) copy(ctx context.Context, c *copyCommand) error {
 	return s.whileRunning(ctx, func(running context.Context, conn *pgconn.PgConn, hide func()) error {
 		began := time.Now()
 		var tag pgconn.CommandTag
@@ -131,8 +131,9 @@ func cutFileName(text string) (name, rest string) {
 	return "", ""
 }
 
-// rowsBehind returns the rows that follow a COPY FROM STDIN in a script, up to the line \., and what comes after them.
-func rowsBehind(text string) (rows, rest string) {
+// cutCopyData returns the rows that follow a COPY FROM STDIN in a script, up to the line \., and the rest of the
+// script.
+func cutCopyData(text string) (rows, rest string) {
 	_, text, _ = strings.Cut(text, "\n") // the line of the COPY
 	if strings.HasPrefix(text, "\\.\n") {
 		return "", text[3:]

@@ -47,7 +47,7 @@ type status struct {
 	// Places describes the content of each shard.
 	Places map[meta.ShardID]string `json:"places"`
 	Series []point                 `json:"series"`
-	// Marks are what the node did meanwhile.
+	// Marks are the node's events during that time.
 	Marks []mark `json:"marks"`
 }
 
@@ -58,8 +58,8 @@ type assessment struct {
 	Detail   string `json:"detail"`
 }
 
-// statusFor is how long other nodes are waited for, and how long their answer is cached.
-const statusFor = time.Second
+// statusTimeout is how long other nodes are waited for, and how long their answer is cached.
+const statusTimeout = time.Second
 
 // A statusCache caches the cluster status, so that many readers cause only one request to the nodes.
 type statusCache struct {
@@ -71,8 +71,8 @@ type statusCache struct {
 func (p *statusCache) status(ctx context.Context, n *cluster.Node) *cluster.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last == nil || time.Since(p.at) > statusFor {
-		ctx, cancel := context.WithTimeout(ctx, statusFor)
+	if p.last == nil || time.Since(p.at) > statusTimeout {
+		ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 		defer cancel()
 		p.last, p.at = n.Status(ctx), time.Now()
 	}
@@ -88,7 +88,7 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		s.Node, s.Cluster = at.ID(), n.poll.status(context.WithoutCancel(r.Context()), at)
 		s.Verdict, s.Places = assess(s.Cluster), map[meta.ShardID]string{}
 		state, _ := at.View()
-		ctx, cancel := context.WithTimeout(r.Context(), statusFor)
+		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 		defer cancel()
 		s.Verdict.Detail = strings.TrimSpace(s.Verdict.Detail + " " + remainingSteps(cluster.UpgradeOf(state)))
 		for _, sh := range state.Shards() {

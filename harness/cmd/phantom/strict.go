@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// strictWithin is how long a starting node waits for --strict-databases to take effect.
-	strictWithin = 5 * time.Second
+	// strictTimeout is how long a starting node waits for --strict-databases to take effect.
+	strictTimeout = 5 * time.Second
 	// strictAgain is the interval between retries.
 	strictAgain = 5 * time.Second
 )
@@ -15,7 +15,7 @@ const (
 // setStrict applies --strict-databases to the cluster. It returns false if that is not possible yet, because
 // there is no quorum or an upgrade is not finished.
 func (n *server) setStrict(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, strictWithin)
+	ctx, cancel := context.WithTimeout(ctx, strictTimeout)
 	defer cancel()
 	s := n.node.Engine().Session()
 	defer s.Close(context.WithoutCancel(ctx))

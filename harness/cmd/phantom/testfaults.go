@@ -10,12 +10,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/nodefault"
 )
 
-// testFaultsFlag is the flag of nodes that lose data on purpose. Variables and files outlive the test for which they were made, so
-// that neither can switch it on.
+// testFaultsFlag makes a node lose data on purpose. It can only be set on the command line, because variables and
+// configuration files outlive the test that they were written for.
 const testFaultsFlag = "test-faults"
 
-// injectFaults has the disk and the clock of the node fail when standard input says so. The context that it returns ends with that
-// input: then the test is over.
+// injectFaults injects disk and clock faults by commands on standard input. The returned context ends at the end of
+// the input, which is the end of the test.
 func (n *server) injectFaults(ctx context.Context, c *cli.Console) (context.Context, error) {
 	if err := nodefault.Mark(n.config.node.Dir); err != nil {
 		return ctx, fmt.Errorf("--%s: %w", testFaultsFlag, err)
@@ -31,7 +31,7 @@ func (n *server) injectFaults(ctx context.Context, c *cli.Console) (context.Cont
 	return ctx, nil
 }
 
-// describeFaults is what the status page says first.
+// describeFaults returns the warning at the top of the status page.
 func (n *server) describeFaults() string {
 	text := fmt.Sprintf("This node is for tests (--%s): it loses data when it is killed.", testFaultsFlag)
 	if now := n.faults.Active(); now != "" {

@@ -59,7 +59,7 @@ var mixedQueries = []string{
 }
 
 // answers are what a node says to the queries.
-func (f *fleet) answers(i int) (all []string) {
+func (f *testCluster) answers(i int) (all []string) {
 	f.t.Helper()
 	for _, q := range mixedQueries {
 		var b strings.Builder
@@ -72,9 +72,9 @@ func (f *fleet) answers(i int) (all []string) {
 }
 
 // agree wants every node to answer as before, and to analyze tables whose rows other nodes have.
-func (f *fleet) agree(want []string, when string) {
+func (f *testCluster) agree(want []string, when string) {
 	f.t.Helper()
-	for i := range f.members {
+	for i := range f.nodes {
 		f.ask(i+1, "analyze")
 		for k, got := range f.answers(i + 1) {
 			require.Equal(f.t, want[k], got, "%s, node %d: %s", when, i+1, mixedQueries[k])
@@ -83,16 +83,16 @@ func (f *fleet) agree(want []string, when string) {
 }
 
 // takes has a node stop in good order, and come back under a program.
-func (f *fleet) takes(i int, program string) {
+func (f *testCluster) takes(i int, program string) {
 	f.t.Helper()
 	f.leave(i)
-	f.members[i-1].program = program
+	f.nodes[i-1].program = program
 	f.start(i)
 	f.insist("select count(*) from item") // all shards are served again
 }
 
 // each runs statements one by one, since changes of the schema have transactions of their own.
-func (f *fleet) each(i int, text string) {
+func (f *testCluster) each(i int, text string) {
 	f.t.Helper()
 	for sql := range strings.SplitSeq(text, ";") {
 		if strings.TrimSpace(sql) != "" {
@@ -115,7 +115,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	f.each(1, mixedTables)
 	f.ask(1, "create table ledger (id int primary key)")
-	require.NoError(t, f.settled(t.Context()))
+	require.NoError(t, f.awaitReplicated(t.Context()))
 	want := f.answers(1)
 	l := &ledger{f: f, said: map[string]int{}}
 	ctx, stop := context.WithCancel(t.Context())
@@ -129,7 +129,7 @@ func TestUpgrade(t *testing.T) {
 	f.agree(want, "before")
 	f.takes(3, "")
 	f.agree(want, "one node is new")
-	u, err := askUpgrade(t.Context(), http.MethodPost, f.members[2].web())
+	u, err := askUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
 	require.Nil(t, u)
 	require.ErrorContains(t, err, "knows formats 1 to 1, not 2: upgrade it")
 
@@ -147,15 +147,15 @@ func TestUpgrade(t *testing.T) {
 
 	var last *cluster.Upgrade
 	require.Eventually(t, func() bool {
-		last, err = askUpgrade(t.Context(), http.MethodPost, f.members[0].web())
+		last, err = askUpgrade(t.Context(), http.MethodPost, f.nodes[0].web())
 		return err == nil && last.Done()
 	}, time.Minute, 100*time.Millisecond, "%v", err)
 	f.agree(want, "the format is raised")
 	f.leave(2)
-	f.members[1].program = released
+	f.nodes[1].program = released
 	require.False(t, f.try(2), "a program of the first format runs in a database of the second")
-	require.Contains(t, f.members[1].log.String(), "a newer version has run here")
-	f.members[1].program = ""
+	require.Contains(t, f.nodes[1].log.String(), "a newer version has run here")
+	f.nodes[1].program = ""
 	f.start(2)
 	f.agree(want, "after")
 	stop()

@@ -61,7 +61,7 @@ func runUser(_ context.Context, c *cli.Console, self *cli.Command, args []string
 // returns nil without a file.
 func readUsers(file string) (map[string]pgwire.Secret, error) {
 	if file == "" {
-		return nil, nil //nolint:nilnil // no password is asked for
+		return nil, nil //nolint:nilnil // passwords are not required
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
-// orOpen tells those who are refused how a node or a probe lets them in.
-const orOpen = ", or --http-open"
+// httpOpenHint is the part of an error that explains how to allow other machines.
+const httpOpenHint = ", or --http-open"
 
 // routes returns the node's HTTP handler. The pprof pages reveal memory contents and can use a lot of CPU time,
 // so they are only served to this machine.
@@ -30,7 +30,7 @@ func (n *server) routes() http.Handler {
 	if n.config.open {
 		return mux
 	}
-	return localhttp.RequireLocalHost(mux, orOpen)
+	return localhttp.RequireLocalHost(mux, httpOpenHint)
 }
 
 // localOnly refuses requests from other machines.

@@ -22,21 +22,21 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Text)
 }
 
-// packed are files that hold text in another form, by their first bytes.
-var packed = []struct{ begin, text string }{
+// containerFormats are files that hold text in another form, by their first bytes.
+var containerFormats = []struct{ begin, text string }{
 	{"\x1f\x8b", "compressed by gzip: expected the text in it, as gunzip gives it"},
 	{"PK\x03\x04", "a zip archive: expected a text file of it"},
 	{"\x28\xb5\x2f\xfd", "compressed by zstd: expected the text in it, as unzstd gives it"},
 }
 
 const (
-	mark      = "\ufeff" // the byte-order mark, which stands in the middle where files were joined
-	hardSpace = "\u00a0" // that of a text copied from a page
+	byteOrderMark = "\ufeff" // also in the middle of concatenated files
+	hardSpace     = "\u00a0" // in text copied from a web page
 )
 
 // Decode converts a file to UTF-8 without byte-order marks.
 func Decode(file []byte) (string, error) {
-	for _, p := range packed {
+	for _, p := range containerFormats {
 		if bytes.HasPrefix(file, []byte(p.begin)) {
 			return "", &Error{Text: p.text}
 		}
@@ -58,7 +58,7 @@ func Decode(file []byte) (string, error) {
 		// Names and units are ASCII but for a few, and no code page is marked in a file.
 		text = strings.ToValidUTF8(text, "\ufffd")
 	}
-	return strings.NewReplacer(mark, "", hardSpace, " ").Replace(text), nil
+	return strings.NewReplacer(byteOrderMark, "", hardSpace, " ").Replace(text), nil
 }
 
 // utf16Order returns the byte order of a UTF-16 file, nil for others. Without a byte-order mark, Latin text has

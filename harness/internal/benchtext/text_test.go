@@ -19,7 +19,7 @@ func texts(t *testing.T, file string) (list []string, numbers []int) {
 }
 
 // What looks like a frame, a name or an event, and is none, stays where it is.
-func TestWhatIsLeftAlone(t *testing.T) {
+func TestPlainLinesAreUnchanged(t *testing.T) {
 	for _, text := range []string{
 		"pkg: a.b/c\nBenchmarkX 1 1 ns/op\n2026/03/04 10:11:12 pkg: other.org/d\nBenchmarkY 1 1 ns/op\nPASS",
 		"pkg: a.b/c\nusing pkg: other.org/d\nBenchmarkX 1 1 ns/op",

@@ -46,7 +46,7 @@ func isPackage(name, pkg, module string) bool {
 // acceptRegressions marks the rows that trailers of the commits between base and head accept.
 func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error {
 	if m.sides[0].rev == "" || m.sides[1].rev == "" {
-		return nil // no commits lie between folders
+		return nil // folders have no commits between them
 	}
 	text, err := m.git(ctx, "log", "--reverse", "--format=%(trailers:key="+acceptKey+",valueonly,unfold)", m.sides[0].rev+".."+m.sides[1].rev)
 	if err != nil {

@@ -56,7 +56,7 @@ func TestAdviceKnowsKinds(t *testing.T) {
 	require.Contains(t, errs, "came out 7000 -> 7000: as expected")
 }
 
-func TestWhatPairsSay(t *testing.T) {
+func TestAdviceVerdictsOfPairs(t *testing.T) {
 	for _, c := range []struct {
 		expected, from, to []float64
 		want               string

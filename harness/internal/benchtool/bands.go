@@ -38,7 +38,7 @@ func bands(_ context.Context, c *cli.Console, self *cli.Command, args []string) 
 		return cli.StatusOf(err)
 	}
 	if len(files) == 0 {
-		self.Refuse(c, "no files: expected benchmark text such as results.txt")
+		self.UsageError(c, "no files: expected benchmark text such as results.txt")
 		return cli.StatusBadInput
 	}
 	set, status := readResults(c, "bands", files...)

@@ -13,7 +13,7 @@ import (
 // A benchCase is a case that a run will measure.
 type benchCase struct {
 	pkg, name string
-	length    string // in the words of -benchtime
+	length    string // in the syntax of -benchtime
 }
 
 // caseLinePrefix begins the lines of the harness that name cases.
@@ -25,7 +25,7 @@ const maxOutputBytes = 1 << 20
 // listCases returns the cases of the test binaries in the order in which they will run. This takes as long as linking the
 // binaries. If go test fails, status is not zero, and text has its output.
 func listCases(ctx context.Context, run cli.GoTest, args, env []string) (cases []benchCase, status int, text string, err error) {
-	var said strings.Builder
+	var output strings.Builder
 	var open []benchCase // cases whose package is not known yet
 	w := &cli.LineWriter{Line: func(line string) {
 		if _, rest, ok := strings.Cut(line, caseLinePrefix); ok {
@@ -44,13 +44,13 @@ func listCases(ctx context.Context, run cli.GoTest, args, env []string) (cases [
 			// A benchmark without the harness has the default length of package testing.
 			open = append(open, benchCase{name: fields[0], length: "1s"})
 		}
-		if said.Len() < maxOutputBytes {
-			fmt.Fprintln(&said, line)
+		if output.Len() < maxOutputBytes {
+			fmt.Fprintln(&output, line)
 		}
 	}}
 	status, err = run(ctx, args, append(env, "PHANTOM_LIST=1"), w)
-	said.Write(w.Rest) // the output may end in the middle of a line
-	return append(cases, open...), status, said.String(), err
+	output.Write(w.Rest) // the output may end in the middle of a line
+	return append(cases, open...), status, output.String(), err
 }
 
 // To estimate the time of a case: package testing runs it for a fifth longer than its length, and the harness warms

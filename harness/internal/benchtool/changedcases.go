@@ -112,7 +112,7 @@ func (m *gateRun) fitRunLength() time.Duration {
 		length = minRunLength // a number of operations, whose time is unknown
 	}
 	if !m.spec.given["benchtime"] {
-		// Package testing takes two and a half times the length where other programs want the processors too.
+		// Package testing takes two and a half times the length if other programs compete for the processors.
 		length = min(max((m.timePerRun(len(m.cases))-processStartTime)*2/5, minRunLength), maxRunLength).Truncate(10 * time.Millisecond)
 		m.spec.benchtime = length.String()
 	}

@@ -86,7 +86,7 @@ func TestDefaultBase(t *testing.T) {
 }
 
 // Where the shortest runs do, no benchmark is left out for a rounding.
-func TestBudgetHasRoomForAll(t *testing.T) {
+func TestBudgetCoversAllBenchmarks(t *testing.T) {
 	for _, budget := range []time.Duration{20 * time.Second, time.Minute, 10 * time.Minute} {
 		for n := 1; n <= 25; n++ {
 			m := &gateRun{spec: &gateSpec{budget: budget, benchtime: "1.5s"}}
@@ -102,7 +102,7 @@ func TestBudgetHasRoomForAll(t *testing.T) {
 }
 
 // Without names, the gate measures what differs.
-func TestGateOfWhatChanged(t *testing.T) {
+func TestGateSelectsChangedPackages(t *testing.T) {
 	tinyModule(t)
 	require.NoError(t, os.RemoveAll("testdata"))
 	for _, dir := range []string{"same", "other"} {

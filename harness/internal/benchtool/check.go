@@ -62,7 +62,7 @@ func check(_ context.Context, c *cli.Console, self *cli.Command, args []string) 
 		return cli.StatusOf(err)
 	}
 	if len(files) == 0 {
-		self.Refuse(c, "no files: expected benchmark text such as results.txt")
+		self.UsageError(c, "no files: expected benchmark text such as results.txt")
 		return cli.StatusBadInput
 	}
 	if rejectRepeated(c, "check", files) {
@@ -76,7 +76,7 @@ func check(_ context.Context, c *cli.Console, self *cli.Command, args []string) 
 	set := results.ReadFiles(files...)
 	if !slices.ContainsFunc(entries, func(e *baseline.Entry) bool { return len(e.Modes) > 0 }) {
 		// Without service levels, which depend on the mode of the harness, the results of any benchmark can be judged.
-		set.Problems = slices.DeleteFunc(set.Problems, func(p results.Problem) bool { return p.Kind.Strange() })
+		set.Problems = slices.DeleteFunc(set.Problems, func(p results.Problem) bool { return p.Kind.IsForeign() })
 	}
 	bad := false
 	for _, p := range set.Problems {

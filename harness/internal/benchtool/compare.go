@@ -102,7 +102,7 @@ func comparison(c *cli.Console, command string, files [2]string, set *results.Se
 		sets[i] = set.OfFile(file)
 		for _, p := range sets[i].Problems {
 			switch {
-			case p.Kind.Strange():
+			case p.Kind.IsForeign():
 			case p.Kind.Partial():
 				notices = append(notices, p.String())
 			default:
@@ -137,10 +137,10 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 	}
 	writeComparisonTable(c, r, all)
 	fmt.Fprintln(c.Out)
-	told := map[string]bool{}
+	printed := map[string]bool{}
 	for _, row := range r.Changes {
-		if row.Note != "" && !told[row.Note] {
-			told[row.Note] = true
+		if row.Note != "" && !printed[row.Note] {
+			printed[row.Note] = true
 			fmt.Fprintf(c.Out, "%s %s: %s\n", row.Title(), row.Unit, row.Note)
 		}
 	}

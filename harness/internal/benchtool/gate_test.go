@@ -244,7 +244,7 @@ func slower(side, _ string, run int) string {
 	return fmt.Sprintf("%d ns/op 2 msgs/op 70 commit-ns", 1000+run)
 }
 
-func TestGateTellsTheCause(t *testing.T) {
+func TestGateReportsTheCause(t *testing.T) {
 	s := newScript(t)
 	s.line = slower
 	out, errs, status := s.gate(t.Context(), "--pairs", "8", "--confirm", "12", "--out", "kept")
@@ -270,7 +270,7 @@ func TestGateTellsTheCause(t *testing.T) {
 	require.Contains(t, errs, "the pairs of another gate: expected those of the same sides and flags, or a new folder")
 }
 
-func TestGateGoesOn(t *testing.T) {
+func TestGateResumes(t *testing.T) {
 	s := newScript(t)
 	s.line = slower
 	ctx, cancel := context.WithCancel(t.Context())
@@ -466,7 +466,7 @@ func TestGateConfirmsTheWorstFirst(t *testing.T) {
 }
 
 // What has no benchmark that is asked for is not built.
-func TestGateBuildsWhatItMeasures(t *testing.T) {
+func TestGateBuildsOnlyMeasuredPackages(t *testing.T) {
 	s := newScript(t)
 	s.line = func(string, string, int) string { return "1000 ns/op" }
 	for _, side := range []string{"base", "head"} {

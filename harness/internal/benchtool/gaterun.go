@@ -314,7 +314,7 @@ func valuesOf(text, name string) (v gate.Values, why string, err error) {
 	set := results.Read(name, strings.NewReader(text))
 	for _, p := range set.Problems {
 		// One without a result is found below.
-		if !p.Kind.Strange() && p.Kind != results.Empty {
+		if !p.Kind.IsForeign() && p.Kind != results.Empty {
 			return nil, p.Text, nil
 		}
 	}

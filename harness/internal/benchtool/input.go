@@ -26,7 +26,7 @@ func readResults(c *cli.Console, command string, files ...string) (*results.Set,
 func printProblems(c *cli.Console, command string, set *results.Set) int {
 	status := cli.StatusOK
 	for _, p := range set.Problems {
-		if p.Kind.Strange() {
+		if p.Kind.IsForeign() {
 			continue
 		}
 		cli.Complain(c, command, errors.New(p.String()))

@@ -78,7 +78,7 @@ func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 		return cli.StatusOf(err)
 	}
 	if len(s.files) == 0 {
-		self.Refuse(c, "no files: expected benchmark text such as results.txt")
+		self.UsageError(c, "no files: expected benchmark text such as results.txt")
 		return cli.StatusBadInput
 	}
 	if s.html == "" && s.markdown == "" && s.json == "" {
@@ -115,7 +115,7 @@ func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 func readReport(c *cli.Console, files []string) (*results.Set, int) {
 	set, status := results.ReadFiles(files...), cli.StatusOK
 	for _, p := range set.Problems {
-		if !p.Kind.Partial() && !p.Kind.Strange() && p.Kind != results.Mixed {
+		if !p.Kind.Partial() && !p.Kind.IsForeign() && p.Kind != results.Mixed {
 			cli.Complain(c, "report", errors.New(p.String()))
 			status = cli.StatusBadInput
 		}

@@ -14,14 +14,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// precisionRounds is how many rounds a case may take to reach its precision, unless --rounds says.
+// precisionRounds is the maximum number of rounds for --precision, unless --rounds is set.
 const precisionRounds = 30
 
 // A precision is the maximum relative error of a median, 0 for no requirement.
 type precision float64
 
-// stopConfidence is that of the intervals that end a case. They are looked at after each round, so that one at 95 % would be
-// narrow by chance too often: one in eight of the noisy cases that ended was off by more than asked.
+// stopConfidence is the confidence level of the stopping rule. The intervals are checked after each round, so at 95 %
+// they would too often be narrow by chance: one in eight noisy cases then stopped with a larger error than requested.
 const stopConfidence = 0.99
 
 // Set parses a percentage such as 2%.

@@ -57,7 +57,7 @@ func TestRoundsTakeTurns(t *testing.T) {
 	require.Contains(t, errs, "6 samples in "+name)
 }
 
-func TestPrecisionEndsWhatIsSteady(t *testing.T) {
+func TestPrecisionStopsSteadyCases(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "results.txt")
 	f := &unevenGo{}
 	_, errs, status := phantom(t, f.run, "run", "--precision", "2%", "--rounds", "12", "--out", name, "./a")

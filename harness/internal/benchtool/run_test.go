@@ -119,7 +119,7 @@ example.com/b
 	require.Contains(t, errs, "8 samples in "+name+"\njudge them: go tool phantom check "+name+"\n")
 }
 
-func TestRunTellsHowFarItIs(t *testing.T) {
+func TestRunShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	_, errs, _ := bubble(t, true, nil, &fakeGo{}, "--count", "2", "--out", filepath.Join(dir, "a.txt"))
 	require.NotContains(t, errs, "[1/8]", "nothing is said in the first two seconds")
@@ -298,7 +298,7 @@ func TestRunAsksForArtifacts(t *testing.T) {
 	require.Regexp(t, `(?m)^what holds them back: go tool phantom report \S+ --artifacts `+regexp.QuoteMeta(dir)+"$", errs)
 }
 
-func TestRunNeedsARoomForItsText(t *testing.T) {
+func TestRunNeedsAWritableOutput(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	f := &fakeGo{}

@@ -21,15 +21,15 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// metricsVariable has benchmarks serve their live metrics.
+// metricsVariable makes benchmarks serve live metrics.
 const metricsVariable = "PHANTOM_METRICS"
 
-// A runWatcher shows a run in a browser, by the metrics that its benchmarks serve. Without a page it is nil, which does nothing.
+// A runWatcher shows a run in a browser, from the live metrics of its benchmarks. A nil runWatcher does nothing.
 type runWatcher struct {
 	page    *livepage.Page
 	metrics string // their address
 
-	// Of the goroutine that reads them.
+	// Owned by the goroutine that polls the metrics.
 	benchmark string
 	at        time.Time
 	done, cpu float64
@@ -47,7 +47,7 @@ func (s *runSpec) readWatch(text string) (err error) {
 	return err
 }
 
-// openPage opens the page that --watch asks for, and says where it is.
+// openPage serves the page of --watch, and prints its address.
 func (s *runSpec) openPage(c *cli.Console) (*runWatcher, error) {
 	if s.watch == "" {
 		return nil, nil
@@ -100,7 +100,7 @@ func (w *runWatcher) follow(ctx context.Context) {
 	}
 }
 
-// add adds what the benchmark that runs has done since the last look. Latencies are those since it began.
+// add records the progress of the running benchmark since the last poll. Latencies are cumulative since its start.
 func (w *runWatcher) add(at time.Time, metrics map[string]float64) {
 	name, done, failed, p50, p99 := "", 0.0, 0.0, math.NaN(), math.NaN()
 	larger := func(to *float64, v float64) {
@@ -174,7 +174,7 @@ func (w *runWatcher) tables() []livepage.Table {
 	return []livepage.Table{{Title: "Samples", Head: append([]string{"benchmark"}, "a second", "p50", "p99", "mean"), Right: []bool{false, true, true, true, true}, Rows: slices.Clone(w.rows)}}
 }
 
-// finish tells open tabs how the run ended.
+// finish shows the outcome of the run in open browser tabs.
 func (w *runWatcher) finish(status, samples int) {
 	if w == nil {
 		return

@@ -133,7 +133,7 @@ func (m *gateRun) checkOut(ctx context.Context, tree, rev string) error {
 	if err := m.removeWorktree(tree); err != nil {
 		return err
 	}
-	m.worktrees = append(m.worktrees, tree) // first, since an interrupt leaves a part of it
+	m.worktrees = append(m.worktrees, tree) // first, since an interrupt can leave a partial tree
 	if _, err := m.git(ctx, "worktree", "add", "--quiet", "--force", "--detach", tree, rev); err != nil {
 		return err
 	}

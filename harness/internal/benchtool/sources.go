@@ -46,7 +46,7 @@ func (s *side) listPackages(ctx context.Context, c *cli.Console, patterns []stri
 	return nil
 }
 
-// What sourcesFormat prints of a package is a line for each of these.
+// The kinds of line that sourcesFormat prints for a package.
 const (
 	sourceFile    = "file"    // of a package whose sources may differ between sides: package, module, folder, name
 	sourceVersion = "version" // of a package whose module is verified by go.sum: package, module, version
@@ -66,7 +66,7 @@ func sourcesFormat() string {
 		`{{if or .Error .DepsErrors}}` + sourceBroken + `{{else}}` + sourceBinary + "{{end}}\t{{$p}}\t{{join .Deps \"|\"}}\n{{end}}"
 }
 
-// packagesPerCommand bounds the packages of a command: Windows takes lines of 32 KB.
+// packagesPerCommand bounds the packages of a command: Windows limits command lines to 32 KB.
 const packagesPerCommand = 200
 
 // hashPackages computes checksums of the sources and test data of all binaries. The binaries themselves differ,

@@ -43,7 +43,7 @@ func TestTrendOfTooFewRuns(t *testing.T) {
 }
 
 // From a regression to its end: the status tells a job when there is news.
-func TestTrendTellsNewsOnce(t *testing.T) {
+func TestTrendReportsARegressionOnce(t *testing.T) {
 	store := trendOf(t, 28, 16)
 	out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", store)
 	require.Equal(t, statusRegressed, status, out+errs)

@@ -137,7 +137,7 @@ func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		err = errors.New("the commit of these results is unknown: expected --artifacts of the run, or --commit, such as --commit HEAD")
 	}
 	if err == nil {
-		err = addToStore(c, *dir, run, results.Plain(text))
+		err = addToStore(c, *dir, run, results.ToPlainText(text))
 	}
 	if err != nil {
 		cli.Complain(c, self.Name, err)
@@ -226,7 +226,7 @@ func importFile(c *cli.Console, dir, file string, o origin) error {
 	if printProblems(c, "trend import", set) == cli.StatusBadInput {
 		return fmt.Errorf("%s is not kept", file)
 	}
-	text = results.Plain(text)
+	text = results.ToPlainText(text)
 	run, err := describeRun(file, "", set)
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ func TestImportOfAHistory(t *testing.T) {
 	require.Contains(t, out, "gate abc0024 abc0025 --packages=./... --bench='^BenchmarkPut$'\n")
 }
 
-func TestImportTellsWhatItLeavesOut(t *testing.T) {
+func TestImportReportsSkippedEntries(t *testing.T) {
 	text := "date,commit,benchmark,unit,value\n2026-01-02,aaaaaaa,Put,ns/op,5\n"
 	for i := range 7 {
 		text += fmt.Sprintf("2026-01-03,v1.%d,Put,ns/op,5\n", i)

@@ -203,7 +203,7 @@ func referenceSuffix(by string) string {
 
 func formatChange(share float64) string { return fmt.Sprintf("%+.3g %%", 100*share) }
 
-// sparkWidth is the number of runs that a line of text has room for.
+// sparkWidth is the number of runs in a sparkline.
 const sparkWidth = 30
 
 // sparkline draws the latest points with one character each.

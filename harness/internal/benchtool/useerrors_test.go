@@ -62,7 +62,7 @@ func TestRunWithoutResults(t *testing.T) {
 }
 
 // What the harness says of a pair that does not count stands beside the verdict.
-func TestInvalidPairsTellWhy(t *testing.T) {
+func TestInvalidPairsHaveAReason(t *testing.T) {
 	text := "pkg: a\nBenchmarkServer-2 \t 271\t 1 invalid\t 26360 B/op\nPASS\n"
 	for _, c := range [][2]string{
 		{"# skipped BenchmarkServer: invalid twice: the generator was late\n", "invalid twice: the generator was late"},

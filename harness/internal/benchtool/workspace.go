@@ -103,7 +103,7 @@ func (m *gateRun) workFile(ctx context.Context, s *side, gowork string) string {
 func (m *gateRun) resolveReplacements(ctx context.Context, s *side, dir string) error {
 	own := filepath.Join(s.dir, "go.mod")
 	if !exists(own) {
-		return nil // the go command says so, in better words
+		return nil // the go command reports a better error
 	}
 	mod, err := m.readModuleFile(ctx, s, "mod", own)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// A Buffer keeps what is written to it, also by several goroutines: a command and its progress.
+// A Buffer collects output. It is safe for concurrent use, for example by a command and its progress display.
 type Buffer struct {
 	mu sync.Mutex
 	b  strings.Builder // guarded by mu

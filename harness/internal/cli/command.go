@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/program"
 )
 
-// The exit statuses, beside those of go test.
+// The exit statuses, in addition to those of go test.
 const (
 	StatusOK          = 0
 	StatusMiss        = 1
@@ -25,8 +25,8 @@ const (
 type Command struct {
 	Name    string
 	Summary string // one line, for the list of commands
-	Usage   string // what follows the name
-	Help    string // what it does, examples, exit status; {program} stands for how the program is called
+	Usage   string // arguments after the name
+	Help    string // description, examples and exit status; {program} is replaced by the program's invocation
 	Run     func(ctx context.Context, c *Console, self *Command, args []string) int
 }
 
@@ -65,26 +65,26 @@ func (l *CommandLine) Dispatch(ctx context.Context, c *Console, args []string) i
 
 func (l *CommandLine) overview() string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "%s\n\nUsage: %s COMMAND [flags] [arguments]\n%s\n", l.About, program.Call(), calledBy())
+	fmt.Fprintf(&s, "%s\n\nUsage: %s COMMAND [flags] [arguments]\n%s\n", l.About, program.Call(), programNameNote())
 	for _, cmd := range l.Commands {
 		fmt.Fprintf(&s, "  %-8s %s\n", cmd.Name, cmd.Summary)
 	}
-	fmt.Fprintf(&s, "\nStart with:\n\n%s\nExit status: 0 done, 1 an expectation is missed, 2 bad input, 3 data is missing.\n", called(l.Start))
+	fmt.Fprintf(&s, "\nStart with:\n\n%s\nExit status: 0 done, 1 an expectation is missed, 2 bad input, 3 data is missing.\n", expandHelp(l.Start))
 	return s.String()
 }
 
-// called replaces the program's name in a help text by the way in which it was started.
-func called(help string) string { return strings.ReplaceAll(help, "{program}", program.Call()) }
+// expandHelp replaces the program's name in a help text by its invocation.
+func expandHelp(help string) string { return strings.ReplaceAll(help, "{program}", program.Call()) }
 
-// calledBy explains how to call the program if the examples use a shorter name.
-func calledBy() string {
+// programNameNote explains how to call the program if the examples use a shorter name.
+func programNameNote() string {
 	if program.Call() == program.Line() {
 		return ""
 	}
 	return fmt.Sprintf("       where %s stands for %s\n", program.Call(), program.Line())
 }
 
-// ErrHelp is returned by parse when help was asked for and has been printed.
+// ErrHelp is returned by Parse after it has printed the requested help.
 var ErrHelp = errors.New("help")
 
 // Parse parses flags, which can be before and after the arguments, and returns the arguments. It prints errors
@@ -97,7 +97,7 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 			cmd.printHelp(c, fs)
 			return nil, ErrHelp
 		} else if err != nil {
-			fmt.Fprintf(c.Err, "%s %s: %s; %[1]s %[2]s -h lists what it takes\n", program.Name(), cmd.Name, explain(fs, err))
+			fmt.Fprintf(c.Err, "%s %s: %s; %[1]s %[2]s -h lists what it takes\n", program.Name(), cmd.Name, explainFlagError(fs, err))
 			return nil, err
 		}
 		if args = fs.Args(); len(args) > 0 {
@@ -108,7 +108,7 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 }
 
 func (cmd *Command) printHelp(c *Console, fs *flag.FlagSet) {
-	fmt.Fprintf(c.Out, "Usage: %s %s %s\n%s\n%s\nFlags:\n", program.Call(), cmd.Name, cmd.Usage, calledBy(), called(cmd.Help))
+	fmt.Fprintf(c.Out, "Usage: %s %s %s\n%s\n%s\nFlags:\n", program.Call(), cmd.Name, cmd.Usage, programNameNote(), expandHelp(cmd.Help))
 	var lines [][2]string
 	width := 0
 	fs.VisitAll(func(f *flag.Flag) {
@@ -132,7 +132,7 @@ func StatusOf(err error) int {
 	return StatusBadInput
 }
 
-// Refuse prints an error about the arguments, and how to get help.
-func (cmd *Command) Refuse(c *Console, problem string) {
+// UsageError prints an error about the arguments, and how to get help.
+func (cmd *Command) UsageError(c *Console, problem string) {
 	c.Remark(cmd.Name, "%s; %s %s -h explains", problem, program.Name(), cmd.Name)
 }

@@ -17,8 +17,7 @@ type Console struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Getenv   func(string) string
-	// colour allows escape sequences on out, live a line on err that is
-	// written over itself.
+	// colour allows escape sequences on Out, and Live a progress line on Err that is overwritten in place.
 	colour, Live bool
 	Width        int // of that line
 	GoTest       GoTest

@@ -1,6 +1,6 @@
-// Package cli holds what the commands of a program have in common: subcommands with their flags and help texts, the
-// console that they write to, tables, progress, and the go command as they run it.
+// Package cli is the framework of the command-line programs: subcommands with their flags and help texts, the
+// console, tables, progress, and running the go command.
 //
-// Standard output carries the result of a command and nothing else, so that it can be piped. Progress and remarks go to
-// standard error.
+// Standard output carries only the result of a command, so that it can be piped. Progress and remarks go to standard
+// error.
 package cli

@@ -70,7 +70,7 @@ func TestInterruptLeavesTimeToEnd(t *testing.T) {
 }
 
 // A go command that another process kills takes its test binary with it.
-func TestKilledGoLeavesNobody(t *testing.T) {
+func TestKilledGoLeavesNoChildren(t *testing.T) {
 	alive := fakeGoCommand(t, "sleep 600 & kill -9 $$")
 	status, err := execWithin(t.Context(), 100*time.Millisecond, []string{"test"}, nil, io.Discard)
 	require.ErrorContains(t, err, "go test: signal: killed")

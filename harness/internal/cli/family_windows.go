@@ -24,8 +24,8 @@ func runFamily(cmd *exec.Cmd) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	// What go starts before it is in the job would escape, and takes it longer.
-	err = assign(job, cmd.Process.Pid)
+	// Processes that go starts before it is in the job would escape, but go takes longer than that to start any.
+	err = assignToJob(job, cmd.Process.Pid)
 	if err != nil {
 		err = errors.Join(err, cmd.Process.Kill())
 	}
@@ -49,7 +49,7 @@ func newJob() (windows.Handle, error) {
 	return job, nil
 }
 
-func assign(job windows.Handle, pid int) error {
+func assignToJob(job windows.Handle, pid int) error {
 	process, err := windows.OpenProcess(windows.PROCESS_SET_QUOTA|windows.PROCESS_TERMINATE, false, uint32(pid))
 	if err != nil {
 		return fmt.Errorf("job object: process %d: %w", pid, err)

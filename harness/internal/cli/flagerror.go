@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// badValue matches what package flag says of a value that it cannot read.
+// badValue matches the error of package flag for an invalid value.
 var badValue = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:flag )?-([^:]+): (.*)$`)
 
-// explain converts an error of package flag to a message that says which values a flag accepts.
-func explain(fs *flag.FlagSet, err error) string {
+// explainFlagError converts an error of package flag to a message that says which values a flag accepts.
+func explainFlagError(fs *flag.FlagSet, err error) string {
 	text := err.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		return fmt.Sprintf("--%s: no such flag", name)

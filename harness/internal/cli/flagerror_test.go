@@ -38,6 +38,6 @@ func TestFlagErrorsNameARightValue(t *testing.T) {
 	} {
 		err := fs.Parse([]string{arg})
 		require.Error(t, err, arg)
-		require.Equal(t, want, explain(fs, err))
+		require.Equal(t, want, explainFlagError(fs, err))
 	}
 }

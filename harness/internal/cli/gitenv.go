@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// repositoryVariables are those by which git tells its hooks the repository and the index of a commit. The ones of
-// configuration stay, as git leaves them to submodules: CI jobs set safe.directory by them.
+// repositoryVariables are the variables by which git passes the repository and the index to its hooks. Configuration
+// variables are kept, as git does for submodules: CI jobs set safe.directory by them.
 var repositoryVariables = sync.OnceValue(func() []string {
 	out, err := exec.Command("git", "rev-parse", "--local-env-vars").Output()
 	if err != nil {

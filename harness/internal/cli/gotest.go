@@ -15,17 +15,16 @@ import (
 // standard output and standard error. It returns the exit status; an error means that there was none.
 type GoTest func(ctx context.Context, args, env []string, out io.Writer) (status int, err error)
 
-// grace is how long the go command may take to end after an interrupt.
-const grace = 10 * time.Second
+// interruptGrace is how long the go command may take to end after an interrupt.
+const interruptGrace = 10 * time.Second
 
 // ExecGo runs the go command in this process's environment.
 func ExecGo(ctx context.Context, args, env []string, out io.Writer) (int, error) {
-	return execWithin(ctx, grace, args, env, out)
+	return execWithin(ctx, interruptGrace, args, env, out)
 }
 
-// execWithin runs the go command and, when ctx ends, interrupts it and all that
-// it started: a test binary that outlives it would measure beside the next run.
-// What is left after grace is killed.
+// execWithin runs the go command. When ctx ends it interrupts the command and its children, because a surviving test
+// binary would disturb the next run. It kills those that still run after grace.
 func execWithin(ctx context.Context, grace time.Duration, args, env []string, out io.Writer) (int, error) {
 	return execCommand(ctx, exec.CommandContext(ctx, "go", args...), grace, env, out)
 }
@@ -35,7 +34,7 @@ func ExecProgram(dir, file string) GoTest {
 	return func(ctx context.Context, args, env []string, out io.Writer) (int, error) {
 		cmd := exec.CommandContext(ctx, file, args...)
 		cmd.Dir = dir
-		return execCommand(ctx, cmd, grace, env, out)
+		return execCommand(ctx, cmd, interruptGrace, env, out)
 	}
 }
 
@@ -63,7 +62,7 @@ type LineWriter struct {
 	Rest []byte
 }
 
-// maxLine bounds what a LineWriter keeps: benchmark lines are a kilobyte.
+// maxLine bounds the buffer of a LineWriter. Benchmark lines have about a kilobyte.
 const maxLine = 1 << 20
 
 func (w *LineWriter) Write(p []byte) (int, error) {

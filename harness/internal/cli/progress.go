@@ -8,13 +8,12 @@ import (
 )
 
 const (
-	// quiet is how long a command may run before it says anything.
-	quiet = 2 * time.Second
-	// refresh is how often the live line is written.
-	refresh = 250 * time.Millisecond
-	// remind is how often a line is written where nothing can be overwritten:
-	// a log that people scroll through.
-	remind = 15 * time.Second
+	// progressDelay is how long a command runs before its progress is shown.
+	progressDelay = 2 * time.Second
+	// refreshInterval is how often the live line is written.
+	refreshInterval = 250 * time.Millisecond
+	// logInterval is how often a progress line is written if the output is not a terminal.
+	logInterval = 15 * time.Second
 )
 
 // A Progress displays the progress of a command on standard error.
@@ -26,7 +25,7 @@ type Progress struct {
 
 	mu    sync.Mutex
 	text  func() string // guarded by mu
-	shown bool          // a live line stands on the terminal; guarded by mu
+	shown bool          // the terminal shows a live line; guarded by mu
 }
 
 // StartProgress starts to display what the command does, after a short delay.
@@ -51,11 +50,11 @@ func (p *Progress) Follow(text func() string) {
 
 // loop updates the display until Close.
 func (p *Progress) loop() {
-	interval := remind
+	interval := logInterval
 	if p.c.Live {
-		interval = refresh
+		interval = refreshInterval
 	}
-	t := time.NewTimer(quiet)
+	t := time.NewTimer(progressDelay)
 	defer t.Stop()
 	for {
 		select {

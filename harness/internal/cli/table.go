@@ -12,7 +12,7 @@ import (
 // A Table is a text table with aligned columns.
 type Table struct {
 	Head  []string
-	Right []bool // whether a column ends, rather than begins, at its edge
+	Right []bool // whether a column is right-aligned
 	Rows  [][]Cell
 }
 

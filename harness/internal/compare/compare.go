@@ -24,7 +24,7 @@ type Options struct {
 // A Comparison is the result of comparing two files.
 type Comparison struct {
 	Schema int `json:"schema"`
-	// Status is the exit status of the command, Sentence what it means.
+	// Status is the exit status of the command, and Sentence explains it.
 	Status   int    `json:"status"`
 	Sentence string `json:"sentence"`
 	Old      string `json:"old"` // the names of the files
@@ -121,7 +121,7 @@ func Build(names [2]string, before, after *results.Set, o Options) (*Comparison,
 			continue
 		}
 		shared[k] = true
-		for _, unit := range r.Telling() {
+		for _, unit := range r.ComparableUnits() {
 			if row := c.compareUnit(was, r, unit, before, after, o); row != nil {
 				if other && !isAllocationUnit(unit) && !after.Exact(unit) {
 					row.Verdict, row.Doubt, row.Changed, row.Note = gate.Inconclusive, false, false, "another machine"
@@ -290,7 +290,7 @@ func (c *Comparison) addGeomeans() {
 		g.Old, g.New = g.Old+math.Log(r.Old.Median), g.New+math.Log(r.New.Median)
 	}
 	c.Geomeans = slices.DeleteFunc(c.Geomeans, func(g Geomean) bool {
-		return g.Benchmarks < 2 || math.IsInf(g.Old+g.New, 0) || math.IsNaN(g.Old+g.New) // there is none with a 0
+		return g.Benchmarks < 2 || math.IsInf(g.Old+g.New, 0) || math.IsNaN(g.Old+g.New) // a geometric mean with a 0 is undefined
 	})
 	for i := range c.Geomeans {
 		g := &c.Geomeans[i]

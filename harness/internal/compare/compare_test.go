@@ -105,7 +105,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 // What cannot be compared is refused with the reason.
-func TestWhatHasNothingInCommon(t *testing.T) {
+func TestFilesWithoutCommonBenchmarks(t *testing.T) {
 	old := header + lines("ns/op", 1)
 	for _, c := range []struct{ name, fresh, want string }{
 		{"other processors", strings.Replace(old, "Encode-8", "Encode-4", 1), "the old results are of 8 processors, the new ones of 4: expected the same in both, as -cpu sets it"},

@@ -55,18 +55,18 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	test := assume.Compare(a, b)
 	r.P, r.Delta = test.P, test.FormatDelta(r.Old.Median, r.New.Median)
 	r.Effect = effect(r.Old.Median, r.New.Median)
-	sure := test.P <= alpha || isConclusive(r.Unit, before, after)
+	significant := test.P <= alpha || isConclusive(r.Unit, before, after)
 	switch large := math.Abs(r.logRatio()) > math.Log1p(r.Threshold); {
-	case r.Old.Median == r.New.Median && (sure || exact):
+	case r.Old.Median == r.New.Median && (significant || exact):
 		r.Verdict = gate.Equivalent
-	case sure && !large:
+	case significant && !large:
 		r.Verdict = gate.Equivalent
-	case sure && better == 0:
+	case significant && better == 0:
 		r.Verdict, r.Changed = gate.Inconclusive, true
 		r.Note = fmt.Sprintf("changed in an unknown direction: a line \"Unit %s better=higher\" or better=lower in a file tells which is better", r.Unit)
-	case sure && (r.New.Median > r.Old.Median) == (better > 0):
+	case significant && (r.New.Median > r.Old.Median) == (better > 0):
 		r.Verdict = gate.Improve
-	case sure:
+	case significant:
 		r.Verdict = gate.Regress
 	case r.isWithinThreshold():
 		r.Verdict = gate.Equivalent
@@ -132,8 +132,8 @@ func isConclusive(unit string, before, after samples) bool {
 	if unit != "allocs/op" && min(len(before.values), len(after.values)) == 1 {
 		return false // buffers that grow by doubling make B/op depend on the number of operations
 	}
-	apart := max(c-b, a-d)
-	return apart > 0 && apart >= 3*max(b-a, d-c)
+	gap := max(c-b, a-d)
+	return gap > 0 && gap >= 3*max(b-a, d-c)
 }
 
 // samplesNeeded returns the number of samples per side that the Mann-Whitney test (1947) needs for a significant

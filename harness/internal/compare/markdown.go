@@ -15,7 +15,7 @@ import (
 // maxMarkdown bounds the Markdown form, in bytes: a comment on GitHub has 65,536 characters at most.
 const maxMarkdown = 60 << 10
 
-// verdictSigns stand before the verdicts.
+// verdictSigns precede the verdicts.
 var verdictSigns = map[gate.Verdict]string{gate.Regress: "❌", gate.Improve: "🚀", gate.Equivalent: "✅", gate.Inconclusive: "❔"}
 
 // WriteMarkdown writes the comparison for a pull request: changed rows, and the others collapsed.

@@ -12,10 +12,10 @@ import (
 // A leakRule defines when the growth of a quantity counts as a leak: its trend is significantly above zero, and
 // has added both a minimum share and a minimum amount.
 type leakRule struct {
-	column string
-	share  float64
-	amount float64 // in the column's unit
-	ours   bool    // what the harness itself keeps of the run is in it
+	column         string
+	share          float64
+	amount         float64 // in the column's unit
+	includesRecord bool    // includes the harness's own record of the run
 }
 
 var leakRules = []leakRule{
@@ -30,8 +30,7 @@ var leakRules = []leakRule{
 // every interval, by some 40 kB where latencies spread widely.
 const HeldColumn = "harness-heap"
 
-// driftRules name what gets worse while nothing leaks, and in which direction
-// that is.
+// driftRules name the columns that can degrade without a leak, and the direction of degradation.
 var driftRules = []struct {
 	column string
 	worse  float64 // +1: a rise, -1: a fall
@@ -49,7 +48,7 @@ const driftConfidence = 0.999
 // log reaches the size at which it is compacted, the heap its pace.
 const settling = 1.0 / 3
 
-// minTrend is the fewest intervals behind a verdict.
+// minTrend is the minimum number of intervals for a verdict.
 const minTrend = 30
 
 // Find returns findings for quantities that leak, and for performance that degrades during the run.
@@ -67,7 +66,7 @@ func Find(s *artifact.Series) []artifact.Finding {
 			continue
 		}
 		ys := c.Values[from:]
-		if held, ok := s.Column(HeldColumn); ok && r.ours {
+		if held, ok := s.Column(HeldColumn); ok && r.includesRecord {
 			ys = subtract(ys, held.Values[from:])
 		}
 		t, ok := measure.TheilSen(ends, ys, driftConfidence)
@@ -84,7 +83,7 @@ func Find(s *artifact.Series) []artifact.Finding {
 		ys := perSecond(c, s.Ends)[from:]
 		t, ok := measure.TheilSen(ends, ys, driftConfidence)
 		level := median(ys)
-		sure := min(t.Low*r.worse, t.High*r.worse) // the least of it, in the bad direction
+		sure := min(t.Low*r.worse, t.High*r.worse) // lower confidence bound of the degradation
 		if ok && sure > 0 && sure*length >= r.share*level {
 			found = append(found, artifact.Finding{Reason: "drift", Text: trendText(c, t, level, length)})
 		}

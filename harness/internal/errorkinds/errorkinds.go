@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxErrorKinds bounds the kinds that are told apart. Further errors are counted together.
+	// maxErrorKinds bounds the distinct kinds. Further errors are counted together.
 	maxErrorKinds = 10
 	// maxKindText bounds the name of a kind.
 	maxKindText = 80
@@ -42,7 +42,7 @@ func (k *Counts) Merge(others Counts) {
 	}
 }
 
-// Total returns the number of all.
+// Total returns the number of all errors.
 func (k Counts) Total() (all int64) {
 	for _, n := range k {
 		all += *n

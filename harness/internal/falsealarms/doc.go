@@ -1,12 +1,12 @@
-// Package falsealarms compares what tools say of changes in benchmarks, whose truth is known: runs of one binary are taken for
-// those of two versions, and one of them is made slower by a known share.
+// Package falsealarms measures the false alarm rate and the power of regression detectors against a known truth: runs
+// of one binary stand for two versions, one of which is slowed by a known factor.
 //
-// It has tests only. One prints the table of docs/falsealarms.md and keeps the page true:
+// It has tests only. One prints the table of docs/falsealarms.md and checks that page:
 //
 //	go test -run=FalseAlarms -v ./harness/internal/falsealarms
 //
 // The runs in testdata were measured once, round after round of all benchmarks, each in a fresh process. This adds rounds to the
-// file, or makes it where there is none:
+// file, or creates it:
 //
 //	go test -run=Measure -v -timeout=1h ./harness/internal/falsealarms -measure=18m
 package falsealarms

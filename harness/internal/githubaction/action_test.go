@@ -203,7 +203,7 @@ func TestActionPassesOtherChanges(t *testing.T) {
 }
 
 // A change that does not build is told with what the compiler said.
-func TestActionTellsWhatDoesNotBuild(t *testing.T) {
+func TestActionReportsBuildErrors(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the gate")
 	}

@@ -20,7 +20,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "githubaction: expected what fails the job, and a folder of results")
 		os.Exit(cli.StatusBadInput)
 	}
-	status, err := tell(os.Stdout, os.Getenv, os.Args[1], os.Args[2], strings.Join(os.Args[3:], ""))
+	status, err := reportGate(os.Stdout, os.Getenv, os.Args[1], os.Args[2], strings.Join(os.Args[3:], ""))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "githubaction:", err)
 		status = cli.StatusBadInput
@@ -28,8 +28,8 @@ func main() {
 	os.Exit(status)
 }
 
-// tell reports the result of the gate in a folder, and returns the exit status of the step.
-func tell(out io.Writer, getenv func(string) string, failOn, folder, prefix string) (int, error) {
+// reportGate reports the result of the gate in a folder, and returns the exit status of the step.
+func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefix string) (int, error) {
 	record, err := readRecord(filepath.Join(folder, "gate.json"))
 	if err != nil {
 		return 0, err
@@ -83,15 +83,16 @@ func readRecord(file string) (*gate.Record, error) {
 	return r, nil
 }
 
-// mostSummary is what GitHub takes from a step, less room for the last line. It drops a longer summary as a whole.
-const mostSummary = 1<<20 - 200
+// maxSummaryBytes is GitHub's limit for the summary of a step, less space for the last line. GitHub drops a longer
+// summary entirely.
+const maxSummaryBytes = 1<<20 - 200
 
 // clip truncates a summary at the end of a line.
 func clip(text string) string {
-	if len(text) <= mostSummary {
+	if len(text) <= maxSummaryBytes {
 		return text
 	}
-	text = text[:mostSummary]
+	text = text[:maxSummaryBytes]
 	return text[:strings.LastIndexByte(text, '\n')+1] + "\n\nThe artifact of this run has the rest.\n"
 }
 

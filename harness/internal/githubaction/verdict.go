@@ -14,7 +14,7 @@ type verdict struct {
 	failOn, prefix string
 
 	status           int
-	file             string // that changed, if it is the only one
+	file             string // the changed file, if there is only one
 	errors, warnings []string
 	timesWarned      bool
 }
@@ -91,8 +91,8 @@ func tail(text string, lines int) []string {
 	return list[max(0, len(list)-lines):]
 }
 
-// mostAnnotations is how many of a kind GitHub shows of a step.
-const mostAnnotations = 10
+// maxAnnotations is how many annotations of one kind GitHub shows for a step.
+const maxAnnotations = 10
 
 // lines returns the annotations as GitHub workflow commands.
 func (v *verdict) lines() (list []string) {
@@ -101,8 +101,8 @@ func (v *verdict) lines() (list []string) {
 		texts []string
 	}{{"error", v.errors}, {"warning", v.warnings}} {
 		texts := kind.texts
-		if more := len(texts) - mostAnnotations; more > 0 {
-			texts = append(texts[:mostAnnotations-1:mostAnnotations-1], fmt.Sprintf("%d more: the summary of the job has all", more+1))
+		if more := len(texts) - maxAnnotations; more > 0 {
+			texts = append(texts[:maxAnnotations-1:maxAnnotations-1], fmt.Sprintf("%d more: the summary of the job has all", more+1))
 		}
 		properties := " title=benchgate"
 		if v.file != "" {
@@ -115,7 +115,7 @@ func (v *verdict) lines() (list []string) {
 	return list
 }
 
-// What a workflow command holds must not end it.
+// Escaping keeps the content of a workflow command from ending it.
 var (
 	message  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
 	property = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")

@@ -14,7 +14,7 @@ import (
 )
 
 // What fails a job is the user's choice; everything that fails the gate is told.
-func TestWhatFailsAJob(t *testing.T) {
+func TestVerdictsThatFailAJob(t *testing.T) {
 	counter := &gate.Row{Benchmark: "A", Unit: "allocs/op", Class: gate.Counter, Verdict: gate.Regress, Pairs: 6, Base: 1, Head: 2, Effect: 1}
 	slower := &gate.Row{Benchmark: "A", Unit: "ns/op", Class: gate.Time, Verdict: gate.Regress, Pairs: 6, Base: 100, Head: 200, Effect: 1}
 	perhaps := &gate.Row{Benchmark: "A", Unit: "B/op", Class: gate.Counter, Verdict: gate.Inconclusive, Unconfirmed: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
@@ -54,7 +54,7 @@ func TestAnnotations(t *testing.T) {
 	}
 	v.judge(r)
 	lines := v.lines()
-	require.Len(t, lines, mostAnnotations)
+	require.Len(t, lines, maxAnnotations)
 	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::X0%0A::notice::50%25 is gone", lines[0])
 	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::3 more: the summary of the job has all", lines[9])
 }
@@ -65,7 +65,7 @@ func TestLongSummaryIsCut(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "gate.json"), []byte(`{"status": 0, "rows": [{"low": null}]}`), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "summary.md"), []byte(strings.Repeat("| a row |\n", 200_000)), 0o600))
 	to := filepath.Join(dir, "step")
-	status, err := tell(&strings.Builder{}, func(name string) string { return map[string]string{"GITHUB_STEP_SUMMARY": to}[name] }, "all", dir, "")
+	status, err := reportGate(&strings.Builder{}, func(name string) string { return map[string]string{"GITHUB_STEP_SUMMARY": to}[name] }, "all", dir, "")
 	require.NoError(t, err)
 	require.Zero(t, status)
 	text, err := os.ReadFile(to)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// assignmentForm is what stands before the JSON in data.js.
+// assignmentForm matches the text before the JSON in data.js.
 var assignmentForm = regexp.MustCompile(`^\s*window\.BENCHMARK_DATA\s*=`)
 
 // An actionEntry is a run in the format of github-action-benchmark.
@@ -87,7 +87,7 @@ func betterOf(tool string) string {
 	return "lower"
 }
 
-// extraForm is what the tool keeps of a line beside its figures.
+// extraForm matches the tool's "extra" field: the parts of a result line other than its values.
 var extraForm = regexp.MustCompile(`^(\d+) times(?:\s+(\d+) procs)?`)
 
 // results joins the values of each benchmark line. The tool stores each as its own entry, "BenchmarkX - B/op",

@@ -14,10 +14,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/benchtext"
 )
 
-// csvColumns are those that a CSV file must have, in any order.
+// csvColumns are the required columns, in any order.
 var csvColumns = []string{"date", "commit", "benchmark", "unit", "value"}
 
-// csvSeparators are those that spreadsheets write, by their language.
+// csvSeparators are the separators that spreadsheets use, depending on the locale.
 const csvSeparators = ",;\t"
 
 // readCSV reads a table with one value per row. Rows with the same date and commit are a run.

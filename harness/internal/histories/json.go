@@ -15,7 +15,7 @@ type document struct {
 	text string
 	dec  *json.Decoder
 
-	offset, line int // the last place that was asked for, since counting lines from the start takes long
+	offset, line int // the last position looked up, since counting lines from the start is slow
 }
 
 // newDocument returns an error for invalid JSON, such as a truncated file.

@@ -33,7 +33,7 @@ type History struct {
 func Read(name string, file []byte) (*History, error) {
 	text, err := benchtext.Decode(file)
 	if err != nil {
-		return nil, nil //nolint:nilerr // readers of benchmark text say the same of it
+		return nil, nil //nolint:nilerr // the reader of benchmark text reports the same error
 	}
 	for _, f := range []func(name, text string) (*History, error){readActionBenchmark, readGobenchdata, readCSV} {
 		h, err := f(name, text)

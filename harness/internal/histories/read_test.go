@@ -59,7 +59,7 @@ func read(t *testing.T, name, file string) *History {
 	require.NotNil(t, h)
 	for _, r := range h.Runs {
 		for _, p := range results.Read(name, strings.NewReader(string(r.Text))).Problems {
-			require.True(t, p.Kind.Strange(), "%v\n%s", p, r.Text)
+			require.True(t, p.Kind.IsForeign(), "%v\n%s", p, r.Text)
 		}
 	}
 	return h
@@ -149,7 +149,7 @@ func wide(text string) string {
 	return string(file)
 }
 
-func TestWhatIsWrongWithAHistory(t *testing.T) {
+func TestMalformedHistories(t *testing.T) {
 	const header = "date,commit,benchmark,unit,value\n"
 	for _, c := range []struct{ name, file, want string }{
 		{"data.js", "window.BENCHMARK_DATA = {\n\"entries\": {\n\"Go\": [", "line 3: unexpected end of JSON input"},

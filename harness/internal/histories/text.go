@@ -30,7 +30,7 @@ func (r *result) has(unit string) bool {
 // A textBuilder writes the results of one machine as benchmark text.
 type textBuilder struct {
 	goos, goarch, cpu string
-	better            string // which way all units get better, if the tool says it
+	better            string // the direction of all units, if the tool records it
 }
 
 func (b *textBuilder) text(results []*result) []byte {

@@ -1,3 +1,3 @@
-// Package latencyseries makes of latencies what charts show: columns over time, as package artifact keeps them, and a curve by
-// percentile.
+// Package latencyseries converts latencies to chart data: time series in the columns of package artifact, and a
+// percentile curve.
 package latencyseries

@@ -1,6 +1,6 @@
-// Package localhttp serves pages over HTTP to people at this machine: metrics, status pages, profiles.
+// Package localhttp runs the HTTP servers for metrics, status pages and profiles.
 //
 // # Concurrency
 //
-// A Server answers from goroutines of its own, all of which have ended when Close returns.
+// A Server serves requests on its own goroutines, which have all ended when Close returns.
 package localhttp

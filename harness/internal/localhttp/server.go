@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// A Server is an HTTP server that runs.
+// A Server is a running HTTP server.
 type Server struct {
 	Address string // as bound
 	server  *http.Server
 	done    sync.WaitGroup
 }
 
-// Start starts a server. It listens at once, so that an address that is taken is an error here.
+// Start starts a server. It listens before it returns, so it reports an address that is in use.
 func Start(address string, h http.Handler) (*Server, error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
@@ -32,17 +32,17 @@ func Start(address string, h http.Handler) (*Server, error) {
 	return s, nil
 }
 
-// Close ends the server, and the answers that are under way.
+// Close stops the server and aborts active requests.
 func (s *Server) Close() {
 	_ = s.server.Close()
 	s.done.Wait()
 }
 
-// Finish lets the answers that are under way end first, for some time at most.
+// Finish stops the server gracefully: it waits a limited time for active requests.
 func (s *Server) Finish(patience time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	_ = s.server.Shutdown(ctx) // an error means that some have not ended
+	_ = s.server.Shutdown(ctx) // an error means that requests are still active
 	s.Close()
 }
 

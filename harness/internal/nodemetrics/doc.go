@@ -1,2 +1,2 @@
-// Package nodemetrics reads what a node of PhantomDB tells of itself at its --http: its metrics, and its profiles.
+// Package nodemetrics reads the metrics and profiles of a PhantomDB node from its --http address.
 package nodemetrics

@@ -32,7 +32,7 @@ func Read(ctx context.Context, address string) map[string]float64 {
 // maxProfile bounds the size of a profile, which has some hundred kB.
 const maxProfile = 64 << 20
 
-// Profile returns a profile of package runtime/pprof, such as heap. A node tells them to its own machine alone.
+// Profile returns a profile of package runtime/pprof, such as heap. A node serves profiles only to its own machine.
 func Profile(ctx context.Context, address, name string) (*profile.Profile, error) {
 	body, err := get(ctx, address, "/debug/pprof/"+name)
 	if err != nil {
@@ -42,13 +42,13 @@ func Profile(ctx context.Context, address, name string) (*profile.Profile, error
 	return profile.Parse(io.LimitReader(body, maxProfile))
 }
 
-// get asks for a page.
+// get returns the body of a successful GET request.
 func get(ctx context.Context, address, path string) (io.ReadCloser, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+strings.TrimSuffix(strings.TrimPrefix(address, "http://"), "/")+path, nil)
 	if err != nil {
 		return nil, err
 	}
-	r.Close = true // a node that is killed leaves nothing behind
+	r.Close = true // so that no idle connection to a killed node remains
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err

@@ -1,2 +1,2 @@
-// Package plural counts things in sentences.
+// Package plural formats a count with its noun.
 package plural

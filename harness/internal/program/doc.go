@@ -1,2 +1,2 @@
-// Package program names the program that runs, for texts that tell its user what to type.
+// Package program records how the running program was invoked, for the commands that help texts and messages suggest.
 package program

@@ -4,7 +4,7 @@ import "slices"
 
 // A Program is the command line with which the user starts this program.
 type Program struct {
-	// Name stands before messages.
+	// Name is the prefix of messages.
 	Name string
 	// Call begins the examples of help texts.
 	Call string

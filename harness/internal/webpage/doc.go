@@ -1,5 +1,6 @@
-// Package webpage has what the project's HTML pages share: the style, the choice of light or dark, and charts by uPlot.
+// Package webpage has the common assets of the project's HTML pages: the stylesheet, the light and dark themes, and
+// charts by uPlot.
 //
-// Charts is a script for a page. It defines the object phantom, whose functions make lines, legends and tables; charts.js describes
-// them. Basics is the same without uPlot. A page is one file: what it needs stands within it.
+// Charts is a script for a page. It defines the object phantom, whose functions draw lines, legends and tables;
+// charts.js describes them. Basics is the same without uPlot. A page is a single file with all assets inlined.
 package webpage

@@ -1,7 +1,7 @@
 package webpage
 
 import (
-	_ "embed" // what pages are made of
+	_ "embed" // the assets
 	"html/template"
 )
 
@@ -25,7 +25,7 @@ var (
 // Style returns the stylesheet of all pages.
 func Style() template.CSS { return template.CSS(style) }
 
-// ChartStyle returns the stylesheet of charts, which stands before that of the page.
+// ChartStyle returns the stylesheet of charts, which precedes that of the page.
 func ChartStyle() template.CSS { return template.CSS(uplotStyle) }
 
 // Charts returns the script for a page with charts.

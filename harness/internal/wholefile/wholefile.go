@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/internal/atomicfile"
 )
 
-// Temporary ends the names of files that are not complete yet, unless Create is told another ending.
+// Temporary is the default suffix of temporary files.
 const Temporary = ".tmp"
 
 // A File replaces the content of a path atomically. It must be ended by Commit, Discard or Close; Discard after

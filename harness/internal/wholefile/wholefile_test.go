@@ -32,7 +32,7 @@ func only(t *testing.T, dir string, names ...string) {
 	require.Equal(t, names, got)
 }
 
-func TestWriteReplacesAsAWhole(t *testing.T) {
+func TestWriteReplacesAtomically(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "page.html")
 	require.NoError(t, wholefile.Write(path, text("old")))
 

@@ -1,6 +1,5 @@
-// Package postgres starts a PostgreSQL of its own: what SQL of ours is compared with.
+// Package postgres starts a private PostgreSQL server, the reference for differential tests and benchmarks.
 //
-// It needs the server's programs, on the path or where Debian, Homebrew and the installer
-// for macOS put them, and downloads nothing. A server lives in one folder, is reached by a
-// socket in it alone, and ends with Close.
+// It needs the server's programs, in PATH or where Debian, Homebrew and the macOS installer put them, and downloads
+// nothing. A server has one folder, listens only on a Unix socket in it, and ends with Close.
 package postgres

@@ -16,13 +16,13 @@ import (
 // ErrMissing says that there is no PostgreSQL on this machine.
 var ErrMissing = errors.New("postgres: no server found, expected initdb, postgres, psql and pg_isready in one folder on the path")
 
-// places are where the programs are as a rule. The latest version is taken.
-var places = []string{"/usr/lib/postgresql/*/bin", "/opt/homebrew/opt/postgresql*/bin", "/usr/local/opt/postgresql*/bin", "/Library/PostgreSQL/*/bin"}
+// installDirs are the usual folders of the programs. The latest version is used.
+var installDirs = []string{"/usr/lib/postgresql/*/bin", "/opt/homebrew/opt/postgresql*/bin", "/usr/local/opt/postgresql*/bin", "/Library/PostgreSQL/*/bin"}
 
 // Find returns the folder with the programs of PostgreSQL, or ErrMissing.
 func Find() (string, error) {
 	var found []string
-	for _, place := range places {
+	for _, place := range installDirs {
 		list, _ := filepath.Glob(place)
 		slices.Sort(list)
 		slices.Reverse(list)
@@ -32,7 +32,7 @@ func Find() (string, error) {
 		found = append([]string{filepath.Dir(path)}, found...)
 	}
 	for _, dir := range found {
-		// A folder may have one of them alone, which only calls another version's.
+		// A folder may have only one of them, as a wrapper for another version's.
 		if !slices.ContainsFunc([]string{"initdb", "postgres", "psql", "pg_isready"}, func(name string) bool {
 			_, err := exec.LookPath(filepath.Join(dir, name))
 			return err != nil
@@ -49,22 +49,21 @@ type Server struct {
 	as       account
 	process  *exec.Cmd
 	log      bytes.Buffer
-	ended    chan struct{} // closed when the process has ended, with why
-	why      error
+	exited   chan struct{} // closed when the process has exited, after exitErr is set
+	exitErr  error
 }
 
 // Start starts a server with an empty database in a temporary folder, without fsync. settings have the form
 // "work_mem=1MB".
 func Start(ctx context.Context, settings ...string) (s *Server, err error) {
-	s = &Server{ended: make(chan struct{})}
+	s = &Server{exited: make(chan struct{})}
 	if s.bin, err = Find(); err != nil {
 		return nil, err
 	}
 	if s.as, err = serverAccount(); err != nil {
 		return nil, err
 	}
-	// The name of a socket has about a hundred characters, and folders of tests may have
-	// more.
+	// The path of a socket is limited to about a hundred bytes, and test folders may be longer.
 	if s.dir, err = os.MkdirTemp("", "pg"); err != nil {
 		return nil, err
 	}
@@ -92,8 +91,8 @@ func Start(ctx context.Context, settings ...string) (s *Server, err error) {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	go func() {
-		s.why = s.process.Wait()
-		close(s.ended)
+		s.exitErr = s.process.Wait()
+		close(s.exited)
 	}()
 	return s, s.awaitReady(ctx)
 }
@@ -113,8 +112,8 @@ func (s *Server) awaitReady(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-s.ended:
-			return fmt.Errorf("postgres: it ended: %w: %s", s.why, s.log.String())
+		case <-s.exited:
+			return fmt.Errorf("postgres: it ended: %w: %s", s.exitErr, s.log.String())
 		case <-ctx.Done():
 			return fmt.Errorf("postgres: it does not answer: %w", context.Cause(ctx))
 		case <-time.After(20 * time.Millisecond):
@@ -128,12 +127,12 @@ func (s *Server) Address() string { return "host=" + s.dir + " user=postgres dbn
 // Close stops the server and removes its folder.
 func (s *Server) Close() error {
 	if s.process != nil && s.process.Process != nil {
-		_ = s.process.Process.Signal(os.Interrupt) // which ends its clients too
+		_ = s.process.Process.Signal(os.Interrupt) // a fast shutdown, which disconnects clients
 		select {
-		case <-s.ended:
+		case <-s.exited:
 		case <-time.After(10 * time.Second):
 			_ = s.process.Process.Kill()
-			<-s.ended
+			<-s.exited
 		}
 	}
 	return os.RemoveAll(s.dir)
@@ -151,7 +150,8 @@ type Answer = struct {
 func (s *Server) Run(ctx context.Context, statements []string) ([]Answer, error) {
 	var script strings.Builder
 	script.WriteString("\\set VERBOSITY sqlstate\n")
-	// What COPY does not take, as INSERT with RETURNING, is written alike, but for escapes.
+	// Statements that COPY does not accept, such as INSERT with RETURNING, are printed in the same format, but
+	// without escapes.
 	script.WriteString("\\pset format unaligned\n\\pset tuples_only on\n\\pset fieldsep '\\t'\n\\pset null '\\\\N'\n")
 	const mark = "-- behind --"
 	for _, sql := range statements {

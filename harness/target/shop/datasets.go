@@ -8,21 +8,21 @@ import (
 // A dataset is a set of tables that are used together.
 type dataset struct {
 	tables []string
-	// statements make the tables and fill them. With buckets the rows are divided into as many, which
-	// only PhantomDB knows.
+	// statements create and fill the tables. If buckets is not 0 they are hash-sharded, which only PhantomDB
+	// supports.
 	statements func(buckets int) []string
 }
 
-// The tables of the questions have 10,000 orders of 1,000 customers.
+// The shop has 10,000 orders of 1,000 customers.
 const (
 	orders    = 10_000
 	customers = orders / 10
 )
 
-// each is how many rows an INSERT of them has.
-const each = 500
+// rowsPerInsert is the number of rows in each INSERT.
+const rowsPerInsert = 500
 
-// shopTables are what the questions are about.
+// shopTables are the tables that the queries read.
 var shopTables = dataset{[]string{"orders", "customer"}, func(buckets int) []string {
 	division := ""
 	if buckets > 0 {
@@ -34,9 +34,9 @@ var shopTables = dataset{[]string{"orders", "customer"}, func(buckets int) []str
 			primary key (c_id, o_id))` + division,
 	}
 	insert := func(table string, n int, row func(i int) string) {
-		for from := 0; from < n; from += each {
+		for from := 0; from < n; from += rowsPerInsert {
 			var rows []string
-			for i := from; i < min(n, from+each); i++ {
+			for i := from; i < min(n, from+rowsPerInsert); i++ {
 				rows = append(rows, row(i))
 			}
 			statements = append(statements, "insert into "+table+" values "+strings.Join(rows, ", "))

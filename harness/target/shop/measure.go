@@ -13,14 +13,13 @@ import (
 
 // A Case is a query or a transaction, with the clients that run it.
 type Case struct {
-	// Client is pgx, the driver, or raw, which does next to nothing itself.
+	// Client is pgx, the driver, or raw, a minimal client.
 	Client string
-	// Query is the name of a question: select1, point, scatter, join, topn or update, which commits.
+	// Query is the name of a query: select1, point, scatter, join, topn or update, which commits.
 	Query string
-	// Clients is how many ask at a time, each over a connection of its own.
+	// Clients is the number of concurrent clients, each with its own connection.
 	Clients int
-	// Prepared says that the statement is. Otherwise it is a simple query with other constants
-	// each time.
+	// Prepared selects a prepared statement. Otherwise each query is a simple query with different constants.
 	Prepared bool
 	// Mix is the name of a transaction: tpcb-like, simple-update or select-only of pgbench,
 	// oltp_read_write or oltp_write_only of sysbench, or hotrow. Its statements are prepared, and
@@ -31,7 +30,7 @@ type Case struct {
 // Cases returns the queries to measure: a few, or all with the full matrix.
 func Cases() (list []Case) {
 	for _, client := range harness.Points([]string{"pgx"}, []string{"pgx", "raw"}) {
-		for _, q := range questions {
+		for _, q := range queries {
 			for _, clients := range harness.Axis("clients", harness.Points([]int{1, 20}, []int{1, 20, 64})...) {
 				for _, prepared := range harness.Points([]bool{true}, []bool{true, false}) {
 					list = append(list, Case{Client: client, Query: q.name, Clients: clients, Prepared: prepared})
@@ -71,13 +70,13 @@ func (c Case) data() *dataset {
 }
 
 func (c Case) queryTemplate() *queryTemplate {
-	return &questions[slices.IndexFunc(questions, func(q queryTemplate) bool { return q.name == c.Query })]
+	return &queries[slices.IndexFunc(queries, func(q queryTemplate) bool { return q.name == c.Query })]
 }
 
 // A System is a database that a benchmark has started.
 type System struct {
 	Addresses []string // of its nodes
-	Buckets   int      // into which tables are divided
+	Buckets   int      // hash buckets of each table
 	Spec      harness.Spec
 	_         struct{}
 }

@@ -13,20 +13,19 @@ import (
 type transactionMix struct {
 	name string
 	data *dataset
-	// statements returns those of one transaction, with parameters drawn from r. All but the parameters
-	// is the same each time.
+	// statements returns the statements of one transaction, with parameters drawn from r. Only the parameters vary.
 	statements func(r *rand.Rand) []statement
 }
 
 // A statement is one statement of a transaction.
 type statement struct {
-	stage string // whose time it belongs to; the unit is stage-ns
+	stage string // the stage that its time counts for; the unit is stage-ns
 	sql   string
 	args  [][]byte // as text
 }
 
-// mixes are those of pgbench (--show-script=tpcb-like), of sysbench (oltp_common.lua), and hotrow, in
-// which all clients update one row. A number that is added to it tells which transaction followed which.
+// mixes are the transactions of pgbench (--show-script=tpcb-like) and sysbench (oltp_common.lua), and hotrow, in
+// which all clients increment one row. Its values reveal the order of the transactions.
 var mixes = []transactionMix{
 	{"tpcb-like", &pgbenchTables, func(r *rand.Rand) []statement { return tpcbLike(r, true) }},
 	{"simple-update", &pgbenchTables, func(r *rand.Rand) []statement { return tpcbLike(r, false) }},

@@ -12,7 +12,7 @@ type queryTemplate struct {
 	args      func(r *rand.Rand) []int32
 }
 
-var questions = []queryTemplate{
+var queries = []queryTemplate{
 	{"select1", "select 1", func(*rand.Rand) []int32 { return nil }},
 	{"point", "select amount from orders where c_id = $1 and o_id = $2::int", func(r *rand.Rand) []int32 {
 		i := r.Int32N(orders)

@@ -11,9 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// connectFor bounds how long a client waits for a server that does not say that it is not there,
-// unless its address does (connect_timeout).
-const connectFor = 10 * time.Second
+// connectTimeout bounds the wait for an unresponsive server, unless the address sets connect_timeout.
+const connectTimeout = 10 * time.Second
 
 // A Shop has the tables of a dataset in a database.
 type Shop struct {
@@ -45,7 +44,7 @@ func openDataset(ctx context.Context, addresses []string, prefix string, buckets
 			return nil, fmt.Errorf("shop: %w", err)
 		}
 		if c.ConnectTimeout == 0 {
-			c.ConnectTimeout = connectFor
+			c.ConnectTimeout = connectTimeout
 		}
 		s.nodes = append(s.nodes, c)
 	}

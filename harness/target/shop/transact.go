@@ -32,7 +32,7 @@ func (s *Shop) transact(b *testing.B, m *transactionMix, spec harness.Spec) {
 	start := spec.Start
 	spec.Start = func() {
 		for _, c := range clients {
-			c.spent, c.tenures = nil, nil
+			c.stageTimes, c.holds = nil, nil
 		}
 		if start != nil {
 			start()
@@ -57,10 +57,10 @@ type transactionClient struct {
 	clock    measure.Clock
 	prepared map[string]*pgconn.StatementDescription // by the text of a mix
 
-	answered []time.Duration          // when the transaction began, and when each of its statements was answered
-	spent    map[string]time.Duration // for each stage, by transactions that succeeded
-	number   int                      // that hotrow gave its row last
-	tenures  []rowHold                // of hotrow
+	answered   []time.Duration          // when the transaction began, and when each of its statements was answered
+	stageTimes map[string]time.Duration // total per stage, of successful transactions
+	number     int                      // the value that hotrow last wrote
+	holds      []rowHold                // of hotrow
 }
 
 // transact runs a transaction. If it fails it is rolled back and not retried, as in pgbench.
@@ -69,19 +69,19 @@ func (t *transactionClient) transact(ctx context.Context, r *rand.Rand) error {
 	t.answered = append(t.answered[:0], t.clock.Now())
 	for _, s := range list {
 		if err := t.run(ctx, s); err != nil {
-			_, _ = t.conn.Exec(ctx, "rollback").ReadAll() // the connection may be what has failed
+			_, _ = t.conn.Exec(ctx, "rollback").ReadAll() // fails if the connection is broken
 			return err
 		}
 		t.answered = append(t.answered, t.clock.Now())
 	}
-	if t.spent == nil {
-		t.spent = map[string]time.Duration{}
+	if t.stageTimes == nil {
+		t.stageTimes = map[string]time.Duration{}
 	}
 	for i, s := range list {
-		t.spent[s.stage] += t.answered[i+1] - t.answered[i]
+		t.stageTimes[s.stage] += t.answered[i+1] - t.answered[i]
 	}
 	if t.mix.name == hotRow {
-		t.tenures = append(t.tenures, rowHold{t.number, t.answered[2], t.answered[3]})
+		t.holds = append(t.holds, rowHold{t.number, t.answered[2], t.answered[3]})
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (t *transactionClient) run(ctx context.Context, s statement) (err error) {
 func stageTimes(clients []*transactionClient) map[string]time.Duration {
 	sum := map[string]time.Duration{}
 	for _, c := range clients {
-		for stage, spent := range c.spent {
+		for stage, spent := range c.stageTimes {
 			sum[stage] += spent
 		}
 	}
@@ -118,7 +118,7 @@ func stageTimes(clients []*transactionClient) map[string]time.Duration {
 
 // A rowHold is the time during which a transaction had the row lock of hotrow, as seen by its client.
 type rowHold struct {
-	number             int // that it gave the row, one more than the holder before it
+	number             int // the value that it wrote, one more than the previous holder's
 	written, committed time.Duration
 }
 
@@ -128,12 +128,12 @@ type rowHold struct {
 func handoverTimes(clients []*transactionClient) (took []time.Duration) {
 	committed := map[int]time.Duration{}
 	for _, c := range clients {
-		for _, t := range c.tenures {
+		for _, t := range c.holds {
 			committed[t.number] = t.committed
 		}
 	}
 	for _, c := range clients {
-		for _, t := range c.tenures {
+		for _, t := range c.holds {
 			if before, ok := committed[t.number-1]; ok {
 				took = append(took, t.written-before)
 			}

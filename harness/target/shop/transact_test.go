@@ -27,8 +27,8 @@ func TestMixesAreRepeatable(t *testing.T) {
 // The next holder is the client that read the number which the holder wrote, also if other clients failed in between.
 func TestHandovers(t *testing.T) {
 	clients := []*transactionClient{
-		{tenures: []rowHold{{5, 1, 10}, {8, 70, 80}}},
-		{tenures: []rowHold{{6, 12, 30}, {7, 25, 60}}},
+		{holds: []rowHold{{5, 1, 10}, {8, 70, 80}}},
+		{holds: []rowHold{{6, 12, 30}, {7, 25, 60}}},
 	}
 	require.Equal(t, []time.Duration{-5, 2, 10}, handoverTimes(clients))
 	require.Empty(t, handoverTimes(nil))

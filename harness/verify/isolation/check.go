@@ -131,10 +131,10 @@ func (a *analysis) nameSingleRWCycle(g *graph, cycle []int32) Name {
 	return GSingle
 }
 
-func (a *analysis) wrote(txn, key int32) bool { return a.did(txn, key, Append, Write) }
-func (a *analysis) read(txn, key int32) bool  { return a.did(txn, key, ReadList, Read) }
+func (a *analysis) wrote(txn, key int32) bool { return a.hasOp(txn, key, Append, Write) }
+func (a *analysis) read(txn, key int32) bool  { return a.hasOp(txn, key, ReadList, Read) }
 
-func (a *analysis) did(txn, key int32, kinds ...OpKind) bool {
+func (a *analysis) hasOp(txn, key int32, kinds ...OpKind) bool {
 	return slices.ContainsFunc(a.txns[txn].Ops, func(o Op) bool { return o.Key == a.keyStates[key].name && slices.Contains(kinds, o.Kind) })
 }
 

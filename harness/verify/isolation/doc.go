@@ -9,7 +9,7 @@
 // appended to and read as a whole, or on registers, which are written and read. No value is
 // written to a key twice, so each read identifies its writer.
 //
-// Lists say the most: one read gives the order of all earlier appends. The order of a
+// Lists are the most informative: one read gives the order of all earlier appends. The order of a
 // register's values comes from [History.Order], for example from the versions in the store.
 // Without it, only two things are known: a value that a transaction reads directly precedes the
 // one that it writes, and a transaction that reads an unwritten register precedes all that
@@ -30,7 +30,7 @@
 //	G1a            a read of an aborted write, or a version that one made
 //	G1b            a read of a value that its writer overwrote itself, or a version of it
 //	G1c            a cycle of ww and wr
-//	lost-write     committed, and not in the order that was told
+//	lost-write     committed, and not in the given order
 //	lost-update    two read one value of a key, and both wrote the key
 //	G-single       a cycle with one rw, or two reads of a key that differ
 //	G-nonadjacent  a cycle with several rw, no two of which follow each other

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Browser returns the Chromium to test with: that of PHANTOM_CHROMIUM, which must be
-// there then, or one that is found. The test is skipped where there is none.
+// Browser returns the Chromium to test with: the program in PHANTOM_CHROMIUM, which must exist, or one in PATH.
+// Without either it skips the test.
 func Browser(t *testing.T) string {
 	t.Helper()
 	if path := os.Getenv("PHANTOM_CHROMIUM"); path != "" {
@@ -59,7 +59,7 @@ func Open(t *testing.T, chromium, page, script string, dark bool, widths ...int)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	// The sandbox needs rights that containers lack, and the page is ours.
+	// The sandbox needs privileges that containers lack, and the page is trusted.
 	cmd := exec.CommandContext(ctx, chromium, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--no-default-browser-check", "--window-size=1600,1000",
 		"--user-data-dir="+filepath.Join(dir, "profile"), "--blink-settings=preferredColorScheme="+scheme,
 		"--enable-logging=stderr", "--virtual-time-budget=20000", "--dump-dom", "file:///"+strings.TrimPrefix(filepath.ToSlash(path), "/"))
@@ -70,11 +70,11 @@ func Open(t *testing.T, chromium, page, script string, dark bool, widths ...int)
 	require.NoError(t, err, errs.String())
 	require.Empty(t, console.FindAllString(errs.String(), -1), "the page complains")
 
-	told := make([]string, len(widths))
+	messages := make([]string, len(widths))
 	for i := range widths {
 		m := regexp.MustCompile(fmt.Sprintf(`(?s)<pre id="seen%d">(.*?)</pre>`, i)).FindSubmatch(out)
 		require.NotNil(t, m, "frame %d told nothing; the browser said:\n%s", i, errs.String())
-		told[i] = html.UnescapeString(string(m[1]))
+		messages[i] = html.UnescapeString(string(m[1]))
 	}
-	return told
+	return messages
 }
