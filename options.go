@@ -121,12 +121,12 @@ func (o Options) withDefaults() (Options, error) {
 			errs = append(errs, &OptionError{name, fmt.Sprintf("%v", got), want})
 		}
 	}
-	expect(o.Dir != "", "Dir", `""`, "a folder for what the node keeps")
+	expect(o.Dir != "", "Dir", `""`, "a folder for the node's data")
 	expect(isAddress(o.Listen), "Listen", o.Listen, "an address such as 10.0.0.1:7400")
 	host, _, _ := net.SplitHostPort(o.Listen)
 	ip := net.ParseIP(host)
 	expect(o.Advertise != "" || host != "" && (ip == nil || !ip.IsUnspecified()), "Advertise", `""`,
-		"the address at which others find a node that listens at "+o.Listen)
+		"the address at which other nodes reach a node that listens at "+o.Listen)
 	expect(o.Advertise == "" || isAddress(o.Advertise), "Advertise", o.Advertise, "an address such as db1.example.com:7400")
 	for _, addr := range o.Join {
 		expect(isAddress(addr), "Join", addr, "addresses such as db1.example.com:7400")
@@ -146,7 +146,7 @@ func (o Options) withDefaults() (Options, error) {
 	expect(o.MaxSnapshotAge >= time.Second, "MaxSnapshotAge", o.MaxSnapshotAge, "1s or more")
 	if o.Dir != "" {
 		dir, err := filepath.Abs(o.Dir)
-		expect(err == nil, "Dir", o.Dir, "a folder that has a place")
+		expect(err == nil, "Dir", o.Dir, "a path that can be made absolute")
 		o.Dir = dir
 	}
 	return o, errors.Join(errs...)

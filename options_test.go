@@ -19,7 +19,7 @@ func TestAllInvalidOptionsAreReported(t *testing.T) {
 	}.Validate()
 	for _, want := range []string{
 		`option Dir is "", expected a folder`,
-		`option Advertise is "", expected the address at which others find a node that listens at 0.0.0.0:7400`,
+		`option Advertise is "", expected the address at which other nodes reach a node that listens at 0.0.0.0:7400`,
 		"option Join is a, expected addresses such as",
 		"option FoundAfter is -1ns, expected above 0",
 		"option Locality is [], expected names that are not empty",

@@ -229,7 +229,7 @@ func (o *Options) validate() error {
 	}
 	if limit, need := o.Net.MessageLimit(), o.messageBytes(); limit > 0 && limit < need {
 		return fmt.Errorf("consensus: option Net carries messages of at most %d bytes, expected %d, for MaxBatchBytes %d and MaxCommandBytes %d: "+
-			"what is larger would be accepted and never replicated", limit, need, o.MaxBatchBytes, o.MaxCommandBytes)
+			"a larger command would be accepted and never replicated", limit, need, o.MaxBatchBytes, o.MaxCommandBytes)
 	}
 	return nil
 }

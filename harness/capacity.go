@@ -330,7 +330,7 @@ func (x *capacitySearch) report() CapacityResult {
 	}
 	x.b.ReportMetric(r.Rate, "capacity-ops/s")
 	if math.IsInf(r.Limit, 1) {
-		pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, and nothing broke it", x.b.Name(), r.Rate, x.slo))
+		pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, and no rate violated it", x.b.Name(), r.Rate, x.slo))
 		return r
 	}
 	x.b.ReportMetric(r.Limit, "capacity-limit-ops/s")

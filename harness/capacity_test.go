@@ -156,7 +156,7 @@ func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
 		require.LessOrEqual(t, c.Rate, 8500.0, "phase %d: %v", phase, remarks)
 		c, _, remarks = capacityOf(t, "10s", Spec{Clients: 512, Seed: 3}, SLO{Latency: 10 * time.Millisecond}, little)
 		require.Zero(t, c.Rate, "phase %d: %v", phase, remarks)
-		require.Contains(t, remarks[0], "and by how they came it may be up to")
+		require.Contains(t, remarks[0], "with an upper confidence bound of")
 	}
 }
 
@@ -226,7 +226,7 @@ func TestCapacityWithoutALimit(t *testing.T) {
 	require.Equal(t, maxOffered, c.Rate)
 	require.True(t, math.IsInf(c.Limit, 1))
 	require.NotContains(t, res.Extra, "capacity-limit-ops/s")
-	require.Contains(t, remarks[0], "nothing broke it")
+	require.Contains(t, remarks[0], "no rate violated it")
 }
 
 // One operation a step, as when every benchmark is run once to see that it

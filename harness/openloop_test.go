@@ -261,13 +261,13 @@ func TestContradictions(t *testing.T) {
 	closed := passStats{ops: 1000, recordedOps: 1000, clients: 20, elapsed: time.Second, latencySum: 19.5e9, idleTime: 500 * time.Millisecond}
 	require.Empty(t, closed.contradiction())
 	for want, lie := range map[string]func(k *passStats){
-		"Little's law: 5 operations were under way by their number, 1 by their latencies":     func(k *passStats) { k.latencySum = 1e9 },
-		"Little's law: 5 operations were under way by their number, 9 by their latencies":     func(k *passStats) { k.latencySum = 9e9 },
-		"the generator was late by 1ms on average, of a mean latency of 5ms":                  func(k *passStats) { k.lagMean = 1e6 },
-		"the generator was late by 6ms in the 99th percentile, of one of 10ms":                func(k *passStats) { k.lagP99 = 6 * time.Millisecond },
-		"saturated: 101 of 1000 operations were still to do when the last was due, at 1000/s": func(k *passStats) { k.backlog = 101 },
-		"saturated: after twice the length 1000 operations had been begun, of 1000/s":         func(k *passStats) { k.truncated = true },
-		"saturated: the last of 1000 operations was on offer 101ms after it was due": func(k *passStats) {
+		"Little's law: 5 operations were in flight by their count, 1 by their latencies":        func(k *passStats) { k.latencySum = 1e9 },
+		"Little's law: 5 operations were in flight by their count, 9 by their latencies":        func(k *passStats) { k.latencySum = 9e9 },
+		"the generator was late by 1ms on average, of a mean latency of 5ms":                    func(k *passStats) { k.lagMean = 1e6 },
+		"the generator was late by 6ms in the 99th percentile, of one of 10ms":                  func(k *passStats) { k.lagP99 = 6 * time.Millisecond },
+		"saturated: 101 of 1000 operations were still pending when the last was due, at 1000/s": func(k *passStats) { k.backlog = 101 },
+		"saturated: after twice the length 1000 operations had been begun, of 1000/s":           func(k *passStats) { k.truncated = true },
+		"saturated: the last of 1000 operations was offered 101ms after it was due": func(k *passStats) {
 			k.finalLag = 101 * time.Millisecond
 		},
 		"saturated: the mean latency rose from 1ms to 81ms over the run, at 1000/s": func(k *passStats) {

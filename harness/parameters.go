@@ -34,7 +34,7 @@ var axisWords = map[string]struct {
 	usage string
 }{
 	"disk": {[]string{"none", "sync", "shared"}, "kind of disk: in memory, a real sync, or one log for all nodes of the process"},
-	"net":  {[]string{"sim", "tcp"}, "kind of wire: simulated links or TCP"},
+	"net":  {[]string{"sim", "tcp"}, "kind of network: simulated links or TCP"},
 }
 
 // maxDuration bounds a typing error: a week.
@@ -76,7 +76,7 @@ func parameters() []parameter {
 		ks = append(ks, numberParameter(key))
 	}
 	ks = append(ks,
-		parameter{"duration", "length of a case that draws a series", false, (*params).setDuration},
+		parameter{"duration", "length of a case that records a time series", false, (*params).setDuration},
 		numberParameter("data"),
 		parameter{"seed", "seed of workloads and faults", false, (*params).setSeed},
 		wordParameter("disk"), wordParameter("net"), numberParameter("groups"), numberParameter("size"),
@@ -89,7 +89,7 @@ func parameters() []parameter {
 		boolParameter("disk-unsafe", "let durable cases run on any file system; their names then say disk=unsafe", func(p *params) *bool { return &p.diskUnsafe }),
 		boolParameter("strict", "fail when a benchmark had to be skipped", func(p *params) *bool { return &p.strict }),
 		boolParameter("list", "name the cases that would run, and measure none", func(p *params) *bool { return &p.list }),
-		parameter{"watchdog", "longest silence of a benchmark before it is killed; 0 disables", false, (*params).setWatchdog},
+		parameter{"watchdog", "maximum time without progress before a benchmark is killed; 0 disables", false, (*params).setWatchdog},
 	)
 }
 

@@ -135,7 +135,7 @@ func (k passStats) checkLittlesLaw() string {
 		return ""
 	}
 	t := float64(k.elapsed)
-	return fmt.Sprintf("Little's law: %.4g operations were under way by their number, %.4g by their latencies",
+	return fmt.Sprintf("Little's law: %.4g operations were in flight by their count, %.4g by their latencies",
 		pending/t, k.latencySum/t)
 }
 
@@ -155,14 +155,14 @@ func (k passStats) checkSaturation() string {
 	}
 	// The buffer bounds the backlog. Beyond it, the generator itself is behind.
 	if float64(k.finalLag) > maxBacklogShare*float64(k.window) {
-		return fmt.Sprintf("saturated: the last of %d operations was on offer %v after it was due, at %.4g/s", k.offered, k.finalLag, rate)
+		return fmt.Sprintf("saturated: the last of %d operations was offered %v after it was due, at %.4g/s", k.offered, k.finalLag, rate)
 	}
 	if k.trend.fallsBehind(k.offered, k.clients, k.window) {
 		return fmt.Sprintf("saturated: the mean latency rose from %v to %v over the run, at %.4g/s",
 			time.Duration(k.trend.first), time.Duration(k.trend.last), rate)
 	}
 	if float64(k.backlog) > max(maxBacklogShare*float64(k.offered), maxBacklogRatio*k.meanInFlight) {
-		return fmt.Sprintf("saturated: %d of %d operations were still to do when the last was due, at %.4g/s", k.backlog, k.offered, rate)
+		return fmt.Sprintf("saturated: %d of %d operations were still pending when the last was due, at %.4g/s", k.backlog, k.offered, rate)
 	}
 	return ""
 }

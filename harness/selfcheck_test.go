@@ -113,7 +113,7 @@ func TestShiftedStartsAreSeen(t *testing.T) {
 			}(c.permits)
 		})
 		if shift != 0 {
-			require.Contains(t, k.contradiction(), "Little's law: 3.976 operations were under way by their number, ")
+			require.Contains(t, k.contradiction(), "Little's law: 3.976 operations were in flight by their count, ")
 		} else {
 			require.Empty(t, k.contradiction())
 		}

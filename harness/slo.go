@@ -132,10 +132,10 @@ func (l *sloCounter) judge(now time.Duration, c confidence) (o sloVerdict, why s
 	case slow.low > allowed:
 		return broken, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v", 100*slow.mean, n-bad, l.slo.Latency)
 	case slow.high >= allowed:
-		return undecided, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v, and by how they came it may be up to %.3g %%",
+		return undecided, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v, with an upper confidence bound of %.3g %%",
 			100*slow.mean, n-bad, l.slo.Latency, 100*slow.high)
 	case bad > 0 && errors.high >= l.slo.Errors:
-		return undecided, fmt.Sprintf("%.0f of %.0f operations failed, and by how they came it may be up to %.3g %%", bad, n, 100*errors.high)
+		return undecided, fmt.Sprintf("%.0f of %.0f operations failed, with an upper confidence bound of %.3g %%", bad, n, 100*errors.high)
 	}
 	return met, ""
 }

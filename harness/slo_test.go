@@ -56,7 +56,7 @@ func TestLevelIsJudgedBySlices(t *testing.T) {
 		"evenly below":  {filled(slo, 20, each(7), never), certain, whole, met, ""},
 		"evenly above":  {filled(slo, 20, each(14), never), certain, whole, broken, "1.4 % of 20000 operations took longer than 1ms"},
 		"on the limit":  {filled(slo, 20, each(10), never), certain, whole, undecided, "1 % of 20000 operations took longer than 1ms, and by"},
-		"one burst":     {filled(slo, 20, only(4, 140), never), certain, whole, undecided, "0.7 % of 20000 operations took longer than 1ms, and by how they came it may be up to 2.4"},
+		"one burst":     {filled(slo, 20, only(4, 140), never), certain, whole, undecided, "0.7 % of 20000 operations took longer than 1ms, with an upper confidence bound of 2.4"},
 		"small burst":   {filled(slo, 20, only(4, 50), never), certain, whole, met, ""},
 		"likely":        {filled(slo, 20, only(4, 90), never), likely, whole, met, ""},
 		"not certain":   {filled(slo, 20, only(4, 90), never), certain, whole, undecided, ""},
@@ -67,7 +67,7 @@ func TestLevelIsJudgedBySlices(t *testing.T) {
 		"one failed":    {filled(slo, 20, never, only(3, 1)), certain, whole, broken, "1 of 20000 operations failed"},
 		"some fail":     {filled(lax, 20, never, each(5)), certain, whole, met, ""},
 		"many fail":     {filled(lax, 20, never, each(15)), certain, whole, broken, "300 of 20000 operations failed"},
-		"fail at once":  {filled(lax, 20, never, only(3, 140)), certain, whole, undecided, "140 of 20000 operations failed, and by how they came"},
+		"fail at once":  {filled(lax, 20, never, only(3, 140)), certain, whole, undecided, "140 of 20000 operations failed, with an upper confidence bound"},
 	} {
 		o, why := c.l.judge(c.now, c.sure)
 		require.Equal(t, c.want, o, "%s: %s", name, why)

@@ -71,7 +71,7 @@ func longestTail(cases []*Case) *Path {
 	}
 	return &Path{
 		Question: "High latency: when is it slow, and what does it wait for?", Case: c,
-		Facts:  []Fact{{"half of the operations take at most", c.median("p50-ns"), "p50-ns"}, {"99 % at most", c.median("p99-ns"), "p99-ns"}, {"so many times as long", tail(c), "1"}},
+		Facts:  []Fact{{"half of the operations take at most", c.median("p50-ns"), "p50-ns"}, {"99 % at most", c.median("p99-ns"), "p99-ns"}, {"ratio to the median", tail(c), "1"}},
 		Charts: []string{"Latency", "CPU"}, Files: []string{"block.pprof", "mutex.pprof", "cpu.pprof"},
 	}
 }
@@ -112,7 +112,7 @@ func worstScaling(cases []*Case) *Path {
 			continue
 		}
 		p := &Path{
-			Question: "Poor scaling: from which size on does more not help, and who waits for whom there?", Case: c,
+			Question: "Poor scaling: at which size does throughput level off, and where is the contention?", Case: c,
 			Charts: []string{"CPU"}, Files: []string{"mutex.pprof", "cpu.pprof"},
 		}
 		rows := c.steps(key)

@@ -88,7 +88,7 @@ func (c *Case) Disturbance() []Fact {
 	if !ok || n < 0.15*float64(c.Machine.Cores) {
 		return nil
 	}
-	return []Fact{{fmt.Sprintf("of %d processors other programs had", c.Machine.Cores), n, "1"}}
+	return []Fact{{fmt.Sprintf("of %d processors, used by other programs", c.Machine.Cores), n, "1"}}
 }
 
 // whatIf returns a command that measures the case once with other values of some keys.
@@ -101,39 +101,39 @@ func keyValue(name string, value any) results.Key {
 // rules lists the rules. Advice with equal gains is reported in this order.
 var rules = []Rule{
 	{
-		"cpu", "The processors are busy", "The process kept nearly all processors that it may use busy, so throughput goes with what an operation costs them.",
+		"cpu", "The processors are busy", "The process kept nearly all its processors busy, so the CPU time per operation limits throughput.",
 		"Make the functions below cheaper, or give the process more processors.", adviseProcessorUse,
 	},
 	{
-		"sync", "Operations wait for the disk", "An operation that must be durable takes a sync at least, and that is a large part of its latency.",
-		"A disk with faster syncs, or more operations under way, which share them.", adviseDiskSync,
+		"sync", "Operations wait for the disk", "A durable operation needs at least one sync, which is a large part of its latency.",
+		"Use a disk with faster syncs, or more concurrent operations, which share syncs.", adviseDiskSync,
 	},
 	{
 		"mutex", "Goroutines wait for locks", "Waiting for mutexes is a large part of the latency of an operation.",
-		"Hold the locks for a shorter time or divide what they guard; the profile of mutexes names them.", adviseLockContention,
+		"Hold the locks for a shorter time or partition the data that they guard; the mutex profile names them.", adviseLockContention,
 	},
 	{
-		"conflict", "Transactions are in each other's way", "Work is done again because others had the same rows.",
-		"Shorter transactions, rows in the same order, or a counter in several rows.", adviseConflicts,
+		"conflict", "Transactions conflict", "Transactions are retried because they contend for the same rows.",
+		"Shorten transactions, access rows in the same order, or split a counter over several rows.", adviseConflicts,
 	},
 	{
-		"network", "Operations wait for messages", "Round trips, one behind the other, are a large part of the latency.",
-		"Fewer rounds: the coordinator beside the leaders, one shard in place of several, a protocol of one round.", adviseRoundTrips,
+		"network", "Operations wait for messages", "Sequential round trips are a large part of the latency.",
+		"Save round trips: run the coordinator on the leaders' node, use one shard instead of several, or commit in one round.", adviseRoundTrips,
 	},
 	{
-		"queue", "Operations wait for each other", "Fewer clients got as much done in the same time, so the others only made each operation wait longer.",
-		"Fewer operations at a time, for the same throughput at a lower latency.", adviseQueueing,
+		"queue", "Operations wait for each other", "Fewer clients reached the same throughput, so the additional ones only add queueing delay.",
+		"Reduce concurrency, for the same throughput at a lower latency.", adviseQueueing,
 	},
 	{
-		"garbage", "Garbage takes processor time", "The collector has a large part of the samples of the CPU profile.",
-		"Allocate less (heap.pprof tells where), or let the heap grow: GOGC.", adviseGarbageCollection,
+		"garbage", "Garbage collection takes processor time", "The collector has a large part of the samples of the CPU profile.",
+		"Allocate less (see heap.pprof), or let the heap grow: GOGC.", adviseGarbageCollection,
 	},
 	{
-		"spread", "The load is not spread", "Some nodes do more than others. Where each has a machine of its own, the busiest one is the limit.",
-		"More shards than nodes, and leaders that are moved by load.", adviseLoadImbalance,
+		"spread", "The load is skewed", "Some nodes do more than others. Where each has a machine of its own, the busiest one is the limit.",
+		"Use more shards than nodes, and rebalance leaders by load.", adviseLoadImbalance,
 	},
 	{
 		"election", "Leaders were elected during the run", "The election was not planned. While there is no leader nothing is committed.",
-		"Find out why the leader was not heard of: mostly it had no processor for an election timeout.", adviseElections,
+		"Find out why the leader's heartbeats stopped: usually it got no processor for an election timeout.", adviseElections,
 	},
 }

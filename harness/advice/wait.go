@@ -20,7 +20,7 @@ func adviseDiskSync(c *Case) *Advice {
 		return nil
 	}
 	sync := float64(probe.P50)
-	a := &Advice{Evidence: []Fact{{"a sync of this disk, by itself", sync, "ns"}, {"p50 of an operation", p50, "p50-ns"}, {"syncs of all nodes", each, "fsyncs/op"}}}
+	a := &Advice{Evidence: []Fact{{"a bare sync of this disk", sync, "ns"}, {"p50 of an operation", p50, "p50-ns"}, {"syncs of all nodes", each, "fsyncs/op"}}}
 	// A probe that was slower than the median operation shows that the disk's latency varies.
 	rest := max(p50-sync, c.latencyWithoutDisk(), 0.05*p50)
 	a.Gain = Change{"p50-ns", p50, rest, "an operation waits for one sync at least"}
@@ -79,7 +79,7 @@ func adviseRoundTrips(c *Case) *Advice {
 		return nil
 	}
 	return &Advice{
-		Evidence: []Fact{{"a round trip of this host, by itself", trip, "ns"}, {"p50 of an operation", p50, "p50-ns"}},
+		Evidence: []Fact{{"a bare round trip on this host", trip, "ns"}, {"p50 of an operation", p50, "p50-ns"}},
 		Gain:     Change{"p50-ns", p50, p50 - trip, "a quorum is one round trip away"},
 		Test:     Change{"p50-ns", p50, p50 - trip, "the same without sockets"},
 		WhatIf:   c.whatIf(keyValue("net", "sim")),
@@ -89,7 +89,7 @@ func adviseRoundTrips(c *Case) *Advice {
 // adviseWideAreaRounds recommends the variant of the case that needs the fewest round trips.
 func (c *Case) adviseWideAreaRounds(p50, rounds float64) *Advice {
 	trip := p50 / rounds
-	a := &Advice{Evidence: []Fact{{"round trips, one behind the other", rounds, "rounds/op"}, {"a round trip", trip, "ns"}}}
+	a := &Advice{Evidence: []Fact{{"sequential round trips", rounds, "rounds/op"}, {"a round trip", trip, "ns"}}}
 	least := 0.9 * rounds
 	for _, k := range c.Row.Samples[0].Keys {
 		for _, r := range c.variants(k.Name) {

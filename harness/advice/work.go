@@ -100,19 +100,19 @@ func adviseConflicts(c *Case) *Advice {
 	}
 	a := &Advice{Evidence: []Fact{{"begun again", retries, "retries/op"}}}
 	if v := c.median("aborts/op"); v > 0 {
-		a.Evidence = append(a.Evidence, Fact{"tries that ended in nothing", v, "aborts/op"})
+		a.Evidence = append(a.Evidence, Fact{"aborted attempts", v, "aborts/op"})
 	}
 	if v := c.median("wait-ns"); v > 0 {
 		a.Evidence = append(a.Evidence, Fact{"time to get the locks", v, "wait-ns"})
 	}
-	a.Gain = Change{"ops/s", rate, rate * (1 + retries), "if what is done again were done once"}
+	a.Gain = Change{"ops/s", rate, rate * (1 + retries), "without retries"}
 	switch clients := c.number("clients"); {
 	case clients >= 4:
 		fewer := clients / 2
 		a.Test = Change{"retries/op", retries, retries * float64(fewer-1) / float64(clients-1), fmt.Sprintf("in proportion to the others, with %d clients", fewer)}
 		a.WhatIf = c.whatIf(keyValue("clients", fewer))
 	case c.key("theta") != "" && c.key("theta") != "0":
-		a.Test = Change{"ops/s", rate, a.Gain.To, "all rows equally wanted, so that hardly anything is done again"}
+		a.Test = Change{"ops/s", rate, a.Gain.To, "uniform access to rows, so that retries are rare"}
 		a.WhatIf = c.whatIf(keyValue("theta", 0))
 	default:
 		return nil

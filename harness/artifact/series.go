@@ -67,7 +67,7 @@ func (s *Series) check() error {
 			return err
 		}
 		if seen[c.Name] {
-			return fmt.Errorf("column %s stands there twice: want each once", c.Name)
+			return fmt.Errorf("column %s occurs twice: want each once", c.Name)
 		}
 		seen[c.Name] = true
 		if len(c.Values) != len(s.Ends) {

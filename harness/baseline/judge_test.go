@@ -150,7 +150,7 @@ func TestBands(t *testing.T) {
 		{[]float64{8.25}, baseline.Pass, 0.5, ""},
 		{[]float64{8.5}, baseline.Pass, 0, ""},
 		{[]float64{9}, baseline.Miss, -1, ""},
-		{[]float64{7}, baseline.Miss, -1, "better than the band: if that is meant, write the new value"},
+		{[]float64{7}, baseline.Miss, -1, "better than the band: if that is intended, update the value"},
 		{[]float64{8, 8, 8, 8, 8, 8}, baseline.Pass, 1, ""},
 		{[]float64{8, 8, 8, 8, 8, 9}, baseline.Noise, 1, ""},
 		{[]float64{7, 8, 8, 8, 8, 8}, baseline.Noise, 1, ""},
@@ -175,7 +175,7 @@ func TestBands(t *testing.T) {
 		require.Equal(t, fmt.Sprintf("text:%d: 9: every sample must be 8", 7+n), f.Note)
 	}
 	f = judge(t, exact, text("quick", rows(8, 7, 8)...))[0]
-	require.Equal(t, "text:8: 7: every sample must be 8; better than the band: if that is meant, write the new value", f.Note)
+	require.Equal(t, "text:8: 7: every sample must be 8; better than the band: if that is intended, update the value", f.Note)
 }
 
 func TestAnyValueOfAKey(t *testing.T) {

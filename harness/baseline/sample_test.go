@@ -85,7 +85,7 @@ func TestSkipsOfAnotherPackage(t *testing.T) {
 func TestElectionsMarkARow(t *testing.T) {
 	f := judge(t, latency, text("standard", "Put/disk=sync 4e6 avg-ns 7 elections", "Put/disk=sync 4e6 avg-ns 0 elections"))[0]
 	require.Equal(t, baseline.Noise, f.Verdict)
-	require.Equal(t, "1 of 2 samples had elections, which they are not about", f.Note)
+	require.Equal(t, "1 of 2 samples had unplanned elections", f.Note)
 	f = judge(t, latency, text("standard", "Put/disk=sync 6e6 avg-ns 7 elections"))[0]
 	require.Equal(t, baseline.Miss, f.Verdict)
 	f = judge(t, latency, text("standard", "Put/disk=sync 4e6 avg-ns 0 elections"))[0]

@@ -124,7 +124,7 @@ func (f *Finding) checkElections(row *results.Row) {
 	if f.Verdict == Pass {
 		f.Verdict = Noise
 	}
-	f.remark(fmt.Sprintf("%d of %d samples had elections, which they are not about", n, len(row.Samples)))
+	f.remark(fmt.Sprintf("%d of %d samples had unplanned elections", n, len(row.Samples)))
 }
 
 // checkMissingSamples lowers a kept expectation to missing if some samples of the row are missing or invalid.
@@ -321,7 +321,7 @@ func (f *Finding) judgeExact(kept *results.Row) {
 // improvementNote explains what to do if a value is better than its band.
 func (f *Finding) improvementNote(above bool) {
 	if above == measure.HigherIsBetter(f.Entry.Unit) {
-		f.remark("better than the band: if that is meant, write the new value")
+		f.remark("better than the band: if that is intended, update the value")
 	}
 }
 

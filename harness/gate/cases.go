@@ -30,7 +30,7 @@ func ReadCases(r io.Reader) (Cases, error) {
 		case len(f) != 2:
 			return c, fmt.Errorf("line %d: %q: expected a folder and a benchmark, or a variable", n, lines.Text())
 		case seen[[2]string(f)]:
-			return c, fmt.Errorf("line %d: %s %s stands there twice", n, f[0], f[1])
+			return c, fmt.Errorf("line %d: %s %s is listed twice", n, f[0], f[1])
 		default:
 			seen[[2]string(f)] = true
 			c.Names = append(c.Names, [2]string(f))

@@ -72,7 +72,7 @@ func TestCases(t *testing.T) {
 	require.Equal(t, Cases{[][2]string{{"consensus", "Propose/clients=64"}, {".", "Boot"}}, []string{"PHANTOM_NODES=3"}}, c)
 	for text, want := range map[string]string{
 		"":             "no benchmark: expected one at least",
-		"a B\na B":     "line 2: a B stands there twice",
+		"a B\na B":     "line 2: a B is listed twice",
 		"a B/k=1 more": `line 1: "a B/k=1 more": expected a folder and a benchmark, or a variable`,
 	} {
 		_, err := ReadCases(strings.NewReader(text))

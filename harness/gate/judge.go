@@ -354,7 +354,7 @@ func confirm(list []*retest, rows int) {
 		r.setEstimate(e)
 		switch {
 		case sure && e.Center*r.screenedEffect < 0:
-			r.Verdict, r.Note = Unstable, "the pairs that were to confirm it say the opposite"
+			r.Verdict, r.Note = Unstable, "the confirmation pairs show the opposite effect"
 		case sure && math.Abs(e.Center) > r.floor():
 			r.Verdict, r.Confirmed = r.direction(e.Center), true
 		default:
@@ -374,7 +374,7 @@ func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
 		r.Unconfirmed = r.Worse() > 0 || worst > r.floor()
 		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", plural.Of(e.N, "pair"), plural.Of(rows, "row"))
 	case worst > r.floor():
-		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, and not surely so: more pairs would tell"
+		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, but not significantly: more pairs would decide"
 	}
 }
 

@@ -96,7 +96,7 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	if r.Narrow != "" {
 		fmt.Fprintf(&s, "\nOnly what failed, on your machine:\n\n```sh\n%s\n```\n\n[What to do when a gate fails](https://github.com/phantomdb/phantomdb/blob/main/docs/regressions.md#a-pull-request-is-red)\n", r.Narrow)
 	} else {
-		fmt.Fprintf(&s, "\nAgain on your machine: `%s`\n", r.Command)
+		fmt.Fprintf(&s, "\nTo repeat on your machine: `%s`\n", r.Command)
 	}
 	if _, err := io.WriteString(w, s.String()); err != nil {
 		return fmt.Errorf("gate: markdown: %w", err)
@@ -154,7 +154,7 @@ func (r *Record) Suspects() string {
 	if len(r.Changed) == 0 {
 		return ""
 	}
-	text := "Changed in what these benchmarks run: " + strings.Join(r.Changed[:min(len(r.Changed), mostSuspects)], ", ")
+	text := "Changed files that these benchmarks depend on: " + strings.Join(r.Changed[:min(len(r.Changed), mostSuspects)], ", ")
 	if more := len(r.Changed) - mostSuspects; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}

@@ -40,7 +40,7 @@ func (s *Series) Unexplained(base, head Profile, module string) (why string, lon
 	case more > leastSigma*deviation:
 		return fmt.Sprintf("CPU of all functions: %v to %v an operation, and no single one costs clearly more", duration(before.all()), duration(after.all())), 0, nil
 	case more+leastSigma*deviation < expected:
-		return "operations do not cost as much more processor time: look at what they wait for", 0, nil
+		return "processor time does not explain the slowdown: check what operations wait for", 0, nil
 	}
 	taken := before.all() / sample
 	sigma := leastSigma + namedPower

@@ -156,7 +156,7 @@ func parseInterval(text string) (Interval, error) {
 	if rest, ok := strings.CutPrefix(text, "Tag="); ok {
 		tag, behind, found := strings.Cut(rest, ",")
 		if !found {
-			return in, errors.New("a tag and nothing behind it: want Tag=name,start,length,max,histogram")
+			return in, errors.New("a tag and nothing after it: want Tag=name,start,length,max,histogram")
 		}
 		if strings.ContainsAny(tag, " \t") {
 			return in, fmt.Errorf("tag %.40q: want text without space", tag)

@@ -125,7 +125,7 @@ func TestHostileLogs(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"binary", "\x7fELF\x00\n", "line 1: 1 fields"},
 		{"words", "#[Histogram]\nhello,world\n", "line 2: 2 fields: want start, length, max and histogram"},
-		{"tag alone", "Tag=x\n", "line 1: a tag and nothing behind it"},
+		{"tag alone", "Tag=x\n", "line 1: a tag and nothing after it"},
 		{"negative", "-1,1,1," + good, "field 1 is \"-1\": want a number from 0"},
 		{"not a number", "0,NaN,1," + good, "field 2"},
 		{"too late", "1e300,1,1," + good, "field 1"},

@@ -19,7 +19,7 @@ func TestMetersOfThisProcess(t *testing.T) {
 		require.NotEmpty(t, one.Source, one.Name)
 		require.Contains(t, []string{"ns", "B", "Hz", "1"}, one.Unit, one.Name)
 		require.Contains(t, []Kind{Gauge, Counter}, one.Kind, one.Name)
-		require.False(t, names[one.Name], "%s stands there twice", one.Name)
+		require.False(t, names[one.Name], "%s is listed twice", one.Name)
 		names[one.Name] = true
 	}
 	require.True(t, names["goroutines"] && names["heap-live"] && names["gc-cycles"], "every Go has these")

@@ -151,7 +151,7 @@ func (f *Forecast) Last() time.Time {
 // Last.
 func (f *Forecast) At(t time.Time) (rate, low, high float64, err error) {
 	if t.After(f.Last()) {
-		return 0, 0, 0, fmt.Errorf("a forecast for %s: the history carries one up to %s", t.Format(time.DateOnly), f.Last().Format(time.DateOnly))
+		return 0, 0, 0, fmt.Errorf("a forecast for %s: the history supports one up to %s", t.Format(time.DateOnly), f.Last().Format(time.DateOnly))
 	}
 	n, d := float64(len(f.Loads)), f.day(t)-f.mean
 	half := measure.Student(Confidence, len(f.Loads)) * f.deviation * math.Sqrt(1+1/n+d*d/f.squares)

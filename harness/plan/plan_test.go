@@ -104,7 +104,7 @@ func TestForecast(t *testing.T) {
 	expected, earliest = f.Reaches(1000)
 	require.True(t, expected.IsZero() && earliest.IsZero())
 	_, _, _, err = f.At(f.Last().Add(time.Hour))
-	require.EqualError(t, err, "a forecast for 2026-06-01: the history carries one up to 2026-06-01")
+	require.EqualError(t, err, "a forecast for 2026-06-01: the history supports one up to 2026-06-01")
 }
 
 func TestForecastRefuses(t *testing.T) {

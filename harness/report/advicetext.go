@@ -59,7 +59,7 @@ func (o *Outcome) text(unit string) string {
 	case o.Pairs == 0:
 		return "; " + escape(o.Verdict)
 	}
-	return fmt.Sprintf("; came out %v → %v in %s: %s", number(o.From, unit), number(o.To, unit), plural.Of(o.Pairs, "pair"), escape(o.Verdict))
+	return fmt.Sprintf("; measured %v → %v in %s: %s", number(o.From, unit), number(o.To, unit), plural.Of(o.Pairs, "pair"), escape(o.Verdict))
 }
 
 func (p *Path) markdown(s *strings.Builder) {
@@ -93,6 +93,6 @@ func (p *Path) markdown(s *strings.Builder) {
 		s.WriteByte('\n')
 	}
 	if p.Missing != "" {
-		fmt.Fprintf(s, "There is no profile of this case. This makes one, for report --artifacts: %s\n\n", escape(p.Missing))
+		fmt.Fprintf(s, "There is no profile of this case. This command records one, for report --artifacts: %s\n\n", escape(p.Missing))
 	}
 }

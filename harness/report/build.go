@@ -132,7 +132,7 @@ func (b *builder) judge() {
 	}
 	if b.model.Plain() && len(b.in.Entries) == 0 {
 		b.model.Verdict = Verdict{State: StateNone, Sentence: plural.Of(b.model.Cases, "benchmark") + ", each by itself.",
-			Detail: "Two files, an old and a new one, tell what has changed."}
+			Detail: "Pass an old and a new file to see the changes."}
 		return
 	}
 	findings := baseline.Judge(b.in.Entries, b.in.Set)
@@ -200,7 +200,7 @@ func countsInWords(count map[baseline.Verdict]int) string {
 		v    baseline.Verdict
 		text string
 	}{
-		{baseline.Miss, "missed"}, {baseline.Known, "known to be missed"}, {baseline.Noise, "within noise, where more samples will tell"},
+		{baseline.Miss, "missed"}, {baseline.Known, "known to be missed"}, {baseline.Noise, "within noise, which needs more samples"},
 		{baseline.Missing, "not measured, which is not passing"}, {baseline.Pass, "kept"}, {baseline.NotApplicable, "not applicable to this mode"},
 	} {
 		if n := count[one.v]; n > 0 {

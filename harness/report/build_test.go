@@ -218,8 +218,8 @@ func TestAdvice(t *testing.T) {
 	require.Equal(t, "sync", a.Rule)
 	require.Equal(t, caseOf(t, m, a.Name).ID, a.Case)
 	a.Outcome = &Outcome{Pairs: 3, From: 380000, To: 290000, Verdict: "as expected"}
-	require.Regexp(t, `came out: 380.µs → <b>290.µs</b>, 3 pairs. as expected`, written(t, m.WriteHTML))
-	require.Regexp(t, `; came out 380.µs → 290.µs in 3 pairs: as expected`, written(t, m.WriteMarkdown))
+	require.Regexp(t, `measured: 380.µs → <b>290.µs</b>, 3 pairs. as expected`, written(t, m.WriteHTML))
+	require.Regexp(t, `; measured 380.µs → 290.µs in 3 pairs: as expected`, written(t, m.WriteMarkdown))
 	require.NotEmpty(t, m.Guide)
 	require.Contains(t, m.Guide[0].Missing, "PHANTOM_PROFILE=block,mutex,cpu go test -artifacts ")
 	require.Equal(t, []Chart{{1, "Latency"}}, m.Guide[0].Charts)

@@ -40,7 +40,7 @@ func (m *Model) WriteMarkdown(w io.Writer) error {
 	m.markdownAdvice(&s)
 	left := m.markdownSubsystems(&s)
 	if left > 0 {
-		fmt.Fprintf(&s, "\n%s left out here: the summary of a job holds so much and no more.\n", plural.Of(left, "table"))
+		fmt.Fprintf(&s, "\n%s left out here: the size of a job summary is limited.\n", plural.Of(left, "table"))
 	}
 	m.markdownMachines(&s)
 	if _, err := io.WriteString(w, s.String()); err != nil {

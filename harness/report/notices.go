@@ -21,7 +21,7 @@ func (b *builder) notices() {
 			names = append(names, fmt.Sprintf("machine %d (%s) is %v", i+1, plural.Of(m.Samples, "sample"),
 				results.Machine{OS: m.OS, Arch: m.Arch, CPU: m.CPU, FileSystem: m.FileSystem}))
 		}
-		add("mixed", "", "The results come from %d machines and their rows stand apart: %s.", len(b.machines), strings.Join(names, "; "))
+		add("mixed", "", "The results come from %d machines and their rows are shown separately: %s.", len(b.machines), strings.Join(names, "; "))
 	}
 	for _, p := range b.in.Set.Problems {
 		where := fmt.Sprintf("%s:%d", p.File, p.Line)

@@ -47,7 +47,7 @@ func (p trendView) Verdict() Verdict {
 	case n > 0:
 		return Verdict{State: StateMissed, Sentence: fmt.Sprintf("%s worse than before.", plural.Of(n, "figure")+" "+isOrAre(n))}
 	case p.Trend.Judged == 0:
-		return Verdict{State: StateOpen, Sentence: "Too few runs to tell.", Detail: fmt.Sprintf("A change takes %d runs of a series.", history.LeastPoints)}
+		return Verdict{State: StateOpen, Sentence: "Too few runs for a verdict.", Detail: fmt.Sprintf("A change takes %d runs of a series.", history.LeastPoints)}
 	case len(p.Problems) > 0:
 		return Verdict{State: StateOpen, Sentence: "Nothing has regressed in the runs that can be read.", Detail: plural.Of(len(p.Problems), "file") + " cannot be relied on."}
 	}

@@ -50,7 +50,7 @@ func TestTrendPageSummarizesItsRuns(t *testing.T) {
 		{trendOf(24, 10, 2), "2 figures are worse than before."},
 		{trendOf(24, 0, 1), "Nothing has regressed."},
 		{torn, "Nothing has regressed in the runs that can be read."},
-		{trendOf(3, 0, 1), "Too few runs to tell."},
+		{trendOf(3, 0, 1), "Too few runs for a verdict."},
 	} {
 		require.Contains(t, written(t, c.page.WriteHTML), `<h1 id="sentence">`+c.want)
 		require.Contains(t, written(t, c.page.WriteMarkdown), c.want)

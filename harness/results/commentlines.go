@@ -122,7 +122,7 @@ func count(n int, thing string) string {
 // killed: all lines are whole, but some are missing.
 func (p *parser) checkEnd(s *packageOutput) {
 	if s.open > 0 && s.pkg != "" {
-		p.addProblem(Interrupted, s.open, "the results of %s end here: expected PASS or FAIL behind them", s.pkg)
+		p.addProblem(Interrupted, s.open, "the results of %s end here: expected PASS or FAIL after them", s.pkg)
 	}
 }
 
@@ -257,7 +257,7 @@ func (p *parser) compareBlocks() {
 			p.addProblem(Ambiguous, n, "%s comes from %q and from %q, as before and after a change: expected a file for each version", s.Name, cmp.Or(was.source, "the text itself"), cmp.Or(at.source, "the text itself"))
 			return
 		case was.block != at.block:
-			p.addProblem(Ambiguous, n, "%s stands in two blocks of the text, as before and after a change: expected a file for each version", s.Name)
+			p.addProblem(Ambiguous, n, "%s occurs in two blocks of the text, as before and after a change: expected a file for each version", s.Name)
 			return
 		}
 	}

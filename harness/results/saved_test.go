@@ -188,9 +188,9 @@ func TestResultsOfAnIncompleteRun(t *testing.T) {
 			results.Failed, "bench.txt:11: package example.com/codec failed after 2 results, which count: panic: runtime error: index out of range [3] with length 3"},
 		{"timeout", "panic: test timed out after 10m0s\nFAIL\texample.com/codec\t600.0s\n",
 			results.Failed, "bench.txt:8: package example.com/codec failed after 2 results, which count: panic: test timed out after 10m0s"},
-		{"killed", "", results.Interrupted, "bench.txt:6: the results of example.com/codec end here: expected PASS or FAIL behind them"},
+		{"killed", "", results.Interrupted, "bench.txt:6: the results of example.com/codec end here: expected PASS or FAIL after them"},
 		{"killed, without a line end", "PASS\nok  \texample.com/codec\t1s\npkg: a.b/c\nBenchmarkX 1 1 ns/op", results.Interrupted,
-			"bench.txt:10: the results of a.b/c end here: expected PASS or FAIL behind them"},
+			"bench.txt:10: the results of a.b/c end here: expected PASS or FAIL after them"},
 		{"cut in a figure", "BenchmarkDecode-8 \t 2000\t 91", results.Truncated, "bench.txt:7: the text ends in the middle of a line: the result of Decode-8 is left out"},
 		{"cut in a unit", "BenchmarkDecode-8 \t 2000\t 91 ns/o", results.Truncated, "bench.txt:7: the text ends in the middle of a line: the result of Decode-8 is left out"},
 		{"cut in a name", "BenchmarkDec", results.Truncated, "bench.txt:7: the text ends in the middle of a line: the result of Dec is left out"},
@@ -236,7 +236,7 @@ func TestTwoVersionsInOneText(t *testing.T) {
 	block := "```\n" + theirs + "```\n"
 	s := read("Before:\n" + block + "After:\n" + block)
 	require.Equal(t, results.Ambiguous, s.Problems[0].Kind)
-	require.Equal(t, "bench.txt:26: Encode/small stands in two blocks of the text, as before and after a change: expected a file for each version", s.Problems[0].String())
+	require.Equal(t, "bench.txt:26: Encode/small occurs in two blocks of the text, as before and after a change: expected a file for each version", s.Problems[0].String())
 	require.True(t, s.Problems[0].Kind.Bad())
 	require.False(t, s.Problems[0].Kind.Partial())
 

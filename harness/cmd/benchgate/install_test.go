@@ -189,7 +189,7 @@ func requireRegression(t *testing.T) {
 	out, errs, err := goCommand("run", importPath+"@"+release, "gate", "--pairs", "6", "--confirm", "9", "--benchtime", "100x")
 	require.ErrorContains(t, err, "exit status 1", "%s", errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 .* example\.com/shop Order$`, out, errs)
-	require.Regexp(t, `only that again: go run \S+/benchgate@`+release+` gate [0-9a-f]{12} --packages=\. --bench='\^BenchmarkOrder\$'\n$`, out)
+	require.Regexp(t, `to repeat only these: go run \S+/benchgate@`+release+` gate [0-9a-f]{12} --packages=\. --bench='\^BenchmarkOrder\$'\n$`, out)
 	mod, err := os.ReadFile("go.mod")
 	require.NoError(t, err)
 	require.Equal(t, "module example.com/shop\n\ngo 1.24\n", string(mod), "the module of the user is left alone")

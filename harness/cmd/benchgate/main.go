@@ -29,7 +29,7 @@ func commandLine() *cli.CommandLine {
 	}
 	program.Set(program.Program{Name: "benchgate", Call: "benchgate", Go: []string{"run", importPath + "@" + published(version)}})
 	return &cli.CommandLine{
-		About: "benchgate tells whether a change made the benchmarks of a Go module slower, and why.",
+		About: "benchgate decides whether a change made the benchmarks of a Go module slower, and why.",
 		Start: `  {program} gate                      the working tree against the default branch
   {program} compare old.txt new.txt   two files of results, as benchstat does
   {program} COMMAND -h                what a command does, with examples

@@ -69,12 +69,12 @@ func readAuthority(dir string) (*authority, error) {
 	file := filepath.Join(dir, "ca.crt")
 	pair, err := tls.LoadX509KeyPair(file, filepath.Join(dir, "ca.key"))
 	if err != nil {
-		return nil, fmt.Errorf("the authority of --certs %s: %w; phantom cert authority makes one", dir, err)
+		return nil, fmt.Errorf("the authority of --certs %s: %w; create one with phantom cert authority", dir, err)
 	}
 	digits, ours := strings.CutPrefix(pair.Leaf.Subject.CommonName, authorityPrefix)
 	cluster, err := strconv.ParseUint(digits, 0, 64)
 	if !ours || err != nil || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is that of %q, expected one that phantom cert authority made", file, pair.Leaf.Subject.CommonName)
+		return nil, fmt.Errorf("%s belongs to %q, expected one created by phantom cert authority", file, pair.Leaf.Subject.CommonName)
 	}
 	return &authority{cluster, pair.Leaf, pair.PrivateKey, encode("CERTIFICATE", pair.Leaf.Raw)}, nil
 }

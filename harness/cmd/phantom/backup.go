@@ -123,7 +123,7 @@ func (s *backupSpec) check(ctx context.Context, c *cli.Console, folder string) e
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Out, "backup %s is whole: %s\n", m.Name, bytesText(m.Bytes))
+	fmt.Fprintf(c.Out, "backup %s is intact: %s\n", m.Name, bytesText(m.Bytes))
 	return nil
 }
 

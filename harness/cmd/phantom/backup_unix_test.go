@@ -248,7 +248,7 @@ func TestBackupCommands(t *testing.T) {
 	require.Equal(t, 3, strings.Count(out, "\n"), out)
 	out, errs, status = phantom(t, clitest.NoGo, "backup", "--verify", dir)
 	require.Zero(t, status, errs)
-	require.Contains(t, out, "is whole")
+	require.Contains(t, out, "is intact")
 	_, errs, status = phantom(t, clitest.NoGo, "restore", dir, at)
 	require.Equal(t, cli.StatusMiss, status)
 	require.Contains(t, errs, "empty cluster")

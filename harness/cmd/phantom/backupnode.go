@@ -64,7 +64,7 @@ func (n *backupNode) Backup(ctx context.Context, command string, message []byte)
 func (n *backupNode) reportRetries(p *cli.Progress, command string) {
 	n.waits = func(err error) {
 		text := strings.Join(strings.Fields(err.Error()), " ")
-		p.Remark(fmt.Sprintf("phantom %s: tries again for up to %v: %s", command, backupTries, text))
+		p.Remark(fmt.Sprintf("phantom %s: retrying for up to %v: %s", command, backupTries, text))
 	}
 }
 

@@ -54,7 +54,7 @@ var plainCommands = map[string]string{"help": `\?`, "quit": `\q`, "exit": `\q`}
 
 // interact runs the statements that are typed in, until the input or ctx ends.
 func (s *shell) interact(ctx context.Context, k *lineEditor) int {
-	fmt.Fprintf(s.c.Out, "%s at %s; \\q ends, phantom sql -h helps\n", s.conn.ParameterStatus("server_version"), s.conn.Conn().RemoteAddr())
+	fmt.Fprintf(s.c.Out, "%s at %s; \\q quits, phantom sql -h shows help\n", s.conn.ParameterStatus("server_version"), s.conn.Conn().RemoteAddr())
 	text := ""
 	for {
 		prompt := "phantom> "

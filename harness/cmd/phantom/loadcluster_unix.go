@@ -63,7 +63,7 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 			continue
 		}
 		lines := strings.Split(strings.TrimSpace(m.log.String()), "\n")
-		errs = append(errs, fmt.Errorf("node %d has ended by itself; its last lines:\n%s", i+1, strings.Join(lines[max(0, len(lines)-10):], "\n")))
+		errs = append(errs, fmt.Errorf("node %d has exited unexpectedly; its last log lines:\n%s", i+1, strings.Join(lines[max(0, len(lines)-10):], "\n")))
 		c.kill(i + 1)
 		errs = append(errs, c.start(i+1))
 	}

@@ -25,7 +25,7 @@ func commandLine() *cli.CommandLine {
 	return &cli.CommandLine{
 		About: "phantom runs nodes of PhantomDB, and its benchmarks.",
 		Start: `  {program} run                  the quick suite, in minutes
-  {program} check FILE           judge the file it names in the end
+  {program} check FILE           judge the results file of that run
   {program} COMMAND -h           what a command does, with examples
 `,
 		Commands: append(benchtool.Commands(), serveCommand(), upgradeCommand(), removeCommand(), probeCommand(), loadtool.Command(startLoadCluster), loadtool.VersusCommand(localServers), sqlCommand(), backupCommand(), restoreCommand(), repairCommand(), userCommand(), certCommand()),

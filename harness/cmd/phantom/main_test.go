@@ -79,7 +79,7 @@ func TestBadArguments(t *testing.T) {
 		{[]string{"chek"}, `phantom: command "chek": expected one of run, check, compare, report, gate, trend, scale, plan, bands`},
 		{[]string{"check"}, "phantom check: no files: expected benchmark text"},
 		{[]string{"bands"}, "phantom bands: no files: expected benchmark text"},
-		{[]string{"check", "--colour"}, "phantom check: --colour: no such flag; phantom check -h lists what it takes"},
+		{[]string{"check", "--colour"}, "phantom check: --colour: no such flag; phantom check -h lists the flags"},
 		{[]string{"check", "x.txt", "--match", "("}, `phantom check: --match "(": error parsing regexp: missing closing ): ` + "`(`: expected a regular expression"},
 		{[]string{"run", "--mode", "fast"}, `phantom run: mode "fast": expected one of [quick standard stress long-running]`},
 		{[]string{"run", "--count", "0"}, "phantom run: --count 0: expected 1 or more"},

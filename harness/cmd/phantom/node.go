@@ -127,7 +127,7 @@ func (n *server) openSQL() (<-chan error, error) {
 	o := n.config.optionsSQL()
 	o.Logger = n.logger
 	if most, need := openFiles(), uint64(o.MaxConnections)+reservedFiles; most < need {
-		n.logger.Warn("phantom: --connections needs more open files than the node may have: raise its limit (ulimit -n, LimitNOFILE)", "limit", most, "needed", need)
+		n.logger.Warn("phantom: --connections exceeds the limit of open files: raise the limit (ulimit -n, LimitNOFILE)", "limit", most, "needed", need)
 	}
 	var err error
 	if n.sql, err = pgwire.New(n.node.Engine(), o); err != nil {

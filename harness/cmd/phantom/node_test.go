@@ -165,7 +165,7 @@ func TestServe(t *testing.T) {
 		args, says string
 		status     int
 	}{
-		{"1 " + at["http"], "a node does not remove itself: ask another one", cli.StatusMiss},
+		{"1 " + at["http"], "a node cannot remove itself: ask another one", cli.StatusMiss},
 		{"7 " + at["http"], "node 7", cli.StatusMiss},
 		{"7 " + at["http"] + " --cancel", "node 7", cli.StatusMiss},
 		{"0 " + at["http"], "expected the number of a node", cli.StatusBadInput},
@@ -216,7 +216,7 @@ func TestCertificates(t *testing.T) {
 	}
 	_, errs, status := phantom(t, clitest.NoGo, "cert", "node", "1", "localhost", "--certs", certs)
 	require.Equal(t, cli.StatusBadInput, status)
-	require.Contains(t, errs, "phantom cert authority makes one")
+	require.Contains(t, errs, "create one with phantom cert authority")
 	cert("authority")
 	node, app := cert("node", "1", "localhost", "127.0.0.1"), cert("client", "app")
 	for _, c := range []struct{ args, says string }{
@@ -281,7 +281,7 @@ func TestNodesWithCertificates(t *testing.T) {
 func TestUsers(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users")
 	for text, says := range map[string]string{
-		"# nobody\n": "expected a line that phantom user has made", "app secret\n": `users:1: user "app": `, "": "expected a line",
+		"# nobody\n": "expected a line printed by phantom user", "app secret\n": `users:1: user "app": `, "": "expected a line",
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		_, err := readUsers(file)

@@ -239,7 +239,7 @@ func TestProbeThatTimesNothing(t *testing.T) {
 func TestProbeReportsAllInvalidFlags(t *testing.T) {
 	_, errs, status := phantom(t, clitest.NoGo, "probe", "--rate=0", "--for=-1s", "--errors=2", "--p99=0s", "--http=0.0.0.0:80")
 	require.Equal(t, cli.StatusBadInput, status)
-	for _, want := range []string{"no addresses: ", "--for is -1s", "--errors is 2, ", "--p99 is 0s", "--http is 0.0.0.0:80, expected an address of this machine"} {
+	for _, want := range []string{"no addresses: ", "--for is -1s", "--errors is 2, ", "--p99 is 0s", "--http is 0.0.0.0:80, expected a loopback address"} {
 		require.Contains(t, errs, want)
 	}
 	for args, want := range map[string]string{

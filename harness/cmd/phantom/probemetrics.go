@@ -52,14 +52,14 @@ func (t *tally) expose(e exposition.Writer) {
 		name, kind, help string
 		samples          []exposition.Sample
 	}{
-		{"seconds", exposition.Histogram, "How long operations took, from when they were to start.", latency},
+		{"seconds", exposition.Histogram, "Latency of operations, from their scheduled start.", latency},
 		{"operations_total", exposition.Counter, "Operations by node and outcome.", done},
 		{"errors_total", exposition.Counter, "Operations that failed, by the class of their SQLSTATE, or as timeout or connection.", classes},
 		{"up", exposition.Gauge, "0 if the latest operation at the node has failed.", up},
-		{"lag_seconds", exposition.Gauge, "For how long the latest read at the node had not seen a write to another, if so.", lag},
-		{"down_seconds_total", exposition.Counter, "For how long operations failed at all nodes.", []exposition.Sample{exposition.Of(t.downtime().Seconds())}},
-		{"lost_writes_total", exposition.Counter, "Writes that were acknowledged and are gone.", []exposition.Sample{exposition.Of(float64(t.lost))}},
-		{"stale_reads_total", exposition.Counter, "Reads that did not see an old write to another node.", []exposition.Sample{exposition.Of(float64(t.stale))}},
+		{"lag_seconds", exposition.Gauge, "Staleness of the latest read at the node.", lag},
+		{"down_seconds_total", exposition.Counter, "Time during which operations failed at all nodes.", []exposition.Sample{exposition.Of(t.downtime().Seconds())}},
+		{"lost_writes_total", exposition.Counter, "Acknowledged writes that were lost.", []exposition.Sample{exposition.Of(float64(t.lost))}},
+		{"stale_reads_total", exposition.Counter, "Reads that were staler than --lag.", []exposition.Sample{exposition.Of(float64(t.stale))}},
 	} {
 		e.Metric("phantomdb_probe_"+m.name, m.kind, m.help, m.samples...)
 	}

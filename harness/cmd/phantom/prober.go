@@ -30,7 +30,7 @@ const (
 )
 
 // errSkipped is the error of an operation that was not sent, because the previous one exceeded the timeout.
-var errSkipped = fmt.Errorf("not asked, for the one before it took too long: %w", context.DeadlineExceeded)
+var errSkipped = fmt.Errorf("not sent, because the previous operation took too long: %w", context.DeadlineExceeded)
 
 // undefinedTable is the SQLSTATE for a missing table.
 const undefinedTable = "42P01"

@@ -121,7 +121,7 @@ func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "expected the number of a node", http.StatusBadRequest)
 		return
 	case !n.ready.Load():
-		http.Error(w, "the node starts or stops", http.StatusServiceUnavailable)
+		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), upgradeFor)
@@ -142,7 +142,7 @@ func (n *server) remove(ctx context.Context, id consensus.NodeID, cancel bool) (
 		return 0, at.Recommission(ctx, id)
 	}
 	if id == at.ID() {
-		return 0, errors.New("a node does not remove itself: ask another one")
+		return 0, errors.New("a node cannot remove itself: ask another one")
 	}
 	s, err := at.Latest(ctx)
 	if err != nil || s.Removed(id) {

@@ -39,7 +39,7 @@ func TestRemoveRefuses(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"1", at["http"]}, cli.StatusMiss, "a node does not remove itself: ask another one"},
+		{[]string{"1", at["http"]}, cli.StatusMiss, "a node cannot remove itself: ask another one"},
 		{[]string{"first", at["http"]}, cli.StatusBadInput, "expected the number of a node"},
 		{nil, cli.StatusBadInput, "expected the number of a node"},
 	} {

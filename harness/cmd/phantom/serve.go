@@ -104,7 +104,7 @@ func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	if err := s.serve(ctx, c); err != nil {
 		cli.Complain(c, "serve", err)
 		if pebble.IsCorruptionError(err) {
-			fmt.Fprintf(c.Err, "phantom serve: files of the node are damaged: give phantom repair --data %s, then start the node again\n", s.node.Dir)
+			fmt.Fprintf(c.Err, "phantom serve: files of the node are damaged: run phantom repair --data %s, then start the node again\n", s.node.Dir)
 		}
 		return cli.StatusMiss
 	}
@@ -206,7 +206,7 @@ func (s *serveConfig) checkNodes() error {
 		return nil // reported by Options.Validate
 	}
 	if s.certs == "" && !s.trust && !localhttp.IsLoopback(s.node.Listen) {
-		return fmt.Errorf("--listen is %s, expected an address of this machine alone such as 127.0.0.1:7400, or --certs, or --listen-open", s.node.Listen)
+		return fmt.Errorf("--listen is %s, expected a loopback address such as 127.0.0.1:7400, or --certs, or --listen-open", s.node.Listen)
 	}
 	self := cmp.Or(s.node.Advertise, s.node.Listen)
 	if i := slices.IndexFunc(s.node.Join, func(a string) bool { return !localhttp.IsLoopback(a) }); i >= 0 && localhttp.IsLoopback(self) {
@@ -218,7 +218,7 @@ func (s *serveConfig) checkNodes() error {
 // checkSQL reads users and certificates. It returns an error if other machines could connect without a password.
 func (s *serveConfig) checkSQL() (err error) {
 	if s.users == "" && !localhttp.IsLoopback(s.sql) {
-		return fmt.Errorf("--sql is %s, expected an address of this machine alone such as 127.0.0.1:5432, or --users", s.sql)
+		return fmt.Errorf("--sql is %s, expected a loopback address such as 127.0.0.1:5432, or --users", s.sql)
 	}
 	if s.secrets, err = readUsers(s.users); err != nil {
 		return fmt.Errorf("--users: %w", err)
@@ -238,7 +238,7 @@ func checkHTTP(address string, open bool) error {
 		return err
 	}
 	if !open && !localhttp.IsLoopback(address) {
-		return fmt.Errorf("--http is %s, expected an address of this machine alone such as 127.0.0.1:7480, or --http-open", address)
+		return fmt.Errorf("--http is %s, expected a loopback address such as 127.0.0.1:7480, or --http-open", address)
 	}
 	return nil
 }

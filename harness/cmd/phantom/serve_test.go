@@ -42,20 +42,20 @@ func TestServeReportsAllInvalidFlags(t *testing.T) {
 	env := map[string]string{"PHANTOMDB_LEASE": "soon", "PHANTOMDB_LEVEL": "high", "PHANTOMDB_TEST_FAULTS": "true"}
 	_, err := serveWith(t, env, "listen\nconfig = x\ncolour = red\nsql = 1\nsql = 2\nmemory = 4GB\ntest-faults = true\n", "here", "--http", "0.0.0.0:80", "--drain", "0s")
 	for _, want := range []string{
-		`PHANTOMDB_LEASE is "soon": `, `phantom.conf:1: expected a name, = and a value`, `phantom.conf:2: "config" is no setting`,
-		`phantom.conf:3: "colour" is no setting`, `phantom.conf:5: sql stands in line 4 already`, `phantom.conf:6: expected a size such as 512MiB`,
-		`PHANTOMDB_TEST_FAULTS is set: --test-faults counts only on the command line`, `phantom.conf:7: "test-faults" is no setting`,
+		`PHANTOMDB_LEASE is "soon": `, `phantom.conf:1: expected a name, = and a value`, `phantom.conf:2: "config" is not a setting`,
+		`phantom.conf:3: "colour" is not a setting`, `phantom.conf:5: sql is already set in line 4`, `phantom.conf:6: expected a size such as 512MiB`,
+		`PHANTOMDB_TEST_FAULTS is set: --test-faults is only accepted on the command line`, `phantom.conf:7: "test-faults" is not a setting`,
 		`["here"]: expected flags only`, `--level is "high", expected read-committed, snapshot, serializable or strict`, `--drain is 0s`,
-		`--sql is "1", expected an address`, `--http is 0.0.0.0:80, expected an address of this machine alone`, `--data is "", expected a folder`,
+		`--sql is "1", expected an address`, `--http is 0.0.0.0:80, expected a loopback address`, `--data is "", expected a folder`,
 	} {
 		require.ErrorContains(t, err, want)
 	}
 	_, err = serveWith(t, nil, "", "--data", "x", "--http", "0.0.0.0:80", "--http-open")
 	require.NoError(t, err)
 	for _, c := range []struct{ args, says string }{
-		{"--listen 10.0.0.1:7400", "--listen is 10.0.0.1:7400, expected an address of this machine alone"},
+		{"--listen 10.0.0.1:7400", "--listen is 10.0.0.1:7400, expected a loopback address"},
 		{"--listen 10.0.0.1:7400 --listen-open", ""},
-		{"--listen :7400 --advertise a:7400", "--listen is :7400, expected an address of this machine alone"},
+		{"--listen :7400 --advertise a:7400", "--listen is :7400, expected a loopback address"},
 		{"--join 127.0.0.1:1,a:7400", "--join has a:7400 on another machine, which cannot find this node at 127.0.0.1:7400"},
 		{"--join a:7400 --advertise localhost:1", "cannot find this node at localhost:1"},
 		{"--join a:7400 --advertise b:7400", ""},

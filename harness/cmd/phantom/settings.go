@@ -27,7 +27,7 @@ func setFromEnvironment(fs *flag.FlagSet, getenv func(string) string, file *stri
 	fs.VisitAll(func(f *flag.Flag) {
 		text := getenv(variableOf(f.Name))
 		if f.Name == testFaultsFlag && text != "" {
-			errs = append(errs, fmt.Errorf("%s is set: --%s counts only on the command line", variableOf(f.Name), f.Name))
+			errs = append(errs, fmt.Errorf("%s is set: --%s is only accepted on the command line", variableOf(f.Name), f.Name))
 			return
 		}
 		if given[f.Name] || text == "" {
@@ -64,9 +64,9 @@ func setFromFile(fs *flag.FlagSet, file string, given map[string]bool) error {
 		case !ok:
 			err = errors.New("expected a name, = and a value")
 		case fs.Lookup(name) == nil || name == "config" || name == testFaultsFlag:
-			err = fmt.Errorf("%q is no setting", name)
+			err = fmt.Errorf("%q is not a setting", name)
 		case seen[name] != 0:
-			err = fmt.Errorf("%s stands in line %d already", name, seen[name])
+			err = fmt.Errorf("%s is already set in line %d", name, seen[name])
 		case given[name]:
 			err = nil
 		default:

@@ -84,7 +84,7 @@ func (s *shell) copy(ctx context.Context, c *copyCommand) error {
 
 // splitCopy divides the argument of \copy at the name of the file: TABLE from FILE OPTIONS, or (QUERY) to FILE OPTIONS.
 func splitCopy(arg string) (of string, in bool, file, options string, err error) {
-	wrong := fmt.Errorf(`\copy %s: expected TABLE from FILE or TABLE to FILE, with the options of COPY behind it`, arg)
+	wrong := fmt.Errorf(`\copy %s: expected TABLE from FILE or TABLE to FILE, followed by the options of COPY`, arg)
 	depth, quote := 0, byte(0)
 	for i := 0; i < len(arg); i++ {
 		switch c := arg[i]; {

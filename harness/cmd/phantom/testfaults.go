@@ -22,7 +22,7 @@ func (n *server) injectFaults(ctx context.Context, c *cli.Console) (context.Cont
 	}
 	n.faults = nodefault.New(vfs.Default, n.logger)
 	n.config.node.FS, n.config.node.Wall = n.faults.FS, n.faults.Wall
-	n.logger.Warn("this node is for tests: it loses data when it is killed, and its disk and clock fail when standard input says so", "flag", "--"+testFaultsFlag)
+	n.logger.Warn("this node is for tests: it loses data when it is killed, and its disk and clock fail by commands on standard input", "flag", "--"+testFaultsFlag)
 	ctx, end := context.WithCancel(ctx)
 	go func() { // or the process ends first
 		defer end()

@@ -135,12 +135,12 @@ func remainingSteps(u *cluster.Upgrade) string {
 	case n > 0:
 		return fmt.Sprintf("The upgrade to format %d is unfinished: %s.", u.Latest, strings.Join(u.Missing(), "; "))
 	}
-	return fmt.Sprintf("All nodes know format %d: check that all is well, then finish the upgrade with phantom upgrade --raise.", u.Latest)
+	return fmt.Sprintf("All nodes support format %d: check that the cluster is healthy, then finish the upgrade with phantom upgrade --raise.", u.Latest)
 }
 
 func (n *server) serveUpgrade(w http.ResponseWriter, _ *http.Request) {
 	if !n.ready.Load() {
-		http.Error(w, "the node starts or stops", http.StatusServiceUnavailable)
+		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
 	state, _ := n.node.Cluster().View()
@@ -151,7 +151,7 @@ func (n *server) serveUpgrade(w http.ResponseWriter, _ *http.Request) {
 // serveRaise raises the cluster format to the latest that this version supports.
 func (n *server) serveRaise(w http.ResponseWriter, r *http.Request) {
 	if !n.ready.Load() {
-		http.Error(w, "the node starts or stops", http.StatusServiceUnavailable)
+		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
 	at := n.node.Cluster()

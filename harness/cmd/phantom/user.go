@@ -75,14 +75,14 @@ func readUsers(file string) (map[string]pgwire.Secret, error) {
 		}
 		name, secret, _ := strings.Cut(line, " ")
 		if _, twice := users[name]; twice {
-			return nil, fmt.Errorf("%s:%d: user %q stands there twice", file, number, name)
+			return nil, fmt.Errorf("%s:%d: user %q is listed twice", file, number, name)
 		}
 		if users[name], err = pgwire.ParseSecret(strings.TrimSpace(secret)); err != nil {
 			return nil, fmt.Errorf("%s:%d: user %q: %w", file, number, name, err)
 		}
 	}
 	if len(users) == 0 {
-		return nil, fmt.Errorf("%s: expected a line that phantom user has made", file)
+		return nil, fmt.Errorf("%s: expected a line printed by phantom user", file)
 	}
 	return users, nil
 }

@@ -37,7 +37,7 @@ func (n *server) routes() http.Handler {
 func localOnly(h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !localhttp.IsLoopback(r.RemoteAddr) {
-			http.Error(w, "for this machine alone", http.StatusForbidden)
+			http.Error(w, "only allowed from this machine", http.StatusForbidden)
 			return
 		}
 		h(w, r)
@@ -50,7 +50,7 @@ func operatorOnly(h http.HandlerFunc) http.Handler {
 	return http.NewCrossOriginProtection().Handler(localOnly(func(w http.ResponseWriter, r *http.Request) {
 		for _, by := range []string{"Forwarded", "X-Forwarded-For", "Via"} {
 			if r.Header.Get(by) != "" {
-				http.Error(w, "for this machine alone", http.StatusForbidden)
+				http.Error(w, "only allowed from this machine", http.StatusForbidden)
 				return
 			}
 		}

@@ -84,6 +84,6 @@ func (m *gateRun) acceptRows(a *acceptance, rows []*gate.Row) {
 	case !named:
 		m.addRemark("%s: %s: no benchmark that was compared has this name", acceptKey, a.text)
 	case a.reason == "":
-		m.addRemark("%s: %s: expected a reason behind the name; nothing is accepted", acceptKey, a.text)
+		m.addRemark("%s: %s: expected a reason after the name; nothing is accepted", acceptKey, a.text)
 	}
 }

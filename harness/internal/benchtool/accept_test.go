@@ -25,7 +25,7 @@ func TestGateOfAnAcceptedRegression(t *testing.T) {
 	require.Contains(t, out, "Fill allocs/op, Fill B/op: regress, accepted: a checksum is worth an allocation\n")
 	require.Regexp(t, "nothing regressed but 2 that commits accept\n$", out)
 	require.Contains(t, errs, "Benchmark-Accept: Fil it is gone: no benchmark that was compared has this name\n")
-	require.Contains(t, errs, "Benchmark-Accept: Fill: expected a reason behind the name; nothing is accepted\n")
+	require.Contains(t, errs, "Benchmark-Accept: Fill: expected a reason after the name; nothing is accepted\n")
 	page, err := os.ReadFile("kept/summary.md")
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| ☑️ regress, accepted: a checksum is worth an allocation | `Fill` | allocs/op |")

@@ -38,7 +38,7 @@ func verifyAdvice(ctx context.Context, c *cli.Console, list []report.Bottleneck)
 		}
 		text := fmt.Sprintf("%s, %s: %s expected %s -> %s", a.Rule, a.Name, a.Test.Unit, cli.Human(a.Test.From, a.Test.Unit), cli.Human(a.Test.To, a.Test.Unit))
 		if a.Outcome.Pairs > 0 {
-			text += fmt.Sprintf(", came out %s -> %s", cli.Human(a.Outcome.From, a.Test.Unit), cli.Human(a.Outcome.To, a.Test.Unit))
+			text += fmt.Sprintf(", measured %s -> %s", cli.Human(a.Outcome.From, a.Test.Unit), cli.Human(a.Outcome.To, a.Test.Unit))
 		}
 		p.Remark(text + ": " + a.Outcome.Verdict)
 	}
@@ -48,7 +48,7 @@ func verifyAdvice(ctx context.Context, c *cli.Console, list []report.Bottleneck)
 // measureAdvice measures pairs of runs in alternating order, so that a drift of the machine's speed has no effect.
 func measureAdvice(ctx context.Context, c *cli.Console, root string, a *report.Advised) *report.Outcome {
 	if slices.Contains(a.WhatIf.Env, "PHANTOM_TARGET=ADDRESSES") {
-		return &report.Outcome{Verdict: "not run: the results do not tell the address of the server"}
+		return &report.Outcome{Verdict: "not run: the results do not have the address of the server"}
 	}
 	sides := [2]results.Command{a.Row.Again(""), a.WhatIf}
 	kind, _ := a.Row.Samples[0].Key("kind") // of an operation in a mix, whose line is not the first
@@ -104,7 +104,7 @@ func valueIn(set *results.Set, unit, kind string) (float64, error) {
 		if v, ok := s.Get(unit); ok {
 			return v, nil
 		}
-		return 0, fmt.Errorf("no %s in a valid sample: %d operations are too few to tell it", unit, s.Iterations)
+		return 0, fmt.Errorf("no %s in a valid sample: %d operations are too few for it", unit, s.Iterations)
 	}
 	return 0, errors.New("no valid sample: the harness has no such case, or skipped it")
 }
@@ -116,7 +116,7 @@ func compareAdvice(want advice.Change, from, to []float64) string {
 		if results.Summarize(to).Median == 0 && results.Summarize(from).Median > 0 {
 			return "as expected"
 		}
-		return "not shown: it did not happen again, or still does"
+		return "not shown: the cause did not recur, or persists"
 	}
 	var got []float64 // in factors of e
 	for i := range from {
@@ -139,7 +139,7 @@ func compareAdvice(want advice.Change, from, to []float64) string {
 	case middle/expected >= 0.5:
 		return "as expected, by half of the change at least"
 	case middle/expected > 0:
-		return "less than half of what was expected: there is more to it"
+		return "less than half of the expected effect: there are other causes"
 	}
 	return "refuted: it went the other way"
 }

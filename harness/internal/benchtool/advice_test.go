@@ -17,7 +17,7 @@ import (
 // waiting has a row of which the advice is to have fewer clients.
 const waiting = "BenchmarkPut/clients=64-2 500 10000 ops/s 6400000 avg-ns\nBenchmarkPut/clients=8-2 500 9500 ops/s 840000 avg-ns\n"
 
-// The what-if runs in turns with the case as it was, and what came out stands beside what
+// The what-if alternates with the unchanged case, and the result is printed next to what
 // was expected.
 func TestAdviceIsVerified(t *testing.T) {
 	f := files(t, strings.Replace(head, "standard", "quick", 1)+waiting)
@@ -35,8 +35,8 @@ func TestAdviceIsVerified(t *testing.T) {
 	}
 	out, errs, status := phantom(t, run, "report", f[0], "--verify-advice", "--markdown", "-")
 	require.Zero(t, status, errs)
-	require.Equal(t, "queue, Put/clients=64: ops/s expected 10 k -> 10 k, came out 9000 -> 8900: as expected\n", errs)
-	require.Contains(t, strings.ReplaceAll(out, "\u202f", " "), "; came out 9.00 k/s → 8.90 k/s in 3 pairs: as expected")
+	require.Equal(t, "queue, Put/clients=64: ops/s expected 10 k -> 10 k, measured 9000 -> 8900: as expected\n", errs)
+	require.Contains(t, strings.ReplaceAll(out, "\u202f", " "), "; measured 9.00 k/s → 8.90 k/s in 3 pairs: as expected")
 	require.Equal(t, []string{"as it was", "what if", "what if", "as it was", "as it was", "what if"}, order)
 
 	run = func(context.Context, []string, []string, io.Writer) (int, error) { return 1, nil }
@@ -53,7 +53,7 @@ func TestAdviceKnowsKinds(t *testing.T) {
 		return 0, nil
 	}
 	_, errs, _ := phantom(t, run, "report", f[0], "--verify-advice", "--markdown", "-")
-	require.Contains(t, errs, "came out 7000 -> 7000: as expected")
+	require.Contains(t, errs, "measured 7000 -> 7000: as expected")
 }
 
 func TestAdviceVerdictsOfPairs(t *testing.T) {
@@ -64,12 +64,12 @@ func TestAdviceVerdictsOfPairs(t *testing.T) {
 		{[]float64{1, 1}, []float64{10, 10, 10}, []float64{10, 11, 9}, "as expected"},
 		{[]float64{1, 1}, []float64{10, 10, 10}, []float64{5, 5, 5}, "refuted: it does matter"},
 		{[]float64{1, 2}, []float64{10, 10, 10}, []float64{18, 19, 20}, "as expected, by half of the change at least"},
-		{[]float64{2, 1}, []float64{10, 10, 10}, []float64{9, 9, 9}, "less than half of what was expected: there is more to it"},
+		{[]float64{2, 1}, []float64{10, 10, 10}, []float64{9, 9, 9}, "less than half of the expected effect: there are other causes"},
 		{[]float64{1, 2}, []float64{10, 10, 10}, []float64{5, 5, 5}, "refuted: it went the other way"},
 		{[]float64{1, 2}, []float64{10, 10, 10}, []float64{5, 20, 20}, "not shown: the pairs differ by more than the effect"},
 		{[]float64{1, 2}, []float64{10, 0, 10}, []float64{5, 20, 20}, "not shown: nothing was measured in some of the runs"},
 		{[]float64{1, 0}, []float64{1, 0, 1}, []float64{0, 0, 0}, "as expected"},
-		{[]float64{1, 0}, []float64{0, 0, 0}, []float64{0, 0, 0}, "not shown: it did not happen again, or still does"},
+		{[]float64{1, 0}, []float64{0, 0, 0}, []float64{0, 0, 0}, "not shown: the cause did not recur, or persists"},
 	} {
 		require.Equal(t, c.want, compareAdvice(advice.Change{From: c.expected[0], To: c.expected[1]}, c.from, c.to))
 	}
@@ -89,7 +89,7 @@ func TestValueIn(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 9.0, v)
 	_, err = valueIn(set, "p50-ns", "b")
-	require.EqualError(t, err, "no p50-ns in a valid sample: 3 operations are too few to tell it")
+	require.EqualError(t, err, "no p50-ns in a valid sample: 3 operations are too few for it")
 	_, err = valueIn(set, "p50-ns", "c")
 	require.EqualError(t, err, "no valid sample: the harness has no such case, or skipped it")
 }

@@ -14,7 +14,7 @@ func bandsCommand() *cli.Command {
 		Summary: "derive bands of counters from 20 runs and more",
 		Help: `Bands prints a band for every counter (syncs, messages, bytes and allocations
 per operation) of every benchmark with at least 20 samples: its median, and half
-as much again as the samples deviated from it. Counters that hang on timing are
+as much again as the samples deviated from it. Counters that depend on timing are
 left out with a remark. Add a reason to each that you keep; without one the
 file is refused.
 
@@ -23,9 +23,9 @@ Example:
   go test -run='^$' -bench=Codec -count=20 ./consensus/transport > results.txt
   {program} bands results.txt > my.baseline
 
-The samples that a run had taken when it failed or was cut count like any other.
+The samples that a run had taken when it failed or was interrupted count like any other.
 
-Exit status: 0, or 2 if the input cannot be relied on, or 3 if there was no
+Exit status: 0, or 2 if the input is invalid, or 3 if there was no
 benchmark with enough samples and a steady counter, or a run is not complete.
 `,
 	}

@@ -76,7 +76,7 @@ func (m *gateRun) defaultBase(ctx context.Context) (string, error) {
 		// Without a remote the only branch is the default one. Of others a guess could hide the whole change.
 		if branches, err := m.git(ctx, "for-each-ref", "--format=%(refname:short)", "refs/heads", "refs/remotes"); err != nil || strings.Contains(branches, "\n") {
 			return "", fmt.Errorf("it is unknown which branch changes go to: expected a base, as in %s gate %s%s",
-				program.Line(), strings.Fields(branches + " main")[0], cmp.Or(m.shallowHint(ctx), "; git remote set-head origin --auto tells git for good"))
+				program.Line(), strings.Fields(branches + " main")[0], cmp.Or(m.shallowHint(ctx), "; git remote set-head origin --auto sets it permanently"))
 		}
 	}
 	if fork != head {

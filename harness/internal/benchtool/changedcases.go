@@ -214,10 +214,10 @@ func (m *gateRun) printNeededTime(rows []*gate.Row) {
 	// Two thirds of a budget are for the first pairs.
 	budget := max(time.Duration(sum*1.5*float64(time.Second)).Round(time.Minute), time.Minute)
 	if budget > maxBudget {
-		m.addRemark("too few pairs to judge the times of %s, and %s on this machine would not do: measure where nothing else runs", plural.Of(open, "benchmark"), formatDuration(maxBudget))
+		m.addRemark("too few pairs to judge the times of %s, and %s on this machine would not suffice: measure on an idle machine", plural.Of(open, "benchmark"), formatDuration(maxBudget))
 		return
 	}
-	m.addRemark("too few pairs to judge the times of %s: about %s would do; --bench chooses benchmarks, and --budget the time", plural.Of(open, "benchmark"), formatDuration(budget))
+	m.addRemark("too few pairs to judge the times of %s: about %s would suffice; --bench chooses benchmarks, and --budget the time", plural.Of(open, "benchmark"), formatDuration(budget))
 }
 
 // formatDuration formats a duration. Whole minutes have no seconds.

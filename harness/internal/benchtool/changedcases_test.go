@@ -207,7 +207,7 @@ func BenchmarkFill(b *testing.B) {
 	out, errs, status := x.gate(t.Context(), "HEAD", "--benchtime", "1000x", "--pairs", "6", "--confirm", "9")
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 `, out)
-	require.Contains(t, out, "Changed in what these benchmarks run: vendor/example.com/dep/dep.go.")
+	require.Contains(t, out, "Changed files that these benchmarks depend on: vendor/example.com/dep/dep.go.")
 }
 
 // Of a package all sources count that the go command compiles, in whatever language.

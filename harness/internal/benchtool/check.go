@@ -26,10 +26,10 @@ func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "RESULTS... [flags]", Run: check,
 		Summary: "judge results against service levels, counter bands and scaling",
-		Help: `Check reads benchmark text and holds it against written expectations:
+		Help: `Check reads benchmark text and compares it with written expectations:
 service levels (of the standard mode; not applicable to quick runs), bands of
-counters, and scaling. Several samples of a benchmark give an interval; a limit
-inside it is "within noise", and more samples will tell. The number of
+counters, and scaling. Several samples of a benchmark give a confidence interval; a limit
+inside it is "within noise", and needs more samples. The number of
 processors in a name does not matter. Results of benchmarks that do not use this
 harness are judged by bands and scaling alone.
 
@@ -43,8 +43,8 @@ Examples:
 Your own expectations have the format of testdata/baselines; go doc
 ./harness/baseline explains it.
 
-Exit status: 0 if all that applies is kept; 1 if one is missed; 2 if the input
-cannot be relied on; 3 if none is missed and one is missing, within noise or known
+Exit status: 0 if all applicable expectations are met; 1 if one is missed; 2 if the input
+is invalid; 3 if none is missed and one is missing, within noise or known
 to be missed, or none applies.
 `,
 	}
@@ -55,7 +55,7 @@ func check(_ context.Context, c *cli.Console, self *cli.Command, args []string) 
 	where := fs.String("baselines", "", "`file or folder` of baselines; default: testdata/baselines of the module")
 	match := fs.String("match", "", "judge only baselines whose name matches this `regexp`")
 	artifacts := fs.String("artifacts", "", "`folder` of go test -artifacts, for the reasons of cases that are missing")
-	all := fs.Bool("all", false, "a baseline of which nothing was measured is missed")
+	all := fs.Bool("all", false, "count a baseline without results as missed")
 	asJSON := fs.Bool("json", false, "print one JSON value")
 	files, err := self.Parse(c, fs, args)
 	if err != nil {
@@ -181,7 +181,7 @@ func findBaselines() (string, error) {
 	}
 	dir := filepath.Join(root, "testdata", "baselines")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return dir, fmt.Errorf("there is no %s: check holds results against expectations that you write; compare and gate need none", dir)
+		return dir, fmt.Errorf("there is no %s: check compares results with expectations that you write; compare and gate need none", dir)
 	}
 	return dir, nil
 }

@@ -115,7 +115,7 @@ func TestCheckStatus(t *testing.T) {
 		{"no samples", head, "fast", 2, ": no benchmark results: expected the output of go test"},
 		{"a failure beside it", sound + "--- FAIL: BenchmarkX\n", "fast", 3, ":9: BenchmarkX failed: expected it to pass"},
 		{"interrupted", sound + "# phantom: incomplete: after 1 of 2 samples\n", "fast", 3, ":9: the run is incomplete: after 1 of 2 samples"},
-		{"cut at a line end", strings.TrimSuffix(sound, "PASS\n"), "fast", 3, ":7: the results of a.b/c end here: expected PASS or FAIL behind them"},
+		{"cut at a line end", strings.TrimSuffix(sound, "PASS\n"), "fast", 3, ":7: the results of a.b/c end here: expected PASS or FAIL after them"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := files(t, c.text, ours)
@@ -210,7 +210,7 @@ func TestBands(t *testing.T) {
 	// A run that was cut has samples enough of what came before.
 	cut, errs, status := phantom(t, clitest.NoGo, "bands", f[3])
 	require.Equal(t, cli.StatusMissing, status)
-	require.Equal(t, "phantom bands: "+f[3]+":26: the results of a.b/c end here: expected PASS or FAIL behind them\n", errs)
+	require.Equal(t, "phantom bands: "+f[3]+":26: the results of a.b/c end here: expected PASS or FAIL after them\n", errs)
 	require.Contains(t, cut, "band put-disk-sync-msgs-op\n")
 }
 

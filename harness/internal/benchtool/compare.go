@@ -17,7 +17,7 @@ import (
 func compareCommand() *cli.Command {
 	return &cli.Command{
 		Name: "compare", Usage: "OLD NEW [flags]", Run: compareFiles,
-		Summary: "tell what two files of results say of two versions",
+		Summary: "compare the results of two versions",
 		Help: `Compare reads two files of benchmark output, as benchstat does, and says whether the
 new one is worse. They may come from any Go benchmark and be saved in any way: plain,
 -v and -json output, logs of a CI job, mails.
@@ -33,18 +33,18 @@ Examples:
 
 The verdicts are regress, improve, equivalent (any change is below the threshold: 5 %
 of times and rates, 15 % of p99, 1 % of counters such as allocs/op) and inconclusive. Medians,
-intervals and p are those of benchstat. Which way a unit gets better a line such as
-"Unit hit-ratio better=higher" in a file says, else the unit: rates (req/s) upwards,
-times and costs (ms/block) downwards.
+intervals and p are those of benchstat. A line such as "Unit hit-ratio better=higher"
+in a file sets the direction of a unit. Without one, higher rates (req/s) are better, and
+lower times and costs (ms/block).
 
-The table begins with the worst, and a long one leaves out what is equivalent: --all
+The worst rows come first, and a long table omits equivalent rows: --all
 shows every row, as --json and --markdown do.
 
-Two files were measured one after the other, which proves little of times. The last
+Two files were measured one after the other, which is weak evidence for times. The last
 line names the gate command that measures both versions in turns.
 
 Exit status: 0 if nothing regressed; 1 if something did; 2 if the files cannot be
-compared; 3 if results are missing, or too few to tell of a large change.
+compared; 3 if results are missing, or too few to confirm a large change.
 `,
 	}
 }
@@ -53,10 +53,10 @@ func compareFiles(_ context.Context, c *cli.Console, self *cli.Command, args []s
 	o := compare.Options{Thresholds: compare.Thresholds{}}
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
 	fs.Var(o.Thresholds, "threshold", "smallest `change` that counts, such as 10%, or ns/op=10%,allocs/op=0%")
-	fs.Float64Var(&o.Alpha, "alpha", 0.05, "`chance` of a difference between samples of the same version")
+	fs.Float64Var(&o.Alpha, "alpha", 0.05, "significance `level`: the probability of a difference between samples of the same version")
 	markdown := fs.Bool("markdown", false, "print Markdown, for a pull request")
 	asJSON := fs.Bool("json", false, "print one JSON value")
-	all := fs.Bool("all", false, "show every row of a long table, also what is equivalent")
+	all := fs.Bool("all", false, "show every row of a long table, including equivalent ones")
 	files, err := self.Parse(c, fs, args)
 	if err != nil {
 		return cli.StatusOf(err)

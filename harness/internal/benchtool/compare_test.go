@@ -58,7 +58,7 @@ func TestSeveralFiles(t *testing.T) {
 		require.Equal(t, cli.StatusBadInput, status)
 		require.Equal(t, "phantom "+command+": "+f[0]+" for the second time: expected each file once, or its samples count double\n", errs)
 		_, errs, _ = phantom(t, clitest.NoGo, command, f[0], f[1])
-		require.Contains(t, errs, "phantom "+command+": several files have Encode: their results count as samples of one version; compare tells two versions apart\n")
+		require.Contains(t, errs, "phantom "+command+": several files have Encode: their results count as samples of one version; use compare for two versions\n")
 	}
 	_, errs, status := phantom(t, clitest.NoGo, "report", f[0], f[0])
 	require.Equal(t, cli.StatusBadInput, status)

@@ -23,54 +23,53 @@ func gateCommand() *cli.Command {
 		Name: "gate", Usage: "[BASE [HEAD]] [flags]", Run: runGate,
 		Summary: "decide whether a change made benchmarks slower",
 		Help: `Gate measures two versions in turns, a fresh process for every run, and decides
-by the ratios of pairs. What the first pairs flag is measured again before it
-counts. A regression comes with its cause: functions that cost more, and
+by the ratios of pairs. Benchmarks that the first pairs flag are measured again
+for confirmation. A regression comes with its cause: functions that cost more, and
 counters and stages that moved.
 
 A side is a revision, a folder with a module, or a test binary (go test -c).
-Head is the working tree by default. Base is where head left it, by default
-where it left the default branch; without changes since, the last commit is
+Head is the working tree by default. The base is the merge base with head, by default
+that of the default branch; without changes since, the last commit is
 compared with the one before. A base that is newer than head is taken as it is.
 
 Both sides are built by the Go that their go.mod selects, with the workspace, the
-replaced modules and the submodules of the working tree. What git does not have
-is made by --prepare 'make generate', which runs in each revision that is checked
+replaced modules and the submodules of the working tree. Generated files
+are created by --prepare 'make generate', which runs in each revision that is checked
 out, and not in the working tree. Building does not count as measuring.
 
-Any benchmark can be measured. Of one that does not use this harness the gate judges
+Any benchmark can be measured. For one that does not use this harness the gate judges
 ns/op or MB/s, allocs/op, B/op, and its own metrics: a line "Unit hit-ratio better=higher"
-that it prints says which way one gets better, else the unit does, as in req/s and ms/row.
+that it prints sets the direction of a metric; otherwise the unit does, as in req/s and ms/row.
 
 Examples:
 
   {program} gate                          the working tree against the default branch
-  {program} gate HEAD --budget 10m        what is not committed yet, within a time
+  {program} gate HEAD --budget 10m        uncommitted changes, within a time limit
   {program} gate v0.1.0 main              one revision against another
   {program} gate main --bench 'Propose/disk=none' --packages ./consensus
   {program} gate old.test new.test        two test binaries
-  {program} gate HEAD --equal --pairs 60  how often it is wrong on this machine
+  {program} gate HEAD --equal --pairs 60  A/A test: false alarms on this machine
 
 Without --bench it measures the cases that testdata/gate of the head names, and
 without that file the benchmarks of all packages that differ between the sides, for
 ten minutes. Everything goes to the folder of --out: base.txt
-and head.txt for benchstat, gate.json, summary.md. The same command goes on
-where it was interrupted, and tells a finished verdict again without measuring:
-to repeat a gate until it passes is no way to pass it. Remove the folder to
-begin anew.
+and head.txt for benchstat, gate.json, summary.md. The same command resumes
+an interrupted gate, and prints a finished verdict again without measuring, so
+that a gate cannot be retried until it passes. Remove the folder to start over.
 
-The table begins with the worst, and a long one leaves out what is equivalent: --all
+The worst rows come first, and a long table omits equivalent rows: --all
 shows every row, as gate.json does.
 
-The verdicts are regress, improve, equivalent (any effect is below the floor of
+The verdicts are regress, improve, equivalent (any effect is below the threshold of
 5 % for times and rates, 15 % for p99, 1 % for counters), inconclusive (more
-pairs would tell), unstable (they would not), invalid, new and gone.
+pairs would decide), unstable (they would not), invalid, new and gone.
 
-A regression that is meant passes if the message of a commit between both sides ends
+An intended regression passes if the message of a commit between both sides ends
 in a line with its benchmark and a reason:
 
   Benchmark-Accept: Put/size=64 a checksum is worth an allocation
 
-The package may stand before the name, and Put/* means all below Put.
+The package may precede the name, and Put/* means all below Put.
 
 Exit status: 0 if nothing regressed; 1 if something did; 2 for bad input or a side
 that does not build; 3 if a benchmark is gone, or could not be measured or
@@ -94,19 +93,19 @@ type gateSpec struct {
 func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, error) {
 	s := &gateSpec{plan: gate.DefaultPlan(), benchtime: "1.5s", args: args}
 	fs := flag.NewFlagSet("gate", flag.ContinueOnError)
-	fs.Var((*benchPattern)(&s.bench), "bench", "measure the benchmarks that match this `regexp`; default: those of testdata/gate, or of what differs")
+	fs.Var((*benchPattern)(&s.bench), "bench", "measure the benchmarks that match this `regexp`; default: those of testdata/gate, or of changed packages")
 	fs.StringVar(&s.packages, "packages", "", "`packages` of --bench, with commas between them; default: ./...")
 	fs.Var((*runLength)(&s.benchtime), "benchtime", "`length` of a run, such as 1s or 100x")
 	fs.IntVar(&s.plan.Screen, "pairs", s.plan.Screen, "`number` of pairs of every benchmark")
-	fs.IntVar(&s.plan.Confirm, "confirm", s.plan.Confirm, "`number` of further pairs of those that are flagged")
+	fs.IntVar(&s.plan.Confirm, "confirm", s.plan.Confirm, "`number` of additional pairs of flagged benchmarks")
 	fs.DurationVar(&s.budget, "budget", 0, "`time` to measure in, which decides the number of pairs in place of --pairs; default: 10m where the gate chooses the benchmarks")
 	fs.Uint64Var(&s.plan.Seed, "seed", s.plan.Seed, "`seed` of the order, and of workloads")
 	fs.StringVar(&s.out, "out", "", "`folder` for all files; default: one of its own in _artifacts/gate")
-	fs.StringVar(&s.prepare, "prepare", "", "`command` that makes files which git does not have, in each revision: 'make generate'")
-	fs.BoolVar(&s.equal, "equal", false, "measure base against itself: tells how often the gate is wrong, and what it catches")
+	fs.StringVar(&s.prepare, "prepare", "", "`command` that generates untracked files in each revision: 'make generate'")
+	fs.BoolVar(&s.equal, "equal", false, "measure base against itself (A/A test): reports the gate's false alarm rate and power")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
 	fs.BoolVar(&s.json, "json", false, "print gate.json in place of the table")
-	fs.BoolVar(&s.all, "all", false, "show every row of a long table, also what is equivalent")
+	fs.BoolVar(&s.all, "all", false, "show every row of a long table, including equivalent ones")
 	sides, err := self.Parse(c, fs, args)
 	if err != nil {
 		return nil, err
@@ -145,7 +144,7 @@ func runGate(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 		c.Remark("gate", "interrupted before the first pair")
 		return cli.StatusInterrupted
 	case ctx.Err() != nil:
-		c.Remark("gate", "interrupted; the same command goes on from %s", m.out)
+		c.Remark("gate", "interrupted; the same command resumes from %s", m.out)
 		return cli.StatusInterrupted
 	case err != nil:
 		cli.Complain(c, "gate", err)
@@ -264,7 +263,7 @@ func (m *gateRun) writeResults(r *gate.Record) error {
 		return err
 	}
 	if m.measuredPairs == 0 && m.reused {
-		m.c.Remark("gate", "measured before, and not again: remove %s to begin anew", relativePath(m.out))
+		m.c.Remark("gate", "measured before, and not again: remove %s to start over", relativePath(m.out))
 	}
 	fmt.Fprintf(m.c.Err, "wrote base.txt, head.txt, gate.json and summary.md to %s\n", relativePath(m.out))
 	if m.spec.json {

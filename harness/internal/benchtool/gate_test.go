@@ -91,9 +91,9 @@ func TestGateOfRevisions(t *testing.T) {
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `regress +ns/op .* \+20.0 % .* 9 +example.com/tiny Work/k=1\n`, out)
 	require.Contains(t, out, "why Work/k=1:\n  ns/op +20.0 %")
-	require.Contains(t, out, "Changed in what these benchmarks run: work_test.go.\n")
+	require.Contains(t, out, "Changed files that these benchmarks depend on: work_test.go.\n")
 	require.Regexp(t, `1 regressed
-only that again: PHANTOM_NODES=3 go tool phantom gate [0-9a-f]{12} --packages=. --bench='\^BenchmarkWork\$/\^k=1\$'
+to repeat only these: PHANTOM_NODES=3 go tool phantom gate [0-9a-f]{12} --packages=. --bench='\^BenchmarkWork\$/\^k=1\$'
 $`, out)
 	noTrees(t)
 	out, errs, status = x.gate(t.Context(), "HEAD", "HEAD")
@@ -287,7 +287,7 @@ func TestGateResumes(t *testing.T) {
 	short := []string{"--pairs", "8", "--confirm", "12"}
 	_, errs, status := s.gate(ctx, short...)
 	require.Equal(t, cli.StatusInterrupted, status, errs)
-	require.Contains(t, errs, "phantom gate: interrupted; the same command goes on from ")
+	require.Contains(t, errs, "phantom gate: interrupted; the same command resumes from ")
 	out, errs, status := s.gate(t.Context(), short...)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Contains(t, out, "2 regressed\n")
@@ -335,7 +335,7 @@ func TestGateFailsClosed(t *testing.T) {
 	s.line = func(string, string, int) string { return "1000 ns/op 1 invalid" }
 	out, _, status = s.gate(t.Context(), "--pairs", "10")
 	require.Equal(t, cli.StatusMissing, status)
-	require.Contains(t, out, "the harness calls its figures invalid\n")
+	require.Contains(t, out, "the harness reports its results as invalid\n")
 
 	s.line = func(side, name string, run int) string { return slower(side, name, run) + " 9 mallocs/op" }
 	out, _, status = s.gate(t.Context(), "--pairs", "10", "--confirm", "9")

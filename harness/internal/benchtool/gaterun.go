@@ -326,7 +326,7 @@ func valuesOf(text, name string) (v gate.Values, why string, err error) {
 			return nil, set.Skips[0].Why, nil // there is one benchmark in a process
 		}
 		if s.Invalid {
-			return nil, "the harness calls its figures invalid", nil
+			return nil, "the harness reports its results as invalid", nil
 		}
 		v = gate.Values{}
 		for _, x := range s.Values {

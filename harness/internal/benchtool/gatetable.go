@@ -53,7 +53,7 @@ func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 	}
 	fmt.Fprintln(c.Out, r.Sentence)
 	if r.Narrow != "" {
-		fmt.Fprintf(c.Out, "only that again: %s\n", r.Narrow)
+		fmt.Fprintf(c.Out, "to repeat only these: %s\n", r.Narrow)
 	}
 }
 

@@ -86,7 +86,7 @@ func (s *side) compile(ctx context.Context, c *cli.Console, to string, other *si
 		file := filepath.Join(to, fmt.Sprintf("%d.test", i))
 		if _, err := s.goCommand(ctx, c, append([]string{"test", "-c", "-o", file}, s.pathFlags...), []string{pkg}); err != nil {
 			if s.checkedOut && !prepared {
-				err = fmt.Errorf("%w\nif git does not have a file that is generated, --prepare 'make generate' makes it", err)
+				err = fmt.Errorf("%w\nif a generated file is missing, create it with --prepare 'make generate'", err)
 			}
 			return fmt.Errorf("%s: %w", s.title, err)
 		}

@@ -17,7 +17,7 @@ func readResults(c *cli.Console, command string, files ...string) (*results.Set,
 	set := results.ReadFiles(files...)
 	status := printProblems(c, command, set)
 	if name := sharedCase(set); name != "" && status != cli.StatusBadInput {
-		cli.Complain(c, command, fmt.Errorf("several files have %s: their results count as samples of one version; compare tells two versions apart", name))
+		cli.Complain(c, command, fmt.Errorf("several files have %s: their results count as samples of one version; use compare for two versions", name))
 	}
 	return set, status
 }

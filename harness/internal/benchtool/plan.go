@@ -23,11 +23,10 @@ import (
 func planCommand() *cli.Command {
 	return &cli.Command{
 		Name: "plan", Usage: "RESULTS... [flags]", Run: makePlan,
-		Summary: "say how much load there is room for, and how many nodes it takes",
-		Help: `Plan takes the highest load within a service level from results and says how
-much of it a load leaves, how many nodes another load needs while one of them is down,
-and when a growing load gets there. What it takes for granted is printed with the
-figures.
+		Summary: "estimate the headroom, and the nodes that a load needs",
+		Help: `Plan reads the capacity, the highest load within a service level, from results. It
+reports the headroom at a load, how many nodes another load needs while one of them is
+down, and when a growing load reaches the capacity. It prints its assumptions too.
 
 Examples:
 
@@ -37,13 +36,13 @@ Examples:
   {program} plan results.txt --p99 10ms --bench ^Propose --target 50000
   {program} plan capacity.txt --history loads.txt --until 2027-03-01
 
-BenchmarkCapacity searches the load itself. Of other benchmarks --p99 takes the
-highest throughput of a closed loop that keeps the level. A history has a day and a
-load on each line, such as 2026-05-04 1200; a forecast takes 8 of them and goes as far
-ahead as half of the history is long.
+BenchmarkCapacity searches the load itself. For other benchmarks --p99 selects the
+highest throughput of a closed loop that meets the level. A history has a day and a
+load on each line, such as 2026-05-04 1200; a forecast needs 8 of them and extends
+by half the length of the history.
 
-Exit status: 0 if there is room for --load; 1 if there is none; 2 for bad input; 3 if
-the results have no capacity, or the history carries no forecast.
+Exit status: 0 if there is headroom at --load; 1 if there is none; 2 for bad input; 3 if
+the results have no capacity, or the history is too short for a forecast.
 `,
 	}
 }
@@ -64,14 +63,14 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*planSpec, err
 	s := &planSpec{}
 	bench, history, until := "", "", ""
 	fs := flag.NewFlagSet("plan", flag.ContinueOnError)
-	fs.Float64Var(&s.load, "load", 0, "`operations` per second that there are now")
+	fs.Float64Var(&s.load, "load", 0, "`operations` per second of the current load")
 	fs.Float64Var(&s.target, "target", 0, "`operations` per second to find the number of nodes for")
-	fs.Float64Var(&s.use, "use", 0.8, "largest `share` of its capacity that a node is to be planned with")
+	fs.Float64Var(&s.use, "use", 0.8, "largest `share` of its capacity that a node may use")
 	fs.IntVar(&s.machines, "machines", 1, "`number` of machines that the results were measured on")
-	fs.DurationVar(&s.p99, "p99", 0, "`latency` that 99 % must keep, for benchmarks that do not search their capacity")
-	fs.StringVar(&bench, "bench", "", "take benchmarks whose names match this `regexp`")
+	fs.DurationVar(&s.p99, "p99", 0, "maximum p99 `latency`, for benchmarks that do not search their capacity")
+	fs.StringVar(&bench, "bench", "", "use benchmarks whose names match this `regexp`")
 	fs.StringVar(&history, "history", "", "`file` with loads of the past")
-	fs.StringVar(&until, "until", "", "`day` to forecast, such as 2027-03-01; default: the last that the history carries")
+	fs.StringVar(&until, "until", "", "`day` to forecast, such as 2027-03-01; default: the last that the history supports")
 	fs.BoolVar(&s.json, "json", false, "print one JSON value in place of the text")
 	var err error
 	if s.files, err = self.Parse(c, fs, args); err != nil {
@@ -202,7 +201,7 @@ func (s *planSpec) failedSearches(set *results.Set) error {
 	if names == nil {
 		return nil
 	}
-	return fmt.Errorf("%s kept its service level at no load that was tried; lines with # capacity tell why", strings.Join(names, ", "))
+	return fmt.Errorf("%s missed its service level at every load; see the lines with # capacity", strings.Join(names, ", "))
 }
 
 // noCapacityReason explains why the results have no capacity, unless a search has failed.
@@ -215,7 +214,7 @@ func (s *planSpec) noCapacityReason(set *results.Set) error {
 		}
 	}
 	if !slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Mode != "" }) {
-		return errors.New("a time per operation does not tell how much load keeps a latency: expected benchmarks that run through harness.Run, which measures that")
+		return errors.New("a time per operation does not show the capacity at a latency limit: expected benchmarks that run through harness.Run, which measures that")
 	}
 	return errors.New("expected BenchmarkCapacity in the stress mode, or --p99 and cases that keep it")
 }
@@ -277,7 +276,7 @@ func (s *planSpec) assumptions() []string {
 			fmt.Sprintf("with one node down the others are used to %.0f %%", 100*s.use))
 	}
 	if s.history != nil {
-		list = append(list, "the load grows by as much each day, and one day tells nothing of the next")
+		list = append(list, "the load grows linearly, with independent deviations from day to day")
 	}
 	return list
 }
@@ -327,7 +326,7 @@ func (s *planSpec) print(c *cli.Console, rows []capacityPlan, told *loadForecast
 		case p.Earliest != "":
 			fmt.Fprintf(c.Out, "  perhaps full from %s on\n", p.Earliest)
 		default:
-			fmt.Fprintln(c.Out, "  not full for as long as the history tells")
+			fmt.Fprintln(c.Out, "  not full within the range of the forecast")
 		}
 	}
 	fmt.Fprintln(c.Out, "assuming that")

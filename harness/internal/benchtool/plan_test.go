@@ -39,7 +39,7 @@ assuming that
   - the capacity is that of 1 of the machines that it was measured on, and n of them carry n times as much, less what load-cv says
   - there are shards enough to spread the load: that of a single one does not grow with nodes
   - with one node down the others are used to 80 %
-  - the load grows by as much each day, and one day tells nothing of the next
+  - the load grows linearly, with independent deviations from day to day
 `, out)
 
 	out, _, status = phantom(t, clitest.NoGo, "plan", f[0], "--load", "12000", "--json")
@@ -63,7 +63,7 @@ func TestPlanRefuses(t *testing.T) {
 		{[]string{f[0], "--bench", "Other"}, 3, "no capacity in the results"},
 		{[]string{f[4]}, 3, "Capacity/clients=512: invalid twice: the generator was late: expected a machine that is not busy"},
 		{[]string{f[4], "--bench", "Other"}, 3, "no capacity in the results: expected BenchmarkCapacity"},
-		{[]string{f[5]}, 3, "Capacity/clients=512 kept its service level at no load that was tried"},
+		{[]string{f[5]}, 3, "Capacity/clients=512 missed its service level at every load"},
 		{[]string{f[0], "--bench", "("}, 2, `--bench "(": `},
 		{[]string{f[0], "--use", "0"}, 2, "--use 0: expected a share"},
 		{[]string{f[0], "--load", "-1"}, 2, "--load -1"},
@@ -89,5 +89,5 @@ func TestPlanReportsFailedSearches(t *testing.T) {
 	out, errs, status := phantom(t, clitest.NoGo, "plan", f[0])
 	require.Zero(t, status)
 	require.Contains(t, out, "Capacity/clients=8\n  capacity 9000/s, n = 1, within the benchmark's own service level; 1 more searches found none\n")
-	require.Equal(t, "phantom plan: Capacity/clients=512 kept its service level at no load that was tried; lines with # capacity tell why\n", errs)
+	require.Equal(t, "phantom plan: Capacity/clients=512 missed its service level at every load; see the lines with # capacity\n", errs)
 }

@@ -86,7 +86,7 @@ func (m *gateRun) profileSides(ctx context.Context, i int, length plainRun) (bot
 func (m *gateRun) longerRunsHint(times float64) string {
 	if count, ok := strings.CutSuffix(m.spec.benchtime, "x"); ok {
 		n, _ := strconv.ParseFloat(count, 64)
-		return fmt.Sprintf(": --benchtime %.0fx takes enough", math.Ceil(n*times))
+		return fmt.Sprintf(": --benchtime %.0fx collects enough samples", math.Ceil(n*times))
 	}
 	length, _ := time.ParseDuration(m.spec.benchtime)
 	seconds := math.Ceil(length.Seconds() * times)
@@ -94,7 +94,7 @@ func (m *gateRun) longerRunsHint(times float64) string {
 		return ", and a run would have to take minutes"
 	}
 	budget := budgetFor(length).Truncate(time.Minute) + time.Minute
-	return fmt.Sprintf(": --benchtime %s --budget %s takes enough", formatDuration(length), formatDuration(budget))
+	return fmt.Sprintf(": --benchtime %s --budget %s collects enough samples", formatDuration(length), formatDuration(budget))
 }
 
 // profileHarness profiles a benchmark with the harness, which excludes the setup.

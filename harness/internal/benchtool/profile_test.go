@@ -22,8 +22,8 @@ func TestFlagsOfLongerProfiles(t *testing.T) {
 		longer    float64
 		want      string
 	}{
-		{"260ms", 20, ": --benchtime 6s --budget 4m takes enough"},
-		{"100x", 40.5, ": --benchtime 4050x takes enough"},
+		{"260ms", 20, ": --benchtime 6s --budget 4m collects enough samples"},
+		{"100x", 40.5, ": --benchtime 4050x collects enough samples"},
 		{"1.5s", 1000, ", and a run would have to take minutes"},
 	} {
 		m := &gateRun{spec: &gateSpec{benchtime: c.benchtime}}
@@ -70,7 +70,7 @@ func TestShortProfilesAreFollowedByLongerOnes(t *testing.T) {
 	var c gate.Cause
 	require.NoError(t, m.compareProfiles(t.Context(), 0, series, &c))
 	require.Empty(t, c.CPU)
-	require.Equal(t, "10 samples of processor time are too few to name the function that costs more: --benchtime 2s --budget 2m takes enough", c.Note)
+	require.Equal(t, "10 samples of processor time are too few to name the function that costs more: --benchtime 2s --budget 2m collects enough samples", c.Note)
 
 	m.measuringTime = 10 * time.Minute
 	c = gate.Cause{}

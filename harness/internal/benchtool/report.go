@@ -26,9 +26,9 @@ func reportCommand() *cli.Command {
 		Help: `Report makes one HTML file of benchmark text: the verdict first, then every
 subsystem with throughput, latency and cost, the machine, and for each number
 the command that measures it again. The file needs no network. With the
-artifacts of the same run it shows how latency and resources went over time.
+artifacts of the same run it shows latency and resources over time.
 
-Of two files that have the same benchmarks it shows what changed from the first to
+For two files that have the same benchmarks it shows what changed from the first to
 the second, as compare does. With --merge they are samples of one version.
 
 Examples:
@@ -40,17 +40,17 @@ Examples:
   {program} report old.txt new.txt -o compared.html
   {program} report results.txt --artifacts artifacts --verify-advice
 
-Its advice names what holds cases back, by rules that go by what was measured and
-say what they expect of a run with something changed. With PHANTOM_PROFILE=cpu,mutex,block
+Its advice names the bottlenecks of cases. Each rule cites measurements and predicts
+the result of a what-if run. With PHANTOM_PROFILE=cpu,mutex,block
 in the environment of run --artifacts it also names functions. --verify-advice runs
 the first what-if of each rule and the same case without the change, in turns and three
-times each, and puts what came out beside what was expected.
+times each, and compares the result with the prediction.
 
-Without -o, --markdown or --json it writes report.html. A file is written whole
-or not at all. Results of several machines are shown apart and get no verdict.
+Without -o, --markdown or --json it writes report.html. A file is written
+atomically. Results of several machines are shown apart and get no verdict.
 
 Exit status: 0 if the report is written, whatever it says (check fails where an
-expectation is missed); 2 if the input cannot be relied on, and nothing is
+expectation is missed); 2 if the input is invalid, and nothing is
 written then.
 `,
 	}
@@ -69,10 +69,10 @@ func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	fs.StringVar(&s.html, "o", "", "`file` for the page, - for standard output; default: report.html")
 	fs.StringVar(&s.markdown, "markdown", "", "`file` for the summary in Markdown, - for standard output")
 	fs.StringVar(&s.json, "json", "", "`file` for all of it as JSON, - for standard output")
-	fs.StringVar(&s.artifacts, "artifacts", "", "`folder` of what run --artifacts or go test -artifacts left")
+	fs.StringVar(&s.artifacts, "artifacts", "", "`folder` with the output of run --artifacts or go test -artifacts")
 	fs.StringVar(&s.baselines, "baselines", "", "`file or folder` of baselines; default: testdata/baselines of the module, if there is one")
-	fs.BoolVar(&s.verify, "verify-advice", false, "run what tests the advice, and tell what came of it")
-	fs.BoolVar(&s.merge, "merge", false, "take files that have the same benchmarks for samples of one version")
+	fs.BoolVar(&s.verify, "verify-advice", false, "run the what-if commands of the advice, and report their results")
+	fs.BoolVar(&s.merge, "merge", false, "treat files with the same benchmarks as samples of one version")
 	var err error
 	if s.files, err = self.Parse(c, fs, args); err != nil {
 		return cli.StatusOf(err)

@@ -27,8 +27,8 @@ func runCommand() *cli.Command {
 		Name: "run", Usage: "[flags] [packages] [-- flags of go test]", Run: runBenchmarks,
 		Summary: "run the benchmarks in a mode, with progress and a table",
 		Help: `Run drives go test over the benchmarks of packages (default ./...) in a mode,
-tells how far it is, prints a table and keeps the text that benchstat and check
-read. The modes are quick (minutes), standard (figures worth keeping), stress,
+shows its progress, prints a table and keeps the text that benchstat and check
+read. The modes are quick (minutes), standard (for results to publish), stress,
 and long-running (an hour a case: choose some with --bench).
 
 Examples:
@@ -42,8 +42,8 @@ Examples:
   {program} run --named --mode standard --count 6
   PHANTOM_CLIENTS=8 {program} run ./consensus -- -cpu=1,2
 
-While the run goes on its text grows in a file that ends in .partial; it gets
-its name when the last case is done. An interrupt leaves that file, and its last
+During the run its text is written to a file that ends in .partial, which is
+renamed when the last case is done. An interrupt leaves that file, and its last
 line says that the run is incomplete.
 
 Exit status: that of go test; 2 for bad arguments; 130 after an interrupt.
@@ -70,11 +70,11 @@ func parseRun(c *cli.Console, self *cli.Command, args []string) (*runSpec, error
 	fs.BoolVar(&s.named, "named", false, "run the benchmarks that the module's baselines name, in place of --bench and packages")
 	fs.Var((*runLength)(&s.benchtime), "benchtime", "`length` of every case, such as 1s or 100x; default: the mode's")
 	fs.IntVar(&s.count, "count", 1, "`samples` of every case, one after the other")
-	fs.IntVar(&s.rounds, "rounds", 0, "`number` of times that all cases run, in turns, so that a busy minute of the machine hits each a little; default: 1")
+	fs.IntVar(&s.rounds, "rounds", 0, "`number` of times that all cases run, in turns, so that a disturbance of the machine affects all cases alike; default: 1")
 	fs.Var(&s.precision, "precision", "run each case until its median is known within this `share`, such as 2%: 8 rounds where it is steady, more where it is not, and at most --rounds or 30; names the cases that take more")
 	fs.StringVar(&s.out, "out", "", "`file` for the text; default: one of its own in _artifacts/"+program.Name())
 	fs.StringVar(&s.artifacts, "artifacts", "", "keep histograms, series and profiles in this `folder`")
-	fs.BoolFunc("watch", "show the run in a browser while it goes on, at a free port of this machine or at --watch=ADDRESS", s.readWatch)
+	fs.BoolFunc("watch", "show the run live in a browser, at a free port of this machine or at --watch=ADDRESS", s.readWatch)
 	fs.BoolVar(&s.list, "list", false, "name the cases and estimate their time, and run none")
 	fs.BoolVar(&s.json, "json", false, "print one JSON value in place of the table")
 	for i, a := range args {
@@ -311,7 +311,7 @@ func (s *runSpec) printResults(c *cli.Console, r *recorder, p *caseProgress, cas
 	}
 	switch {
 	case status == cli.StatusInterrupted:
-		fmt.Fprintf(c.Err, "interrupted after %d of %s; what there is: %s\n", rows, plural.Of(all, "sample"), file)
+		fmt.Fprintf(c.Err, "interrupted after %d of %s; partial results: %s\n", rows, plural.Of(all, "sample"), file)
 	case len(set.Samples) == 0:
 		fmt.Fprintf(c.Err, "%s\nno results; the text is in %s\n", strings.Join(r.lastLines, "\n"), file)
 	default:
@@ -342,10 +342,10 @@ func (s *runSpec) printNextSteps(c *cli.Console, set *results.Set, rows int, fil
 	}
 	fmt.Fprintf(c.Err, "%s\njudge them: %s check %s\n", text, program.Line(), file)
 	if s.artifacts != "" {
-		fmt.Fprintf(c.Err, "what holds them back: %s report %s --artifacts %s\n", program.Line(), file, s.artifacts)
+		fmt.Fprintf(c.Err, "find their bottlenecks: %s report %s --artifacts %s\n", program.Line(), file, s.artifacts)
 	}
 	if searched {
-		fmt.Fprintf(c.Err, "how much load there is room for: %s plan %s\n", program.Line(), file)
+		fmt.Fprintf(c.Err, "estimate the headroom: %s plan %s\n", program.Line(), file)
 	}
 }
 

@@ -190,7 +190,7 @@ func TestInterruptLeavesMarkedText(t *testing.T) {
 		}
 	}, &fakeGo{}, "--out", name)
 	require.Equal(t, 130, status)
-	require.Contains(t, errs, "interrupted after 2 of 4 samples; what there is: "+name+partialSuffix)
+	require.Contains(t, errs, "interrupted after 2 of 4 samples; partial results: "+name+partialSuffix)
 	require.Contains(t, out, "A/k=2", "the table shows what there is")
 	require.NoFileExists(t, name)
 	text, err := os.ReadFile(name + partialSuffix)
@@ -295,7 +295,7 @@ func TestRunAsksForArtifacts(t *testing.T) {
 	require.NotContains(t, f.calls[0], "-artifacts")
 	require.Equal(t, []string{"test", "-artifacts", "-outputdir=" + dir}, f.calls[1][:3])
 	require.DirExists(t, dir)
-	require.Regexp(t, `(?m)^what holds them back: go tool phantom report \S+ --artifacts `+regexp.QuoteMeta(dir)+"$", errs)
+	require.Regexp(t, `(?m)^find their bottlenecks: go tool phantom report \S+ --artifacts `+regexp.QuoteMeta(dir)+"$", errs)
 }
 
 func TestRunNeedsAWritableOutput(t *testing.T) {
@@ -378,7 +378,7 @@ func TestSummaryOfInvalidSamples(t *testing.T) {
 	errs.Reset()
 	set = results.Read("x", strings.NewReader(head+capacity))
 	(&runSpec{}).printNextSteps(&cli.Console{Err: &errs}, set, 1, "r.txt")
-	require.Contains(t, errs.String(), "how much load there is room for: go tool phantom plan r.txt\n")
+	require.Contains(t, errs.String(), "estimate the headroom: go tool phantom plan r.txt\n")
 
 	t.Chdir(t.TempDir())
 	errs.Reset()

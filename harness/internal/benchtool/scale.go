@@ -26,9 +26,9 @@ func scaleCommand() *cli.Command {
 	return &cli.Command{
 		Name: "scale", Usage: "RESULTS... | --virtual | --nodes|--shards|--clients|--cpu SIZES [packages]", Run: scaleBenchmarks,
 		Summary: "how throughput grows with nodes, shards, clients and processors",
-		Help: `Scale compares a benchmark with itself at several sizes: by which factor it does
-more, how much of a node's or client's work is left (efficiency) and lost with each
-one added, how evenly nodes share the work, and which resource holds it up. With 6
+		Help: `Scale compares a benchmark with itself at several sizes: the speedup, the
+efficiency per node or client and its loss with each one added, how evenly nodes
+share the work, and which resource is the bottleneck. With 6
 sizes or more it fits the Universal Scalability Law, with intervals of 95 %.
 
 It reads benchmark text, or measures: a flag with sizes runs the benchmarks of
@@ -44,16 +44,16 @@ Examples:
   {program} scale --cpu 1,2 --bench 'Read/mode=index' ./consensus
   {program} scale results.txt --predict 100
 
-All nodes of a benchmark share the processors of this machine. More of them do not do
-more, so along nodes the operations per second of processor time are compared: what
-nodes would do with a processor each, if nothing else held them up.
+All nodes of a benchmark share the processors of this machine. More nodes add no
+throughput there, so operations per CPU-second are compared instead: the throughput
+with a processor for each node, if there is no other bottleneck.
 
 With --virtual each node has a machine of its own, in virtual time: the code is the same,
-and processors, disks and links take the time that a model says. What the model says of
-runs that this machine can do as well is printed beside what they did.
+and processors, disks and links follow a cost model. For sizes that this machine
+can also run in real time, the model's error is printed.
 
-Exit status: 0; that of go test if it failed; 2 for bad arguments or input that cannot
-be relied on; 3 if no benchmark was measured at two sizes, or a run is not complete;
+Exit status: 0; that of go test if it failed; 2 for bad arguments or invalid
+input; 3 if no benchmark was measured at two sizes, or a run is not complete;
 130 after an interrupt.
 `,
 	}
@@ -66,10 +66,10 @@ var sweeps = []struct {
 	axis scale.Axis
 	help string
 }{
-	{"nodes", scale.Nodes, "measure with so many nodes: `sizes` such as 3,5,10"},
-	{"shards", scale.Shards, "measure with so many shards (groups=), with --bench: `sizes`"},
-	{"clients", scale.Clients, "measure with so many clients: `sizes`"},
-	{"cpu", scale.Processors, "measure on so many processors: `sizes`"},
+	{"nodes", scale.Nodes, "measure with these numbers of nodes: `sizes` such as 3,5,10"},
+	{"shards", scale.Shards, "measure with these numbers of shards (groups=), with --bench: `sizes`"},
+	{"clients", scale.Clients, "measure with these numbers of clients: `sizes`"},
+	{"cpu", scale.Processors, "measure on these numbers of processors: `sizes`"},
 }
 
 // A scaleSpec has the flags and arguments of the scale command.
@@ -103,9 +103,9 @@ func parseScale(c *cli.Console, self *cli.Command, args []string) (*scaleSpec, e
 	fs.Var((*runLength)(&s.run.benchtime), "benchtime", "`length` of every case, such as 1s or 100x; default: the mode's")
 	fs.IntVar(&s.run.count, "count", 3, "`samples` of every size; with --virtual, where they hardly differ, the default is 1")
 	fs.StringVar(&s.run.out, "out", "", "`file` for the text; default: one of its own in _artifacts/"+program.Name())
-	fs.StringVar(&s.run.artifacts, "artifacts", "", "`folder` of the run's artifacts, which tell of disks and mutexes")
+	fs.StringVar(&s.run.artifacts, "artifacts", "", "`folder` of the run's artifacts, for the utilization of disks and mutexes")
 	match := fs.String("match", "", "show only curves whose package and name match this `regexp`")
-	fs.IntVar(&s.predict, "predict", 0, "say what the law has for this `size`, if the points support it")
+	fs.IntVar(&s.predict, "predict", 0, "predict the throughput at this `size`, if the points support it")
 	fs.BoolVar(&s.markdown, "markdown", false, "print Markdown")
 	fs.BoolVar(&s.json, "json", false, "print one JSON value")
 	rest, err := self.Parse(c, fs, args)

@@ -24,9 +24,9 @@ func trendCommand() *cli.Command {
 a benchmark became slower, faster or more costly, and stayed so.
 
   add       keep the results of a run
-  show      list what has changed, and say by the exit status if it is news
+  show      list the changes; the exit status reports new regressions
   report    the same as a page and in Markdown, with charts
-  annotate  say that a change is accepted or fixed
+  annotate  mark a change as accepted or fixed
   import    keep older files of results
   prune     pack old runs; nothing of them is lost
 
@@ -100,7 +100,7 @@ func createStore(dir string) (*history.Store, error) {
 // openStore opens a store that has results.
 func openStore(dir string) (*history.Store, error) {
 	if !exists(dir) {
-		return nil, fmt.Errorf("--store %s: there is no such folder: trend add and trend import make it", dir)
+		return nil, fmt.Errorf("--store %s: there is no such folder: trend add and trend import create it", dir)
 	}
 	store, err := history.Open(dir)
 	if err != nil {
@@ -118,6 +118,6 @@ type trendSpec struct {
 func (s *trendSpec) flags(fs *flag.FlagSet) {
 	fs.StringVar(&s.store, "store", trendFolder, "`folder` of results")
 	fs.StringVar(&s.match, "match", "", "only cases whose package and name, with a space between, match this `regexp`")
-	fs.StringVar(&s.unit, "unit", "", "only units that match this `regexp`; default: those that tell most")
-	fs.IntVar(&s.last, "last", 100, "look at so many `runs`")
+	fs.StringVar(&s.unit, "unit", "", "only units that match this `regexp`; default: the most informative ones")
+	fs.IntVar(&s.last, "last", 100, "number of `runs` to analyse")
 }

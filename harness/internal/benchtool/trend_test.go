@@ -127,7 +127,7 @@ func TestTrendAddTakesTheEnvironment(t *testing.T) {
 	require.Regexp(t, `^kept a.txt as run 20260101T000000Z-[0-9a-f]{12}: commit 0123456789ab, reference 500 us\n$`, errs)
 	_, errs, status = phantom(t, clitest.NoGo, "trend", "add", f[0], "--artifacts", dir, "--store", store)
 	require.Zero(t, status)
-	require.Contains(t, errs, "a.txt is there already, as run 2026")
+	require.Contains(t, errs, "a.txt is already stored, as run 2026")
 
 	_, _, status = phantom(t, clitest.NoGo, "trend", "add", f[1], "--commit", "1234567", "--store", store)
 	require.Equal(t, cli.StatusBadInput, status, "nothing to keep")
@@ -169,7 +169,7 @@ func TestTrendRefuses(t *testing.T) {
 		{nil, `phantom trend: expected one of add, show, report, annotate, import, prune`},
 		{[]string{"shwo"}, `phantom trend: "shwo": expected one of`},
 		{[]string{"show", "x"}, `phantom trend show: "x": expected no arguments`},
-		{[]string{"show"}, "phantom trend show: --store _artifacts/trend: there is no such folder: trend add and trend import make it"},
+		{[]string{"show"}, "phantom trend show: --store _artifacts/trend: there is no such folder: trend add and trend import create it"},
 		{[]string{"show", "--store", store, "--match", "("}, `phantom trend show: --match "(": `},
 		{[]string{"show", "--store", store, "--unit", "("}, `phantom trend show: --unit "(": `},
 		{[]string{"show", "--store", store, "--match", "Nothing"}, "no results in 1 run match"},

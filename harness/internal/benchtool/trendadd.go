@@ -25,7 +25,7 @@ func trendAddCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend add", Usage: "RESULTS [flags]", Run: trendAdd,
 		Help: `Add keeps the results of a run with its commit, its machine and the reference:
-what a fixed computation and a sync of the disk took beside the benchmarks. All of
+the times of a fixed computation and of a disk sync during the run. All of
 these are among the artifacts of the run. Without artifacts the commit must be
 given, and there is no reference to tell a slower machine from slower code.
 
@@ -37,7 +37,7 @@ Examples:
   {program} trend add results.txt --artifacts run
   {program} trend add results.txt --commit "$(git rev-parse HEAD)"
 
-Exit status: 0 if the results are kept; 2 if they cannot be relied on, and nothing
+Exit status: 0 if the results are kept; 2 if they are invalid, and nothing
 is kept then; 3 if they are kept and not complete.
 `,
 	}
@@ -46,7 +46,7 @@ is kept then; 3 if they are kept and not complete.
 func trendImportCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend import", Usage: "RESULTS... [flags]", Run: trendImport,
-		Help: `Import keeps files that are there already: benchmark text, each file as a run, and
+		Help: `Import stores existing files: benchmark text, each file as a run, and
 the histories of other tools, with all of their runs.
 
 Commit and time of a text are, in this order, those of the flags, of lines such as
@@ -108,7 +108,7 @@ func parseTime(s string) (time.Time, error) {
 func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("add", flag.ContinueOnError)
 	dir := storeFlag(fs)
-	artifacts := fs.String("artifacts", "", "`folder` of what run --artifacts or go test -artifacts left")
+	artifacts := fs.String("artifacts", "", "`folder` with the output of run --artifacts or go test -artifacts")
 	var o origin
 	o.flags(fs)
 	files, err := self.Parse(c, fs, args)
@@ -180,7 +180,7 @@ func addToStore(c *cli.Console, dir string, run history.Run, text []byte) error 
 		return err
 	}
 	if !added {
-		fmt.Fprintf(c.Err, "%s is there already, as run %s\n", run.Source, id)
+		fmt.Fprintf(c.Err, "%s is already stored, as run %s\n", run.Source, id)
 		return nil
 	}
 	reference := "without a reference, so that a slower machine looks like slower code"

@@ -17,8 +17,8 @@ import (
 func trendAnnotateCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend annotate", Usage: "CHANGE... --accept REASON | --fixed REASON [flags]", Run: trendAnnotate,
-		Help: `Annotate records how changes were dealt with, so that they are no
-regressions any more. A change is named by its ID as show prints it; a commit stands
+		Help: `Annotate records how changes were dealt with, so that they no longer count
+as regressions. A change is named by its ID as show prints it; a commit stands
 for all changes whose range ends with it, and "all" for all that show lists.
 
 An accepted change begins a new history: what comes later is compared with its level.
@@ -30,7 +30,7 @@ Examples:
   {program} trend annotate t1a2b3c --accept 'checksums are worth it'
   {program} trend annotate 1a2b3c4 --fixed 'reverted in 5d6e7f8'
 
-To take an annotation back, remove its file from the folder annotations.
+To undo an annotation, remove its file from the folder annotations.
 
 Exit status: 0 if the annotation is kept; 2 if not.
 `,
@@ -41,7 +41,7 @@ func trendAnnotate(_ context.Context, c *cli.Console, self *cli.Command, args []
 	fs := flag.NewFlagSet("annotate", flag.ContinueOnError)
 	var s trendSpec
 	s.flags(fs)
-	accept := fs.String("accept", "", "the new levels are as they should be, for this `reason`")
+	accept := fs.String("accept", "", "accept the new levels, for this `reason`")
 	fixed := fs.String("fixed", "", "the changes are undone, for this `reason`")
 	names, err := self.Parse(c, fs, args)
 	if err != nil {
@@ -101,8 +101,8 @@ func trendPruneCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend prune", Usage: "[flags]", Run: trendPrune,
 		Help: `Prune packs the files of old runs, those of a month into one, which takes a tenth of
-the room. Nothing is lost: show goes on to read them, and any program that knows zip
-files gives back the text that benchstat reads.
+the space. Nothing is lost: show still reads them, and any zip program extracts
+the text that benchstat reads.
 
 Examples:
 
@@ -117,7 +117,7 @@ Exit status: 0 if what is old is packed; 2 if not, and no run is lost then eithe
 func trendPrune(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("prune", flag.ContinueOnError)
 	dir := storeFlag(fs)
-	older := fs.Int("older", 90, "pack runs that are more `days` old")
+	older := fs.Int("older", 90, "pack runs older than this number of `days`")
 	rest, err := self.Parse(c, fs, args)
 	if err != nil {
 		return cli.StatusOf(err)

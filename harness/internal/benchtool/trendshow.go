@@ -19,13 +19,13 @@ import (
 func trendShowCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend show", Usage: "[flags]", Run: trendShow,
-		Help: fmt.Sprintf(`Show lists the changes of the last runs. A change is a new level that lasts: one slow
-run is none. None is seen in fewer than %d runs, and few are missed with twelve before
-it and six after it; the noisier a series, the more it takes. A change lies after the
-first commit of its range, and the second has it.
+		Help: fmt.Sprintf(`Show lists the changes of the last runs. A change point is a lasting shift of level,
+not one slow run. Detection needs at least %d runs, and is reliable with twelve before
+the change and six after it; a noisy series needs more. The first commit of a change's
+range has the old level, and the second the new one.
 
   regressed  worse, and still so: find out why, or annotate it
-  drift      moves bit by bit, so that no commit is to blame
+  drift      changes gradually, so that no commit is to blame
   machine    the machine changed: half of it or more is in the reference too
   changed    another level of a unit whose direction is unknown
   improved   better
@@ -43,11 +43,11 @@ gets better. Without one rates (req/s) get better upwards, and times and costs
 (ms/block) downwards.
 
 "by computing" and "by syncing" say that values are divided by that part of the
-reference, because they scatter less then.
+reference, because that reduces their variance.
 
 Exit status: 0 if nothing has regressed; 4 if something has, without
 an annotation; 2 if the folder cannot be read; 3 if nothing has regressed and a run
-cannot be read, or there are too few runs to tell.
+cannot be read, or there are too few runs for a verdict.
 `, history.LeastPoints),
 	}
 }

@@ -39,7 +39,7 @@ func TestWrongUseNamesARightValue(t *testing.T) {
 	_, errs, _ := phantom(t, cli.ExecGo, "trend")
 	require.Equal(t, "phantom trend: expected one of add, show, report, annotate, import, prune; phantom trend -h explains them\n", errs)
 	_, errs, _ = phantom(t, cli.ExecGo, "trend", "show")
-	require.Equal(t, "phantom trend show: --store _artifacts/trend: there is no such folder: trend add and trend import make it\n", errs)
+	require.Equal(t, "phantom trend show: --store _artifacts/trend: there is no such folder: trend add and trend import create it\n", errs)
 	_, errs, status := phantom(t, cli.ExecGo, "run")
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Equal(t, "phantom run: not inside a module: expected a working directory with a go.mod\n", errs)
@@ -66,7 +66,7 @@ func TestInvalidPairsHaveAReason(t *testing.T) {
 	text := "pkg: a\nBenchmarkServer-2 \t 271\t 1 invalid\t 26360 B/op\nPASS\n"
 	for _, c := range [][2]string{
 		{"# skipped BenchmarkServer: invalid twice: the generator was late\n", "invalid twice: the generator was late"},
-		{"", "the harness calls its figures invalid"},
+		{"", "the harness reports its results as invalid"},
 	} {
 		values, why, err := valuesOf(text+c[0]+"ok  \ta\n", "Server")
 		require.NoError(t, err)

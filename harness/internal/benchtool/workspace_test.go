@@ -92,7 +92,7 @@ func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
 	_, errs, status := x.gate(t.Context(), flags...)
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Contains(t, errs, "undefined: generated")
-	require.Contains(t, errs, "phantom gate: if git does not have a file that is generated, --prepare 'make generate' makes it\n")
+	require.Contains(t, errs, "phantom gate: if a generated file is missing, create it with --prepare 'make generate'\n")
 
 	flags = append(flags, "--prepare", "echo 'package app; const generated = 1' > generated_test.go")
 	judge := func(why string) {
@@ -101,7 +101,7 @@ func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
 		require.Equal(t, cli.StatusMiss, status, errs)
 		require.Regexp(t, `(?m)^regress +allocs/op +3 +4 .* example\.com/app Fill$`, out, why)
 		require.Regexp(t, `(?m)^equivalent +B/op .* example\.com/app Path$`, out, "both sides have the same paths")
-		require.Contains(t, out, "Changed in what these benchmarks run: ../dep/dep.go.\n")
+		require.Contains(t, out, "Changed files that these benchmarks depend on: ../dep/dep.go.\n")
 		noTrees(t)
 	}
 	judge("replaced modules")

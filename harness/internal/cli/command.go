@@ -97,7 +97,7 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 			cmd.printHelp(c, fs)
 			return nil, ErrHelp
 		} else if err != nil {
-			fmt.Fprintf(c.Err, "%s %s: %s; %[1]s %[2]s -h lists what it takes\n", program.Name(), cmd.Name, explainFlagError(fs, err))
+			fmt.Fprintf(c.Err, "%s %s: %s; %[1]s %[2]s -h lists the flags\n", program.Name(), cmd.Name, explainFlagError(fs, err))
 			return nil, err
 		}
 		if args = fs.Args(); len(args) > 0 {

@@ -19,7 +19,7 @@ func explainFlagError(fs *flag.FlagSet, err error) string {
 		return fmt.Sprintf("--%s: no such flag", name)
 	}
 	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {
-		return fmt.Sprintf("--%s: expected a value behind it", name)
+		return fmt.Sprintf("--%s: expected a value after it", name)
 	}
 	m := badValue.FindStringSubmatch(text)
 	if m == nil {

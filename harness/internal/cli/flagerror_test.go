@@ -32,7 +32,7 @@ func TestFlagErrorsNameARightValue(t *testing.T) {
 		"--all=x":                      "--all x: expected no value, or true or false",
 		"--precision=2":                "--precision 2: expected a share such as 2%",
 		"--precisely":                  "--precisely: no such flag",
-		"--budget":                     "--budget: expected a value behind it",
+		"--budget":                     "--budget: expected a value after it",
 		"---":                          "bad flag syntax: ---",
 		"--pairs=99999999999999999999": "--pairs 99999999999999999999: expected a whole number such as 12",
 	} {

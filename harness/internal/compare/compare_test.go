@@ -85,11 +85,11 @@ func TestVerdicts(t *testing.T) {
 		{"as many allocations", "allocs/op", []float64{9}, []float64{9}, "", nil, gate.Equivalent, 0, "nothing regressed"},
 		{"a few bytes", "B/op", []float64{131120, 131121}, []float64{131127, 131126}, "", nil, gate.Equivalent, 0, "nothing regressed"},
 		{"many bytes", "B/op", []float64{131120, 131121}, []float64{262240, 262242}, "", nil, gate.Regress, 1, "1 of 1 benchmark regressed"},
-		{"more bytes in single runs", "B/op", []float64{216}, []float64{224}, "", nil, gate.Inconclusive, 3, "1 of 1 benchmark may have regressed: too few samples to tell"},
+		{"more bytes in single runs", "B/op", []float64{216}, []float64{224}, "", nil, gate.Inconclusive, 3, "1 of 1 benchmark may have regressed: too few samples to decide"},
 		{"as many bytes in single runs", "B/op", []float64{216}, []float64{216}, "", nil, gate.Equivalent, 0, "nothing regressed"},
-		{"much slower in two runs", "ns/op", []float64{230, 233}, []float64{530, 533}, "", nil, gate.Inconclusive, 3, "1 of 1 benchmark may have regressed: too few samples to tell"},
-		{"much faster in two runs", "ns/op", []float64{530, 533}, []float64{230, 233}, "", nil, gate.Inconclusive, 3, "nothing can be told from these samples"},
-		{"noise", "ns/op", []float64{100, 150, 90, 130, 110, 170, 95, 140}, []float64{105, 155, 92, 128, 115, 160, 99, 150}, "", nil, gate.Inconclusive, 3, "nothing can be told from these samples"},
+		{"much slower in two runs", "ns/op", []float64{230, 233}, []float64{530, 533}, "", nil, gate.Inconclusive, 3, "1 of 1 benchmark may have regressed: too few samples to decide"},
+		{"much faster in two runs", "ns/op", []float64{530, 533}, []float64{230, 233}, "", nil, gate.Inconclusive, 3, "these samples are inconclusive"},
+		{"noise", "ns/op", []float64{100, 150, 90, 130, 110, 170, 95, 140}, []float64{105, 155, 92, 128, 115, 160, 99, 150}, "", nil, gate.Inconclusive, 3, "these samples are inconclusive"},
 		{"an exact counter", "load", []float64{8}, []float64{9}, "Unit load better=lower assume=exact\n", nil, gate.Regress, 1, "1 of 1 benchmark regressed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

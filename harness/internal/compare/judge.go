@@ -63,7 +63,7 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 		r.Verdict = gate.Equivalent
 	case significant && better == 0:
 		r.Verdict, r.Changed = gate.Inconclusive, true
-		r.Note = fmt.Sprintf("changed in an unknown direction: a line \"Unit %s better=higher\" or better=lower in a file tells which is better", r.Unit)
+		r.Note = fmt.Sprintf("changed in an unknown direction: a line \"Unit %s better=higher\" or better=lower in a file sets the direction", r.Unit)
 	case significant && (r.New.Median > r.Old.Median) == (better > 0):
 		r.Verdict = gate.Improve
 	case significant:

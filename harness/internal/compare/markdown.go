@@ -40,7 +40,7 @@ func (c *Comparison) WriteMarkdown(w io.Writer) error {
 	}
 	writeRows(&s, c.Changes)
 	if len(rest) > 0 {
-		fmt.Fprintf(&s, "<details><summary>%s without a change that shows</summary>\n\n", plural.Of(len(rest), "figure"))
+		fmt.Fprintf(&s, "<details><summary>%s without a significant change</summary>\n\n", plural.Of(len(rest), "figure"))
 		writeRows(&s, rest)
 		s.WriteString("</details>\n\n")
 	}

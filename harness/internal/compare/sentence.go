@@ -33,9 +33,9 @@ func (c *Comparison) summarize() {
 	case regressed > 0:
 		c.Status, c.Sentence = statusRegressed, fmt.Sprintf("%d %s regressed", regressed, of)
 	case doubtful > 0:
-		c.Status, c.Sentence = statusMissing, fmt.Sprintf("%d %s may have regressed: too few samples to tell", doubtful, of)
+		c.Status, c.Sentence = statusMissing, fmt.Sprintf("%d %s may have regressed: too few samples to decide", doubtful, of)
 	case judged+changed == 0:
-		c.Status, c.Sentence = statusMissing, "nothing can be told from these samples"
+		c.Status, c.Sentence = statusMissing, "these samples are inconclusive"
 	case open > 0:
 		need := "need"
 		if open == 1 {
@@ -59,7 +59,7 @@ const maxGateBenchmarks = 5
 // addCaution explains the limits of comparing two files, and gives a command that measures both versions
 // alternately.
 func (c *Comparison) addCaution(all []*results.Row) {
-	c.Caution = "Two files prove little of times: they were measured one after the other, and a machine that was busier meanwhile looks like slower code."
+	c.Caution = "Two files are weak evidence for times: they were measured one after the other, and a machine that was busier meanwhile looks like slower code."
 	if n := c.countBenchmarks(func(r *Row) bool { return !isAllocationUnit(r.Unit) }); n >= 20 {
 		c.Caution += fmt.Sprintf(" Of %d benchmarks, about %d differ by chance alone.", n, (n+10)/20)
 	}

@@ -58,7 +58,7 @@ func sentence(row *gate.Row) string {
 		text += ", " + row.Change()
 	}
 	if row.Verdict != gate.Regress {
-		text += " and not surely so"
+		text += " but not significantly"
 	}
 	return text
 }
@@ -68,7 +68,7 @@ func (v *verdict) remark() string {
 	if !v.timesWarned {
 		return ""
 	}
-	return "\nTimes only warn here, since other jobs share the machine. `benchgate gate HEAD --equal` in a job tells which effects it can tell; `fail-on: all` makes them fail.\n"
+	return "\nTimes only warn here, since other jobs share the machine. `benchgate gate HEAD --equal` in a job shows which effects it can detect; `fail-on: all` makes them fail.\n"
 }
 
 // unmeasured sets the verdict for a gate that ended early, from its log.
