@@ -19,7 +19,7 @@ func (o *Options) tlsConfig() (config *tls.Config, cluster uint64, node transpor
 	if err != nil {
 		return nil, 0, 0, fmt.Errorf("phantomdb: options Certificate %s and Key %s: %w", o.Certificate, o.Key, err)
 	}
-	cluster, node, err = transport.Named(cert.Leaf)
+	cluster, node, err = transport.ParseIdentity(cert.Leaf)
 	if err != nil {
 		return nil, 0, 0, fmt.Errorf("phantomdb: option Certificate %s: %w", o.Certificate, err)
 	}

@@ -31,11 +31,11 @@ func TestCallToSilentNode(t *testing.T) {
 		require.ErrorIs(t, <-ended, consensus.ErrUnknown)
 		_, err := other.Call(t.Context(), "get", "k", nil) // served by the next leader
 		require.NoError(t, err)
-		_, err = other.Ask(t.Context(), leader.ID(), "any", nil)
+		_, err = other.CallNode(t.Context(), leader.ID(), "any", nil)
 		require.ErrorAs(t, err, new(*cluster.SilentError), "further calls are refused")
 		l.Network().Heal()
 		time.Sleep(time.Second)
-		_, err = other.Ask(t.Context(), leader.ID(), "any", nil)
+		_, err = other.CallNode(t.Context(), leader.ID(), "any", nil)
 		require.ErrorIs(t, err, transport.ErrNoService, "the node answers again")
 	})
 }

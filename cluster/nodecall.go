@@ -14,9 +14,9 @@ type NodeHandler func(ctx context.Context, from consensus.NodeID, req []byte) ([
 
 const nodeService = "node."
 
-// Ask sends a request to a service of a node, which may be this one. If the request certainly had
+// CallNode sends a request to a service of a node, which may be this one. If the request certainly had
 // no effect, the error wraps one of those of package transport that say so.
-func (n *Node) Ask(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
+func (n *Node) CallNode(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
 	if to != n.id.Node {
 		return n.call(ctx, to, nodeService+service, req)
 	}

@@ -30,12 +30,12 @@ func TestAsk(t *testing.T) {
 	})
 	asker := l.Node(1)
 	for _, n := range l.Nodes() {
-		answer, err := asker.Ask(within(t, time.Minute), n.ID(), "echo", []byte("x"))
+		answer, err := asker.CallNode(within(t, time.Minute), n.ID(), "echo", []byte("x"))
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprintf("%d: x", asker.ID()), string(answer))
-		_, err = asker.Ask(within(t, time.Minute), n.ID(), "echo", nil)
+		_, err = asker.CallNode(within(t, time.Minute), n.ID(), "echo", nil)
 		require.ErrorContains(t, err, "nothing to echo")
-		_, err = asker.Ask(within(t, time.Minute), n.ID(), "none", nil)
+		_, err = asker.CallNode(within(t, time.Minute), n.ID(), "none", nil)
 		require.ErrorIs(t, err, transport.ErrNoService)
 	}
 }

@@ -41,7 +41,7 @@ type Options struct {
 	Stores func(fs vfs.FS, dir string) (shard.Stores, error)
 	// Services handle requests to shards that this node leads, by name. See Node.Call.
 	Services map[string]Handler
-	// NodeServices handle requests to this node, by name. See Node.Ask.
+	// NodeServices handle requests to this node, by name. See Node.CallNode.
 	NodeServices map[string]NodeHandler
 	// Disk is a log shared with other nodes of the process. Default: the node's own one in Dir,
 	// opened with Log.

@@ -154,11 +154,11 @@ func TestLeaderBlocksReadsDuringSplit(t *testing.T) {
 	r, err := leader.Replica(id)
 	require.NoError(t, err)
 	h := r.Header()
-	require.True(t, h.Takes("z"))
+	require.True(t, h.Accepts("z"))
 	cut()
 	split := &shard.Control{Kind: shard.Split, Generation: h.Generation, Move: 1 << 40, Key: "m", Other: 99}
 	_, err = leader.ProposeControl(within(t, 50*time.Millisecond), id, split)
 	require.ErrorIs(t, err, consensus.ErrUnknown)
-	require.True(t, r.Header().Takes("a"))
-	require.False(t, r.Header().Takes("z"))
+	require.True(t, r.Header().Accepts("a"))
+	require.False(t, r.Header().Accepts("z"))
 }

@@ -41,7 +41,7 @@ func (w *TCP) Who(ctx context.Context, addr string) (uint64, consensus.NodeID, e
 	w.mu.Lock()
 	config := cmp.Or(w.tls, w.Options.TLS)
 	w.mu.Unlock()
-	return transport.Who(ctx, addr, config)
+	return transport.Identify(ctx, addr, config)
 }
 
 // Open implements Wire.

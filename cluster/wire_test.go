@@ -23,7 +23,7 @@ func TestTransportsHaveLatestCertificate(t *testing.T) {
 		return end, address
 	}
 	end, address := open()
-	_, node, err := transport.Who(within(t, 20*time.Second), address, nil)
+	_, node, err := transport.Identify(within(t, 20*time.Second), address, nil)
 	require.NoError(t, err)
 	require.Equal(t, consensus.NodeID(2), node)
 	require.Equal(t, 1, w.OpenTransports())
@@ -36,7 +36,7 @@ func TestTransportsHaveLatestCertificate(t *testing.T) {
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return new(tls.Certificate), nil },
 	}))
 	end, address = open()
-	_, _, err = transport.Who(within(t, 20*time.Second), address, nil)
+	_, _, err = transport.Identify(within(t, 20*time.Second), address, nil)
 	require.Error(t, err, "without a certificate")
 	require.NoError(t, end.Close())
 }

@@ -78,7 +78,7 @@ func (s *Session) knownAuthority() *authority {
 func newAuthority(from authoritySource, login uint32, name string) *authority {
 	a := &authority{source: from, roles: from.roles, owner: databaseOwner(from.directory, from.root)}
 	if login == catalog.FirstRole {
-		a.roles = a.roles.As(name)
+		a.roles = a.roles.SeenBy(name)
 	}
 	first := a.roles.Get(login)
 	if a.user = first; from.asking != "" && first != nil {

@@ -269,7 +269,7 @@ func BenchmarkPlan(b *testing.B) {
 				w, list := boot(b, 1, 4), plans[name]
 				s := w.engines[0].Session()
 				if name == "tpch" {
-					list = corpus.Questions(b, "testdata/tpch.sql")
+					list = corpus.Queries(b, "testdata/tpch.sql")
 					for _, sql := range tpch.Tables {
 						_, err := s.Run(b.Context(), sql)
 						require.NoError(b, err)

@@ -163,7 +163,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 	}
 	a, err := st.authority(ctx)
 	if err == nil {
-		err = a.meets(schema, []plan.Need{needOf(c.table, catalog.MayInsert, c.into)})
+		err = a.meets(schema, []plan.RequiredPrivilege{needOf(c.table, catalog.MayInsert, c.into)})
 	}
 	if err != nil {
 		return err

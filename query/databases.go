@@ -100,7 +100,7 @@ func (e *Engine) changeDirectory(ctx context.Context, change directoryChange) er
 	if err := e.dryRun(ctx, run); err != nil || needless { // returns the error before anything changes, unless it is a conflict
 		return err
 	}
-	return e.withClosedCatalog(ctx, catalog.Cluster, catalog.Cluster.Subject(), func(c *catalog.Closing) error {
+	return e.withClosedCatalog(ctx, catalog.Cluster, catalog.Cluster.Subject(), func(c *catalog.LeaseBarrier) error {
 		err := e.run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) error {
 			if err := reopenCatalog(ctx, tx, c); err != nil {
 				return err
@@ -213,7 +213,7 @@ func (st *statement) dropDatabase(ctx context.Context, s *pgquery.DropdbStmt) er
 	if slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return n.GetDefElem().GetDefname() == "force" }) {
 		subject = forceSubject
 	}
-	return st.withClosedDatabase(ctx, db, subject, func(c *catalog.Closing) error {
+	return st.withClosedDatabase(ctx, db, subject, func(c *catalog.LeaseBarrier) error {
 		return st.e.changeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
 			now := dir.Databases[db.Name]
 			if now == nil || now.ID != root.ID() {
@@ -229,7 +229,7 @@ func (st *statement) dropDatabase(ctx context.Context, s *pgquery.DropdbStmt) er
 
 // withClosedDatabase is Engine.withClosedCatalog for a change of a whole database. subject tells the nodes
 // whether to refuse the change while the database has sessions, or to end them.
-func (st *statement) withClosedDatabase(ctx context.Context, db *catalog.Database, subject string, change func(c *catalog.Closing) error) error {
+func (st *statement) withClosedDatabase(ctx context.Context, db *catalog.Database, subject string, change func(c *catalog.LeaseBarrier) error) error {
 	err := st.e.withClosedCatalog(ctx, db.Root(), db.Root().Subject()+subject, change)
 	if errors.Is(err, errInUse) {
 		return sqlstate.New(sqlstate.ObjectInUse, "database %q is being accessed by other users", db.Name).With("There are other sessions using the database.", "")
@@ -267,7 +267,7 @@ func (st *statement) renameDatabase(ctx context.Context, s *pgquery.RenameStmt) 
 	case st.isIn(db):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "current database cannot be renamed")
 	}
-	return st.withClosedDatabase(ctx, db, dropSubject, func(c *catalog.Closing) error {
+	return st.withClosedDatabase(ctx, db, dropSubject, func(c *catalog.LeaseBarrier) error {
 		return st.e.changeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
 			if err := reopenCatalog(ctx, tx, c); err != nil {
 				return nil, err
@@ -348,7 +348,7 @@ func (st *statement) alterSystem(ctx context.Context, s *pgquery.VariableSetStmt
 		if dir.Unknown == answer {
 			return nil, nil
 		}
-		return dir.Answer(tx, answer)
+		return dir.SetUnknownPolicy(tx, answer)
 	})
 }
 

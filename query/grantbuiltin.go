@@ -43,7 +43,7 @@ func (g *grant) onBuiltIn(schema *catalog.Schema, k catalog.ObjectKind) error {
 		if err != nil {
 			return err
 		}
-		if access.May(k, nil) != k.All() {
+		if access.PrivilegesOf(k, nil) != k.All() {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of built-in functions and types from PUBLIC is not supported")
 		}
 	}

@@ -30,7 +30,7 @@ func BenchmarkParallel(parent *testing.B) {
 		}))
 	for _, workers := range harness.Points([]int{4}, []int{1, 2, 4, 8}) {
 		parent.Run(harness.Name("workers", workers), func(b *testing.B) {
-			sql, s := corpus.Questions(b, "testdata/tpch.sql")[0], world(b).engines[0].Session()
+			sql, s := corpus.Queries(b, "testdata/tpch.sql")[0], world(b).engines[0].Session()
 			slots := make(chan struct{}, workers)
 			free.Store(&slots)
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {
@@ -39,7 +39,7 @@ func BenchmarkParallel(parent *testing.B) {
 			})
 			r, err := s.Run(b.Context(), sql)
 			require.NoError(b, err)
-			require.Equal(b, sumsTPCH[smallTPCH][0], sumOf(corpus.Copied(r.Rows)), "another answer than that of PostgreSQL")
+			require.Equal(b, sumsTPCH[smallTPCH][0], sumOf(corpus.FormatCopy(r.Rows)), "another answer than that of PostgreSQL")
 			b.ReportMetric(1, "verified-ops")
 		})
 	}

@@ -22,12 +22,12 @@ type compiled struct {
 	schema     *catalog.Schema
 	statistics *catalog.AllStatistics // the statistics that the plan is based on
 	command    string
-	query      *plannedQuery    // returns the result rows, or the rows to change
-	change     *plan.Change     // nil for a query
-	update     *plannedQuery    // ON CONFLICT DO UPDATE; may be nil
-	tables     []*catalog.Table // tables that the statement names, or that its foreign keys read or change
-	needs      []plan.Need      // privileges that the statement needs
-	readsViews bool             // other roles need some of them: the owners of views
+	query      *plannedQuery            // returns the result rows, or the rows to change
+	change     *plan.Change             // nil for a query
+	update     *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
+	tables     []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
+	needs      []plan.RequiredPrivilege // privileges that the statement needs
+	readsViews bool                     // other roles need some of them: the owners of views
 	permitted  permitted
 	tableless  bool // it neither reads nor changes a table, nor shows the schema
 	references bool // the changed table has foreign keys, or others refer to it
@@ -279,7 +279,7 @@ func (st *statement) bind(schema *catalog.Schema, lift bool) (c *compiled, err e
 		q.Rel = style.apply(q.Rel)
 	}
 	c.facts, c.needs = q.Facts, q.Needs
-	c.readsViews = slices.ContainsFunc(c.needs, func(n plan.Need) bool { return n.View != nil })
+	c.readsViews = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.View != nil })
 	if c.tables = q.Tables; c.change != nil {
 		related := schema.Related(c.change.Table)
 		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0

@@ -45,7 +45,7 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 }
 
 // meets returns an error if the role lacks a privilege that a statement needs.
-func (a *authority) meets(schema *catalog.Schema, needs []plan.Need) error {
+func (a *authority) meets(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
 	for _, n := range needs {
 		var err error
 		by := a
@@ -70,8 +70,8 @@ func (a *authority) meets(schema *catalog.Schema, needs []plan.Need) error {
 }
 
 // meetsByColumns reports whether the role has the privileges that a statement needs on a table, or those on the columns that it
-// names. See plan.Need.
-func (a *authority) meetsByColumns(n plan.Need) bool {
+// names. See plan.RequiredPrivilege.
+func (a *authority) meetsByColumns(n plan.RequiredPrivilege) bool {
 	of := n.Table.Access
 	for missing := n.May &^ a.may(catalog.TableObject, of); missing != 0; missing &= missing - 1 {
 		one, named := missing&-missing, false
@@ -100,8 +100,8 @@ func (a *authority) mayAnyColumn(of *catalog.Access) (p catalog.Privileges) {
 }
 
 // needOf returns the need for a privilege on some columns of a table.
-func needOf(t *catalog.Table, may catalog.Privileges, columns []int) plan.Need {
-	n := plan.Need{Table: t, May: may, Columns: map[int]catalog.Privileges{}}
+func needOf(t *catalog.Table, may catalog.Privileges, columns []int) plan.RequiredPrivilege {
+	n := plan.RequiredPrivilege{Table: t, May: may, Columns: map[int]catalog.Privileges{}}
 	for _, place := range columns {
 		n.Columns[place] = may
 	}

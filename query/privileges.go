@@ -13,7 +13,7 @@ func (a *authority) may(k catalog.ObjectKind, access *catalog.Access) catalog.Pr
 	if a.super {
 		return k.All()
 	}
-	p := access.May(k, a.has)
+	p := access.PrivilegesOf(k, a.has)
 	if k == catalog.DatabaseObject {
 		return p
 	}

@@ -16,7 +16,7 @@ import (
 // applyChange applies a change of rows.
 func (e *Engine) applyChange(ctx context.Context, tx *txn.Tx, c *plan.Change, rows *changedRows, r *Result) error {
 	if rows.more == nil {
-		if err := tx.Fits(countWrites(c, rows.rows)); err != nil { // fails early, before the rows are read again
+		if err := tx.CheckWriteLimit(countWrites(c, rows.rows)); err != nil { // fails early, before the rows are read again
 			return err
 		}
 	}

@@ -135,7 +135,7 @@ func (s *Session) commitBlock(ctx context.Context) error {
 		return err
 	}
 	root := s.db.root.Load()
-	err = s.e.withClosedCatalog(ctx, root, root.Subject(), func(c *catalog.Closing) error {
+	err = s.e.withClosedCatalog(ctx, root, root.Subject(), func(c *catalog.LeaseBarrier) error {
 		err := c.Lock(ctx, s.tx)
 		if err == nil {
 			err = reopenCatalog(ctx, s.tx, c)

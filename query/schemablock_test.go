@@ -93,7 +93,7 @@ func TestAbandonedCommitOfSchemaChange(t *testing.T) {
 		defer close(done)
 		for ctx.Err() == nil {
 			_ = w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
-				list, err := catalog.Closings(ctx, tx)
+				list, err := catalog.LeaseBarriers(ctx, tx)
 				for i := 0; err == nil && i < len(list); i++ {
 					_, err = list[i].Remove(ctx, tx)
 				}

@@ -98,7 +98,7 @@ func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *cata
 	} else if l != nil && l.of == of {
 		from = l.from // nothing has changed since, so the lease also covers earlier reads
 	}
-	list, err := root.Closings(ctx, tx)
+	list, err := root.LeaseBarriers(ctx, tx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (st *statement) changeTables(ctx context.Context, fn func(tx *txn.Tx, schem
 	if root == nil {
 		return nil // there are no tables, so there is nothing to change
 	}
-	return st.e.withClosedCatalog(ctx, root, root.Subject(), func(c *catalog.Closing) error {
+	return st.e.withClosedCatalog(ctx, root, root.Subject(), func(c *catalog.LeaseBarrier) error {
 		return st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 			if err := reopenCatalog(ctx, tx, c); err != nil {
 				return err
@@ -144,9 +144,9 @@ func (st *statement) changeTables(ctx context.Context, fn func(tx *txn.Tx, schem
 // closes the catalog, so that no new lease begins, and waits until all leases have ended. Then it calls
 // change, which must call reopenCatalog in the transaction that makes the change. subject tells the nodes which
 // leases to end. If change fails, withClosedCatalog reopens the catalog.
-func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subject string, change func(c *catalog.Closing) error) error {
+func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subject string, change func(c *catalog.LeaseBarrier) error) error {
 	o := txn.TxOptions{Level: txn.Serializable, Set: true}
-	var c catalog.Closing
+	var c catalog.LeaseBarrier
 	err := e.run(ctx, o, func(tx *txn.Tx) (err error) {
 		c, err = root.Close(tx, tx.At())
 		return err
@@ -169,7 +169,7 @@ func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subj
 }
 
 // reopenCatalog removes a closing in the transaction that makes the change.
-func reopenCatalog(ctx context.Context, tx *txn.Tx, c *catalog.Closing) error {
+func reopenCatalog(ctx context.Context, tx *txn.Tx, c *catalog.LeaseBarrier) error {
 	there, err := c.Remove(ctx, tx)
 	if err == nil && !there {
 		err = sqlstate.New(sqlstate.ObjectInUse, "the change of the schema has taken longer than %v", maxClosingAge)

@@ -169,13 +169,13 @@ func (p schemaPermit) reference(c *pgquery.Constraint) error {
 	if columns == nil {
 		columns = t.Key
 	}
-	return p.meets(p.schema, []plan.Need{needOf(t, catalog.MayReference, columns)})
+	return p.meets(p.schema, []plan.RequiredPrivilege{needOf(t, catalog.MayReference, columns)})
 }
 
 // table checks privileges on a table.
 func (p schemaPermit) table(r *pgquery.RangeVar, all catalog.Privileges) error {
 	if t := p.schema.Tables[relationName(p.schema, r)]; t != nil {
-		return p.meets(p.schema, []plan.Need{{Table: t, May: all}})
+		return p.meets(p.schema, []plan.RequiredPrivilege{{Table: t, May: all}})
 	}
 	return nil
 }

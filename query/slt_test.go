@@ -24,7 +24,7 @@ func TestRecords(t *testing.T) {
 			if err != nil {
 				return slt.Answer{Error: string(sqlstate.Of(err))}
 			}
-			return slt.Answer{Rows: corpus.Copied(r.Rows), Changed: r.Changed}
+			return slt.Answer{Rows: corpus.FormatCopy(r.Rows), Changed: r.Changed}
 		}
 		for _, table := range []string{"shops", "staff", "sales", "empty", "v"} {
 			require.Empty(t, run("drop table if exists "+table).Error)

@@ -49,7 +49,7 @@ const untilColumns = 3
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=TPCH ./query
 func BenchmarkTPCH(parent *testing.B) {
 	const scale = 0.01
-	questions := corpus.Questions(parent, "testdata/tpch.sql")
+	questions := corpus.Queries(parent, "testdata/tpch.sql")
 	all := make([]int, len(questions))
 	for i := range all {
 		all[i] = i + 1
@@ -64,7 +64,7 @@ func BenchmarkTPCH(parent *testing.B) {
 			})
 			r, err := s.Run(b.Context(), questions[i-1])
 			require.NoError(b, err)
-			require.Equal(b, sumsTPCH[scale][i-1], sumOf(corpus.Copied(r.Rows)), "another answer than that of PostgreSQL")
+			require.Equal(b, sumsTPCH[scale][i-1], sumOf(corpus.FormatCopy(r.Rows)), "another answer than that of PostgreSQL")
 			b.ReportMetric(1, "verified-ops")
 		})
 	}

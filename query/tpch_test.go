@@ -133,10 +133,10 @@ func (w *world) load(t testing.TB, tables []string, rows iter.Seq2[string, []str
 func TestTPCH(t *testing.T) {
 	w := boot(t, 3, 3)
 	w.load(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
-	for i, sql := range corpus.Questions(t, "testdata/tpch.sql") {
+	for i, sql := range corpus.Queries(t, "testdata/tpch.sql") {
 		r, err := w.engines[i%3].Session().Run(t.Context(), sql)
 		require.NoError(t, err, sql)
-		rows := corpus.Copied(r.Rows)
+		rows := corpus.FormatCopy(r.Rows)
 		require.Equal(t, sumsTPCH[smallTPCH][i], sumOf(rows), "%d has another answer than that of PostgreSQL: %q", i+1, rows)
 	}
 }
@@ -155,7 +155,7 @@ func TestSumsOfTPCH(t *testing.T) {
 		for p := range portions(tpch.Rows(scale, seedTPCH), 1_000) {
 			statements = append(statements, p.text())
 		}
-		questions := corpus.Questions(t, "testdata/tpch.sql")
+		questions := corpus.Queries(t, "testdata/tpch.sql")
 		answers := server.Ask(t)(slices.Concat(statements, []string{"analyze"}, questions))
 		for _, a := range answers {
 			require.Empty(t, a.Error)

@@ -160,7 +160,7 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 	}
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
 	inParallel(len(list), func(i int) {
-		b, err := p.node.Load().Ask(ctx, list[i], serviceAnnounce, req)
+		b, err := p.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
 		if err == nil {
 			r := decode(b)
 			now := r.ts()

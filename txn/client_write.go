@@ -73,9 +73,9 @@ func (t *Tx) write(w mvcc.Write) error {
 	return nil
 }
 
-// Fits returns a *LimitError if the transaction cannot write that many more times, even with calls
+// CheckWriteLimit returns a *LimitError if the transaction cannot write that many more times, even with calls
 // of Stream in between.
-func (t *Tx) Fits(writes int) error {
+func (t *Tx) CheckWriteLimit(writes int) error {
 	if n := len(t.list) + writes; n > maxKeys && !t.mayStream() {
 		return &LimitError{Writes, n, maxKeys, fmt.Sprintf("%v writes %d times", t.id.Key, n)}
 	}

@@ -211,8 +211,8 @@ func (p *Participant) measureOffsets(peers []uint64) {
 		slots <- struct{}{}
 		work.Go(func() {
 			defer func() { <-slots }()
-			began, t := time.Now(), hlc.Trip{Sent: p.clock.Wall()}
-			b, err := p.node.Load().Ask(ctx, consensus.NodeID(peer), serviceClock, nil)
+			began, t := time.Now(), hlc.RoundTrip{Sent: p.clock.Wall()}
+			b, err := p.node.Load().CallNode(ctx, consensus.NodeID(peer), serviceClock, nil)
 			t.Received = p.clock.Wall()
 			if err != nil {
 				if ctx.Err() != nil {

@@ -182,7 +182,7 @@ func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Times
 	began := time.Now()
 	short, cancel := context.WithTimeout(ctx, p.roundTrips.timeout(txn.Node))
 	defer cancel()
-	b, err := p.node.Load().Ask(short, consensus.NodeID(txn.Node), serviceStatus, request)
+	b, err := p.node.Load().CallNode(short, consensus.NodeID(txn.Node), serviceStatus, request)
 	if err != nil {
 		if short.Err() != nil && ctx.Err() == nil {
 			p.measureRoundTrip(txn.Node)

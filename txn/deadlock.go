@@ -73,7 +73,7 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	b, err := n.Ask(ctx, node, serviceWaitsElsewhere, appendTxnKeys(appendSpans(nil, []meta.Span{span}), list))
+	b, err := n.CallNode(ctx, node, serviceWaitsElsewhere, appendTxnKeys(appendSpans(nil, []meta.Span{span}), list))
 	return err != nil || len(b) != 1 || b[0] != 0
 }
 
@@ -121,7 +121,7 @@ func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
 // askWaitsFor asks a transaction's coordinator for which transactions it waits. If cycle is not
 // empty, it also aborts txn as the victim of that deadlock.
 func (p *Participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Key) ([]id.Key, error) {
-	b, err := p.node.Load().Ask(ctx, consensus.NodeID(txn.Node), serviceWaits, encodeEdges(txn, cycle))
+	b, err := p.node.Load().CallNode(ctx, consensus.NodeID(txn.Node), serviceWaits, encodeEdges(txn, cycle))
 	if err != nil {
 		return nil, err
 	}

@@ -168,7 +168,7 @@ func (c *Client) nodeWithMostCalls(have map[consensus.NodeID][]int) (best consen
 
 // computeOnNode runs calls on another node. It returns nil for calls without a result.
 func (c *Client) computeOnNode(ctx context.Context, to consensus.NodeID, q *nodeComputeRequest) [][]byte {
-	b, err := c.n.Ask(ctx, to, serviceComputeOnNode, q.encode())
+	b, err := c.n.CallNode(ctx, to, serviceComputeOnNode, q.encode())
 	if err == nil {
 		var answers [][]byte
 		if answers, err = parseNodeResults(b, len(q.calls)); err == nil {

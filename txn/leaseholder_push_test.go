@@ -262,7 +262,7 @@ func TestReadsGoOnWhenTheOutcomeIsKnown(t *testing.T) {
 func TestStatusForNodesOfTheFirstRelease(t *testing.T) {
 	w := layLarge(t, worldOptions{}, nil)
 	defer w.prepare()
-	b, err := w.Node(1).Ask(w.ctx, w.Node(2).ID(), "txn.status", w.writer.ID().Key.Append(nil))
+	b, err := w.Node(1).CallNode(w.ctx, w.Node(2).ID(), "txn.status", w.writer.ID().Key.Append(nil))
 	require.NoError(t, err)
 	require.EqualValues(t, 1, b[0])
 }

@@ -49,7 +49,7 @@ func (p *Participant) serveTimestamps(ctx context.Context, s *leaseholder, q *cl
 	if err != nil {
 		return nil, err
 	}
-	first, err := o.Take(ctx, int(count))
+	first, err := o.Allocate(ctx, int(count))
 	if err != nil {
 		return nil, err
 	}

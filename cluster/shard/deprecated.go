@@ -52,3 +52,8 @@ type Holder = StatefulPart
 //
 // Deprecated: Use IndependentStores.
 type Each = IndependentStores
+
+// Takes is Accepts.
+//
+// Deprecated: Use Accepts.
+func (h *Header) Takes(key string) bool { return h.Accepts(key) }

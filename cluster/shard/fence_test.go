@@ -145,9 +145,9 @@ func TestBlockReads(t *testing.T) {
 	require.NoError(t, err)
 	_, err = m.BlockReads(1, "n")
 	header(t, err)
-	barred := func() bool { return !m.Header().Takes("m") }
+	barred := func() bool { return !m.Header().Accepts("m") }
 	require.True(t, barred())
-	require.True(t, m.Header().Takes("l"))
+	require.True(t, m.Header().Accepts("l"))
 	require.False(t, m.Header().Covers(meta.Span{Start: "l", End: "m0"}))
 	require.True(t, m.Header().Covers(meta.Span{Start: "l", End: "m"}))
 	require.False(t, m.Header().Covers(meta.Span{Start: "l"}))

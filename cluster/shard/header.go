@@ -35,8 +35,8 @@ type Header struct {
 	readLimit string // if set, keys from here on must not be read; see BlockReads
 }
 
-// Takes reports whether the shard accepts commands and reads of key.
-func (h *Header) Takes(key string) bool {
+// Accepts reports whether the shard accepts commands and reads of key.
+func (h *Header) Accepts(key string) bool {
 	return h.acceptsCommands() && h.Span.Contains(key) && (h.readLimit == "" || key < h.readLimit)
 }
 

@@ -62,7 +62,7 @@ func TestMerge(t *testing.T) {
 	again, err := n.control(3, freeze)
 	require.NoError(t, err)
 	require.Equal(t, h, again)
-	require.False(t, h.Takes("m"), "no reads either: the neighbour may have accepted writes")
+	require.False(t, h.Accepts("m"), "no reads either: the neighbour may have accepted writes")
 	for _, generation := range []uint64{2, 3} {
 		_, err = shard.ParseResult(n.apply(3, entry{commands: [][]byte{put(generation, "n")}})[0].Data)
 		require.Equal(t, h, header(t, err))

@@ -49,9 +49,9 @@ func NodeOfCertificate(cluster uint64, cert *x509.Certificate) (NodeID, error) {
 	return NodeID(id), nil
 }
 
-// Named returns the cluster and node that a certificate names, for a caller that knows neither. It
+// ParseIdentity returns the cluster and node that a certificate names, for a caller that knows neither. It
 // accepts the same certificates as NodeOfCertificate.
-func Named(cert *x509.Certificate) (cluster uint64, node NodeID, err error) {
+func ParseIdentity(cert *x509.Certificate) (cluster uint64, node NodeID, err error) {
 	for _, u := range cert.URIs {
 		if u.Scheme == identityScheme {
 			cluster, _ = strconv.ParseUint(u.Host, 0, 64) // 0 if invalid, which no URI contains

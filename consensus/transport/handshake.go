@@ -28,7 +28,7 @@ const (
 	purposeData
 	purposeCalls
 	purposeStream
-	purposeWho // only the handshake, see Who
+	purposeWho // only the handshake, see Identify
 	purposes
 )
 

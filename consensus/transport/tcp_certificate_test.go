@@ -62,7 +62,7 @@ func TestNodeOfCertificate(t *testing.T) {
 		var c x509.Certificate
 		named(strings.Fields(uris)...)(&c)
 		node, err := NodeOfCertificate(77, &c)
-		if cluster, same, err := Named(&c); want == "" {
+		if cluster, same, err := ParseIdentity(&c); want == "" {
 			require.NoError(t, err, uris)
 			require.Equal(t, uint64(77), cluster)
 			require.Equal(t, node, same)

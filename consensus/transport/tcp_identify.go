@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Who asks the node that listens at an address for its cluster and node id, for a node that knows
+// Identify asks the node that listens at an address for its cluster and node id, for a node that knows
 // only the address. The response is not verified, except that with TLS a trusted authority has
 // signed the certificate; later connections verify the identity. The error wraps ErrUnreachable.
-func Who(ctx context.Context, addr string, config *tls.Config) (cluster uint64, node NodeID, err error) {
+func Identify(ctx context.Context, addr string, config *tls.Config) (cluster uint64, node NodeID, err error) {
 	cluster, node, err = who(ctx, addr, config)
 	if err != nil {
 		return 0, 0, fmt.Errorf("%w: %s: %w", ErrUnreachable, addr, err)

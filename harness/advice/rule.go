@@ -92,7 +92,9 @@ func (c *Case) Disturbance() []Fact {
 }
 
 // whatIf returns a command that measures the case once with other values of some keys.
-func (c *Case) whatIf(changes ...results.Key) results.Command { return c.Row.Again(c.Seed, changes...) }
+func (c *Case) whatIf(changes ...results.Key) results.Command {
+	return c.Row.RerunCommand(c.Seed, changes...)
+}
 
 func keyValue(name string, value any) results.Key {
 	return results.Key{Name: name, Value: fmt.Sprint(value)}

@@ -95,9 +95,9 @@ type Row struct {
 	steady         bool    // a count that is the same in every run of a side
 }
 
-// Again reports whether the row must be measured again: the screen flagged it, and its pairs are
+// NeedsConfirmation reports whether the row must be measured again: the screen flagged it, and its pairs are
 // not enough to confirm it.
-func (r *Row) Again() bool { return r.flagged && r.Class != Exact && !r.Confirmed }
+func (r *Row) NeedsConfirmation() bool { return r.flagged && r.Class != Exact && !r.Confirmed }
 
 // Worse returns how much worse the head was in the screen, as the logarithm of a ratio. It is negative if the
 // head was better.

@@ -71,7 +71,7 @@ func gates(m machine, trials int, effect float64) (failed int, caught float64) {
 			}
 			list[i].Screen = m.pairs(p, Screening, p.Screen, e, units...)
 			for _, r := range list[i].screen() {
-				if r.Again() {
+				if r.NeedsConfirmation() {
 					list[i].Confirm = m.pairs(p, Confirming, p.Confirm, e, units...)
 					break
 				}
@@ -144,7 +144,7 @@ func TestVerdicts(t *testing.T) {
 	slower := series("ns/op", same, steps(12, 110, 0.001))
 	r = one(t, slower)
 	require.Equal(t, Inconclusive, r.Verdict, "a flag alone is no regression")
-	require.True(t, r.Again())
+	require.True(t, r.NeedsConfirmation())
 	slower.Confirm = series("ns/op", steps(24, 100, 0), steps(24, 109, 0.001)).Screen
 	r = one(t, slower)
 	require.Equal(t, Regress, r.Verdict)
@@ -178,7 +178,7 @@ func TestVerdicts(t *testing.T) {
 func TestExactCountersNeedOnePair(t *testing.T) {
 	r := one(t, series("exact-msgs/op", []float64{8}, []float64{9}))
 	require.Equal(t, Regress, r.Verdict)
-	require.False(t, r.Again())
+	require.False(t, r.NeedsConfirmation())
 	require.Equal(t, Equivalent, one(t, series("exact-msgs/op", []float64{8}, []float64{8})).Verdict)
 	require.Zero(t, one(t, series("exact-msgs/op", []float64{0}, []float64{0})).Effect)
 	require.Equal(t, Improve, one(t, series("exact-msgs/op", []float64{8}, []float64{7})).Verdict)
@@ -320,7 +320,7 @@ func TestFasterPassesUnconfirmed(t *testing.T) {
 		s := series(unit, steps(12, 100, 0), steps(12, head, 0.001))
 		r := one(t, s)
 		require.Equal(t, Inconclusive, r.Verdict)
-		require.True(t, r.Again())
+		require.True(t, r.NeedsConfirmation())
 		require.False(t, r.Unconfirmed, "%s, not measured again", unit)
 
 		s.Confirm = series(unit, steps(9, 100, 0), steps(9, head, 0.001)).Screen
@@ -447,7 +447,7 @@ func TestSteadyAllocations(t *testing.T) {
 	require.Equal(t, Regress, of(series(0, 1, 0)).Verdict, "the first one")
 	require.Equal(t, Equivalent, of(series(3, 3, 0)).Verdict)
 	require.Equal(t, Equivalent, of(series(1000, 1001, 0)).Verdict, "below the floor")
-	require.True(t, of(series(2, 4, 1)).Again(), "what deviates is measured again")
+	require.True(t, of(series(2, 4, 1)).NeedsConfirmation(), "what deviates is measured again")
 
 	s := series(2, 40, 0)
 	for _, p := range s.Screen {

@@ -86,9 +86,9 @@ func (p Plan) Within(left, round time.Duration) (Plan, error) {
 	return p, nil
 }
 
-// Enough reports whether the screen must end, because the remaining time is needed for the
+// MustStop reports whether the screen must end, because the remaining time is needed for the
 // confirmation.
-func (p Plan) Enough(pairs int, left, reserve, pair time.Duration) bool {
+func (p Plan) MustStop(pairs int, left, reserve, pair time.Duration) bool {
 	return pairs >= MinPairs && left < max(reserve, (enoughConfirm+1)*pair)
 }
 

@@ -35,10 +35,10 @@ func TestTimeDecidesThePairs(t *testing.T) {
 	require.Equal(t, 12, p.Screen)
 	_, err = DefaultPlan().Within(5*time.Minute, 50*time.Second)
 	require.ErrorContains(t, err, "a pair of every benchmark takes 50s, and 5m0s are left: expected 10m0s or more, or fewer benchmarks")
-	require.False(t, p.Enough(5, time.Second, time.Minute, time.Second), "so few have no verdict")
-	require.False(t, p.Enough(6, 2*time.Minute, time.Minute, time.Second))
-	require.True(t, p.Enough(6, time.Minute-1, time.Minute, time.Second))
-	require.True(t, p.Enough(6, time.Minute, time.Second, 5*time.Second), "time for 12 pairs is not enough for 12 and a cause")
+	require.False(t, p.MustStop(5, time.Second, time.Minute, time.Second), "so few have no verdict")
+	require.False(t, p.MustStop(6, 2*time.Minute, time.Minute, time.Second))
+	require.True(t, p.MustStop(6, time.Minute-1, time.Minute, time.Second))
+	require.True(t, p.MustStop(6, time.Minute, time.Second, 5*time.Second), "time for 12 pairs is not enough for 12 and a cause")
 	require.True(t, confirms(enoughConfirm, 8))
 
 	for _, c := range []struct {

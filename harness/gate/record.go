@@ -125,7 +125,7 @@ func table(s *strings.Builder, rows []*Row) {
 			s.WriteString(" | | | | |\n")
 			continue
 		}
-		fmt.Fprintf(s, " %s | %s | %v | %s | %d |\n", measure.Human(r.Base, r.Unit), measure.Human(r.Head, r.Unit), r.Range(), r.Notices(), r.Pairs)
+		fmt.Fprintf(s, " %s | %s | %v | %s | %d |\n", measure.Human(r.Base, r.Unit), measure.Human(r.Head, r.Unit), r.Range(), r.DetectableEffect(), r.Pairs)
 	}
 	s.WriteByte('\n')
 }
@@ -138,8 +138,8 @@ func (r *Row) Range() string {
 	return fmt.Sprintf("%v [%v, %v]", r.Effect, r.Low, r.High)
 }
 
-// Notices formats the smallest effect that the row would have shown.
-func (r *Row) Notices() string {
+// DetectableEffect formats the smallest effect that the row would have shown.
+func (r *Row) DetectableEffect() string {
 	if r.Class == Exact {
 		return "any"
 	}

@@ -33,9 +33,9 @@ type Meter struct {
 type Meters struct {
 	sources []source
 	list    []Meter
-	present []int     // indexes of the meters in list among those of all sources
-	all     []float64 // scratch for one reading of them
-	spreads []Spread  // the histograms that Distributions lists, without counts
+	present []int              // indexes of the meters in list among those of all sources
+	all     []float64          // scratch for one reading of them
+	spreads []RuntimeHistogram // the histograms that Distributions lists, without counts
 	runtime *runtimeSource
 }
 
@@ -90,7 +90,7 @@ type Snapshot struct {
 	// Values belong to the meters of List. NaN is a reading that failed.
 	Values []float64
 	// Spreads are the distributions, as totals since the process began.
-	Spreads []Spread
+	Spreads []RuntimeHistogram
 }
 
 // NewSnapshot returns a snapshot for Read.

@@ -82,7 +82,7 @@ func TestReadingMetersAllocatesNothing(t *testing.T) {
 
 func TestSpreadOfKnownValues(t *testing.T) {
 	edges := []float64{math.Inf(-1), 0, 1e-6, 1e-3, math.Inf(1)}
-	spread := func(counts ...uint64) Spread { return Spread{edges: edges, counts: counts} }
+	spread := func(counts ...uint64) RuntimeHistogram { return RuntimeHistogram{edges: edges, counts: counts} }
 	from, to := spread(5, 10, 0, 7), spread(5, 20, 90, 7)
 	require.EqualValues(t, 100, to.CountSince(from))
 	for _, c := range []struct{ q, want float64 }{{0, 1e3}, {0.1, 1e3}, {0.11, 1e6}, {1, 1e6}, {7, 1e6}, {-7, 1e3}} {

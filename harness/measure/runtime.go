@@ -5,8 +5,8 @@ import (
 	"runtime/metrics"
 )
 
-// A Spread is a histogram of the Go runtime, such as that of scheduling latencies.
-type Spread struct {
+// A RuntimeHistogram is a histogram of the Go runtime, such as that of scheduling latencies.
+type RuntimeHistogram struct {
 	Meter
 	// counts[i] values were between edges[i] and edges[i+1], in seconds.
 	edges  []float64
@@ -14,7 +14,7 @@ type Spread struct {
 }
 
 // CountSince returns the number of values since an earlier reading.
-func (s Spread) CountSince(earlier Spread) (n uint64) {
+func (s RuntimeHistogram) CountSince(earlier RuntimeHistogram) (n uint64) {
 	for i, c := range s.counts {
 		n += c - earlier.counts[i]
 	}
@@ -23,7 +23,7 @@ func (s Spread) CountSince(earlier Spread) (n uint64) {
 
 // QuantileSince returns the q-quantile in nanoseconds of the values since an earlier reading. It is the upper
 // end of a bucket, which can be too high by an eighth. ok is false if there are no values.
-func (s Spread) QuantileSince(earlier Spread, q float64) (ns float64, ok bool) {
+func (s RuntimeHistogram) QuantileSince(earlier RuntimeHistogram, q float64) (ns float64, ok bool) {
 	total := s.CountSince(earlier)
 	if total == 0 {
 		return 0, false
@@ -101,20 +101,20 @@ func (r *runtimeSource) read(into []float64) {
 }
 
 // spreads returns the histograms that this Go version has, with empty counts.
-func (r *runtimeSource) spreads() []Spread {
+func (r *runtimeSource) spreads() []RuntimeHistogram {
 	metrics.Read(r.samples)
-	var out []Spread
+	var out []RuntimeHistogram
 	for i, m := range runtimeSpreads {
 		if v := r.samples[len(runtimeMeters)+i].Value; v.Kind() == metrics.KindFloat64Histogram {
 			h := v.Float64Histogram()
-			out = append(out, Spread{Meter: m, edges: h.Buckets, counts: make([]uint64, len(h.Counts))})
+			out = append(out, RuntimeHistogram{Meter: m, edges: h.Buckets, counts: make([]uint64, len(h.Counts))})
 		}
 	}
 	return out
 }
 
 // copySpreads copies the histograms of the last read. The runtime reuses their memory.
-func (r *runtimeSource) copySpreads(into []Spread) {
+func (r *runtimeSource) copySpreads(into []RuntimeHistogram) {
 	at := 0
 	for i := range runtimeSpreads {
 		if v := r.samples[len(runtimeMeters)+i].Value; v.Kind() == metrics.KindFloat64Histogram {

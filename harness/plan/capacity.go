@@ -87,9 +87,9 @@ func withoutClients(name string) string {
 	return strings.Join(parts, "/")
 }
 
-// Sure returns a conservative capacity: the lower end of the confidence interval, or the median if there are
+// LowerBound returns a conservative capacity: the lower end of the confidence interval, or the median if there are
 // too few samples for an interval.
-func (c *Capacity) Sure() float64 {
+func (c *Capacity) LowerBound() float64 {
 	if c.Rate.Bounded() {
 		return c.Rate.Low
 	}
@@ -97,7 +97,7 @@ func (c *Capacity) Sure() float64 {
 }
 
 // Headroom returns the share of the capacity that a load leaves free. It is negative if the load is too high.
-func (c *Capacity) Headroom(load float64) float64 { return 1 - load/c.Sure() }
+func (c *Capacity) Headroom(load float64) float64 { return 1 - load/c.LowerBound() }
 
 // minNodes can lose one and still have a majority of three replicas.
 const minNodes = 3
@@ -106,6 +106,6 @@ const minNodes = 3
 // number of machines, and each may use at most share of its own, in (0, 1]. It takes into account how much more
 // the busiest machine did than the mean.
 func (c *Capacity) Nodes(load float64, machines int, share float64) int {
-	each := c.Sure() / float64(machines) * share / (1 + c.Uneven)
+	each := c.LowerBound() / float64(machines) * share / (1 + c.Uneven)
 	return max(minNodes, int(math.Ceil(load/each-1e-9))+1)
 }

@@ -26,7 +26,7 @@ func TestCapacities(t *testing.T) {
 	require.Len(t, found, 1, "without a service level nothing is known of other benchmarks")
 	c := found[0]
 	require.Equal(t, "Capacity", c.Name)
-	require.InDelta(t, 10000, c.Sure(), 0)
+	require.InDelta(t, 10000, c.LowerBound(), 0)
 	require.InDelta(t, 10500, c.Broke, 0)
 	require.InDelta(t, 1.5, c.Processors, 1e-9)
 	require.InDelta(t, 0.6, c.Headroom(4000), 1e-9)
@@ -49,7 +49,7 @@ BenchmarkOther-2 1 5000 ops/s 9 p99-ns
 // With six samples the plan is made with what they vouch for, not with their middle.
 func TestPlansAreMadeWithTheLowerEnd(t *testing.T) {
 	found := capacities(t, 0, strings.ReplaceAll("BenchmarkC 1 100 X\nBenchmarkC 1 101 X\nBenchmarkC 1 102 X\nBenchmarkC 1 103 X\nBenchmarkC 1 104 X\nBenchmarkC 1 105 X\n", "X", "capacity-ops/s"))
-	require.InDelta(t, 100, found[0].Sure(), 0)
+	require.InDelta(t, 100, found[0].LowerBound(), 0)
 }
 
 func TestNodes(t *testing.T) {

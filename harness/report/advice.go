@@ -191,7 +191,7 @@ func (b *builder) pathOf(p advice.Path, r row) Path {
 		for _, name := range p.Files {
 			kinds = append(kinds, strings.TrimSuffix(name, ".pprof"))
 		}
-		again := r.Again("")
+		again := r.RerunCommand("")
 		again.Env = append(again.Env, "PHANTOM_PROFILE="+strings.Join(kinds, ","))
 		again.Args = slices.Insert(again.Args, 1, "-artifacts")
 		out.Missing = again.String()

@@ -155,7 +155,7 @@ func TestCommandsSurviveAShell(t *testing.T) {
 	out, err := exec.Command(sh, "-c", `printf '%s\n' `+words).Output()
 	require.NoError(t, err)
 	row := results.Row{Package: module + "/consensus", Name: nasty, Procs: 2, Samples: []*results.Sample{{}}}
-	require.Equal(t, append(row.Again("").Args[1:], ""), strings.Split(string(out), "\n"))
+	require.Equal(t, append(row.RerunCommand("").Args[1:], ""), strings.Split(string(out), "\n"))
 }
 
 func TestCommand(t *testing.T) {

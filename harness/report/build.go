@@ -258,7 +258,7 @@ func (b *builder) addRow(r row, charts bool) error {
 	if bad := len(r.Samples) - c.Samples; bad > 0 {
 		c.Invalid = fmt.Sprintf("%d of %s invalid and left out", bad, plural.Of(len(r.Samples), "sample"))
 	}
-	c.Command = r.Again(seed).String()
+	c.Command = r.RerunCommand(seed).String()
 	if charts {
 		e, err := b.evidence(r)
 		if err != nil {

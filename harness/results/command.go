@@ -25,13 +25,13 @@ var unrelatedParams = []string{"mode", "seed", "dir", "metrics", "profile", "str
 // nameKeys are the keys of benchmark names that a parameter of the harness can set.
 var nameKeys = []string{"nodes", "groups", "clients", "size", "data", "disk", "net"}
 
-// Again returns the command that measures a row again, with as many samples and the same parameters.
+// RerunCommand returns the command that measures a row again, with as many samples and the same parameters.
 // seed is "" if it is unknown.
 //
 // changes measure something else. The key "cpu" sets the number of processors, a key in capitals an
 // environment variable, and any other key that part of the benchmark's name. If the harness has a
 // parameter for the key, the command sets it; otherwise the benchmark must have such a case.
-func (r *Row) Again(seed string, changes ...Key) Command {
+func (r *Row) RerunCommand(seed string, changes ...Key) Command {
 	var c Command
 	set := func(name, value string) { c.Env = append(c.Env, name+"="+value) }
 	if r.Mode != "" && r.Mode != "quick" {

@@ -36,7 +36,7 @@ func TestRestoreTwice(t *testing.T) {
 	e := boot(t, 3, 0)
 	ask(t, e[0], "create table t (id int primary key)", "insert into t select g from generate_series(1, 500) g")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	o := backup.RestoreOptions{Table: "t", As: "u"}
 	for range 2 {

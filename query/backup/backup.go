@@ -15,8 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// TakeOptions configures Take. A zero field selects its default.
-type TakeOptions struct {
+// CreateOptions configures Create. A zero field selects its default.
+type CreateOptions struct {
 	// Database is the only database to back up. Default: the whole cluster.
 	Database string
 	// Full reads and stores all ranges, even if earlier backups have them.
@@ -34,8 +34,8 @@ const (
 	holdRenewInterval   = 45 * time.Second
 )
 
-// Take writes a backup of the cluster to a directory. It creates the directory if necessary.
-func Take(ctx context.Context, n Node, dir string, o TakeOptions) (*Manifest, error) {
+// Create writes a backup of the cluster to a directory. It creates the directory if necessary.
+func Create(ctx context.Context, n Node, dir string, o CreateOptions) (*Manifest, error) {
 	f, unlock, err := openForWriting(dir)
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func Take(ctx context.Context, n Node, dir string, o TakeOptions) (*Manifest, er
 	return m, errors.Join(err, unlock())
 }
 
-func (f *Folder) takeLocked(ctx context.Context, n Node, o *TakeOptions) (*Manifest, error) {
+func (f *Folder) takeLocked(ctx context.Context, n Node, o *CreateOptions) (*Manifest, error) {
 	var known, interrupted []Range
 	if !o.Full {
 		last, err := f.Manifest("")
@@ -78,7 +78,7 @@ func (f *Folder) takeLocked(ctx context.Context, n Node, o *TakeOptions) (*Manif
 }
 
 // Stream writes a backup of the cluster as a tar archive.
-func Stream(ctx context.Context, n Node, w io.Writer, o TakeOptions) (*Manifest, error) {
+func Stream(ctx context.Context, n Node, w io.Writer, o CreateOptions) (*Manifest, error) {
 	s := &stream{w: tar.NewWriter(w), written: map[string]bool{}, modTime: time.Now()}
 	t := &backupRun{node: n, options: &o, sink: s, addToJournal: func(Range) error { return nil }}
 	return t.run(ctx, func(*archive.Snapshot) error { return nil })
@@ -87,7 +87,7 @@ func Stream(ctx context.Context, n Node, w io.Writer, o TakeOptions) (*Manifest,
 // A backupRun is a running backup.
 type backupRun struct {
 	node         Node
-	options      *TakeOptions
+	options      *CreateOptions
 	sink         sink
 	knownRanges  []Range // ranges of earlier backups, sorted
 	addToJournal func(Range) error

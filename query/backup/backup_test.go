@@ -68,7 +68,7 @@ func TestSnapshotIsConsistent(t *testing.T) {
 		mu.Lock()
 		before := acknowledged
 		mu.Unlock()
-		m, err := backup.Take(t.Context(), e[1], dir, backup.TakeOptions{})
+		m, err := backup.Create(t.Context(), e[1], dir, backup.CreateOptions{})
 		require.NoError(t, err)
 		require.Positive(t, m.Rows)
 
@@ -90,17 +90,17 @@ func TestIncrementalBackupAfterGarbageCollection(t *testing.T) {
 	insertRows(t, e[0], "t", 9_000)
 	ask(t, e[0], "analyze t")
 	dir := t.TempDir()
-	first, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	first, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	require.Greater(t, len(first.Ranges), 3)
 
 	ask(t, e[0], "delete from t where id between 100 and 200", "update t set k = 9 where id = 5", "insert into t values (0, 0, 'first')")
 	time.Sleep(3 * retention) // until versions and tombstones are gone
-	second, err := backup.Take(t.Context(), e[2], dir, backup.TakeOptions{})
+	second, err := backup.Create(t.Context(), e[2], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	require.Positive(t, second.Stored)
 	require.Less(t, second.Stored, first.Stored*2/3, "what has not changed was stored again")
-	third, err := backup.Take(t.Context(), e[1], dir, backup.TakeOptions{})
+	third, err := backup.Create(t.Context(), e[1], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	require.Zero(t, third.Stored)
 
@@ -121,7 +121,7 @@ func TestRestoreTable(t *testing.T) {
 	ask(t, e[0], "create table other (id int primary key)", "create table t (id int primary key, k int unique, text text default 'x', u uuid unique)", "create index t_k on t (k, id)",
 		"insert into t select g, g * 2, g, md5(g::text)::uuid from generate_series(1, 500) g", "insert into other values (1)")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	ask(t, e[0], "delete from t where id > 10")
 
@@ -151,9 +151,9 @@ func TestDamageIsNamed(t *testing.T) {
 	dir := t.TempDir()
 	_, err := open(t, dir).Manifest("")
 	require.ErrorIs(t, err, backup.ErrUnfinished)
-	m, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	m, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
-	_, err = backup.Verify(t.Context(), open(t, dir), "", backup.TakeOptions{})
+	_, err = backup.Verify(t.Context(), open(t, dir), "", backup.CreateOptions{})
 	require.NoError(t, err)
 
 	blocks, err := filepath.Glob(filepath.Join(dir, "blocks", "*", "*"))
@@ -167,7 +167,7 @@ func TestDamageIsNamed(t *testing.T) {
 		bad[len(bad)/2] ^= 1
 		for _, b := range [][]byte{bad, good[:len(good)-1], nil} {
 			require.NoError(t, os.WriteFile(name, b, 0o600))
-			_, err = backup.Verify(t.Context(), open(t, dir), "", backup.TakeOptions{})
+			_, err = backup.Verify(t.Context(), open(t, dir), "", backup.CreateOptions{})
 			require.ErrorIs(t, err, backup.ErrDamaged)
 			require.ErrorContains(t, err, filepath.Base(name)[:8])
 			_, err = backup.Restore(t.Context(), boot(t, 1, 0)[0], open(t, dir), backup.RestoreOptions{})
@@ -186,7 +186,7 @@ func TestRestoreSequences(t *testing.T) {
 	e := boot(t, 1, 1)
 	ask(t, e[0], "create table t (id serial primary key, k int)", "insert into t (k) select 1 from generate_series(1, 7)", "create sequence q start 5", "select nextval('q')")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	next := func(e *query.Engine, table string) int {
 		t.Helper()

@@ -17,7 +17,7 @@ func TestRestoreConstraints(t *testing.T) {
 	ask(t, e[0], "create table p (id int primary key)", "create table c (id int primary key check (id < 100), p int references p, parent int references c)",
 		"insert into p values (1)", "insert into c values (1, 1, 1)")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	fails := func(e *query.Engine, sql string, code sqlstate.Code) {
 		t.Helper()

@@ -51,7 +51,7 @@ func TestRestoredNumber(t *testing.T) {
 	of, ctx := boot(t, 1, 1)[0], t.Context()
 	ask(t, of, create, "insert into t select g, 1 from generate_series(1, 3000) g")
 	dir := t.TempDir() + "/b"
-	_, err := backup.Take(ctx, of, dir, backup.TakeOptions{})
+	_, err := backup.Create(ctx, of, dir, backup.CreateOptions{})
 	require.NoError(t, err)
 
 	list, c := bootMaintained(t, 1, 1)

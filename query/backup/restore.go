@@ -255,7 +255,7 @@ func (r *restoreRun) verifyRange(ctx context.Context, part Range, _ func(Range))
 var errRowsDiffer = errors.New("the cluster has other rows than the backup")
 
 // Verify checks all blocks of a backup. The error names those that are damaged or missing.
-func Verify(ctx context.Context, from *Folder, name string, o TakeOptions) (*Manifest, error) {
+func Verify(ctx context.Context, from *Folder, name string, o CreateOptions) (*Manifest, error) {
 	m, err := from.Manifest(name)
 	if err != nil {
 		return nil, err

@@ -42,16 +42,16 @@ func TestInterruptedBackupGoesOn(t *testing.T) {
 	ask(t, e[0], "create table t (id int primary key, k int, text text)")
 	insertRows(t, e[0], "t", 4_500)
 	dir, other := t.TempDir(), t.TempDir()
-	_, err := backup.Take(t.Context(), &cutNode{Node: e[0], command: "read", after: 5}, dir, backup.TakeOptions{Workers: 1})
+	_, err := backup.Create(t.Context(), &cutNode{Node: e[0], command: "read", after: 5}, dir, backup.CreateOptions{Workers: 1})
 	require.ErrorIs(t, err, errCut)
 	_, err = open(t, dir).Manifest("")
 	require.ErrorIs(t, err, backup.ErrUnfinished)
 
 	var last backup.Progress
-	m, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{Progress: func(p backup.Progress) { last = p }})
+	m, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{Progress: func(p backup.Progress) { last = p }})
 	require.NoError(t, err)
 	require.Positive(t, last.Same, "all was read and stored anew")
-	whole, err := backup.Take(t.Context(), e[0], other, backup.TakeOptions{})
+	whole, err := backup.Create(t.Context(), e[0], other, backup.CreateOptions{})
 	require.NoError(t, err)
 	require.Equal(t, whole.Rows, m.Rows)
 	require.Equal(t, whole.Bytes, m.Bytes)
@@ -67,7 +67,7 @@ func TestInterruptedRestoreGoesOn(t *testing.T) {
 	e := boot(t, 1, 30) // shards, and so at least as many ranges
 	ask(t, e[0], "create table t (id int primary key, k int)", "insert into t select g, g % 7 from generate_series(1, 2000) g")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 
 	to := boot(t, 1, 0)
@@ -104,12 +104,12 @@ func TestDamageIsFoundFirst(t *testing.T) {
 	ask(t, e[0], "create table t (id int primary key, k int, text text)")
 	insertRows(t, e[0], "t", 3_000)
 	dir := t.TempDir()
-	m, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	m, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	stream := filepath.Join(t.TempDir(), "all.tar")
 	file, err := os.Create(stream)
 	require.NoError(t, err)
-	_, err = backup.Stream(t.Context(), e[0], file, backup.TakeOptions{Workers: 1})
+	_, err = backup.Stream(t.Context(), e[0], file, backup.CreateOptions{Workers: 1})
 	require.NoError(t, err)
 	require.NoError(t, file.Close())
 
@@ -141,7 +141,7 @@ func TestFirstFormat(t *testing.T) {
 	ask(t, e[0], "create table t (id int primary key, k int, text text)", "create index t_k on t (k)")
 	insertRows(t, e[0], "t", 1_500)
 	old, dir := t.TempDir(), t.TempDir()
-	m, err := backup.Take(t.Context(), e[1], old, backup.TakeOptions{})
+	m, err := backup.Create(t.Context(), e[1], old, backup.CreateOptions{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, m.ClusterFormat)
 	for _, format := range []uint64{1, 2} {
@@ -154,7 +154,7 @@ func TestFirstFormat(t *testing.T) {
 		if format == 1 {
 			continue
 		}
-		_, err = backup.Take(t.Context(), to[0], dir, backup.TakeOptions{})
+		_, err = backup.Create(t.Context(), to[0], dir, backup.CreateOptions{})
 		require.NoError(t, err)
 	}
 	_, err = backup.Restore(t.Context(), bootFormat(t, 1, 0, 1)[0], open(t, dir), backup.RestoreOptions{})

@@ -16,7 +16,7 @@ func TestRestoreRoles(t *testing.T) {
 	ask(t, e, "create role ann", "create role bob", "create role carl", "create table t (id int primary key)", "create table u (id int primary key)",
 		"grant select on t to bob, carl", "alter table t owner to ann", "alter table u owner to carl")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e, dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
 	require.NoError(t, err)
 	const access = "select relname, relowner::regrole, relacl from pg_class where relname in ('t', 'u') order by 1"
 	want := ask(t, e, access)

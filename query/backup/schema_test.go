@@ -16,7 +16,7 @@ func TestRestoreSchemas(t *testing.T) {
 	ask(t, e[0], "create schema app", "create table app.p (id serial primary key, v text unique)", "create table p (id int primary key)",
 		"create table c (p int references app.p)", "create view joined as select v from app.p join c on p.id = c.p", "insert into app.p (v) values ('a'), ('b')", "insert into c values (1)")
 	dir := t.TempDir()
-	_, err := backup.Take(t.Context(), e[0], dir, backup.TakeOptions{})
+	_, err := backup.Create(t.Context(), e[0], dir, backup.CreateOptions{})
 	require.NoError(t, err)
 
 	ask(t, e[0], "delete from c", "delete from app.p")

@@ -155,9 +155,9 @@ func DefaultGrants(k ObjectKind, owner uint32) (list []Grant) {
 	return append(list, Grant{To: owner, By: owner, May: k.All()})
 }
 
-// May returns the privileges that any of the roles has, including those of Everyone. For a role, pass the roles whose
+// PrivilegesOf returns the privileges that any of the roles has, including those of Everyone. For a role, pass the roles whose
 // privileges it inherits: see Roles.Inherited.
-func (a *Access) May(k ObjectKind, roles map[uint32]bool) (p Privileges) {
+func (a *Access) PrivilegesOf(k ObjectKind, roles map[uint32]bool) (p Privileges) {
 	for _, g := range a.List(k) {
 		if g.To == Everyone || roles[g.To] {
 			p |= g.May

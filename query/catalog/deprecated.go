@@ -100,3 +100,13 @@ func Claim(tx *txn.Tx) error { return HoldSchema(tx) }
 //
 // Deprecated: Use IsNameTaken.
 func (s *Schema) Taken(name string) bool { return s.IsNameTaken(name) }
+
+// Closing is LeaseBarrier.
+//
+// Deprecated: Use LeaseBarrier.
+type Closing = LeaseBarrier
+
+// Closings is LeaseBarriers.
+//
+// Deprecated: Use LeaseBarriers.
+func Closings(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, error) { return LeaseBarriers(ctx, tx) }

@@ -43,14 +43,14 @@ func (d *Database) Ordinal() uint32 {
 	return (d.ID-firstBlockID)/idsPerBlock + 1
 }
 
-// An Unknown is the policy for clients that connect to a database which does not exist.
-type Unknown byte
+// An UnknownPolicy is the policy for clients that connect to a database which does not exist.
+type UnknownPolicy byte
 
 // The answers.
 const (
 	// UnknownShared is the first database. Clusters that knew one database alone do so until their operator
 	// decides otherwise.
-	UnknownShared Unknown = iota
+	UnknownShared UnknownPolicy = iota
 	// UnknownCreated is an empty database, which its first table creates.
 	UnknownCreated
 	// UnknownRefused is an error.
@@ -59,7 +59,7 @@ const (
 
 var unknownTexts = [...]string{"shared", "created", "refused"}
 
-func (u Unknown) String() string {
+func (u UnknownPolicy) String() string {
 	if int(u) < len(unknownTexts) {
 		return unknownTexts[u]
 	}
@@ -67,10 +67,10 @@ func (u Unknown) String() string {
 }
 
 // ParseUnknown parses the text of String.
-func ParseUnknown(text string) (Unknown, bool) {
+func ParseUnknown(text string) (UnknownPolicy, bool) {
 	for i, t := range unknownTexts {
 		if t == text {
-			return Unknown(i), true
+			return UnknownPolicy(i), true
 		}
 	}
 	return 0, false
@@ -80,7 +80,7 @@ func ParseUnknown(text string) (Unknown, bool) {
 type Directory struct {
 	// Version grows with each change. 0 means that the cluster has only the first database, and no Directory.
 	Version   uint64
-	Unknown   Unknown
+	Unknown   UnknownPolicy
 	Databases map[string]*Database
 }
 
@@ -95,7 +95,7 @@ func LoadDirectory(ctx context.Context, tx *txn.Tx, known *Directory) (*Director
 	if there && len(b) != 9 {
 		return nil, fmt.Errorf("catalog: version of the directory of databases %x, expected 9 bytes", b)
 	} else if there {
-		d.Version, d.Unknown = binary.BigEndian.Uint64(b), Unknown(b[8])
+		d.Version, d.Unknown = binary.BigEndian.Uint64(b), UnknownPolicy(b[8])
 	}
 	if known != nil && known.Version == d.Version {
 		return known, nil
@@ -196,8 +196,8 @@ func (d *Directory) Alter(tx *txn.Tx, old, db *Database) (*Directory, error) {
 	return d.put(tx, old, db)
 }
 
-// Answer changes the policy for databases that do not exist.
-func (d *Directory) Answer(tx *txn.Tx, u Unknown) (*Directory, error) {
+// SetUnknownPolicy changes the policy for databases that do not exist.
+func (d *Directory) SetUnknownPolicy(tx *txn.Tx, u UnknownPolicy) (*Directory, error) {
 	next := d.nextVersion()
 	next.Unknown = u
 	return next, next.saveVersion(tx)

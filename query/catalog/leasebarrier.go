@@ -10,33 +10,33 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A Closing prevents new leases of the schema while it is changed. A transaction that reads the catalog when
-// there is no Closing gets a lease: the node may use that schema for some time without reading the catalog
+// A LeaseBarrier prevents new leases of the schema while it is changed. A transaction that reads the catalog when
+// there is no barrier gets a lease: the node may use that schema for some time without reading the catalog
 // again.
-type Closing struct {
+type LeaseBarrier struct {
 	key string
 	// At is when it was begun.
 	At hlc.Timestamp
 }
 
 // Close is Root.Close for the first database.
-func Close(tx *txn.Tx, at hlc.Timestamp) (Closing, error) { return First.Close(tx, at) }
+func Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) { return First.Close(tx, at) }
 
-// Close writes a Closing to the catalog. at is the timestamp of the transaction that began it. It must remain
+// Close writes a LeaseBarrier to the catalog. at is the timestamp of the transaction that began it. It must remain
 // until all leases of the old schema have ended, and is removed by the transaction that changes the schema.
-func (r *Root) Close(tx *txn.Tx, at hlc.Timestamp) (Closing, error) {
-	c := Closing{fmt.Sprintf("%s%016x", r.closingsPrefix(), rand.Uint64()), at}
+func (r *Root) Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) {
+	c := LeaseBarrier{fmt.Sprintf("%s%016x", r.closingsPrefix(), rand.Uint64()), at}
 	return c, tx.Put(c.key, binary.BigEndian.AppendUint64(nil, uint64(c.At)))
 }
 
 // Lock locks the closing for Remove by a transaction that began before it.
-func (c *Closing) Lock(ctx context.Context, tx *txn.Tx) error {
+func (c *LeaseBarrier) Lock(ctx context.Context, tx *txn.Tx) error {
 	_, err := tx.Lock(ctx, []string{c.key}, txn.LockOptions{})
 	return err
 }
 
 // Remove removes the closing. It returns false if another session has removed it because it seemed abandoned.
-func (c *Closing) Remove(ctx context.Context, tx *txn.Tx) (bool, error) {
+func (c *LeaseBarrier) Remove(ctx context.Context, tx *txn.Tx) (bool, error) {
 	_, there, err := tx.Get(ctx, c.key)
 	if err == nil {
 		err = tx.Hold(c.key)
@@ -47,21 +47,23 @@ func (c *Closing) Remove(ctx context.Context, tx *txn.Tx) (bool, error) {
 	return true, tx.Delete(c.key)
 }
 
-// Closings is Root.Closings for the first database.
-func Closings(ctx context.Context, tx *txn.Tx) ([]Closing, error) { return First.Closings(ctx, tx) }
+// LeaseBarriers is Root.LeaseBarriers for the first database.
+func LeaseBarriers(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, error) {
+	return First.LeaseBarriers(ctx, tx)
+}
 
-// Closings returns the closings that a transaction sees, up to a limit.
-func (r *Root) Closings(ctx context.Context, tx *txn.Tx) ([]Closing, error) {
+// LeaseBarriers returns the closings that a transaction sees, up to a limit.
+func (r *Root) LeaseBarriers(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, error) {
 	rows, err := tx.Scan(ctx, r.closingsPrefix(), r.closingsPrefix()+"\xff", 16)
 	if err != nil {
 		return nil, err
 	}
-	list := make([]Closing, len(rows))
+	list := make([]LeaseBarrier, len(rows))
 	for i, r := range rows {
 		if len(r.Value) != 8 {
 			return nil, fmt.Errorf("catalog: closing at %q: %x, expected 8 bytes", r.Key, r.Value)
 		}
-		list[i] = Closing{r.Key, hlc.Timestamp(binary.BigEndian.Uint64(r.Value))}
+		list[i] = LeaseBarrier{r.Key, hlc.Timestamp(binary.BigEndian.Uint64(r.Value))}
 	}
 	return list, nil
 }

@@ -111,8 +111,8 @@ type Roles struct {
 	firstName string // name of the first role
 }
 
-// As returns the roles as seen by a user without a role of their own: the first role has the user's name.
-func (r *Roles) As(user string) *Roles {
+// SeenBy returns the roles as seen by a user without a role of their own: the first role has the user's name.
+func (r *Roles) SeenBy(user string) *Roles {
 	c := *r
 	c.firstName = user
 	return &c

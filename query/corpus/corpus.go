@@ -57,8 +57,8 @@ func Read(t testing.TB, dir string, run func(statements []string) []Answer) (fil
 	return files
 }
 
-// Questions returns the numbered statements of a file. Each follows a comment with only its number, from 1.
-func Questions(t testing.TB, path string) (list []string) {
+// Queries returns the numbered statements of a file. Each follows a comment with only its number, from 1.
+func Queries(t testing.TB, path string) (list []string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -86,7 +86,7 @@ func (f *File) Compare(t testing.TB, run func(sql string) ([][]value.Value, erro
 			}
 			continue
 		}
-		rows, expected := Copied(values), want.Rows
+		rows, expected := FormatCopy(values), want.Rows
 		if !strings.Contains(strings.ToLower(sql), "order by") {
 			expected = slices.Sorted(slices.Values(expected))
 			slices.Sort(rows)
@@ -99,8 +99,8 @@ func (f *File) Compare(t testing.TB, run func(sql string) ([][]value.Value, erro
 
 var escapes = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)
 
-// Copied formats rows in COPY's text format.
-func Copied(values [][]value.Value) []string {
+// FormatCopy formats rows in COPY's text format.
+func FormatCopy(values [][]value.Value) []string {
 	rows := make([]string, len(values))
 	for i, r := range values {
 		fields := make([]string, len(r))

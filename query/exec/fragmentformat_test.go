@@ -64,7 +64,7 @@ func described() []string {
 			lines[fmt.Sprintf("enumerator %T %d", last, n)] = true
 		}
 	}
-	return append(slices.Sorted(maps.Keys(lines)), function.Wires()...)
+	return append(slices.Sorted(maps.Keys(lines)), function.WireIDs()...)
 }
 
 // The encoding of everything in a released format must not change. Additions are allowed: fragments

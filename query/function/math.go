@@ -84,7 +84,7 @@ func digitsAfterPoint(a args) int {
 		return 0
 	}
 	n, d := int(min(max(a[1].Int(), -value.MaxDigits-1), value.MaxScale)), a[0].Decimal()
-	return min(n, max(d.Room(), d.Scale()))
+	return min(n, max(d.MaxScale(), d.Scale()))
 }
 
 func round(a args) (value.Value, error) {

@@ -96,8 +96,8 @@ func decodeFunction[F any](f *F, b []byte, all map[string][]*F) error {
 	return nil
 }
 
-// Wires returns the identifiers of all functions, by name.
-func Wires() (list []string) {
+// WireIDs returns the identifiers of all functions, by name.
+func WireIDs() (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(scalars)) {
 		for _, f := range scalars[name] {
 			if f.Name == name { // not an alias

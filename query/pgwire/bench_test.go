@@ -65,7 +65,7 @@ func BenchmarkConnections(b *testing.B) {
 				defer func(c io.Closer) { _ = c.Close() }(bare.Conn)
 			}
 			each := (memory() - before) / float64(idle)
-			s.Ask(b, shop.Case{Client: "raw", Query: "point", Clients: 20, Prepared: true}, harness.Spec{})
+			s.RunQueries(b, shop.Case{Client: "raw", Query: "point", Clients: 20, Prepared: true}, harness.Spec{})
 			b.ReportMetric(each, "B/conn")
 		})
 	}

@@ -283,7 +283,7 @@ func (b *binder) callFunction(name string, args []*Expr, at int) (*Expr, error) 
 	if f, ok := system.FactOf(name, len(args)); ok {
 		return b.sessionValue(f, at), nil
 	}
-	if f := system.Wants(name); f != 0 {
+	if f := system.RequiredFact(name); f != 0 {
 		args = append(args, b.sessionValue(f, at))
 	}
 	list := slices.DeleteFunc(slices.Clone(b.scalarFunctions(name)), func(f *function.Scalar) bool { return !f.Takes(len(args)) })

@@ -54,7 +54,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error
 		return b.withSystemColumns(rel, sources, of.Place(0).Table, true), sources, err
 	}
 	if q := b.schema.Sequences[relationName(b.schema, r)]; q != nil {
-		b.needs = append(b.needs, Need{Sequence: q, May: catalog.MaySelect})
+		b.needs = append(b.needs, RequiredPrivilege{Sequence: q, May: catalog.MaySelect})
 		return b.fromSequence(q, r)
 	}
 	t, err := b.relation(r)

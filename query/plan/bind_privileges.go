@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// A Need is what a statement must be allowed to do with a table or a sequence.
-type Need struct {
+// A RequiredPrivilege is what a statement must be allowed to do with a table or a sequence.
+type RequiredPrivilege struct {
 	Table    *catalog.Table
 	Sequence *catalog.Sequence // if Table is nil
 	May      catalog.Privileges
@@ -22,10 +22,10 @@ type Need struct {
 // need notes privileges on a table, and on the columns for which they are needed. The order is that in which the statement names
 // its tables.
 func (b *binder) need(t *catalog.Table, may catalog.Privileges, columns ...int) {
-	i := slices.IndexFunc(b.needs, func(n Need) bool { return n.Table == t && n.View == nil })
+	i := slices.IndexFunc(b.needs, func(n RequiredPrivilege) bool { return n.Table == t && n.View == nil })
 	if i < 0 {
 		i = len(b.needs)
-		b.needs = append(b.needs, Need{Table: t})
+		b.needs = append(b.needs, RequiredPrivilege{Table: t})
 	}
 	b.needs[i].May |= may
 	for _, place := range columns {
@@ -48,7 +48,7 @@ func (b *binder) refersTo(c *namedColumn) {
 }
 
 // allNeeds returns what the statement needs, with the privilege to lock rows.
-func (b *binder) allNeeds() []Need {
+func (b *binder) allNeeds() []RequiredPrivilege {
 	for _, l := range b.locks {
 		b.need(l.Table, catalog.MayUpdate)
 	}

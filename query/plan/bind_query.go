@@ -47,7 +47,7 @@ type Query struct {
 	// Tables are the tables that the statement refers to, each once.
 	Tables []*catalog.Table
 	// Needs are the privileges that the statement must have.
-	Needs []Need
+	Needs []RequiredPrivilege
 	// Tells says that the result depends on the schema, because the query reads system relations or calls
 	// functions of the system catalog.
 	Tells bool
@@ -134,7 +134,7 @@ type binder struct {
 	// tables are the tables that the statement refers to.
 	tables []*catalog.Table
 	// needs are the privileges that it needs.
-	needs []Need
+	needs []RequiredPrivilege
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
 	// at each reference, and must get the same types each time.
 	untypedParams map[*pgquery.ParamRef]bool

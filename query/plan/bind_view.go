@@ -175,14 +175,14 @@ func replaceColumns(t *catalog.Table, columns []catalog.Column) error {
 
 // ViewReads returns the tables and the views that a view reads, with the columns. The schema keeps the answer. It is empty for a view
 // whose query cannot be bound, as while a statement drops both a table and the views of it.
-func ViewReads(schema *catalog.Schema, v *catalog.Table) []Need {
+func ViewReads(schema *catalog.Schema, v *catalog.Table) []RequiredPrivilege {
 	list, _ := schema.Derive("view\x00"+v.QualifiedName(), func() any {
 		b, _, err := bindStoredQuery(schema, v)
 		if err != nil {
-			return []Need(nil)
+			return []RequiredPrivilege(nil)
 		}
-		return slices.DeleteFunc(b.needs, func(n Need) bool { return n.View != nil })
-	}).([]Need)
+		return slices.DeleteFunc(b.needs, func(n RequiredPrivilege) bool { return n.View != nil })
+	}).([]RequiredPrivilege)
 	return list
 }
 

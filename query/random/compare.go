@@ -36,7 +36,7 @@ func Like(fresh func() Run) Ask {
 				continue
 			}
 			rows, err := run(sql)
-			if answers[i].Rows = corpus.Copied(rows); err != nil {
+			if answers[i].Rows = corpus.FormatCopy(rows); err != nil {
 				answers[i] = corpus.Answer{Error: string(codeOf(err))}
 			}
 		}
@@ -267,14 +267,14 @@ func (c *comparison) countAndCompare(d *difference, rows [][]value.Value, err er
 		}
 		d.ours, d.theirs = fmt.Sprint(err), want.Error
 		if err == nil {
-			d.ours = fmt.Sprintf("%q", corpus.Copied(rows))
+			d.ours = fmt.Sprintf("%q", corpus.FormatCopy(rows))
 		}
 		if want.Error == "" {
 			d.theirs = fmt.Sprintf("%q", want.Rows)
 		}
 		return true
 	}
-	ours, theirs := corpus.Copied(rows), slices.Clone(want.Rows)
+	ours, theirs := corpus.FormatCopy(rows), slices.Clone(want.Rows)
 	if !d.statement.Exact {
 		ours, theirs = normalizeNumbers(rows, ours), normalizeNumbers(rows, theirs)
 	}

@@ -38,7 +38,7 @@ func (c *comparison) checkPartitions(s *Schema, list []*Statement) *difference {
 		outputs, tables, where := st.root.kids[0], st.root.kids[1], st.root.kids[2]
 		ask := func(format string, args ...any) ([]string, error) {
 			rows, err := c.runRecovered(fmt.Sprintf(format, args...))
-			return corpus.Copied(rows), err
+			return corpus.FormatCopy(rows), err
 		}
 		whole, err := ask("select %v from %v", outputs, tables)
 		var parts []string

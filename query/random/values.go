@@ -223,7 +223,7 @@ func Values(t testing.TB, seed uint64, statements int, ask Ask, run Run) (c Coun
 			code = string(codeOf(err))
 		}
 		switch {
-		case code == "" && want.Error == "" && slices.Equal(corpus.Copied(rows), want.Rows):
+		case code == "" && want.Error == "" && slices.Equal(corpus.FormatCopy(rows), want.Rows):
 			c.Rows++
 		case err != nil && strings.Contains(err.Error(), "flows numeric format"), isDocumentedDifference(list[i], want.Rows):
 			c.Open++
@@ -235,11 +235,11 @@ func Values(t testing.TB, seed uint64, statements int, ask Ask, run Run) (c Coun
 		case code != "" && want.Error != "" && (slices.Contains(typeErrors, code) || slices.Contains(typeErrors, want.Error)):
 			c.Errors++
 		case code != want.Error:
-			t.Errorf("%s\nis       %q %v\nexpected %q %s", list[i], corpus.Copied(rows), err, want.Rows, want.Error)
+			t.Errorf("%s\nis       %q %v\nexpected %q %s", list[i], corpus.FormatCopy(rows), err, want.Rows, want.Error)
 		case code != "":
 			c.Errors++
 		default:
-			t.Errorf("%s\nis       %q\nexpected %q", list[i], corpus.Copied(rows), want.Rows)
+			t.Errorf("%s\nis       %q\nexpected %q", list[i], corpus.FormatCopy(rows), want.Rows)
 		}
 	}
 	return c

@@ -57,18 +57,18 @@ func (r *Runner) File(t testing.TB, path string, update bool) {
 	}
 }
 
-// A Complaint is a record with an unexpected result.
-type Complaint struct {
+// A Mismatch is a record with an unexpected result.
+type Mismatch struct {
 	Line      int
 	SQL, What string
 	// Mended reports that updating the file corrects the record.
 	Mended bool
 }
 
-func (c Complaint) String() string { return fmt.Sprintf("%d: %s\n%s", c.Line, c.SQL, c.What) }
+func (c Mismatch) String() string { return fmt.Sprintf("%d: %s\n%s", c.Line, c.SQL, c.What) }
 
 // Records runs records. It returns the file with the actual results, and the records whose results differ.
-func (r *Runner) Records(records []Record) (text string, wrong []Complaint) {
+func (r *Runner) Records(records []Record) (text string, wrong []Mismatch) {
 	r.threshold, r.labels = 0, map[string]string{}
 	parts := make([]string, len(records))
 	halted := false
@@ -87,7 +87,7 @@ func (r *Runner) Records(records []Record) (text string, wrong []Complaint) {
 		default:
 			got, complaint := r.runRecord(rec)
 			if complaint != "" {
-				wrong = append(wrong, Complaint{rec.Line, rec.sql, complaint, got != parts[i]})
+				wrong = append(wrong, Mismatch{rec.Line, rec.sql, complaint, got != parts[i]})
 			}
 			parts[i] = got
 		}

@@ -33,7 +33,7 @@ func TestFiles(t *testing.T) {
 				if err != nil {
 					return slt.Answer{Error: string(sqlstate.Of(err))}
 				}
-				return slt.Answer{Rows: corpus.Copied(rows), Changed: -1}
+				return slt.Answer{Rows: corpus.FormatCopy(rows), Changed: -1}
 			}}
 			if *update {
 				ask := postgres.Need(t).Ask(t)

@@ -11,3 +11,8 @@ func Returned(name string) *Relation { return ReturnedBy(name, 0) }
 //
 // Deprecated: Use FactsWithoutSession.
 func OfNobody(list []Fact) []value.Value { return FactsWithoutSession(list) }
+
+// Wants is RequiredFact.
+//
+// Deprecated: Use RequiredFact.
+func Wants(function string) Fact { return RequiredFact(function) }

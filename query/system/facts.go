@@ -125,8 +125,8 @@ func FactOf(function string, args int) (f Fact, ok bool) {
 	return f, ok && args == 0
 }
 
-// Wants returns the fact that a function needs as a hidden last argument, 0 for most functions.
-func Wants(function string) Fact {
+// RequiredFact returns the fact that a function needs as a hidden last argument, 0 for most functions.
+func RequiredFact(function string) Fact {
 	if wantsRoles(function) {
 		return Roles
 	}

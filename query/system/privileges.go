@@ -170,7 +170,7 @@ func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, fin
 			continue
 		}
 		has := v.Roles.Inherited(role.OID, v.Owner)
-		may := access.May(kind, has)
+		may := access.PrivilegesOf(kind, has)
 		if option {
 			may = access.Options(kind, has)
 		}

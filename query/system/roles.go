@@ -56,7 +56,7 @@ func (w *pgCatalog) roles(fact value.Value) *View {
 	if text := fact.Text(); last == nil || last.text != text {
 		var e encodedView
 		_ = json.Unmarshal([]byte(text), &e) // of no session: there are the built-in roles
-		last = &decodedView{text, View{Roles: catalog.NewRoles(e.Roles...).As(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
+		last = &decodedView{text, View{Roles: catalog.NewRoles(e.Roles...).SeenBy(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
 		w.view.Store(last)
 	}
 	return &last.View

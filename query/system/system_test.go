@@ -119,7 +119,7 @@ func TestClients(t *testing.T) {
 					if err != nil {
 						t.Fatalf("%s: %s\nis %v %v", w.Name, sql, sqlstate.Of(err), err)
 					}
-					is, expected := q.left(corpus.Copied(rows)), q.left(want[i].Rows)
+					is, expected := q.left(corpus.FormatCopy(rows)), q.left(want[i].Rows)
 					if q.first {
 						expected = expected[:1]
 					}
@@ -163,7 +163,7 @@ func TestStatements(t *testing.T) {
 			for _, w := range memory.ExecutionModes()[:4] {
 				tables.Answer(w.Answer)
 				rows, err := tables.Run(t.Context(), c.sql)
-				is := strings.Join(corpus.Copied(rows), "|")
+				is := strings.Join(corpus.FormatCopy(rows), "|")
 				if known := new(sqlstate.Error); errors.As(err, &known) {
 					is = string(known.Code) + " " + known.Message
 				}

@@ -317,8 +317,8 @@ func (d Decimal) Round(scale int) (Decimal, error) {
 	return decimalOfCoefficient(divRounded(d.Big(), powerOfTen(int(d.scale)-scale)), scale)
 }
 
-// Room returns the largest scale that the number can have.
-func (d Decimal) Room() int {
+// MaxScale returns the largest scale that the number can have.
+func (d Decimal) MaxScale() int {
 	_, m := d.signAndMagnitude()
 	if m == (wide{}) {
 		return MaxScale

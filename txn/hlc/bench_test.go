@@ -37,7 +37,7 @@ func BenchmarkOracle(b *testing.B) {
 				Lease:   func(context.Context) error { return nil },
 			})
 			require.NoError(b, err)
-			c := hlc.NewOracleClient(o.Take)
+			c := hlc.NewOracleClient(o.Allocate)
 			harness.Run(b, harness.Spec{Clients: clients}, func(cl *harness.Client) error {
 				_, err := c.Timestamp(cl.Context)
 				return err

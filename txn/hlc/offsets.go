@@ -21,9 +21,9 @@ const (
 	staleAfter    = 10 * time.Second
 )
 
-// A Trip is a round trip that asked a peer for its time. Sent and Received are times of this node's
+// A RoundTrip is a round trip that asked a peer for its time. Sent and Received are times of this node's
 // clock; Shown is the peer's time in between.
-type Trip struct{ Sent, Shown, Received time.Time }
+type RoundTrip struct{ Sent, Shown, Received time.Time }
 
 // An Offset estimates how far a peer's clock is ahead of this node's, to within Error.
 type Offset struct{ Ahead, Error time.Duration }
@@ -33,7 +33,7 @@ func (o Offset) AtLeast() time.Duration { return max(0, o.Ahead.Abs()-o.Error) }
 
 // A window holds the latest round trips to a peer.
 type window struct {
-	trips [maxRoundTrips]Trip
+	trips [maxRoundTrips]RoundTrip
 	next  int
 }
 
@@ -44,7 +44,7 @@ func NewOffsets(bound time.Duration) *Offsets {
 
 // Add records a round trip to a peer. It returns an error if the trip ends before it begins,
 // because this node's clock was set back.
-func (o *Offsets) Add(peer uint64, t Trip) error {
+func (o *Offsets) Add(peer uint64, t RoundTrip) error {
 	if t.Received.Before(t.Sent) {
 		return fmt.Errorf("hlc: trip to node %d from %v to %v: it ends before it begins", peer, t.Sent, t.Received)
 	}

@@ -23,7 +23,7 @@ func TestOffsetIsWithinItsError(t *testing.T) {
 		truth := time.Duration(r.Int64N(int64(2*time.Second))) - time.Second
 		for range 1 + r.IntN(20) {
 			there, back := time.Duration(r.Int64N(int64(50*time.Millisecond))), time.Duration(r.Int64N(int64(50*time.Millisecond)))
-			trip := hlc.Trip{Sent: now, Shown: now.Add(there).Add(truth), Received: now.Add(there + back)}
+			trip := hlc.RoundTrip{Sent: now, Shown: now.Add(there).Add(truth), Received: now.Add(there + back)}
 			require.NoError(t, o.Add(7, trip))
 			now = trip.Received
 		}
@@ -39,7 +39,7 @@ func TestFastestRecentTripCounts(t *testing.T) {
 	o := hlc.NewOffsets(time.Second)
 	now := time.Unix(1_700_000_000, 0)
 	trip := func(took, ahead time.Duration) {
-		require.NoError(t, o.Add(7, hlc.Trip{Sent: now, Shown: now.Add(took / 2).Add(ahead), Received: now.Add(took)}))
+		require.NoError(t, o.Add(7, hlc.RoundTrip{Sent: now, Shown: now.Add(took / 2).Add(ahead), Received: now.Add(took)}))
 	}
 	at := func() hlc.Offset {
 		e, ok := o.Of(7, now)
@@ -65,7 +65,7 @@ func TestFastestRecentTripCounts(t *testing.T) {
 	o.Forget(7)
 	_, ok = o.Of(7, now)
 	require.False(t, ok)
-	require.ErrorContains(t, o.Add(7, hlc.Trip{Sent: now, Shown: now, Received: now.Add(-1)}), "ends before it begins")
+	require.ErrorContains(t, o.Add(7, hlc.RoundTrip{Sent: now, Shown: now, Received: now.Add(-1)}), "ends before it begins")
 }
 
 // A node is fenced exactly if its clock is certainly too far from those of a majority of all nodes.
@@ -101,7 +101,7 @@ func TestFence(t *testing.T) {
 				continue
 			}
 			known++
-			require.NoError(t, o.Add(uint64(i+2), hlc.Trip{Sent: now, Shown: now.Add(c.took / 2).Add(ahead), Received: now.Add(c.took)}))
+			require.NoError(t, o.Add(uint64(i+2), hlc.RoundTrip{Sent: now, Shown: now.Add(c.took / 2).Add(ahead), Received: now.Add(c.took)}))
 		}
 		v := o.Judge(peers, now)
 		require.Equal(t, c.fence, v.Fence(), "%s: %+v", c.what, v)
@@ -110,7 +110,7 @@ func TestFence(t *testing.T) {
 	}
 	o := hlc.NewOffsets(100 * ms)
 	for peer, ahead := range map[uint64]time.Duration{2: 10 * ms, 3: -30 * ms, 9: time.Hour} {
-		require.NoError(t, o.Add(peer, hlc.Trip{Sent: now, Shown: now.Add(ahead), Received: now}))
+		require.NoError(t, o.Add(peer, hlc.RoundTrip{Sent: now, Shown: now.Add(ahead), Received: now}))
 	}
 	require.Equal(t, hlc.Verdict{Peers: 2, Known: 2, Worst: 30 * ms, Node: 3}, o.Judge([]uint64{2, 3}, now), "others do not count")
 }

@@ -19,7 +19,7 @@ type OracleOptions struct {
 	// not. It is called by one goroutine at a time. Required.
 	Reserve func(ctx context.Context, upTo Timestamp) error
 	// Lease returns nil if at some moment during the call no other node could hand out timestamps,
-	// nor had done so since Floor was read. Take calls it after it has chosen timestamps: those of
+	// nor had done so since Floor was read. Allocate calls it after it has chosen timestamps: those of
 	// a deposed oracle may be below timestamps of its successor. It may be called concurrently.
 	// Required.
 	Lease func(context.Context) error
@@ -62,13 +62,13 @@ func NewOracle(o OracleOptions) (*Oracle, error) {
 	return &Oracle{o: o, last: o.Floor, reserved: o.Floor}, nil
 }
 
-// MaxBatch is the maximum of timestamps per Take.
+// MaxBatch is the maximum of timestamps per Allocate.
 const MaxBatch = 1 << 16
 
-// Take hands out count consecutive timestamps and returns the first. If the reserved window does
+// Allocate hands out count consecutive timestamps and returns the first. If the reserved window does
 // not contain them, it waits for a new reservation. It returns the error of the reservation or of
 // the lease; the next call tries again.
-func (o *Oracle) Take(ctx context.Context, count int) (Timestamp, error) {
+func (o *Oracle) Allocate(ctx context.Context, count int) (Timestamp, error) {
 	if count < 1 || count > MaxBatch {
 		return 0, fmt.Errorf("hlc: oracle: %d timestamps, expected 1 to %d", count, MaxBatch)
 	}
@@ -149,7 +149,7 @@ type timestampWaiter struct {
 // requestTimeout bounds one request.
 const requestTimeout = time.Second
 
-// NewOracleClient returns a client of the oracle behind ask, which is Oracle.Take or calls it on
+// NewOracleClient returns a client of the oracle behind ask, which is Oracle.Allocate or calls it on
 // another node. A request that takes longer than a second fails for all its callers.
 func NewOracleClient(ask func(ctx context.Context, count int) (Timestamp, error)) *OracleClient {
 	return &OracleClient{request: ask}

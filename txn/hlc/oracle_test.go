@@ -77,7 +77,7 @@ func TestOracleAfterOracle(t *testing.T) {
 	for range 5 {
 		o := newOracle(t, d, l)
 		for i := range 300 {
-			first, err := o.Take(t.Context(), 1+i%7)
+			first, err := o.Allocate(t.Context(), 1+i%7)
 			require.NoError(t, err)
 			require.Greater(t, first, last)
 			last = first + hlc.Timestamp(i%7)
@@ -89,7 +89,7 @@ func TestOracleAfterOracle(t *testing.T) {
 		d.turn(-20 * time.Millisecond) // another node's clock
 	}
 	require.Less(t, l.times, 50, "windows are reserved, not timestamps")
-	ts, err := newOracle(t, d, &ledger{}).Take(t.Context(), 1)
+	ts, err := newOracle(t, d, &ledger{}).Allocate(t.Context(), 1)
 	require.NoError(t, err)
 	require.Equal(t, hlc.At(d.wall()), ts, "it follows the wall clock")
 }
@@ -99,41 +99,41 @@ func TestOracleAfterOracle(t *testing.T) {
 func TestOracleIsDeposed(t *testing.T) {
 	d, l := newDial(), &ledger{}
 	first := newOracle(t, d, l)
-	_, err := first.Take(t.Context(), 1)
+	_, err := first.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 	second := newOracle(t, d, l)
-	_, err = first.Take(t.Context(), 1)
+	_, err = first.Allocate(t.Context(), 1)
 	require.ErrorIs(t, err, errDeposed)
-	_, err = second.Take(t.Context(), 1)
+	_, err = second.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 }
 
 func TestOracleReservationFails(t *testing.T) {
 	d, l := newDial(), &ledger{fail: errors.New("no quorum")}
 	o := newOracle(t, d, l)
-	_, err := o.Take(t.Context(), 1)
+	_, err := o.Allocate(t.Context(), 1)
 	require.ErrorContains(t, err, "no quorum")
 	l.mu.Lock()
 	l.fail = nil
 	l.mu.Unlock()
-	_, err = o.Take(t.Context(), 1)
+	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 
 	l = &ledger{gate: make(chan struct{})}
 	o = newOracle(t, d, l)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	_, err = o.Take(ctx, 1)
+	_, err = o.Allocate(ctx, 1)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	close(l.gate)
-	_, err = o.Take(t.Context(), 1)
+	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 }
 
 func TestOracleRefusesBadInput(t *testing.T) {
 	o := newOracle(t, newDial(), &ledger{})
 	for _, count := range []int{-1, 0, hlc.MaxBatch + 1} {
-		_, err := o.Take(t.Context(), count)
+		_, err := o.Allocate(t.Context(), count)
 		require.ErrorContains(t, err, "expected 1 to 65536")
 	}
 	_, err := hlc.NewOracle(hlc.OracleOptions{})
@@ -150,7 +150,7 @@ func TestOracleClient(t *testing.T) {
 	asked := make(chan int)
 	c := hlc.NewOracleClient(func(ctx context.Context, count int) (hlc.Timestamp, error) {
 		asked <- count
-		first, err := o.Take(ctx, count)
+		first, err := o.Allocate(ctx, count)
 		asked <- count
 		return first, err
 	})

@@ -37,7 +37,7 @@ Exit status: 0 if the backup is complete; 1 if it failed; 2 for invalid argument
 
 // A backupSpec has the flags of phantom backup.
 type backupSpec struct {
-	runBackup    backup.TakeOptions
+	runBackup    backup.CreateOptions
 	keep         int
 	list, verify bool
 	name         string
@@ -95,7 +95,7 @@ func (s *backupSpec) run(ctx context.Context, c *cli.Console, address, folder st
 		told = c.Err
 		m, err = backup.Stream(ctx, n, c.Out, s.runBackup)
 	} else {
-		m, err = backup.Take(ctx, n, folder, s.runBackup)
+		m, err = backup.Create(ctx, n, folder, s.runBackup)
 	}
 	if err == nil && s.keep > 0 && folder != "-" {
 		err = backup.Prune(folder, s.keep)

@@ -57,7 +57,7 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	require.NoError(t, err)
 	defer n.close(t.Context())
 	var once, again sync.Once
-	_, err = backup.Take(t.Context(), n, dir, backup.TakeOptions{Progress: func(backup.Progress) { once.Do(func() { f.kill(2) }) }})
+	_, err = backup.Create(t.Context(), n, dir, backup.CreateOptions{Progress: func(backup.Progress) { once.Do(func() { f.kill(2) }) }})
 	stop()
 	work.Wait()
 	require.NoError(t, err)
@@ -185,7 +185,7 @@ func TestInterruptedCommandsResume(t *testing.T) {
 		}), context.Canceled)
 	}
 	interrupt(from, func(ctx context.Context, n *backupNode, progress func(backup.Progress)) error {
-		_, err := backup.Take(ctx, n, dir, backup.TakeOptions{Workers: 1, Progress: progress})
+		_, err := backup.Create(ctx, n, dir, backup.CreateOptions{Workers: 1, Progress: progress})
 		return err
 	})
 	_, errs, status := phantom(t, clitest.NoGo, "restore", dir, to.addresses())

@@ -255,7 +255,7 @@ func (c *loadCluster) backup(ctx context.Context) error {
 	}
 	defer n.close(ctx)
 	folder := filepath.Join(c.dir, "backup")
-	m, err := backup.Take(ctx, n, folder, backup.TakeOptions{Full: true, Workers: 4})
+	m, err := backup.Create(ctx, n, folder, backup.CreateOptions{Full: true, Workers: 4})
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func measureAdvice(ctx context.Context, c *cli.Console, root string, a *report.A
 	if slices.Contains(a.WhatIf.Env, "PHANTOM_TARGET=ADDRESSES") {
 		return &report.Outcome{Verdict: "not run: the results do not have the address of the server"}
 	}
-	sides := [2]results.Command{a.Row.Again(""), a.WhatIf}
+	sides := [2]results.Command{a.Row.RerunCommand(""), a.WhatIf}
 	kind, _ := a.Row.Samples[0].Key("kind") // of an operation in a mix, whose line is not the first
 	var values [2][]float64
 	for pair := range advicePairs {

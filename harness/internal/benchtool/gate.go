@@ -172,7 +172,7 @@ func gateStatus(rows []*gate.Row, strict bool) (status int, sentence string) {
 			doubtful++
 		case fails(r, strict):
 			failed++
-		case r.Again() && r.Worse() < 0:
+		case r.NeedsConfirmation() && r.Worse() < 0:
 			better++ // probably better, which is no failure
 		}
 	}

@@ -247,7 +247,7 @@ func (m *gateRun) screenCases(ctx context.Context) (gate.Plan, error) {
 			fixed, reserve = true, m.timeLeft()/3
 		}
 		// The first round may have been faster than the rest.
-		if reserve > 0 && pair+1 < plan.Screen && plan.Enough(pair+1, m.timeLeft(), reserve, m.measuringTime/time.Duration(m.measuredPairs)) {
+		if reserve > 0 && pair+1 < plan.Screen && plan.MustStop(pair+1, m.timeLeft(), reserve, m.measuringTime/time.Duration(m.measuredPairs)) {
 			plan.Screen = pair + 1
 			if err := m.journal.appendLine(&journalLine{Plan: &plan}); err != nil {
 				return plan, err
@@ -293,7 +293,7 @@ func (m *gateRun) flagged() (again, rows []int) {
 	for i := range list {
 		list[i].Confirm = nil
 		for _, r := range gate.Judge(list[i : i+1]) {
-			if r.Again() {
+			if r.NeedsConfirmation() {
 				if count[i]++; count[i] == 1 {
 					again = append(again, i)
 					worst[i] = r.Worse()

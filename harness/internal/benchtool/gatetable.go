@@ -29,7 +29,7 @@ func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 			continue
 		}
 		t.Add(verdict, cli.Text(row.Unit, cli.Plain), cli.Text(cli.Human(row.Base, row.Unit), cli.Plain), cli.Text(cli.Human(row.Head, row.Unit), cli.Plain),
-			cli.Text(row.Range(), cli.Plain), cli.Text(row.Notices(), cli.Plain), cli.Text(fmt.Sprint(row.Pairs), cli.Plain), name)
+			cli.Text(row.Range(), cli.Plain), cli.Text(row.DetectableEffect(), cli.Plain), cli.Text(fmt.Sprint(row.Pairs), cli.Plain), name)
 	}
 	if len(t.Rows) > 0 {
 		t.Write(c, c.Out)

@@ -240,7 +240,7 @@ func (s *planSpec) forecastLoad() (*plan.Forecast, *loadForecast, error) {
 // planCapacity computes the plan for a capacity. Without a target, the number of nodes is that for the upper end of the
 // forecast.
 func (s *planSpec) planCapacity(x *plan.Capacity, f *plan.Forecast, told *loadForecast) capacityPlan {
-	p := capacityPlan{Package: x.Package, Benchmark: x.Name, Level: x.Level, Capacity: x.Sure(), Samples: x.Rate.N, Vain: x.Vain, Broke: x.Broke, Load: s.load, Target: s.target}
+	p := capacityPlan{Package: x.Package, Benchmark: x.Name, Level: x.Level, Capacity: x.LowerBound(), Samples: x.Rate.N, Vain: x.Vain, Broke: x.Broke, Load: s.load, Target: s.target}
 	if s.load > 0 {
 		free := x.Headroom(s.load)
 		p.Headroom = &free
@@ -252,7 +252,7 @@ func (s *planSpec) planCapacity(x *plan.Capacity, f *plan.Forecast, told *loadFo
 		p.Nodes = x.Nodes(p.Target, s.machines, s.use)
 	}
 	if f != nil {
-		full, earliest := f.Reaches(x.Sure())
+		full, earliest := f.Reaches(x.LowerBound())
 		if !full.IsZero() {
 			p.Full = full.Format(time.DateOnly)
 		}

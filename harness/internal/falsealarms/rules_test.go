@@ -55,7 +55,7 @@ func (c *comparison) gate() *gate.Row {
 	}
 	s.Screen = pairs(gate.Screening, c.plan.Screen)
 	row := gate.Judge([]gate.Series{s})[0]
-	if row.Again() {
+	if row.NeedsConfirmation() {
 		s.Confirm = pairs(gate.Confirming, c.plan.Confirm)
 		row = gate.Judge([]gate.Series{s})[0]
 	}

@@ -106,7 +106,7 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 				if err != nil {
 					b.Fatal(err)
 				}
-				s.Ask(b, c, system.Spec)
+				s.RunQueries(b, c, system.Spec)
 				return
 			}
 			s := theirs[c.data()]
@@ -117,7 +117,7 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 				}
 				theirs[c.data()] = s
 			}
-			s.Ask(b, c, harness.Spec{Elsewhere: true})
+			s.RunQueries(b, c, harness.Spec{Elsewhere: true})
 		})
 		if !ok && len(targets) > 0 {
 			return
@@ -125,8 +125,8 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 	}
 }
 
-// Ask runs the queries of a case with all its clients. That is the measured part of b.
-func (s *Shop) Ask(b *testing.B, c Case, spec harness.Spec) {
+// RunQueries runs the queries of a case with all its clients. That is the measured part of b.
+func (s *Shop) RunQueries(b *testing.B, c Case, spec harness.Spec) {
 	b.Helper()
 	spec.Clients = c.Clients
 	if c.Mix != "" {

@@ -1,0 +1,6 @@
+package measure
+
+// Spread is RuntimeHistogram.
+//
+// Deprecated: Use RuntimeHistogram.
+type Spread = RuntimeHistogram

@@ -1,0 +1,6 @@
+package slt
+
+// Complaint is Mismatch.
+//
+// Deprecated: Use Mismatch.
+type Complaint = Mismatch
