@@ -17,7 +17,7 @@ var (
 	dropped = regexp.MustCompile("[^a-z0-9 _-]")
 )
 
-// Links in the documentation lead to files and headings that are there.
+// Links in the documentation lead to existing files and headings.
 func TestDocumentationLinks(t *testing.T) {
 	pages, err := filepath.Glob("docs/*.md")
 	require.NoError(t, err)

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// maxFileBytes is four times the largest file that belongs here. A built program has tens of megabytes, which everyone
-// downloads who uses a package of this module.
+// maxFileBytes is four times the largest file that belongs here. A built program has tens of megabytes, which every
+// user of this module would download.
 const maxFileBytes = 1 << 20
 
 func TestFilesAreSmall(t *testing.T) {

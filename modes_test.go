@@ -186,8 +186,7 @@ func TestModesKeepTheirBudgets(t *testing.T) {
 	require.Regexp(t, "consensus Propose/nodes=20/.*/clients=256/", stress)
 	require.Regexp(t, "consensus CatchUp/.*/size=64000000\n", stress)
 
-	// A band whose benchmark is not there would be missing for ever. Levels may
-	// wait for their floors.
+	// A band without its benchmark would be missing forever. Levels may precede the layers that they describe.
 	entries, err := baseline.Load(filepath.Join("testdata", "baselines"))
 	require.NoError(t, err)
 	for _, e := range entries {
@@ -196,8 +195,8 @@ func TestModesKeepTheirBudgets(t *testing.T) {
 		}
 	}
 
-	// Nor may a change be measured by what is not there. The gate sets the number of nodes,
-	// which is part of some names.
+	// The gate must not list benchmarks that do not exist either. It sets the number of nodes, which is part of some
+	// names.
 	f, err := os.Open(filepath.Join("testdata", "gate"))
 	require.NoError(t, err)
 	defer f.Close()

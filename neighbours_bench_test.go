@@ -144,7 +144,7 @@ func (n *neighbours) end(client int, err error) {
 	n.now.done++
 }
 
-// age notes for how long a client has waited in this stretch, which may go on behind it.
+// age records how long a client has waited in this interval. The wait may continue after it.
 func (n *neighbours) age(client int) {
 	if began := n.begun[client]; !began.IsZero() {
 		n.now.longest = max(n.now.longest, min(time.Since(began), time.Since(n.since)))

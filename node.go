@@ -90,8 +90,8 @@ func (n *Node) lockDir() error {
 		return fmt.Errorf("phantomdb: option Dir: %w", err)
 	}
 	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return f.Name() == "lost+found" }) // in the root of a file system
-	ours := slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == lockName })
-	if id == 0 && !ours && len(files) > 0 {
+	hasLockFile := slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == lockName })
+	if id == 0 && !hasLockFile && len(files) > 0 {
 		return &OptionError{"Dir", n.o.Dir, fmt.Sprintf("the folder of a node or an empty one: there is %s in it", files[0].Name())}
 	}
 	if n.lock, err = folder.Lock(n.o.FS, n.o.Dir, lockName); err != nil {

@@ -150,7 +150,7 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 	o.Join = o.Join[:1]
 	_, err = phantomdb.Start(t.Context(), o)
 	require.ErrorContains(t, err, "expected option New")
-	// An interrupted question has no answer.
+	// An interrupted query returns no result.
 	o.New, o.FoundAfter, o.Join = true, time.Minute, []string{self, "127.0.0.1:1"}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()

@@ -123,7 +123,7 @@ func TestDataOfTheRelease(t *testing.T) {
 	}
 }
 
-// finishSaga goes on with the saga of which the release has done the first step.
+// finishSaga resumes the saga whose first step the released version has run.
 func finishSaga(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
 	client, err := txn.NewClient(n.Cluster(), n.Participant(), txn.ClientOptions{})

@@ -180,7 +180,7 @@ func (f *merged) Close() error {
 	return f.File.Close()
 }
 
-// hold has compactions wait, or go on. It is for one goroutine.
+// hold pauses or resumes compactions. It is for one goroutine.
 func (d *disk) hold(yes bool) {
 	if yes == d.held {
 		return

@@ -152,7 +152,7 @@ func TestAsymmetricPartition(t *testing.T) {
 }
 
 // Without a majority of the meta group only changes of the cluster stop. Reads, writes, leases,
-// failover of a shard and the restart of a node go on.
+// failover of a shard and the restart of a node continue.
 func TestMetaGroupUnavailable(t *testing.T) {
 	l := newCluster(t, 5, func(o *cluster.LocalOptions) { fastDetection(o); o.Network = transport.NetworkOptions{Seed: 1} })
 	ids := createShards(t, l, 4)

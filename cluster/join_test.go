@@ -181,8 +181,8 @@ func TestRepeatedJoin(t *testing.T) {
 	require.Equal(t, first, s.Nodes()[1].ID)
 }
 
-// A majority of nodes restarts with new addresses. The remaining node cannot record them alone, and
-// the nodes find each other all the same.
+// A majority of nodes restarts with new addresses. The remaining node cannot record them alone, but the nodes still
+// find each other.
 func TestMajorityWithNewAddresses(t *testing.T) {
 	l := newCluster(t, 3, func(o *cluster.LocalOptions) { o.TCP = true })
 	await(t, l, "a meta group of three replicas", func(s *meta.State) bool {

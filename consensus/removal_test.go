@@ -39,7 +39,7 @@ func TestRemovedReplicaStaysUntilMajorityConfirms(t *testing.T) {
 }
 
 // While one voter lags, the voters send different configurations to a removed replica. Each notice
-// makes it ask, and each question causes another notice. It therefore asks at most once per tick.
+// makes it ask, and each request causes another notice. It therefore asks at most once per tick.
 func TestRemovedReplicaAsksOncePerTick(t *testing.T) {
 	awake := func(o *consensus.Options) { o.QuiesceTicks = -1 }
 	runManual(t, manualOptions{nodes: 5, replicas: 5, host: awake}, func(t *testing.T, m *manualCluster) {
@@ -76,7 +76,7 @@ func TestRemovedReplicaAsksOncePerTick(t *testing.T) {
 	})
 }
 
-// A quiesced replica that learns of its removal, and whose questions are lost, asks again: no other
+// A quiesced replica that learns of its removal, and whose requests are lost, asks again: no other
 // message would reach it.
 func TestRemovedQuiescedReplicaAsksAgain(t *testing.T) {
 	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {

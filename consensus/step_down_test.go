@@ -75,7 +75,7 @@ func TestQuiescedFollowerAsksWhenOthersCampaign(t *testing.T) {
 }
 
 // A destroyed leader releases its followers, quiesced or not. If the release is lost, its node
-// answers their question.
+// answers their request.
 func TestDestroyedLeaderReleasesFollowers(t *testing.T) {
 	runManual(t, manualOptions{}, func(t *testing.T, m *manualCluster) {
 		m.elect(1)

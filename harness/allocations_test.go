@@ -10,9 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// What the harness itself needs must be there before the measured part, or the
-// garbage of an operation depends on how many there were of them. 200 operations
-// are fewer than fill the buffer of a client in the warm-up.
+// The harness must allocate its own buffers before the measured part, or the allocations per operation would depend
+// on the number of operations. 200 operations do not fill a client's buffer during the warm-up.
 func TestShortRunsAllocateNothingOfTheHarness(t *testing.T) {
 	for _, clients := range []int{1, 64} {
 		for name, s := range map[string]Spec{

@@ -113,11 +113,11 @@ func appendSkip(pattern string, names []string) string {
 	for i, name := range names {
 		quoted[i] = regexp.QuoteMeta(name)
 	}
-	ours := "^(" + strings.Join(quoted, "|") + ")$"
+	added := "^(" + strings.Join(quoted, "|") + ")$"
 	if pattern == "" {
-		return ours
+		return added
 	}
-	return pattern + "|" + ours
+	return pattern + "|" + added
 }
 
 // profiles are the flags whose files package testing writes after its first

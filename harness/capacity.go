@@ -235,8 +235,8 @@ func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c confidence) (l *sloCounter, o sloVerdict, why string) {
 	l, overflow := x.measureRate(rate, window)
 	o, why = l.judge(math.MaxInt64, c)
-	if behind := x.saturation(overflow); behind != "" {
-		o, why = broken, behind
+	if saturation := x.saturation(overflow); saturation != "" {
+		o, why = broken, saturation
 	}
 	k := x.passStats()
 	x.contradiction = ""

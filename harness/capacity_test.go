@@ -66,7 +66,7 @@ func TestCapacityOfAQueueWithAKnownOne(t *testing.T) {
 	require.Len(t, remarks, 1)
 	require.Contains(t, remarks[0], "/s meet p99 <= 50ms, errors <= 0 %, ")
 
-	// A stricter level has less room: 1000 - ln(100)/10ms = 539.
+	// A stricter level has a lower capacity: 1000 - ln(100)/10ms = 539.
 	c, _, _ = capacityOf(t, "300s", Spec{Clients: 512}, SLO{Latency: 10 * time.Millisecond}, func() Op {
 		return (&server{service: exponential(time.Millisecond)}).op
 	})
@@ -77,8 +77,7 @@ func TestCapacityOfAQueueWithAKnownOne(t *testing.T) {
 	require.Contains(t, c.Broke, "took longer than 10ms")
 }
 
-// A server that is never late and refuses the 2001st operation of a second:
-// only the errors tell.
+// A server that is never late and refuses the 2001st operation of a second: only the errors reveal its capacity.
 func TestErrorsLimitTheCapacity(t *testing.T) {
 	refusing := func() Op {
 		var mu sync.Mutex
@@ -101,8 +100,8 @@ func TestErrorsLimitTheCapacity(t *testing.T) {
 	require.Contains(t, c.Broke, "operations failed")
 }
 
-// A level so generous that no operation of a step can be late: that they pile
-// up must tell. That it is met cannot be shown by so few.
+// With a level so generous that no operation of a step can be late, the growing backlog must reveal saturation. So
+// few operations cannot prove that the level is met.
 func TestPilingUpLimitsTheCapacity(t *testing.T) {
 	c, res, remarks := capacityOf(t, "20000x", Spec{Clients: 100}, SLO{Latency: time.Minute}, func() Op {
 		return (&server{service: func() time.Duration { return time.Millisecond }}).op
@@ -144,10 +143,9 @@ func TestNoCapacityOfAStallingServer(t *testing.T) {
 	}
 }
 
-// Standing still that leaves room for 99 of 100 operations is no reason to claim
-// nothing. It costs some of the rate, for what has queued up must be worked off,
-// and some more for the certainty. A short run, which sees it once or twice, can
-// not tell how often it comes.
+// A stall that spares 99 of 100 operations must not reduce the capacity to zero. It lowers the rate, because the
+// backlog must drain and because of the confidence bound. A short run sees it once or twice, and cannot estimate its
+// frequency.
 func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
 	for phase := range 2 {
 		little := func() Op { return stalling(20*time.Millisecond, 6*phase) }

@@ -122,7 +122,7 @@ func (t *eventTotals) add(e Event, err error) {
 }
 
 func (t *eventTotals) report(b *testing.B) {
-	tellErrors(b, t.failures, b.N)
+	reportErrorKinds(b, t.failures, b.N)
 	b.ReportMetric(t.latency.Mean(), "ns/op")
 	reportLatency(b, t.latency)
 	seconds := max(t.took.Seconds(), 1e-9)

@@ -118,9 +118,8 @@ func queued(rate, seconds float64, seed uint64) (l latencyTimeline, offered int,
 	}
 }
 
-// The two kinds of error over many passes: of stable systems hardly one is
-// called overloaded, of those that are hardly one is missed when the run lasts
-// long enough to tell it from chance.
+// Both error rates over many passes: hardly any stable system is reported as overloaded, and hardly any overloaded
+// one is missed if the run is long enough.
 func TestGrowthIsNotChance(t *testing.T) {
 	share := func(rate, seconds float64) float64 {
 		found := 0

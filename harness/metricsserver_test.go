@@ -60,7 +60,7 @@ func labelOf(m *dto.Metric, name string) string {
 	return ""
 }
 
-// Metrics are there while the run goes on, and grow.
+// Metrics are served during the run, and grow.
 func TestMetricsDuringARun(t *testing.T) {
 	l := keeping(t, &artifactWriter{pkg: "example.org/x"})
 	live, err := serveMetrics("127.0.0.1:0", l)
@@ -123,8 +123,8 @@ func TestMetricsDuringARun(t *testing.T) {
 	require.Zero(t, scrape(t, live.Address)["phantom_running"].GetMetric()[0].GetGauge().GetValue())
 }
 
-// Nothing is told that is not known: no quantile before the first operation, no
-// meter whose file has gone, no meters after the run.
+// Unknown values are omitted: quantiles before the first operation, a meter whose file has gone, and meters after the
+// run.
 func TestMetricsAreAbsentRatherThanZero(t *testing.T) {
 	l := keeping(t, &artifactWriter{})
 	metrics := func() map[string]*dto.MetricFamily {

@@ -13,13 +13,13 @@ func Micro(b *testing.B, op func() error) {
 	b.Helper()
 	Begin(b)
 	m := startMeter(b, &Spec{Seed: Seed()})
-	done, beat := 0, 1 // the beats begin close together: slow operations are few
+	done, nextReport := 0, 1 // the first reports are frequent, in case operations are slow
 	for b.Loop() {
 		if err := op(); err != nil {
 			b.Fatalf("harness: operation: %v", err)
 		}
-		if done++; done == beat {
-			beat += min(beat, microReportOps)
+		if done++; done == nextReport {
+			nextReport += min(nextReport, microReportOps)
 			reportAnyProgress()
 		}
 	}

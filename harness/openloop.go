@@ -77,7 +77,7 @@ type openPass struct {
 //
 // The generator runs on the calling goroutine. If all clients are busy and the buffer is full it waits, and
 // falls behind its schedule; latencies still count from when the operations were due.
-func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, length time.Duration, stop func(now, behind time.Duration) bool) openPass {
+func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, length time.Duration, stop func(now, saturation time.Duration) bool) openPass {
 	next := s.Starts(length, seed)
 	r := openPass{begin: c.clock.Now()}
 	w := pace.New(c.clock, reportAnyProgress)

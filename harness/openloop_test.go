@@ -109,9 +109,9 @@ func TestSleepIsReportedWithinOnePercent(t *testing.T) {
 	}
 }
 
-// A server that stands still for half a second of five. Ten clients in a closed
-// loop notice it ten times among tens of thousands of operations: they stop
-// asking. The users of an open loop go on asking, and a tenth of them wait.
+// Coordinated omission: a server stalls for half a second of five. Ten clients in a closed loop record ten slow
+// operations among tens of thousands, because they stop sending. An open loop keeps sending, and a tenth of its
+// operations wait.
 func TestStallShowsInTheOpenLoopOnly(t *testing.T) {
 	server := func() Op {
 		up := time.Now()
@@ -220,7 +220,7 @@ func (s lateOnce) Starts(length time.Duration, seed uint64) load.Starts {
 func TestOverloadIsInvalidUnlessWanted(t *testing.T) {
 	defer pendingOutput.drain()
 	over := Spec{Clients: 2, Schedule: load.Constant(1000), Warmup: -1} // the server does 200/s
-	// The last is longer than the buffer could tell.
+	// The last one exceeds what the buffer can measure.
 	for _, benchtime := range []string{"500x", "1s", "20000x"} {
 		var r Result
 		inBubble(t, benchtime, func(b *testing.B) { r = Run(b, over, lasting(10*time.Millisecond)) })

@@ -138,7 +138,7 @@ func Run(b *testing.B, s Spec, op Op) Result {
 	t.stopClients()
 	t.failIfBroken()
 	r := t.result()
-	tellErrors(b, t.clients.errorKinds(), r.Ops)
+	reportErrorKinds(b, t.clients.errorKinds(), r.Ops)
 	if r.Invalid != "" {
 		markInvalid(b, t.meter, r.Invalid)
 		return r

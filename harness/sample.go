@@ -130,8 +130,8 @@ func remark(b *testing.B, f artifact.Finding) {
 	pendingOutput.remark("# " + f.Reason + " " + b.Name() + ": " + f.Text)
 }
 
-// tellErrors remarks which of b's operations failed.
-func tellErrors(b *testing.B, failed errorkinds.Counts, operations int) {
+// reportErrorKinds remarks which of b's operations failed.
+func reportErrorKinds(b *testing.B, failed errorkinds.Counts, operations int) {
 	if n := failed.Total(); n > 0 {
 		remark(b, artifact.Finding{Reason: "errors", Text: fmt.Sprintf("%d of %d operations failed: %v", n, operations, failed)})
 	}

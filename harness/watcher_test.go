@@ -215,7 +215,7 @@ func TestIntervalsAreJoined(t *testing.T) {
 		require.EqualValues(t, readings, sum(values(t, series, "ops-a")))
 		require.EqualValues(t, readings, sum(values(t, series, "errors-a")))
 		require.EqualValues(t, readings, sum(values(t, series, "fsyncs")))
-		// Each join makes room for 200 more; these readings come without waiting.
+		// Each merge frees 200 rows; these readings come without waiting.
 		require.Equal(t, 512*shortestInterval, w.interval)
 		require.LessOrEqual(t, len(w.spare), maxIntervals+1)
 		at := -1.0

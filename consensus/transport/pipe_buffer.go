@@ -78,14 +78,14 @@ func (buf *pipeBuffer) awaitSpace(p *pipe, n int) error {
 			return err
 		}
 		buf.mu.Lock()
-		finished, left, room := buf.writerClosed, buf.readerClosed, buf.unread+n <= streamWindow
+		finished, left, hasSpace := buf.writerClosed, buf.readerClosed, buf.unread+n <= streamWindow
 		buf.mu.Unlock()
 		switch {
 		case finished:
 			return fmt.Errorf("transport: stream of node %d: %w", buf.from, io.ErrClosedPipe)
 		case left:
 			return fmt.Errorf("%w: node %d closed the stream", ErrBroken, buf.to)
-		case room:
+		case hasSpace:
 			return nil
 		}
 		select {

@@ -260,7 +260,7 @@ func TestLossOfANoisyPair(t *testing.T) {
 	f = judge(t, loss, curve(92, 92, 92, 92, 92, 92))[0]
 	require.Equal(t, baseline.Pass, f.Verdict)
 	require.InDelta(t, 0.08, f.Summary.Median, 1e-9)
-	// Where a pair misses for certain, another that does not tell is no excuse.
+	// A certain miss of one pair outweighs another pair that is within noise.
 	f = judge(t, loss, curve(70, 70, 70, 70, 70, 70))[0]
 	require.Equal(t, baseline.Miss, f.Verdict)
 	require.InDelta(t, 22.0/92, f.Summary.Median, 1e-9)

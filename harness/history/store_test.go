@@ -237,7 +237,7 @@ func TestProcessesOfARun(t *testing.T) {
 	require.ErrorContains(t, err, "no environment")
 }
 
-// A run that a later version wrote is told of and left as it is, also where the same text is added again.
+// A run that a later version wrote is reported and left unchanged, even if the same text is added again.
 func TestRunsOfALaterVersionStay(t *testing.T) {
 	s, ids := newStore(t, 1)
 	path := filepath.Join(s.dir, runsDir, ids[0]+".txt")

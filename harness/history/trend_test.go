@@ -53,8 +53,8 @@ func history(xs []float64, unit string) []Stored {
 	return list
 }
 
-// told lists the changes as state, effect in percent and range of commits.
-func told(runs []Stored, notes ...Annotation) []string {
+// describeChanges lists the changes as state, effect in percent and range of commits.
+func describeChanges(runs []Stored, notes ...Annotation) []string {
 	list := []string{}
 	for _, c := range Analyse(runs, notes, Choice{}).Changes {
 		list = append(list, fmt.Sprintf("%s %+.0f %s..%s", c.State, 100*c.Effect, strings.TrimLeft(c.Good, "0"), strings.TrimLeft(c.Bad, "0")))
@@ -66,20 +66,20 @@ func random() *rand.Rand { return rand.New(rand.NewPCG(8, 8)) }
 
 func TestKnownChanges(t *testing.T) {
 	r := random()
-	require.Equal(t, []string{"regressed +20 24..25"}, told(history(raise(noisy(r, 40, 0.01, 0, 0), 25, 0.2), "ns/op")))
-	require.Equal(t, []string{"improved -20 24..25"}, told(history(raise(noisy(r, 40, 0.01, 0, 0), 25, -0.2), "ns/op")))
-	require.Equal(t, []string{"regressed -20 24..25"}, told(history(raise(noisy(r, 40, 0.01, 0, 0), 25, -0.2), "ops/s")))
+	require.Equal(t, []string{"regressed +20 24..25"}, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 25, 0.2), "ns/op")))
+	require.Equal(t, []string{"improved -20 24..25"}, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 25, -0.2), "ns/op")))
+	require.Equal(t, []string{"regressed -20 24..25"}, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 25, -0.2), "ops/s")))
 	require.Equal(t, []string{"regressed +20 29..30", "regressed +29 14..15"},
-		told(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.3), 30, 0.2), "ns/op")))
+		describeChanges(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.3), 30, 0.2), "ns/op")))
 	require.Equal(t, []string{"improved -28 29..30", "recovered +39 14..15"},
-		told(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.4), 30, 1/1.4-1), "ns/op")), "what is undone is no news")
+		describeChanges(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.4), 30, 1/1.4-1), "ns/op")), "what is undone is no news")
 	// The last four runs are enough where there are many before them.
-	require.Equal(t, []string{"regressed +40 35..36"}, told(history(raise(noisy(r, 40, 0.01, 0, 0), 36, 0.4), "ns/op")))
+	require.Equal(t, []string{"regressed +40 35..36"}, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 36, 0.4), "ns/op")))
 	// A counter without noise.
-	require.Equal(t, []string{"regressed +12 19..20"}, told(history(raise(noisy(r, 30, 0, 0, 0), 20, 0.125), "msgs/op")))
-	require.Equal(t, []string{"regressed +100 19..20"}, told(history(append(make([]float64, 20), noisy(r, 10, 0, 0, 0)...), "errors/op")), "from nothing")
+	require.Equal(t, []string{"regressed +12 19..20"}, describeChanges(history(raise(noisy(r, 30, 0, 0, 0), 20, 0.125), "msgs/op")))
+	require.Equal(t, []string{"regressed +100 19..20"}, describeChanges(history(append(make([]float64, 20), noisy(r, 10, 0, 0, 0)...), "errors/op")), "from nothing")
 	require.Equal(t, []string{"improved -27 29..30", "recovered +39 14..15"},
-		told(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.4), 30, 1.02/1.4-1), "ns/op")), "what is left is below the floor")
+		describeChanges(history(raise(raise(noisy(r, 45, 0.01, 0, 0), 15, 0.4), 30, 1.02/1.4-1), "ns/op")), "what is left is below the floor")
 }
 
 // One allocation more is seen wherever there are runs enough on both sides: a counter has no noise that
@@ -94,7 +94,7 @@ func TestStepOfACounter(t *testing.T) {
 						xs[i] = 1.5 * level
 					}
 				}
-				require.Equal(t, []string{fmt.Sprintf("regressed +50 %d..%d", at-1, at)}, told(history(xs, "allocs/op")), "%d of %d runs before it", at, n)
+				require.Equal(t, []string{fmt.Sprintf("regressed +50 %d..%d", at-1, at)}, describeChanges(history(xs, "allocs/op")), "%d of %d runs before it", at, n)
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func TestDirectionOfAChange(t *testing.T) {
 			last := &runs[len(runs)-1]
 			line := fmt.Sprintf("phantom-mode: standard\nphantom-fs: ext4\ngoos: linux\ngoarch: amd64\npkg: a.b/c\ncpu: x\nBenchmarkPut-2 100 %g %s\nPASS\n", 100*(1+share), c.unit)
 			last.Results = results.Read("results.txt", strings.NewReader(line+c.declared))
-			require.Equal(t, []string{fmt.Sprintf("%s %+.0f 14..15", want, 100*share)}, told(runs), "%s %s", c.unit, c.declared)
+			require.Equal(t, []string{fmt.Sprintf("%s %+.0f 14..15", want, 100*share)}, describeChanges(runs), "%s %s", c.unit, c.declared)
 		}
 	}
 }
@@ -143,14 +143,14 @@ func TestNoChanges(t *testing.T) {
 		"three slow runs so far": raise(noisy(r, 40, 0.01, 0, 0), 37, 0.5),
 		"all the same":           noisy(r, 40, 0, 0, 0),
 	} {
-		require.Empty(t, told(history(xs, "ns/op")), name)
+		require.Empty(t, describeChanges(history(xs, "ns/op")), name)
 	}
 	for at := range 40 {
 		xs := noisy(r, 40, 0.02, 0, 0)
 		xs[at] *= 10
-		require.Empty(t, told(history(xs, "ns/op")), "a spike at %d", at)
+		require.Empty(t, describeChanges(history(xs, "ns/op")), "a spike at %d", at)
 	}
-	require.Empty(t, told(history(raise(noisy(r, 40, 0.01, 0, 0), 20, 0.1), "p99-ns")), "tails have a floor of their own")
+	require.Empty(t, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 20, 0.1), "p99-ns")), "tails have a floor of their own")
 }
 
 // Of what is noise alone, fewer series than one in a hundred have a change, also where some points are
@@ -159,7 +159,7 @@ func TestNoiseIsNoChange(t *testing.T) {
 	for _, c := range []struct{ resemblance, spikes, most float64 }{{0, 0, 0.01}, {0, 0.05, 0.01}, {0.3, 0.05, 0.03}} {
 		r, found := random(), 0
 		for range *series {
-			found += len(told(history(noisy(r, 30, 0.05, c.resemblance, c.spikes), "ns/op")))
+			found += len(describeChanges(history(noisy(r, 30, 0.05, c.resemblance, c.spikes), "ns/op")))
 		}
 		t.Logf("%d changes in %d series of noise; neighbours resemble each other by %v, %v are spikes", found, *series, c.resemblance, c.spikes)
 		require.LessOrEqual(t, float64(found), 1+c.most*float64(*series), "one may be chance")
@@ -191,7 +191,7 @@ func TestNightsToAChange(t *testing.T) {
 	}
 }
 
-// A slope has no commit that is to blame, and is not told as several levels.
+// A gradual drift has no commit to blame, and is not reported as several levels.
 func TestDriftIsNoLevel(t *testing.T) {
 	xs := noisy(random(), 60, 0.01, 0, 0)
 	for i := range xs {
@@ -210,7 +210,7 @@ func TestLevelBeforeADrift(t *testing.T) {
 	for i := 25; i < 60; i++ {
 		xs[i] *= 1 - 0.2*float64(i-25)/35
 	}
-	require.Contains(t, told(history(xs, "ns/op")), "regressed +50 14..15")
+	require.Contains(t, describeChanges(history(xs, "ns/op")), "regressed +50 14..15")
 }
 
 // Runs of one commit cannot differ by their source.
@@ -219,13 +219,13 @@ func TestChangesLieBetweenCommits(t *testing.T) {
 	for i := range 30 {
 		runs[i].Environment.Commit = fmt.Sprintf("%07d", i/10)
 	}
-	for _, one := range told(runs) {
+	for _, one := range describeChanges(runs) {
 		require.NotContains(t, one, "1..1")
 	}
 	for i := range 30 {
 		runs[i].Environment.Commit = "1234567"
 	}
-	require.Empty(t, told(runs))
+	require.Empty(t, describeChanges(runs))
 }
 
 // measured gives runs a reference that took so long.
@@ -250,7 +250,7 @@ func TestReferenceExplainsMachineChanges(t *testing.T) {
 	t.Run("noise that both have goes away", func(t *testing.T) {
 		speed := noisy(r, 40, 0.15, 0.5, 0)
 		runs := measured(history(both(raise(steady(40), 25, 0.1), speed), "ns/op"), speed, steady(40))
-		require.Equal(t, []string{"regressed +10 24..25"}, told(runs))
+		require.Equal(t, []string{"regressed +10 24..25"}, describeChanges(runs))
 		s := Analyse(runs, nil, Choice{}).Series[0]
 		require.Equal(t, byCompute, s.By)
 		require.Less(t, s.Noise, 0.02)
@@ -258,29 +258,29 @@ func TestReferenceExplainsMachineChanges(t *testing.T) {
 		for i, x := range both(raise(steady(40), 25, 0.1), speed) {
 			rate[i] = 1e6 / x
 		}
-		require.Equal(t, []string{"regressed -9 24..25"}, told(measured(history(rate, "ops/s"), speed, steady(40))))
+		require.Equal(t, []string{"regressed -9 24..25"}, describeChanges(measured(history(rate, "ops/s"), speed, steady(40))))
 	})
 	t.Run("a slower machine is no slower source", func(t *testing.T) {
 		require.Equal(t, []string{"machine +30 24..25"},
-			told(measured(history(raise(steady(40), 25, 0.3), "ns/op"), raise(noisy(r, 40, 0.02, 0, 0), 25, 0.3), steady(40))))
+			describeChanges(measured(history(raise(steady(40), 25, 0.3), "ns/op"), raise(noisy(r, 40, 0.02, 0, 0), 25, 0.3), steady(40))))
 		require.Equal(t, []string{"regressed +30 24..25"},
-			told(measured(history(raise(steady(40), 25, 0.3), "msgs/op"), raise(steady(40), 25, 0.3), steady(40))), "what is counted does not depend on it")
+			describeChanges(measured(history(raise(steady(40), 25, 0.3), "msgs/op"), raise(steady(40), 25, 0.3), steady(40))), "what is counted does not depend on it")
 	})
 	t.Run("a faster machine is no faster source", func(t *testing.T) {
 		require.Equal(t, []string{"machine -25 24..25"},
-			told(measured(history(raise(steady(40), 25, -0.25), "ns/op"), raise(steady(40), 25, -0.375), steady(40))),
+			describeChanges(measured(history(raise(steady(40), 25, -0.25), "ns/op"), raise(steady(40), 25, -0.375), steady(40))),
 			"the machine has gained more than the case")
 	})
 	t.Run("the disk matters to those that sync", func(t *testing.T) {
 		slow := raise(noisy(r, 40, 0.02, 0, 0), 25, 0.3)
-		require.Equal(t, []string{"regressed +30 24..25"}, told(measured(history(raise(steady(40), 25, 0.3), "ns/op"), steady(40), slow)))
+		require.Equal(t, []string{"regressed +30 24..25"}, describeChanges(measured(history(raise(steady(40), 25, 0.3), "ns/op"), steady(40), slow)))
 		runs := history(raise(steady(40), 25, 0.3), "ns/op 1 fsyncs/op")
-		require.Equal(t, []string{"machine +30 24..25"}, told(measured(runs, steady(40), slow)))
+		require.Equal(t, []string{"machine +30 24..25"}, describeChanges(measured(runs, steady(40), slow)))
 	})
 	t.Run("without a reference in every run there is none", func(t *testing.T) {
 		runs := measured(history(raise(steady(40), 25, 0.3), "ns/op"), raise(steady(40), 25, 0.3), steady(40))
 		runs[3].Environment.Compute = nil
-		require.Equal(t, []string{"regressed +30 24..25"}, told(runs))
+		require.Equal(t, []string{"regressed +30 24..25"}, describeChanges(runs))
 	})
 }
 
@@ -293,7 +293,7 @@ func TestMachinesAreApart(t *testing.T) {
 			runs[i] = other[i]
 		}
 	}
-	require.Empty(t, told(runs))
+	require.Empty(t, describeChanges(runs))
 	require.Len(t, Analyse(runs, nil, Choice{}).Series, 2)
 }
 
@@ -303,8 +303,8 @@ func TestCasesThatAreGone(t *testing.T) {
 	for i := 30; i < len(runs); i++ {
 		runs[i].Results.Samples[0].Name = "Get"
 	}
-	require.Equal(t, []string{"regressed +30 14..15"}, told(runs[:len(runs)-1]))
-	require.Equal(t, []string{"gone +30 14..15"}, told(runs))
+	require.Equal(t, []string{"regressed +30 14..15"}, describeChanges(runs[:len(runs)-1]))
+	require.Equal(t, []string{"gone +30 14..15"}, describeChanges(runs))
 }
 
 func TestRelatedChanges(t *testing.T) {
@@ -325,27 +325,27 @@ func TestAnnotationsSegmentTheSeries(t *testing.T) {
 		return Annotation{Time: day(at), Verdict: verdict, Reason: "r", Changes: Analyse(runs, nil, Choice{}).Changes}
 	}
 	accepted := annotate(40, StateAccepted)
-	require.Equal(t, []string{"accepted +20 24..25"}, told(history(xs, "ns/op"), accepted))
+	require.Equal(t, []string{"accepted +20 24..25"}, describeChanges(history(xs, "ns/op"), accepted))
 	worse := raise(append([]float64(nil), xs...), 60, 0.2)
-	require.Equal(t, []string{"regressed +20 59..60", "accepted +20 24..25"}, told(history(worse, "ns/op"), accepted), "the next one is told")
+	require.Equal(t, []string{"regressed +20 59..60", "accepted +20 24..25"}, describeChanges(history(worse, "ns/op"), accepted), "the next one is told")
 	better := raise(append([]float64(nil), xs...), 60, 1/1.2-1)
-	require.Equal(t, []string{"improved -16 59..60", "accepted +20 24..25"}, told(history(better, "ns/op"), accepted))
+	require.Equal(t, []string{"improved -16 59..60", "accepted +20 24..25"}, describeChanges(history(better, "ns/op"), accepted))
 
 	later := Annotation{Time: day(80), Verdict: StateAccepted, Reason: "r", Changes: Analyse(history(worse, "ns/op"), nil, Choice{}).Changes[:1]}
-	require.Equal(t, []string{"recovered +20 24..25", "accepted +20 59..60"}, told(history(worse, "ns/op"), later), "what led to the accepted level is settled")
+	require.Equal(t, []string{"recovered +20 24..25", "accepted +20 59..60"}, describeChanges(history(worse, "ns/op"), later), "what led to the accepted level is settled")
 
 	rates := raise(raise(noisy(random(), 80, 0.01, 0, 0), 25, -0.2), 60, -0.2)
 	later = Annotation{Time: day(80), Verdict: StateAccepted, Reason: "r", Changes: Analyse(history(rates, "ops/s"), nil, Choice{}).Changes[:1]}
-	require.Equal(t, []string{"recovered -20 24..25", "accepted -20 59..60"}, told(history(rates, "ops/s"), later), "also where more is better")
+	require.Equal(t, []string{"recovered -20 24..25", "accepted -20 59..60"}, describeChanges(history(rates, "ops/s"), later), "also where more is better")
 
 	fixed := annotate(40, StateFixed)
-	require.Equal(t, []string{"regressed +20 24..40", "fixed +20 24..25"}, told(history(xs, "ns/op"), fixed), "it was not")
-	require.Equal(t, []string{"fixed +20 24..25"}, told(history(raise(append([]float64(nil), xs...), 40, 1/1.2-1), "ns/op"), fixed))
+	require.Equal(t, []string{"regressed +20 24..40", "fixed +20 24..25"}, describeChanges(history(xs, "ns/op"), fixed), "it was not")
+	require.Equal(t, []string{"fixed +20 24..25"}, describeChanges(history(raise(append([]float64(nil), xs...), 40, 1/1.2-1), "ns/op"), fixed))
 
 	other := accepted
 	other.Changes = append([]Change(nil), accepted.Changes...)
 	other.Changes[0].Unit = "ops/s"
-	require.Equal(t, []string{"regressed +20 24..25"}, told(history(xs, "ns/op"), other), "it is about another series")
+	require.Equal(t, []string{"regressed +20 24..25"}, describeChanges(history(xs, "ns/op"), other), "it is about another series")
 }
 
 func TestChoice(t *testing.T) {

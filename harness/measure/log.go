@@ -154,14 +154,14 @@ const maxStamp = 9e9
 func parseInterval(text string) (Interval, error) {
 	var in Interval
 	if rest, ok := strings.CutPrefix(text, "Tag="); ok {
-		tag, behind, found := strings.Cut(rest, ",")
+		tag, after, found := strings.Cut(rest, ",")
 		if !found {
 			return in, errors.New("a tag and nothing after it: want Tag=name,start,length,max,histogram")
 		}
 		if strings.ContainsAny(tag, " \t") {
 			return in, fmt.Errorf("tag %.40q: want text without space", tag)
 		}
-		in.Tag, text = tag, behind
+		in.Tag, text = tag, after
 	}
 	fields := strings.Split(text, ",")
 	if len(fields) != 4 {

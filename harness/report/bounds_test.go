@@ -18,8 +18,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// Ten thousand samples make a page of less than ten megabytes and a summary
-// that a job can take, with as many charts as there is room for.
+// Ten thousand samples result in a page below ten megabytes and a summary within a job's limit, with at most
+// MaxCharts charts.
 func TestSizesAreBounded(t *testing.T) {
 	const cases = 5000
 	var text strings.Builder

@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/webpage/pagetest"
 )
 
-// sight is what testdata/selfcheck.js tells of one page.
-type sight struct {
+// pageCheck is the report of testdata/selfcheck.js on one page.
+type pageCheck struct {
 	Opened   bool    `json:"opened"` // a case, by its link
 	Taken    bool    `json:"taken"`  // a command, by its button
 	Drawn    int     `json:"drawn"`
@@ -41,11 +41,11 @@ type looks struct {
 
 // see opens a page in frames of the given widths, as wide as a phone and wider,
 // and returns what is seen in each.
-func see(t *testing.T, chromium, page string, dark bool, widths ...int) []sight {
+func see(t *testing.T, chromium, page string, dark bool, widths ...int) []pageCheck {
 	t.Helper()
 	check, err := os.ReadFile(filepath.Join("testdata", "selfcheck.js"))
 	require.NoError(t, err)
-	seen := make([]sight, len(widths))
+	seen := make([]pageCheck, len(widths))
 	for i, told := range pagetest.Open(t, chromium, page, string(check), dark, widths...) {
 		require.NoError(t, json.Unmarshal([]byte(told), &seen[i]))
 	}

@@ -97,8 +97,8 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 
 // markdownSubsystems writes the tables until the size limit is reached, and returns how many were omitted.
 func (m *Model) markdownSubsystems(s *strings.Builder) (left int) {
-	floors, _ := limitCases(m.subsystemTables(), MaxCases)
-	for _, f := range floors {
+	subsystems, _ := limitCases(m.subsystemTables(), MaxCases)
+	for _, f := range subsystems {
 		fmt.Fprintf(s, "### %s\n\n", escape(f.Title))
 		for i := range f.Benchmarks {
 			x := &f.Benchmarks[i]

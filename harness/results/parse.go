@@ -170,7 +170,7 @@ func (p *parser) isUnitPrefix(unit string) bool {
 // checkUnits reports results of other benchmarks than this harness's, and units of the harness's
 // results whose better direction is not declared.
 func (p *parser) checkUnits() {
-	foreign, told := false, map[string]bool{}
+	foreign, reported := false, map[string]bool{}
 	for _, n := range p.names {
 		s := n.sample
 		if s.Mode == "" {
@@ -181,8 +181,8 @@ func (p *parser) checkUnits() {
 			continue
 		}
 		for _, v := range s.Values {
-			if !told[v.Unit] && !measure.Known(v.Unit) && !p.set.Declares(v.Unit) {
-				told[v.Unit] = true
+			if !reported[v.Unit] && !measure.Known(v.Unit) && !p.set.Declares(v.Unit) {
+				reported[v.Unit] = true
 				p.set.addProblem(UnknownUnit, p.file, s.Line, "unit %q of %s: expected one that the harness knows, or a line such as \"Unit %s better=lower\"", v.Unit, s.Name, v.Unit)
 			}
 		}

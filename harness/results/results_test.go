@@ -79,7 +79,7 @@ func TestProcessorsStandApart(t *testing.T) {
 	require.Equal(t, []string{"Alone-12345", "Alone-x", "Alone-0"}, names)
 }
 
-// What one run tells of its names holds for the next one, which measures some of the same benchmarks again.
+// The processor counts resolved for one run also apply to the next one, which repeats some of its benchmarks.
 func TestProcessorsOfAPartialRun(t *testing.T) {
 	const header, end = "pkg: example.com/a\n", "PASS\nok  \texample.com/a\t0.1s\n"
 	s := read(header + "BenchmarkPut/plain 1 1 ns/op\nBenchmarkPut/size-64 1 1 ns/op\n" + end + header + "BenchmarkPut/size-64 1 1 ns/op\n" + end)

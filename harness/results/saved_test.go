@@ -176,7 +176,7 @@ func TestEveryFormOfAFile(t *testing.T) {
 	}
 }
 
-// The results of a run that ended early count, and its end is told with its cause.
+// The results of a run that ended early count, and its end is reported with the cause.
 func TestResultsOfAnIncompleteRun(t *testing.T) {
 	first, _, _ := strings.Cut(theirs, "BenchmarkDecode")
 	for _, c := range []struct {
@@ -244,7 +244,7 @@ func TestTwoVersionsInOneText(t *testing.T) {
 	require.Equal(t, `bench.txt:21: Encode/small comes from "bench base" and from "bench head", as before and after a change: expected a file for each version`, s.Problems[0].String())
 }
 
-// A number at the end of a name is its own or that of the processors, which the other names of a run tell.
+// The other names of a run determine whether a number at the end of a name is the number of processors.
 func TestNumberAtTheEndOfAName(t *testing.T) {
 	for _, c := range []struct{ name, names, want string }{
 		{"on one", "Put/batch-1", "Put/batch-1@1"},

@@ -34,13 +34,13 @@ func (s Skip) String() string {
 // The harness writes both a comment line and a record for a skipped case, and the text may have the
 // line or not. So it leaves out as many records of a case as there are lines.
 func (s *Set) AddMissing(list []artifact.Missing, from string) {
-	told := make([]bool, len(s.Skips))
+	matched := make([]bool, len(s.Skips))
 	for _, m := range list {
 		name := strings.TrimPrefix(m.Name, "Benchmark")
 		known := false
-		for i := range told {
-			if !told[i] && s.Skips[i].Of(m.Package, name) {
-				told[i], known = true, true
+		for i := range matched {
+			if !matched[i] && s.Skips[i].Of(m.Package, name) {
+				matched[i], known = true, true
 				break
 			}
 		}

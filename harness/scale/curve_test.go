@@ -130,7 +130,7 @@ func TestBottleneck(t *testing.T) {
 	}
 }
 
-// The meters of a run tell of what its line does not: other programs, the disk, mutexes.
+// The meters of a run show bottlenecks that its line does not: other programs, the disk, mutexes.
 func TestMetersIdentifyTheBottleneck(t *testing.T) {
 	dir := t.TempDir()
 	sample := artifact.Sample{

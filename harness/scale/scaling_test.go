@@ -142,7 +142,7 @@ func inBubble(b *testing.B, s spec) (o outcome) {
 			require.NoError(b, err, "%s", out.String())
 			running = false
 		case <-time.After(time.Second):
-			harness.Begin(b) // the watchdog hears of nothing else
+			harness.Begin(b) // the only progress that the watchdog sees
 		}
 	}
 	for line := range strings.Lines(out.String()) {

@@ -104,8 +104,8 @@ func noteMeterUses(s *results.Sample, tree *artifact.Tree, note func(resource st
 	elapsed := float64(folder.Sample.Elapsed)
 	user, _ := grown("cpu-user")
 	system, _ := grown("cpu-system")
-	all, told := grown("machine-cpu")
-	if idle, ok := grown("machine-idle"); ok && told && all+idle > 0 {
+	all, hasTotal := grown("machine-cpu")
+	if idle, ok := grown("machine-idle"); ok && hasTotal && all+idle > 0 {
 		note(others, max(0, all-user-system)/(all+idle), "machine-cpu, cpu-user, cpu-system")
 	}
 	for _, name := range []string{"cgroup-psi-io-some", "psi-io-some"} {

@@ -8,8 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
-// watch has a meter hear of all that a node does for others. The participant must have joined
-// the options.
+// watch charges a meter for all work that a node does for other nodes. The participant must have joined the options.
 func (n *meter) watch(o *cluster.Options) {
 	o.Wire = &meteredWire{o.Wire, n}
 	for name, h := range o.Services {
@@ -33,7 +32,7 @@ func (w *meteredWire) Open(id uint64, node consensus.NodeID, resolve func(consen
 	return &meteredEnd{Transport: t, n: w.n}, addr, nil
 }
 
-// A meteredEnd is a node's end of the wire. What a node tells itself costs it nothing here.
+// A meteredEnd is a node's end of the wire. Messages to the node itself are free.
 type meteredEnd struct {
 	transport.Transport
 	n *meter

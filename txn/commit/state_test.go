@@ -173,7 +173,7 @@ func (w *world) step(s *state, actor int, in Input, from ident) error {
 	t := w.txn(actor)
 	for _, o := range r.acks {
 		h := w.histories.list[s.history[t]]
-		if err := h.hears(o, actor < len(w.sc.txns)); err != nil {
+		if err := h.checkAck(o, actor < len(w.sc.txns)); err != nil {
 			return fmt.Errorf("transaction %d: %d acknowledges %v: %w", t+1, actor, o, err)
 		}
 		s.history[t] = w.past(h)

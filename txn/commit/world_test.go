@@ -132,8 +132,8 @@ func (h *history) ends(o Outcome) error {
 	return nil
 }
 
-// hears checks an Ack.
-func (h *history) hears(o Outcome, client bool) error {
+// checkAck checks an Ack.
+func (h *history) checkAck(o Outcome, client bool) error {
 	if client {
 		if h.acked != Pending {
 			return fmt.Errorf("the client hears %v after %v", o, h.acked)

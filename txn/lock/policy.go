@@ -104,7 +104,7 @@ func (t *Table) abort(o *owner, err error) {
 		w := o.waits[0]
 		t.dequeue(w)
 		w.err = err
-		if d, ok := err.(*DeadlockError); ok { //nolint:errorlint // as it was made
+		if d, ok := err.(*DeadlockError); ok { //nolint:errorlint // never wrapped here
 			w.err = &DeadlockError{Victim: d.Victim, Cycle: d.Cycle, Key: w.queue.key}
 		}
 		w.ready <- struct{}{}

@@ -66,7 +66,7 @@ func TestPreparedIsPushedByOlder(t *testing.T) {
 	}
 }
 
-// Under NoWait no request waits for a prepared holder, which is pushed all the same.
+// Under NoWait no request waits for a prepared holder, but it is still pushed.
 func TestPreparedIsPushedUnderNoWait(t *testing.T) {
 	table, called := watched(t, Options{Policy: NoWait})
 	require.NoError(t, table.Prepare(txn(2), Exclusive, "k"))

@@ -156,23 +156,23 @@ func (q *queue) unlink(w *waiter) {
 
 // insertionPoint returns the request after which a new one belongs, nil for the front. See "Queues" in the
 // package comment.
-func (q *queue) insertionPoint(w *waiter, p Policy) (behind *waiter) {
-	behind = q.last
+func (q *queue) insertionPoint(w *waiter, p Policy) (prev *waiter) {
+	prev = q.last
 	switch {
 	case p == WoundWait:
-		for behind != nil && w.owner.id.Compare(behind.owner.id) < 0 {
-			behind = behind.prev
+		for prev != nil && w.owner.id.Compare(prev.owner.id) < 0 {
+			prev = prev.prev
 		}
 	case slices.ContainsFunc(w.owner.waits, w.sameGroup):
-		for !w.sameGroup(behind) {
-			behind = behind.prev
+		for !w.sameGroup(prev) {
+			prev = prev.prev
 		}
 	case w.upgrade:
-		for behind != nil && !behind.upgrade {
-			behind = behind.prev
+		for prev != nil && !prev.upgrade {
+			prev = prev.prev
 		}
 	}
-	return behind
+	return prev
 }
 
 // sameGroup reports whether two requests of one owner belong next to each other.

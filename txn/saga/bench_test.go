@@ -193,11 +193,11 @@ func (w *bench) left(ctx context.Context, input []byte, steps, fail, shards int)
 			case i < fail:
 				want = undid
 			}
-			got, there, err := tx.Get(ctx, rowOf(input, i, shards))
+			got, found, err := tx.Get(ctx, rowOf(input, i, shards))
 			if err != nil {
 				return err
 			}
-			if !bytes.Equal(got, want) || there != (want != nil) {
+			if !bytes.Equal(got, want) || found != (want != nil) {
 				return fmt.Errorf("row %q is %q, expected %q", rowOf(input, i, shards), got, want)
 			}
 		}

@@ -160,15 +160,15 @@ func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
 // errTaken if the job starts a saga that exists. Because it reads the header, the transaction also fails if
 // the header changes before its commit.
 func (r *run) checkUnchanged(tx *txn.Tx, j *job) error {
-	b, there, err := tx.Get(r.o.ctx, headerKey(r.id))
+	b, found, err := tx.Get(r.o.ctx, headerKey(r.id))
 	switch {
 	case err != nil:
 		return err
-	case j.start && there:
+	case j.start && found:
 		return errTaken
 	case j.start:
 		return nil
-	case !there:
+	case !found:
 		return errStale
 	}
 	c := codec.Read(b)
@@ -192,8 +192,8 @@ func (r *run) checkUnchanged(tx *txn.Tx, j *job) error {
 
 // loadRecord returns the latest record of a step: that of its own row or that in the header.
 func loadRecord(ctx context.Context, tx *txn.Tx, id ID, h *header, step int) (record, error) {
-	b, there, err := tx.Get(ctx, stepKey(id, h.at, step))
-	if err != nil || !there {
+	b, found, err := tx.Get(ctx, stepKey(id, h.at, step))
+	if err != nil || !found {
 		return h.steps[step], err
 	}
 	rec, err := parseRecord(b)

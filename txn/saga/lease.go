@@ -30,8 +30,8 @@ var (
 
 // getLease reads a lease. It returns the zero lease if there is none.
 func getLease(ctx context.Context, tx *txn.Tx, key string) (l lease, err error) {
-	b, there, err := tx.Get(ctx, key)
-	if err != nil || !there {
+	b, found, err := tx.Get(ctx, key)
+	if err != nil || !found {
 		return l, err
 	}
 	return parseLease(key, b)

@@ -121,12 +121,12 @@ func (w *world) counter(key string) (n int64) {
 	w.t.Helper()
 	ctx := within(w.t, 30*time.Second)
 	require.NoError(w.t, w.clients[0].Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) error {
-		b, there, err := tx.Get(ctx, key)
+		b, found, err := tx.Get(ctx, key)
 		if err != nil {
 			return err
 		}
 		var ok bool
-		n, ok = mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !there, Value: b})
+		n, ok = mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !found, Value: b})
 		require.True(w.t, ok)
 		return nil
 	}))

@@ -74,8 +74,8 @@ func (l *keyLock) encode() []byte {
 
 // getLock reads the lock of a key. It returns the zero keyLock if the key is not locked.
 func getLock(ctx context.Context, tx *txn.Tx, key string) (l keyLock, err error) {
-	b, there, err := tx.Get(ctx, lockKey(key))
-	if err != nil || !there {
+	b, found, err := tx.Get(ctx, lockKey(key))
+	if err != nil || !found {
 		return l, err
 	}
 	r := codec.Read(b)

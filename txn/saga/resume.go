@@ -28,7 +28,7 @@ func (o *Orchestrator) Resume(ctx context.Context) (int, error) {
 	var mu sync.Mutex
 	var errs []error
 	var work sync.WaitGroup
-	room := make(chan struct{}, maxTakeovers)
+	slots := make(chan struct{}, maxTakeovers)
 	fail := func(err error) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -36,9 +36,9 @@ func (o *Orchestrator) Resume(ctx context.Context) (int, error) {
 	}
 	for _, home := range o.opts.Homes {
 		err := o.forEachAbandoned(ctx, home, func(id ID) {
-			room <- struct{}{}
+			slots <- struct{}{}
 			work.Go(func() {
-				defer func() { <-room }()
+				defer func() { <-slots }()
 				switch ok, err := o.resumeSaga(ctx, id, false); {
 				case err != nil:
 					fail(fmt.Errorf("saga: resume %v: %w", id, err))

@@ -86,11 +86,11 @@ func (h *header) sameStart(o *header) bool {
 
 // joinExisting returns a handle of a saga that was started before or by another orchestrator.
 func (o *Orchestrator) joinExisting(ctx context.Context, id ID, h *header) (*Saga, error) {
-	there, err := o.loadSaga(ctx, id)
+	existing, err := o.loadSaga(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("saga: start of %v: %w", id, err)
 	}
-	if !there.sameStart(h) {
+	if !existing.sameStart(h) {
 		return nil, &DifferentError{id}
 	}
 	return &Saga{o: o, id: id}, nil

@@ -37,11 +37,11 @@ func (o *Orchestrator) sweepPeriodically() {
 // at a time is enough.
 func (o *Orchestrator) claimSweep(ctx context.Context, home string, pause time.Duration) (mine bool, err error) {
 	err = o.client.Run(ctx, readWrite, func(tx *txn.Tx) error {
-		b, there, err := tx.Get(ctx, sweptKey(home))
+		b, found, err := tx.Get(ctx, sweptKey(home))
 		if err != nil {
 			return err
 		}
-		if mine = !there || len(b) != 8 || tx.At().Sub(hlc.Timestamp(binary.BigEndian.Uint64(b))) >= pause; !mine {
+		if mine = !found || len(b) != 8 || tx.At().Sub(hlc.Timestamp(binary.BigEndian.Uint64(b))) >= pause; !mine {
 			return nil
 		}
 		return tx.Put(sweptKey(home), binary.BigEndian.AppendUint64(nil, uint64(tx.At())))
@@ -122,11 +122,11 @@ func (o *Orchestrator) expired(tx *txn.Tx, h *header) bool {
 func (o *Orchestrator) deleteExpired(ctx context.Context, ids []ID) error {
 	return o.client.Run(ctx, readWrite, func(tx *txn.Tx) error {
 		for _, id := range ids {
-			b, there, err := tx.Get(ctx, headerKey(id))
+			b, found, err := tx.Get(ctx, headerKey(id))
 			if err != nil {
 				return err
 			}
-			if !there {
+			if !found {
 				continue
 			}
 			h, err := parseHeader(b)

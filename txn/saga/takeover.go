@@ -11,11 +11,11 @@ import (
 // loadSaga reads a saga's header and replaces its step records by those in rows of their own where these are
 // newer.
 func loadSaga(ctx context.Context, tx *txn.Tx, id ID) (*header, error) {
-	b, there, err := tx.Get(ctx, headerKey(id))
+	b, found, err := tx.Get(ctx, headerKey(id))
 	if err != nil {
 		return nil, err
 	}
-	if !there {
+	if !found {
 		return nil, ErrNotFound
 	}
 	h, err := parseHeader(b)

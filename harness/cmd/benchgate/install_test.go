@@ -126,7 +126,7 @@ func offline(t *testing.T, proxies ...string) {
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GONOSUMDB", ownModule)
 	t.Setenv("GOSUMDB", "off")
-	// Without -trimpath all would be compiled anew for the folder of the cache.
+	// Without -trimpath everything would be recompiled for the folder of the cache.
 	t.Setenv("GOFLAGS", "-modcacherw -trimpath")
 }
 

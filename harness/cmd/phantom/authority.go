@@ -71,9 +71,9 @@ func readAuthority(dir string) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the authority of --certs %s: %w; create one with phantom cert authority", dir, err)
 	}
-	digits, ours := strings.CutPrefix(pair.Leaf.Subject.CommonName, authorityPrefix)
+	digits, isOurs := strings.CutPrefix(pair.Leaf.Subject.CommonName, authorityPrefix)
 	cluster, err := strconv.ParseUint(digits, 0, 64)
-	if !ours || err != nil || !pair.Leaf.IsCA {
+	if !isOurs || err != nil || !pair.Leaf.IsCA {
 		return nil, fmt.Errorf("%s belongs to %q, expected one created by phantom cert authority", file, pair.Leaf.Subject.CommonName)
 	}
 	return &authority{cluster, pair.Leaf, pair.PrivateKey, encode("CERTIFICATE", pair.Leaf.Raw)}, nil

@@ -37,7 +37,7 @@ Exit status: 0 if the backup is complete; 1 if it failed; 2 for invalid argument
 
 // A backupSpec has the flags of phantom backup.
 type backupSpec struct {
-	runBackup    backup.CreateOptions
+	options      backup.CreateOptions
 	keep         int
 	list, verify bool
 	name         string
@@ -46,9 +46,9 @@ type backupSpec struct {
 func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var s backupSpec
 	fs := flag.NewFlagSet("backup", flag.ContinueOnError)
-	fs.StringVar(&s.runBackup.Database, "database", "", "`name` of the only database to back up; default: all")
-	fs.BoolVar(&s.runBackup.Full, "full", false, "store all data again, even if earlier backups in the folder have it")
-	fs.IntVar(&s.runBackup.Workers, "workers", 4, "`number` of key ranges to read in parallel")
+	fs.StringVar(&s.options.Database, "database", "", "`name` of the only database to back up; default: all")
+	fs.BoolVar(&s.options.Full, "full", false, "store all data again, even if earlier backups in the folder have it")
+	fs.IntVar(&s.options.Workers, "workers", 4, "`number` of key ranges to read in parallel")
 	fs.IntVar(&s.keep, "keep", 0, "`number` of backups to keep in the folder; default: all")
 	fs.BoolVar(&s.list, "list", false, "list the backups in a folder or a file")
 	fs.BoolVar(&s.verify, "verify", false, "verify the checksums of a backup in a folder or a file")
@@ -61,7 +61,7 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	if s.list || s.verify {
 		want = 1
 	}
-	if len(rest) != want || s.keep < 0 || s.runBackup.Workers < 1 {
+	if len(rest) != want || s.keep < 0 || s.options.Workers < 1 {
 		cli.Complain(c, "backup", errors.New("expected an address and a folder, or --list or --verify with a folder; phantom backup -h explains"))
 		return cli.StatusBadInput
 	}
@@ -88,14 +88,14 @@ func (s *backupSpec) run(ctx context.Context, c *cli.Console, address, folder st
 	defer n.close(ctx)
 	began, p := time.Now(), cli.StartProgress(c, "backup begins")
 	n.reportRetries(p, "backup")
-	s.runBackup.Progress = tellProgress(p, "read")
+	s.options.Progress = progressDisplay(p, "read")
 	var m *backup.Manifest
-	told := c.Out
+	out := c.Out
 	if folder == "-" {
-		told = c.Err
-		m, err = backup.Stream(ctx, n, c.Out, s.runBackup)
+		out = c.Err
+		m, err = backup.Stream(ctx, n, c.Out, s.options)
 	} else {
-		m, err = backup.Create(ctx, n, folder, s.runBackup)
+		m, err = backup.Create(ctx, n, folder, s.options)
 	}
 	if err == nil && s.keep > 0 && folder != "-" {
 		err = backup.Prune(folder, s.keep)
@@ -107,7 +107,7 @@ func (s *backupSpec) run(ctx context.Context, c *cli.Console, address, folder st
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(told, "backup %s: %s in %v, %s stored\n", m.Name, bytesText(m.Bytes), time.Since(began).Round(100*time.Millisecond), bytesText(m.Stored))
+	fmt.Fprintf(out, "backup %s: %s in %v, %s stored\n", m.Name, bytesText(m.Bytes), time.Since(began).Round(100*time.Millisecond), bytesText(m.Stored))
 	return nil
 }
 
@@ -117,8 +117,8 @@ func (s *backupSpec) check(ctx context.Context, c *cli.Console, folder string) e
 		return err
 	}
 	p := cli.StartProgress(c, "reading")
-	s.runBackup.Progress = tellProgress(p, "verified")
-	m, err := backup.Verify(ctx, f, s.name, s.runBackup)
+	s.options.Progress = progressDisplay(p, "verified")
+	m, err := backup.Verify(ctx, f, s.name, s.options)
 	p.Close()
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
@@ -151,8 +151,8 @@ func listBackups(c *cli.Console, folder string) error {
 	return errors.Join(append(bad, err, f.Close())...)
 }
 
-// tellProgress returns a function that displays the progress of a backup or a restore.
-func tellProgress(p *cli.Progress, done string) func(backup.Progress) {
+// progressDisplay returns a function that displays the progress of a backup or a restore.
+func progressDisplay(p *cli.Progress, done string) func(backup.Progress) {
 	began := time.Now()
 	return func(at backup.Progress) {
 		text := bytesText(at.Bytes)

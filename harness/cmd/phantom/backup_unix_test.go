@@ -22,7 +22,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
-// addresses are those at which clients find the nodes of a fleet.
+// addresses are those at which clients find the nodes of a cluster.
 func (f *testCluster) addresses() string {
 	var list []string
 	for _, m := range f.nodes {
@@ -34,7 +34,7 @@ func (f *testCluster) addresses() string {
 }
 
 // A node dies in the middle of a backup, and another one in the middle of its restore, while clients transfer
-// money: the sum is right, and the commands go on.
+// money: the sum is right, and the commands continue.
 func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes and kills them")

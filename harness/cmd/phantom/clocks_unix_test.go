@@ -41,7 +41,7 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 		rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 		work.Go(func() { c.work(ctx, i, rng) })
 	}
-	c.goOn("with clocks that are apart")
+	c.awaitProgress("with clocks that are apart")
 
 	conn, err := f.connect(t.Context(), 2)
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 	_, page := get(t, "http://"+f.nodes[1].web()+"/status.json", "")
 	require.Contains(t, page, "This node is for tests (--test-faults): it loses data when it is killed. Now the clock is wrong by 1s.")
 	require.Contains(t, f.nodes[1].log.String(), "this node is for tests")
-	c.goOn("without node 2, whose clock is wrong")
+	c.awaitProgress("without node 2, whose clock is wrong")
 	_, err = conn.Exec(t.Context(), "select count(*) from lists").ReadAll()
 	var refused *pgconn.PgError
 	require.ErrorAs(t, err, &refused)

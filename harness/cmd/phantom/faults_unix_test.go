@@ -119,7 +119,7 @@ func TestProcessesUnderFaults(t *testing.T) {
 	}
 	if rounds > 1 {
 		f.add()
-		c.goOn("with one node more")
+		c.awaitProgress("with one node more")
 	}
 	stop()
 	work.Wait()
@@ -137,42 +137,42 @@ func (c *crowd) fault(kind, victim int) {
 	switch kind {
 	case 0:
 		f.kill(victim)
-		c.goOn(fmt.Sprint("without node ", victim, ", which was killed"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", which was killed"))
 		f.start(victim)
 	case 1:
 		f.pause(victim, true)
-		c.goOn(fmt.Sprint("without node ", victim, ", which stands still"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", which stands still"))
 		f.pause(victim, false)
 	case 2:
 		f.isolate(victim, true)
-		c.goOn(fmt.Sprint("without node ", victim, ", which is cut off"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", which is cut off"))
 		f.isolate(victim, false)
 	case 3:
 		f.leave(victim)
-		c.goOn(fmt.Sprint("without node ", victim, ", which has left"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", which has left"))
 		f.start(victim)
 	case 4:
 		f.outage()
 	case 5:
 		f.inject(victim, "sync "+filepath.Join(f.dir, fmt.Sprint("node", victim), "log"))
 		f.ends(victim)
-		c.goOn(fmt.Sprint("without node ", victim, ", whose log was not synced"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", whose log was not synced"))
 		f.start(victim)
 	case 6:
 		f.inject(victim, "hang "+filepath.Join(f.dir, fmt.Sprint("node", victim), "log"))
-		c.goOn(fmt.Sprint("without node ", victim, ", whose disk hangs"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", whose disk hangs"))
 		f.inject(victim, "heal")
 	case 7:
 		other := 1 + victim%len(f.nodes)
 		f.partition(victim, other, true)
-		c.goOn(fmt.Sprint("while nodes ", victim, " and ", other, " do not hear each other"))
+		c.awaitProgress(fmt.Sprint("while nodes ", victim, " and ", other, " do not hear each other"))
 		f.partition(victim, other, false)
 	}
-	c.goOn("with all")
+	c.awaitProgress("with all")
 }
 
-// goOn waits until clients have committed for a while, and tells how long it took.
-func (c *crowd) goOn(what string) {
+// awaitProgress waits until clients have committed for a while, and returns how long that took.
+func (c *crowd) awaitProgress(what string) {
 	c.f.t.Helper()
 	c.mu.Lock()
 	clear(c.errors)
@@ -244,7 +244,7 @@ func transfer(ctx context.Context, conn *pgconn.PgConn, rng *rand.Rand) error {
 	return err
 }
 
-// audit holds what is there in the end against what clients were told.
+// audit compares the final data with the acknowledged writes.
 func (c *crowd) audit(level isolation.Level) {
 	t := c.f.t
 	require.Equal(t, strconv.Itoa(accounts*deposit), string(c.f.ask(1, "select sum(balance) from accounts")[0][0]), "money came or went")

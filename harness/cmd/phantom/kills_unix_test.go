@@ -20,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// A ledger is what clients were told of rows that they inserted, each once.
+// A ledger has the outcomes of the clients' inserts. Each row is inserted once.
 type ledger struct {
 	f  *testCluster
 	mu sync.Mutex

@@ -77,7 +77,7 @@ func (u *updater) read(ctx context.Context, rng *rand.Rand) {
 	}
 }
 
-// check looks for the last update: each was there as a whole or not at all, and those that were acknowledged are.
+// check verifies that each update was atomic, and that the acknowledged ones are durable.
 func (u *updater) check() {
 	t := u.f.t
 	t.Helper()

@@ -63,7 +63,7 @@ func TestLimitsAreAsStated(t *testing.T) {
 	c := &cli.Console{Out: new(bytes.Buffer), Err: new(bytes.Buffer), Getenv: func(string) string { return "" }}
 	s, err := readServe(c, serveCommand(), []string{"--data", t.TempDir(), "--memory", "8GiB"})
 	require.NoError(t, err)
-	flags := map[string]int64{"--connections": int64(s.clients), "--message-size": s.message, "--transaction-size": 256 << 20, "--max-snapshot-age": int64(s.node.MaxSnapshotAge.Hours())}
+	flags := map[string]int64{"--connections": int64(s.maxConnections), "--message-size": s.maxMessageBytes, "--transaction-size": 256 << 20, "--max-snapshot-age": int64(s.node.MaxSnapshotAge.Hours())}
 	row := regexp.MustCompile("(?m)^\\| [^|]+ \\| ([0-9,]+)( MiB)?[^|]* \\| `([^`]+)` \\| [0-9A-Z]{5} \\| [^|]+ \\|$")
 	rows := row.FindAllSubmatch(page, -1)
 	require.Len(t, rows, strings.Count(string(page), "\n| ")-1, "a row of the table is not understood")

@@ -92,7 +92,7 @@ end;
 	ops, _ := series.Column("ops-order")
 	require.NotZero(t, ops.Values[0])
 
-	// A write that is lost is found while the load goes on.
+	// A lost write is detected while the load runs.
 	stdout, errs, status = phantom(t, clitest.NoGo, "load", scriptFile(t, "loses.sql", `insert into orders (n) values (1);
 delete from orders where id in (select max(id) from orders);
 `), at["sql"], "--rate=100", "--for=1s", "--warmup=0s", "--lag=1", "--check=loses = select count(*) from orders")
@@ -326,7 +326,7 @@ func (s *breakingServer) answer(c net.Conn) {
 	}
 }
 
-// A transaction whose connection breaks begins anew at another node, unless it may have been committed.
+// A transaction whose connection breaks is retried at another node, unless it may have been committed.
 func TestLoadOutlivesNodes(t *testing.T) {
 	script := scriptFile(t, "a.sql", "begin;\nupdate t set n = n + 1;\nend;\n")
 	for breaks, unknown := range map[string]int{"update": 0, "end": 3} {

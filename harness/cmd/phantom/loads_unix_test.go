@@ -21,7 +21,7 @@ const loadRows = 6_000
 // A loader fills one table after the other by COPY, and gives some an index.
 type loader struct {
 	f *testCluster
-	// outcomes are by table what the client was told: true if the rows are there, false if not, and nil if that is unknown.
+	// outcomes has the client's outcome by table: true if committed, false if aborted, and nil if unknown.
 	outcomes []*bool
 	indexed  []bool // a unique index was made
 }
@@ -77,7 +77,7 @@ func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, bl
 	l.outcomes, l.indexed = append(l.outcomes, outcome), append(l.indexed, indexed)
 }
 
-// check looks for the rows of all loads: each is there as a whole, or not at all.
+// check verifies that each load was atomic.
 func (l *loader) check() {
 	t := l.f.t
 	t.Helper()

@@ -178,17 +178,17 @@ func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
 
 // awaitServing waits until a process serves clients. It returns false if the start fails.
 func (f *localCluster) awaitServing(i int) bool {
-	m, told := f.nodes[i-1], map[string]string{}
+	m, addresses := f.nodes[i-1], map[string]string{}
 	for line := range m.lines {
 		name, value, ok := strings.Cut(line, " ")
 		if !ok {
 			value = "yes"
 		}
-		if told[name] = value; name == "ready" {
+		if addresses[name] = value; name == "ready" {
 			break
 		}
 	}
-	if told["ready"] != "yes" {
+	if addresses["ready"] != "yes" {
 		f.kill(i)
 		if m.proxy == nil {
 			m.advertised = ""
@@ -196,7 +196,7 @@ func (f *localCluster) awaitServing(i int) bool {
 		return false
 	}
 	m.mu.Lock()
-	m.sql, m.http, m.lastSQL = told["sql"], told["http"], told["sql"]
+	m.sql, m.http, m.lastSQL = addresses["sql"], addresses["http"], addresses["sql"]
 	m.mu.Unlock()
 	return true
 }

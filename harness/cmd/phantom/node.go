@@ -124,7 +124,7 @@ const reservedFiles = 2_000
 
 // openSQL starts the SQL server. The channel receives its error if it ends unexpectedly.
 func (n *server) openSQL() (<-chan error, error) {
-	o := n.config.optionsSQL()
+	o := n.config.sqlOptions()
 	o.Logger = n.logger
 	if most, need := openFiles(), uint64(o.MaxConnections)+reservedFiles; most < need {
 		n.logger.Warn("phantom: --connections exceeds the limit of open files: raise the limit (ulimit -n, LimitNOFILE)", "limit", most, "needed", need)

@@ -86,7 +86,7 @@ func get(t testing.TB, url, host string) (int, string) {
 	return resp.StatusCode, string(text)
 }
 
-// scrape reads what a node tells Prometheus, by name.
+// scrape returns a node's Prometheus metrics, by name.
 func scrape(t testing.TB, address string) map[string]*dto.MetricFamily {
 	t.Helper()
 	_, text := get(t, "http://"+address+"/metrics", "")
@@ -187,7 +187,7 @@ func TestServe(t *testing.T) {
 	require.Contains(t, log, "shutting down")
 }
 
-// Databases are entered by their names, and a node that is told to be strict has the cluster refuse all others.
+// Clients connect to databases by name, and with --strict-databases the cluster refuses unknown ones.
 func TestServeDatabases(t *testing.T) {
 	at, stop := serving(t, "--strict-databases")
 	defer stop()
@@ -204,8 +204,7 @@ func TestServeDatabases(t *testing.T) {
 	require.Zero(t, status, "a backup needs no database's name: %s", errs)
 }
 
-// TestCertificates has a node that only talks to those whom its authority knows, and to users who
-// have a password.
+// A node with certificates only accepts peers that its authority has signed, and users with a password.
 func TestCertificates(t *testing.T) {
 	certs := filepath.Join(t.TempDir(), "certs")
 	cert := func(args ...string) string {
@@ -288,7 +287,7 @@ func TestUsers(t *testing.T) {
 		require.ErrorContains(t, err, says)
 	}
 	s := &serveConfig{secrets: map[string]pgwire.Secret{"app": {}}}
-	require.Equal(t, pgwire.Decoy(s.secrets), s.optionsSQL().Decoy)
+	require.Equal(t, pgwire.Decoy(s.secrets), s.sqlOptions().Decoy)
 	for _, args := range [][]string{{"user"}, {"user", "a b"}, {"user", "a", "b"}, {"user", "a"}} {
 		c := &cli.Console{In: strings.NewReader("\n"), Out: &clitest.Buffer{}, Err: &clitest.Buffer{}}
 		require.Equal(t, cli.StatusBadInput, dispatch(t.Context(), c, args), args)

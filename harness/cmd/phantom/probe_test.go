@@ -38,7 +38,7 @@ func proberOf(t *testing.T, args ...string) *prober {
 	return newProber(config)
 }
 
-// exposed reads what a probe tells Prometheus.
+// exposed returns a probe's Prometheus metrics.
 func exposed(t *testing.T, p *prober) map[string]*dto.MetricFamily {
 	t.Helper()
 	var text strings.Builder

@@ -33,7 +33,7 @@ func (n *server) reload() error {
 	if err := n.node.ReloadCertificate(); err != nil {
 		return err
 	}
-	o := s.optionsSQL()
+	o := s.sqlOptions()
 	if err := n.sql.SetAccess(o.TLS, o.Password, o.Decoy); err != nil {
 		return fmt.Errorf("--users: %w", err)
 	}
@@ -55,8 +55,8 @@ func (s *serveConfig) needRestart(other *serveConfig) (names []string) {
 		}
 	}
 	for name, same := range map[string]bool{
-		"sql": s.sql == other.sql, "http": s.http == other.http, "http-open": s.open == other.open, "log-json": s.json == other.json,
-		"connections": s.clients == other.clients, "message-size": s.message == other.message, "strict-databases": reflect.DeepEqual(s.strict, other.strict),
+		"sql": s.sql == other.sql, "http": s.http == other.http, "http-open": s.httpOpen == other.httpOpen, "log-json": s.json == other.json,
+		"connections": s.maxConnections == other.maxConnections, "message-size": s.maxMessageBytes == other.maxMessageBytes, "strict-databases": reflect.DeepEqual(s.strict, other.strict),
 	} {
 		if !same {
 			names = append(names, name)

@@ -29,7 +29,7 @@ const (
 // signal until the others have answered for every shard without it. Meanwhile client-errors/op of the
 // clients' statements fail, unknown-ops end without their outcome being known, and no client waits
 // longer than pause-ns from one answer to the next. Clients whose connection ends find another node.
-// ready-ns is what the node takes to start again. verified-ops have been acknowledged, and are there.
+// ready-ns is what the node takes to start again. verified-ops have been acknowledged, and are durable.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Restart -count=10 ./harness/cmd/phantom
 func BenchmarkRestart(b *testing.B) {
@@ -42,7 +42,7 @@ func BenchmarkRestart(b *testing.B) {
 			f.ask(1, fmt.Sprintf(`create table counted (id int primary key, n bigint not null);
 				create table probed (id int primary key, n bigint not null);
 				insert into counted select i, 0 from generate_series(0, %d) i; insert into probed select * from counted`, counted-1))
-			c := &clerks{f: f}
+			c := &incrementClients{f: f}
 			end := f.kill
 			if by == "term" {
 				end = f.leave
@@ -52,14 +52,14 @@ func BenchmarkRestart(b *testing.B) {
 	}
 }
 
-// clerks are clients that count up rows, each its own, and what they were told.
-type clerks struct {
+// incrementClients are clients that each increment their own row, with the acknowledged values.
+type incrementClients struct {
 	f                          *testCluster
 	done, failed, unknown, all atomic.Int64 // statements
 }
 
 // restart ends the busiest node, and starts it again when the others have answered for all shards.
-func (c *clerks) restart(ctx context.Context, round int, end func(node int)) (harness.Event, error) {
+func (c *incrementClients) restart(ctx context.Context, round int, end func(node int)) (harness.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	victim := c.f.busiest()
@@ -115,7 +115,7 @@ func (c *clerks) restart(ctx context.Context, round int, end func(node int)) (ha
 
 // count counts up rows of client i until load ends and it has been answered once more, and returns
 // the longest time from one answer to the next.
-func (c *clerks) count(ctx, load context.Context, i int, rng *rand.Rand) (pause time.Duration) {
+func (c *incrementClients) count(ctx, load context.Context, i int, rng *rand.Rand) (pause time.Duration) {
 	var conn *pgconn.PgConn
 	defer func() {
 		if conn != nil {
@@ -148,8 +148,8 @@ func (c *clerks) count(ctx, load context.Context, i int, rng *rand.Rand) (pause 
 	return pause
 }
 
-// audit holds what is there against what clients were told, and ends the benchmark if that is wrong.
-func (c *clerks) audit() {
+// audit compares the rows with the acknowledged values, and fails the benchmark if they differ.
+func (c *incrementClients) audit() {
 	t, done, unknown, n := c.f.t, c.done.Load(), c.unknown.Load(), int64(0)
 	t.Helper()
 	kept := soon(func() bool {

@@ -75,7 +75,7 @@ func restore(ctx context.Context, c *cli.Console, folder, address string, o back
 	}
 	began, p := time.Now(), cli.StartProgress(c, "restore begins")
 	n.reportRetries(p, "restore")
-	o.Progress = tellProgress(p, "written")
+	o.Progress = progressDisplay(p, "written")
 	m, err := backup.Restore(ctx, n, f, o)
 	p.Close()
 	if err != nil {

@@ -63,24 +63,24 @@ invalid flags.
 
 // A serveConfig is the configuration of a node.
 type serveConfig struct {
-	node      phantomdb.Options
-	sql, http string
-	trust     bool          // accepts other nodes without certificates
-	certs     string        // folder that phantom cert node has written
-	users     string        // file with the secrets of users
-	clients   int           // maximum number of connected clients
-	message   int64         // maximum size of a client's message in bytes
-	open      bool          // serves HTTP to other machines
-	drain     time.Duration // time limit of a graceful stop
-	faults    bool          // tests have the disk and the clock fail
-	strict    *bool         // cluster setting: refuse databases that were never created; nil: unchanged
-	level     slog.Level
-	json      bool
+	node            phantomdb.Options
+	sql, http       string
+	listenOpen      bool          // accepts other nodes without certificates
+	certs           string        // folder that phantom cert node has written
+	users           string        // file with the secrets of users
+	maxConnections  int           // maximum number of connected clients
+	maxMessageBytes int64         // maximum size of a client's message in bytes
+	httpOpen        bool          // serves HTTP to other machines
+	drain           time.Duration // time limit of a graceful stop
+	faults          bool          // tests have the disk and the clock fail
+	strict          *bool         // cluster setting: refuse databases that were never created; nil: unchanged
+	level           slog.Level
+	json            bool
 
 	reread func() (*serveConfig, error) // reads the configuration again
 
-	secrets map[string]pgwire.Secret // password verifiers by user; nil: no passwords
-	secure  *tls.Config              // TLS for SQL; nil: unencrypted
+	secrets   map[string]pgwire.Secret // password verifiers by user; nil: no passwords
+	tlsConfig *tls.Config              // TLS for SQL; nil: unencrypted
 }
 
 // optionFlags has the flag for each option of the node.
@@ -132,11 +132,11 @@ func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, 
 	if s.node.Level, err = parseLevel(*level); err != nil {
 		errs = append(errs, err)
 	}
-	if s.clients <= 0 {
-		errs = append(errs, fmt.Errorf("--connections is %d, expected above 0", s.clients))
+	if s.maxConnections <= 0 {
+		errs = append(errs, fmt.Errorf("--connections is %d, expected above 0", s.maxConnections))
 	}
-	if s.message < 1<<20 || s.message > 1<<30 {
-		errs = append(errs, fmt.Errorf("--message-size is %d, expected 1MiB to 1GiB", s.message))
+	if s.maxMessageBytes < 1<<20 || s.maxMessageBytes > 1<<30 {
+		errs = append(errs, fmt.Errorf("--message-size is %d, expected 1MiB to 1GiB", s.maxMessageBytes))
 	}
 	if s.drain <= 0 {
 		errs = append(errs, fmt.Errorf("--drain is %v, expected above 0", s.drain))
@@ -144,7 +144,7 @@ func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, 
 	if s.certs != "" {
 		s.node.Authority, s.node.Certificate, s.node.Key = filepath.Join(s.certs, "ca.crt"), filepath.Join(s.certs, "node.crt"), filepath.Join(s.certs, "node.key")
 	}
-	errs = append(errs, checkAddress("sql", s.sql), s.checkSQL(), checkHTTP(s.http, s.open), s.checkNodes(), asFlags(s.node.Validate()))
+	errs = append(errs, checkAddress("sql", s.sql), s.checkSQL(), checkHTTP(s.http, s.httpOpen), s.checkNodes(), asFlags(s.node.Validate()))
 	return s, errors.Join(errs...)
 }
 
@@ -158,13 +158,13 @@ func (s *serveConfig) declareFlags(fs *flag.FlagSet) (config, level *string) {
 	fs.Func("join", "`addresses` of one or more nodes of the cluster, separated by commas", cli.List(&s.node.Join))
 	fs.BoolVar(&s.node.New, "new", false, "create a new cluster if the folder is empty, despite --join or --certs; only for the first start of the first node")
 	fs.DurationVar(&s.node.FoundAfter, "found-after", 5*time.Second, "`duration` for which a node with --new looks for an existing cluster at --join before it creates one")
-	fs.BoolVar(&s.trust, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs")
+	fs.BoolVar(&s.listenOpen, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs")
 	fs.Func("locality", "`names` of region, zone, rack and so on, the widest first, separated by commas; replicas are spread over them", cli.List(&s.node.Locality))
 	fs.StringVar(&s.certs, "certs", "", "`folder` with the node's certificate, from phantom cert node")
 	fs.StringVar(&s.users, "users", "", "`file` with the SQL users, from phantom user; default: no passwords, and only clients on this machine")
 	fs.StringVar(&s.sql, "sql", "127.0.0.1:5432", "`address` to listen on for SQL clients")
 	fs.StringVar(&s.http, "http", "127.0.0.1:7480", "`address` for /, /healthz, /readyz, /metrics and /debug/pprof, or none")
-	fs.BoolVar(&s.open, "http-open", false, "accept --http requests from other machines, without a password")
+	fs.BoolVar(&s.httpOpen, "http-open", false, "accept --http requests from other machines, without a password")
 	level = fs.String("level", txn.Serializable.String(), "default `isolation` level: read-committed, snapshot, serializable or strict")
 	fs.DurationVar(&s.node.ClockBound, "clock-bound", 250*time.Millisecond, "maximum `duration` by which the clocks of two nodes differ")
 	fs.DurationVar(&s.node.Lease, "lease", 400*time.Millisecond, "`duration` of leader leases; after a failure, no other node can lead before it is over")
@@ -179,9 +179,9 @@ func (s *serveConfig) declareFlags(fs *flag.FlagSet) (config, level *string) {
 	})
 	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", size(&s.node.TransactionBytes))
 	fs.DurationVar(&s.node.MaxSnapshotAge, "max-snapshot-age", 12*time.Hour, "maximum `duration` for which old row versions are kept for open transactions")
-	fs.IntVar(&s.clients, "connections", 10_000, "maximum `number` of SQL connections")
-	s.message = 256 << 20
-	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", size(&s.message))
+	fs.IntVar(&s.maxConnections, "connections", 10_000, "maximum `number` of SQL connections")
+	s.maxMessageBytes = 256 << 20
+	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", size(&s.maxMessageBytes))
 	fs.DurationVar(&s.drain, "drain", 30*time.Second, "maximum `duration` of a graceful shutdown, for clients to finish and leaderships to be transferred")
 	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
 	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
@@ -205,7 +205,7 @@ func (s *serveConfig) checkNodes() error {
 	if !isAddress(s.node.Listen) {
 		return nil // reported by Options.Validate
 	}
-	if s.certs == "" && !s.trust && !localhttp.IsLoopback(s.node.Listen) {
+	if s.certs == "" && !s.listenOpen && !localhttp.IsLoopback(s.node.Listen) {
 		return fmt.Errorf("--listen is %s, expected a loopback address such as 127.0.0.1:7400, or --certs, or --listen-open", s.node.Listen)
 	}
 	self := cmp.Or(s.node.Advertise, s.node.Listen)
@@ -223,7 +223,7 @@ func (s *serveConfig) checkSQL() (err error) {
 	if s.secrets, err = readUsers(s.users); err != nil {
 		return fmt.Errorf("--users: %w", err)
 	}
-	if s.secure, err = s.secureSQL(); err != nil {
+	if s.tlsConfig, err = s.loadSQLTLS(); err != nil {
 		return fmt.Errorf("--certs: %w", err)
 	}
 	return nil

@@ -35,7 +35,7 @@ func TestServeReadsFlagsVariablesAndLines(t *testing.T) {
 	require.Equal(t, int64(3<<30), s.node.MemoryBytes)
 	require.Equal(t, []string{"a:1", "b:2"}, s.node.Join)
 	require.Equal(t, "2ms", s.node.ClockBound.String())
-	require.True(t, s.open)
+	require.True(t, s.httpOpen)
 }
 
 func TestServeReportsAllInvalidFlags(t *testing.T) {

@@ -22,7 +22,7 @@ func TestProgressOfALongStatement(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "create table numbers (k int primary key)").ReadAll()
 	require.NoError(t, err)
 
-	// The client holds its COPY open until the progress was told.
+	// The client holds its COPY open until the progress was displayed.
 	rows, client := io.Pipe()
 	copied := make(chan error, 1)
 	go func() {

@@ -126,23 +126,23 @@ func describeShard(sh *meta.Shard, name func(group uint32) string) string {
 	if end == "" {
 		return fmt.Sprintf("rows of %s and all later ones", name(group))
 	}
-	last, behind := catalog.BucketOfPrefix(end)
+	last, endBucket := catalog.BucketOfPrefix(end)
 	switch {
 	case end > catalog.BucketStart(group+1, 0):
 		if end <= catalog.BucketStart(last, 0) {
 			last--
 		}
 		return fmt.Sprintf("rows of %s to %s", name(group), name(last))
-	case start > catalog.BucketStart(group, bucket) || end > catalog.BucketStart(last, behind):
+	case start > catalog.BucketStart(group, bucket) || end > catalog.BucketStart(last, endBucket):
 		return "some rows of " + name(group)
 	case last > group && bucket == 0:
 		return "rows of " + name(group)
 	case last > group:
 		return fmt.Sprintf("rows of %s, bucket %d and up", name(group), bucket)
-	case behind == bucket+1:
+	case endBucket == bucket+1:
 		return fmt.Sprintf("rows of %s, bucket %d", name(group), bucket)
 	}
-	return fmt.Sprintf("rows of %s, buckets %d to %d", name(group), bucket, behind-1)
+	return fmt.Sprintf("rows of %s, buckets %d to %d", name(group), bucket, endBucket-1)
 }
 
 // assess summarizes the state of a cluster by its worst problem.

@@ -87,9 +87,9 @@ func readUsers(file string) (map[string]pgwire.Secret, error) {
 	return users, nil
 }
 
-// optionsSQL returns the options of the SQL server.
-func (s *serveConfig) optionsSQL() pgwire.Options {
-	o := pgwire.Options{TLS: s.secure, MaxConnections: s.clients, MaxMessageBytes: int(s.message)}
+// sqlOptions returns the options of the SQL server.
+func (s *serveConfig) sqlOptions() pgwire.Options {
+	o := pgwire.Options{TLS: s.tlsConfig, MaxConnections: s.maxConnections, MaxMessageBytes: int(s.maxMessageBytes)}
 	if s.secrets != nil {
 		o.Password = func(user string) (pgwire.Secret, bool) { secret, ok := s.secrets[user]; return secret, ok }
 		o.Decoy = pgwire.Decoy(s.secrets)
@@ -97,9 +97,9 @@ func (s *serveConfig) optionsSQL() pgwire.Options {
 	return o
 }
 
-// secureSQL returns the TLS configuration of SQL. It uses sql.crt if there is one, and otherwise the node's
+// loadSQLTLS returns the TLS configuration of SQL. It uses sql.crt if there is one, and otherwise the node's
 // certificate. Client certificates are optional and must be signed by the same authority.
-func (s *serveConfig) secureSQL() (*tls.Config, error) {
+func (s *serveConfig) loadSQLTLS() (*tls.Config, error) {
 	if s.certs == "" {
 		return nil, nil //nolint:nilnil // there is none
 	}

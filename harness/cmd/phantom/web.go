@@ -27,7 +27,7 @@ func (n *server) routes() http.Handler {
 	mux.Handle("/debug/pprof/profile", localOnly(pprof.Profile))
 	mux.Handle("/debug/pprof/symbol", localOnly(pprof.Symbol))
 	mux.Handle("/debug/pprof/trace", localOnly(pprof.Trace))
-	if n.config.open {
+	if n.config.httpOpen {
 		return mux
 	}
 	return localhttp.RequireLocalHost(mux, httpOpenHint)

@@ -11,18 +11,18 @@ import (
 
 // createIgnoredFolder creates a folder that git ignores. made is its topmost folder that did not exist, "" if all
 // existed.
-func createIgnoredFolder(dir string) (made string, err error) {
+func createIgnoredFolder(dir string) (created string, err error) {
 	for parent := dir; !exists(parent); parent = filepath.Dir(parent) {
-		made = parent
+		created = parent
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
 	ignore := filepath.Join(dir, ignoreFile)
 	if exists(ignore) {
-		return made, nil
+		return created, nil
 	}
-	return made, os.WriteFile(ignore, []byte("*\n"), 0o666)
+	return created, os.WriteFile(ignore, []byte("*\n"), 0o666)
 }
 
 const ignoreFile, lockFile = ".gitignore", "lock"
@@ -41,11 +41,11 @@ type gateLock struct {
 func (m *gateRun) lockFolder() error {
 	dir := filepath.Join(m.root, gateFolder)
 	for {
-		made, err := createIgnoredFolder(dir)
+		created, err := createIgnoredFolder(dir)
 		if err != nil {
 			return err
 		}
-		l := &gateLock{dir, made, flock.New(filepath.Join(dir, lockFile))}
+		l := &gateLock{dir, created, flock.New(filepath.Join(dir, lockFile))}
 		mine, err := l.file.TryLock()
 		if err != nil && exists(dir) {
 			return fmt.Errorf("%s: %w", dir, err)

@@ -129,7 +129,7 @@ func TestGateSelectsChangedPackages(t *testing.T) {
 	require.NotContains(t, string(status2), "_artifacts")
 }
 
-// Benchmarks that there is no time for are told, with the time that they would take.
+// Benchmarks that exceed the budget are reported, with the time that they would take.
 func TestGateFitsItsBudget(t *testing.T) {
 	s := newScript(t)
 	require.NoError(t, os.RemoveAll("head/testdata"))

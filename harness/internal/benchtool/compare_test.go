@@ -50,7 +50,7 @@ func TestCompareStatus(t *testing.T) {
 	require.Equal(t, "1 of 1 benchmark regressed", doc.Sentence)
 }
 
-// No command takes one file for two runs, or tells nothing of two files that hold the same benchmarks.
+// No command treats one file as two runs, or silently merges two files with the same benchmarks.
 func TestSeveralFiles(t *testing.T) {
 	f := files(t, before, after)
 	for _, command := range []string{"scale", "plan", "bands"} {

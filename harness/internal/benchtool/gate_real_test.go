@@ -17,7 +17,7 @@ import (
 // has the gate compare it with what is committed. Messages and syncs are counted exactly,
 // which takes seconds. Some 6 us of processor time in 40 take minutes, and a machine that is not
 // busy: on others the gate says that the benchmark is unstable. They cost more than these 15 %,
-// because a slower client has followers hear of commits in messages of their own.
+// because with a slower client, followers receive the commit index in separate messages.
 //
 //	PHANTOM_MATRIX=full go test -run=RealChanges -timeout=1h ./harness/cmd/phantom
 func TestGateCatchesRealChanges(t *testing.T) {

@@ -438,7 +438,7 @@ func TestGateKeepsItsBudget(t *testing.T) {
 	})
 }
 
-// Who slows everything is told so, though there is no time to measure everything again.
+// A change that slows everything is reported, although there is no time to confirm every benchmark.
 func TestGateConfirmsTheWorstFirst(t *testing.T) {
 	s := newScript(t)
 	for _, side := range []string{"base", "head"} {

@@ -82,7 +82,7 @@ func TestPlanRefuses(t *testing.T) {
 	}
 }
 
-// Searches that found no load are told beside those that did.
+// Failed searches are reported next to the successful ones.
 func TestPlanReportsFailedSearches(t *testing.T) {
 	const found, none = " 90 8 steps 1 confirms 9900 ops/s 9000 capacity-ops/s\n", " 90 8 steps 3 confirms 700 ops/s\n"
 	f := files(t, head+"BenchmarkCapacity/clients=8-2"+found+"BenchmarkCapacity/clients=8-2"+none+"BenchmarkCapacity/clients=512-2"+none+"PASS\n")

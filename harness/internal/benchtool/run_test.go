@@ -250,7 +250,7 @@ func TestRunNamed(t *testing.T) {
 	require.Contains(t, f.calls[0][3], "^BenchmarkPropose$/^disk=sync$/^net=tcp$/^groups=1$/^clients=64$/^size=128$|")
 	require.Contains(t, f.calls[0], module+"/consensus")
 	require.NotContains(t, f.calls[0], "./...")
-	// A folder with rooms and nothing of its own is no package.
+	// A folder with only subfolders is not a package.
 	root := t.TempDir()
 	levels, err := os.ReadFile("../../../testdata/baselines/levels.baseline")
 	require.NoError(t, err)

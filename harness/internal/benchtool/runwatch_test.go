@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 )
 
-// The page has the rate of the benchmark that runs, and begins anew with the next one.
+// The page shows the rate of the running benchmark, and restarts with the next one.
 func TestPageOfARun(t *testing.T) {
 	var errs bytes.Buffer
 	s := &runSpec{mode: "quick", packages: []string{"./a"}}

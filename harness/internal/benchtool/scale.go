@@ -212,13 +212,13 @@ func scaleBenchmarks(ctx context.Context, c *cli.Console, self *cli.Command, arg
 			return cli.StatusBadInput
 		}
 	}
-	told, err := s.printCurves(c)
+	printStatus, err := s.printCurves(c)
 	if err != nil {
 		cli.Complain(c, "scale", err)
 		return cli.StatusBadInput
 	}
 	if status == cli.StatusOK {
-		status = told
+		status = printStatus
 	}
 	return status
 }

@@ -82,7 +82,7 @@ improve +Work/k=4-2 .* example.com/a
 	out, _, _ = phantom(t, clitest.NoGo, "compare", f[0], f[1], "--markdown")
 	require.Equal(t, 40, strings.Count(out, "| Work/k="))
 
-	// Many regressions are all told.
+	// All regressions are shown, however many there are.
 	worse := map[int]int{}
 	for k := range 18 {
 		worse[k] = 5

@@ -42,7 +42,7 @@ func TestTrendOfTooFewRuns(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("3 runs from 2026-11-01 to 2026-11-03, 2 series, too short for a change, which takes %d runs to show\n", history.LeastPoints), out)
 }
 
-// From a regression to its end: the status tells a job when there is news.
+// The life cycle of a regression: the exit status signals a new one to the job.
 func TestTrendReportsARegressionOnce(t *testing.T) {
 	store := trendOf(t, 28, 16)
 	out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", store)

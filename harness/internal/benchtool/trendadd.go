@@ -231,8 +231,8 @@ func importFile(c *cli.Console, dir, file string, o origin) error {
 	if err != nil {
 		return err
 	}
-	told := originOf(filepath.Base(file), string(text))
-	if err := told.apply(&run.Environment); err != nil {
+	declared := originOf(filepath.Base(file), string(text))
+	if err := declared.apply(&run.Environment); err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
 	if err := o.apply(&run.Environment); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
 )
 
-// Who comes from another tool keeps the history, and learns what it did not tell.
+// The history of another tool can be imported, and reveals changes that the tool did not report.
 func TestImportOfAHistory(t *testing.T) {
 	var entries []string
 	for i := range 40 {

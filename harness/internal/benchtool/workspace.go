@@ -152,10 +152,10 @@ func (m *gateRun) pathOnSide(ctx context.Context, s *side, from, path string) (t
 		}
 	}
 	if below, err := filepath.Rel(m.repository, to); err == nil && filepath.IsLocal(below) {
-		there := filepath.Join(s.repository, below)
+		inWorkingTree := filepath.Join(s.repository, below)
 		// Untracked paths exist only in the working tree. A tracked path that the revision lacks must not be taken from there.
-		if tracked, err := m.git(ctx, "ls-files", "--", to); exists(there) || err == nil && tracked != "" {
-			to = there
+		if tracked, err := m.git(ctx, "ls-files", "--", to); exists(inWorkingTree) || err == nil && tracked != "" {
+			to = inWorkingTree
 		}
 	}
 	return to, to != path

@@ -43,7 +43,7 @@ func execCommand(ctx context.Context, cmd *exec.Cmd, grace time.Duration, env []
 	cmd.Env = append(WithoutRepository(cmd.Environ()), env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.WaitDelay = grace
-	err := runFamily(cmd)
+	err := runProcessGroup(cmd)
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:

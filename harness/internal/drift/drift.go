@@ -83,8 +83,8 @@ func Find(s *artifact.Series) []artifact.Finding {
 		ys := perSecond(c, s.Ends)[from:]
 		t, ok := measure.TheilSen(ends, ys, driftConfidence)
 		level := median(ys)
-		sure := min(t.Low*r.worse, t.High*r.worse) // lower confidence bound of the degradation
-		if ok && sure > 0 && sure*length >= r.share*level {
+		lowerBound := min(t.Low*r.worse, t.High*r.worse) // lower confidence bound of the degradation
+		if ok && lowerBound > 0 && lowerBound*length >= r.share*level {
 			found = append(found, artifact.Finding{Reason: "drift", Text: trendText(c, t, level, length)})
 		}
 	}

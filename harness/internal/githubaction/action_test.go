@@ -202,7 +202,7 @@ func TestActionPassesOtherChanges(t *testing.T) {
 	require.Equal(t, "0", outputs["status"])
 }
 
-// A change that does not build is told with what the compiler said.
+// A change that does not build is reported with the compiler's output.
 func TestActionReportsBuildErrors(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the gate")

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// What fails a job is the user's choice; everything that fails the gate is told.
+// The user chooses what fails a job; everything that fails the gate is reported.
 func TestVerdictsThatFailAJob(t *testing.T) {
 	counter := &gate.Row{Benchmark: "A", Unit: "allocs/op", Class: gate.Counter, Verdict: gate.Regress, Pairs: 6, Base: 1, Head: 2, Effect: 1}
 	slower := &gate.Row{Benchmark: "A", Unit: "ns/op", Class: gate.Time, Verdict: gate.Regress, Pairs: 6, Base: 100, Head: 200, Effect: 1}

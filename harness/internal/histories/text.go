@@ -36,11 +36,11 @@ type textBuilder struct {
 func (b *textBuilder) text(results []*result) []byte {
 	var s strings.Builder
 	if b.better != "" {
-		said := map[string]bool{}
+		declared := map[string]bool{}
 		for _, r := range results {
 			for _, v := range r.values {
-				if !said[v.unit] {
-					said[v.unit] = true
+				if !declared[v.unit] {
+					declared[v.unit] = true
 					fmt.Fprintf(&s, "Unit %s better=%s\n", v.unit, b.better)
 				}
 			}

@@ -67,10 +67,10 @@ func Start(ctx context.Context, settings ...string) (s *Server, err error) {
 	if s.dir, err = os.MkdirTemp("", "pg"); err != nil {
 		return nil, err
 	}
-	made := s
+	created := s
 	defer func() {
 		if err != nil {
-			_ = made.Close()
+			_ = created.Close()
 		}
 	}()
 	if err = s.as.giveOwnership(s.dir); err != nil {

@@ -23,7 +23,7 @@ type analysis struct {
 
 // reportTransaction reports an anomaly of a single transaction.
 func (a *analysis) reportTransaction(name Name, txn int32, why string, args ...any) {
-	if a.report.hasRoom(name) {
+	if a.report.admit(name) {
 		a.report.Anomalies = append(a.report.Anomalies, Anomaly{Name: name, Txn: int(txn), Why: fmt.Sprintf(why, args...)})
 	}
 }

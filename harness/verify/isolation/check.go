@@ -200,7 +200,7 @@ func (a *analysis) reportCycle(g *graph, name Name, cycle []int32) {
 	if timed {
 		name = name.Realtime()
 	}
-	if a.report.hasRoom(name) {
+	if a.report.admit(name) {
 		a.report.Anomalies = append(a.report.Anomalies, Anomaly{Name: name, Cycle: steps})
 	}
 }

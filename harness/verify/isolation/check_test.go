@@ -383,8 +383,7 @@ func (s *store) run(client int, old map[string][]uint64) isolation.Txn {
 	return tx
 }
 
-// Histories that were serial are found to be so, and those in which some transactions
-// read what was before, and wrote all the same, are not.
+// Serial histories pass, and those in which some transactions write after a stale read fail.
 func TestRandomHistories(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)

@@ -116,9 +116,9 @@ type Report struct {
 // maxOfName is how many anomalies of one name a report has.
 const maxOfName = 8
 
-// hasRoom reports whether the report can take another anomaly with a name. If not, it counts it in
+// admit reports whether the report can take another anomaly with a name. If not, it counts it in
 // More.
-func (r *Report) hasRoom(name Name) bool {
+func (r *Report) admit(name Name) bool {
 	same := 0
 	for i := range r.Anomalies {
 		if r.Anomalies[i].Name == name {

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// runFamily runs cmd as the leader of a new process group. When cmd's context ends it interrupts the whole
+// runProcessGroup runs cmd as the leader of a new process group. When cmd's context ends it interrupts the whole
 // group. It kills processes of the group that remain after an interrupt or a crash.
-func runFamily(cmd *exec.Cmd) error {
+func runProcessGroup(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cancelled := false // written before Wait returns
 	cmd.Cancel = func() error {

@@ -51,7 +51,7 @@ func launchFaulty(t *testing.T, nodes int) *testCluster {
 	return f
 }
 
-// end kills what is left, and shows what the processes had to say if the test has failed.
+// end kills the remaining processes, and prints their logs if the test has failed.
 func (f *testCluster) end() {
 	for i, m := range f.nodes {
 		if m.process != nil {
@@ -100,7 +100,7 @@ func (f *testCluster) try(i int) bool {
 	return f.awaitServing(i)
 }
 
-// inject has a node of a faulty fleet fail from now on.
+// inject has a node of a faulty cluster fail from now on.
 func (f *testCluster) inject(i int, fault string) {
 	f.t.Helper()
 	_, err := f.localCluster.inject(i, fault)

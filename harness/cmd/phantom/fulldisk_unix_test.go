@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// TestProcessWithFullDisk has a node run out of room for rows, and with PHANTOM_MODE=standard for its log: it
-// stops and says where, the others go on, and it comes back when there is room.
+// A node runs out of disk space for rows, and with PHANTOM_MODE=standard for its log. It stops and logs where, the
+// other nodes continue, and it recovers once space is freed.
 func TestProcessWithFullDisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes")
@@ -34,12 +34,12 @@ func TestProcessWithFullDisk(t *testing.T) {
 		var reaping sync.WaitGroup
 		process := m.process.Process
 		reaping.Go(func() { ended <- m.reap() })
-		t.Cleanup(func() { // before the fleet ends, which would reap the node too
+		t.Cleanup(func() { // before the cluster ends, which would reap the node too
 			_ = process.Kill()
 			reaping.Wait()
 		})
 		var err error
-		for most := rows + 1000; err == nil; rows++ { // until it has to have more room
+		for most := rows + 1000; err == nil; rows++ { // until it needs more space
 			require.Less(t, rows, most, "the node goes on without room for its %s", folder)
 			f.insist(fmt.Sprintf("insert into large values (%d, '%s') on conflict do nothing", rows, body)) // which may try again what was done
 			select {

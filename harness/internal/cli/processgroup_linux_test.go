@@ -27,8 +27,7 @@ func fakeGoCommand(t *testing.T, script string) *os.File {
 	return alive
 }
 
-// dead waits for the end of all who hold a pipe. The deadline only ends a test
-// that has failed.
+// dead waits until all processes that hold a pipe have exited. The deadline only ends a test that has failed.
 func dead(t *testing.T, alive *os.File) {
 	t.Helper()
 	require.NoError(t, alive.SetReadDeadline(time.Now().Add(20*time.Second)))

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// runFamily runs cmd as the leader of a new process group. When cmd's context ends it interrupts the whole
+// runProcessGroup runs cmd as the leader of a new process group. When cmd's context ends it interrupts the whole
 // group. It kills processes of the group that remain after an interrupt or a crash.
-func runFamily(cmd *exec.Cmd) error {
+func runProcessGroup(cmd *exec.Cmd) error {
 	job, err := newJob()
 	if err != nil {
 		return err
