@@ -2,28 +2,112 @@ package lock
 
 import "github.com/phantomdb/phantomdb/txn/id"
 
-// applyPolicy wounds younger holders under WoundWait. Under WaitDie it returns a *DieError if the request
-// must not wait, and changes nothing.
-func (t *Table) applyPolicy(w *waiter) error {
-	switch t.opts.Policy {
-	case WoundWait:
-		// Requests ahead in the queue are older: see "Queues" in the package comment.
-		var victims []id.Key
-		for _, h := range w.conflictingHolds() {
-			if h.owner.prepared == 0 && w.owner.id.Compare(h.owner.id) < 0 {
-				victims = append(victims, h.owner.id)
+// A conflictPolicy implements a Policy. The table only consults it for requests that enter a queue, so an
+// uncontended request costs the same under all policies. Its methods are called with Table.mu held.
+type conflictPolicy interface {
+	// ordersByAge reports whether queues are in the order of age instead of arrival.
+	ordersByAge() bool
+	// allowsWaiting reports whether a blocked request may stay in its queue.
+	allowsWaiting() bool
+	// resolve handles the conflicts of a blocked request. If the request must not wait, it returns an error and
+	// changes nothing.
+	resolve(t *Table, w *waiter) error
+	// schedule grants the requests of a queue that w has just entered.
+	schedule(t *Table, w *waiter)
+	// waiting is called when a request begins to wait.
+	waiting(t *Table, w *waiter)
+	// review handles the requests that wait for an owner whose locks or requests have changed. See updateWaits and
+	// removeHold.
+	review(t *Table, o *owner)
+}
+
+var conflictPolicies = [...]conflictPolicy{WoundWait: woundWait{}, WaitDie: waitDie{}, NoWait: noWait{}, Detect: detect{}}
+
+// firstComeFirstServed is the behaviour that the policies override.
+type firstComeFirstServed struct{}
+
+func (firstComeFirstServed) ordersByAge() bool             { return false }
+func (firstComeFirstServed) allowsWaiting() bool           { return true }
+func (firstComeFirstServed) resolve(*Table, *waiter) error { return nil }
+func (firstComeFirstServed) schedule(t *Table, w *waiter)  { t.grantWaiters(w.queue) }
+func (firstComeFirstServed) waiting(*Table, *waiter)       {}
+
+// review resolves the conflicts of the requests for the owner's keys again.
+func (firstComeFirstServed) review(t *Table, o *owner) {
+	var keys []string
+	for _, h := range o.holds {
+		keys = append(keys, h.queue.key)
+	}
+	for _, key := range keys {
+		q := t.keys[key]
+		if q == nil {
+			continue
+		}
+		for _, w := range q.waiting() {
+			if !w.queued {
+				continue
+			}
+			if err := t.policy.resolve(t, w); err != nil {
+				t.failWait(w, err)
 			}
 		}
-		for _, v := range victims {
-			t.wound(v, w.owner.id, w.queue.key)
-		}
-	case WaitDie:
-		if by, dies := w.olderConflict(); dies {
-			t.stats.Dies++
-			return &DieError{Owner: w.owner.id, By: by, Key: w.queue.key}
+	}
+}
+
+// detect lets all requests wait, and breaks deadlocks. A node of the database uses this policy.
+type detect struct{ firstComeFirstServed }
+
+func (detect) schedule(t *Table, w *waiter) {
+	t.grantWaiters(w.queue)
+	t.breakCycles(w.owner)
+}
+
+// waiting reports the edges of the waits-for graph, for deadlocks across tables.
+func (detect) waiting(t *Table, w *waiter) {
+	if t.opts.Blocked != nil {
+		o, q, waitsFor := w.owner, w.queue, w.owner.waitsFor()
+		t.afterUnlock = append(t.afterUnlock, func() { t.opts.Blocked(o.id, q.key, waitsFor) })
+	}
+}
+
+func (detect) review(t *Table, o *owner) { t.breakCycles(o) }
+
+type noWait struct{ firstComeFirstServed }
+
+func (noWait) allowsWaiting() bool { return false }
+
+type woundWait struct{ firstComeFirstServed }
+
+func (woundWait) ordersByAge() bool { return true }
+
+// resolve wounds younger holders. Requests ahead in the queue are older: see "Queues" in the package comment.
+func (woundWait) resolve(t *Table, w *waiter) error {
+	var victims []id.Key
+	for _, h := range w.conflictingHolds() {
+		if h.owner.prepared == 0 && w.owner.id.Compare(h.owner.id) < 0 {
+			victims = append(victims, h.owner.id)
 		}
 	}
+	for _, v := range victims {
+		t.wound(v, w.owner.id, w.queue.key)
+	}
 	return nil
+}
+
+type waitDie struct{ firstComeFirstServed }
+
+// resolve returns a *DieError if the request would wait for an older owner.
+func (waitDie) resolve(t *Table, w *waiter) error {
+	if by, dies := w.olderConflict(); dies {
+		t.stats.Dies++
+		return &DieError{Owner: w.owner.id, By: by, Key: w.queue.key}
+	}
+	return nil
+}
+
+func (waitDie) schedule(t *Table, w *waiter) {
+	t.refuseOvertaken(w)
+	t.grantWaiters(w.queue)
 }
 
 // olderConflict returns an older owner that a request waits for. A prepared owner does not
@@ -56,101 +140,4 @@ func (t *Table) refuseOvertaken(w *waiter) {
 		}
 		p = next
 	}
-}
-
-// reviewWaiters applies the policy again to the requests that wait for an owner whose locks or requests have
-// changed. See updateWaits and removeHold.
-func (t *Table) reviewWaiters(o *owner) {
-	if t.opts.Policy == Detect {
-		t.breakCycles(o)
-		return
-	}
-	var keys []string
-	for _, h := range o.holds {
-		keys = append(keys, h.queue.key)
-	}
-	for _, key := range keys {
-		if q := t.keys[key]; q != nil {
-			for _, w := range q.waiting() {
-				if !w.queued {
-					continue
-				}
-				if err := t.applyPolicy(w); err != nil {
-					t.failWait(w, err)
-				}
-			}
-		}
-	}
-}
-
-// wound aborts an owner in favour of another transaction, because their locks on key conflict.
-func (t *Table) wound(who, by id.Key, key string) {
-	o := t.owners[who]
-	if o == nil {
-		return
-	}
-	t.stats.Wounds++
-	t.abort(o, &WoundedError{Owner: who, By: by, Key: key})
-	if t.opts.Wounded != nil {
-		t.afterUnlock = append(t.afterUnlock, func() { t.opts.Wounded(who, by) })
-	}
-}
-
-// abort releases all pending locks of an owner, fails its requests, and stores the reason.
-func (t *Table) abort(o *owner, err error) {
-	t.aborted.add(o.id, err)
-	var left []*queue
-	for len(o.waits) > 0 {
-		w := o.waits[0]
-		t.dequeue(w)
-		w.err = err
-		if d, ok := err.(*DeadlockError); ok { //nolint:errorlint // never wrapped here
-			w.err = &DeadlockError{Victim: d.Victim, Cycle: d.Cycle, Key: w.queue.key}
-		}
-		w.ready <- struct{}{}
-		left = append(left, w.queue)
-	}
-	for i := len(o.holds) - 1; i >= 0; i-- {
-		if h := o.holds[i]; !h.prepared {
-			left = append(left, h.queue)
-			t.removeHold(h)
-		}
-	}
-	// Only now does the owner conflict with no request at any key.
-	for _, q := range left {
-		t.grantWaiters(q)
-	}
-	for _, q := range left {
-		t.forgetUnusedQueue(q)
-	}
-	t.forgetUnusedOwner(o)
-}
-
-// pushHolders pushes the prepared owners for which a request waits.
-func (t *Table) pushHolders(w *waiter) {
-	for _, h := range w.conflictingHolds() {
-		t.pushHolder(h, w.owner.id)
-	}
-}
-
-// pushIfAwaited pushes the owner of a lock that was just prepared if a request waits for the lock.
-func (t *Table) pushIfAwaited(h *hold) {
-	for w := h.queue.first; w != nil; w = w.next {
-		if w.owner != h.owner && w.mode.Conflicts(h.mode) {
-			t.pushHolder(h, w.owner.id)
-			return
-		}
-	}
-}
-
-// pushHolder schedules a call of Options.Push for a prepared owner, unless an earlier call covers it.
-func (t *Table) pushHolder(h *hold, by id.Key) {
-	o := h.owner
-	older := by.Compare(o.id) < 0
-	if o.prepared == 0 || o.pushed && (o.pushedByOlder || !older) || t.opts.Push == nil {
-		return
-	}
-	o.pushed, o.pushedByOlder = true, older
-	holder, key := o.id, h.queue.key
-	t.afterUnlock = append(t.afterUnlock, func() { t.opts.Push(holder, key, by) })
 }

@@ -156,10 +156,10 @@ func (q *queue) unlink(w *waiter) {
 
 // insertionPoint returns the request after which a new one belongs, nil for the front. See "Queues" in the
 // package comment.
-func (q *queue) insertionPoint(w *waiter, p Policy) (prev *waiter) {
+func (q *queue) insertionPoint(w *waiter, byAge bool) (prev *waiter) {
 	prev = q.last
 	switch {
-	case p == WoundWait:
+	case byAge:
 		for prev != nil && w.owner.id.Compare(prev.owner.id) < 0 {
 			prev = prev.prev
 		}

@@ -36,38 +36,29 @@ func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*waiter, e
 	w := &waiter{owner: o, queue: q, mode: mode, upgrade: upgrade, ready: make(chan struct{}, 1), queued: true}
 	o.waits = append(o.waits, w)
 	t.stats.Waiting++
-	q.insertAfter(w, q.insertionPoint(w, t.opts.Policy))
+	q.insertAfter(w, q.insertionPoint(w, t.policy.ordersByAge()))
 	if w.blocked() {
-		if t.opts.Policy == NoWait {
+		if !t.policy.allowsWaiting() {
 			return nil, t.refuseToWait(w)
 		}
 		if t.stats.Waiting > t.opts.MaxWaiting {
 			t.dequeue(w)
 			return nil, t.overloaded(o, q)
 		}
-		if err := t.applyPolicy(w); err != nil {
+		if err := t.policy.resolve(t, w); err != nil {
 			t.dequeue(w)
 			t.forgetUnusedOwner(o)
 			t.forgetUnusedQueue(q)
 			return nil, err
 		}
 	}
-	if t.opts.Policy == WaitDie {
-		t.refuseOvertaken(w)
-	}
-	t.grantWaiters(q)
-	if t.opts.Policy == Detect {
-		t.breakCycles(o)
-	}
+	t.policy.schedule(t, w)
 	if !w.queued {
 		return nil, w.err
 	}
 	t.stats.Waits++
 	t.pushHolders(w)
-	if t.opts.Policy == Detect && t.opts.Blocked != nil {
-		waitsFor := o.waitsFor()
-		t.afterUnlock = append(t.afterUnlock, func() { t.opts.Blocked(o.id, q.key, waitsFor) })
-	}
+	t.policy.waiting(t, w)
 	return w, nil
 }
 
@@ -136,10 +127,10 @@ func (t *Table) updateWaits(h *hold) {
 		case w.mode.Join(h.mode) == h.mode:
 			t.dequeue(w)
 			w.ready <- struct{}{}
-		case t.opts.Policy != WoundWait:
+		case !t.policy.ordersByAge():
 			h.queue.unlink(w)
 			w.upgrade, w.mode = true, w.mode.Join(h.mode)
-			h.queue.insertAfter(w, h.queue.insertionPoint(w, t.opts.Policy))
+			h.queue.insertAfter(w, h.queue.insertionPoint(w, t.policy.ordersByAge()))
 			t.toReview = append(t.toReview, h.owner.id)
 		}
 	}

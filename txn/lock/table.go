@@ -43,7 +43,8 @@ type Options struct {
 
 // A Table has the locks of one shard. Use New.
 type Table struct {
-	opts Options
+	opts   Options
+	policy conflictPolicy
 
 	mu      sync.Mutex
 	closed  error             // guarded by mu; the argument of Close
@@ -82,7 +83,7 @@ func New(o Options) (*Table, error) {
 		return nil, fmt.Errorf("lock: Policy is %d, expected %d to %d", o.Policy, WoundWait, Detect)
 	}
 	return &Table{
-		opts: o, keys: map[string]*queue{}, owners: map[id.Key]*owner{},
+		opts: o, policy: conflictPolicies[o.Policy], keys: map[string]*queue{}, owners: map[id.Key]*owner{},
 		aborted: abortReasons{max: o.MaxEnded, of: map[id.Key]*list.Element{}},
 	}, nil
 }
@@ -286,7 +287,7 @@ func (t *Table) unlock() {
 		o := t.owners[t.toReview[len(t.toReview)-1]]
 		t.toReview = t.toReview[:len(t.toReview)-1]
 		if o != nil {
-			t.reviewWaiters(o)
+			t.policy.review(t, o)
 		}
 	}
 	after := t.afterUnlock
