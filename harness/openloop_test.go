@@ -167,6 +167,7 @@ func (d dawdler) Starts(length time.Duration, seed uint64) load.Starts {
 }
 
 func TestLateGeneratorIsInvalid(t *testing.T) {
+	pendingOutput.drain() // remarks of earlier tests
 	defer pendingOutput.drain()
 	var r Result
 	var ops atomic.Int64
