@@ -4,10 +4,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"unsafe"
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
@@ -122,6 +124,12 @@ func ParseBlock(packed []byte) (*Block, error) {
 
 // Keys returns the keys of the rows in order. The caller must not change them.
 func (b *Block) Keys() []string { return b.keys }
+
+// span returns the span of the rows. Its bounds are copies: the commit table and the timestamp cache keep them, and
+// must not keep the block alive.
+func (b *Block) span() meta.Span {
+	return meta.Span{Start: strings.Clone(b.keys[0]), End: b.keys[len(b.keys)-1] + "\x00"}
+}
 
 // HasValues reports whether the block does more than delete rows.
 func (b *Block) HasValues() bool {

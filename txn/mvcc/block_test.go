@@ -3,11 +3,14 @@ package mvcc
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -86,4 +89,14 @@ func TestClear(t *testing.T) {
 	require.Equal(t, []string{"2", "new", ""}, []string{r.get("a", 50), r.get("b", 50), r.get("bz", 50)})
 	r.must(Header{}, clearing("", "", 25))
 	require.Equal(t, []string{"", ""}, []string{r.get("a", 50), r.get("b", 50)})
+}
+
+// The timestamp cache keeps the span of each block of a load, which must not keep its rows in memory.
+func TestSpanDoesNotKeepBlockAlive(t *testing.T) {
+	b, err := ParseBlock(largeBlock("a"))
+	require.NoError(t, err)
+	span, raw := b.span(), weak.Make(&b.raw[0])
+	runtime.GC()
+	require.Nil(t, raw.Value())
+	require.Equal(t, meta.Span{Start: "a0", End: "a7\x00"}, span)
 }

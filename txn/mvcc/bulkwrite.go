@@ -48,7 +48,7 @@ func (f *stagedBlock) version(key string) (v Version, found bool) {
 // stageFill stages the rows of a block, or ingests them.
 func (a *applier) stageFill(h *Header, b *Block) {
 	clear(a.s.counters)
-	span := meta.Span{Start: b.keys[0], End: b.keys[len(b.keys)-1] + "\x00"}
+	span := b.span()
 	if note := a.s.onSpan.Load(); note != nil {
 		(*note)(span.Start, span.End, h.TS, h.Writer)
 	}

@@ -49,7 +49,8 @@ func (a *applier) canIngest(b *Block) (bool, error) {
 		return false, nil
 	}
 	// A file that overlaps other rows forces a flush, and must be compacted anyway.
-	lower, upper := bounds(s.shard, tableVersions, b.keys[0], b.keys[len(b.keys)-1]+"\x00")
+	span := b.span()
+	lower, upper := bounds(s.shard, tableVersions, span.Start, span.End)
 	it, err := s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err

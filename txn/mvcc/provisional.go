@@ -231,8 +231,8 @@ func (b *provisionalBlock) version(key string) (v Version, found bool) {
 
 // stageProvisional stages the rows of a block as provisional versions.
 func (a *applier) stageProvisional(h *Header, anchor string, b *Block) {
-	first, last := b.keys[0], b.keys[len(b.keys)-1]
-	p := &Provisional{Txn: id.Txn{Key: h.Writer, Anchor: anchor}, Start: first, End: last + "\x00", First: h.TS, Last: h.TS}
+	span := b.span()
+	p := &Provisional{Txn: id.Txn{Key: h.Writer, Anchor: anchor}, Start: span.Start, End: span.End, First: h.TS, Last: h.TS}
 	if was := a.state.table.get(h.Writer); was != nil {
 		p = p.merge(was)
 	}
