@@ -53,3 +53,15 @@ func TestLoadFindsDuplicateOfWrittenRow(t *testing.T) {
 		{ordered + "0, repeat('y', 300000)", nil}, {"select count(*), sum(length(b)) from t", []string{"9001|3000000"}},
 	})
 }
+
+// Statements that write all rows of a table under a new ID keep its OID, which drivers and ORMs cache.
+func TestRewritesKeepOID(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{{"create table t (a int)", nil}, {"create table before as select 't'::regclass::oid o", nil}})
+	for _, sql := range []string{
+		"insert into t select generate_series(1, 4500)", "alter table t add primary key (a)", "truncate t", "alter table t alter a type bigint",
+	} {
+		play(t, s, []step{{sql, nil}, {"select o = 't'::regclass::oid from before", []string{"t"}}})
+	}
+}

@@ -20,7 +20,7 @@ import (
 // after until, unless ExtendLoad extends that.
 func (s *Schema) BeginLoad(tx *txn.Tx, t *Table, until time.Time) (to *Table, err error) {
 	next := s.nextVersion()
-	to = t.Copy()
+	to = t.successor()
 	if to.ID, err = next.newID(); err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func HoldLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
 // rows of the other.
 func SameDefinition(a, b *Table) bool {
 	c := a.Copy()
-	c.ID = b.ID
+	c.ID, c.Number = b.ID, b.Number
 	x, errX := json.Marshal(c)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)

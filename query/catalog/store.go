@@ -263,7 +263,7 @@ func (s *Schema) Truncate(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	if next, err = s.withoutTable(tx, t); err != nil {
 		return nil, err
 	}
-	c := t.Copy()
+	c := t.successor()
 	c.Moving = nil
 	if c.ID, err = next.newID(); err != nil {
 		return nil, err

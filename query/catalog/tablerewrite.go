@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/phantomdb/phantomdb/txn"
@@ -68,7 +69,7 @@ func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Tabl
 
 // assignNewID gives a new definition of a table its own IDs, because all of its rows will be rewritten.
 func (s *Schema) assignNewID(old, t *Table) (to *Table, err error) {
-	to = t.Copy()
+	to = t.successor()
 	to.Moving = nil
 	for i := range to.Columns {
 		to.Columns[i].Former = nil
@@ -96,4 +97,11 @@ func abandonMove(tx *txn.Tx, t *Table) error {
 		return nil
 	}
 	return recordRemnant(tx, &Table{ID: t.Moving.ID, Group: t.Moving.Group}, 0)
+}
+
+// successor returns a copy of a table that is about to get another ID. It keeps the number, and so the OID by which clients know it.
+func (t *Table) successor() *Table {
+	c := t.Copy()
+	c.Number = cmp.Or(t.Number, t.ID)
+	return c
 }
