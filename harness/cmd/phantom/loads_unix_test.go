@@ -18,6 +18,9 @@ import (
 // loadRows is more than COPY writes in one transaction, so that the rows are a load.
 const loadRows = 6_000
 
+// padding makes the rows of a load wide enough for its blocks to be ingested as files, if the table has one bucket.
+var padding = strings.Repeat("x", 200)
+
 // A loader fills one table after the other by COPY, and gives some an index.
 type loader struct {
 	f *testCluster
@@ -30,7 +33,7 @@ type loader struct {
 func (l *loader) run(ctx context.Context, rng *rand.Rand) {
 	var lines strings.Builder
 	for i := range loadRows {
-		fmt.Fprintf(&lines, "%d\t%d\n", i, i*7919%loadRows)
+		fmt.Fprintf(&lines, "%d\t%d\t%s\n", i, i*7919%loadRows, padding)
 	}
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
@@ -46,7 +49,11 @@ func (l *loader) run(ctx context.Context, rng *rand.Rand) {
 // load fills the next table, perhaps in a block.
 func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, block bool) {
 	table := fmt.Sprint("load", len(l.outcomes))
-	if _, err := conn.Exec(ctx, "create table if not exists "+table+" (a int primary key, b int)").ReadAll(); err != nil {
+	create := "create table if not exists " + table + " (a int primary key, b int, c text)"
+	if len(l.outcomes)%2 == 0 {
+		create += " shard by hash (a) buckets 1"
+	}
+	if _, err := conn.Exec(ctx, create).ReadAll(); err != nil {
 		return
 	}
 	if block {
@@ -84,7 +91,7 @@ func (l *loader) check() {
 	loaded := 0
 	for i, outcome := range l.outcomes {
 		table := fmt.Sprint("load", i)
-		got := string(l.f.insist("select count(*) from " + table)[0][0])
+		got := string(l.f.insist("select count(*) from " + table + " where c = '" + padding + "'")[0][0])
 		switch {
 		case outcome == nil:
 			require.Contains(t, []string{"0", strconv.Itoa(loadRows)}, got, "rows of %s, whose load ended in an unknown way", table)
