@@ -18,7 +18,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// listenAnswering returns the address of a server that answers some queries with one value, and refuses all others.
+// listenAnswering returns the address of a server that answers some queries with one value, or with no row for "-". It refuses
+// those with an empty answer. "*" has the answer of all other queries.
 func listenAnswering(t *testing.T, answers map[string]string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -49,12 +50,18 @@ func answerQueries(conn net.Conn, answers map[string]string) {
 		if !ok {
 			return
 		}
-		if answers[q.String] == "" {
+		answer, ok := answers[q.String]
+		if !ok {
+			answer = answers["*"]
+		}
+		if answer == "" {
 			b.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: "0A000"})
 			continue
 		}
 		b.Send(&pgproto3.RowDescription{Fields: []pgproto3.FieldDescription{{Name: []byte("a")}}})
-		b.Send(&pgproto3.DataRow{Values: [][]byte{[]byte(answers[q.String])}})
+		if answer != "-" {
+			b.Send(&pgproto3.DataRow{Values: [][]byte{[]byte(answer)}})
+		}
 		b.Send(&pgproto3.CommandComplete{CommandTag: []byte("SELECT 1")})
 	}
 }

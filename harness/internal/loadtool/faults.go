@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -89,6 +90,9 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 	for next, ok := plan.next(earliest); ok; next, ok = plan.next(earliest) {
 		r.setQuietPeriod(healed+attributionWindow, next.at-baselineWindow)
 		if !pace.Sleep(ctx, next.at-r.clock.Now()) {
+			if len(plan.rotation) == 0 {
+				plan.scheduled = slices.Insert(plan.scheduled, 0, next) // it counts as skipped
+			}
 			return
 		}
 		if err := r.awaitRecovery(ctx); err != nil {

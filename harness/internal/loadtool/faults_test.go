@@ -188,5 +188,9 @@ func TestFaultIsCutShort(t *testing.T) {
 		require.Contains(t, f.lines[1], "7s restart")
 		require.Len(t, r.faults, 1)
 		require.NotEmpty(t, r.faults[0].invalid)
+
+		late := &faultPlan{scheduled: []scheduledFault{{Backup, time.Minute}}, length: time.Hour}
+		r.inject(ctx, late, 7)
+		require.Equal(t, []string{"backup"}, late.skipped())
 	})
 }

@@ -213,7 +213,11 @@ func (g *growthMonitor) write(c *cli.Console) {
 		}
 		fmt.Fprintf(c.Out, "\n%s: %s in the end%s\n", s.name, strings.Join(facts, ", "), s.forecast())
 		for _, f := range s.findings() {
-			fmt.Fprintf(c.Out, "%s %s\n", c.Paint(cli.Red, f.Reason+":"), f.Text)
+			paint := cli.Red
+			if f.Reason == cacheReason {
+				paint = cli.Plain
+			}
+			fmt.Fprintf(c.Out, "%s %s\n", c.Paint(paint, f.Reason+":"), f.Text)
 		}
 	}
 }

@@ -64,6 +64,18 @@ func TestGrowth(t *testing.T) {
 	require.Equal(t, "\ndb1: did not tell its size\n", growthAfter(t, func(float64) map[string]float64 { return nil }))
 }
 
+// Memory outside the Go heap that grows by less than the data is no leak.
+func TestFillingCachesAreNoLeak(t *testing.T) {
+	for _, x := range []struct {
+		data, heapGrowth float64
+		want             string
+	}{{126e6, 0, "caches: rss"}, {20e6, 0, "leak: rss"}, {126e6, 3e4, "leak: rss"}} {
+		require.Contains(t, growthAfter(t, func(at float64) map[string]float64 {
+			return map[string]float64{memoryColumn: 1e8 + 3e4*at, heapColumn: 5e7 + x.heapGrowth*at, dataColumn: x.data}
+		}), x.want)
+	}
+}
+
 // heapOf has two functions of a node, with the bytes that each holds.
 func heapOf(kept, cached float64) *profile.Profile {
 	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "inuse_space", Unit: "bytes"}}, PeriodType: &profile.ValueType{Type: "space", Unit: "bytes"}, Period: 512 << 10}

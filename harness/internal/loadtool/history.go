@@ -127,7 +127,10 @@ func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	defer conn.Close(ctx)
 	t.transactions, t.err = w.lists.Check(ctx, conn, w.level)
 	if t.err == nil { // else the lists are evidence
-		_, t.err = conn.Exec(ctx, "drop table "+historyTable).ReadAll()
+		// The check of a long history can take all of the timeout. A table that stays is no anomaly, and the next run replaces it.
+		dropping, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.plan.timeout)
+		defer cancel()
+		_ = conn.Exec(dropping, "drop table "+historyTable).Close()
 	}
 	return t
 }

@@ -3,6 +3,7 @@ package loadtool
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,11 +78,28 @@ func (s *serverSeries) findings() []artifact.Finding {
 	found := drift.Find(uptime)
 	for i := range found {
 		column, _, _ := strings.Cut(found[i].Text, " ")
-		if grown := s.leakSources(uptime, column); len(grown) > 0 {
+		if column == memoryColumn && fitsIntoCaches(uptime) && !slices.ContainsFunc(found, isHeapLeak) {
+			found[i].Reason = cacheReason
+			found[i].Text += "; it has grown by less than the size of the data, and the Go heap does not leak"
+		} else if grown := s.leakSources(uptime, column); len(grown) > 0 {
 			found[i].Text += "; most of it is of " + strings.Join(grown, ", ")
 		}
 	}
 	return found
+}
+
+// cacheReason replaces "leak" for memory that the block cache and the memtables can explain. They are outside the Go heap, and take
+// hours to fill under a light load.
+const cacheReason = "caches"
+
+func isHeapLeak(f artifact.Finding) bool { return strings.HasPrefix(f.Text, heapColumn+" ") }
+
+// fitsIntoCaches reports whether the memory of a process has grown by less than the size of its data, after the first third of its uptime.
+func fitsIntoCaches(uptime *artifact.Series) bool {
+	memory, _ := uptime.Column(memoryColumn)
+	data, _ := uptime.Column(dataColumn)
+	last := len(uptime.Ends) - 1
+	return memory.Values[last]-memory.Values[last/3] < data.Values[last]
 }
 
 // findings returns the findings of all servers.
