@@ -34,7 +34,7 @@
 // [Node.Call] sends a request to the leader of the shard that contains a key, where a [Handler] serves it
 // through a [Replica]. Call retries a request that certainly had no effect, and reports an unknown outcome as
 // such. It may take as long as the handler does, but ends when the node falls silent, and fails with an
-// [UnavailableError] if too few nodes of the shard can be heard. [Node.Split] and [Node.Merge] change spans.
+// [UnavailableError] if too few nodes of the shard are reachable. [Node.Split] and [Node.Merge] change spans.
 // Requests sent meanwhile are redirected by the shards themselves.
 //
 // # Background tasks

@@ -30,7 +30,7 @@ func (n *Node) checkMergeSize(ctx context.Context, timeout time.Duration, sh *me
 	found := make(chan *TooLargeError, len(sh.Members))
 	for _, m := range sh.Members {
 		go func() {
-			reply, _ := n.requestNode(ctx, m.Node, shardRequest{Shard: sh.ID, Weigh: true}) // an error counts as no answer
+			reply, _ := n.requestNode(ctx, m.Node, shardRequest{Shard: sh.ID, CheckSize: true}) // an error counts as no answer
 			found <- reply.TooLarge
 		}()
 	}

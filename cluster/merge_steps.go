@@ -58,9 +58,9 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		return reply.Header != nil
 	}
 	switch rightHeader := right.Header; {
-	case rightHeader.Frozen == 0 && !r.allVoters(ctx, attemptTimeout, right, shardRequest{Look: true}, func(reply shardReply) bool { return reply.Status != nil }):
+	case rightHeader.Frozen == 0 && !r.allVoters(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, func(reply shardReply) bool { return reply.Status != nil }):
 		return waitFor("all replicas of the right shard are reachable")
-	case rightHeader.Frozen == 0 && !r.allVoters(ctx, flushTimeout, right, shardRequest{Settled: true}, isFlushed):
+	case rightHeader.Frozen == 0 && !r.allVoters(ctx, flushTimeout, right, shardRequest{Flush: true}, isFlushed):
 		// Flush while the shard still accepts writes, so that little is left to flush while it is
 		// frozen.
 		return waitFor("all replicas of the right shard are durable")
@@ -68,7 +68,7 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		return moveStep{request: shardRequest{Shard: m.Other, Control: &shard.Control{
 			Kind: shard.Freeze, Generation: rightHeader.Generation, Move: m.ID, Other: m.Shard,
 		}}}
-	case tooLarge == nil && !r.allVoters(ctx, shardRequestTimeout, right, shardRequest{Settled: true}, func(reply shardReply) bool {
+	case tooLarge == nil && !r.allVoters(ctx, shardRequestTimeout, right, shardRequest{Flush: true}, func(reply shardReply) bool {
 		return isFlushed(reply) && reply.Header.Frozen != 0 && reply.Header.Generation == rightHeader.Generation
 	}):
 		return waitFor("all replicas of the right shard are frozen")

@@ -104,7 +104,7 @@ func (r *rebalancer) hasEnded(m *meta.Move) bool {
 func (r *rebalancer) replicaExists(ctx context.Context, m *meta.Move) bool {
 	ctx, cancel := context.WithTimeout(ctx, shardRequestTimeout)
 	defer cancel()
-	reply, err := r.n.requestNode(ctx, m.To, shardRequest{Shard: m.Shard, Look: true})
+	reply, err := r.n.requestNode(ctx, m.To, shardRequest{Shard: m.Shard, StatusOnly: true})
 	return err == nil && reply.Status != nil && reply.Status.Replica == m.Replica
 }
 

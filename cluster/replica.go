@@ -52,7 +52,7 @@ func (r *Replica) Shard() meta.ShardID { return r.id }
 func (r *Replica) Node() *Node { return r.n }
 
 // Store returns the replica's store. A read from it is valid if Header is the same before and after
-// it, and takes the keys.
+// it, and accepts the keys.
 func (r *Replica) Store() shard.Store { return r.m.Store() }
 
 // Header returns the shard's span and generation, as of the last applied change.
@@ -70,7 +70,7 @@ func (r *Replica) Lease() (consensus.Lease, bool) { return r.n.host.Lease(consen
 func (r *Replica) Holds() (consensus.Lease, bool) { return r.n.host.Holds(consensus.GroupID(r.id)) }
 
 // ReadIndex calls consensus.Host.ReadIndex for the shard. It returns an *UnavailableError if too
-// few of the shard's nodes can be heard.
+// few of the shard's nodes are reachable.
 func (r *Replica) ReadIndex(ctx context.Context) error {
 	ctx, cancel := r.n.whileAvailable(ctx, r.id)
 	defer cancel()

@@ -23,12 +23,12 @@ type shardRequest struct {
 	Transfer consensus.NodeID       `json:",omitempty"`
 	// Control changes the shard's header.
 	Control *shard.Control `json:",omitempty"`
-	// Look only asks for the status, of any replica.
-	Look bool `json:",omitempty"`
-	// Settled asks any replica to make durable what it has applied.
-	Settled bool `json:",omitempty"`
-	// Weigh asks any replica whether the shard is small enough for a merge. Settled includes that.
-	Weigh bool `json:",omitempty"`
+	// StatusOnly only asks for the status, of any replica.
+	StatusOnly bool `json:"Look,omitempty"`
+	// Flush asks any replica to make durable what it has applied.
+	Flush bool `json:"Settled,omitempty"`
+	// CheckSize asks any replica whether the shard is small enough for a merge. Flush includes that.
+	CheckSize bool `json:"Weigh,omitempty"`
 }
 
 // A shardReply is the reply to a shardRequest. If another node leads, only Leader is set.
@@ -55,15 +55,15 @@ func (n *Node) serveShard(ctx context.Context, _ consensus.NodeID, req []byte) (
 func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardReply {
 	g := consensus.GroupID(request.Shard)
 	switch {
-	case request.Settled:
+	case request.Flush:
 		return n.flushReplica(ctx, request.Shard)
-	case request.Weigh:
+	case request.CheckSize:
 		var reply shardReply
 		if r, err := n.Replica(request.Shard); err == nil {
 			reply.TooLarge, _ = n.mergeSizeError(r) // checked again when the merge is carried out
 		}
 		return reply
-	case request.Look:
+	case request.StatusOnly:
 		if st, err := n.host.Status(g); err == nil {
 			return shardReply{Status: &st}
 		}

@@ -41,8 +41,8 @@ const (
 	stepShare    = 1.0 / 16
 	searchShare  = 0.45
 	confirmShare = 0.5
-	// sliceLimits is how many times the latency limit a slice of the confirming
-	// step lasts at least, so that a burst is of one slice, or two.
+	// sliceLimits is the minimum length of a slice of the confirming step, in multiples of the latency limit, so that
+	// a burst falls into one or two slices.
 	sliceLimits = 10
 )
 

@@ -103,8 +103,8 @@ func estimateRemaining(count int, length time.Duration, given, done int, elapsed
 	return int(min(float64(done)/float64(elapsed)*float64(length-elapsed), float64(done)))
 }
 
-// maxBatch bounds the operations of a permit. Beyond it the cost of handing them
-// out is lost in the clock readings.
+// maxBatch bounds the operations of a permit. Beyond it, the cost of a permit is negligible next to the clock
+// readings.
 const maxBatch = 256
 
 // permitSize returns how many of the remaining iterations one permit covers: at most an eighth of a client's

@@ -18,7 +18,7 @@ type Counters struct {
 	Fsyncs, DiskBytes int64
 	WireBytes         int64 // bytes sent between nodes
 	Messages          int64 // messages sent between nodes
-	Proposals         int64 // commands that groups have applied, each once and not by replica
+	Proposals         int64 // commands applied, counted once per group and not per replica
 	// Elections is the number of leader elections. The measured part should have none, so it is printed as a total
 	// and not per operation: any other value than 0 means that elections have distorted the result.
 	Elections int64

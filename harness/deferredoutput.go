@@ -22,13 +22,13 @@ type deferredOutput struct {
 	remarks []string // for standard error
 }
 
-// maxTail bounds the lines that wait: 32 kinds of 180 cases in 28 samples.
-const maxTail = 100_000
+// maxDeferredLines bounds the deferred lines: 32 kinds of 180 cases in 28 samples.
+const maxDeferredLines = 100_000
 
 func (q *deferredOutput) line(text string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.lines) < maxTail {
+	if len(q.lines) < maxDeferredLines {
 		q.lines = append(q.lines, text)
 	}
 }
@@ -36,7 +36,7 @@ func (q *deferredOutput) line(text string) {
 func (q *deferredOutput) remark(text string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.remarks) < maxTail {
+	if len(q.remarks) < maxDeferredLines {
 		q.remarks = append(q.remarks, text)
 	}
 }

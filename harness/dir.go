@@ -108,8 +108,7 @@ func flushTime(dir string) (took time.Duration, err error) {
 		return 0, fmt.Errorf("harness: disk probe: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(path)) }()
-	// The first flush pays for the allocation of the block, and the median
-	// ignores it with every other outlier.
+	// The first flush includes the allocation of the block. The median ignores it like any other outlier.
 	block := []byte(strings.Repeat("phantom ", 512))
 	times := make([]time.Duration, 15)
 	for i := range times {

@@ -109,7 +109,7 @@ func (c *latencyTimeline) trend() latencyTrend {
 		}
 	}
 	g := latencyTrend{first: list[0].mean(), last: list[len(list)-1].mean(), mean: all.mean()}
-	// Poisson arrivals differ by their root; a twentieth is not a ramp.
+	// Poisson counts vary by their square root, and an increase of 5 % is not a ramp.
 	g.isRamp = float64(halves[1]-halves[0]) > 3*math.Sqrt(float64(all.n))+float64(all.n)/20
 	steps := float64(len(list) - 1)
 	drift := (g.last - g.first) / steps

@@ -12,15 +12,14 @@ const (
 	referenceRounds = 15
 	// referenceSteps is the length of the reference computation, which takes a millisecond or two.
 	referenceSteps = 1 << 18
-	// referenceWords fill 256 KiB: more than the first cache of a processor holds,
-	// less than the second.
+	// referenceWords fill 256 KiB: more than a processor's L1 cache, less than its L2 cache.
 	referenceWords = 1 << 15
 )
 
 // probeCompute measures a fixed computation, by which the speed of machines can be compared.
 func probeCompute() *artifact.Probe {
 	table := make([]uint64, referenceWords)
-	computeReference(table) // the table's pages, and the processor out of its sleep
+	computeReference(table) // warm-up: fault in the table's pages and wake the processor
 	times := make([]time.Duration, 0, referenceRounds)
 	for range referenceRounds {
 		clock := measure.StartClock()

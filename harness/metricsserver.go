@@ -102,13 +102,13 @@ func (w *watcher) readCounters() (c Counters) {
 	w.mu.Lock()
 	now := w.spec.Counters != nil && !w.perLoop && !w.stopped
 	if now {
-		w.asking.Add(1)
+		w.activeScrapes.Add(1)
 	} else if len(w.rows) > 0 {
 		c = w.rows[len(w.rows)-1].counters
 	}
 	w.mu.Unlock()
 	if now {
-		defer w.asking.Done()
+		defer w.activeScrapes.Done()
 		c = w.spec.Counters()
 	}
 	return c

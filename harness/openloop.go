@@ -18,7 +18,7 @@ type openLoopStats struct {
 	slo           *sloCounter   // of a capacity search; nil otherwise
 	idleSince     time.Duration // when the last operation ended, on the pool's clock
 	completionSum float64       // sum of the completion times, in ns of the pool's clock
-	// timeline is of all operations, failed ones too.
+	// timeline covers all operations, including failed ones.
 	timeline *latencyTimeline
 }
 

@@ -110,7 +110,7 @@ func numberParameter(key string) parameter {
 	}}
 }
 
-// sizes are the endings that a size may have, the longer ones first.
+// sizes are the valid suffixes of a size, the longer ones first.
 var sizes = []struct {
 	ending string
 	bytes  int

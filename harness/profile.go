@@ -91,7 +91,7 @@ type profiler struct {
 	names []string
 	cpu   *os.File
 	trace *os.File
-	// before are the profiles that only add up, as they stood at the start.
+	// before holds the cumulative profiles as of the start.
 	before map[string]*profile.Profile
 }
 

@@ -51,7 +51,7 @@ const levelSlices = 20
 type confidence struct{ z, t float64 }
 
 var (
-	// certain is wrong once in a hundred times, on one side.
+	// certain is a one-sided confidence of 99 %.
 	certain = confidence{z: 2.33, t: 2.54}
 	// likely suffices for a step of the capacity search, whose result is confirmed at the end. If steps had to be
 	// certain, short ones would keep the search far below the capacity.

@@ -23,7 +23,7 @@ type watchdog struct {
 	fire  func() // called once, on its own goroutine
 
 	mu    sync.Mutex
-	armed int         // benchmarks between their first sign of life and their end
+	armed int         // number of benchmarks being watched
 	timer *time.Timer // nil until first armed
 }
 
@@ -82,7 +82,7 @@ func writeDiagnosis(out io.Writer, limit time.Duration) {
 	fmt.Fprintf(out, "\n# harness: watchdog: a benchmark made no progress for %v (PHANTOM_WATCHDOG); its goroutines:\n", limit)
 	for size := 1 << 20; ; size *= 2 {
 		buf := make([]byte, size)
-		// Bounded: ten thousand groups of a hundred replicas still fit.
+		// The buffer is bounded, but fits the stacks of ten thousand groups of a hundred replicas.
 		if n := runtime.Stack(buf, true); n < size || size >= 64<<20 {
 			_, _ = out.Write(buf[:n]) // the process ends in any case
 			return

@@ -12,7 +12,7 @@ import (
 const (
 	// shortestInterval keeps the cost of a reading, about 20 us, negligible.
 	shortestInterval = 100 * time.Millisecond
-	// wantedIntervals is how many a run of known length is cut into.
+	// wantedIntervals is the number of intervals of a run of known length.
 	wantedIntervals = 200
 	// maxIntervals bounds the memory of a run of unknown length: beyond it
 	// neighbours are joined, and intervals are twice as long from then on.
@@ -39,16 +39,16 @@ type watcher struct {
 	perLoop bool
 	profile *profiler
 
-	mu        sync.Mutex // guards the rest until the run has stopped
-	began     time.Time  // zero between watch and start
-	meters    *measure.Meters
-	scrape    *measure.Snapshot // for live metrics
-	interval  time.Duration
-	rows      []row // the first is the start
-	spare     []*measure.Snapshot
-	heldBytes int // bytes of the captures in rows
-	stopped   bool
-	asking    sync.WaitGroup // scrapes that are calling Counters; grows under mu until stopped
+	mu            sync.Mutex // guards the rest until the run has stopped
+	began         time.Time  // zero between watch and start
+	meters        *measure.Meters
+	scrape        *measure.Snapshot // for live metrics
+	interval      time.Duration
+	rows          []row // the first is the start
+	spare         []*measure.Snapshot
+	heldBytes     int // bytes of the captures in rows
+	stopped       bool
+	activeScrapes sync.WaitGroup // scrapes that are calling Counters; grows under mu until stopped
 
 	halt chan struct{} // closed to end the goroutine; nil without one
 	done chan struct{}
@@ -69,7 +69,7 @@ type row struct {
 	disk     diskUse
 	captures []measure.Capture
 	failed   []int64
-	held     int // bytes of the captures before, which are in the heap that was read
+	held     int // bytes of the earlier captures, which the heap reading includes
 }
 
 // size returns the bytes that r adds to the heap during the run.
@@ -248,7 +248,7 @@ func (w *watcher) stop() {
 	w.mu.Lock()
 	w.stopped = true
 	w.mu.Unlock()
-	w.asking.Wait() // the benchmark may close its system now
+	w.activeScrapes.Wait() // the benchmark may close its system now
 	if err := w.profile.stop(); err != nil {
 		w.artifacts.reportLoss(w.b, err)
 	}

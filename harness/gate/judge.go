@@ -300,18 +300,18 @@ func (r *Row) setUnflaggedVerdict(e Estimate) {
 // judgeExactCounter judges a counter that does not vary: all pairs must agree.
 func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 	r.setEstimate(Estimate{N: len(d), Center: d[0], Low: d[0], High: d[0], P: 1})
-	steady, apart := true, math.Inf(1) // apart: how much worse the best head is than the worst base
+	steady, gap := true, math.Inf(1) // gap: how much worse the best head is than the worst base
 	for _, p := range pairs {
 		steady = steady && p.Base[r.Unit] == r.Base && p.Head[r.Unit] == r.Head
 		for _, q := range pairs {
-			apart = min(apart, (q.Head[r.Unit]-p.Base[r.Unit])*r.unit.worse())
+			gap = min(gap, (q.Head[r.Unit]-p.Base[r.Unit])*r.unit.worse())
 		}
 	}
 	if !steady {
 		r.Verdict, r.Unconfirmed, r.Note = Unstable, true, "deviates from run to run, which an exact counter must not"
 		r.Effect = shareOf(r.unit.ratio(r.Base, r.Head))
 		r.Low, r.High = shareOf(slices.Min(d)), shareOf(slices.Max(d))
-		if apart > 0 {
+		if gap > 0 {
 			r.Verdict, r.Unconfirmed, r.Confirmed, r.flagged, r.P = Regress, false, true, true, 0
 		}
 		return

@@ -39,7 +39,7 @@ func (p Plan) Check() error {
 // fewer, rows that are not equivalent remain unconfirmed.
 const minConfirm = 9
 
-// enoughConfirm confirms as many rows as a benchmark has.
+// enoughConfirm is the number of pairs that can confirm all rows of one benchmark.
 const enoughConfirm = 12
 
 // A Stage is a part of a gate.

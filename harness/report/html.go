@@ -126,7 +126,7 @@ func shortPackage(pkg string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(pkg, module+"/"), module)
 }
 
-// A bar draws the margin of an expectation: to the right of the centre it is kept, to the left missed.
+// A bar draws the margin of an expectation: to the right of the centre if it is met, to the left if it is missed.
 type bar struct {
 	Left, Width float64 // percent
 	Kept, Over  bool    // Over: longer than the available width

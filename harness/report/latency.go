@@ -18,8 +18,7 @@ func latencyCurve(h *measure.Histogram) *Curve {
 	return &Curve{Count: h.Count(), Nines: nines, Nanos: nanos}
 }
 
-// Bounds of a heat map: columns of time, and rows, of which a factor of ten has
-// eight.
+// Bounds of a heat map: columns of time, and rows of latency, eight per decade.
 const (
 	maxColumns = 100
 	perDecade  = 8

@@ -36,7 +36,7 @@ type gridRow struct {
 type gridCell struct {
 	Number
 	Note string // the interval in words
-	Few  string // how many samples it is of, where they are not all
+	Few  string // the number of samples with this value, if some lack it
 	Bar  float64
 }
 
@@ -61,7 +61,7 @@ func grids(x *Benchmark) []grid {
 		return slices.Index(latencyUnits, a) - slices.Index(latencyUnits, b)
 	})
 	rest := units[otherGroup]
-	// The page lists all of them with each case; side by side these are read.
+	// The page lists all quantities with each case; the tables compare only these.
 	latencies := slices.DeleteFunc(units[latencyGroup], func(u string) bool { return u == "min-ns" || u == "p90-ns" })
 	main := append(units[rateGroup], latencies...)
 	if len(main) == 0 || slices.Contains(rest, "ns/op") && len(latencies) == 0 {

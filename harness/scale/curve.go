@@ -58,7 +58,7 @@ type Step struct {
 	// is the share of the efficiency that each one added since the previous step has cost, 0 at the first step.
 	Factor, Efficiency, Loss results.Summary
 	Load                     *Load // nil if the load was not measured per node
-	// Uses are how busy resources were, the busiest first.
+	// Uses are the utilizations of resources, the busiest first.
 	Uses []Use
 }
 

@@ -21,7 +21,7 @@ const (
 	MaxMisfit = 0.15
 )
 
-// repetitions is how many fits to resampled points the intervals rest on.
+// repetitions is the number of bootstrap resamples.
 const repetitions = 1000
 
 // A Point is a measured throughput X at size N.

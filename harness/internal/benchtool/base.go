@@ -45,7 +45,7 @@ func (m *gateRun) forkPoint(ctx context.Context, base string) (string, error) {
 	return newer, err
 }
 
-// defaultBranches are the names under which a clone knows the branch that changes go to, the surest first.
+// defaultBranches are the possible names of the default branch in a clone, the most reliable first.
 var defaultBranches = []string{"refs/remotes/origin/HEAD", "refs/remotes/origin/main", "refs/remotes/origin/master", "refs/heads/main", "refs/heads/master"}
 
 // defaultBase returns the default base of the working tree: where it left the default branch. On that branch it
@@ -73,7 +73,8 @@ func (m *gateRun) defaultBase(ctx context.Context) (string, error) {
 		break
 	}
 	if known == "" {
-		// Without a remote the only branch is the default one. Of others a guess could hide the whole change.
+		// Without a remote, a single branch is the default one. With several, a wrong guess could hide the whole
+		// change.
 		if branches, err := m.git(ctx, "for-each-ref", "--format=%(refname:short)", "refs/heads", "refs/remotes"); err != nil || strings.Contains(branches, "\n") {
 			return "", fmt.Errorf("it is unknown which branch changes go to: expected a base, as in %s gate %s%s",
 				program.Line(), strings.Fields(branches + " main")[0], cmp.Or(m.shallowHint(ctx), "; git remote set-head origin --auto sets it permanently"))

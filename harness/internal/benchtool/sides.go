@@ -37,7 +37,7 @@ type side struct {
 type testBinary struct {
 	file, dir   string // dir is its working directory
 	module      string
-	fingerprint string // fingerprint: equal for binaries from equal sources
+	fingerprint string // equal for binaries from equal sources
 	// sources are the checksums of the source files by their names in the module. They are unknown for a binary that
 	// the user has built.
 	sources map[string]string
