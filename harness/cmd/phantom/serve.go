@@ -117,8 +117,7 @@ var errReported = errors.New("told")
 // readServe reads the configuration from flags, variables and a file. It returns all errors together.
 func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {
 	s := &serveConfig{node: phantomdb.Options{}}
-	fs := flag.NewFlagSet("serve", flag.ContinueOnError)
-	config, level := s.declareFlags(fs)
+	fs, config, level := s.newFlagSet()
 	rest, err := self.Parse(c, fs, args)
 	if errors.Is(err, cli.ErrHelp) {
 		return nil, err
@@ -148,9 +147,10 @@ func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, 
 	return s, errors.Join(errs...)
 }
 
-// declareFlags declares the flags of serve. It returns the two values that need further parsing: the name of the
+// newFlagSet declares the flags of serve. It also returns the two values that need further parsing: the name of the
 // configuration file and the isolation level.
-func (s *serveConfig) declareFlags(fs *flag.FlagSet) (config, level *string) {
+func (s *serveConfig) newFlagSet() (fs *flag.FlagSet, config, level *string) {
+	fs = flag.NewFlagSet("serve", flag.ContinueOnError)
 	config = fs.String("config", "", "configuration `file` with lines such as: listen = 10.0.0.1:7400")
 	fs.StringVar(&s.node.Dir, "data", "", "data `folder` of the node; never start another node with it")
 	fs.StringVar(&s.node.Listen, "listen", "127.0.0.1:7400", "`address` to listen on for other nodes")
@@ -186,7 +186,7 @@ func (s *serveConfig) declareFlags(fs *flag.FlagSet) (config, level *string) {
 	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
 	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
 	fs.BoolVar(&s.faults, testFaultsFlag, false, "for tests only: inject disk and clock faults by commands on standard input, lose unsynced data when killed, and exit at the end of the input; needs a new folder")
-	return config, level
+	return fs, config, level
 }
 
 // parseLevel returns the isolation level that --level names. The name of each level is one word.
