@@ -10,12 +10,13 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/phantomdb/phantomdb/internal/atomicfile"
 )
 
 // blockName returns the path of a block, with slashes.
@@ -164,36 +165,29 @@ func (f *Folder) put(digest, data []byte) (int64, error) {
 	return int64(len(data)), writeFileAtomically(name, data)
 }
 
-// writeFileAtomically writes a file atomically.
+// writeFileAtomically replaces a file. Its name is durable after syncDir.
 func writeFileAtomically(name string, data []byte) error {
 	t, err := os.CreateTemp(filepath.Dir(name), ".new-*")
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	_, err = t.Write(data)
-	if err == nil {
-		err = t.Sync()
-	}
-	if err = errors.Join(err, t.Close()); err == nil {
-		err = os.Rename(t.Name(), name)
+	if _, err = t.Write(data); err == nil {
+		err = atomicfile.Rename(t, name)
+	} else {
+		err = errors.Join(err, t.Close(), os.Remove(t.Name()))
 	}
 	if err != nil {
-		return fmt.Errorf("backup: %w", errors.Join(err, os.Remove(t.Name())))
+		return fmt.Errorf("backup: %w", err)
 	}
 	return nil
 }
 
-// syncDir syncs a directory, so that new names in it are durable. Windows does so by itself, and cannot
-// sync directories.
+// syncDir makes the new names in a directory durable.
 func syncDir(name string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	d, err := os.Open(name)
-	if err != nil {
+	if err := atomicfile.SyncFolder(name); err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return nil
 }
 
 // finish writes the manifest after all blocks are durable, which completes the backup.
