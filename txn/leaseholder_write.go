@@ -229,20 +229,7 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 		if keys != nil {
 			releasable = s.keysWithWaiters(w)
 		}
-		hd := s.header()
-		hd.Writer, hd.TS, hd.Float = w.txn.Key, at, !w.fixedTimestamp && !w.validates()
-		if w.validates() {
-			hd.Reads = s.readToRecord(at)
-		}
-		c := mvcc.AppendHeader(make([]byte, 0, 64+sizeOfAll(w.writes)), &hd)
-		for i := range w.writes {
-			c = mvcc.AppendWrite(c, &w.writes[i])
-		}
-		for i, v := range pending {
-			if v != nil {
-				c = mvcc.AppendDependency(c, w.writes[i].Key, v.TS, v.Writer)
-			}
-		}
+		c := s.commitCommand(w, at, pending)
 		a, err := s.proposeFor(ctx, consensus.Command{Data: c, Placed: func() { h.releaseEarly(w, at, releasable) }}, h)
 		if err != nil {
 			return 0, err
@@ -263,6 +250,26 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 		return max(at, a.TS), nil
 	}
 	return 0, &Refusal{Reason: Conflict, Key: w.writes[0].Key, TS: w.at}
+}
+
+// commitCommand encodes the command of a one-phase commit at a timestamp. pending has the uncommitted version that
+// each write builds on, or nil.
+func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending []*mvcc.Version) []byte {
+	hd := s.header()
+	hd.Writer, hd.TS, hd.Float = w.txn.Key, at, !w.fixedTimestamp && !w.validates()
+	if w.validates() {
+		hd.Reads = s.readToRecord(at)
+	}
+	c := mvcc.AppendHeader(make([]byte, 0, 64+sizeOfAll(w.writes)), &hd)
+	for i := range w.writes {
+		c = mvcc.AppendWrite(c, &w.writes[i])
+	}
+	for i, v := range pending {
+		if v != nil {
+			c = mvcc.AppendDependency(c, w.writes[i].Key, v.TS, v.Writer)
+		}
+	}
+	return c
 }
 
 // retryTimestamp returns the timestamp at which a write is evaluated again after it was too low. It

@@ -84,23 +84,8 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 		format, _ := f.needs()
 		return format
 	})
-	for _, x := range g.Given {
-		e, err := c.expr(x, &layout{})
-		if err != nil {
-			return nil, layout{}, err
-		}
-		o.paramExprs = append(o.paramExprs, e)
-	}
-	for _, s := range g.Sent {
-		all := needs{}
-		for _, id := range s.Outputs() {
-			all[id] = true
-		}
-		op, l, err := c.rel(s, all)
-		if err != nil {
-			return nil, layout{}, err
-		}
-		o.inputs, o.layouts = append(o.inputs, op), append(o.layouts, l)
+	if err := c.gatherInputs(o, g); err != nil {
+		return nil, layout{}, err
 	}
 	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return Compile(g.Inline(), result) })
 	spare := c.spare()
@@ -112,6 +97,29 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 		g.gatherOp, g.r, g.rows = o, r, nil
 		return g.nextFunc
 	}, o.layout, nil
+}
+
+// gatherInputs compiles the parameters and the relations that a Gather sends along with its fragment.
+func (c *compiler) gatherInputs(o *gatherOp, g *plan.Gather) error {
+	for _, x := range g.Given {
+		e, err := c.expr(x, &layout{})
+		if err != nil {
+			return err
+		}
+		o.paramExprs = append(o.paramExprs, e)
+	}
+	for _, s := range g.Sent {
+		all := needs{}
+		for _, id := range s.Outputs() {
+			all[id] = true
+		}
+		op, l, err := c.rel(s, all)
+		if err != nil {
+			return err
+		}
+		o.inputs, o.layouts = append(o.inputs, op), append(o.layouts, l)
+	}
+	return nil
 }
 
 // A gatherIter is a run of a gatherOp.

@@ -68,6 +68,51 @@ func (g *groups) isAggregate(id ID) bool {
 // aggregate returns the Aggregate operator with the HAVING filter. It rewrites exprs and keys, which are
 // computed after grouping, to refer to its output.
 func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys []Key) (Rel, error) {
+	agg, ids := g.newAggregate(rel, s)
+	var ungrouped *Expr
+	afterGrouping := func(e *Expr) *Expr {
+		return rewriteDeep(e, func(e *Expr) *Expr {
+			for i, by := range g.by {
+				if isRepeated(e, by) {
+					return &Expr{Op: Column, Type: e.Type, ID: ids[i], At: e.At}
+				}
+			}
+			if null := g.nullIfAbsent(e); null != nil {
+				return null
+			}
+			if e.Op == Column && isOwnColumn(s, e.ID) && !slices.Contains(agg.Group, e.ID) && ungrouped == nil {
+				ungrouped = e
+			}
+			return e
+		})
+	}
+	var out Rel = agg
+	if having != nil {
+		out = &Filter{agg, afterGrouping(having)}
+	}
+	// A sort key that equals a result expression must stay equal to it.
+	same := make([]int, len(keys))
+	for i, k := range keys {
+		same[i] = slices.IndexFunc(exprs, k.Expr.Same)
+	}
+	for i := range exprs {
+		exprs[i] = afterGrouping(exprs[i])
+	}
+	for i := range keys {
+		if same[i] >= 0 {
+			keys[i].Expr = exprs[same[i]]
+		} else {
+			keys[i].Expr = afterGrouping(keys[i].Expr)
+		}
+	}
+	if ungrouped != nil {
+		return nil, sqlstate.New(sqlstate.GroupingError, "column %q must appear in the GROUP BY clause or be used in an aggregate function", fullName(s, ungrouped.ID)).At(ungrouped.At)
+	}
+	return out, nil
+}
+
+// newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression.
+func (g *groups) newAggregate(rel Rel, s *scope) (*Aggregate, []ID) {
 	b := g.binder
 	before := &Project{Input: rel}
 	for _, id := range rel.Outputs() {
@@ -98,46 +143,7 @@ func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys 
 			}
 		}
 	}
-	var wrong *Expr
-	behind := func(e *Expr) *Expr {
-		return rewriteDeep(e, func(e *Expr) *Expr {
-			for i, by := range g.by {
-				if isRepeated(e, by) {
-					return &Expr{Op: Column, Type: e.Type, ID: ids[i], At: e.At}
-				}
-			}
-			if null := g.nullIfAbsent(e); null != nil {
-				return null
-			}
-			if e.Op == Column && isOwnColumn(s, e.ID) && !slices.Contains(agg.Group, e.ID) && wrong == nil {
-				wrong = e
-			}
-			return e
-		})
-	}
-	var out Rel = agg
-	if having != nil {
-		out = &Filter{agg, behind(having)}
-	}
-	// A sort key that equals a result expression must stay equal to it.
-	same := make([]int, len(keys))
-	for i, k := range keys {
-		same[i] = slices.IndexFunc(exprs, k.Expr.Same)
-	}
-	for i := range exprs {
-		exprs[i] = behind(exprs[i])
-	}
-	for i := range keys {
-		if same[i] >= 0 {
-			keys[i].Expr = exprs[same[i]]
-		} else {
-			keys[i].Expr = behind(keys[i].Expr)
-		}
-	}
-	if wrong != nil {
-		return nil, sqlstate.New(sqlstate.GroupingError, "column %q must appear in the GROUP BY clause or be used in an aggregate function", fullName(s, wrong.ID)).At(wrong.At)
-	}
-	return out, nil
+	return agg, ids
 }
 
 // isOwnColumn reports whether a column belongs to the query itself and not to an outer one.

@@ -124,34 +124,9 @@ func (e *Estimator) estimate(r Rel) float64 {
 	case *Sort:
 		return e.Rows(r.Input)
 	case *Limit:
-		in := e.Rows(r.Input)
-		for _, x := range []*Expr{r.Offset, r.Count} {
-			if x == nil {
-				continue
-			}
-			n := e.withParams(x)
-			switch {
-			case n.Op != Constant || n.Value.IsNull():
-			case x == r.Offset:
-				in = max(in-float64(n.Value.Int()), 0)
-			default:
-				in = min(in, float64(n.Value.Int()))
-			}
-		}
-		return in
+		return e.limit(r)
 	case *Set:
-		left, right := e.Rows(r.Left), e.Rows(r.Right)
-		ls, rs := r.Left.Outputs(), r.Right.Outputs()
-		for i, id := range r.Columns {
-			e.setStats(id, columnStats{distinct: max(e.columnStats(ls[i]).distinct, e.columnStats(rs[i]).distinct)})
-		}
-		switch r.Kind {
-		case Union:
-			return left + right
-		case Intersect:
-			return min(left, right)
-		}
-		return left
+		return e.setOperation(r)
 	case *Recursive:
 		return e.recursive(r)
 	case *WorkingTable:
@@ -163,6 +138,41 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return float64(len(r.Rows))
 	}
 	return defaultRows
+}
+
+// limit applies OFFSET and LIMIT where their values are known.
+func (e *Estimator) limit(r *Limit) float64 {
+	in := e.Rows(r.Input)
+	for _, x := range []*Expr{r.Offset, r.Count} {
+		if x == nil {
+			continue
+		}
+		n := e.withParams(x)
+		switch {
+		case n.Op != Constant || n.Value.IsNull():
+		case x == r.Offset:
+			in = max(in-float64(n.Value.Int()), 0)
+		default:
+			in = min(in, float64(n.Value.Int()))
+		}
+	}
+	return in
+}
+
+// setOperation returns the upper bound of the cardinality of UNION, INTERSECT or EXCEPT.
+func (e *Estimator) setOperation(r *Set) float64 {
+	left, right := e.Rows(r.Left), e.Rows(r.Right)
+	ls, rs := r.Left.Outputs(), r.Right.Outputs()
+	for i, id := range r.Columns {
+		e.setStats(id, columnStats{distinct: max(e.columnStats(ls[i]).distinct, e.columnStats(rs[i]).distinct)})
+	}
+	switch r.Kind {
+	case Union:
+		return left + right
+	case Intersect:
+		return min(left, right)
+	}
+	return left
 }
 
 // scan returns the number of rows of a table, and records the statistics of its columns.
