@@ -52,7 +52,7 @@ func newGraph(nodes int, edges []edge) *graph {
 // edges, by Tarjan's algorithm (1972) without recursion. Components of a single node get -1.
 func (g *graph) components(kinds kind) (component []int32, count int32) {
 	t := tarjan{
-		graph: g, kinds: kinds, component: slices.Repeat([]int32{-1}, int(g.nodes)), onStack: make([]bool, g.nodes),
+		graph: g, kinds: kinds, component: slices.Repeat([]int32{-1}, g.nodes), onStack: make([]bool, g.nodes),
 		index: make([]int32, g.nodes), lowLink: make([]int32, g.nodes), nextEdge: make([]int32, g.nodes),
 	}
 	var path []int32 // of the depth-first search
