@@ -30,10 +30,10 @@
 // # Commands
 //
 // The leaseholder of a shard evaluates requests and proposes their effects: see [Header] and the
-// functions that append to a command. Apply reads no existing rows, except for counters, only what
-// all replicas have in memory. It refuses a command as a whole if it was evaluated under another
-// lease, writes at a closed timestamp, or belongs to a node that was fenced since or to a transaction
-// that is too old. Other commands of the same batch are not affected.
+// functions that append to a command. Except for counters and dependencies, Apply checks a command
+// only against what all replicas have in memory. It refuses a command as a whole if it was evaluated
+// under another lease, writes at a closed timestamp, or belongs to a node that was fenced since or to
+// a transaction that is too old. Other commands of the same batch are not affected.
 //
 // # Counters
 //

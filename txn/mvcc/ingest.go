@@ -43,7 +43,9 @@ func (a *applier) canIngest(b *Block) (bool, error) {
 	switch {
 	case a.deletesRange: // the batch is committed later, and would delete the rows
 		return false, nil
-	case s.lastAddition > s.Durable(): // only additions depend on existing rows, so their replay could have another result
+	case len(a.provisionals) > 0: // likewise if it discards one of these that has the key and the timestamp of a row
+		return false, nil
+	case s.lastAddition > s.Durable(): // an addition reads the latest version, so its replay could have another result
 		return false, nil
 	case s.e.Err() != nil:
 		return false, nil

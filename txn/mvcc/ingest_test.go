@@ -135,3 +135,29 @@ func TestSmallTablesAreMerged(t *testing.T) {
 	require.LessOrEqual(t, files(), int64(3))
 	require.Equal(t, before, r.contents())
 }
+
+// The batch is committed after the ingestion. Its removal of an aborted version must not hit a row of the same key and timestamp.
+func TestBlockAfterDiscardInTheSameBatchStays(t *testing.T) {
+	r := newRig(t)
+	discard := func(b []byte) []byte { return AppendDiscard(b, txn(1), "a", "b") }
+	require.Equal(t, []Answer{{}, {}, {}, {}}, r.apply(
+		command(r.header(1, 10), provisional("aborted", "a1")),
+		command(Header{}, conclude(1, 0)),
+		command(Header{}, discard),
+		command(r.header(2, 10), fillWith(largeBlock("a"))),
+	))
+	require.NotEmpty(t, r.get("a1", 10))
+}
+
+// A store that is opened again does not know which of its unflushed entries were additions.
+func TestReopenedStoreIngestsOnlyAfterFlush(t *testing.T) {
+	r := newRig(t)
+	r.must(r.header(1, 10), write(add("a0", 5, 0, 200)))
+	require.NoError(t, r.s.Close())
+	r.s = r.shard(7)
+	r.must(r.header(2, 20), fillWith(largeBlock("b")))
+	require.Zero(t, r.ingestions())
+	r.flush()
+	r.must(r.header(3, 30), fillWith(largeBlock("c")))
+	require.EqualValues(t, 1, r.ingestions())
+}
