@@ -38,14 +38,16 @@ func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error
 	group.Go(st.e.recovering(st.sql, func() error {
 		var rows [][]value.Value
 		for batch := range batches {
-			var err error
-			if rows, err = st.convertMovedRows(reading, old, to, batch, rows); err == nil {
-				err = w.write(rows)
+			for ; len(batch) > 0; batch = batch[len(rows):] {
+				var err error
+				if rows, err = st.convertMovedRows(reading, old, to, batch, rows); err == nil {
+					err = w.write(rows)
+				}
+				if err != nil {
+					return err
+				}
+				progress.rows.Add(int64(len(rows)))
 			}
-			if err != nil {
-				return err
-			}
-			progress.rows.Add(int64(len(rows)))
 		}
 		return nil
 	}))
@@ -142,9 +144,13 @@ func takeLockstepBatch(cursors []bucketCursor) (batch []txn.Row, more bool) {
 	return batch, more
 }
 
-// convertMovedRows decodes stored rows of a table for its successor. It uses the memory of an earlier result again.
+// convertMovedRows decodes the leading stored rows of a table for its successor. It uses the memory of an earlier result again.
+//
+// It stops after batchBytes of large rows, because their stored size does not include the values in pieces, and one transaction
+// writes them. Other rows do not count: a batch that is cut is no longer in lockstep.
 func (st *statement) convertMovedRows(ctx context.Context, old, to *catalog.Table, stored []txn.Row, rows [][]value.Value) ([][]value.Value, error) {
 	rows = slices.Grow(rows[:0], len(stored))[:len(stored)]
+	largeBytes := 0
 	for i, r := range stored {
 		if rows[i] == nil {
 			rows[i] = make([]value.Value, len(old.Columns))
@@ -161,6 +167,11 @@ func (st *statement) convertMovedRows(ctx context.Context, old, to *catalog.Tabl
 		for n := range to.Columns {
 			if c := &to.Columns[n]; c.NotNull && rows[i][n].IsNull() && !c.Dropped() {
 				return nil, errNulls(to, c.Name)
+			}
+		}
+		if n := bytesOf(rows[i]); n > catalog.MaxRowBytes {
+			if largeBytes += n; largeBytes >= batchBytes {
+				return rows[:i+1], nil
 			}
 		}
 	}

@@ -1,11 +1,17 @@
 package query_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A load writes the entries of all kinds of indexes, and finds duplicates wherever they are, also if it sorts in a file.
@@ -64,4 +70,59 @@ func TestRewritesKeepOID(t *testing.T) {
 	} {
 		play(t, s, []step{{sql, nil}, {"select o = 't'::regclass::oid from before", []string{"t"}}})
 	}
+}
+
+// copyBeside copies the integers below 4,100 into a table. Another session runs steps after the first batch of rows.
+func copyBeside(t *testing.T, s *query.Session, sql string, other *query.Session, steps []step) error {
+	t.Helper()
+	return s.RunAll(t.Context(), sql, func(r *query.Result) error {
+		for i := range int64(4_100) {
+			require.NoError(t, r.Copy.Add(t.Context(), []value.Value{value.NewInt(value.Int4, i)}))
+		}
+		play(t, other, steps)
+		_, err := r.Copy.Done(t.Context())
+		return errors.Join(err, r.Copy.Close())
+	})
+}
+
+// A load does not end in another table that has taken the name of its own. That table would get the OID of the first.
+func TestLoadOfReplacedTable(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	s, other := e.Session(), e.Session()
+	defer s.Close(t.Context())
+	defer other.Close(t.Context())
+	play(t, s, []step{{"create table t (a int)", nil}})
+	err := copyBeside(t, s, "copy t from stdin", other, []step{{"alter table t rename to u", nil}, {"create table t (a int)", nil}})
+	play(t, other, []step{{"select count(distinct oid) from pg_class where relname in ('t', 'u')", []string{"2"}}})
+	require.Equal(t, sqlstate.ObjectInUse, sqlstate.Of(err))
+	require.NoError(t, copyBeside(t, s, "copy t from stdin", other, []step{{"truncate t", nil}}), "only the ID has changed")
+}
+
+// COPY WITH (FREEZE) writes the entries of an index that was created after it had encoded rows.
+func TestFrozenRowsGetEntriesOfNewIndex(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	s, other := e.Session(), e.Session()
+	defer s.Close(t.Context())
+	defer other.Close(t.Context())
+	play(t, s, []step{{"create table t (a int)", nil}})
+	require.NoError(t, copyBeside(t, s, "copy t from stdin with (freeze)", other, []step{{"create unique index on t (a)", nil}}))
+	play(t, other, []step{{"select count(*) from t", []string{"4100"}}, {"insert into t values (7)", []string{"!23505"}}})
+}
+
+// ADD PRIMARY KEY copies only a few large rows at a time. In the first format a transaction cannot exceed its memory.
+func TestAddPrimaryKeyToLargeRows(t *testing.T) {
+	w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+	c, err := txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Level: txn.Serializable, MaxBytes: 5 << 20})
+	require.NoError(t, err)
+	e, err := query.New(w.Node(1), c, query.Options{Buckets: 1})
+	require.NoError(t, err)
+	s := e.Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"create table t (a int, b text)", nil},
+		{"insert into t select i, repeat('x', 300000) from generate_series(1, 10) i", nil},
+		{"insert into t select a + 10, b from t", nil},
+		{"alter table t add primary key (a)", nil},
+		{"select count(*), sum(a), sum(length(b)) from t", []string{"20|210|6000000"}},
+	})
 }

@@ -83,9 +83,12 @@ func HoldLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
 	return tx.Hold(r.key())
 }
 
-// SameDefinition reports whether two tables have the same definition except for IDs, so that one can take over the
-// rows of the other.
+// SameDefinition reports whether a and b are the same table with the same definition, so that one can take over the rows and the
+// OID of the other. Their IDs may differ.
 func SameDefinition(a, b *Table) bool {
+	if a.number() != b.number() {
+		return false
+	}
 	c := a.Copy()
 	c.ID, c.Number = b.ID, b.Number
 	x, errX := json.Marshal(c)

@@ -102,6 +102,9 @@ func abandonMove(tx *txn.Tx, t *Table) error {
 // successor returns a copy of a table that is about to get another ID. It keeps the number, and so the OID by which clients know it.
 func (t *Table) successor() *Table {
 	c := t.Copy()
-	c.Number = cmp.Or(t.Number, t.ID)
+	c.Number = t.number()
 	return c
 }
+
+// number returns Number, or the ID for which it stands.
+func (t *Table) number() uint32 { return cmp.Or(t.Number, t.ID) }
