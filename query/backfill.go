@@ -73,6 +73,7 @@ func (st *statement) backfillOnce(ctx context.Context, namespace string, x catal
 	b.progress, end = st.showIndexProgress(ctx, b.table, x.ID)
 	defer end()
 	b.entries = st.blockWriter(ctx, st.sql, b.writeBlock)
+	defer b.entries.file.Close() // also after a panic, which ends only the statement
 	if err := b.read(ctx); err != nil {
 		return cmp.Or(b.entries.abort(), err)
 	}

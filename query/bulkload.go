@@ -237,6 +237,7 @@ func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Ta
 	if err != nil {
 		return 0, err
 	}
+	defer func() { err = cmp.Or(err, l.abandon(ctx)) }() // also after a panic, which ends only the statement
 	l.reads = tx
 	id := rand.Int64()
 	err = all.all(func(rows [][]value.Value) error {
@@ -251,7 +252,7 @@ func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Ta
 	if err == nil {
 		err = l.publish(ctx)
 	}
-	return n, cmp.Or(err, l.abandon(ctx))
+	return n, err
 }
 
 // canReplace reports whether a table has only a few rows.
