@@ -22,6 +22,7 @@ import (
 func startAdapter(t *testing.T, name string) string {
 	data := t.TempDir()
 	t.Setenv("PHANTOM_DIR", data)
+	t.Setenv("PHANTOM_CACHE_BYTES", fmt.Sprint(64<<20))
 	in, closeIn := io.Pipe()
 	printed, out := io.Pipe()
 	done := make(chan error, 1)
@@ -114,6 +115,7 @@ func TestSystems(t *testing.T) {
 			testConcurrentUpdates(t, address)
 			c.expect("drop table t; drop table if exists t; create table t (k text primary key); select count(*) from t", "0", "select * from t2 limit 5", "k1")
 			if name == "mariadb" {
+				c.expect("show shared_buffers", "64MB")
 				testTransactions(t, address)
 			} else {
 				testKeyValueLimits(c)

@@ -61,6 +61,9 @@ func startMariaDB(ctx context.Context, box *sandbox) (database, error) {
 	config := mysql.NewConfig()
 	config.Net, config.Addr, config.User, config.DBName = "unix", filepath.Join(box.sockets, "mariadb"), "root", "test"
 	args = append(args, "--skip-networking", "--socket="+config.Addr, "--innodb-flush-log-at-trx-commit=1", "--max-connections=10100")
+	if size, _ := strconv.ParseInt(os.Getenv("PHANTOM_CACHE_BYTES"), 10, 64); size > 0 {
+		args = append(args, fmt.Sprint("--innodb-buffer-pool-size=", size))
+	}
 	return box.start(ctx, server, args, func(context.Context) (database, error) { return openMariaDB(config) })
 }
 

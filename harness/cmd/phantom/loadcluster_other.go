@@ -8,6 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool"
 )
 
-func startLoadCluster(int, bool) (loadtool.Cluster, error) {
+func startLoadClusterWith(int, bool, ...string) (loadtool.Cluster, error) {
 	return nil, errors.New("--nodes needs the signals of Linux or macOS")
 }

@@ -26,12 +26,13 @@ type loadCluster struct {
 	affected int   // since the last call of Affected
 }
 
-func startLoadCluster(nodes int, faulty bool) (loadtool.Cluster, error) {
+// startLoadClusterWith starts nodes with more flags of phantom serve.
+func startLoadClusterWith(nodes int, faulty bool, flags ...string) (loadtool.Cluster, error) {
 	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-load")
 	if err != nil {
 		return nil, err
 	}
-	c := &loadCluster{localCluster: &localCluster{dir: dir, links: newLinkProxy(), keepPorts: true, ownProcessGroup: true, testFaults: faulty}}
+	c := &loadCluster{localCluster: &localCluster{dir: dir, flags: flags, links: newLinkProxy(), keepPorts: true, ownProcessGroup: true, testFaults: faulty}}
 	for range nodes {
 		if err := c.add(); err != nil {
 			c.Close()

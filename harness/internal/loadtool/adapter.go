@@ -78,7 +78,7 @@ func (p *plan) connectThroughAdapter(ctx context.Context, server string) (stop f
 		}
 		command = commandLine{program}
 	}
-	a, address, err := startAdapter(ctx, append(slices.Clone(command), server))
+	a, address, err := startAdapter(ctx, append(slices.Clone(command), server), p.cacheMiB<<20)
 	if err == nil {
 		if err = p.addNodes([]string{address}); err != nil {
 			a.stop()
@@ -103,9 +103,10 @@ func findStandardAdapter() (string, error) {
 }
 
 // startAdapter starts an adapter, and waits until it prints its address.
-func startAdapter(ctx context.Context, command []string) (a *adapter, address string, err error) {
+func startAdapter(ctx context.Context, command []string, cacheBytes int64) (a *adapter, address string, err error) {
 	a = &adapter{process: exec.Command(command[0], command[1:]...)}
 	a.process.Stderr = &a.stderr
+	a.process.Env = append(os.Environ(), fmt.Sprint("PHANTOM_CACHE_BYTES=", cacheBytes))
 	a.process.WaitDelay = time.Second // its server may keep the output open
 	if a.stdin, err = a.process.StdinPipe(); err != nil {
 		return nil, "", err

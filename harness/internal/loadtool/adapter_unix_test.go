@@ -102,12 +102,12 @@ func TestComparisonWithAnAdapter(t *testing.T) {
 }
 
 func TestAdapterThatDoesNotStart(t *testing.T) {
-	_, _, err := startAdapter(t.Context(), []string{"/bin/sh", "-c", "echo no such server >&2"})
-	require.EqualError(t, err, "no such server")
+	_, _, err := startAdapter(t.Context(), []string{"/bin/sh", "-c", "echo no such server $PHANTOM_CACHE_BYTES >&2"}, 64)
+	require.EqualError(t, err, "no such server 64")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, _, err = startAdapter(ctx, []string{"/bin/sh", "-c", "read -r _"})
+	_, _, err = startAdapter(ctx, []string{"/bin/sh", "-c", "read -r _"}, 0)
 	require.ErrorIs(t, err, context.Canceled)
 
 	t.Setenv("PATH", "")
@@ -128,6 +128,7 @@ func TestBadInputForAdapters(t *testing.T) {
 		{load, []string{"127.0.0.1:1", "--adapter=postgres=./a"}, "expected a system that does not speak"},
 		{load, []string{"127.0.0.1:1", "--adapter=store"}, "expected a command"},
 		{versus, []string{"postgres", "new=mariadb", "-M=extended"}, "the adapter of mariadb has only the simple protocol"},
+		{versus, []string{"postgres", "redis", "--cache=1"}, "--cache is 1, expected 64 to"},
 		{versus, []string{"postgres", "redis", "--assume=crdb copies=3"}, "there is no server crdb: expected one of postgres, redis"},
 		{versus, []string{"postgres", "redis", "--assume=redis copies=0"}, "expected 1 or more copies"},
 		{versus, []string{"postgres", "redis", "--assume=redis speed=1"}, "expected a server and its copies"},

@@ -59,6 +59,7 @@ type plan struct {
 	hooks      map[fault.Kind]*faultHook // commands of the user
 	artifacts  string
 	drop       bool
+	cacheMiB   int64 // of each server that a comparison starts
 	// Of servers that do not speak PostgreSQL's protocol.
 	adapters map[string]commandLine // by system, as --adapter gives them
 	adapted  string                 // the server, if it is behind an adapter

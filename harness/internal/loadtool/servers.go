@@ -10,11 +10,11 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 )
 
-// Servers starts servers on this machine, for comparisons.
+// Servers starts servers on this machine, for comparisons. cacheBytes is the size of the cache of data in each process.
 type Servers struct {
-	PhantomDB Start
+	PhantomDB func(nodes int, cacheBytes int64) (Cluster, error)
 	// PostgreSQL starts a server that syncs each commit, with an empty database.
-	PostgreSQL func(context.Context) (address string, stop func(), err error)
+	PostgreSQL func(ctx context.Context, cacheBytes int64) (address string, stop func(), err error)
 }
 
 var (
@@ -37,7 +37,7 @@ func (s Servers) open(ctx context.Context, arg string, p *plan) (*comparedServer
 		if nodes < 1 || nodes > maxLocalNodes {
 			return nil, fmt.Errorf("%s: expected 1 to %d nodes", arg, maxLocalNodes)
 		}
-		cluster, err := s.PhantomDB(nodes, false)
+		cluster, err := s.PhantomDB(nodes, p.cacheMiB<<20)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", arg, err)
 		}
@@ -52,7 +52,7 @@ func (s Servers) open(ctx context.Context, arg string, p *plan) (*comparedServer
 		x.stop, err = p.connectThroughAdapter(ctx, address)
 		return x, err
 	case arg == "postgres":
-		if address, x.stop, err = s.PostgreSQL(ctx); err != nil {
+		if address, x.stop, err = s.PostgreSQL(ctx, p.cacheMiB<<20); err != nil {
 			return nil, err
 		}
 	}

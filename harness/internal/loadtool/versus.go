@@ -31,7 +31,7 @@ same rates. First it finds how many transactions a second each can do; the rates
 
 A server is an address, as in load, with a name in front if you like: old=127.0.0.1:5432. Nodes of one database stand with
 commas between. Or it is started for the comparison and removed afterwards: postgres is the PostgreSQL that is installed,
-with its defaults, phantomdb a node of this program, phantomdb:3 a database of three.
+phantomdb a node of this program, phantomdb:3 a database of three. These have their defaults, but the same --cache.
 
 mariadb, etcd and redis are started too, or are addresses such as redis://db1:6379. The program phantom-adapter translates
 statements for them, and that of --adapter for other systems. etcd and Redis run only statements by primary key, as those of
@@ -71,7 +71,7 @@ type comparedServer struct {
 	name          string
 	plan          *plan
 	server        serverInfo
-	startedCopies int      // of a PhantomDB that the command has started, which does not report them by SQL
+	startedCopies int      // of a PhantomDB that the command has started, which reports neither these nor its cache by SQL
 	assumed       []string // the settings of server that --assume has given
 	relayed       bool
 	stop          func()
@@ -121,6 +121,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 		return nil
 	})
 	fs.IntVar(&v.rounds, "rounds", 3, "`number` of times that each server has its turn")
+	fs.Int64Var(&v.plan.cacheMiB, "cache", 1024, "`MiB` for the cache of data in each server that is started")
 	fs.Func("assume", "`guarantee` of a server that does not report it, such as 'crdb copies=3' or 'crdb fsync=on'", func(text string) error {
 		a, err := parseAssumption(text)
 		v.assumptions = append(v.assumptions, a)
@@ -137,6 +138,9 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 	}
 	return v, nil
 }
+
+// minCacheMiB is the cache of a PhantomDB node with the least memory, and maxCacheMiB bounds a typing error.
+const minCacheMiB, maxCacheMiB = 64, 1 << 20
 
 // validate returns the errors of the flags and servers that only a comparison has.
 func (v *comparison) validate() error {
@@ -156,6 +160,9 @@ func (v *comparison) validate() error {
 	}
 	if len(v.servers) < 2 {
 		errs = append(errs, fmt.Errorf("%s: expected two servers or more, such as postgres phantomdb", plural.Of(len(v.servers), "server")))
+	}
+	if n := v.plan.cacheMiB; n < minCacheMiB || n > maxCacheMiB {
+		errs = append(errs, fmt.Errorf("--cache is %d, expected %d to %d MiB", n, minCacheMiB, maxCacheMiB))
 	}
 	if v.rounds < 1 {
 		errs = append(errs, fmt.Errorf("--rounds is %d, expected 1 or more", v.rounds))
@@ -320,7 +327,9 @@ func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation 
 	if x.server, err = x.plan.inspect(ctx); err != nil {
 		return err
 	}
-	x.server.copies = cmp.Or(x.startedCopies, x.server.copies)
+	if x.startedCopies > 0 {
+		x.server.copies, x.server.settings["shared_buffers"] = x.startedCopies, fmt.Sprintf("%dMB", x.plan.cacheMiB)
+	}
 	for _, a := range assumptions {
 		if a.server == x.name {
 			err = errors.Join(err, x.assume(a))

@@ -141,8 +141,8 @@ func TestTurnsOfServers(t *testing.T) {
 
 func TestServersOfArguments(t *testing.T) {
 	s := Servers{
-		PhantomDB:  func(int, bool) (Cluster, error) { return nil, errors.New("no cluster here") },
-		PostgreSQL: func(context.Context) (string, func(), error) { return "host=db0 user=postgres", func() {}, nil },
+		PhantomDB:  func(int, int64) (Cluster, error) { return nil, errors.New("no cluster here") },
+		PostgreSQL: func(context.Context, int64) (string, func(), error) { return "host=db0 user=postgres", func() {}, nil },
 	}
 	for arg, want := range map[string]string{
 		"postgres": "postgres", "127.0.0.1:5432": "127.0.0.1:5432", "old=127.0.0.1:5432": "old", "crdb=postgres://root:secret@db1:26257/x": "crdb",
