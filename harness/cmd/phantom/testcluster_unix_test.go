@@ -59,9 +59,9 @@ func (f *testCluster) end() {
 				// It writes down what its goroutines do.
 				_ = m.process.Process.Signal(syscall.SIGQUIT)
 				_ = m.reap()
-				continue
+			} else {
+				f.kill(i + 1)
 			}
-			f.kill(i + 1)
 		}
 		if m.proxy != nil {
 			_ = m.proxy.Close()
