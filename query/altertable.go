@@ -144,20 +144,26 @@ func errNulls(t *catalog.Table, column string) error {
 // refuseNulls returns an error if a column that becomes NOT NULL has nulls.
 func (st *statement) refuseNulls(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int) error {
 	name := t.Columns[column].Name
-	one := &statement{Session: st.Session, sql: "select 1 from " + quotedTable(t) + " where " + quoteName(name) + " is null limit 1", scan: st.scan}
-	n, err := parseOne(one.sql)
-	if err != nil {
-		return err
+	found, err := st.findsRow(ctx, tx, schema, "select 1 from "+quotedTable(t)+" where "+quoteName(name)+" is null limit 1")
+	if found {
+		return errNulls(t, name)
 	}
-	q, err := plan.Bind(schema, one.sql, n.GetSelectStmt(), nil)
+	return err
+}
+
+// findsRow reports whether a query returns a row. It checks no privileges.
+func (st *statement) findsRow(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, sql string) (bool, error) {
+	one := &statement{Session: st.Session, sql: sql, scan: st.scan}
+	n, err := parseOne(sql)
 	if err != nil {
-		return err
+		return false, err
+	}
+	q, err := plan.Bind(schema, sql, n.GetSelectStmt(), nil)
+	if err != nil {
+		return false, err
 	}
 	rows, err := one.runUncached(ctx, tx, q, value.NewTimestamp(tx.At().Time().UnixMicro()))
-	if err != nil || len(rows) == 0 {
-		return err
-	}
-	return errNulls(t, name)
+	return len(rows) > 0, err
 }
 
 // rewriteTable replaces a table by its new form, whose rows the transaction writes too.

@@ -20,7 +20,7 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 	}
 	list := c.table.TriggersFor(catalog.Insert, true, true, nil)
 	if len(list) == 0 {
-		return rows, nil
+		return rows, c.completeRows(ctx, rows)
 	}
 	calls, err := c.statement().newProcedureCalls(ctx, c.s.tx, c.s.began)
 	if err != nil {
@@ -37,7 +37,7 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 			kept = append(kept, row)
 		}
 	}
-	return kept, nil
+	return kept, c.completeRows(ctx, kept)
 }
 
 // fireAfter runs the triggers after rows that were written.

@@ -34,6 +34,9 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	case old != nil && (old.Result != f.Result || old.Returns != f.Returns):
 		return sqlstate.New(sqlstate.InvalidFunction, "cannot change return type of existing function").
 			With("", "Use DROP FUNCTION "+f.Name+"("+f.Signature()+") first.")
+	case old != nil && !old.ComputesAs(f) && storedCaller(schema, old) != "":
+		return sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
+			With(storedCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
 	case old != nil:
 		f.Access = old.Access
 	default:
@@ -56,7 +59,7 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 	for _, n := range d.Objects {
 		f, err := st.ownFunction(schema, n.GetObjectWithArgs())
 		if d.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedFunction {
-			_, name := objectNames(n.GetObjectWithArgs().Objname)
+			_, name := parse.QualifiedName(n.GetObjectWithArgs().Objname)
 			st.noticeSkipped("function %s() does not exist", name)
 			continue
 		}
@@ -72,15 +75,15 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 
 // ownFunction finds a function that a statement names, which must belong to the session's role.
 func (st *statement) ownFunction(schema *catalog.Schema, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
-	namespace, name := objectNames(of.Objname)
+	namespace, name := parse.QualifiedName(of.Objname)
 	list := schema.FunctionsNamed(namespace, name)
 	if !of.ArgsUnspecified {
-		types, err := plan.BindParameterTypes(st.sql, of.Objargs)
+		types, err := plan.BindTypesIn(schema, st.sql, of.Objargs)
 		if err != nil {
 			return nil, err
 		}
 		list = slices.DeleteFunc(list, func(f *catalog.Function) bool {
-			return !slices.EqualFunc(f.Args, types, func(a catalog.Argument, t value.Type) bool { return a.SQL == system.NameOf(t) })
+			return !slices.EqualFunc(f.Args, types, func(a catalog.Argument, t value.Type) bool { return a.SQL == system.QualifiedNameOf(t) })
 		})
 	}
 	switch {
@@ -116,6 +119,9 @@ func (st *statement) giveFunctionIn(ctx context.Context, tx *txn.Tx, schema *cat
 // dropFunction drops a function, with CASCADE also its triggers.
 func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, cascade bool) (*catalog.Schema, error) {
 	what := describeFunction(f)
+	if caller := storedCaller(schema, f); caller != "" { // which CASCADE does not drop
+		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).With(caller+" depends on "+what, "")
+	}
 	var lines []string
 	for _, t := range schema.Tables {
 		for _, g := range t.Triggers {
@@ -148,6 +154,21 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 	return schema.DropFunction(tx, f)
 }
 
+// storedCaller describes a table or a domain whose constraints, indexes or generated columns call a function. It is empty if there is none.
+func storedCaller(schema *catalog.Schema, f *catalog.Function) string {
+	for _, t := range schema.AllTypes() {
+		if schema.DomainDependencies(t).HasFunction(f) {
+			return "type " + t.Name
+		}
+	}
+	for _, t := range sortedTables(schema) {
+		if t.Dependencies.HasFunction(f) {
+			return describeRelation(schema, t)
+		}
+	}
+	return ""
+}
+
 // usesFunction reports whether the query of a view or the default of a column calls a function, or another one of its name.
 func usesFunction(t *catalog.Table, f *catalog.Function) (uses bool) {
 	texts := []string{}
@@ -166,7 +187,7 @@ func usesFunction(t *catalog.Table, f *catalog.Function) (uses bool) {
 		}
 		parse.Walk(list[0].Stmt.ProtoReflect(), func(n any) bool {
 			if c, ok := n.(*pgquery.FuncCall); ok {
-				_, name := objectNames(c.Funcname)
+				_, name := parse.QualifiedName(c.Funcname)
 				uses = uses || name == f.Name
 			}
 			return !uses
@@ -199,7 +220,7 @@ func (st *statement) dropTriggers(tx *txn.Tx, schema *catalog.Schema, d *pgquery
 	for _, n := range d.Objects {
 		items := n.GetList().GetItems()
 		name := items[len(items)-1].GetString_().GetSval()
-		namespace, table := objectNames(items[:len(items)-1])
+		namespace, table := parse.QualifiedName(items[:len(items)-1])
 		t := schema.Tables[schema.Lookup(namespace, table)]
 		if t == nil && !d.MissingOk {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", table)

@@ -21,6 +21,9 @@ func (st *statement) schemaCommand() string {
 	if command := databaseCommand(st.node); command != "" {
 		return command
 	}
+	if command := typeStatementOf(st.node).command; command != "" {
+		return command
+	}
 	if _, ok := schemaName(st.node); ok && st.node.GetCommentStmt() == nil {
 		return "ALTER SCHEMA"
 	}
@@ -115,7 +118,7 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 		}
 	case databaseCommand(n) != "":
 		err = st.defineDatabase(ctx, command)
-	case n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
+	case typeStatementOf(n).command != "", n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
 		err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 	case n.GetCreateStmt() != nil:
 		err = st.createTable(ctx)
@@ -138,7 +141,10 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 			err = st.changeSchema(ctx, st.changeObjects(ctx))
 		}
 	default:
-		if err = st.changeTables(ctx, st.changeObjects(ctx)); err == nil && (n.GetReassignOwnedStmt() != nil || n.GetDropOwnedStmt() != nil) {
+		if err = st.changeTables(ctx, st.changeObjects(ctx)); errors.Is(err, errRewrite) { // a type is dropped with a column of a key
+			err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
+		}
+		if err == nil && (n.GetReassignOwnedStmt() != nil || n.GetDropOwnedStmt() != nil) {
 			err = st.changeOwnedDatabases(ctx)
 		}
 	}
@@ -173,6 +179,8 @@ func (st *statement) changeObjects(ctx context.Context) func(tx *txn.Tx, schema 
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.alterSchemaIn(ctx, tx, schema) }
 	}
 	switch n := st.node; {
+	case typeStatementOf(n).command != "":
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeTypeIn(ctx, tx, schema) }
 	case n.GetCreateFunctionStmt() != nil:
 		return st.createFunctionIn
 	case n.GetAlterOwnerStmt() != nil:

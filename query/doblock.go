@@ -66,6 +66,8 @@ type doHost struct{ s *Session }
 
 func (h doHost) notice(n *sqlstate.Error) { h.s.notice(n) }
 
+func (h doHost) session() *Session { return h.s }
+
 func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
 	s := h.s
 	if n.GetTransactionStmt() != nil || n.GetCopyStmt() != nil {

@@ -252,7 +252,7 @@ func (r *resultRows) ColumnTypeDatabaseTypeName(i int) string {
 	}
 	return [...]string{
 		"UNKNOWN", "BOOL", "INT2", "INT4", "INT8", "NUMERIC", "FLOAT8", "TEXT", "BYTEA", "DATE", "TIMESTAMP", "INTERVAL", "TIMESTAMPTZ", "UUID",
-		"FLOAT4", "TIME", "JSON", "JSONB", "ARRAY", "INET", "CIDR", "ENUM",
+		"FLOAT4", "TIME", "JSON", "JSONB", "ARRAY", "INET", "CIDR", "ENUM", "BIT", "VARBIT", "TSVECTOR", "TSQUERY",
 	}[r.column(i).Type.Kind]
 }
 

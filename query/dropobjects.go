@@ -66,13 +66,15 @@ func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalo
 	kind := droppables[d.RemoveType]
 	switch {
 	case d.RemoveType == pgquery.ObjectType_OBJECT_SCHEMA:
-		return st.dropSchemas(tx, schema, d)
+		return st.dropSchemas(ctx, tx, schema, d)
+	case d.RemoveType == pgquery.ObjectType_OBJECT_TYPE, d.RemoveType == pgquery.ObjectType_OBJECT_DOMAIN:
+		return st.dropTypes(ctx, tx, schema, d)
 	case d.RemoveType == pgquery.ObjectType_OBJECT_FUNCTION, d.RemoveType == pgquery.ObjectType_OBJECT_ROUTINE:
 		return st.dropFunctions(tx, schema, d)
 	case d.RemoveType == pgquery.ObjectType_OBJECT_TRIGGER:
 		return st.dropTriggers(tx, schema, d)
 	case kind == nil:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "DROP of anything but tables, views, indexes, sequences, schemas, functions and triggers is not supported")
+		return sqlstate.New(sqlstate.FeatureNotSupported, "DROP of anything but tables, views, indexes, sequences, schemas, types, domains, functions and triggers is not supported")
 	}
 	r := &removal{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 	var names []string

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// builtInExtensions are extensions of PostgreSQL whose most used functions are always there: gen_random_uuid and
+// builtInExtensions are extensions of PostgreSQL whose most used functions are always there, such as crypt and
 // uuid_generate_v4, or whose views are. Programs create them before they make their tables.
 var builtInExtensions = []string{"pg_stat_statements", "pgcrypto", "plpgsql", "uuid-ossp"}
 
@@ -18,7 +18,7 @@ func (s *Session) extensionStatement(_ context.Context, _ *statement, n *pgquery
 	if c := n.GetCreateExtensionStmt(); c != nil {
 		if !slices.Contains(builtInExtensions, c.Extname) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "extension %q is not available", c.Extname).
-				With("", "The functions of pgcrypto and uuid-ossp that make uuids are built in.")
+				With("", "The functions of pgcrypto for hashes and passwords, and those that make uuids, are built in.")
 		}
 		return &Result{Command: "CREATE EXTENSION"}, nil
 	}

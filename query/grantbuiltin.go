@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -44,7 +45,7 @@ func (g *grant) onBuiltIn(schema *catalog.Schema, k catalog.ObjectKind) error {
 			return err
 		}
 		if access.PrivilegesOf(k, nil) != k.All() {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of built-in functions and types from PUBLIC is not supported")
+			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of functions and types from PUBLIC is not supported")
 		}
 	}
 	return nil
@@ -61,23 +62,26 @@ func (g *grant) builtInNamed(schema *catalog.Schema, n *pgquery.Node) (string, e
 		}
 		return name, nil
 	case pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
-		_, name := objectNames(items)
+		_, name := parse.QualifiedName(items)
+		if t := schema.FindType(parse.QualifiedName(items)); t != nil && (t.Domain != nil || g.stmt.Objtype == pgquery.ObjectType_OBJECT_TYPE) {
+			return name, nil
+		}
 		t := &pgquery.TypeName{Names: items, Location: -1}
-		_, err := plan.BindParameterTypes(g.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: t}}})
+		_, err := plan.BindTypesIn(schema, g.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: t}}})
 		if err == nil && g.stmt.Objtype == pgquery.ObjectType_OBJECT_DOMAIN {
 			err = sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name)
 		}
 		return name, err
 	}
 	f := n.GetObjectWithArgs()
-	_, name := objectNames(f.Objname)
+	_, name := parse.QualifiedName(f.Objname)
 	if f.ArgsUnspecified {
 		return name, system.CheckFunction(schema, name, nil)
 	}
 	types := make([]string, len(f.Objargs))
 	for i, a := range f.Objargs {
 		t := a.GetTypeName()
-		_, types[i] = objectNames(t.Names)
+		_, types[i] = parse.QualifiedName(t.Names)
 		types[i] += strings.Repeat("[]", len(t.ArrayBounds))
 	}
 	return name, system.CheckFunction(schema, name, types)

@@ -23,6 +23,13 @@ import (
 // undoAfter bounds how long it takes to remove an index that could not be built.
 const undoAfter = 30 * time.Second
 
+// noticeInverted tells the client that an index by gin makes no query faster.
+func (st *statement) noticeInverted(x *catalog.Index) {
+	if x.Inverted() {
+		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "index %q has no entries: queries read the table instead of an index by gin", x.Name))
+	}
+}
+
 // createIndex runs CREATE INDEX.
 func (st *statement) createIndex(ctx context.Context) error {
 	s := st.node.GetIndexStmt()
@@ -39,6 +46,7 @@ func (st *statement) createIndex(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		st.noticeInverted(&next)
 		c := t.Copy()
 		in = t.Namespace
 		if next.ID == 0 { // otherwise the session that created it has failed, or is still building it

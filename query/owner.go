@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -95,7 +96,7 @@ func (st *statement) ownedIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sc
 	}
 	for i := 0; err == nil && i < len(list); i++ {
 		if to == 0 {
-			schema, err = st.dropOwned(tx, schema, list[i])
+			schema, err = st.dropOwned(ctx, tx, schema, list[i])
 		} else {
 			schema, err = reassign(tx, schema, list[i], to)
 		}
@@ -161,6 +162,14 @@ func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Acc
 			schema, err = schema.PutFunction(tx, given)
 		}
 	}
+	for _, t := range schema.AllTypes() {
+		if next := change(t.Access); err == nil && next != t.Access {
+			t = schema.Types[t.QualifiedName()]
+			given := t.Copy()
+			given.Access = next
+			schema, err = schema.AlterType(tx, t, given)
+		}
+	}
 	for _, n := range schema.Namespaces {
 		if next := change(n.Access); err == nil && next != n.Access {
 			schema, err = schema.SetNamespaceAccess(tx, n, next)
@@ -170,7 +179,7 @@ func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Acc
 }
 
 // dropOwned drops all that belongs to a role, and revokes its privileges.
-func (st *statement) dropOwned(tx *txn.Tx, schema *catalog.Schema, role uint32) (*catalog.Schema, error) {
+func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, role uint32) (*catalog.Schema, error) {
 	for _, d := range schema.Defaults {
 		if d.Role == role {
 			var err error
@@ -208,11 +217,15 @@ func (st *statement) dropOwned(tx *txn.Tx, schema *catalog.Schema, role uint32) 
 			}
 		}
 	}
+	schema, err := st.dropAllTypes(ctx, tx, schema, slices.DeleteFunc(schema.AllTypes(), func(t *catalog.Type) bool { return t.Access.OwnerID() != role }), r)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range schema.Namespaces {
 		if n.Access.OwnerID() != role {
 			continue
 		}
-		if t, q := relationsOf(schema, n.Name); len(t)+len(q) > 0 {
+		if t, q := relationsOf(schema, n.Name); len(t)+len(q)+len(typesOf(schema, n)) > 0 {
 			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %s because other objects depend on it", n.Name)
 		}
 		var err error

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // maxPrepared bounds the prepared statements of a session, and also its cursors.
@@ -100,12 +101,28 @@ func (s *Session) preparedStatement(ctx context.Context, st *statement, n *pgque
 	return nil, nil
 }
 
+// bindTypes binds the types of parameters or variables. It reads the schema only for those that are not built in.
+func (s *Session) bindTypes(ctx context.Context, sql string, names []*pgquery.Node) ([]value.Type, error) {
+	types, err := plan.BindParameterTypes(sql, names)
+	if sqlstate.Of(err) != sqlstate.UndefinedObject {
+		return types, err
+	}
+	err = s.inside(ctx, func(tx *txn.Tx) error {
+		schema, err := s.schemaFor(ctx, tx)
+		if err == nil {
+			types, err = plan.BindTypesIn(s.underSearchPath(schema), sql, names)
+		}
+		return err
+	})
+	return types, err
+}
+
 // prepareAs runs PREPARE.
 func (s *Session) prepareAs(ctx context.Context, sql string, x *pgquery.PrepareStmt) error {
 	if err := s.CheckPreparedName(x.Name); err != nil {
 		return err
 	}
-	types, err := plan.BindParameterTypes(sql, x.Argtypes)
+	types, err := s.bindTypes(ctx, sql, x.Argtypes)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -23,6 +22,7 @@ type procedureHost interface {
 	// guard runs fn, and undoes its changes if it fails. That error is caught; err says that they cannot be undone.
 	guard(ctx context.Context, fn func() error) (caught, err error)
 	notice(n *sqlstate.Error)
+	session() *Session
 }
 
 // A typedValue is a value with its type, which null lacks.
@@ -101,7 +101,7 @@ func (f *frame) declare(ctx context.Context, i int) error {
 		return err
 	}
 	name := n.GetSelectStmt().TargetList[0].GetResTarget().Val.GetTypeCast().TypeName
-	types, err := plan.BindParameterTypes("", []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: name}}})
+	types, err := f.host.session().bindTypes(ctx, "", []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: name}}})
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (f *frame) convert(ctx context.Context, v typedValue, to value.Type) (typed
 		c, err := value.Cast(v.v, to)
 		return typedValue{c, to}, err
 	}
-	r, err := f.host.run(ctx, "select cast($1 as "+system.NameOf(to)+")", nil, []typedValue{v})
+	r, err := f.host.run(ctx, "select cast($1 as "+system.QualifiedNameOf(to)+")", nil, []typedValue{v})
 	if err != nil {
 		return v, err
 	}

@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -160,8 +162,8 @@ func parseProcedure(of *catalog.Function) (*plpgsql.Function, error) {
 	}
 	args := make([]string, len(of.Args))
 	for i, a := range of.Args {
-		if args[i] = a.SQL; a.Name != "" {
-			args[i] = quoteName(a.Name) + " " + a.SQL
+		if args[i] = system.NameOf(a.Type); a.Name != "" { // the parser takes a type with a schema for a record
+			args[i] = quoteName(a.Name) + " " + args[i]
 		}
 	}
 	returns := of.Returns
@@ -175,6 +177,8 @@ func parseProcedure(of *catalog.Function) (*plpgsql.Function, error) {
 type callHost struct{ *procedureCalls }
 
 func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
+
+func (c callHost) session() *Session { return c.st.Session }
 
 func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
 	if n == nil {
@@ -199,7 +203,7 @@ func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []t
 	one := &statement{Session: &inner, sql: sql, node: n, scan: &inner.scan, reads: onlySelects(n)}
 	key := sql
 	for _, a := range args {
-		one.args, one.types, key = append(one.args, a.v), append(one.types, a.t), key+"\x00"+string(rune(a.t.Kind))+string(rune(a.t.OID))
+		one.args, one.types, key = append(one.args, a.v), append(one.types, a.t), key+"\x00"+string(rune(a.t.Kind))+string(rune(a.t.Element))+strconv.Itoa(int(a.t.OID))
 	}
 	if p := c.simple[key]; p != nil {
 		r, err = one.runPlan(ctx, c.tx, p, c.began)

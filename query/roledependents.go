@@ -44,6 +44,9 @@ func (c *roleChange) refuseDependents(ctx context.Context, role *catalog.Role) e
 		for _, f := range slices.Sorted(maps.Keys(schema.Functions)) {
 			add(functionObject(schema.Functions[f]), in)
 		}
+		for _, t := range schema.AllTypes() {
+			add(typeObject(t), in)
+		}
 		for _, n := range slices.Sorted(maps.Keys(schema.Namespaces)) {
 			add(namespaceObject(schema.Namespaces[n]), in)
 		}

@@ -83,7 +83,8 @@ func (st *statement) changeSchemaInBlock(ctx context.Context) error {
 // beginSchemaChange returns the schema that a statement of the block is about to change. It first waits
 // until other transactions that change the schema have ended.
 func (st *statement) beginSchemaChange(ctx context.Context) (*catalog.Schema, error) {
-	if st.node.GetCreateStmt() != nil || st.node.GetCreateSeqStmt() != nil || st.node.GetCreateSchemaStmt() != nil || st.node.GetViewStmt() != nil || st.node.GetCreateFunctionStmt() != nil || createTableAsOf(st.node) != nil {
+	if st.node.GetCreateStmt() != nil || st.node.GetCreateSeqStmt() != nil || st.node.GetCreateSchemaStmt() != nil || st.node.GetViewStmt() != nil || st.node.GetCreateFunctionStmt() != nil || createTableAsOf(st.node) != nil ||
+		typeStatementOf(st.node).creates {
 		if err := st.createOwnDatabase(ctx); err != nil {
 			return nil, err
 		}
@@ -170,6 +171,7 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 	if x.ID > 0 {
 		return errUnfinished(x)
 	}
+	st.noticeInverted(&x)
 	c := t.Copy()
 	x = c.AddIndex(x)
 	if err := st.e.requireConstraintFormat(c); err != nil {

@@ -134,13 +134,21 @@ func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, 
 	return tables, sequences
 }
 
-// moveAll moves all tables and sequences of a schema to another one.
+// moveAll moves all types, tables and sequences of a schema to another one.
 func (st *statement) moveAll(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
 	tables, sequences := relationsOf(schema, from)
 	if len(functionsOf(schema, []*catalog.Namespace{{Name: from}})) > 0 {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "renaming a schema that has functions is not supported").With("", "Drop the functions, and create them again.")
 	}
 	var err error
+	for _, t := range typesOf(schema, &catalog.Namespace{Name: from}) {
+		t = schema.Types[t.QualifiedName()]
+		moved := t.Copy()
+		moved.Rename(to, t.Name)
+		if schema, err = alterType(tx, schema, t, moved); err != nil {
+			return nil, err
+		}
+	}
 	for _, q := range sequences {
 		if schema, err = renameSequence(tx, schema, q, catalog.QualifiedName(to, q.Name)); err != nil {
 			return nil, err
@@ -254,7 +262,7 @@ func moveSequence(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, to st
 }
 
 // dropSchemas runs DROP SCHEMA.
-func (st *statement) dropSchemas(tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
+func (st *statement) dropSchemas(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
 	var gone []*catalog.Namespace
 	for _, n := range d.Objects {
 		name := n.GetString_().GetSval()
@@ -276,15 +284,15 @@ func (st *statement) dropSchemas(tx *txn.Tx, schema *catalog.Schema, d *pgquery.
 	if len(gone) > 0 && !st.e.supportsFormat(catalog.FormatNamespaces) {
 		return errBeforeUpgrade("DROP SCHEMA is", "")
 	}
-	schema, err := st.dropContents(tx, schema, gone, d)
+	schema, err := st.dropContents(ctx, tx, schema, gone, d)
 	for i := 0; err == nil && i < len(gone); i++ {
 		schema, err = schema.DropNamespace(tx, gone[i])
 	}
 	return err
 }
 
-// dropContents drops the tables and the sequences of schemas. Without CASCADE it refuses if there are any.
-func (st *statement) dropContents(tx *txn.Tx, schema *catalog.Schema, gone []*catalog.Namespace, d *pgquery.DropStmt) (*catalog.Schema, error) {
+// dropContents drops the tables, sequences, functions and types of schemas. Without CASCADE it refuses if there are any.
+func (st *statement) dropContents(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, gone []*catalog.Namespace, d *pgquery.DropStmt) (*catalog.Schema, error) {
 	r := &removal{names: map[string]bool{}, cascade: true}
 	var names, depends []string
 	for _, n := range gone {
@@ -308,6 +316,10 @@ func (st *statement) dropContents(tx *txn.Tx, schema *catalog.Schema, gone []*ca
 		what := describeFunction(f)
 		r.cascaded, depends = append(r.cascaded, what), append(depends, what+" depends on schema "+f.SchemaName())
 	}
+	types := typesOf(schema, gone...)
+	for _, t := range types {
+		r.cascaded, depends = append(r.cascaded, "type "+t.Name), append(depends, "type "+t.Name+" depends on schema "+t.SchemaName())
+	}
 	if len(depends) > 0 && d.Behavior != pgquery.DropBehavior_DROP_CASCADE {
 		what := "schema " + gone[0].Name + " because other objects depend on it"
 		if len(gone) > 1 {
@@ -325,8 +337,11 @@ func (st *statement) dropContents(tx *txn.Tx, schema *catalog.Schema, gone []*ca
 		}
 	}
 	notices := st.skipped
-	for _, f := range functions {
-		var err error
+	schema, err := st.dropAllTypes(ctx, tx, schema, types, r) // before the functions that domains call
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range functionsOf(schema, gone) {
 		if schema, err = st.dropFunction(tx, schema, f, true); err != nil {
 			return nil, err
 		}

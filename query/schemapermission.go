@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -24,6 +25,9 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 		return nil
 	}
 	p := schemaPermit{a, schema, st.ownDatabase()}
+	if s := typeStatementOf(st.node); s.command != "" {
+		return p.changeType(s, st.node)
+	}
 	switch n := st.node; {
 	case n.GetCreateStmt() != nil:
 		return p.createTable(n.GetCreateStmt())
@@ -114,12 +118,24 @@ func (p schemaPermit) create(r *pgquery.RangeVar) error {
 
 // createFunction checks a new function, or one that gets another body.
 func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
-	namespace, name := objectNames(s.Funcname)
+	namespace, name := parse.QualifiedName(s.Funcname)
 	for _, f := range p.schema.FunctionsNamed(namespace, name) {
 		if s.Replace && !p.owns(f.Access.OwnerID()) {
 			return denied("must be owner of function %s", name)
 		}
 	}
+	return p.create(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
+}
+
+// changeType checks the schema that gets a type. The statement checks the owner of an existing one.
+func (p schemaPermit) changeType(s typeStatement, n *pgquery.Node) error {
+	if move := n.GetAlterObjectSchemaStmt(); move != nil {
+		return p.requireCreate(p.schema, move.Newschema)
+	}
+	if !s.creates {
+		return nil
+	}
+	namespace, name := parse.QualifiedName(s.names)
 	return p.create(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
@@ -249,12 +265,12 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 // drop checks the ownership of what is dropped, or of its schema.
 func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	switch s.RemoveType {
-	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE:
+	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
 		return nil // which checks each
 	case pgquery.ObjectType_OBJECT_TRIGGER:
 		for _, n := range s.Objects {
 			items := n.GetList().GetItems()
-			if err := p.ownNamed(p.schema.Lookup(objectNames(items[:len(items)-1]))); err != nil {
+			if err := p.ownNamed(p.schema.Lookup(parse.QualifiedName(items[:len(items)-1]))); err != nil {
 				return err
 			}
 		}
@@ -269,7 +285,7 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 			}
 			continue
 		}
-		namespace, name := objectNames(n.GetList().GetItems())
+		namespace, name := parse.QualifiedName(n.GetList().GetItems())
 		qualified := p.schema.Lookup(namespace, name)
 		in, _ := catalog.SplitName(qualified)
 		if n := p.schema.Namespace(in); n != nil && p.owns(n.EffectiveAccess().OwnerID()) {
@@ -280,14 +296,6 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 		}
 	}
 	return nil
-}
-
-// objectNames returns the last two of the parts of a name, of which the first can be empty.
-func objectNames(items []*pgquery.Node) (namespace, name string) {
-	for _, n := range items {
-		namespace, name = name, n.GetString_().GetSval()
-	}
-	return namespace, name
 }
 
 func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
@@ -301,7 +309,7 @@ func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	if (s.Objtype == pgquery.ObjectType_OBJECT_COLUMN || s.Objtype == pgquery.ObjectType_OBJECT_TABCONSTRAINT) && len(items) > 0 {
 		items = items[:len(items)-1]
 	}
-	return p.ownNamed(p.schema.Lookup(objectNames(items)))
+	return p.ownNamed(p.schema.Lookup(parse.QualifiedName(items)))
 }
 
 // permitLock checks the privileges for LOCK TABLE.

@@ -22,11 +22,14 @@ const uuids = 2
 // isNew reports whether nodes whose format is 1 cannot read a value.
 func isNew(v value.Value) bool { return v.Kind() >= value.UUID || isSmall(v) }
 
-// checkKinds refuses columns whose type nodes of older releases do not know.
+// checkKinds refuses columns that nodes of older releases do not know.
 func (e *Engine) checkKinds(columns []catalog.Column) error {
 	for _, c := range columns {
 		if c.Type.Kind >= value.UUID && !e.supportsFormat(uuids) {
 			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, c.Type), "Nodes of the old version cannot read it.")
+		}
+		if c.Generated != "" && !e.supportsFormat(catalog.FormatTypes) {
+			return errBeforeUpgrade("generated columns are", "Nodes of the old version would not compute them.")
 		}
 	}
 	return nil

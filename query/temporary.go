@@ -136,7 +136,7 @@ func (e *Engine) dropNamespaceOf(ctx context.Context, db *database, token int64)
 				gone = append(gone, n)
 			}
 		}
-		schema, err := st.dropContents(tx, schema, gone, &pgquery.DropStmt{Behavior: pgquery.DropBehavior_DROP_CASCADE})
+		schema, err := st.dropContents(ctx, tx, schema, gone, &pgquery.DropStmt{Behavior: pgquery.DropBehavior_DROP_CASCADE})
 		for i := 0; err == nil && i < len(gone); i++ {
 			schema, err = schema.DropNamespace(tx, gone[i])
 		}

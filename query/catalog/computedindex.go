@@ -25,9 +25,16 @@ type IndexForm struct {
 	With     string   `json:",omitempty"`
 }
 
+// Gin is the method of inverted indexes.
+const Gin = "gin"
+
+// Inverted reports whether an index is USING gin. It is kept like a partial index whose condition no row meets: it has no entries, and no
+// query reads it.
+func (x *Index) Inverted() bool { return x.Form != nil && x.Form.Method == Gin }
+
 // Computes reports whether an index has expressions or a condition, so that its entries must be computed from
 // the row.
-func (x *Index) Computes() bool { return len(x.Expressions) > 0 || x.Condition != "" }
+func (x *Index) Computes() bool { return len(x.Expressions) > 0 || x.Condition != "" || x.Inverted() }
 
 // AllColumns returns the columns of the key and of INCLUDE. Expressions have negative numbers.
 func (x *Index) AllColumns() []int {
@@ -119,7 +126,7 @@ func (x *Index) HasEntry(values []value.Value) bool {
 
 // resetDerived enables the cache of Derive.
 func (t *Table) resetDerived() {
-	if t.derived = nil; len(t.Checks)+len(t.ForeignKeys) > 0 || t.Computes() {
+	if t.derived = nil; len(t.Checks)+len(t.ForeignKeys) > 0 || t.Computes() || t.CompletesRows() {
 		t.derived = new(sync.Map)
 	}
 }

@@ -35,8 +35,8 @@
 //	    version           number of schema changes, and the next free IDs
 //	    forms             written when an existing table changes or is dropped; transactions hold it until they commit
 //	    table/NAME        a table of the namespace public
-//	    object/           KIND/NAMESPACE 0x00 NAME: sequences, and tables of other namespaces; reserved for views, types and
-//	                      functions. schema/NAME is a Namespace
+//	    object/           KIND/NAMESPACE 0x00 NAME: sequences, functions, types, and tables of other namespaces.
+//	                      schema/NAME is a Namespace
 //	    sequence/ID       the state of a sequence
 //	    ids/ID            a block of IDs that belongs to the database
 //	    census, statistics/ID, closing/...

@@ -65,6 +65,23 @@ func (f *Function) Signature() string {
 // Key is that of the function in Schema.Functions. Functions of the same name have other arguments.
 func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x00" + f.Signature() }
 
+// HasType reports whether an argument or the result is an enum, or an array of it.
+func (f *Function) HasType(enum *Type) bool {
+	return enum.IsTypeOf(f.Result) || slices.ContainsFunc(f.Args, func(a Argument) bool { return enum.IsTypeOf(a.Type) })
+}
+
+// ComputesAs reports whether a function has the same definition as another one with its key.
+func (f *Function) ComputesAs(o *Function) bool {
+	return f.Language == o.Language && f.Body == o.Body && f.Strict == o.Strict && f.Volatility == o.Volatility &&
+		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool { return a.Name == b.Name })
+}
+
+// InlinePath returns the search path of the function's body where a constraint, an index or a generated column calls it. Their results
+// must not depend on the session.
+func (f *Function) InlinePath() []string {
+	return slices.Compact([]string{systemCatalog, f.SchemaName(), PublicNamespace})
+}
+
 const functionObjects = objectKeys + "function/"
 
 func parseFunction(r *txn.Row) (*Function, error) {
@@ -110,18 +127,19 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 		if err := next.invalidateLoadedSchemas(tx, f.Namespace); err != nil {
 			return nil, err
 		}
-	} else if next.root.id != 0 {
-		next.Numbers++
-		f.Number = next.Numbers
-	} else if f.Number, err = next.newID(); err != nil {
+	} else if f.Number, err = next.newNumber(); err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(&f)
+	return next, next.putFunction(tx, &f)
+}
+
+func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
+	b, err := json.Marshal(f)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	next.addFunction(&f)
-	return next, errors.Join(tx.Put(next.root.prefix+functionObjects+f.Key(), b), next.saveVersion(tx))
+	s.addFunction(f)
+	return errors.Join(tx.Put(s.root.prefix+functionObjects+f.Key(), b), s.saveVersion(tx))
 }
 
 // DropFunction drops a function.

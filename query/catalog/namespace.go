@@ -123,10 +123,7 @@ func (s *Schema) AllNamespaces() (list []*Namespace) {
 // CreateNamespace creates a namespace, and returns the schema with it. One for temporary tables gets its name here.
 func (s *Schema) CreateNamespace(tx *txn.Tx, n Namespace) (next *Schema, err error) {
 	next = s.nextVersion()
-	if next.root.id != 0 {
-		next.Numbers++
-		n.Number = next.Numbers
-	} else if n.Number, err = next.newID(); err != nil { // as of tables there
+	if n.Number, err = next.newNumber(); err != nil {
 		return nil, err
 	}
 	if n.Temporary != 0 {
@@ -275,6 +272,12 @@ func (s *Schema) loadObjects(ctx context.Context, tx *txn.Tx) error {
 				return err
 			}
 			s.addFunction(f)
+		case strings.HasPrefix(rest, typeObjects):
+			t, err := parseType(r)
+			if err != nil {
+				return err
+			}
+			s.addType(t)
 		case strings.HasPrefix(rest, schemaObjects):
 			n, err := parseNamespace(r)
 			if err != nil {

@@ -61,6 +61,13 @@ func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error)
 		}
 		f.Access = f.Access.withRolesOf(from, to)
 		return json.Marshal(f)
+	case strings.HasPrefix(rest, typeObjects):
+		t, err := parseType(r)
+		if err != nil {
+			return nil, err
+		}
+		t.Access = t.Access.withRolesOf(from, to)
+		return json.Marshal(t)
 	case strings.HasPrefix(rest, schemaObjects):
 		var n Namespace
 		err := json.Unmarshal(r.Value, &n)

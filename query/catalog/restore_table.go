@@ -122,6 +122,14 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if s, err = b.restoreSequences(tx, s, db.Root(), t); err != nil {
 		return err
 	}
+	if t.Dependencies != nil {
+		if s, err = s.Reserve(ctx, tx, len(t.Dependencies.Types)+len(t.Dependencies.Functions)); err != nil {
+			return err
+		}
+		if s, t, err = s.restoreDependencies(tx, t); err != nil {
+			return err
+		}
+	}
 	return s.nextVersion().putTable(tx, t)
 }
 

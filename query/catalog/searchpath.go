@@ -51,8 +51,8 @@ func (s *Schema) WithoutSearchPath() *Schema {
 // withPath returns the schema with another search path. Both share their maps, because nextVersion copies them before a change.
 func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
 	return &Schema{
-		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Namespaces: s.Namespaces, Defaults: s.Defaults, Groups: s.Groups, Next: s.Next, End: s.End,
-		Numbers: s.Numbers, root: s.root, path: path, withoutPath: whole,
+		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Types: s.Types, Namespaces: s.Namespaces, Defaults: s.Defaults,
+		Groups: s.Groups, Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.root, path: path, withoutPath: whole,
 	}
 }
 

@@ -200,8 +200,8 @@ func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []in
 // nextVersion returns a copy of the schema with the next version number.
 func (s *Schema) nextVersion() *Schema {
 	return &Schema{
-		Version: s.Version + 1, Tables: maps.Clone(s.Tables), Sequences: maps.Clone(s.Sequences), Functions: maps.Clone(s.Functions), Namespaces: maps.Clone(s.Namespaces), Defaults: s.Defaults,
-		Groups: s.Groups[:len(s.Groups):len(s.Groups)], Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), path: s.path,
+		Version: s.Version + 1, Tables: maps.Clone(s.Tables), Sequences: maps.Clone(s.Sequences), Functions: maps.Clone(s.Functions), Types: maps.Clone(s.Types),
+		Namespaces: maps.Clone(s.Namespaces), Defaults: s.Defaults, Groups: s.Groups[:len(s.Groups):len(s.Groups)], Next: s.Next, End: s.End, Numbers: s.Numbers, root: s.rootOrFirst(), path: s.path,
 	}
 }
 
@@ -304,6 +304,9 @@ func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 }
 
 func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
+	if d := s.DependenciesOf(t); d != nil || t.Dependencies != nil {
+		t.Dependencies = d
+	}
 	b, err := json.Marshal(t)
 	if err == nil {
 		err = s.addTable(t)

@@ -49,6 +49,8 @@ type Table struct {
 	Triggers []Trigger `json:",omitempty"`
 	// View is the query whose rows the table has, nil if it is no view.
 	View *View `json:",omitempty"`
+	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
+	Dependencies *Dependencies `json:",omitempty"`
 
 	// formerValues are the parsed Column.Former of all columns. nil: all are null.
 	formerValues []value.Value
@@ -85,6 +87,10 @@ type Column struct {
 	Comment string `json:",omitempty"`
 	// Identity says that the column is GENERATED AS IDENTITY, which Default implements.
 	Identity Identity `json:",omitempty"`
+	// Generated is the expression of a column that is GENERATED ALWAYS AS (...) STORED, as SQL.
+	Generated string `json:",omitempty"`
+	// Domain is the QualifiedName of the column's domain, whose base type Type is. It is empty if there is none.
+	Domain string `json:",omitempty"`
 	// Former is the text of the column's value in rows that are older than the column. nil: null.
 	Former *string
 }
@@ -210,6 +216,11 @@ func (t *Table) Column(name string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
 }
 
+// CompletesRows reports whether new rows have generated columns to compute, or domains to check.
+func (t *Table) CompletesRows() bool {
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Generated != "" || c.Domain != "" })
+}
+
 // HasPrimaryKey reports whether a table was declared with a primary key.
 func (t *Table) HasPrimaryKey() bool { return len(t.Key) > 0 && !t.Columns[t.Key[0]].Hidden }
 
@@ -225,6 +236,8 @@ type Schema struct {
 	Sequences map[string]*Sequence
 	// Functions are by Function.Key.
 	Functions map[string]*Function
+	// Types are by QualifiedName.
+	Types map[string]*Type
 	// Namespaces are by name. PublicNamespace can be missing: see Schema.Namespace.
 	Namespaces map[string]*Namespace
 	// Defaults are the default privileges that ALTER DEFAULT PRIVILEGES has changed.

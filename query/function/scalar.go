@@ -72,7 +72,7 @@ var current = func() map[string][]*Scalar {
 
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
-	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, comparisons, formerArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions} {
+	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, comparisons, formerArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions} {
 		for i := range list {
 			f := &list[i]
 			all[f.Name] = append(all[f.Name], f)

@@ -18,7 +18,7 @@ func appendTyped(b []byte, v value.Value, t value.Type) ([]byte, error) {
 	switch {
 	case t.Kind == value.Array:
 		return appendArray(b, v, of)
-	case t.OID == 0:
+	case t.OID == 0, t.Kind == value.Enum:
 		return appendBinary(b, v, t.Kind)
 	case list:
 		return appendVector(b, v, of)
@@ -95,6 +95,9 @@ func parseArray(data []byte) (value.Value, error) {
 		}
 	}
 	kind, known := kindByOID[of]
+	if system.IsCreatedOID(of) {
+		kind, known = value.Enum, true
+	}
 	if !known {
 		return value.Value{}, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", of)
 	}

@@ -346,7 +346,7 @@ func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error)
 			row[i] = value.Value{}
 		case l.Binary:
 			oid, _, _ := wireType(c.Type)
-			if row[i], err = decodeParameter(fields[i], oid, c.Type.Kind, formatBinary); err == nil && (c.Type.Size > 0 || c.Type.Fixed) {
+			if row[i], err = decodeParameter(fields[i], oid, c.Type.Kind, formatBinary); err == nil && (c.Type.Size > 0 || c.Type.Fixed || c.Type.Enum != "") {
 				row[i], err = value.Parse(row[i].String(), c.Type)
 			}
 		default:

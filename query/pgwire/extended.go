@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -107,7 +108,7 @@ func (c *conn) parse(body []byte) error {
 	declared := make([]value.Kind, len(m.ParameterOIDs))
 	for i, oid := range m.ParameterOIDs {
 		k, known := kindByOID[oid]
-		if !known {
+		if !known && !system.IsCreatedOID(oid) { // the statement determines which enum or domain a parameter has
 			return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", oid)
 		}
 		declared[i] = k

@@ -38,6 +38,10 @@ const (
 	oidJSONB       = 3802
 	oidInet        = 869
 	oidCIDR        = 650
+	oidBit         = 1560
+	oidVarBit      = 1562
+	oidTSVector    = 3614
+	oidTSQuery     = 3615
 )
 
 // kindByOID maps the declared type of a parameter to its kind. Null means that the statement determines it.
@@ -46,6 +50,7 @@ var kindByOID = map[uint32]value.Kind{
 	oidOID: value.Int8, oidText: value.Text, oidName: value.Text, oidBpchar: value.Text, oidVarchar: value.Text, oidFloat4: value.Float4, oidTime: value.Time,
 	oidFloat8: value.Float8, oidDate: value.Date, oidTimestamp: value.Timestamp, oidTimestampTZ: value.TimestampTZ, oidInterval: value.Interval,
 	oidNumeric: value.Numeric, oidUUID: value.UUID, oidJSON: value.JSON, oidJSONB: value.JSONB, oidInet: value.Inet, oidCIDR: value.CIDR,
+	oidBit: value.Bit, oidVarBit: value.VarBit, oidTSVector: value.TSVector, oidTSQuery: value.TSQuery,
 	// Arrays: the statement determines the element type.
 	1000: value.Null, 1001: value.Null, 1003: value.Null, 1005: value.Null, 1007: value.Null, 1009: value.Null, 1014: value.Null, 1015: value.Null, 1016: value.Null,
 	1021: value.Null, 1022: value.Null, 1028: value.Null, 1115: value.Null, 1182: value.Null, 1185: value.Null, 1187: value.Null, 1231: value.Null, 2951: value.Null,
@@ -203,6 +208,14 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 		return v.Append(append(b, jsonbVersion)), nil
 	case value.Inet, value.CIDR:
 		return appendNetwork(b, v), nil
+	case value.Enum:
+		return v.Append(b), nil
+	case value.Bit, value.VarBit:
+		return appendBitString(b, v.Text()), nil
+	case value.TSVector:
+		return appendTSVector(b, v), nil
+	case value.TSQuery:
+		return nil, errBinaryTSQuery()
 	}
 	return append(b, v.Text()...), nil
 }
@@ -220,13 +233,13 @@ func (c *conn) parameter(data []byte, oid uint32, k value.Kind, format int16) (v
 
 // decodeParameter decodes a parameter of a declared type, whose kind is k.
 func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
+	if k == value.Enum || k == value.Array && format == formatText { // which the statement parses by its type
+		k, format = value.Text, formatText
+	}
 	if format == formatText {
-		if k == value.Array { // which the statement parses by its type
-			k = value.Text
-		}
 		return value.Parse(string(data), value.Type{Kind: k})
 	}
-	if system.IsArrayOID(oid) {
+	if k == value.Array || system.IsArrayOID(oid) {
 		return parseArray(data)
 	}
 	switch k {
@@ -243,6 +256,12 @@ func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value
 		return parseNetwork(data, k)
 	case value.Numeric:
 		return parseNumeric(data)
+	case value.Bit, value.VarBit:
+		return parseBitString(data, k)
+	case value.TSVector:
+		return parseTSVector(data)
+	case value.TSQuery:
+		return value.Value{}, errBinaryTSQuery()
 	}
 	size := int(system.TypeSize(value.Type{Kind: k}))
 	if oid == oidOID {

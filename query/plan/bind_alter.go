@@ -105,7 +105,7 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 		}
 		return b.dropColumn(a, i, r, c.Behavior == pgquery.DropBehavior_DROP_CASCADE)
 	case pgquery.AlterTableType_AT_ColumnDefault, pgquery.AlterTableType_AT_DropNotNull, pgquery.AlterTableType_AT_SetNotNull, pgquery.AlterTableType_AT_AlterColumnType,
-		pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity:
+		pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity, pgquery.AlterTableType_AT_DropExpression:
 		return b.alterColumn(a, c)
 	case pgquery.AlterTableType_AT_ChangeOwner:
 		return b.unsupported(r, "OWNER TO beside other changes of ALTER TABLE")
@@ -218,8 +218,13 @@ func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	if err != nil {
 		return err
 	}
+	if err := b.bindGenerations(t); err != nil {
+		return err
+	}
 	a.Added = append(a.Added, len(t.Columns)-1)
-	if slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == len(t.Columns)-1 }) {
+	if c := t.Columns[len(t.Columns)-1]; c.Generated != "" || c.Domain != "" {
+		b.rewrite.needed = true // which completes the rows
+	} else if slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == len(t.Columns)-1 }) {
 		b.rewrite.needed = true // the default cannot be bound yet
 	} else if e, err := b.defaultOrNull(&t.Columns[len(t.Columns)-1]); err != nil {
 		return err
@@ -334,6 +339,9 @@ func refuseWhileMoving(t *catalog.Table) error {
 // stored rows stay valid.
 func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
+	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {
+		return err
+	}
 	if err := b.dropForeignKeysOf(a, i, cascade); err != nil {
 		return err
 	}

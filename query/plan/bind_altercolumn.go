@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -34,9 +33,17 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", col.Name, t.Name).
 				With("", "Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.")
 		}
+		if col.Generated != "" {
+			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", col.Name, t.Name)
+		}
 		if col.Default = ""; c.Def != nil {
 			col.Default, err = b.checkDefault(col, c.Def)
 		}
+	case pgquery.AlterTableType_AT_DropExpression:
+		if col.Generated == "" && !c.MissingOk {
+			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q is not a stored generated column", col.Name, t.Name)
+		}
+		col.Generated = ""
 	case pgquery.AlterTableType_AT_DropNotNull:
 		switch {
 		case slices.Contains(t.Key, i):
@@ -50,6 +57,9 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 			col.NotNull, a.NotNull = true, append(a.NotNull, i)
 		}
 	case pgquery.AlterTableType_AT_AddIdentity:
+		if col.Generated != "" {
+			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q already has a default value", col.Name, t.Name)
+		}
 		if !col.NotNull {
 			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q must be declared NOT NULL before identity can be added", col.Name, t.Name)
 		}
@@ -99,18 +109,25 @@ func (b *binder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquer
 func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
 	c := &t.Columns[i]
 	at := b.positionOf(d.Location)
-	typ, fields, err := b.typeName(d.TypeName)
-	switch {
+	next, was := catalog.Column{Name: c.Name}, c.Type
+	if err := b.setColumnType(&next, d.TypeName); err != nil {
+		return err
+	}
+	typ := next.Type
+	switch readers, err := generatedReaders(t, i); {
 	case err != nil:
 		return err
-	case fields.Last != "":
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(at)
-	case typ.OID != 0:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(typ)).At(at)
+	case len(readers) > 0:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column")
 	case c.Identity != "" && !typ.Kind.Integer():
 		return sqlstate.New(sqlstate.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
-	case slices.Contains(t.Key, i) || slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Columns, i) }):
+	case slices.Contains(t.Key, i):
 		if err := checkKeyKind(typ, at); err != nil {
+			return err
+		}
+	}
+	for _, x := range t.Indexes {
+		if err := checkIndexedType(&x, typ, "", at); err != nil && slices.Contains(x.Columns, i) {
 			return err
 		}
 	}
@@ -119,22 +136,21 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 			return err
 		}
 	}
-	next, was := catalog.Column{Name: c.Name, Type: typ}, c.Type
 	b.rewrite.values[i] = func(b *binder, w *tableRewrite) (*Expr, error) {
 		return b.convertColumn(w, i, was, &next, d.RawDefault)
 	}
 	if _, err := b.rewrite.values[i](b, b.rewrite); err != nil {
 		return err
 	}
-	if d.RawDefault != nil || !widens(c.Type, typ) {
+	if d.RawDefault != nil || !widens(c.Type, typ) || next.Domain != "" {
 		b.rewrite.needed = true
 	}
 	if c.Default != "" && c.Identity == "" {
-		if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: typ, Default: c.Default}); err != nil {
+		if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: typ, Default: c.Default}); err != nil || was.Enum != typ.Enum && typ.Enum != "" {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, typ)
 		}
 	}
-	c.Type = typ
+	c.Type, c.Domain = typ, next.Domain
 	return rebindIndexes(t, func(name string) string { return name })
 }
 

@@ -19,7 +19,7 @@ type arbiter struct {
 // inferredKeys returns the keys that have the columns and expressions of an ON CONFLICT clause, by their position in
 // Table.Entries. Partial indexes are among them if the clause has a condition that implies theirs.
 func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, err error) {
-	own, o := &binder{schema: &catalog.Schema{}, sql: b.sql}, new(optimizer) // the parameters are those of the statement
+	own, o := &binder{schema: b.schema, sql: b.sql}, new(optimizer) // the parameters are those of the statement
 	s := own.rowScope(t)
 	a, err := own.arbiter(t, s, infer)
 	if err != nil {

@@ -22,24 +22,33 @@ type Checks struct {
 
 // BindChecks binds CHECK constraints of a table.
 func BindChecks(t *catalog.Table, list []catalog.Check) (*Checks, error) {
-	b := &binder{schema: &catalog.Schema{}}
+	b := &binder{schema: t.Scope()}
 	s := b.rowScope(t)
 	c := &Checks{List: slices.SortedFunc(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
 	for _, column := range s.sources[0].columns {
 		c.Columns, c.Types = append(c.Columns, column.id), append(c.Types, column.typ)
 	}
 	for _, check := range c.List {
-		n, err := parseExpr(check.Condition)
+		e, err := b.storedCondition(s, check.Condition)
 		if err != nil {
 			return nil, err
 		}
-		e, err := b.checkCondition(s, n)
-		if err != nil {
-			return nil, err
-		}
-		c.Conditions = append(c.Conditions, withoutPositions(e))
+		c.Conditions = append(c.Conditions, e)
 	}
 	return c, nil
+}
+
+// storedCondition binds the condition of a CHECK constraint in the catalog.
+func (b *binder) storedCondition(s *scope, sql string) (*Expr, error) {
+	n, err := parseExpr(sql)
+	if err != nil {
+		return nil, err
+	}
+	e, err := b.checkCondition(s, n)
+	if err != nil {
+		return nil, err
+	}
+	return withoutPositions(e), nil
 }
 
 // withoutPositions removes the positions of a stored expression, which are not those of the statement.
@@ -89,7 +98,7 @@ func (b *binder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, erro
 	if err != nil {
 		return 0, err
 	}
-	text, err := deparse(c.RawExpr)
+	text, err := b.storedSQL(c.RawExpr)
 	if err == nil {
 		text, err = rewriteReferences(text, func(name string) string { return name })
 	}
@@ -105,6 +114,7 @@ func (b *binder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, erro
 		return 0, err
 	}
 	t.Checks = append(t.Checks, catalog.Check{ID: t.AddConstraint(), Name: name, Condition: text, Unvalidated: true})
+	t.Dependencies = b.schema.DependenciesOf(t)
 	return t.LastIndex, nil
 }
 
@@ -120,13 +130,9 @@ func columnsOf(s *source, e *Expr) (columns []int) {
 
 // CheckColumns returns the columns that a CHECK constraint refers to.
 func CheckColumns(t *catalog.Table, c catalog.Check) ([]int, error) {
-	b := &binder{schema: &catalog.Schema{}}
+	b := &binder{schema: t.Scope()}
 	s := b.rowScope(t)
-	n, err := parseExpr(c.Condition)
-	if err != nil {
-		return nil, err
-	}
-	e, err := b.checkCondition(s, n)
+	e, err := b.storedCondition(s, c.Condition)
 	if err != nil {
 		return nil, err
 	}
@@ -184,15 +190,20 @@ func dropChecksOf(t *catalog.Table, column int) error {
 	return nil
 }
 
+// renaming returns a function that replaces one name.
+func renaming(from, to string) func(name string) string {
+	return func(name string) string {
+		if name == from {
+			return to
+		}
+		return name
+	}
+}
+
 // renameInChecks replaces the name of a column in the CHECK constraints of a table.
 func renameInChecks(t *catalog.Table, from, to string) error {
 	for i := range t.Checks {
-		text, err := rewriteReferences(t.Checks[i].Condition, func(name string) string {
-			if name == from {
-				return to
-			}
-			return name
-		})
+		text, err := rewriteReferences(t.Checks[i].Condition, renaming(from, to))
 		if err != nil {
 			return err
 		}

@@ -60,6 +60,8 @@ func (b *binder) newRelation(r *pgquery.RangeVar) (namespace, name string, err e
 			With("System catalog modifications are currently disallowed.", "").At(at)
 	case b.schema.IsNameTaken(catalog.QualifiedName(in, r.Relname)):
 		err = sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", r.Relname).At(at)
+	case b.schema.Types[catalog.QualifiedName(in, r.Relname)] != nil: // in PostgreSQL each table has a type
+		err = sqlstate.New(sqlstate.DuplicateObject, "type %q already exists", r.Relname).At(at)
 	}
 	if in == system.Public {
 		in = ""
@@ -115,6 +117,9 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 		}
 		keys = append(keys, more...)
 	}
+	if err := b.bindGenerations(t); err != nil {
+		return nil, err
+	}
 	keys, others, err := b.splitConstraints(keys)
 	if err != nil {
 		return nil, err
@@ -164,18 +169,11 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 		return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", d.Colname).At(at)
 	}
 	c := catalog.Column{Name: d.Colname}
-	var fields value.IntervalFields
 	serial, isSerial := serialType(d.TypeName)
 	if isSerial {
 		c.Type.Kind = serial
-	} else if c.Type, fields, err = b.typeName(d.TypeName); err != nil {
+	} else if err = b.setColumnType(&c, d.TypeName); err != nil {
 		return nil, err
-	}
-	if fields.Last != "" {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(b.positionOf(d.TypeName.Location))
-	}
-	if c.Type.OID != 0 {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(c.Type)).At(b.positionOf(d.TypeName.Location))
 	}
 	if d.CollClause != nil {
 		if err = b.collation(d.CollClause, c.Type); err != nil {
@@ -204,6 +202,8 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 			if err := b.addIdentity(t, len(t.Columns), &c, con); err != nil {
 				return nil, err
 			}
+		case pgquery.ConstrType_CONSTR_GENERATED:
+			b.generations = append(b.generations, generation{len(t.Columns), con.RawExpr})
 		case pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
 			con.Keys = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: d.Colname}}}}
 			keys = append(keys, con)
@@ -217,6 +217,9 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 			keys = append(keys, con)
 		}
 	}
+	if said[pgquery.ConstrType_CONSTR_GENERATED] && (isSerial || said[pgquery.ConstrType_CONSTR_DEFAULT] || said[pgquery.ConstrType_CONSTR_IDENTITY]) {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "both default and generation expression specified for column %q of table %q", c.Name, t.Name).At(at)
+	}
 	if isSerial {
 		if said[pgquery.ConstrType_CONSTR_IDENTITY] {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "both default and identity specified for column %q of table %q", c.Name, t.Name).At(at)
@@ -227,6 +230,25 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 	}
 	t.Columns = append(t.Columns, c)
 	return keys, nil
+}
+
+// setColumnType gives a column the type or the domain of a name.
+func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
+	if d := b.domainOf(n); d != nil {
+		c.Type, c.Domain = d.Domain.Base, d.QualifiedName()
+		return nil
+	}
+	t, fields, err := b.typeName(n)
+	switch {
+	case err != nil:
+		return err
+	case fields.Last != "":
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(b.positionOf(n.Location))
+	case t.OID != 0 && t.Enum == "":
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(t)).At(b.positionOf(n.Location))
+	}
+	c.Type, c.Domain = t, ""
+	return nil
 }
 
 // collation accepts only collations that order text by bytes, which all texts have.
@@ -253,7 +275,7 @@ func (b *binder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error
 	if err != nil {
 		return "", err
 	}
-	text, err := deparse(n)
+	text, err := b.storedSQL(n)
 	if err != nil {
 		return "", err
 	}
@@ -317,7 +339,7 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 func (b *binder) refuseConstraint(c *pgquery.Constraint) error {
 	name := map[pgquery.ConstrType]string{
 		pgquery.ConstrType_CONSTR_CHECK: "CHECK", pgquery.ConstrType_CONSTR_FOREIGN: "FOREIGN KEY", pgquery.ConstrType_CONSTR_IDENTITY: "GENERATED AS IDENTITY",
-		pgquery.ConstrType_CONSTR_GENERATED: "GENERATED", pgquery.ConstrType_CONSTR_EXCLUSION: "EXCLUDE",
+		pgquery.ConstrType_CONSTR_EXCLUSION:       "EXCLUDE",
 		pgquery.ConstrType_CONSTR_ATTR_DEFERRABLE: "DEFERRABLE", pgquery.ConstrType_CONSTR_ATTR_DEFERRED: "INITIALLY DEFERRED",
 	}[c.Contype]
 	if name == "" {

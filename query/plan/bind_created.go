@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -30,11 +32,6 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 // createdCall binds the call of a function that a statement has created.
 func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) (*Expr, error) {
 	at, name := b.positionOf(f.Location), list[0].Name
-	for around := s; around != nil; around = around.outer {
-		if around.place == constraintPlace { // nodes evaluate constraints and indexes without a session
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint or an index is not supported: it is not built in", name).At(at)
-		}
-	}
 	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
 	}
@@ -51,7 +48,7 @@ func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Func
 	var fit []*catalog.Function
 	var signatures []signature
 	for _, of := range list {
-		if len(of.Args) == len(args) {
+		if slices.EqualFunc(of.Args, args, func(a catalog.Argument, e *Expr) bool { return !differentEnums(a.Type, e.Type) }) {
 			fit, signatures = append(fit, of), append(signatures, func(i int) value.Kind { return of.Args[i].Type.Kind })
 		}
 	}
@@ -64,17 +61,40 @@ func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Func
 	case fit[i].Returns == catalog.ReturnsTrigger:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers").At(at)
 	}
-	of, kinds := fit[i], make([]value.Kind, len(args))
-	args, err := b.convertArguments(args, signatures[i])
-	if err != nil {
-		return nil, err
+	b.names.addFunction(f, fit[i])
+	if b.called == nil {
+		b.called = map[string]*catalog.Function{}
 	}
-	for j := range args {
-		if kinds[j] = args[j].Kind(); args[j].Type != of.Args[j].Type {
-			args[j] = convert(args[j], of.Args[j].Type)
+	if len(f.Funcname) == 1 {
+		b.called[name] = fit[i]
+	}
+	return b.callCreated(s, fit[i], args, at)
+}
+
+// storedPlaces are the parts of a table's definition, which nodes evaluate without a session.
+var storedPlaces = []string{constraintPlace, indexExpressionPlace, indexConditionPlace, generatedPlace}
+
+// callCreated converts the arguments of a created function, and returns its body or its call.
+func (b *binder) callCreated(s *scope, of *catalog.Function, args []*Expr, at int) (_ *Expr, err error) {
+	kinds := make([]value.Kind, len(args))
+	for i, a := range of.Args {
+		if unknown(args[i]) {
+			if args[i], err = b.setType(args[i], a.Type); err != nil {
+				return nil, err
+			}
+		}
+		if kinds[i] = a.Type.Kind; args[i].Type != a.Type {
+			args[i] = convert(args[i], a.Type)
 		}
 	}
+	stored := slices.Contains(storedPlaces, s.place)
+	if e := b.inline(of, args, stored); e != nil {
+		return e, nil
+	}
+	if stored && (s.place == constraintPlace || of.Volatility == "immutable") { // the others are refused as not immutable
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint, an index or a generated column is not supported", of.Name).
+			With("", "These can call built-in functions, and IMMUTABLE functions in SQL that select one immutable expression.").At(at)
+	}
 	b.procedures = true
-	b.names.addFunction(f, of)
 	return &Expr{Op: Call, Type: of.Result, Func: function.Created(of.Key(), kinds, of.Result, of.Strict), Args: args, At: at}, nil
 }

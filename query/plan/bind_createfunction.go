@@ -52,7 +52,7 @@ func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFun
 		if err != nil {
 			return nil, err
 		}
-		f.Args = append(f.Args, catalog.Argument{Name: p.Name, Type: t, SQL: system.NameOf(t)})
+		f.Args = append(f.Args, catalog.Argument{Name: p.Name, Type: t, SQL: system.QualifiedNameOf(t)})
 	}
 	switch name := s.ReturnType.Names[len(s.ReturnType.Names)-1].GetString_().GetSval(); name {
 	case catalog.ReturnsTrigger, catalog.ReturnsVoid:
@@ -73,7 +73,7 @@ func (b *binder) functionType(n *pgquery.TypeName) (value.Type, error) {
 	if n.PctType {
 		return value.Type{}, b.unsupported(n, "%TYPE")
 	}
-	list, err := BindParameterTypes(b.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: n}}})
+	list, err := BindTypesIn(b.schema, b.sql, []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: n}}})
 	if err != nil {
 		return value.Type{}, err
 	}

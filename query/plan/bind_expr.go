@@ -121,8 +121,8 @@ func (b *binder) constant(c *pgquery.A_Const) (*Expr, error) {
 	case *pgquery.A_Const_Sval:
 		e.Value = value.NewText(v.Sval.GetSval())
 		return e, nil // the context determines its type
-	default:
-		return nil, b.unsupported(c, "a literal of bits")
+	case *pgquery.A_Const_Bsval:
+		e.Value, err = value.Parse(v.Bsval.GetBsval(), value.Type{Kind: value.Bit})
 	}
 	e.Type.Kind = e.Value.Kind()
 	return e, atPosition(err, e.At)
@@ -182,6 +182,7 @@ func (b *binder) param(p *pgquery.ParamRef) (*Expr, error) {
 	for len(b.params) < n {
 		b.params = append(b.params, value.Type{})
 	}
+	b.params[n-1] = b.currentType(b.params[n-1])
 	t := b.params[n-1]
 	if t.Kind == value.Null && !b.untypedParams[p] {
 		if b.untypedParams == nil {
@@ -225,6 +226,12 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	}
 	if e, err := b.typedFunction(name, args, at); e != nil || err != nil {
 		return e, err
+	}
+	if e, err := b.enumFunction(name, args, at); e != nil || err != nil {
+		return e, err
+	}
+	if err := b.textSearchArguments(name, args); err != nil {
+		return nil, err
 	}
 	if (name == "to_json" || name == "to_jsonb") && len(args) == 1 && unknown(args[0]) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "could not determine polymorphic type because input has type unknown").At(at)
@@ -325,10 +332,22 @@ const oidType = 26
 
 // cast binds a CAST.
 func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*Expr, error) {
+	if d := b.domainOf(c.TypeName); d != nil {
+		e, err := b.castAs(s, c, d.Domain.Base, value.IntervalFields{})
+		if err != nil {
+			return nil, err
+		}
+		return b.checkDomain(e, d)
+	}
 	t, fields, err := b.typeName(c.TypeName)
 	if err != nil {
 		return nil, err
 	}
+	return b.castAs(s, c, t, fields)
+}
+
+// castAs binds a CAST whose type is resolved.
+func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields value.IntervalFields) (*Expr, error) {
 	if x := c.Arg.GetAArrayExpr(); x != nil && t.Kind == value.Array {
 		return b.castArrayItems(s, x, t)
 	}
@@ -348,6 +367,12 @@ func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*Expr, error) {
 
 // castTo binds the cast of an expression to a type.
 func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
+	if differentEnums(e.Type, t) {
+		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
+	}
+	if t == regconfigType {
+		return b.castToConfiguration(e, at)
+	}
 	if isRegType(t) || isRegType(e.Type) && t.Kind == value.Text {
 		return b.castRegType(e, t, at)
 	}
@@ -355,7 +380,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 		return b.castOID(e, t, at)
 	}
 	if unknown(e) {
-		plain, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element}) // without the length: a cast truncates, a literal of the type would fail
+		plain, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element, Enum: t.Enum}) // without the length: a cast truncates, a literal of the type would fail
 		if err != nil || t.Size == 0 && !t.Varying() {
 			return plain, err
 		}

@@ -49,6 +49,10 @@ func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16,
 		return 0, err
 	}
 	k.OnDelete, k.OnUpdate = actionOf(c.FkDelAction), actionOf(c.FkUpdAction)
+	sets := k.OnUpdate >= catalog.Cascade || k.OnDelete > catalog.Cascade
+	if sets && slices.ContainsFunc(k.Columns, func(i int) bool { return t.Columns[i].Generated != "" }) {
+		return 0, sqlstate.New(sqlstate.SyntaxError, "invalid action for foreign key constraint containing generated column")
+	}
 	if k.DeleteSets, err = foreignKeyColumns(t, c.FkDelSetCols); err != nil {
 		return 0, err
 	}
@@ -114,7 +118,7 @@ func (b *binder) referencedKey(k *catalog.ForeignKey, of *catalog.Table, names [
 func canImplement(k *catalog.ForeignKey, from, to *catalog.Table) error {
 	for i, column := range k.Columns {
 		x, y := from.Columns[column], to.Columns[k.Referenced[i]]
-		if !canReference(x.Type.Kind, y.Type.Kind) {
+		if !canReference(x.Type.Kind, y.Type.Kind) || differentEnums(x.Type, y.Type) {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "foreign key constraint %q cannot be implemented", k.Name).
 				With("Key columns \""+x.Name+"\" and \""+y.Name+"\" are of incompatible types: "+system.NameOf(x.Type)+" and "+system.NameOf(y.Type)+".", "")
 		}

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -40,17 +41,18 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 	}
 	for _, n := range s.IndexParams {
 		e := n.GetIndexElem()
-		if e.Expr != nil {
-			if err := b.addIndexPart(t, &x, e.Expr); err != nil {
-				return nil, x, err
-			}
-			continue
+		_, class := parse.QualifiedName(e.Opclass)
+		switch i := t.Column(e.Name); {
+		case e.Expr != nil:
+			err = b.addIndexPart(t, &x, e.Expr, class)
+		case i < 0 || t.Columns[i].Hidden:
+			err = sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name).At(at)
+		default:
+			x.Columns, err = append(x.Columns, i), checkIndexedType(&x, t.Columns[i].Type, class, at)
 		}
-		column, err := b.keyColumns(t, []string{e.Name}, "column %q does not exist", at)
 		if err != nil {
 			return nil, x, err
 		}
-		x.Columns = append(x.Columns, column...)
 	}
 	if s.WhereClause != nil {
 		if err := b.addIndexCondition(t, &x, s.WhereClause); err != nil {
@@ -68,7 +70,7 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 // there is none. If x has no name, any name matches.
 func unfinishedIndex(t *catalog.Table, x catalog.Index) *catalog.Index {
 	i := slices.IndexFunc(t.Indexes, func(o catalog.Index) bool {
-		return o.Filling && o.Unique == x.Unique && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
+		return o.Filling && o.Unique == x.Unique && o.Inverted() == x.Inverted() && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
 	})
 	if i < 0 {
 		return nil

@@ -21,7 +21,7 @@ type IndexExpressions struct {
 
 // BindIndexExpressions binds what the indexes of a table compute.
 func BindIndexExpressions(t *catalog.Table) (*IndexExpressions, error) {
-	b := &binder{schema: &catalog.Schema{}}
+	b := &binder{schema: t.Scope()}
 	s := b.rowScope(t)
 	out := new(IndexExpressions)
 	for _, column := range s.sources[0].columns {
@@ -36,8 +36,8 @@ func BindIndexExpressions(t *catalog.Table) (*IndexExpressions, error) {
 		if err != nil {
 			return nil, err
 		}
-		if condition == nil {
-			condition = &Expr{Op: Constant, Type: boolean, Value: value.NewBool(true)}
+		if condition == nil || x.Inverted() {
+			condition = &Expr{Op: Constant, Type: boolean, Value: value.NewBool(!x.Inverted())}
 		}
 		out.List = append(append(out.List, list...), condition)
 	}
@@ -91,9 +91,11 @@ func (b *binder) indexParts(s *scope, x *catalog.Index) (list []*Expr, condition
 	return list, withoutPositions(condition), nil
 }
 
+const indexExpressionPlace, indexConditionPlace = "index expressions", "index predicates"
+
 // indexExpression binds an expression of an index.
 func (b *binder) indexExpression(s *scope, n *pgquery.Node) (*Expr, error) {
-	s.place = "index expressions"
+	s.place = indexExpressionPlace
 	e, err := b.expr(s, n)
 	if err == nil && unknown(e) {
 		e, err = b.setType(e, value.Type{Kind: value.Text})
@@ -101,15 +103,12 @@ func (b *binder) indexExpression(s *scope, n *pgquery.Node) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkKeyKind(e.Type, e.At); err != nil {
-		return nil, err
-	}
 	return e, b.refuseInIndex(e, "expression")
 }
 
 // indexCondition binds the condition of a partial index.
 func (b *binder) indexCondition(s *scope, n *pgquery.Node) (*Expr, error) {
-	s.place = "index predicates"
+	s.place = indexConditionPlace
 	e, err := b.condition(s, n, "WHERE")
 	if err != nil {
 		return nil, err
@@ -142,7 +141,7 @@ func isImmutable(e *Expr) bool {
 			fixed = fixed && isImmutableCast(e.Args[0].Kind(), e.Kind())
 		case Call:
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
-			fixed = fixed && !withZone && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", "age"}, e.Func.Name)
+			fixed = fixed && !withZone && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", "age"}, e.Func.Name)
 		}
 		return fixed
 	})
@@ -154,7 +153,7 @@ func isImmutableCast(from, to value.Kind) bool {
 	switch {
 	case from == to || from == value.Null:
 		return true
-	case from == value.TimestampTZ || to == value.TimestampTZ:
+	case from == value.TimestampTZ || to == value.TimestampTZ, from == value.Enum || to == value.Enum: // labels can be renamed
 		return false
 	case from == value.Text:
 		return !to.Day() && to != value.Time
@@ -162,10 +161,13 @@ func isImmutableCast(from, to value.Kind) bool {
 	return to != value.Text || !from.Day()
 }
 
-// addIndexPart adds an expression to the key of an index.
-func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node) error {
+// addIndexPart adds an expression to the key of an index. class is its operator class, and may be empty.
+func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Node, class string) error {
 	s := b.rowScope(t)
 	e, err := b.indexExpression(s, n)
+	if err == nil {
+		err = checkIndexedType(x, e.Type, class, e.At)
+	}
 	if err != nil {
 		return err
 	}
@@ -173,7 +175,7 @@ func (b *binder) addIndexPart(t *catalog.Table, x *catalog.Index, n *pgquery.Nod
 		x.Columns = append(x.Columns, columnsOf(s.sources[0], e)[0])
 		return nil
 	}
-	text, err := indexText(t, s, n, b.indexExpression)
+	text, err := b.indexText(t, s, n, b.indexExpression)
 	if err != nil {
 		return err
 	}
@@ -191,7 +193,7 @@ func (b *binder) addIndexCondition(t *catalog.Table, x *catalog.Index, n *pgquer
 	if err != nil {
 		return err
 	}
-	x.Condition, err = indexText(t, s, n, b.indexCondition)
+	x.Condition, err = b.indexText(t, s, n, b.indexCondition)
 	x.Reads = addMissing(x.Reads, columnsOf(s.sources[0], e))
 	return err
 }
@@ -213,13 +215,13 @@ func sameComputed(a, b *catalog.Index) bool {
 // rebindIndexes binds the expressions and conditions of a table's indexes again after its columns have changed. rename
 // returns the new name of a column.
 func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
-	b := &binder{schema: &catalog.Schema{}}
+	b := &binder{schema: t.Scope()}
 	for i := range t.Indexes {
 		x := &t.Indexes[i]
 		if !x.Computes() {
 			continue
 		}
-		next := catalog.Index{Columns: make([]int, 0, len(x.Columns))}
+		next := catalog.Index{Columns: make([]int, 0, len(x.Columns)), Form: x.Form}
 		for _, c := range x.Columns {
 			if c >= 0 {
 				next.Columns = append(next.Columns, c)
@@ -227,7 +229,7 @@ func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
 			}
 			n, err := renamedExpr(x.Expressions[-c-1].Text, rename)
 			if err == nil {
-				err = b.addIndexPart(t, &next, n)
+				err = b.addIndexPart(t, &next, n, "")
 			}
 			if err != nil {
 				return err
@@ -250,12 +252,7 @@ func rebindIndexes(t *catalog.Table, rename func(name string) string) error {
 
 // renameInIndexes replaces the name of a column in the expressions and conditions of a table's indexes.
 func renameInIndexes(t *catalog.Table, from, to string) error {
-	return rebindIndexes(t, func(name string) string {
-		if name == from {
-			return to
-		}
-		return name
-	})
+	return rebindIndexes(t, renaming(from, to))
 }
 
 // renamedExpr parses an expression, and changes the names of columns in it.

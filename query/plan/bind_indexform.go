@@ -17,7 +17,7 @@ import (
 // texts are sorted byte by byte here, so an index finds the same with each.
 var operatorClasses = []string{
 	"text_pattern_ops", "varchar_pattern_ops", "bpchar_pattern_ops", "text_ops", "varchar_ops", "bpchar_ops", "name_ops", "int2_ops", "int4_ops",
-	"int8_ops", "float8_ops", "numeric_ops", "bool_ops", "bytea_ops", "date_ops", "timestamp_ops", "timestamptz_ops", "uuid_ops",
+	"int8_ops", "float8_ops", "numeric_ops", "bool_ops", "bytea_ops", "date_ops", "timestamp_ops", "timestamptz_ops", "uuid_ops", "enum_ops",
 }
 
 // indexForm binds the clauses of CREATE INDEX that do not change what an index finds: it is sorted in one way, and can be
@@ -33,6 +33,8 @@ func (b *binder) indexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexS
 		return sqlstate.New(sqlstate.FeatureNotSupported, "access method \"hash\" does not support %s", what)
 	case method == "hash":
 		f.Method = method
+	case method == catalog.Gin:
+		return ginForm(x, s)
 	case method != "btree":
 		return b.unsupported(s.Relation, "an index by "+method)
 	}
@@ -58,7 +60,7 @@ func (b *binder) indexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexS
 		f.Include = append(f.Include, columns...)
 	}
 	var err error
-	if f.With, err = storageParameters(s.Options); err != nil {
+	if f.With, err = storageParameters(s.Options, "fillfactor", "deduplicate_items"); err != nil {
 		return err
 	}
 	if f.Method+f.With != "" || f.Suffixes != nil || f.Include != nil {
@@ -68,18 +70,21 @@ func (b *binder) indexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexS
 }
 
 // storageParameters returns the options of WITH as PostgreSQL shows them.
-func storageParameters(options []*pgquery.Node) (string, error) {
+func storageParameters(options []*pgquery.Node, known ...string) (string, error) {
 	var with []string
 	for _, n := range options {
 		d := n.GetDefElem()
-		if !slices.Contains([]string{"fillfactor", "deduplicate_items"}, d.Defname) {
+		if !slices.Contains(known, d.Defname) {
 			return "", sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", d.Defname)
 		}
 		text, err := deparseOption(d)
 		if err != nil {
 			return "", err
 		}
-		with = append(with, fmt.Sprintf("%s='%s'", d.Defname, text))
+		if function.QuoteName(text) != text {
+			text = "'" + text + "'"
+		}
+		with = append(with, d.Defname+"="+text)
 	}
 	return strings.Join(with, ", "), nil
 }

@@ -10,12 +10,12 @@ import (
 
 // indexText returns the SQL by which an index keeps an expression. It is written as PostgreSQL shows it, with parentheses
 // and the types of constants, if it is then bound to the same expression. The scope has the columns of the table.
-func indexText(t *catalog.Table, s *scope, n *pgquery.Node, bind func(*scope, *pgquery.Node) (*Expr, error)) (string, error) {
+func (b *binder) indexText(t *catalog.Table, s *scope, n *pgquery.Node, bind func(*scope, *pgquery.Node) (*Expr, error)) (string, error) {
 	e, err := bind(s, n)
 	if err != nil {
 		return "", err
 	}
-	text, err := deparse(n)
+	text, err := b.storedSQL(n)
 	if err == nil {
 		text, err = rewriteReferences(text, func(name string) string { return name })
 	}

@@ -33,7 +33,7 @@ type Change struct {
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
 func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned, inserts: true}
 	t, err := b.table(s.Relation)
 	if err != nil {
 		return nil, err
@@ -74,6 +74,9 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 	next := make([]*Expr, len(t.Columns))
 	for i, c := range out {
 		b.need(t, catalog.MayInsert, into[i])
+		if q := s.SelectStmt.GetSelectStmt(); t.Columns[into[i]].Generated != "" && len(q.ValuesLists) == 0 { // by a star
+			return nil, errInsertGenerated(&t.Columns[into[i]])
+		}
 		if t.Columns[into[i]].Identity != "" && s.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
 			continue // the value is ignored
 		}
@@ -127,6 +130,16 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 		}
 	}
 	rel, next = b.withTriggers(t, rel, c.Event(), c.Sets, old, next, s.sources)
+	rel, completed, err := b.withCompletedRow(t, rel, old, next, s.sources)
+	if err != nil {
+		return nil, err
+	}
+	for i := range completed {
+		if old != nil && t.Columns[i].Generated != "" && (completed[i].Op != Column || completed[i].ID != old[i].id) && !slices.Contains(c.Sets, i) {
+			c.Sets = append(c.Sets, i)
+		}
+	}
+	next = completed
 	p := &Project{Input: rel}
 	var all []namedColumn
 	var sets []int // assigned columns
@@ -155,6 +168,9 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 			return nil, err
 		}
 		src.table = t
+		if b.inserts {
+			b.addXmax(p, src, old != nil)
+		}
 		src.setNamespace(t.SchemaName(), r.Alias)
 		in := &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}
 		targets, err := b.targets(in, returning)
@@ -182,7 +198,6 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 	for _, n := range all {
 		c.Rows.Columns = append(c.Rows.Columns, Output{n.name, n.id, n.typ, n.from})
 	}
-	var err error
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.last, b.facts, b.tables, b.within
 	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.allNeeds(), b.procedures || len(t.Triggers) > 0
@@ -257,7 +272,7 @@ func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectS
 	for _, list := range q.ValuesLists {
 		for i, n := range list.GetList().GetItems() {
 			if n.GetSetToDefault() != nil && i < len(into) {
-				if e, err := parseExpr(t.Columns[into[i]].Default); err == nil {
+				if e, err := parseExpr(b.schema.DefaultOf(&t.Columns[into[i]])); err == nil {
 					n.Node = e.Node
 				}
 			}
@@ -267,7 +282,7 @@ func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectS
 
 // defaultOrNull binds the default of a column. It is null if there is none.
 func (b *binder) defaultOrNull(c *catalog.Column) (*Expr, error) {
-	n, err := parseExpr(c.Default)
+	n, err := parseExpr(b.schema.DefaultOf(c))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ const (
 	likeComments    = 1 << 0
 	likeConstraints = 1 << 2
 	likeDefaults    = 1 << 3
+	likeGenerated   = 1 << 4
 	likeIdentity    = 1 << 5
 	likeIndexes     = 1 << 6
 )
@@ -31,7 +32,7 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 			continue
 		}
 		places[i] = len(t.Columns)
-		next := catalog.Column{Name: c.Name, Type: c.Type, NotNull: c.NotNull}
+		next := catalog.Column{Name: c.Name, Type: c.Type, NotNull: c.NotNull, Domain: c.Domain}
 		switch {
 		case c.Identity != "" && copies(likeIdentity):
 			next.Identity = c.Identity
@@ -40,6 +41,9 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 			}
 		case c.Identity == "" && copies(likeDefaults):
 			next.Default = c.Default
+		}
+		if copies(likeGenerated) {
+			next.Generated = c.Generated
 		}
 		if copies(likeComments) {
 			next.Comment = c.Comment
@@ -85,6 +89,7 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 				t.Checks = append(t.Checks, c)
 			}
 		}
+		t.Dependencies = b.schema.DependenciesOf(t)
 		return nil
 	}, nil
 }

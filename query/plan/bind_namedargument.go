@@ -55,7 +55,7 @@ func (b *binder) typedFunction(name string, args []*Expr, at int) (*Expr, error)
 	case name == "pg_typeof" && len(args) == 1:
 		of := "unknown"
 		if !unknown(args[0]) {
-			of = system.NameOf(args[0].Type)
+			of = system.QualifiedNameOf(args[0].Type)
 		}
 		regtype, _ := system.Type("regtype")
 		return b.castRegType(&Expr{Op: Constant, Value: value.NewText(of), At: at}, regtype, at)

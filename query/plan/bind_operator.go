@@ -106,6 +106,9 @@ func (b *binder) compare(t Test, left, right *Expr, at int) (*Expr, error) {
 
 // calculate binds an arithmetic operator. left is nil for a unary one.
 func (b *binder) calculate(name string, left, right *Expr, at int) (*Expr, error) {
+	if isOperatorFunction(name, left, right) {
+		return b.operatorFunction(name, left, right, at)
+	}
 	if left == nil {
 		switch {
 		case name == "+" && right.Kind().Number():

@@ -159,6 +159,7 @@ type binder struct {
 	// outermost says that the next query is the statement itself. locks are its row locks.
 	outermost bool
 	locks     []Lock
+	inserts   bool // the statement is an INSERT
 	within    bool // subqueries lock rows
 	changes   bool // queries of WITH change rows
 	inner     bool // the next WITH clause is not that of the statement
@@ -166,6 +167,12 @@ type binder struct {
 	paddedColumns map[ID]ID
 	// sequences are those of new serial and identity columns.
 	sequences []ColumnSequence
+	// generations are those of new generated columns.
+	generations []generation
+	// called are the created functions that the statement calls without their schemas, by name.
+	called map[string]*catalog.Function
+	// inlined are the keys of the functions whose bodies are being bound.
+	inlined []string
 	// rewrite computes the new rows of ALTER TABLE.
 	rewrite *tableRewrite
 	// returned are the results of subqueries that ran before the statement.

@@ -64,6 +64,9 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 			return nil, nil, err
 		}
 	}
+	if err := renameInGenerated(t, s.Subname, s.Newname); err != nil {
+		return nil, nil, err
+	}
 	if err := renameInIndexes(t, s.Subname, s.Newname); err != nil {
 		return nil, nil, err
 	}

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"math"
 	"regexp"
 	"strconv"
@@ -340,13 +339,11 @@ func (b *binder) fromSequence(q *catalog.Sequence, r *pgquery.RangeVar) (Rel, []
 
 // refuseGenerated refuses an INSERT that gives a value to a column GENERATED ALWAYS AS IDENTITY.
 func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.InsertStmt) error {
-	if s.Override != pgquery.OverridingKind_OVERRIDING_NOT_SET {
-		return nil
-	}
+	overrides := s.Override != pgquery.OverridingKind_OVERRIDING_NOT_SET
 	q := s.SelectStmt.GetSelectStmt()
 	for i, place := range into {
 		c := &t.Columns[place]
-		if c.Identity != catalog.Always || q == nil {
+		if (c.Identity != catalog.Always || overrides) && c.Generated == "" || q == nil {
 			continue
 		}
 		given := len(q.ValuesLists) == 0 && (len(s.Cols) > 0 || i < len(q.TargetList) || q.Op != pgquery.SetOperation_SETOP_NONE)
@@ -355,8 +352,7 @@ func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.Insert
 			given = given || i < len(items) && items[i].GetSetToDefault() == nil
 		}
 		if given {
-			return sqlstate.New(sqlstate.GeneratedAlways, "cannot insert a non-DEFAULT value into column %q", c.Name).
-				With(fmt.Sprintf("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name), "Use OVERRIDING SYSTEM VALUE to override.")
+			return errInsertGenerated(c)
 		}
 	}
 	return nil

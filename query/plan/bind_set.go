@@ -75,7 +75,7 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 		out[i] = namedColumn{name: outs[0][i].name, id: b.newID(), typ: typ}
 		set.Columns = append(set.Columns, out[i].id)
 		for j := range pair {
-			e, err := b.convertToCommon(pair[j], value.Type{Kind: kind, Element: typ.Element, Fixed: typ.Fixed, OID: typ.OID}, name)
+			e, err := b.convertToCommon(pair[j], value.Type{Kind: kind, Element: typ.Element, Fixed: typ.Fixed, OID: typ.OID, Enum: typ.Enum}, name)
 			if of := literalOf(sides[j], outs[j][i].id); err == nil && unknown(pair[j]) && of != nil && !of.Value.IsNull() {
 				_, err = value.Parse(of.Value.Text(), typ.Bare()) // an invalid literal is an error even if its row is never read
 				err = atPosition(err, of.At)

@@ -51,6 +51,17 @@ func (b *binder) withSystemColumns(rel Rel, sources []*source, table uint32, ofC
 	return p
 }
 
+// addXmax adds the column xmax to the row that an INSERT returns, if the statement names it. Programs tell by it whether ON CONFLICT has
+// updated a row: in PostgreSQL it is then the ID of the transaction, and otherwise 0.
+func (b *binder) addXmax(p *Project, row *source, updated bool) {
+	if !strings.Contains(strings.ToLower(b.sql), "xmax") || row.table.Column("xmax") >= 0 {
+		return
+	}
+	c := namedColumn{name: "xmax", id: b.newID(), typ: mustType("xid"), hidden: true, system: true}
+	v := value.NewInt(value.Int8, map[bool]int64{true: 1}[updated])
+	p.Columns, row.columns = append(p.Columns, Computed{c.id, &Expr{Op: Constant, Type: c.typ, Value: v}}), append(slices.Clip(row.columns), c)
+}
+
 // qualifySystemColumns makes the system columns of joined tables known by the names of their tables only.
 func qualifySystemColumns(list []*source) {
 	for _, src := range list {

@@ -30,20 +30,7 @@ func (b *binder) withTriggers(t *catalog.Table, rel Rel, e catalog.Event, sets [
 		return rel, next
 	}
 	b.procedures = true
-	kept := &Project{Input: rel}
-	there := columnSet(nil)
-	keep := func(columns []namedColumn) {
-		for _, c := range columns {
-			if !there.has(c.id) {
-				there.add(c.id)
-				kept.Columns = append(kept.Columns, Computed{c.id, columnRef(c.id, c.typ)})
-			}
-		}
-	}
-	keep(old)
-	for _, src := range others {
-		keep(src.columns)
-	}
+	kept := keepColumns(rel, old, others)
 	names := make([]string, len(list))
 	for i, g := range list {
 		names[i] = g.Name
@@ -72,6 +59,25 @@ func (b *binder) withTriggers(t *catalog.Table, rel Rel, e catalog.Event, sets [
 		after = append(after, &Expr{Op: Call, Type: t.Columns[i].Type, Func: function.FiredColumnCall, Args: []*Expr{row, place}})
 	}
 	return &Filter{fired, not(&Expr{Op: IsNull, Type: boolean, Args: []*Expr{row}})}, after
+}
+
+// keepColumns returns a projection of the old row of a change and of the other tables of its statement.
+func keepColumns(rel Rel, old []namedColumn, others []*source) *Project {
+	kept := &Project{Input: rel}
+	there := columnSet(nil)
+	keep := func(columns []namedColumn) {
+		for _, c := range columns {
+			if !there.has(c.id) {
+				there.add(c.id)
+				kept.Columns = append(kept.Columns, Computed{c.id, columnRef(c.id, c.typ)})
+			}
+		}
+	}
+	keep(old)
+	for _, src := range others {
+		keep(src.columns)
+	}
+	return kept
 }
 
 // BindTrigger binds a CREATE TRIGGER. It returns the table, and the trigger.
@@ -160,7 +166,7 @@ func (b *binder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgque
 	if hasSub(e) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in trigger WHEN condition").At(e.At)
 	}
-	return deparse(n)
+	return b.storedSQL(n)
 }
 
 // enableTriggers binds ENABLE and DISABLE TRIGGER.

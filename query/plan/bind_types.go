@@ -8,7 +8,9 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -23,6 +25,7 @@ func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	switch {
 	case unknown(e):
 		return b.setType(e, t)
+	case differentEnums(e.Type, t):
 	case e.Kind() == t.Kind && (t.Size == 0 || e.Type == t) && (t.Kind != value.Array || t.Element == value.Null || e.Type.Element == t.Element):
 		return e, nil
 	case isImplicitCast(e.Kind(), t.Kind) && (t.Kind != value.Array || isImplicitCast(e.Type.Element, t.Element)):
@@ -61,7 +64,7 @@ func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 	case Param:
 		known := &b.params[e.N-1]
 		if known.Kind == value.Null {
-			known.Kind, known.OID, known.Element = t.Kind, t.OID, t.Element
+			known.Kind, known.OID, known.Element, known.Enum = t.Kind, t.OID, t.Element, t.Enum
 		}
 		p := &Expr{Op: Param, Type: *known, N: e.N, At: e.At}
 		if t == p.Type {
@@ -142,14 +145,14 @@ func (b *binder) unknownAsText(e *Expr) *Expr {
 // isImplicitCast reports whether one kind is implicitly converted to another.
 func isImplicitCast(from, to value.Kind) bool {
 	return from == to || from.Widens(to) || from.Day() && to.Day() && from < to || from == value.Time && to == value.Interval ||
-		from == value.CIDR && to == value.Inet
+		from == value.CIDR && to == value.Inet || from.BitString() && to.BitString()
 }
 
 // isAssignmentCast reports whether a value of one kind can be assigned to a column of another.
 func isAssignmentCast(from, to value.Kind) bool {
 	return from == to || to == value.Text || from.Number() && to.Number() || from.Day() && to.Day() || (from == value.Time || to == value.Time) && value.Castable(from, to) ||
 		from == value.JSON && to == value.JSONB || from == value.JSONB && to == value.JSON ||
-		from == value.Inet && to == value.CIDR || from == value.CIDR && to == value.Inet
+		from == value.Inet && to == value.CIDR || from == value.CIDR && to == value.Inet || from.BitString() && to.BitString()
 }
 
 // isAssignable reports whether a value of one type can be assigned to a column of another.
@@ -157,13 +160,19 @@ func isAssignable(from, to value.Type) bool {
 	if from.Kind == value.Array && to.Kind == value.Array {
 		from, to = from.ElementType(), to.ElementType()
 	}
-	return isAssignmentCast(from.Kind, to.Kind)
+	return isAssignmentCast(from.Kind, to.Kind) && !differentEnums(from, to)
 }
 
 // commonKind returns the kind to which all expressions can be implicitly converted.
 func commonKind(list []*Expr, purpose string) (value.Kind, error) {
 	k, of := value.Null, value.Null // of arrays: the kind of the elements
+	var enum value.Type
 	for _, e := range list {
+		if differentEnums(enum, e.Type) {
+			return k, sqlstate.New(sqlstate.CannotCoerce, "%s could not convert type %v to %v", purpose, e.Type, enum).At(e.At)
+		} else if e.Type.Enum != "" {
+			enum = e.Type
+		}
 		if of == value.Null {
 			of = e.Type.Element
 		}
@@ -364,7 +373,7 @@ var typeNames = map[string]value.Kind{
 	"bool": value.Bool, "int2": value.Int2, "int4": value.Int4, "int8": value.Int8, "float8": value.Float8, "numeric": value.Numeric, "text": value.Text,
 	"varchar": value.Text, "bpchar": value.Text, "bytea": value.Bytea, "date": value.Date, "timestamp": value.Timestamp, "timestamptz": value.TimestampTZ, "interval": value.Interval,
 	"uuid": value.UUID, "float4": value.Float4, "time": value.Time, "json": value.JSON, "jsonb": value.JSONB,
-	"inet": value.Inet, "cidr": value.CIDR,
+	"inet": value.Inet, "cidr": value.CIDR, "bit": value.Bit, "varbit": value.VarBit, "tsvector": value.TSVector, "tsquery": value.TSQuery,
 }
 
 // The bits of the grammar for the fields of an interval type.
@@ -385,20 +394,37 @@ var intervalFields = map[int32]string{
 	dayField | hourField | minuteField | secondField: "second",
 }
 
-// BindParameterTypes binds the parameter types of a PREPARE. Their lengths are ignored, as in PostgreSQL.
+// BindParameterTypes is BindTypesIn for built-in types.
 func BindParameterTypes(sql string, names []*pgquery.Node) ([]value.Type, error) {
-	b := &binder{sql: sql}
+	return BindTypesIn(new(catalog.Schema), sql, names)
+}
+
+// BindTypesIn binds the types of parameters or variables. Their lengths are ignored, as in PostgreSQL.
+func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]value.Type, error) {
+	b := &binder{schema: schema, sql: sql}
 	list := make([]value.Type, len(names))
 	for i, n := range names {
 		t, _, err := b.typeName(n.GetTypeName())
 		if err != nil {
 			return nil, err
 		}
-		if list[i] = (value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed}); t.Varying() {
+		if list[i] = (value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed, Enum: t.Enum}); t.Varying() {
 			list[i] = value.Varchar
 		}
 	}
 	return list, nil
+}
+
+// createdType returns the enum or domain that a name stands for, nil if there is none. Built-in types come first.
+func (b *binder) createdType(n *pgquery.TypeName) *catalog.Type {
+	if len(b.schema.Types) == 0 {
+		return nil
+	}
+	namespace, name := parse.QualifiedName(n.Names)
+	if _, builtIn := system.Type(name); namespace == "" && (builtIn || typeNames[name] != value.Null) {
+		return nil
+	}
+	return b.schema.FindType(namespace, name)
 }
 
 // typeName resolves a type name with its modifiers. For an interval it also returns the fields.
@@ -412,14 +438,23 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 		}
 		return t, of, err
 	}
+	switch created := b.createdType(n); {
+	case created == nil:
+	case len(n.Typmods) > 0:
+		return t, of, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)
+	case created.Domain != nil:
+		return t, of, sqlstate.New(sqlstate.FeatureNotSupported, "domain %s is not supported as the type of an array, a parameter, a result or a variable", name).At(at)
+	default:
+		return created.ValueType(), of, nil
+	}
 	kind, ok := typeNames[name]
 	if t, known := system.Type(name); known && !ok && !n.Setof && len(n.Typmods) == 0 {
 		return t, of, nil
 	}
 	if !ok || n.Setof {
-		hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet and cidr, and arrays of them."
+		hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
 		code, text := sqlstate.UndefinedObject, "type %q does not exist"
-		if len(n.Names) > 1 {
+		if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
 			code, text = sqlstate.FeatureNotSupported, "type %q is not supported"
 		}
 		if k, serial := serialTypes[name]; serial {
@@ -453,7 +488,7 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 		}
 	case (kind == value.Timestamp || kind == value.TimestampTZ || kind == value.Time) && len(mods) == 1 && mods[0] >= 0:
 		return value.Precise(kind, min(mods[0], value.MaxPrecision)), of, nil
-	case (name == "varchar" || name == "bpchar") && len(mods) == 1:
+	case (name == "varchar" || name == "bpchar" || kind.BitString()) && len(mods) == 1:
 		t.Size, t.Fixed = mods[0], name == "bpchar"
 	default:
 		return t, of, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)

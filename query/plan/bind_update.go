@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -53,9 +52,8 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 			val = row.Args[m.Colno-1]
 		}
 		var e *Expr
-		if c := &t.Columns[i]; c.Identity == catalog.Always && val.GetSetToDefault() == nil {
-			return nil, sqlstate.New(sqlstate.GeneratedAlways, "column %q can only be updated to DEFAULT", c.Name).
-				With(fmt.Sprintf("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name), "")
+		if c := &t.Columns[i]; (c.Identity == catalog.Always || c.Generated != "") && val.GetSetToDefault() == nil {
+			return nil, errGenerated("column %q can only be updated to DEFAULT", c)
 		}
 		if val.GetSetToDefault() != nil {
 			e, err = b.defaultOrNull(&t.Columns[i])

@@ -126,6 +126,7 @@ func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases 
 		return "", nil, false, err
 	}
 	b.names.write(s, func(t *catalog.Table) *catalog.Table { return t })
+	b.qualifyTypes(n)
 	text, err = queryText(b.names.nameResults(s, columnNames(columns)))
 	return text, columns, slices.ContainsFunc(b.tables, func(t *catalog.Table) bool { return catalog.IsTemporary(t.Namespace) }), err
 }

@@ -11,6 +11,9 @@ import (
 // bound it, do not imply its condition, or if a full scan is cheaper. In the scan, the expressions are columns:
 // see catalog.Table.Computed.
 func (d *distributor) computedIndexPath(s *Scan, x *catalog.Index, conds []*Expr) *indexPath {
+	if x.Inverted() {
+		return nil
+	}
 	expressions, condition := s.computedBy(x)
 	given := make([]*Expr, len(conds))
 	for i, c := range conds {

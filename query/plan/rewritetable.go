@@ -48,8 +48,7 @@ func (w *tableRewrite) column(i int, t value.Type) *Expr {
 
 // finish returns a query for the new rows of the table, with a value for each column.
 func (w *tableRewrite) finish(b *binder, t *catalog.Table) (*Query, error) {
-	p := &Project{Input: w.rel}
-	q := &Query{Rel: p}
+	p, row := &Project{Input: w.rel}, make([]*Expr, len(t.Columns))
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		e := w.column(i, c.Type)
@@ -65,9 +64,18 @@ func (w *tableRewrite) finish(b *binder, t *catalog.Table) (*Query, error) {
 		if err != nil {
 			return nil, err
 		}
-		id := b.newID()
-		p.Columns = append(p.Columns, Computed{id, e})
-		q.Columns = append(q.Columns, Output{Name: c.Name, ID: id, Type: c.Type})
+		row[i] = columnRef(b.newID(), c.Type)
+		p.Columns = append(p.Columns, Computed{row[i].ID, e})
+	}
+	row, err := b.completeRow(t, row, func(i int) bool { return i >= len(w.old.Columns) || w.values[i] != nil })
+	if err != nil {
+		return nil, err
+	}
+	p = &Project{Input: p}
+	q := &Query{Rel: p}
+	for i, c := range t.Columns {
+		p.Columns = append(p.Columns, Computed{b.newID(), row[i]})
+		q.Columns = append(q.Columns, Output{Name: c.Name, ID: b.last, Type: c.Type})
 	}
 	q.Last, q.Params, q.Facts, q.Tables = b.last, b.params, b.facts, b.tables
 	return q, nil

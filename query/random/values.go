@@ -86,7 +86,8 @@ var operators = []string{"+", "-", "*", "/", "%", "^", "||", "=", "<>", "<", "<=
 // untestedFunctions are functions that Values does not call. The result of some depends on more than their
 // arguments, and PostgreSQL lacks others.
 var untestedFunctions = []string{"version", "json_build_object", "like", "ilike", "like_escape", "element", "item", "step", "cbrt", "gcd", "lcm", "substr", "right", "repeat", "random", "gen_random_uuid", "uuid_generate_v4", "timezone", "clock_timestamp",
-	"sinh", "cosh", "tanh", "asinh", "acosh", "atanh", "width_bucket"}
+	"sinh", "cosh", "tanh", "asinh", "acosh", "atanh", "width_bucket",
+	"crypt", "digest", "gen_random_bytes", "gen_salt", "hmac", "to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"}
 
 // A call is a function with the kinds of its arguments.
 type call struct {
@@ -100,6 +101,9 @@ var testedCalls = func() (list []call) {
 			continue
 		}
 		for _, f := range function.Scalars(name) {
+			if slices.ContainsFunc(f.Args, func(k value.Kind) bool { return k.BitString() || k == value.TSVector || k == value.TSQuery }) {
+				continue // edgeTypes has no such values
+			}
 			list = append(list, call{name, f.Args})
 			if f.More {
 				list = append(list, call{name, append(slices.Clone(f.Args), f.Args[len(f.Args)-1])})

@@ -35,6 +35,9 @@ func (w *pgCatalog) eachComment(visit func(class, object uint32, column int, tex
 	for _, n := range w.seen.AllNamespaces() {
 		add(Find(Catalog, "pg_namespace").oid, w.namespaces[n.Name], 0, n.Comment)
 	}
+	for _, t := range w.seen.AllTypes() {
+		add(Find(Catalog, "pg_type").oid, t.OID(), 0, t.Comment)
+	}
 	for _, o := range w.sequences {
 		add(class, o.oid, 0, o.sequence.Comment)
 	}

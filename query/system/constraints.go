@@ -120,6 +120,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 		}
 		add(r)
 	})
+	fillDomainConstraints(w, add)
 }
 
 func actionCode(a catalog.Action) string { return [...]string{"a", "r", "c", "n", "d"}[a] }
@@ -133,8 +134,12 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 		return c.index.constraintDefinition()
 	}
 	text, _ := expressionDefinition(c.of.Table, c.check.Condition, pretty)
-	text = "CHECK (" + text + ")"
-	if c.check.Unvalidated {
+	return w.checkDefinition(text, c.check)
+}
+
+func (w *pgCatalog) checkDefinition(condition string, c *catalog.Check) string {
+	text := "CHECK (" + w.shown(condition) + ")"
+	if c.Unvalidated {
 		text += " NOT VALID"
 	}
 	return text

@@ -27,20 +27,22 @@ func (w *pgCatalog) createdFunction(oid uint32) *catalog.Function {
 	return nil
 }
 
-// resultOf returns the type of a function's result as SQL, and its OID.
-func resultOf(f *catalog.Function) (string, uint32) {
+func resultOID(f *catalog.Function) uint32 {
 	if f.Returns != "" {
-		return f.Returns, typesByName[f.Returns].oid
+		return typesByName[f.Returns].oid
 	}
-	return types[TypeOID(f.Result)].sqlName, TypeOID(f.Result)
+	return TypeOID(f.Result)
 }
 
+// resultOf returns the type of a function's result as SQL.
+func (w *pgCatalog) resultOf(f *catalog.Function) string { return w.formatType(resultOID(f), -1) }
+
 // parameters returns the parameters of a function as SQL.
-func parameters(f *catalog.Function) string {
+func (w *pgCatalog) parameters(f *catalog.Function) string {
 	list := make([]string, len(f.Args))
 	for i, a := range f.Args {
-		if list[i] = a.SQL; a.Name != "" {
-			list[i] = function.QuoteName(a.Name) + " " + a.SQL
+		if list[i] = w.formatType(TypeOID(a.Type), -1); a.Name != "" {
+			list[i] = function.QuoteName(a.Name) + " " + list[i]
 		}
 	}
 	return strings.Join(list, ", ")
@@ -48,14 +50,13 @@ func parameters(f *catalog.Function) string {
 
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 	for _, f := range w.seen.Functions {
-		_, result := resultOf(f)
 		language := languagePLpgSQL
 		if f.Language == "sql" {
 			language = languageSQL
 		}
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
-			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "pronargs": len(f.Args), "prorettype": result,
+			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "pronargs": len(f.Args), "prorettype": resultOID(f),
 			"proargtypes": joinInts(len(f.Args), func(i int) int { return int(TypeOID(f.Args[i].Type)) }), "prosrc": f.Body,
 		}
 		names := make([]value.Value, len(f.Args))
@@ -71,9 +72,8 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 }
 
 // definitionOf returns a function as CREATE OR REPLACE FUNCTION.
-func definitionOf(f *catalog.Function) string {
-	result, _ := resultOf(f)
-	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + parameters(f) + ")\n RETURNS " + result +
+func (w *pgCatalog) definitionOf(f *catalog.Function) string {
+	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parameters(f) + ")\n RETURNS " + w.resultOf(f) +
 		"\n LANGUAGE " + f.Language + "\n"
 	if f.Volatility != "volatile" {
 		text += " " + strings.ToUpper(f.Volatility) + "\n"
@@ -158,7 +158,7 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
 	}
 	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + t.qualifiedName() + " FOR EACH " + each
 	if g.Condition != "" {
-		text += " WHEN (" + g.Condition + ")"
+		text += " WHEN (" + w.shown(g.Condition) + ")"
 	}
 	if f := w.seen.Functions[g.Function]; f != nil {
 		text += " EXECUTE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "()"
@@ -167,10 +167,10 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
 }
 
 // describeFunction returns a function that describes a created or a built-in function by its OID.
-func describeFunction(created func(f *catalog.Function) string, builtIn func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
+func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtIn func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if f := w.createdFunction(uint32(a[0].Int())); f != nil {
-			return value.NewText(created(f)), nil
+			return value.NewText(created(w, f)), nil
 		}
 		if builtIn == nil {
 			return value.Value{}, nil

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -49,8 +50,12 @@ func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expr
 	if operand := documentOperands[name]; operand != 0 {
 		return w.documentOperation(name, operand, w.write(e.Lexpr), w.write(e.Rexpr)), true
 	}
+	if name == "@@" { // whose operands have different types
+		return w.binary(name, w.write(e.Lexpr), w.write(e.Rexpr), operator), true
+	}
 	list := w.alike([]*pgquery.Node{e.Lexpr, e.Rexpr}, false)
-	if strings.Contains(name, "~") || name == "||" {
+	joinsTexts := name == "||" && slices.ContainsFunc(list, func(t expressionText) bool { return t.typ == textOID || t.typ == varcharOID || t.typ == charOID })
+	if strings.Contains(name, "~") || joinsTexts {
 		list[0], list[1] = w.as(list[0], textOID), w.as(list[1], textOID)
 	}
 	prec, typ := operator, uint32(booleanOID)
@@ -60,7 +65,7 @@ func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expr
 	case "+", "-":
 		prec, typ = add, commonType(list[0].typ, list[1].typ)
 	case "||":
-		typ = textOID
+		typ = list[0].typ
 	}
 	t := w.binary(name, list[0], list[1], prec)
 	t.typ = typ

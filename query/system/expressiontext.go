@@ -49,6 +49,8 @@ const (
 	varcharOID = 1043
 	charOID    = 1042
 	booleanOID = 16
+	// opaqueOID stands for the type of an expression that the writer does not know. Nothing is cast to it or from it.
+	opaqueOID = 1
 )
 
 // ExpressionText returns an expression on a table's columns in PostgreSQL's form, with all parentheses.
@@ -79,7 +81,11 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 	case *pgquery.Node_ColumnRef:
 		name := x.ColumnRef.Fields[len(x.ColumnRef.Fields)-1].GetString_().GetSval()
 		if i := w.of.Column(name); i >= 0 {
-			return expressionText{function.QuoteName(name), atom, TypeOID(w.of.Columns[i].Type)}
+			text := function.QuoteName(name)
+			if w.of.Name == "" { // the value of a domain
+				text = "VALUE"
+			}
+			return expressionText{text, atom, TypeOID(w.of.Columns[i].Type)}
 		}
 	case *pgquery.Node_AConst:
 		return w.constant(x.AConst)
@@ -110,7 +116,10 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 	if err != nil {
 		text = "?"
 	}
-	return w.enclose(expressionText{text, operator, 0})
+	if n.GetFuncCall() != nil {
+		return expressionText{text, atom, opaqueOID}
+	}
+	return w.enclose(expressionText{text, operator, opaqueOID})
 }
 
 // enclose adds the parentheses that PostgreSQL writes around each operator unless it writes pretty.
@@ -164,7 +173,11 @@ func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 func (w *expressionWriter) as(t expressionText, oid uint32) expressionText {
 	d := types[oid]
 	switch {
-	case t.typ == oid || d == nil:
+	case t.typ == 0 && enumNamed(w.of, oid) != "":
+		return expressionText{t.text + "::" + enumNamed(w.of, oid), atom, oid}
+	case t.typ == 0 && oid == kindOIDs[value.Bit]: // bit means bit(1)
+		return expressionText{t.text + `::"bit"`, atom, oid}
+	case t.typ == oid || d == nil || t.typ == opaqueOID:
 		return t
 	case t.typ == 0:
 		return expressionText{t.text + "::" + d.sqlName, atom, oid}
@@ -177,6 +190,10 @@ func (w *expressionWriter) as(t expressionText, oid uint32) expressionText {
 func (w *expressionWriter) cast(c *pgquery.TypeCast) (expressionText, bool) {
 	name := c.TypeName.Names[len(c.TypeName.Names)-1].GetString_().GetSval()
 	d := typesByName[name]
+	if schema, _ := parse.QualifiedName(c.TypeName.Names); schema != "" && schema != Catalog && c.Arg.GetAConst().GetSval() != nil {
+		text, err := parse.Expression(&pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: c}})
+		return expressionText{text, atom, opaqueOID}, err == nil
+	}
 	if d == nil || len(c.TypeName.Typmods) > 0 || len(c.TypeName.ArrayBounds) > 0 {
 		return expressionText{}, false
 	}
@@ -201,18 +218,29 @@ func (w *expressionWriter) logical(b *pgquery.BoolExpr) expressionText {
 func (w *expressionWriter) call(f *pgquery.FuncCall) (expressionText, bool) {
 	name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
 	known := function.Scalars(name)
-	if len(known) == 0 || f.AggFilter != nil || f.Over != nil {
+	if schema, _ := parse.QualifiedName(f.Funcname); len(known) == 0 || schema != "" && schema != Catalog || f.AggFilter != nil || f.Over != nil {
 		return expressionText{}, false
 	}
 	list := make([]string, len(f.Args))
 	for i, a := range f.Args {
 		t := w.write(a)
 		if t.typ == 0 || t.typ == varcharOID {
-			t = w.as(t, textOID)
+			t = w.as(t, literalArgument(name, i, len(f.Args)))
 		}
 		list[i] = t.text
 	}
 	return expressionText{name + "(" + strings.Join(list, ", ") + ")", atom, TypeOID(value.Type{Kind: known[0].Result})}, true
+}
+
+// literalArgument returns the type that PostgreSQL gives to a literal as argument i of n.
+func literalArgument(function string, i, n int) uint32 {
+	switch {
+	case i == 0 && n == 2 && (function == "to_tsvector" || strings.HasSuffix(function, "to_tsquery")):
+		return typesByName["regconfig"].oid
+	case i == 1 && function == "setweight":
+		return typeChar
+	}
+	return textOID
 }
 
 func (w *expressionWriter) coalesce(c *pgquery.CoalesceExpr) expressionText {
@@ -249,6 +277,8 @@ var integers = map[uint32]bool{21: true, 23: true, 20: true}
 func commonType(a, b uint32) uint32 {
 	rank := func(t uint32) int { return slices.Index([]uint32{0, charOID, 21, 23, 20, numericOID, floatOID}, t) }
 	switch {
+	case a == opaqueOID || b == opaqueOID:
+		return opaqueOID
 	case a == varcharOID || b == varcharOID:
 		return textOID
 	case a == 0 || rank(a) >= 0 && rank(b) > rank(a):

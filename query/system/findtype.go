@@ -20,14 +20,14 @@ var (
 
 // findType returns the OID of a type. It accepts the type's catalog name, its SQL name and its aliases, with a length or
 // a precision, and arrays of them.
-func findType(_ *pgCatalog, name string) (uint32, error) {
-	if d := typeNamed(name); d != nil {
+func findType(w *pgCatalog, name string) (uint32, error) {
+	if d := w.typeNamed(name); d != nil {
 		return d.oid, nil
 	}
 	element := arraySuffix.ReplaceAllString(strings.TrimSpace(name), "")
-	d := typeNamed(strings.Join(strings.Fields(typeModifiers.ReplaceAllString(element, "")), " "))
+	d := w.typeNamed(strings.Join(strings.Fields(typeModifiers.ReplaceAllString(element, "")), " "))
 	if d != nil && element != strings.TrimSpace(name) {
-		d = types[d.list]
+		d = w.typeByOID(d.list)
 	}
 	if d == nil {
 		return 0, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name)
@@ -36,8 +36,14 @@ func findType(_ *pgCatalog, name string) (uint32, error) {
 }
 
 // typeNamed returns a type by one of its names, nil if there is none.
-func typeNamed(name string) *typeInfo {
-	_, bare := splitName(name)
+func (w *pgCatalog) typeNamed(name string) *typeInfo {
+	schema, bare := splitName(name)
+	if t := w.seen.FindType(schema, bare); t != nil && (schema != "" || typesByName[bare] == nil) {
+		return w.createdInfo(t)
+	}
+	if t := w.seen.FindType(schema, strings.TrimPrefix(bare, "_")); t != nil && typesByName[bare] == nil {
+		return w.createdInfo(t).arrayInfo()
+	}
 	for _, n := range []string{name, bare, strings.ToLower(name), aliases[bare]} {
 		if d := typesByName[n]; d != nil {
 			return d

@@ -134,8 +134,8 @@ var functions = map[string][]catalogFunction{
 		return ""
 	})}},
 	TypeOf: {{kindList{value.Text}, oid, oidByName(findType)}},
-	TypeName: {{kindList{value.Int8}, text, nameByOID(func(_ *pgCatalog, oid uint32) string {
-		if d := types[oid]; d != nil {
+	TypeName: {{kindList{value.Int8}, text, nameByOID(func(w *pgCatalog, oid uint32) string {
+		if d := w.typeByOID(oid); d != nil {
 			return d.sqlName
 		}
 		return ""
@@ -195,22 +195,19 @@ var functions = map[string][]catalogFunction{
 		{kindList{value.Int8}, text, constraintText},
 		{kindList{value.Int8, value.Bool}, text, constraintText},
 	},
-	"pg_get_function_result": {{kindList{value.Int8}, text, describeFunction(func(f *catalog.Function) string {
-		result, _ := resultOf(f)
-		return result
-	}, (*procedure).resultType)}},
-	"pg_get_function_arguments":          {{kindList{value.Int8}, text, describeFunction(parameters, (*procedure).argumentTypes)}},
-	"pg_get_functiondef":                 {{kindList{value.Int8}, text, describeFunction(definitionOf, nil)}},
-	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction(parameters, (*procedure).argumentTypes)}},
-	"format_type": {{kindList{value.Int8, value.Int4}, text, func(_ *pgCatalog, a values) (value.Value, error) {
+	"pg_get_function_result":             {{kindList{value.Int8}, text, describeFunction((*pgCatalog).resultOf, (*procedure).resultType)}},
+	"pg_get_function_arguments":          {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parameters, (*procedure).argumentTypes)}},
+	"pg_get_functiondef":                 {{kindList{value.Int8}, text, describeFunction((*pgCatalog).definitionOf, nil)}},
+	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parameters, (*procedure).argumentTypes)}},
+	"format_type": {{kindList{value.Int8, value.Int4}, text, func(w *pgCatalog, a values) (value.Value, error) {
 		if a[0].IsNull() {
 			return value.Value{}, nil
 		}
-		return value.NewText(formatType(uint32(a[0].Int()), a[1].Int())), nil // a null modifier reads as 0
+		return value.NewText(w.formatType(uint32(a[0].Int()), a[1].Int())), nil // a null modifier reads as 0
 	}}},
 	"pg_get_expr": {
-		{kindList{value.Text, value.Int8}, text, firstArgument},
-		{kindList{value.Text, value.Int8, value.Bool}, text, firstArgument},
+		{kindList{value.Text, value.Int8}, text, shownExpression},
+		{kindList{value.Text, value.Int8, value.Bool}, text, shownExpression},
 	},
 	"pg_get_userbyid": {{kindList{value.Int8, value.Text}, name, func(w *pgCatalog, a values) (value.Value, error) {
 		return value.NewText(w.roles(a[1]).Roles.NameOf(uint32(a[0].Int()))), nil
@@ -236,7 +233,10 @@ var functions = map[string][]catalogFunction{
 	"pg_my_temp_schema": {{nil, oid, func(w *pgCatalog, _ values) (value.Value, error) {
 		return value.NewInt(value.Int8, int64(w.namespaces[w.seen.TemporaryNamespace()])), nil
 	}}},
-	"pg_type_is_visible":              constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
+	"pg_type_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
+		t := w.createdType(uint32(a[0].Int()))
+		return value.NewBool(t == nil || w.isTypeVisible(t)), nil
+	}}},
 	"pg_function_is_visible":          constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_operator_is_visible":          constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_conversion_is_visible":        constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
@@ -291,7 +291,9 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(strconv.FormatInt(n, 10) + " " + [...]string{"bytes", "kB", "MB", "GB", "TB", "PB"}[unit]), nil
 }
 
-func firstArgument(_ *pgCatalog, a values) (value.Value, error) { return a[0], nil }
+func shownExpression(w *pgCatalog, a values) (value.Value, error) {
+	return value.NewText(w.shown(a[0].Text())), nil
+}
 
 // oidByName returns a function that converts a name to an OID with f. A number is returned as it is, and "-" is
 // 0.
@@ -344,14 +346,14 @@ func constraintText(w *pgCatalog, a values) (value.Value, error) {
 	if c := w.findConstraint(uint32(a[0].Int())); c != nil {
 		return value.NewText(w.constraintDefinition(c, len(a) > 1 && a[1].Bool())), nil
 	}
-	return value.Value{}, nil
+	return w.domainConstraintText(uint32(a[0].Int()), len(a) > 1 && a[1].Bool()), nil
 }
 
 // indexFunction returns a function that describes an index by its OID. It returns null if there is none.
 func indexFunction(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if o := w.byOID[uint32(a[0].Int())]; o != nil && o.index != nil {
-			return value.NewText(f(w, o.index, a)), nil
+			return value.NewText(w.shown(f(w, o.index, a))), nil
 		}
 		return value.Value{}, nil
 	}

@@ -44,17 +44,13 @@ func fillInfoTables(w *pgCatalog, add func(row)) {
 
 func fillInfoColumns(w *pgCatalog, add func(row)) {
 	column := func(schema, table, name string, place int, t value.Type, notNull bool, standard any, more row) {
-		d := types[TypeOID(t)]
 		r := row{
 			"table_catalog": Database, "table_schema": schema, "table_name": table, "column_name": name, "ordinal_position": place, "column_default": standard,
-			"is_nullable": yesOrNo(!notNull), "data_type": d.sqlName, "udt_catalog": Database, "udt_schema": Catalog, "udt_name": d.name,
+			"is_nullable":    yesOrNo(!notNull),
 			"dtd_identifier": strconv.Itoa(place), "is_self_referencing": "NO", "is_identity": "NO", "identity_cycle": "NO", "is_generated": "NEVER",
 			"is_updatable": yesOrNo(Find(schema, table) == nil),
 		}
-		if d.element != 0 && d.oid != typeName {
-			r["data_type"] = "ARRAY"
-		}
-		setTypeLimits(r, t)
+		describeType(r, t)
 		maps.Copy(r, more)
 		add(r)
 	}
@@ -73,13 +69,35 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 			if c.Default != "" && c.Identity == "" {
 				standard = w.defaultExpression(c)
 			}
-			more := w.identityOf(t, i)
+			more := row{}
+			maps.Copy(more, w.identityOf(t, i))
+			if c.Generated != "" {
+				more["is_generated"], more["generation_expression"] = "ALWAYS", w.defaultExpression(c)
+			}
+			notNull := c.NotNull
+			if d := w.seen.Types[c.Domain]; d != nil {
+				more["domain_catalog"], more["domain_schema"], more["domain_name"], notNull = Database, d.SchemaName(), d.Name, notNull || d.Domain.NotNull
+			}
 			if t.IsView() {
 				more = row{"is_updatable": "NO"}
 			}
-			column(t.schema, t.Name, c.Name, i+1, c.Type, c.NotNull, standard, more)
+			column(t.schema, t.Name, c.Name, i+1, c.Type, notNull, standard, more)
 		}
 	}
+}
+
+// describeType sets the columns of the information schema that describe a type.
+func describeType(r row, t value.Type) {
+	d := infoOf(t)
+	r["data_type"], r["udt_catalog"], r["udt_schema"], r["udt_name"] = d.sqlName, Database, Catalog, d.name
+	if t.Enum != "" {
+		r["data_type"] = "USER-DEFINED"
+		r["udt_schema"], _ = t.Enum.Name()
+	}
+	if d.element != 0 && d.oid != typeName {
+		r["data_type"] = "ARRAY"
+	}
+	setTypeLimits(r, t)
 }
 
 // setTypeLimits sets the precision, scale and length columns of information_schema.columns for a type.
@@ -99,6 +117,8 @@ func setTypeLimits(r row, t value.Type) {
 		if t.Size > 0 {
 			r["numeric_precision"], r["numeric_scale"] = int(t.Size), int(t.Scale)
 		}
+	case t.Kind.BitString() && t.Size > 0:
+		r["character_maximum_length"] = int(t.Size)
 	case t.Kind == value.Text && t.Size > 0:
 		r["character_maximum_length"], r["character_octet_length"] = int(t.Size), 4*int(t.Size)
 	case t.Kind == value.Text:

@@ -24,8 +24,9 @@ const (
 	heapOID     = 2
 	btreeOID    = 403
 	hashOID     = 405
-	firstOID    = 1 << 14 // the first OID of a user's object
-	tableOIDs   = 1 << 10 // OIDs reserved for each table: the table, its primary key and its indexes
+	ginOID      = 2742
+	firstOID    = catalog.FirstOID      // the first OID of a user's object
+	tableOIDs   = catalog.OIDsPerObject // OIDs reserved for each table: the table, its primary key and its indexes
 )
 
 // A pgCatalog has the tables and indexes of a [catalog.Schema] with the OIDs that PostgreSQL's system catalog
@@ -223,7 +224,10 @@ var sequenceName = regexp.MustCompile(`nextval\('((?:[^']|'')+)'::regclass\)`)
 
 // defaultExpression returns a column's default as PostgreSQL shows it: a quoted literal is followed by its type.
 func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
-	d := sequenceName.ReplaceAllStringFunc(c.Default, func(call string) string {
+	if c.Generated != "" {
+		return w.shown(c.Generated)
+	}
+	d := sequenceName.ReplaceAllStringFunc(w.shown(c.Default), func(call string) string {
 		name := sequenceName.FindStringSubmatch(call)[1]
 		if q := FindSequence(w.seen.WithoutSearchPath(), strings.ReplaceAll(name, "''", "'")); q != nil {
 			return strings.Replace(call, name, strings.ReplaceAll(w.quotedName(w.byOID[SequenceOID(q)]), "'", "''"), 1)
@@ -243,5 +247,8 @@ func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 		v, _ = value.Cast(v, value.Type{Kind: value.Text}) // true, not t; always possible
 		return v.Text()
 	}
-	return d + "::" + types[TypeOID(c.Type)].sqlName
+	if c.Type.Kind == value.Bit { // bit means bit(1)
+		return d + `::"bit"`
+	}
+	return d + "::" + w.typeByOID(TypeOID(c.Type)).sqlName
 }

@@ -127,6 +127,13 @@ func (p *procedures) addInternal() {
 		add(f[15], typeCstring, kindOIDs[value.Int4])
 		add(f[16], kindOIDs[value.Bool], typeInternal)
 	}
+	add("ginhandler", typeInternal, typeInternal)
+	add("enum_in", typeAnyEnum, typeCstring, typeOID)
+	add("enum_out", typeCstring, typeAnyEnum)
+	add("enum_recv", typeAnyEnum, typeInternal, typeOID)
+	add("enum_send", kindOIDs[value.Bytea], typeAnyEnum)
+	add("domain_in", typeAny, typeCstring, typeOID, kindOIDs[value.Int4])
+	add("domain_recv", typeAny, typeInternal, typeOID, kindOIDs[value.Int4])
 }
 
 // genericType returns the type that a type's input function returns. f is a line of types.txt. Arrays share a function,

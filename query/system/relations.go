@@ -127,9 +127,10 @@ func ReturnedBy(name string, args int) *Relation {
 	return nil
 }
 
-// DependsOnPath reports whether the rows depend on the search path: those that show the defaults of columns do.
+// DependsOnPath reports whether the rows depend on the search path: those that show expressions do.
 func (r *Relation) DependsOnPath() bool {
-	return r.Schema == Catalog && r.Name == "pg_attrdef" || r.Schema == Information && r.Name == "columns"
+	return r.Schema == Catalog && (r.Name == "pg_attrdef" || r.Name == "pg_type" || r.Name == "pg_indexes") ||
+		r.Schema == Information && (r.Name == "columns" || r.Name == "domains")
 }
 
 // Rows computes the rows of the relation for a schema.
@@ -211,6 +212,8 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_index":                    fillIndex,
 	Catalog + ".pg_constraint":               fillConstraint,
 	Catalog + ".pg_type":                     fillType,
+	Catalog + ".pg_enum":                     fillEnum,
+	Information + ".domains":                 fillInfoDomains,
 	Catalog + ".pg_proc":                     fillProc,
 	Catalog + ".pg_get_keywords":             fillKeywords,
 	Catalog + ".pg_namespace":                fillNamespace,

@@ -50,8 +50,8 @@ func fillClass(w *pgCatalog, add func(row)) {
 			}
 		} else {
 			r["relkind"], r["relam"], r["relnatts"], r["relreplident"] = "i", btreeOID, len(x.allColumns()), "n"
-			if x.method() == "hash" {
-				r["relam"] = hashOID
+			if oid, other := map[string]int{"hash": hashOID, catalog.Gin: ginOID}[x.method()]; other {
+				r["relam"] = oid
 			}
 		}
 		add(r)
@@ -67,7 +67,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 
 func fillAttribute(w *pgCatalog, add func(row)) {
 	attribute := func(of uint32, place int, name string, typ uint32, more row) {
-		d := types[typ]
+		d := w.typeByOID(typ)
 		r := row{
 			"attrelid": of, "attname": name, "atttypid": typ, "attstattarget": -1, "attlen": int(d.size), "attnum": place, "attcacheoff": -1, "atttypmod": -1,
 			"attbyval": d.fields[3] == "t", "attalign": d.fields[17], "attstorage": d.fields[18], "attislocal": true, "attcollation": parseOID(d.fields[19]),
@@ -105,18 +105,30 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 		for i, c := range t.Columns {
 			switch {
 			case c.Dropped():
-				attribute(o.oid, i+1, fmt.Sprintf("........pg.dropped.%d........", i+1), TypeOID(c.Type), row{"atttypid": 0, "attisdropped": true})
+				attribute(o.oid, i+1, fmt.Sprintf("........pg.dropped.%d........", i+1), TypeOID(value.Type{Kind: c.Type.Kind}), row{"atttypid": 0, "attisdropped": true})
 			case !c.Hidden:
-				attribute(o.oid, i+1, c.Name, TypeOID(c.Type), row{"atttypmod": int(TypeModifier(c.Type)), "attnotnull": c.NotNull, "atthasdef": c.Default != "" && c.Identity == "", "attidentity": string(c.Identity), "attacl": encodeColumnAccess(t.Access, i)})
+				r := row{"attnotnull": c.NotNull, "atthasdef": hasDefault(&c), "attidentity": string(c.Identity), "attacl": encodeColumnAccess(t.Access, i)}
+				if c.Domain == "" {
+					r["atttypmod"] = int(TypeModifier(c.Type))
+				}
+				if c.Generated != "" {
+					r["attgenerated"] = "s"
+				}
+				attribute(o.oid, i+1, c.Name, w.columnTypeOID(&c), r)
 			}
 		}
 	})
 }
 
+// hasDefault reports whether a column has a row in pg_attrdef.
+func hasDefault(c *catalog.Column) bool {
+	return c.Default != "" && c.Identity == "" || c.Generated != ""
+}
+
 func fillDefault(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Columns {
-			if c := &t.Columns[i]; c.Default != "" && c.Identity == "" && !c.Dropped() {
+			if c := &t.Columns[i]; hasDefault(c) && !c.Dropped() {
 				add(row{"oid": t.defaultOID(i), "adrelid": t.oid, "adnum": i + 1, "adbin": w.defaultExpression(c)})
 			}
 		}
@@ -146,7 +158,7 @@ func fillIndex(w *pgCatalog, add func(row)) {
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
 				"indisprimary": x.primary, "indimmediate": true, "indisvalid": !x.filling, "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
 				"indcollation": joinInts(len(x.columns), func(i int) int {
-					return int(parseOID(types[TypeOID(x.typeOf(x.columns[i]))].fields[19]))
+					return int(parseOID(infoOf(x.typeOf(x.columns[i])).fields[19]))
 				}), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
 				"indclass": joinInts(len(x.columns), func(i int) int { return operatorClassOf(x.typeOf(x.columns[i])) }),
 			})
@@ -155,16 +167,21 @@ func fillIndex(w *pgCatalog, add func(row)) {
 }
 
 func fillType(w *pgCatalog, add func(row)) {
-	proc := func(name string) int { return int(w.procedures.internal[name]) }
 	for line := range strings.Lines(typesText) {
-		f := strings.Fields(line)
-		d := types[parseOID(f[0])]
-		add(row{
-			"oid": d.oid, "typname": d.name, "typnamespace": namespaces[Catalog], "typowner": ownerOID, "typlen": int(d.size), "typbyval": f[3] == "t", "typtype": f[4],
-			"typcategory": f[5], "typispreferred": f[6] == "t", "typisdefined": true, "typdelim": d.delimiter(), "typsubscript": proc(f[9]), "typelem": d.element, "typarray": d.list,
-			"typinput": proc(f[10]), "typoutput": proc(f[11]), "typreceive": proc(f[12]), "typsend": proc(f[13]), "typmodin": proc(f[14]), "typmodout": proc(f[15]), "typanalyze": proc(f[16]),
-			"typalign": f[17], "typstorage": f[18], "typtypmod": -1, "typcollation": parseOID(f[19]),
-		})
+		oid, _, _ := strings.Cut(line, " ")
+		add(w.typeRow(types[parseOID(oid)]))
+	}
+	fillCreatedTypes(w, add)
+}
+
+// typeRow returns the row of pg_type for a built-in type.
+func (w *pgCatalog) typeRow(d *typeInfo) row {
+	proc, f := func(name string) int { return int(w.procedures.internal[name]) }, d.fields
+	return row{
+		"oid": d.oid, "typname": d.name, "typnamespace": namespaces[Catalog], "typowner": ownerOID, "typlen": int(d.size), "typbyval": f[3] == "t", "typtype": f[4],
+		"typcategory": f[5], "typispreferred": f[6] == "t", "typisdefined": true, "typdelim": d.delimiter(), "typsubscript": proc(f[9]), "typelem": d.element, "typarray": d.list,
+		"typinput": proc(f[10]), "typoutput": proc(f[11]), "typreceive": proc(f[12]), "typsend": proc(f[13]), "typmodin": proc(f[14]), "typmodout": proc(f[15]), "typanalyze": proc(f[16]),
+		"typalign": f[17], "typstorage": f[18], "typtypmod": -1, "typcollation": parseOID(f[19]),
 	}
 }
 
@@ -204,6 +221,7 @@ func fillAccessMethod(w *pgCatalog, add func(row)) {
 	add(row{"oid": heapOID, "amname": "heap", "amhandler": w.procedures.internal["heap_tableam_handler"], "amtype": "t"})
 	add(row{"oid": btreeOID, "amname": "btree", "amhandler": w.procedures.internal["bthandler"], "amtype": "i"})
 	add(row{"oid": hashOID, "amname": "hash", "amhandler": w.procedures.internal["hashhandler"], "amtype": "i"})
+	add(row{"oid": ginOID, "amname": catalog.Gin, "amhandler": w.procedures.internal["ginhandler"], "amtype": "i"})
 }
 
 const utf8 = 6 // PostgreSQL's number of the encoding UTF8
@@ -266,7 +284,7 @@ func fillTables(w *pgCatalog, add func(row)) {
 func fillIndexes(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
-			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.indexDefinition(x, false)})
+			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.shown(w.indexDefinition(x, false))})
 		}
 	}
 }

@@ -68,6 +68,7 @@ func fillInfoSequences(w *pgCatalog, add func(row)) {
 func fillDepend(w *pgCatalog, add func(row)) {
 	fillViewDepend(w, add)
 	fillFunctionDepend(w, add)
+	fillTypeDepend(w, add)
 	class, defaults := int(Find(Catalog, "pg_class").oid), int(Find(Catalog, "pg_attrdef").oid)
 	w.eachSequence(func(q *catalog.Sequence, oid uint32, t *table, column int) {
 		if t == nil {

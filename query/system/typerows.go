@@ -34,7 +34,8 @@ var operatorClasses = []operatorClass{
 	{3124, 1976, "int8_ops", value.Int8}, {3125, 1988, "numeric_ops", value.Numeric}, {3126, 1994, "text_ops", value.Text},
 	{3127, 434, "timestamptz_ops", value.TimestampTZ}, {3128, 434, "timestamp_ops", value.Timestamp}, {10003, 424, "bool_ops", value.Bool},
 	{10006, 428, "bytea_ops", value.Bytea}, {10022, 1982, "interval_ops", value.Interval}, {10065, 2968, "uuid_ops", value.UUID},
-	{10015, 1974, "inet_ops", value.Inet}, {10009, 1974, "cidr_ops", value.CIDR},
+	{10015, 1974, "inet_ops", value.Inet}, {10009, 1974, "cidr_ops", value.CIDR}, {10069, 3522, "enum_ops", value.Enum}, {10002, 423, "bit_ops", value.Bit},
+	{10043, 2002, "varbit_ops", value.VarBit}, {10071, 3626, "tsvector_ops", value.TSVector},
 }
 
 // bpcharOps is the operator class of char(n).

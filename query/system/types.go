@@ -34,6 +34,7 @@ const (
 	typeRole         = 4096
 	typeProcedure    = 2202
 	typeAnyArray     = 2277
+	typeAnyEnum      = 3500
 	typeAnyRange     = 3831
 	typeMultirange   = 4537
 	typeNames        = 1003
@@ -50,7 +51,8 @@ var kindOIDs = [...]uint32{
 	value.Null: typeText, value.Bool: 16, value.Int2: 21, value.Int4: 23, value.Int8: 20, value.Numeric: 1700, value.Float8: 701, value.Text: typeText,
 	value.Bytea: 17, value.Date: 1082, value.Timestamp: 1114, value.Interval: 1186, value.TimestampTZ: 1184, value.UUID: 2950, value.Float4: 700, value.Time: 1083,
 	value.JSON: 114, value.JSONB: 3802, value.Inet: 869, value.CIDR: 650, value.Array: typeAnyArray,
-	value.Enum: 0, // the OID of its type is in the [value.Type]
+	value.Bit: 1560, value.VarBit: 1562, value.TSVector: 3614, value.TSQuery: 3615,
+	value.Enum: typeAnyEnum, // the OID of its type is in the [value.Type]
 }
 
 // TypeOID returns PostgreSQL's OID of a type.
@@ -58,6 +60,8 @@ func TypeOID(t value.Type) uint32 {
 	switch {
 	case t.Kind == value.Array && t.Element == value.Null:
 		return typeAnyArray
+	case t.Kind == value.Array && t.Enum != "":
+		return t.OID + arrayOffset
 	case t.Kind == value.Array:
 		return types[TypeOID(t.ElementType())].list
 	case t.OID != 0:
@@ -74,7 +78,7 @@ func TypeOID(t value.Type) uint32 {
 
 // TypeSize returns the size of a type's values in PostgreSQL in bytes, -1 if it varies.
 func TypeSize(t value.Type) int16 {
-	if d := types[TypeOID(t)]; d != nil {
+	if d := infoOf(t); d != nil {
 		return int16(d.size)
 	}
 	return -1
@@ -92,6 +96,8 @@ func TypeModifier(t value.Type) int32 {
 		return -1
 	case precise:
 		return digits
+	case t.Kind.BitString():
+		return t.Size
 	case t.Kind == value.Numeric:
 		return t.Size<<16 | t.Scale + 4
 	}
@@ -132,7 +138,7 @@ func parseOID(s string) uint32 {
 
 // Type returns a catalog type that has no Kind of its own but that statements can name, such as regclass.
 func Type(name string) (value.Type, bool) {
-	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath"}, name) {
+	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig"}, name) {
 		return value.Type{}, false
 	}
 	return typesByName[name].valueType(), true
@@ -143,7 +149,7 @@ func ListOf(t value.Type) (value.Type, bool) {
 	if t.Kind == value.Array { // of one more dimension, which the type does not tell
 		return t, true
 	}
-	if d := types[TypeOID(t)]; d == nil || types[d.list] == nil {
+	if d := infoOf(t); t.Enum == "" && (d == nil || types[d.list] == nil) {
 		return value.Type{}, false
 	}
 	return value.ArrayOf(t), true
@@ -206,6 +212,8 @@ func formatType(oid uint32, modifier int64) string {
 		return formatType(d.element, modifier) + "[]"
 	case (oid == typeTimestamp || oid == typeTimestampTZ) && modifier >= 0:
 		return strings.Replace(d.sqlName, "timestamp", fmt.Sprintf("timestamp(%d)", modifier), 1)
+	case (oid == kindOIDs[value.Bit] || oid == kindOIDs[value.VarBit]) && modifier > 0:
+		return fmt.Sprintf("%s(%d)", d.sqlName, modifier)
 	case modifier < 4:
 		return d.sqlName
 	case oid == typeNumeric:
@@ -217,4 +225,7 @@ func formatType(oid uint32, modifier int64) string {
 }
 
 // NameOf returns the name of a type in messages.
-func NameOf(t value.Type) string { return types[TypeOID(t)].sqlName }
+func NameOf(t value.Type) string { return infoOf(t).sqlName }
+
+// IsTypeName reports whether a name is that of a type of PostgreSQL.
+func IsTypeName(name string) bool { return typesByName[name] != nil }

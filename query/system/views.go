@@ -21,6 +21,11 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" && isVisible(w.seen, r.Schemaname, r.Relname) {
 			r.Schemaname = ""
 		}
+		if name, ok := n.(*pgquery.TypeName); ok && len(name.Names) == 2 {
+			if t := w.seen.FindType(parse.QualifiedName(name.Names)); t != nil && w.isTypeVisible(t) {
+				name.Names = name.Names[1:]
+			}
+		}
 		if f, ok := n.(*pgquery.FuncCall); ok && len(f.Funcname) == 2 {
 			name := f.Funcname[1].GetString_().GetSval()
 			list := w.seen.FunctionsNamed("", name)

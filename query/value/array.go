@@ -243,7 +243,7 @@ func convertArray(v Value, t Type, convert func(Value, Type) (Value, error)) (Va
 	of := t.ElementType()
 	if v.kind == Text {
 		var err error
-		if v, err = parseArray(v.s, Type{Kind: Array, Element: of.Kind}, Locale{}); err != nil {
+		if v, err = parseArray(v.s, t.Bare(), Locale{}); err != nil {
 			return v, err
 		}
 	}

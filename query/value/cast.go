@@ -15,6 +15,10 @@ func Cast(v Value, t Type) (Value, error) {
 		return v, nil
 	case t.Kind == Array:
 		return convertArray(v, t, Cast)
+	case t.Kind == Enum && v.kind == Text:
+		return t.Enum.Parse(v.s)
+	case t.Kind.BitString():
+		return castToBits(v, t)
 	}
 	var err error
 	if v.kind != t.Kind {
@@ -42,6 +46,8 @@ func Castable(from, to Kind) bool {
 		return true
 	case from == Inet && to == CIDR, from == CIDR && to == Inet:
 		return true
+	case from.BitString() && to.BitString(), from == Bit && (to == Int4 || to == Int8), to == Bit && (from == Int4 || from == Int8):
+		return true
 	case from == JSON && to == JSONB, from == JSONB && (to == JSON || to == Bool || to.Number()):
 		return true
 	}
@@ -65,8 +71,10 @@ func (v Value) convert(k Kind) (Value, error) {
 		return NewText(string(appendNetwork(nil, v, true))), nil
 	case k == Text:
 		return NewText(v.String()), nil
-	case k == Inet && v.kind == CIDR:
+	case k == Inet && v.kind == CIDR, k.BitString() && v.kind.BitString():
 		return NewString(k, v.s), nil
+	case v.kind == Bit && k.Integer():
+		return v.bitsAsInteger(k)
 	case k == CIDR && v.kind == Inet:
 		addr, bits := v.Network()
 		return NewNetwork(k, addr, bits), nil
@@ -161,6 +169,8 @@ func Assign(v Value, t Type) (Value, error) {
 		return v, nil
 	case t.Kind == Array:
 		return convertArray(v, t, Assign)
+	case t.Kind == Enum && v.kind == Text:
+		return t.Enum.Parse(v.s)
 	}
 	var err error
 	if v.kind != t.Kind {
@@ -196,6 +206,8 @@ func (v Value) applyModifier(t Type) (Value, error) {
 				With("A field with precision "+NewInt(Int4, int64(t.Size)).String()+", scale "+NewInt(Int4, int64(t.Scale)).String()+" must round to an absolute value less than 10^"+NewInt(Int4, int64(t.Size-t.Scale)).String()+".", "")
 		}
 		return NewDecimal(d), nil
+	case Bit, VarBit:
+		return v, v.checkBits(t)
 	case Timestamp, TimestampTZ:
 		return v.roundSeconds(t)
 	case Time:

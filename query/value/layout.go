@@ -23,7 +23,7 @@ const (
 var layouts = [256]Layout{
 	Float4: LayoutFloats, Float8: LayoutFloats, Numeric: LayoutDecimals, Interval: LayoutPeriods,
 	Text: LayoutTexts, Bytea: LayoutTexts, UUID: LayoutTexts, JSON: LayoutTexts, JSONB: LayoutTexts, Array: LayoutTexts,
-	Inet: LayoutTexts, CIDR: LayoutTexts, Enum: LayoutTexts,
+	Inet: LayoutTexts, CIDR: LayoutTexts, Enum: LayoutTexts, Bit: LayoutTexts, VarBit: LayoutTexts, TSVector: LayoutTexts, TSQuery: LayoutTexts,
 }
 
 // Layout returns the layout of the kind's values.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -41,8 +42,12 @@ func (v Value) Append(b []byte) []byte {
 		return appendClock(b, uint64(v.n))
 	case Numeric:
 		return v.d.Append(b)
-	case Text:
+	case Text, Bit, VarBit, TSQuery:
 		return append(b, v.s...)
+	case Enum:
+		return append(b, v.Label()...)
+	case TSVector:
+		return textsearch.Vector(v.s).Append(b)
 	case Bytea:
 		return hex.AppendEncode(append(b, `\x`...), []byte(v.s))
 	case UUID:
@@ -119,8 +124,11 @@ func isAmbiguous(text string, f float64) bool {
 
 // Parse parses a value of a type.
 func Parse(text string, t Type) (Value, error) {
-	if t.Kind == Array {
+	switch t.Kind {
+	case Array:
 		return parseArray(text, t, Locale{})
+	case Enum:
+		return t.Enum.Parse(text)
 	}
 	v, err := parse(text, t.Kind)
 	if err != nil || t.Size == 0 && !t.Fixed {
@@ -184,6 +192,10 @@ func parse(text string, k Kind) (Value, error) {
 		return parseDocument(text, k)
 	case Inet, CIDR:
 		return parseNetwork(text, k)
+	case Bit, VarBit:
+		return parseBits(text, k)
+	case TSVector, TSQuery:
+		return parseTextSearch(text, k)
 	case Date:
 		return parseDate(text, Locale{})
 	case Timestamp, TimestampTZ:

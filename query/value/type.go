@@ -39,14 +39,18 @@ const (
 	Array
 	Inet
 	CIDR
-	// Enum is a value of a type that CREATE TYPE ... AS ENUM has made. The OID of the [Type] tells which.
+	// Enum is a value of a type that CREATE TYPE ... AS ENUM has made. The [Type] tells which.
 	Enum
+	Bit
+	VarBit
+	TSVector
+	TSQuery
 )
 
 var kindNames = [...]string{
 	"unknown", "boolean", "smallint", "integer", "bigint", "numeric", "double precision", "text", "bytea", "date",
 	"timestamp without time zone", "interval", "timestamp with time zone", "uuid", "real", "time without time zone", "json", "jsonb",
-	"array", "inet", "cidr", "enum",
+	"array", "inet", "cidr", "enum", "bit", "bit varying", "tsvector", "tsquery",
 }
 
 // Known reports whether the kind exists.
@@ -83,7 +87,7 @@ func (k Kind) Day() bool { return k == Date || k == Timestamp || k == TimestampT
 // A Type is a kind with the modifiers of a column.
 type Type struct {
 	Kind Kind
-	// Size is the length of a char or varchar in characters, or the precision of a numeric. 0: the limits of the kind. For a
+	// Size is the length of a char or varchar in characters, that of a bit string, or the precision of a numeric. 0: the limits of the kind. For a
 	// timestamp it is one more than the digits of its seconds: see Precise.
 	Size int32
 	// Fixed says that the type is char. Trailing blanks are neither compared nor stored, and the text is padded to Size
@@ -92,11 +96,13 @@ type Type struct {
 	// Scale is the number of digits after the decimal point of a numeric with a Size. For a text without a Size, 1
 	// means varchar: see Varchar.
 	Scale int32
-	// OID is PostgreSQL's OID of types that package system represents by another kind. 0: the OID of Kind. Stored
-	// columns have 0.
+	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums. 0: the OID of
+	// Kind. Stored columns of other types than enums have 0.
 	OID uint32 `json:",omitempty"`
 	// Element is the kind of the elements of an Array. The other fields are then those of the elements' type.
 	Element Kind `json:",omitempty"`
+	// Enum has the name and the labels of an Enum.
+	Enum EnumType `json:",omitempty"`
 }
 
 // ArrayOf returns the type of arrays with elements of type t. An array of arrays is an array.
@@ -111,7 +117,7 @@ func ArrayOf(t Type) Type {
 func (t Type) Bare() Type {
 	b := Type{Kind: t.Kind, Element: t.Element}
 	if t.Kind == Enum || t.Element == Enum {
-		b.OID = t.OID
+		b.OID, b.Enum = t.OID, t.Enum
 	}
 	return b
 }
@@ -145,8 +151,13 @@ func (t Type) String() string {
 	switch {
 	case t.Kind == Array && t.Element != Null:
 		return t.ElementType().String() + "[]"
+	case t.Enum != "":
+		_, name := t.Enum.Name()
+		return name
 	case t.Size == 0:
 		return t.Kind.String()
+	case t.Kind.BitString():
+		return fmt.Sprintf("%v(%d)", t.Kind, t.Size)
 	case precise:
 		name, rest, _ := strings.Cut(t.Kind.String(), " ")
 		return fmt.Sprintf("%s(%d) %s", name, digits, rest)
@@ -170,6 +181,8 @@ func (t Type) Check() error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "NUMERIC scale %d must be between 0 and precision %d", t.Scale, t.Size)
 	case t.Kind == Text && t.Size < 0:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "length for type varchar must be at least 1")
+	case t.Kind.BitString() && (t.Size < 0 || t.Size > MaxBits):
+		return sqlstate.New(sqlstate.InvalidParameterValue, "length for type %v must be between 1 and %d", t.Kind, MaxBits)
 	}
 	return nil
 }

@@ -7,3 +7,11 @@ comment on table a is 'a''s'; comment on column b.a is 'ref';
 create table "Odd name" ("Col 1" text, "select" bytea, i interval, b bool, s smallint, f float8, dt date, ts timestamp, c char(3), primary key ("Col 1", s));
 insert into "Odd name" values (E'tab\tback\\slash\nline', '\x00ff', '1 day 2:03', true, 3, 1e-7, '2020-02-03', '2020-02-03 04:05:06.789', 'ab');
 create table nokey (x int); insert into nokey values (1);
+create type mood as enum ('sad', 'happy'); alter type mood add value 'ok' before 'happy'; comment on type mood is 'feeling';
+create function glad(m mood) returns boolean language sql immutable as $$select m > 'sad'$$;
+create domain good as mood not null default 'ok' check (glad(value));
+create table notes (id int primary key, m mood default 'sad' check (m <> 'happy' or id > 1), g good, past mood[], mask bit(2) default '01', body text,
+  words tsvector generated always as (setweight(to_tsvector('english', body), 'A') || to_tsvector('simple', body)) stored);
+create index on notes using gin (words); create unique index on notes (body) where glad(m);
+create view glad_notes as select id from notes where m = 'happy'::mood;
+insert into notes (id, m, past, body) values (2, 'happy', '{sad,ok}', 'Sailing ships');

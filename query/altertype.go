@@ -1,0 +1,177 @@
+package query
+
+import (
+	"context"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// alterTypeIn runs ALTER TYPE, ALTER DOMAIN and COMMENT ON either.
+func (st *statement) alterTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Type) error {
+	t := old.Copy()
+	if err := st.bindAlterType(ctx, schema, t); err != nil {
+		return err
+	}
+	if st.node.GetAlterDomainStmt() != nil {
+		if err := st.validateDomain(ctx, tx, schema, old, t); err != nil {
+			return err
+		}
+	}
+	schema, err := alterType(tx, schema, old, t)
+	if err != nil || !renamesLabel(st.node.GetAlterEnumStmt()) {
+		return err
+	}
+	return st.relabelRows(ctx, tx, schema, t)
+}
+
+func renamesLabel(s *pgquery.AlterEnumStmt) bool { return s.GetOldVal() != "" }
+
+// bindAlterType applies the statement to a copy of a type.
+func (st *statement) bindAlterType(ctx context.Context, schema *catalog.Schema, t *catalog.Type) error {
+	switch n := st.node; {
+	case n.GetAlterEnumStmt() != nil:
+		return st.alterLabels(t, n.GetAlterEnumStmt())
+	case n.GetAlterDomainStmt() != nil:
+		return plan.BindAlterDomain(schema, st.sql, t, n.GetAlterDomainStmt())
+	case n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_DOMCONSTRAINT:
+		return renameDomainCheck(t, n.GetRenameStmt().Subname, n.GetRenameStmt().Newname)
+	case n.GetRenameStmt() != nil:
+		return nameType(schema, t, t.SchemaName(), n.GetRenameStmt().Newname)
+	case n.GetCommentStmt() != nil:
+		t.Comment = n.GetCommentStmt().Comment
+	case n.GetAlterOwnerStmt() != nil:
+		owner, err := st.newOwner(ctx, n.GetAlterOwnerStmt().Newowner)
+		t.Access = t.Access.WithOwner(owner)
+		return err
+	case n.GetAlterObjectSchemaStmt().Newschema != t.SchemaName():
+		return nameType(schema, t, n.GetAlterObjectSchemaStmt().Newschema, t.Name)
+	}
+	return nil
+}
+
+// alterLabels applies ADD VALUE or RENAME VALUE.
+func (st *statement) alterLabels(t *catalog.Type, s *pgquery.AlterEnumStmt) error {
+	if t.Domain != nil {
+		return sqlstate.New(sqlstate.WrongObjectType, "%s is not an enum", t.Name)
+	}
+	if s.SkipIfNewValExists && t.Label(s.NewVal) >= 0 {
+		st.noticeSkipped("enum label %q already exists", s.NewVal)
+		return nil
+	}
+	place := len(t.Labels)
+	if other := s.OldVal + s.NewValNeighbor; other != "" {
+		if place = t.Label(other); place < 0 {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "%q is not an existing enum label", other)
+		}
+	} else if !s.NewValIsAfter { // the syntax tree does not tell an empty label from none
+		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER TYPE that refers to the empty label is not supported")
+	}
+	if err := checkNewLabel(t, s.NewVal); err != nil {
+		return err
+	}
+	switch {
+	case renamesLabel(s):
+		t.Labels[place].Stored = t.Labels[place].Value().WithLabel(s.NewVal).Text()
+	case s.NewValIsAfter && s.NewValNeighbor != "":
+		t.InsertLabel(place+1, s.NewVal)
+	default:
+		t.InsertLabel(place, s.NewVal)
+	}
+	return nil
+}
+
+func renameDomainCheck(t *catalog.Type, from, to string) error {
+	switch i := t.Domain.Check(from); {
+	case i < 0:
+		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for domain %s does not exist", from, t.Name)
+	case t.Domain.Check(to) >= 0:
+		return sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %s already exists", to, t.Name)
+	default:
+		t.Domain.Checks[i].Name = to
+		return nil
+	}
+}
+
+// alterType replaces a type. It refuses if stored SQL is no longer valid then: the catalog does not know which literals are labels.
+func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catalog.Schema, error) {
+	next, err := schema.AlterType(tx, old, t)
+	if err != nil {
+		return nil, err
+	}
+	refuse := func(what string, err error) error {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "changing a name or a label of type %s that the definition of %s has is not supported", old.Name, what).
+			With(sqlstate.MessageOf(err), "Drop the constraint, index or view, and create it again afterwards.")
+	}
+	for _, d := range next.Types {
+		if d.Domain != nil && next.DomainDependencies(d).HasType(t) {
+			if err := plan.VerifyDomain(next, d); err != nil {
+				return nil, refuse("domain "+d.Name, err)
+			}
+		}
+	}
+	for name, was := range schema.Tables {
+		if was.Dependencies.HasType(old) {
+			if err := plan.VerifyTable(next, next.Tables[name]); err != nil {
+				return nil, refuse(describeRelation(next, was), err)
+			}
+		}
+	}
+	return next, nil
+}
+
+// relabelRows rewrites the tables with columns of an enum after RENAME VALUE, as stored values have their labels.
+func (st *statement) relabelRows(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, enum *catalog.Type) error {
+	for _, t := range sortedTables(schema) {
+		a := plan.Relabeling(t, enum)
+		if a == nil || t.IsView() || t.View != nil && t.View.Unfilled {
+			continue
+		}
+		err := st.refusePending(tx, "ALTER TYPE", t)
+		if err == nil {
+			schema, err = schema.Reserve(ctx, tx, 1)
+		}
+		if err == nil {
+			err = st.rewriteTable(ctx, tx, schema, t, a)
+		}
+		if err == nil {
+			schema, err = st.reloadSchema(ctx, tx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// validateDomain checks the values in all columns of a domain by the constraints that it gets.
+func (st *statement) validateDomain(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Type) error {
+	added := slices.DeleteFunc(slices.Clone(next.Domain.Checks), func(c catalog.Check) bool { return c.Unvalidated || slices.Contains(old.Domain.Checks, c) })
+	for _, t := range sortedTables(schema) {
+		for i, c := range t.Columns {
+			if c.Domain != old.QualifiedName() {
+				continue
+			}
+			if next.Domain.NotNull && !old.Domain.NotNull {
+				if err := st.refuseNulls(ctx, tx, schema, t, i); err != nil {
+					return err
+				}
+			}
+			for _, check := range added {
+				found, err := st.findsRow(ctx, tx, schema, "select 1 from (select "+quoteName(c.Name)+" as value from "+quotedTable(t)+") t where not ("+check.Condition+") limit 1")
+				if found {
+					err = sqlstate.New(sqlstate.CheckViolation, "column %q of table %q contains values that violate the new constraint", c.Name, t.Name)
+				}
+				if err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}

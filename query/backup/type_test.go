@@ -1,0 +1,40 @@
+package backup_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query/backup"
+)
+
+// A restored table has its enums, domains, generated columns and the functions of its indexes, also where it is restored alone.
+func TestRestoreTypes(t *testing.T) {
+	e := boot(t, 1, 1)[0]
+	ask(t, e, "create type mood as enum ('sad', 'happy')", "alter type mood add value 'ok' before 'happy'", "create domain positive as int check (value > 0)",
+		"create function glad(m mood) returns bool language sql immutable as $$select m > 'sad'$$",
+		"create table p (id positive primary key, m mood, note text, b bit(2), words tsvector generated always as (to_tsvector('english', note)) stored)",
+		"create unique index on p (note) where glad(m)", "create index on p using gin (words)", "insert into p values (1, 'happy', 'cats', '01'), (2, 'ok', 'dogs', '10')")
+	dir := t.TempDir()
+	_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
+	require.NoError(t, err)
+
+	other := boot(t, 1, 1)[0]
+	_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
+	require.NoError(t, err)
+	require.Equal(t, "{ok,happy}", ask(t, other, "select array_agg(m order by m) from p where glad(m)"))
+
+	ask(t, e, "drop table p", "drop domain positive", "drop type mood cascade", "create type mood as enum ('happy', 'sad')")
+	alone := backup.RestoreOptions{Table: "p", As: "q"}
+	_, err = backup.Restore(t.Context(), e, open(t, dir), alone)
+	require.ErrorContains(t, err, "type public.mood has another definition here")
+	ask(t, e, "drop type mood")
+	_, err = backup.Restore(t.Context(), e, open(t, dir), alone)
+	require.NoError(t, err)
+	require.Equal(t, "'rat':1", ask(t, e, "alter type mood add value 'wild'", "insert into q values (3, 'wild', 'rats') returning words"))
+	require.Equal(t, "2|10", ask(t, e, "select id, b from q where m = 'ok'::mood and words @@ 'dog'"))
+	for sql, want := range map[string]string{"insert into q values (0)": "domain positive", "insert into q values (4, 'ok', 'cats')": "duplicate key"} {
+		_, err = e.Session().Run(t.Context(), sql)
+		require.ErrorContains(t, err, want)
+	}
+}

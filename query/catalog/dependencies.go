@@ -1,0 +1,241 @@
+package catalog
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// Dependencies are copies of the types that a table uses, and of the functions that its constraints, indexes and generated columns call.
+// With them a row is checked and completed by its table alone, as in a load or a restore. Each comes after those that it needs.
+type Dependencies struct {
+	Types     []*Type     `json:",omitempty"`
+	Functions []*Function `json:",omitempty"`
+}
+
+// HasType reports whether a type is among the dependencies, which may be nil.
+func (d *Dependencies) HasType(t *Type) bool {
+	return d != nil && slices.ContainsFunc(d.Types, func(o *Type) bool { return o.Number == t.Number })
+}
+
+// HasFunction is like HasType.
+func (d *Dependencies) HasFunction(f *Function) bool {
+	return d != nil && slices.ContainsFunc(d.Functions, func(o *Function) bool { return o.Number == f.Number })
+}
+
+// Scope returns a schema with only the dependencies of a table, in which its constraints, indexes and generated columns are bound.
+func (t *Table) Scope() *Schema {
+	s := new(Schema)
+	if d := t.Dependencies; d != nil {
+		for _, of := range d.Types {
+			s.addType(of)
+		}
+		for _, f := range d.Functions {
+			s.addFunction(f)
+		}
+	}
+	return s
+}
+
+// A PartKind is a kind of the parts of a table that have SQL.
+type PartKind byte
+
+// The kinds.
+const (
+	DefaultPart PartKind = iota
+	GeneratedPart
+	CheckPart
+	IndexPart
+	TriggerPart
+	ViewPart
+)
+
+// A Part is a part of a table that has SQL. Its name is that of a column, a constraint, an index, a trigger or the view.
+type Part struct {
+	Kind PartKind
+	Name string
+}
+
+// rewrite parses the SQL of a part as a query, and returns it anew if change reports that it has changed the tree.
+func (p Part) rewrite(sql string, change func(query *pgquery.Node) bool) string {
+	text := sql
+	if p.Kind != ViewPart {
+		text = "select " + sql
+	}
+	list, err := parse.Parse(text)
+	if sql == "" || err != nil || !change(list[0].Stmt) {
+		return sql
+	}
+	if p.Kind == ViewPart {
+		text, err = parse.Statement(list[0].Stmt)
+	} else {
+		text, err = parse.Expression(list[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val)
+	}
+	if err != nil {
+		return sql
+	}
+	return text
+}
+
+// withExpressions returns a copy of a table in which each text of SQL is replaced. Some texts are empty.
+func (t *Table) withExpressions(replace func(p Part, sql string) string) *Table {
+	c := t.Copy()
+	for i := range c.Columns {
+		column := &c.Columns[i]
+		column.Default = replace(Part{DefaultPart, column.Name}, column.Default)
+		column.Generated = replace(Part{GeneratedPart, column.Name}, column.Generated)
+	}
+	for i, check := range c.Checks {
+		c.Checks[i].Condition = replace(Part{CheckPart, check.Name}, check.Condition)
+	}
+	for i := range c.Indexes {
+		x := &c.Indexes[i]
+		x.Expressions, x.Condition = slices.Clone(x.Expressions), replace(Part{IndexPart, x.Name}, x.Condition)
+		for j, e := range x.Expressions {
+			x.Expressions[j].Text = replace(Part{IndexPart, x.Name}, e.Text)
+		}
+	}
+	for i, g := range c.Triggers {
+		c.Triggers[i].Condition = replace(Part{TriggerPart, g.Name}, g.Condition)
+	}
+	if c.View != nil {
+		view := *c.View
+		view.Query = replace(Part{ViewPart, t.Name}, view.Query)
+		c.View = &view
+	}
+	return c
+}
+
+// PartsThatUse returns the parts of a table whose SQL has dependencies that pass a test.
+func (s *Schema) PartsThatUse(t *Table, test func(*Dependencies) bool) (list []Part) {
+	t.withExpressions(func(p Part, sql string) string {
+		c := collector{schema: s}
+		if c.addSQL(p, sql, nil); test(&c.Dependencies) && !slices.Contains(list, p) {
+			list = append(list, p)
+		}
+		return sql
+	})
+	return list
+}
+
+// DependenciesOf returns the dependencies of a table, nil if it has none.
+func (s *Schema) DependenciesOf(t *Table) *Dependencies {
+	if len(s.Types)+len(s.Functions) == 0 {
+		return nil
+	}
+	c := collector{schema: s}
+	for _, column := range t.Columns {
+		if !column.Dropped() {
+			c.addValueType(column.Type)
+			c.addType(s.Types[column.Domain])
+		}
+	}
+	t.withExpressions(func(p Part, sql string) string {
+		c.addSQL(p, sql, nil)
+		return sql
+	})
+	if len(c.Types)+len(c.Functions) == 0 {
+		return nil
+	}
+	return &c.Dependencies
+}
+
+// DomainDependencies returns what a domain needs. An enum needs nothing.
+func (s *Schema) DomainDependencies(t *Type) *Dependencies {
+	c := collector{schema: s, seen: map[any]bool{t: true}}
+	c.addDomain(t.Domain)
+	return &c.Dependencies
+}
+
+// A collector finds dependencies by a depth-first search.
+type collector struct {
+	Dependencies
+	schema *Schema
+	seen   map[any]bool
+}
+
+func (c *collector) isNew(object any) bool {
+	if c.seen == nil {
+		c.seen = map[any]bool{}
+	}
+	seen := c.seen[object]
+	c.seen[object] = true
+	return !seen
+}
+
+func (c *collector) addValueType(v value.Type) { c.addType(c.schema.EnumOf(v)) }
+
+func (c *collector) addType(t *Type) {
+	if t != nil && c.isNew(t) {
+		c.addDomain(t.Domain)
+		c.Types = append(c.Types, t)
+	}
+}
+
+func (c *collector) addDomain(d *Domain) {
+	if d == nil {
+		return
+	}
+	c.addValueType(d.Base)
+	c.addSQL(Part{Kind: DefaultPart}, d.Default, nil)
+	for _, check := range d.Checks {
+		c.addSQL(Part{Kind: CheckPart}, check.Condition, nil)
+	}
+}
+
+func (c *collector) addFunction(f *Function) {
+	if !c.isNew(f) {
+		return
+	}
+	c.addValueType(f.Result)
+	for _, a := range f.Args {
+		c.addValueType(a.Type)
+	}
+	if f.Language == "sql" {
+		if list, err := parse.Parse(f.Body); err == nil && len(list) > 0 {
+			c.addNames(list[0].Stmt, true, f.InlinePath())
+		}
+	}
+	c.Functions = append(c.Functions, f)
+}
+
+func (c *collector) addSQL(p Part, sql string, path []string) {
+	if sql == "" {
+		return
+	}
+	p.rewrite(sql, func(n *pgquery.Node) bool {
+		c.addNames(n, p.Kind == CheckPart || p.Kind == IndexPart || p.Kind == GeneratedPart, path)
+		return false
+	})
+}
+
+// addNames adds the types in a tree, and if calls is set the functions, with all their overloads. Stored SQL names both with their
+// namespaces. In the body of a function a name without one is looked up in a path.
+func (c *collector) addNames(n *pgquery.Node, calls bool, path []string) {
+	each := func(names []*pgquery.Node, add func(namespace, name string)) {
+		namespace, name := parse.QualifiedName(names)
+		if namespace != "" {
+			add(namespace, name)
+			return
+		}
+		for _, in := range path {
+			add(in, name)
+		}
+	}
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		if t, ok := n.(*pgquery.TypeName); ok {
+			each(t.Names, func(namespace, name string) { c.addType(c.schema.FindType(namespace, name)) })
+		}
+		if call, ok := n.(*pgquery.FuncCall); ok && calls {
+			each(call.Funcname, func(namespace, name string) {
+				for _, f := range c.schema.FunctionsNamed(namespace, name) {
+					c.addFunction(f)
+				}
+			})
+		}
+		return true
+	})
+}

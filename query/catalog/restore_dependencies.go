@@ -1,0 +1,105 @@
+package catalog
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// restoreDependencies creates the types and functions that a restored table needs and the database lacks. It returns the table with the
+// types of this database. Those that exist must mean the same for the restored rows.
+func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table) (_ *Schema, _ *Table, err error) {
+	var changes typeChanges
+	for _, was := range t.Dependencies.Types {
+		wanted := was.Copy()
+		if wanted.Access = nil; was.Domain != nil {
+			wanted.Domain.Base = changes.valueType(was.Domain.Base)
+		}
+		switch there := s.Types[was.QualifiedName()]; {
+		case there == nil:
+			if err = s.requireNamespace(was.SchemaName()); err == nil {
+				s, err = s.CreateType(tx, *wanted)
+			}
+		case !there.includes(wanted):
+			err = errOtherDefinition("type " + was.SQL())
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		changes = append(changes, typeChange{was, s.Types[was.QualifiedName()]})
+	}
+	for _, was := range t.Dependencies.Functions {
+		switch there := s.Functions[was.Key()]; {
+		case there == nil:
+			if err = s.requireNamespace(was.SchemaName()); err == nil {
+				s, err = s.PutFunction(tx, changes.function(was))
+			}
+		case !there.ComputesAs(was):
+			err = errOtherDefinition("function " + was.Name)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	return s, changes.table(t), nil
+}
+
+func (s *Schema) requireNamespace(name string) error {
+	if s.Namespace(name) == nil {
+		return sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name).With("", "Create it before the table is restored.")
+	}
+	return nil
+}
+
+func errOtherDefinition(what string) error {
+	return sqlstate.New(sqlstate.DuplicateObject, "%s has another definition here than in the backup", what).
+		With("", "Restore the table into another database, or restore the whole database.")
+}
+
+// includes reports whether the stored values of another type are values of this one.
+func (t *Type) includes(o *Type) bool {
+	if t.Domain != nil || o.Domain != nil {
+		return reflect.DeepEqual(t.Domain, o.Domain)
+	}
+	return !slices.ContainsFunc(o.Labels, func(l Label) bool {
+		return !slices.ContainsFunc(t.Labels, func(m Label) bool { return m.Stored == l.Stored })
+	})
+}
+
+// typeChanges convert the types of a backup to those of the same names in this database. At most one applies to each value type: the new
+// OID of one type can be the old OID of another.
+type typeChanges []typeChange
+
+func (list typeChanges) valueType(v value.Type) value.Type {
+	for _, c := range list {
+		if c.old.IsTypeOf(v) {
+			return c.valueType(v)
+		}
+	}
+	return v
+}
+
+func (list typeChanges) function(old *Function) Function {
+	f := *old
+	f.Access, f.Args, f.Result = nil, slices.Clone(f.Args), list.valueType(f.Result)
+	for i := range f.Args {
+		f.Args[i].Type = list.valueType(f.Args[i].Type)
+	}
+	return f
+}
+
+func (list typeChanges) table(old *Table) *Table {
+	t := old.withExpressions(func(_ Part, sql string) string { return sql })
+	for i := range t.Columns {
+		t.Columns[i].Type = list.valueType(t.Columns[i].Type)
+	}
+	for _, x := range t.Indexes {
+		for i := range x.Expressions {
+			x.Expressions[i].Type = list.valueType(x.Expressions[i].Type)
+		}
+	}
+	return t
+}

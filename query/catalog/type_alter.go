@@ -1,0 +1,139 @@
+package catalog
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// AlterType replaces a type by another form of it, also in the domains, functions and tables that have copies of its definition or
+// name it. If a label has changed, the caller must rewrite the rows that have it.
+func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
+	if next, err = s.DropType(tx, old); err == nil {
+		err = next.putType(tx, t)
+	}
+	c := typeChange{old, t}
+	for _, d := range s.Types {
+		if err == nil && d != old && s.DomainDependencies(d).HasType(old) {
+			err = next.putType(tx, c.domain(d))
+		}
+	}
+	for _, f := range s.Functions {
+		if err != nil || !f.HasType(old) {
+			continue
+		}
+		if next, err = next.DropFunction(tx, f); err == nil { // its key has the names of its argument types
+			err = next.putFunction(tx, c.function(f))
+		}
+	}
+	for _, table := range s.Tables {
+		if err == nil && table.Dependencies.HasType(old) {
+			next, err = next.Alter(tx, table, c.table(table))
+		}
+	}
+	return next, err
+}
+
+// A typeChange converts definitions from one form of a type to the next.
+type typeChange struct{ old, next *Type }
+
+func (c typeChange) valueType(v value.Type) value.Type {
+	if c.old.IsTypeOf(v) {
+		next := c.next.ValueType()
+		v.OID, v.Enum = next.OID, next.Enum
+	}
+	return v
+}
+
+func (c typeChange) domain(d *Type) *Type {
+	d = d.Copy()
+	d.Domain.Default = c.sql(Part{}, c.defaultOf(d.Domain.Base, d.Domain.Default))
+	d.Domain.Base = c.valueType(d.Domain.Base)
+	for i := range d.Domain.Checks {
+		d.Domain.Checks[i].Condition = c.sql(Part{}, d.Domain.Checks[i].Condition)
+	}
+	return d
+}
+
+func (c typeChange) function(old *Function) *Function {
+	f := *old
+	f.Args, f.Result = slices.Clone(f.Args), c.valueType(f.Result)
+	for i := range f.Args {
+		a := &f.Args[i]
+		if !c.old.IsTypeOf(a.Type) {
+			continue
+		}
+		if a.Type, a.SQL = c.valueType(a.Type), c.next.SQL(); a.Type.Kind == value.Array {
+			a.SQL += "[]"
+		}
+	}
+	return &f
+}
+
+func (c typeChange) table(old *Table) *Table {
+	t := old.withExpressions(c.sql)
+	for i := range t.Columns {
+		column := &t.Columns[i]
+		if column.Domain == c.old.QualifiedName() {
+			column.Domain = c.next.QualifiedName()
+		}
+		if column.Former != nil && c.old.IsTypeOf(column.Type) {
+			text := c.literal(column.Type, *column.Former)
+			column.Former = &text
+		}
+		column.Default, column.Type = c.defaultOf(column.Type, column.Default), c.valueType(column.Type)
+	}
+	for _, x := range t.Indexes {
+		for i := range x.Expressions {
+			x.Expressions[i].Type = c.valueType(x.Expressions[i].Type)
+		}
+	}
+	return t
+}
+
+// literal returns the text of a value of the enum, or of an array of it, with the new labels.
+func (c typeChange) literal(of value.Type, text string) string {
+	v, err := value.Parse(text, of)
+	if err != nil {
+		return text
+	}
+	return c.next.ValueType().Enum.Relabel(v).String()
+}
+
+// defaultOf gives a default that is a literal of the enum the new labels.
+func (c typeChange) defaultOf(of value.Type, sql string) string {
+	if !c.old.IsTypeOf(of) {
+		return sql
+	}
+	return Part{}.rewrite(sql, func(n *pgquery.Node) bool {
+		n = n.GetSelectStmt().TargetList[0].GetResTarget().Val
+		if n.GetTypeCast() != nil {
+			n = n.GetTypeCast().Arg
+		}
+		s := n.GetAConst().GetSval()
+		if s != nil {
+			s.Sval = c.literal(of, s.Sval)
+		}
+		return s != nil
+	})
+}
+
+// sql gives the type its new name in a stored expression.
+func (c typeChange) sql(p Part, sql string) string {
+	if c.old.QualifiedName() == c.next.QualifiedName() {
+		return sql
+	}
+	return p.rewrite(sql, func(n *pgquery.Node) (changed bool) {
+		parse.Walk(n.ProtoReflect(), func(n any) bool {
+			if t, ok := n.(*pgquery.TypeName); ok && len(t.Names) > 1 && QualifiedName(parse.QualifiedName(t.Names)) == c.old.QualifiedName() {
+				t.Names, changed = []*pgquery.Node{pgquery.MakeStrNode(c.next.SchemaName()), pgquery.MakeStrNode(c.next.Name)}, true
+			}
+			return true
+		})
+		return changed
+	})
+}

@@ -1,0 +1,175 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// dropTypes runs DROP TYPE and DROP DOMAIN.
+func (st *statement) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
+	var list []*catalog.Type
+	for _, n := range d.Objects {
+		names := n.GetTypeName().Names
+		t, err := st.ownType(schema, names, d.RemoveType == pgquery.ObjectType_OBJECT_DOMAIN, true)
+		switch code := sqlstate.Of(err); {
+		case d.MissingOk && (code == sqlstate.UndefinedObject || code == sqlstate.UndefinedSchema):
+			_, name := parse.QualifiedName(names)
+			st.noticeSkipped("type %q does not exist", name)
+		case err != nil:
+			return err
+		case len(n.GetTypeName().ArrayBounds) > 0:
+			return sqlstate.New(sqlstate.DependentObjects, "cannot drop type %s[] because type %s requires it", t.Name, t.Name)
+		default:
+			list = append(list, t)
+		}
+	}
+	r := &removal{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	_, err := st.dropAllTypes(ctx, tx, schema, list, r)
+	st.noticeCascade(r.cascaded)
+	return err
+}
+
+// dropAllTypes drops types, domains before the enums that they can need.
+func (st *statement) dropAllTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, r *removal) (_ *catalog.Schema, err error) {
+	slices.SortFunc(list, func(a, b *catalog.Type) int { return cmp.Compare(b.Number, a.Number) })
+	for _, t := range list {
+		if t = schema.Types[t.QualifiedName()]; t == nil {
+			continue
+		}
+		if schema, err = st.dropType(ctx, tx, schema, t, r); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
+}
+
+// A dependent is an object, or a part of a table, that must go before a type does.
+type dependent struct {
+	description string
+	drop        func() (*catalog.Schema, error)
+}
+
+// dropType drops a type, with CASCADE also what depends on it.
+func (st *statement) dropType(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Type, r *removal) (*catalog.Schema, error) {
+	for {
+		list := st.dependentsOf(ctx, tx, schema, t, r)
+		if len(list) == 0 {
+			return schema.DropType(tx, t)
+		}
+		if !r.cascade {
+			lines := make([]string, len(list))
+			for i, d := range list {
+				lines[i] = d.description + " depends on type " + t.Name
+			}
+			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop type %s because other objects depend on it", t.Name).
+				With(strings.Join(lines, "\n"), "Use DROP ... CASCADE to drop the dependent objects too.")
+		}
+		r.cascaded = append(r.cascaded, list[0].description)
+		var err error
+		if schema, err = list[0].drop(); err != nil { // others can go with it, so the list is made anew
+			return nil, err
+		}
+	}
+}
+
+// dependentsOf returns what depends on a type: tables first, as they can need the domains and functions too.
+func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, of *catalog.Type, r *removal) (list []dependent) {
+	for _, t := range sortedTables(schema) {
+		switch {
+		case !t.Dependencies.HasType(of):
+		case t.View != nil:
+			list = append(list, dependent{describeRelation(schema, t), func() (*catalog.Schema, error) { return st.dropRelation(tx, schema, t, r) }})
+		default:
+			list = append(list, st.dependentParts(ctx, tx, schema, t, of, r)...)
+		}
+	}
+	for _, d := range schema.AllTypes() {
+		if schema.DomainDependencies(d).HasType(of) {
+			list = append(list, dependent{"type " + d.Name, func() (*catalog.Schema, error) { return st.dropType(ctx, tx, schema, d, r) }})
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(schema.Functions)) {
+		if f := schema.Functions[key]; f.HasType(of) {
+			list = append(list, dependent{describeFunction(f), func() (*catalog.Schema, error) { return st.dropFunction(tx, schema, f, true) }})
+		}
+	}
+	return list
+}
+
+// dependentParts returns the columns of a table that have a type, and the other parts whose SQL needs it.
+func (st *statement) dependentParts(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, of *catalog.Type, r *removal) (list []dependent) {
+	table := describeRelation(schema, t)
+	alter := func(description, command string) {
+		list = append(list, dependent{description, func() (*catalog.Schema, error) {
+			return st.alterTableBy(ctx, tx, schema, "alter table "+quotedTable(t)+" "+command)
+		}})
+	}
+	dropColumn := func(name string) { alter("column "+name+" of "+table, "drop column "+quoteName(name)+" cascade") }
+	for _, c := range t.Columns {
+		if !c.Dropped() && (of.IsTypeOf(c.Type) || c.Domain == of.QualifiedName()) {
+			dropColumn(c.Name)
+		}
+	}
+	for _, p := range schema.PartsThatUse(t, func(d *catalog.Dependencies) bool { return d.HasType(of) }) {
+		switch p.Kind {
+		case catalog.GeneratedPart:
+			dropColumn(p.Name)
+		case catalog.DefaultPart:
+			alter("default value for column "+p.Name+" of "+table, "alter column "+quoteName(p.Name)+" drop default")
+		case catalog.CheckPart:
+			alter("constraint "+p.Name+" on "+table, "drop constraint "+quoteName(p.Name))
+		case catalog.IndexPart:
+			list = append(list, dependent{"index " + p.Name, func() (*catalog.Schema, error) {
+				return st.dropIndex(tx, schema, catalog.QualifiedName(t.Namespace, p.Name), r)
+			}})
+		default:
+			list = append(list, dependent{"trigger " + p.Name + " on " + table, func() (*catalog.Schema, error) {
+				next, i := t.Copy(), t.Trigger(p.Name)
+				next.Triggers = slices.Delete(next.Triggers, i, i+1)
+				return schema.Alter(tx, t, next)
+			}})
+		}
+	}
+	return list
+}
+
+// alterTableBy runs an ALTER TABLE as a part of the statement, and returns the new schema. Outside of a block it can return errRewrite.
+func (st *statement) alterTableBy(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, sql string) (_ *catalog.Schema, err error) {
+	one := &statement{Session: st.Session, sql: sql, scan: st.scan}
+	if one.node, err = parseOne(sql); err != nil {
+		return nil, err
+	}
+	if schema, err = schema.Reserve(ctx, tx, 1); err != nil {
+		return nil, err
+	}
+	if _, err := one.alterTableIn(ctx, tx, schema); err != nil {
+		return nil, err
+	}
+	return st.reloadSchema(ctx, tx)
+}
+
+// reloadSchema returns the schema with the changes that a transaction has made.
+func (st *statement) reloadSchema(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
+	schema, err := st.db.root.Load().Load(ctx, tx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return st.underSearchPath(schema), nil
+}
+
+// typesOf returns the types of some schemas, in the order in which they were made.
+func typesOf(schema *catalog.Schema, in ...*catalog.Namespace) []*catalog.Type {
+	return slices.DeleteFunc(schema.AllTypes(), func(t *catalog.Type) bool {
+		return !slices.ContainsFunc(in, func(n *catalog.Namespace) bool { return n.Name == t.SchemaName() })
+	})
+}

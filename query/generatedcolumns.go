@@ -1,0 +1,75 @@
+package query
+
+import (
+	"context"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// A compiledCompletion computes the generated columns of a table, and checks its domains, for rows that come from no plan.
+type compiledCompletion struct {
+	places  []int
+	program *exec.RowExpressions
+	err     error
+}
+
+func compileCompletion(t *catalog.Table) *compiledCompletion {
+	bound, err := plan.BindRowCompletion(t)
+	if err != nil {
+		return &compiledCompletion{err: err}
+	}
+	c := &compiledCompletion{places: bound.Places}
+	c.program, c.err = exec.CompileRowExpressions(bound.List, bound.Columns, bound.Types)
+	return c
+}
+
+// completeRows sets the generated columns of a COPY's rows, and checks their domains.
+func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
+	t := c.table
+	if !t.CompletesRows() || len(rows) == 0 {
+		return nil
+	}
+	compiled := t.Derive("completion", func() any { return compileCompletion(t) }).(*compiledCompletion) //nolint:forcetypeassert // see the function
+	if compiled.err != nil || len(compiled.places) == 0 {
+		return compiled.err
+	}
+	in := exec.Input{Now: value.NewTimestamp(c.s.began.UTC().UnixMicro()), Bucket: -1}
+	computed := make([][]value.Value, len(rows))
+	if err := compiled.program.Eval(ctx, &in, rows, computed); err != nil {
+		return err
+	}
+	for i, row := range rows {
+		for j, place := range compiled.places {
+			row[place] = computed[i][j]
+		}
+	}
+	return nil
+}
+
+// copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which COPY FROM
+// does not take.
+func (st *statement) copiedColumns(ctx context.Context, r *pgquery.RangeVar) (list []string, err error) {
+	err = st.inside(ctx, func(tx *txn.Tx) error {
+		schema, err := st.schemaFor(ctx, tx)
+		if err != nil {
+			return err
+		}
+		list = []string{"*"}
+		if t := schema.Tables[relationName(st.underSearchPath(schema), r)]; t != nil && t.CompletesRows() {
+			list = nil
+			for _, c := range t.Columns {
+				if !c.Hidden && c.Generated == "" {
+					list = append(list, quoteName(c.Name))
+				}
+			}
+		}
+		return nil
+	})
+	return list, err
+}

@@ -1,0 +1,101 @@
+package textsearch
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/english"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// A Configuration turns the words of a text into lexemes.
+type Configuration struct {
+	Name      string
+	stem      func(*snowballstem.Env) bool // nil: words stay as they are
+	stopWords map[string]bool
+}
+
+// The configurations. English is the default one.
+var (
+	Simple  = &Configuration{Name: "simple"}
+	English = &Configuration{Name: "english", stem: english.Stem, stopWords: wordSet(englishStopWords)}
+)
+
+// englishStopWords are those of the Snowball project, as far as PostgreSQL has them.
+const englishStopWords = `i me my myself we our ours ourselves you your yours yourself yourselves he him his himself she her hers herself it its
+itself they them their theirs themselves what which who whom this that these those am is are was were be been being have has had having do does did
+doing a an the and but if or because as until while of at by for with about against between into through during before after above below to from up
+down in out on off over under again further then once here there when where why how all any both each few more most other some such no nor not only
+own same so than too very s t can will just don should now`
+
+// otherLanguages have configurations in PostgreSQL, and none here.
+var otherLanguages = wordSet(`arabic armenian basque catalan danish dutch finnish french german greek hindi hungarian indonesian irish italian
+lithuanian nepali norwegian portuguese romanian russian serbian spanish swedish tamil turkish yiddish`)
+
+func wordSet(words string) map[string]bool {
+	set := map[string]bool{}
+	for w := range strings.FieldsSeq(words) {
+		set[w] = true
+	}
+	return set
+}
+
+// FindConfiguration returns a configuration by its name, which can have the schema pg_catalog.
+func FindConfiguration(name string) (*Configuration, error) {
+	switch bare := strings.Trim(strings.TrimPrefix(strings.ToLower(name), "pg_catalog."), `"`); {
+	case bare == English.Name:
+		return English, nil
+	case bare == Simple.Name:
+		return Simple, nil
+	case otherLanguages[bare]:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "text search configuration %q is not supported", bare).With("", "Supported are english and simple.")
+	}
+	return nil, sqlstate.New(sqlstate.UndefinedObject, "text search configuration %q does not exist", name)
+}
+
+// maxStemmedBytes is the length of the longest word that PostgreSQL gives to a stemmer.
+const maxStemmedBytes = 1000
+
+// lexemes returns the lexemes of a text with their positions, from 1. Stop words have a position and no lexeme.
+func (c *Configuration) lexemes(text string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		position, env := 0, snowballstem.NewEnv("")
+		for kind, token := range tokens(text) {
+			if len(token) > maxLexemeBytes {
+				continue
+			}
+			position++
+			token = strings.ToLower(token)
+			if kind == word && c.stem != nil && len(token) <= maxStemmedBytes {
+				if c.stopWords[token] {
+					continue
+				}
+				env.SetCurrent(token)
+				c.stem(env)
+				token = env.Current()
+			}
+			if !yield(min(position, maxPosition), token) {
+				return
+			}
+		}
+	}
+}
+
+// Vector implements to_tsvector.
+func (c *Configuration) Vector(text string) (Vector, error) {
+	var list []Lexeme
+	places := map[string]int{}
+	for position, w := range c.lexemes(text) {
+		i, seen := places[w]
+		if !seen {
+			i, places[w] = len(list), len(list)
+			list = append(list, Lexeme{Word: w})
+		}
+		if l := &list[i]; len(l.Positions) < maxPositions-1 { // one fewer than a literal can have, as in PostgreSQL
+			l.Positions = append(l.Positions, Position(position))
+		}
+	}
+	return NewVector(list)
+}

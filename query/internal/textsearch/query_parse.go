@@ -1,0 +1,221 @@
+package textsearch
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// maxQueryNodes bounds the size of a query, and so the depth of the recursion over it.
+const maxQueryNodes = 1 << 15
+
+// operatorCharacters end an operand.
+const operatorCharacters = "!&|()<"
+
+// A queryParser parses a query by recursive descent.
+type queryParser struct {
+	scanner
+	configuration *Configuration // nil: operands are lexemes already
+	nodes         int
+}
+
+func newQueryParser(text string, c *Configuration) *queryParser {
+	return &queryParser{scanner: scanner{text: text, rest: text, of: "tsquery"}, configuration: c}
+}
+
+// ParseQuery parses a tsquery in text format.
+func ParseQuery(text string) (*Query, error) { return newQueryParser(text, nil).parse() }
+
+// Query implements to_tsquery.
+func (c *Configuration) Query(text string) (*Query, error) { return newQueryParser(text, c).parse() }
+
+// PlainQuery implements plainto_tsquery, whose operator is And, and phraseto_tsquery.
+func (c *Configuration) PlainQuery(text string, op Operator) (*Query, error) {
+	p := newQueryParser(text, c)
+	return p.finish(p.normalize(Query{word: text}, op))
+}
+
+func (p *queryParser) parse() (*Query, error) {
+	if p.skipSpace(); p.rest == "" {
+		return nil, nil
+	}
+	q, err := p.binary(Or)
+	if err == nil && p.rest != "" {
+		err = p.errSyntax()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p.finish(q)
+}
+
+func (p *queryParser) finish(q *Query) (*Query, error) {
+	if p.nodes > maxQueryNodes {
+		return nil, errQueryTooLarge()
+	}
+	q, _, _ = q.withoutStopWords()
+	return q, nil
+}
+
+func errQueryTooLarge() error {
+	return sqlstate.New(sqlstate.ProgramLimit, "tsquery is too large: it has more than %d operands and operators", maxQueryNodes)
+}
+
+// node counts an operator, and returns it.
+func (p *queryParser) node(op Operator, left, right *Query, distance int) *Query {
+	p.nodes++
+	return &Query{op: op, left: left, right: right, distance: distance}
+}
+
+// binary parses operands that are joined by op, or by operators that bind more tightly.
+func (p *queryParser) binary(op Operator) (*Query, error) {
+	if op == Not {
+		return p.unary()
+	}
+	left, err := p.binary(op + 1)
+	for err == nil {
+		distance, found := p.operator(op)
+		if !found {
+			break
+		}
+		if distance > maxDistance {
+			return nil, errDistance()
+		}
+		var right *Query
+		right, err = p.binary(op + 1)
+		left = p.node(op, left, right, distance)
+	}
+	return left, err
+}
+
+// operator reads a binary operator if it is next.
+func (p *queryParser) operator(op Operator) (distance int, found bool) {
+	p.skipSpace()
+	if p.skip([...]string{Or: "|", And: "&", Phrase: "<->"}[op]) {
+		return 1, true
+	}
+	if ahead := p.scanner; op == Phrase && ahead.skip("<") {
+		if distance, found = ahead.number(); found && ahead.skip(">") {
+			p.scanner = ahead
+			return distance, true
+		}
+	}
+	return 0, false
+}
+
+func (p *queryParser) unary() (*Query, error) {
+	if p.nodes++; p.nodes > maxQueryNodes {
+		return nil, errQueryTooLarge()
+	}
+	switch p.skipSpace(); {
+	case p.rest == "":
+		return nil, sqlstate.New(sqlstate.SyntaxError, "no operand in tsquery: %q", p.text)
+	case p.skip("!"):
+		q, err := p.unary()
+		return &Query{op: Not, right: q}, err
+	case p.skip("("):
+		q, err := p.binary(Or)
+		if err == nil && !p.skip(")") {
+			err = p.errSyntax()
+		}
+		return q, err
+	case strings.IndexByte(operatorCharacters+":", p.rest[0]) >= 0:
+		return nil, p.errSyntax()
+	}
+	return p.operand()
+}
+
+// operand parses a word with its modifiers, such as cat:*AB.
+func (p *queryParser) operand() (_ *Query, err error) {
+	q := Query{op: operand}
+	if q.word, err = p.word(operatorCharacters + ":"); err != nil {
+		return nil, err
+	}
+	for more := p.skip(":"); more && p.rest != ""; {
+		if p.skip("*") {
+			q.prefix = true
+		} else if more = weightOf(p.rest[0]) >= 0; more {
+			q.weights, p.rest = q.weights|1<<weightOf(p.rest[0]), p.rest[1:]
+		}
+	}
+	if p.configuration != nil {
+		return p.normalize(q, Phrase), nil
+	}
+	if len(q.word) > maxLexemeBytes {
+		return nil, sqlstate.New(sqlstate.ProgramLimit, "word is too long in tsquery: %q", p.text)
+	}
+	return &q, nil
+}
+
+// normalize returns the lexemes of an operand's text, joined by op. Each has the modifiers of the operand.
+func (p *queryParser) normalize(of Query, op Operator) (all *Query) {
+	last := 0
+	for position, w := range p.configuration.lexemes(of.word) {
+		q := &Query{op: operand, word: w, weights: of.weights, prefix: of.prefix}
+		if all != nil {
+			q = p.node(op, all, q, position-last)
+		}
+		all, last = q, position
+	}
+	return all
+}
+
+// WebQuery implements websearch_to_tsquery: words, "phrases", or, and - for not. No text is a syntax error.
+func (c *Configuration) WebQuery(text string) (*Query, error) {
+	p := newQueryParser(text, c)
+	var alternatives, all *Query
+	for first, more := true, true; more && p.nodes <= maxQueryNodes; {
+		if q := p.webOperand(); first {
+			all = q
+		} else {
+			all = p.node(And, all, q, 1)
+		}
+		p.skipWebOperators()
+		if first, more = p.skipOr(), p.rest != ""; first || !more {
+			alternatives = p.node(Or, alternatives, all, 1)
+		}
+	}
+	return p.finish(alternatives)
+}
+
+// skipWebOperators skips blanks and the operators of to_tsquery, which mean nothing in a web search.
+func (p *queryParser) skipWebOperators() {
+	p.rest = strings.TrimLeftFunc(p.rest, or(isSpace, operatorCharacters))
+}
+
+func (p *queryParser) webOperand() *Query {
+	var text string
+	switch p.skipWebOperators(); {
+	case p.rest == "" || p.nodes > maxQueryNodes:
+		return nil
+	case p.skip("-"):
+		q := p.node(Not, nil, nil, 0)
+		q.right = p.webOperand()
+		return q
+	case p.skip(`"`):
+		text, p.rest, _ = strings.Cut(p.rest, `"`)
+	default:
+		_, end := utf8.DecodeRuneInString(p.rest)
+		if i := strings.IndexFunc(p.rest[end:], or(isSpace, operatorCharacters+`":`)); i >= 0 {
+			end += i
+		} else {
+			end = len(p.rest)
+		}
+		text, p.rest = p.rest[:end], p.rest[end:]
+	}
+	return p.normalize(Query{word: text}, Phrase)
+}
+
+// skipOr skips the word "or" if an operand follows it.
+func (p *queryParser) skipOr() bool {
+	if len(p.rest) < 3 || !strings.EqualFold(p.rest[:2], "or") {
+		return false
+	}
+	r, size := utf8.DecodeRuneInString(p.rest[2:])
+	if r == '-' || r == '_' || isAlnum(r) || strings.TrimLeftFunc(p.rest[2+size:], isSpace) == "" {
+		return false
+	}
+	p.rest = p.rest[2:]
+	return true
+}

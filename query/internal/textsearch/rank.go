@@ -1,0 +1,131 @@
+package textsearch
+
+import (
+	"math"
+	"slices"
+	"strings"
+)
+
+// Weights are what an occurrence of the weights D, C, B and A counts.
+type Weights [4]float32
+
+// DefaultWeights are those of ts_rank without an array.
+var DefaultWeights = Weights{0.1, 0.2, 0.4, 1}
+
+// The bits of ts_rank's normalization, each of which divides the rank.
+const (
+	byLogLength = 1
+	byLength    = 2
+	byUnique    = 8
+	byLogUnique = 16
+	byRank      = 32
+)
+
+// Rank implements ts_rank. It rounds to float32 where PostgreSQL does, so that all digits agree.
+func (q *Query) Rank(v Vector, w Weights, normalization int) float32 {
+	length, unique := 0, 0
+	for _, positions := range v.all() {
+		length, unique = length+max(len(positions)/2, 1), unique+1
+	}
+	if q == nil || unique == 0 {
+		return 0
+	}
+	operands := q.appendOperands(nil)
+	slices.SortStableFunc(operands, func(a, b *Query) int { return strings.Compare(a.word, b.word) })
+	operands = slices.CompactFunc(operands, func(a, b *Query) bool { return a.word == b.word })
+	var rank float32
+	if (q.op == And || q.op == Phrase) && len(operands) > 1 {
+		rank = w.byProximity(v, operands)
+	} else {
+		rank = w.byFrequency(v, operands)
+	}
+	divide := func(bit int, by float64) {
+		if normalization&bit != 0 {
+			rank = float32(float64(rank) / by)
+		}
+	}
+	divide(byLogLength, math.Log2(float64(length+1)))
+	divide(byLength, float64(length))
+	divide(byUnique, float64(unique))
+	divide(byLogUnique, math.Log2(float64(unique+1)))
+	divide(byRank, float64(rank+1))
+	return rank
+}
+
+// appendOperands appends the operands from right to left, which decides which of two with the same word is ranked.
+func (q *Query) appendOperands(list []*Query) []*Query {
+	switch {
+	case q == nil:
+		return list
+	case q.op == operand:
+		return append(list, q)
+	}
+	return q.left.appendOperands(q.right.appendOperands(list))
+}
+
+// rankedPositions decodes positions. A lexeme without any counts once, at the end.
+func rankedPositions(e encodedPositions) []Position {
+	if e == "" {
+		return []Position{maxPosition}
+	}
+	return e.decode()
+}
+
+// byFrequency counts occurrence n of a lexeme by 1/n², and the one of the greatest weight in full.
+func (w Weights) byFrequency(v Vector, operands []*Query) (rank float32) {
+	const sumOfInverseSquares = 1.64493406685
+	for _, q := range operands {
+		for positions := range q.lexemesIn(v) {
+			sum, best, bestSquare := float32(0), float32(-1), float32(1)
+			for i, p := range rankedPositions(positions) {
+				square := float32((i + 1) * (i + 1))
+				if sum += w[p.weight()] / square; w[p.weight()] > best {
+					best, bestSquare = w[p.weight()], square
+				}
+			}
+			rank = float32(float64(rank) + float64(best+sum-best/bestSquare)/sumOfInverseSquares)
+		}
+	}
+	return rank / float32(len(operands))
+}
+
+// byProximity counts each pair of occurrences of different operands, the more the closer they are.
+func (w Weights) byProximity(v Vector, operands []*Query) float32 {
+	rank := float32(-1)
+	found, stripped := make([][]Position, len(operands)), make([]bool, len(operands))
+	for i, q := range operands {
+		for positions := range q.lexemesIn(v) {
+			found[i], stripped[i] = rankedPositions(positions), positions == ""
+			for k := range i {
+				rank = w.addPairs(rank, found[i], found[k], stripped[i] || stripped[k])
+			}
+		}
+	}
+	if rank < 0 {
+		return 1e-20
+	}
+	return rank
+}
+
+// addPairs adds the pairs of two lists of positions to a rank, which is negative before the first pair.
+func (w Weights) addPairs(rank float32, these, others []Position, stripped bool) float32 {
+	for _, a := range these {
+		for _, b := range others {
+			distance := max(a.number()-b.number(), b.number()-a.number())
+			if distance == 0 && !stripped {
+				continue
+			}
+			closeness := float32(1e-30)
+			if distance > 0 && distance <= 100 {
+				closeness = float32(1 / (1.005 + float64(0.05*math.Exp(float64(distance)/1.5-2))))
+			}
+			pair := float32(math.Sqrt(float64(w[a.weight()] * w[b.weight()] * closeness)))
+			if rank < 0 {
+				rank = pair
+			} else {
+				rank = float32(1 - float64((1-float64(rank))*(1-float64(pair))))
+			}
+		}
+	}
+	return rank
+}

@@ -1,0 +1,88 @@
+package plan
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
+)
+
+// maxInlineDepth bounds how deep inlined functions call each other.
+const maxInlineDepth = 8
+
+// inline returns the body of an immutable SQL function in the place of its call. So any node computes it, without a session, and
+// constraints and indexes can call it. It returns nil if the body is not one immutable expression, or an argument must be computed once.
+// stored says that the call is part of a table's definition.
+func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
+	body := b.inlineBody(f)
+	if body == nil || len(b.inlined) == maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, volatile) || slices.ContainsFunc(args, hasSub) {
+		return nil
+	}
+	inner := &binder{schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}
+	s := &scope{sources: []*source{{name: f.Name}}, place: "functions"}
+	if stored {
+		inner.schema, s.place = b.schema.WithSearchPath(f.InlinePath(), ""), constraintPlace
+	}
+	by := map[ID]*Expr{}
+	for i, a := range f.Args {
+		id := inner.newID()
+		by[id], inner.params = args[i], append(inner.params, a.Type)
+		s.sources[0].columns = append(s.sources[0].columns, namedColumn{name: a.Name, id: id, typ: a.Type})
+	}
+	e, err := inner.expr(s, body)
+	if err == nil {
+		e, err = inner.assign(e, &catalog.Column{Type: f.Result})
+	}
+	if err != nil || hasSub(e) || len(inner.facts) > 0 || len(inner.params) > len(args) || !isImmutable(e) || inner.functions != nil {
+		return nil // the call reports an error of the body
+	}
+	b.last = inner.last
+	e = withoutPositions(e).Rewrite(func(e *Expr) *Expr {
+		arg := e
+		if e.Op == Param {
+			arg = args[e.N-1]
+		} else if e.Op == Column && by[e.ID] != nil {
+			arg = by[e.ID]
+		}
+		if arg != e && err == nil {
+			err = b.countCopies(arg, 1)
+		}
+		return arg
+	})
+	if err != nil {
+		return nil
+	}
+	return nullIfAnyNull(e, args, f.Strict)
+}
+
+// inlineBody returns the expression that an immutable SQL function selects, nil if it is another function or does more.
+func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
+	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" {
+		return nil
+	}
+	list, err := parse.Parse(f.Body)
+	if err != nil || len(list) != 1 || len(list[0].Stmt.GetSelectStmt().GetTargetList()) != 1 {
+		return nil
+	}
+	q := list[0].Stmt.GetSelectStmt()
+	if !proto.Equal(q, &pgquery.SelectStmt{TargetList: q.TargetList, LimitOption: q.LimitOption, Op: q.Op}) {
+		return nil
+	}
+	return q.TargetList[0].GetResTarget().Val
+}
+
+// nullIfAnyNull makes the body of a strict function null if an argument is.
+func nullIfAnyNull(body *Expr, args []*Expr, strict bool) *Expr {
+	if !strict || len(args) == 0 {
+		return body
+	}
+	e := &Expr{Op: Case, Type: body.Type}
+	for _, a := range args {
+		e.Args = append(e.Args, &Expr{Op: IsNull, Type: boolean, Args: []*Expr{a}}, &Expr{Op: Constant, Type: body.Type})
+	}
+	e.Args = append(e.Args, body)
+	return e
+}

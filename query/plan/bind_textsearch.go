@@ -1,0 +1,72 @@
+package plan
+
+import (
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// regconfigType is the type of a text search configuration. Its values are the names.
+var regconfigType = mustType("regconfig")
+
+// castToConfiguration binds a cast to regconfig.
+func (b *binder) castToConfiguration(e *Expr, at int) (*Expr, error) {
+	if !unknown(e) && e.Kind() != value.Text {
+		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to regconfig", typeText(e.Type)).At(at)
+	}
+	call, err := b.callTyped(function.SearchConfiguration, []*Expr{e}, regconfigType, at)
+	if err != nil || e.Op != Constant {
+		return call, err
+	}
+	v, err := call.Apply([]value.Value{e.Value})
+	return &Expr{Op: Constant, Type: regconfigType, Value: v, At: e.At}, atPosition(err, e.At)
+}
+
+// textSearchArguments gives the arguments of a text search function the types by which its overloads are found. A constant means the
+// same with its cast to regconfig or "char", which pg_dump writes, as without.
+func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
+	switch {
+	case name == "ts_rank" && len(args) > 2 && unknown(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
+		args[0], err = b.setType(args[0], value.ArrayOf(value.Type{Kind: value.Float4}))
+	case len(args) == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery")) && args[0].Op == Constant:
+		if args[0], err = b.castToConfiguration(args[0], args[0].At); err == nil {
+			args[0] = convert(args[0], value.Type{Kind: value.Text})
+		}
+	case name == "setweight" && len(args) > 1 && args[1].Op == Constant && args[1].Type == charType:
+		args[1] = convert(args[1], value.Type{Kind: value.Text})
+	}
+	return err
+}
+
+// hasOperatorFunctions reports whether all operators of a kind are functions of their names.
+func hasOperatorFunctions(k value.Kind) bool {
+	return k == value.TSVector || k == value.TSQuery || k.BitString()
+}
+
+// isOperatorFunction reports whether an operator is one of text search or of bit strings. left is nil for a unary one.
+func isOperatorFunction(name string, left, right *Expr) bool {
+	switch {
+	case left == nil:
+		return hasOperatorFunctions(right.Kind())
+	case name == "@@":
+		return !isDocument(left)
+	case name == "||" && (left.Kind() == value.Text || right.Kind() == value.Text || isArray(left) || isArray(right)):
+		return false
+	}
+	return hasOperatorFunctions(left.Kind()) || hasOperatorFunctions(right.Kind())
+}
+
+// operatorFunction binds an operator as a call of the function of its name.
+func (b *binder) operatorFunction(name string, left, right *Expr, at int) (*Expr, error) {
+	args := []*Expr{left, right}
+	if left == nil {
+		args = args[1:]
+	}
+	e, err := b.callFunction(name, args, at)
+	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
+		return nil, noOperator(name, left, right, at)
+	}
+	return e, err
+}

@@ -1,0 +1,246 @@
+package system
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// The OIDs after that of a created type are those of its array type, and of its labels or constraints.
+const (
+	arrayOffset = 1
+	partsOffset = 2
+)
+
+// IsCreatedOID reports whether an OID is one of an object that a statement has created.
+func IsCreatedOID(oid uint32) bool { return oid >= firstOID }
+
+// infoOf returns the row of pg_type for a type. For an enum it has no schema in its names.
+func infoOf(t value.Type) *typeInfo {
+	if t.Enum == "" {
+		return types[TypeOID(t)]
+	}
+	_, name := t.Enum.Name()
+	d := derivedType(types[typeAnyEnum], t.OID, name, function.QuoteName(name))
+	if t.Kind == value.Array {
+		return d.arrayInfo()
+	}
+	return d
+}
+
+// derivedType returns a type that is stored like another one.
+func derivedType(like *typeInfo, oid uint32, name, sqlName string) *typeInfo {
+	return &typeInfo{oid: oid, name: name, sqlName: sqlName, size: like.size, fields: like.fields, list: oid + arrayOffset}
+}
+
+// arrayInfo returns the array type of a created type.
+func (d *typeInfo) arrayInfo() *typeInfo {
+	list := derivedType(types[types[integerOID].list], d.list, "_"+d.name, d.sqlName+"[]")
+	list.element, list.list = d.oid, 0
+	return list
+}
+
+// createdInfo returns the row of pg_type for an enum or a domain. Its SQL name has the schema if the search path does not find it.
+func (w *pgCatalog) createdInfo(t *catalog.Type) *typeInfo {
+	name := t.SQL()
+	if w.isTypeVisible(t) {
+		name = function.QuoteName(t.Name)
+	}
+	return derivedType(infoOf(t.ValueType()), t.OID(), t.Name, name)
+}
+
+func (w *pgCatalog) isTypeVisible(t *catalog.Type) bool {
+	return w.seen.FindType("", t.Name) == t && typesByName[t.Name] == nil
+}
+
+// createdType returns the enum or domain with an OID, or whose array type has it. It is nil if there is none.
+func (w *pgCatalog) createdType(oid uint32) *catalog.Type {
+	for _, t := range w.seen.Types {
+		if oid == t.OID() || oid == t.OID()+arrayOffset {
+			return t
+		}
+	}
+	return nil
+}
+
+// typeByOID returns a built-in or a created type, nil if there is none.
+func (w *pgCatalog) typeByOID(oid uint32) *typeInfo {
+	if !IsCreatedOID(oid) {
+		return types[oid]
+	}
+	switch t := w.createdType(oid); {
+	case t == nil:
+		return nil
+	case t.OID() != oid:
+		return w.createdInfo(t).arrayInfo()
+	default:
+		return w.createdInfo(t)
+	}
+}
+
+// formatType is the function of that name for created types too.
+func (w *pgCatalog) formatType(oid uint32, modifier int64) string {
+	if d := w.typeByOID(oid); d != nil && IsCreatedOID(oid) {
+		return d.sqlName
+	}
+	return formatType(oid, modifier)
+}
+
+// QualifiedNameOf returns the name of a type as SQL that means it under each search path.
+func QualifiedNameOf(t value.Type) string {
+	if t.Enum == "" {
+		return NameOf(t)
+	}
+	schema, _ := t.Enum.Name()
+	return function.QuoteName(schema) + "." + NameOf(t)
+}
+
+const namePattern = `(?:[\pL_][\pL\d_$]*|"(?:[^"]|"")+")`
+
+// qualifiedNames matches literals, which are skipped, and names with a schema.
+var qualifiedNames = regexp.MustCompile(`'(?:[^']|'')*'|(?:::)?` + namePattern + `\.` + namePattern + `\(?`)
+
+// shown returns stored SQL without the schemas of the types and functions that the search path finds.
+func (w *pgCatalog) shown(sql string) string {
+	if len(w.seen.Types)+len(w.seen.Functions) == 0 {
+		return sql
+	}
+	return qualifiedNames.ReplaceAllStringFunc(sql, func(text string) string {
+		if name, cast := strings.CutPrefix(text, "::"); cast {
+			if t := w.seen.FindType(splitName(name)); t != nil {
+				return "::" + w.createdInfo(t).sqlName
+			}
+		} else if name, call := strings.CutSuffix(text, "("); call {
+			schema, bare := splitName(name)
+			if list := w.seen.FunctionsNamed("", bare); len(list) > 0 && list[0].SchemaName() == schema && function.Scalars(bare) == nil {
+				return function.QuoteName(bare) + "("
+			}
+		}
+		return text
+	})
+}
+
+func fillCreatedTypes(w *pgCatalog, add func(row)) {
+	for _, t := range w.seen.AllTypes() {
+		d := w.createdInfo(t)
+		r, list := w.typeRow(d), w.typeRow(d.arrayInfo())
+		for _, r := range []row{r, list} {
+			r["typnamespace"], r["typowner"], r["typispreferred"] = w.namespaces[t.SchemaName()], t.Access.OwnerID(), false
+		}
+		prefix := "enum"
+		if of := t.Domain; of != nil {
+			prefix = "domain"
+			r["typtype"], r["typbasetype"], r["typtypmod"], r["typnotnull"] = "d", TypeOID(of.Base), int(TypeModifier(of.Base)), of.NotNull
+			if of.Default != "" {
+				text := w.defaultExpression(&catalog.Column{Type: of.Base, Default: of.Default})
+				r["typdefault"], r["typdefaultbin"] = text, text
+			}
+		} else {
+			r["typtype"], r["typoutput"], r["typsend"] = "e", w.procedures.internal["enum_out"], w.procedures.internal["enum_send"]
+		}
+		if t.ValueType().Kind == value.Enum {
+			r["typcategory"] = "E"
+		}
+		r["typinput"], r["typreceive"] = w.procedures.internal[prefix+"_in"], w.procedures.internal[prefix+"_recv"]
+		add(r)
+		add(list)
+	}
+}
+
+func fillEnum(w *pgCatalog, add func(row)) {
+	for _, t := range w.seen.AllTypes() {
+		for _, l := range t.Labels {
+			add(row{"oid": t.OID() + partsOffset + l.ID, "enumtypid": t.OID(), "enumsortorder": value.NewFloatOf(value.Float4, float64(l.Order)), "enumlabel": l.Value().Label()})
+		}
+	}
+}
+
+// eachDomainCheck calls visit for the constraints of all domains, with their OIDs.
+func (w *pgCatalog) eachDomainCheck(visit func(t *catalog.Type, c *catalog.Check, oid uint32)) {
+	for _, t := range w.seen.AllTypes() {
+		for i := 0; t.Domain != nil && i < len(t.Domain.Checks); i++ {
+			visit(t, &t.Domain.Checks[i], t.OID()+partsOffset+uint32(t.Domain.Checks[i].ID))
+		}
+	}
+}
+
+// domainCondition returns the condition of a domain's constraint as PostgreSQL shows it.
+func domainCondition(t *catalog.Type, c *catalog.Check, pretty bool) string {
+	text, _ := expressionDefinition(&catalog.Table{Columns: []catalog.Column{{Name: "value", Type: t.Domain.Base}}}, c.Condition, pretty)
+	return text
+}
+
+func fillDomainConstraints(w *pgCatalog, add func(row)) {
+	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
+		add(row{
+			"oid": oid, "conname": c.Name, "connamespace": w.namespaces[t.SchemaName()], "contype": "c", "convalidated": !c.Unvalidated, "contypid": t.OID(),
+			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "conbin": domainCondition(t, c, false),
+		})
+	})
+}
+
+// domainConstraintText is constraintText for domains.
+func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Value) {
+	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
+		if oid == of {
+			text = value.NewText(w.checkDefinition(domainCondition(t, c, pretty), c))
+		}
+	})
+	return text
+}
+
+func fillInfoDomains(w *pgCatalog, add func(row)) {
+	for _, t := range w.seen.AllTypes() {
+		if t.Domain == nil {
+			continue
+		}
+		r := row{"domain_catalog": Database, "domain_schema": t.SchemaName(), "domain_name": t.Name, "dtd_identifier": "1"}
+		if t.Domain.Default != "" {
+			r["domain_default"] = w.defaultExpression(&catalog.Column{Type: t.Domain.Base, Default: t.Domain.Default})
+		}
+		describeType(r, t.Domain.Base)
+		add(r)
+	}
+}
+
+// fillTypeDepend adds what domains need and the types of columns, by which pg_dump orders them.
+func fillTypeDepend(w *pgCatalog, add func(row)) {
+	class, typeClass, functions := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid, Find(Catalog, "pg_proc").oid
+	for _, t := range w.seen.AllTypes() {
+		add(row{"classid": typeClass, "objid": t.OID() + arrayOffset, "refclassid": typeClass, "refobjid": t.OID(), "deptype": "i"})
+		needs := w.seen.DomainDependencies(t)
+		for _, o := range needs.Types {
+			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": typeClass, "refobjid": o.OID(), "deptype": "n"})
+		}
+		for _, f := range needs.Functions {
+			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": functions, "refobjid": functionOID(f), "deptype": "n"})
+		}
+	}
+	for _, t := range w.tables {
+		for i := range t.Columns {
+			if oid := w.columnTypeOID(&t.Columns[i]); IsCreatedOID(oid) && !t.Columns[i].Dropped() {
+				add(row{"classid": class, "objid": t.oid, "objsubid": i + 1, "refclassid": typeClass, "refobjid": oid, "deptype": "n"})
+			}
+		}
+	}
+}
+
+// columnTypeOID returns the OID of a column's domain or type.
+func (w *pgCatalog) columnTypeOID(c *catalog.Column) uint32 {
+	if t := w.seen.Types[c.Domain]; t != nil {
+		return t.OID()
+	}
+	return TypeOID(c.Type)
+}
+
+// enumNamed returns the qualified name of an enum, or of an array of one, that a column of a table has. It is empty if there is none.
+func enumNamed(t *catalog.Table, oid uint32) string {
+	if i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool { return c.Type.Enum != "" && TypeOID(c.Type) == oid }); i >= 0 {
+		return QualifiedNameOf(t.Columns[i].Type)
+	}
+	return ""
+}

@@ -1,0 +1,22 @@
+-- bit and bit varying.
+select B'101', X'1f', B'', '101'::bit(5), '101'::bit, '101'::varbit(2), 'x0F'::varbit, 5::bit(8), -1::bit(3)::int, (-2)::bit(70), 5::bigint::bit(2);
+select B'101'::int, X'ffffffff'::int, X'ffffffff'::bigint, B'101'::text, B'10'::varbit::bit(4), array[B'1', B'0'], to_json(B'01');
+select B'1100' & B'1010', B'1100' | '1010', B'1100' # B'1010', ~B'10', B'1011' << 1, B'1011' >> 2, B'1011' << -9, B'1' || B'01';
+select length(B'101'), bit_length(B'101'), octet_length(X'101'), bit_count(B'101'), get_bit(B'100', 0), set_bit(B'100', 2, 1);
+select B'1' < B'10', B'01' < B'1', B'10' = '10', B'10'::varbit = B'10';
+select B'1' & B'10';
+select get_bit(B'1', 1);
+select set_bit(B'1', 0, 2);
+select '12'::varbit;
+select X'1ffffffff'::int;
+select B'1'::bit(0);
+select B'1' + 1;
+create table flags (b bit(3) primary key default '000', v bit varying(4));
+insert into flags values (B'101', '1'), ('011', B'1111'), (default, '');
+insert into flags values (B'1');
+insert into flags values ('1');
+insert into flags values ('111', '11111');
+insert into flags values (1);
+select * from flags where b > '000' order by v;
+select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 'flags'::regclass and attnum > 0 order by attnum;
+select data_type, character_maximum_length, column_default from information_schema.columns where table_name = 'flags' order by ordinal_position;
