@@ -101,7 +101,10 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 // to read in COPY's format.
 func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) (*Result, error) {
 	if st.node = s.Query; s.Relation != nil {
-		columns := []string{"*"}
+		columns, err := st.copiedColumns(ctx, s.Relation)
+		if err != nil {
+			return nil, err
+		}
 		for i, n := range s.Attlist {
 			columns = append(columns[:i], quoteName(n.GetString_().GetSval()))
 		}
@@ -110,7 +113,6 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 			name = quoteName(s.Relation.Schemaname) + "." + name
 		}
 		st.sql = "select " + strings.Join(columns, ", ") + " from " + name
-		var err error
 		if st.node, err = parseOne(st.sql); err != nil {
 			return nil, err
 		}
@@ -182,7 +184,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 	}
 	for i := range c.table.Columns {
 		col := &c.table.Columns[i]
-		if slices.Contains(c.into, i) || col.Default == "" {
+		if slices.Contains(c.into, i) || schema.DefaultOf(col) == "" {
 			continue
 		}
 		u := defaultColumn{place: i}
@@ -281,6 +283,9 @@ func (c *Copy) write(ctx context.Context) error {
 	}
 	c.wrote = true
 	rows, err := c.s.e.toStoredForm(c.rows)
+	if err == nil && len(c.table.Triggers) == 0 { // otherwise fireBefore does
+		err = c.completeRows(ctx, rows)
+	}
 	if err != nil {
 		return err
 	}
