@@ -230,7 +230,7 @@ func (s *Session) endTransaction(ctx context.Context) {
 	s.abandonLoads(ctx)
 	s.tx, s.failed, s.saved, s.used, s.implicit, s.readsTables, s.locksTables = nil, false, nil, false, false, false, false
 	s.releaseBlockLocks(ctx)
-	s.ownRoles = nil
+	s.ownRoles, s.readOnly = nil, false
 	s.dropOutbox()
 	s.seen.schema, s.seen.by, s.ownSchema, s.resets, s.deferred, s.constraintModes = nil, nil, nil, nil, nil, nil
 }

@@ -192,3 +192,12 @@ select conname, convalidated, pg_get_constraintdef(oid) from pg_constraint where
 select id, p, n, s from fk_c order by id;
 delete from fk_p where id = 1;
 drop table fk_c, fk_p;
+-- An action changes rows also if the session's last block was read-only.
+create table harbours (id int primary key);
+create table berths (harbour int references harbours on delete cascade);
+insert into harbours values (1);
+insert into berths values (1);
+begin read only;
+rollback;
+delete from harbours;
+select count(*) from berths;
