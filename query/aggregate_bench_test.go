@@ -55,8 +55,9 @@ func (w *world) stages(b *testing.B, sql string) {
 	for range 5 {
 		r, err := w.engines[0].Session().Run(b.Context(), "explain (analyze, dist, format json) "+sql)
 		require.NoError(b, err)
-		var d struct{ Plan operator }
-		require.NoError(b, json.Unmarshal([]byte(r.Rows[0][0].String()), &d))
+		var list [1]struct{ Plan operator }
+		require.NoError(b, json.Unmarshal([]byte(r.Rows[0][0].String()), &list))
+		d := list[0]
 		require.Len(b, d.Plan.Inputs, 1, "an aggregate of what is gathered")
 		var slowest time.Duration
 		for _, f := range d.Plan.Inputs[0].Buckets {

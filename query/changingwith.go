@@ -2,11 +2,13 @@ package query
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -17,7 +19,10 @@ import (
 // before the statement, and so does the statement itself. So all rows are computed first, and written then.
 
 // changesWithin are the changes by queries of WITH, in their order.
-type changesWithin struct{ list []*changeWithin }
+type changesWithin struct {
+	list []*changeWithin
+	last []*changeWithin // those of list that are written after the statement's own rows
+}
 
 // A changeWithin is a change whose rows are known and not written.
 type changeWithin struct {
@@ -25,6 +30,7 @@ type changeWithin struct {
 	rows    *changedRows
 	upserts *writeBuffer // instead of rows, for ON CONFLICT
 	foreign *foreignKeys
+	unread  bool // nothing in the statement refers to its query
 }
 
 // onlySelects reports whether a statement is a SELECT that changes nothing.
@@ -70,6 +76,7 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 		if err != nil {
 			return nil, err
 		}
+		all.before.list[len(all.before.list)-1].unread = !refersTo(all.node, (*with).Ctes[i].GetCommonTableExpr().Ctename)
 		all.returned = append(all.returned[:len(all.returned):len(all.returned)], plan.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
 		*with = plan.ReplaceWithQuery(*with, i, len(all.returned))
 	}
@@ -78,6 +85,16 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 		err = all.enforceForeignKeys(ctx, all.before.list[i].foreign)
 	}
 	return r, err
+}
+
+// refersTo reports whether a statement names a relation without a schema.
+func refersTo(n *pgquery.Node, name string) (found bool) {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		r, _ := n.(*pgquery.RangeVar)
+		found = found || r.GetRelname() == name && r.Schemaname == ""
+		return !found
+	})
+	return found
 }
 
 // withClause returns the place of a statement's WITH clause.
@@ -114,21 +131,43 @@ func (l *changesWithin) add(ctx context.Context, tx *txn.Tx, c *changeWithin, r 
 }
 
 // writeChangesWithin writes the rows that queries of WITH have changed. own is the change of the statement itself, nil for
-// a SELECT.
-func (st *statement) writeChangesWithin(ctx context.Context, tx *txn.Tx, own *plan.Change) error {
+// a SELECT, and rows are the first of its rows.
+func (st *statement) writeChangesWithin(ctx context.Context, tx *txn.Tx, own *plan.Change, rows [][]value.Value) error {
 	if st.before == nil {
 		return nil
 	}
-	if err := st.before.refuseOverlaps(own); err != nil {
+	list := st.before.list
+	if own != nil && own.Old {
+		st.spool.rows = rows
+		list = append(slices.Clip(list), &changeWithin{of: own, rows: st.spool})
+	}
+	if err := refuseOverlaps(list); err != nil {
 		return err
 	}
-	for _, c := range st.before.list {
-		if c.upserts != nil {
-			if err := c.upserts.finish(ctx); err != nil {
-				return err
-			}
+	for _, c := range st.before.list { // first, as they have checked their keys already; the others then find these
+		if c.upserts == nil {
 			continue
 		}
+		if err := c.upserts.finish(ctx); err != nil {
+			return err
+		}
+	}
+	var first []*changeWithin
+	st.before.last = nil
+	for _, c := range st.before.list {
+		switch {
+		case c.upserts != nil:
+		case c.unread && c.of.Old && own != nil && own.Old && own.Table.ID == c.of.Table.ID: // PostgreSQL's order, on which a unique key can depend
+			st.before.last = append(st.before.last, c)
+		default:
+			first = append(first, c)
+		}
+	}
+	return st.applyChangesWithin(ctx, tx, first)
+}
+
+func (st *statement) applyChangesWithin(ctx context.Context, tx *txn.Tx, list []*changeWithin) error {
+	for _, c := range list {
 		if err := st.e.applyChange(ctx, tx, c.of, c.rows, new(Result)); err != nil {
 			return err
 		}
@@ -142,22 +181,47 @@ func (st *statement) writeChangesWithin(ctx context.Context, tx *txn.Tx, own *pl
 	return nil
 }
 
-// refuseOverlaps returns an error if two changes could replace the same version of a row, or if ON CONFLICT could miss a
-// row that another change inserts. own is the change of the statement itself, whose rows are written last.
-func (l *changesWithin) refuseOverlaps(own *plan.Change) error {
-	written, replaced := map[uint32]bool{}, map[uint32]bool{}
-	if own != nil && own.Old {
-		replaced[own.Table.ID] = true
-	}
-	for _, c := range l.list {
-		id, conflict := c.of.Table.ID, c.of.Conflict
-		replaces := c.of.Old || conflict != nil && conflict.Update != nil
-		if replaces && replaced[id] || conflict != nil && written[id] {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "several changes of rows of table %q in one statement are not supported", c.of.Table.Name)
+// refuseOverlaps returns an error if two changes replace the same version of a row, or if ON CONFLICT has missed a row that an
+// earlier change inserts. In PostgreSQL one of them takes effect, and it is not defined which.
+func refuseOverlaps(list []*changeWithin) error {
+	for i, later := range list {
+		for _, c := range list[:i] {
+			if c.of.Table.ID != later.of.Table.ID || later.upserts == nil && !(later.of.Old && (c.of.Old || c.upserts != nil)) {
+				continue
+			}
+			keys, overlap := map[string]bool{}, false
+			err := c.eachKey(func(key string) { keys[key] = true })
+			if err == nil {
+				err = later.eachKey(func(key string) { overlap = overlap || keys[key] })
+			}
+			if overlap {
+				err = sqlstate.New(sqlstate.FeatureNotSupported, "several changes of the same row of table %q in one statement are not supported", c.of.Table.Name)
+			}
+			if err != nil {
+				return err
+			}
 		}
-		written[id], replaced[id] = true, replaced[id] || replaces
 	}
 	return nil
+}
+
+// eachKey calls visit with the keys of the rows that a change replaces or inserts. For ON CONFLICT those of index entries are among them.
+func (c *changeWithin) eachKey(visit func(key string)) error {
+	if c.upserts != nil {
+		for key := range c.upserts.latest {
+			visit(key)
+		}
+		return nil
+	}
+	t := c.of.Table
+	return c.rows.each(c.of, func(rows [][]value.Value) error {
+		for _, row := range rows {
+			if !slices.ContainsFunc(t.Key, func(i int) bool { return row[i].IsNull() }) { // a row id is generated later
+				visit(t.RowKey(row[:len(t.Columns)]))
+			}
+		}
+		return nil
+	})
 }
 
 func (l *changesWithin) close() {

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// Two parts of a statement that could replace the same version of a row are refused, and change nothing. So are cursors
+// Two parts of a statement that replace the same version of a row are refused, and change nothing. So are cursors
 // that would change rows.
 func TestOverlappingChangesWithin(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()

@@ -78,7 +78,7 @@ func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now v
 	took := time.Since(began)
 	var text string
 	if x.json {
-		b, err := json.MarshalIndent(all.document(p.query, x, took), "", "  ")
+		b, err := json.MarshalIndent([]any{all.document(p.query, x, took)}, "", "  ")
 		if err != nil {
 			return nil, fmt.Errorf("query: explain: %w", err)
 		}
@@ -223,7 +223,31 @@ type operatorDocument struct {
 	Inputs    []*operatorDocument `json:"inputs,omitempty"`
 }
 
-// document returns the plan of an EXPLAIN with FORMAT JSON.
+// A relationDocument names a relation by PostgreSQL's keys. Programs search a plan for them, to check which tables a query reads.
+type relationDocument struct {
+	Name   string `json:"Relation Name"`
+	Schema string
+}
+
+// relationsIn returns all tables that a statement reads or changes, also through views.
+func relationsIn(q *plan.Query) (list []relationDocument) {
+	add := func(r relationDocument) {
+		if !slices.Contains(list, r) {
+			list = append(list, r)
+		}
+	}
+	for _, t := range q.Tables {
+		if !t.IsView() {
+			add(relationDocument{t.Name, t.SchemaName()})
+		}
+	}
+	for _, r := range q.SystemTables {
+		add(relationDocument{r.Name, r.Schema})
+	}
+	return list
+}
+
+// document returns the plan of an EXPLAIN with FORMAT JSON, which like PostgreSQL's is the only element of an array.
 func (st *statement) document(q *plannedQuery, x explainOptions, took time.Duration) any {
 	var of func(r plan.Rel) *operatorDocument
 	of = func(r plan.Rel) *operatorDocument {
@@ -247,8 +271,9 @@ func (st *statement) document(q *plannedQuery, x explainOptions, took time.Durat
 		return d
 	}
 	return struct {
-		Plan     *operatorDocument `json:"plan"`
-		Millis   float64           `json:"executionMillis,omitempty"`
-		Verified bool              `json:"verified,omitempty"`
-	}{of(q.Rel), float64(took) / 1e6, x.verify && !plan.Volatile(q.bound.Rel)}
+		Plan      *operatorDocument  `json:"plan"`
+		Relations []relationDocument `json:"relations,omitempty"`
+		Millis    float64            `json:"executionMillis,omitempty"`
+		Verified  bool               `json:"verified,omitempty"`
+	}{of(q.Rel), relationsIn(q.bound), float64(took) / 1e6, x.verify && !plan.Volatile(q.bound.Rel)}
 }

@@ -51,7 +51,7 @@ func TestExplain(t *testing.T) {
 	text = ask("explain (analyze, dist) select c from t where a = 5 and b = 2")
 	require.Contains(t, text, "0 of 4 buckets were asked: rows were read by their keys")
 
-	var document struct {
+	var document [1]struct {
 		Plan struct {
 			Operator string
 			Inputs   []json.RawMessage
@@ -59,8 +59,11 @@ func TestExplain(t *testing.T) {
 	}
 	text = ask("explain (analyze, dist, format json) " + sum)
 	require.NoError(t, json.Unmarshal([]byte(text), &document))
-	require.NotEmpty(t, document.Plan.Operator)
-	require.NotEmpty(t, document.Plan.Inputs)
+	require.NotEmpty(t, document[0].Plan.Operator)
+	require.NotEmpty(t, document[0].Plan.Inputs)
+	ask("create view v as select a from t")
+	relations := ask("explain (format json) select 1 where exists (select from v) or exists (select from pg_class)")
+	require.Regexp(t, `(?s)"Relation Name": "t".*"Relation Name": "pg_class"`, relations)
 	require.Contains(t, text, `"Bucket": 3`)
 	require.NotContains(t, text, `"Gather"`, "operators are there once")
 

@@ -147,7 +147,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
 	if err == nil {
-		err = st.writeChangesWithin(ctx, tx, c)
+		err = st.writeChangesWithin(ctx, tx, c, rows)
 	}
 	if err != nil {
 		st.spool.close()
@@ -209,6 +209,9 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 		}
 	}
 	err = st.e.applyChange(ctx, tx, c, all, r)
+	if err == nil && st.before != nil {
+		err = st.applyChangesWithin(ctx, tx, st.before.last)
+	}
 	if err == nil {
 		st.db.counters.addChange(c.Table, p.command, r.Changed)
 	}

@@ -24,15 +24,16 @@ func (b *binder) changingQuery(w *pgquery.WithClause, i int) (*pgquery.WithClaus
 		known = b.params[:b.ownParams]
 	}
 	n := ChangingWithQuery(w, i)
+	own := &binder{schema: b.schema, sql: b.sql, params: slices.Clone(known), returned: b.returned, partial: true}
 	var c *Change
 	var err error
 	switch {
 	case n.GetInsertStmt() != nil:
-		c, err = BindInsert(b.schema, b.sql, n.GetInsertStmt(), known, b.returned...)
+		c, err = own.bindInsert(n.GetInsertStmt())
 	case n.GetUpdateStmt() != nil:
-		c, err = BindUpdate(b.schema, b.sql, n.GetUpdateStmt(), known, b.returned...)
+		c, err = own.bindUpdate(n.GetUpdateStmt())
 	case n.GetDeleteStmt() != nil:
-		c, err = BindDelete(b.schema, b.sql, n.GetDeleteStmt(), known, b.returned...)
+		c, err = own.bindDelete(n.GetDeleteStmt())
 	default:
 		err = b.unsupported(e, "a WITH query of this kind")
 	}
@@ -45,7 +46,7 @@ func (b *binder) changingQuery(w *pgquery.WithClause, i int) (*pgquery.WithClaus
 			b.tables = append(b.tables, t)
 		}
 	}
-	b.needs = append(b.needs, c.Rows.Needs...)
+	b.needs, b.systemTables = append(b.needs, c.Rows.Needs...), append(b.systemTables, c.Rows.SystemTables...)
 	b.changes = true
 	b.returned = append(slices.Clip(b.returned), SubqueryResult{Columns: c.Rows.Columns[len(c.Rows.Columns)-c.Returned:]})
 	w = ReplaceWithQuery(w, i, len(b.returned))

@@ -220,6 +220,9 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
 		return convert(&Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: at}, value.Type{Kind: value.TimestampTZ}), nil
 	}
+	if e, err := b.rowsAsDocument(s, name, f); e != nil || err != nil {
+		return e, err
+	}
 	args, err := b.arguments(s, name, f.Args)
 	if err != nil {
 		return nil, err
@@ -240,6 +243,9 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 		return nil, err
 	} else if !ok {
 		return nil, noFunction(name, args, at)
+	}
+	if name == "array_to_json" && len(args) == 1 && isArray(args[0]) {
+		name = "to_json"
 	}
 	if name == "row_to_json" && len(args) == 1 && isRowDocument(args[0]) {
 		return args[0], nil

@@ -4,8 +4,10 @@ import (
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -33,7 +35,12 @@ type Change struct {
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
 func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned, inserts: true}
+	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	return b.bindInsert(s)
+}
+
+func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
+	b.inserts = true
 	t, err := b.table(s.Relation)
 	if err != nil {
 		return nil, err
@@ -56,10 +63,14 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 	var out []namedColumn
 	if q := s.SelectStmt.GetSelectStmt(); q != nil {
 		b.expandDefaults(t, into, q)
+		if len(q.ValuesLists) == 1 && callsSeries(q.ValuesLists[0]) {
+			q = selectOfValues(q)
+		}
 		b.keepUnknown = true
 		if len(q.ValuesLists) > 0 && len(q.SortClause) == 0 && q.LimitCount == nil && q.LimitOffset == nil && q.WithClause == nil {
 			rel, out, err = b.valuesFor(around, t, into, len(s.Cols) > 0, q.ValuesLists)
 		} else {
+			b.inserted = insertedQuery{q, t, into}
 			rel, out, err = b.query(around, q)
 		}
 		if err != nil {
@@ -103,6 +114,48 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 		c.Conflict = conflict
 	}
 	return c, err
+}
+
+// callsSeries reports whether an expression calls a set-returning function outside of its subqueries.
+func callsSeries(n *pgquery.Node) (calls bool) {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		if f, ok := n.(*pgquery.FuncCall); ok {
+			calls = calls || slices.Contains(seriesNames, functionName(f))
+		}
+		_, subquery := n.(*pgquery.SubLink)
+		return !subquery
+	})
+	return calls
+}
+
+// selectOfValues returns a SELECT of the expressions in a VALUES of one row. In an INSERT these can return sets.
+func selectOfValues(q *pgquery.SelectStmt) *pgquery.SelectStmt {
+	s := proto.CloneOf(q)
+	for _, n := range s.ValuesLists[0].GetList().GetItems() {
+		s.TargetList = append(s.TargetList, pgquery.MakeResTargetNodeWithVal(n, -1))
+	}
+	s.ValuesLists = nil
+	return s
+}
+
+// An insertedQuery is the query of an INSERT, with the columns that get its results.
+type insertedQuery struct {
+	query *pgquery.SelectStmt
+	table *catalog.Table
+	into  []int
+}
+
+// typeInsertedParams gives the parameters without a type that the query of an INSERT selects the types of their columns.
+func (b *binder) typeInsertedParams(s *pgquery.SelectStmt, targets []target) (err error) {
+	if s != b.inserted.query {
+		return nil
+	}
+	for i := 0; err == nil && i < min(len(targets), len(b.inserted.into)); i++ {
+		if e := targets[i].expr; e.Op == Param && unknown(e) {
+			targets[i].expr, err = b.setType(e, b.inserted.table.Columns[b.inserted.into[i]].Type.Bare())
+		}
+	}
+	return err
 }
 
 // isSingleTable reports whether an operator reads one table without joins, so that it returns each row at most
@@ -200,6 +253,7 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 	}
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.last, b.facts, b.tables, b.within
+	c.Rows.SystemTables = b.systemTables
 	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.allNeeds(), b.procedures || len(t.Triggers) > 0
 	return c, err
 }

@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -36,6 +38,50 @@ func (b *binder) argument(s *scope, name string, n *pgquery.Node) (*Expr, error)
 		return b.rowDocument(s, src, at)
 	}
 	return b.expr(s, n)
+}
+
+// rowsAsDocument binds a conversion to JSON whose argument passes rows on: row_to_json((SELECT t FROM t)), or
+// array_to_json(array_agg(t)). As a row is no value, it is converted where it is named. It returns nil for other calls.
+func (b *binder) rowsAsDocument(s *scope, name string, f *pgquery.FuncCall) (*Expr, error) {
+	if len(f.Args) != 1 || !slices.Contains([]string{"to_json", "to_jsonb", "row_to_json", "array_to_json"}, name) {
+		return nil, nil
+	}
+	call := func(name string, arg *pgquery.Node) *pgquery.Node {
+		return pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode(name)}, []*pgquery.Node{arg}, f.Location)
+	}
+	if l := f.Args[0].GetSubLink(); l.GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK && name != "array_to_json" {
+		q := l.Subselect.GetSelectStmt()
+		if len(q.TargetList) != 1 || !selectsRow(q) {
+			return nil, nil
+		}
+		target := q.TargetList[0].GetResTarget()
+		defer func(row *pgquery.Node) { target.Val = row }(target.Val)
+		target.Val = call(name, target.Val)
+		return b.expr(s, f.Args[0])
+	}
+	agg := f.Args[0].GetFuncCall()
+	if agg == nil || functionName(agg) != "array_agg" || len(agg.Args) != 1 || agg.AggDistinct || name == "row_to_json" {
+		return nil, nil
+	}
+	if src, _ := b.rowSource(s, agg.Args[0]); src == nil && agg.Args[0].GetRowExpr() == nil {
+		return nil, nil
+	}
+	defer func(row *pgquery.Node) { agg.Args[0] = row }(agg.Args[0])
+	agg.Args[0] = call("to_json", agg.Args[0])
+	rows, err := b.expr(s, f.Args[0])
+	if err != nil {
+		return nil, err
+	}
+	return b.callFunction(strings.TrimPrefix(name, "array_"), []*Expr{rows}, b.positionOf(f.Location))
+}
+
+// selectsRow reports whether a query selects just the name of an item of its FROM, and neither groups nor sorts.
+func selectsRow(q *pgquery.SelectStmt) bool {
+	fields := q.TargetList[0].GetResTarget().GetVal().GetColumnRef().GetFields()
+	return len(fields) == 1 && len(q.DistinctClause)+len(q.GroupClause)+len(q.SortClause) == 0 && slices.ContainsFunc(q.FromClause, func(n *pgquery.Node) bool {
+		name := cmp.Or(n.GetRangeSubselect().GetAlias().GetAliasname(), n.GetRangeVar().GetAlias().GetAliasname(), n.GetRangeVar().GetRelname())
+		return name != "" && name == fields[0].GetString_().GetSval()
+	})
 }
 
 // rowSource returns the source whose row an argument means: t or t.*, if there is no column t.

@@ -291,9 +291,38 @@ func (b *binder) logic(s *scope, x *pgquery.BoolExpr) (*Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		if op == And && len(b.params) > 0 {
+			a = guardParamCasts(a, e.Args)
+		}
 		e.Args = append(e.Args, a)
 	}
 	return e, nil
+}
+
+// guardParamCasts makes the casts of text parameters in a conjunct null where an earlier conjunct on the same parameter alone is false, as
+// in $1 <> ” AND id = $1::uuid. PostgreSQL folds such a condition first. Here the cast would be computed first, for the key of a lookup.
+func guardParamCasts(e *Expr, earlier []*Expr) *Expr {
+	return e.Rewrite(func(e *Expr) *Expr {
+		if e.Op != Cast || e.Args[0].Op != Param || e.Args[0].Kind() != value.Text || e.Kind() == value.Text {
+			return e
+		}
+		for _, guard := range earlier {
+			if testsParam(guard, e.Args[0].N) {
+				return &Expr{Op: Case, Type: e.Type, Args: []*Expr{not(guard), {Op: Constant, Type: e.Type}, e}, At: e.At}
+			}
+		}
+		return e
+	})
+}
+
+// testsParam reports whether a condition depends on parameter n, and on nothing but parameters.
+func testsParam(condition *Expr, n int) (named bool) {
+	fixed := !volatile(condition) && !hasSub(condition)
+	condition.Walk(func(e *Expr) bool {
+		named, fixed = named || e.Op == Param && e.N == n, fixed && e.Op != Column
+		return fixed
+	})
+	return named && fixed
 }
 
 // nullTest binds IS NULL and IS NOT NULL.

@@ -46,6 +46,8 @@ type Query struct {
 	Procedures bool
 	// Tables are the tables that the statement refers to, each once.
 	Tables []*catalog.Table
+	// SystemTables are the relations of the system catalog that it refers to.
+	SystemTables []*system.Relation
 	// Needs are the privileges that the statement must have.
 	Needs []RequiredPrivilege
 	// Tells says that the result depends on the schema, because the query reads system relations or calls
@@ -108,14 +110,14 @@ func bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []va
 	q.Params, err = b.parameterTypes()
 	q.Within, q.Changes = b.within, b.changes
 	q.Last, q.Facts, q.Tables, q.Tells = b.last, b.facts, b.tables, b.readsSystemTables || b.functions != nil
-	q.Needs, q.Procedures = b.allNeeds(), b.procedures
+	q.Needs, q.Procedures, q.SystemTables = b.allNeeds(), b.procedures, b.systemTables
 	return q, err
 }
 
 // parameterTypes returns the types of the parameters. It fails if one could not be determined.
 func (b *binder) parameterTypes() ([]value.Type, error) {
 	for i, t := range b.params {
-		if t.Kind == value.Null {
+		if t.Kind == value.Null && !b.partial {
 			return nil, sqlstate.New(sqlstate.IndeterminateDatatype, "could not determine data type of parameter $%d", i+1)
 		}
 	}
@@ -132,7 +134,8 @@ type binder struct {
 	facts     []system.Fact
 	ownParams int
 	// tables are the tables that the statement refers to.
-	tables []*catalog.Table
+	tables       []*catalog.Table
+	systemTables []*system.Relation
 	// needs are the privileges that it needs.
 	needs []RequiredPrivilege
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
@@ -167,6 +170,9 @@ type binder struct {
 	paddedColumns map[ID]ID
 	// sequences are those of new serial and identity columns.
 	sequences []ColumnSequence
+	// partial says that the statement is a query of WITH. The rest of the text can determine the types of parameters.
+	partial  bool
+	inserted insertedQuery
 	// generations are those of new generated columns.
 	generations []generation
 	// called are the created functions that the statement calls without their schemas, by name.

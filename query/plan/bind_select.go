@@ -42,6 +42,9 @@ func (b *binder) selectStatement(around *scope, s *pgquery.SelectStmt, loose, ou
 		rel = &Filter{rel, cond}
 		in.groups, in.place = g, ""
 	}
+	if err := b.typeInsertedParams(s, targets); err != nil {
+		return nil, nil, err
+	}
 	if err := b.groupBy(in, g, s, targets); err != nil {
 		return nil, nil, err
 	}
@@ -197,11 +200,14 @@ func star(n *pgquery.Node) (source string, ok bool) {
 
 // expandStar returns the columns of * or t.*.
 func (b *binder) expandStar(s *scope, source string, at int) (out []target, err error) {
-	known := false
-	if err := refuseAmbiguous(s.sources, source, at); err != nil {
+	known, around := false, s
+	for source != "" && around.outer != nil && !around.hasSource(source) {
+		around.correlated, around = true, around.outer
+	}
+	if err := refuseAmbiguous(around.sources, source, at); err != nil {
 		return nil, err
 	}
-	for _, from := range s.sources {
+	for _, from := range around.sources {
 		if source != "" && !from.isNamed(source) {
 			continue
 		}
@@ -209,7 +215,7 @@ func (b *binder) expandStar(s *scope, source string, at int) (out []target, err 
 		for _, c := range from.columns {
 			if c.isVisible(source) {
 				b.refersTo(&c)
-				b.names.resolve(s, s, from, &c)
+				b.names.resolve(s, around, from, &c)
 				out = append(out, target{c.name, &Expr{Op: Column, Type: c.typ, ID: c.id, At: at}})
 			}
 		}
@@ -221,6 +227,10 @@ func (b *binder) expandStar(s *scope, source string, at int) (out []target, err 
 		return nil, sqlstate.New(sqlstate.SyntaxError, "SELECT * with no tables specified is not valid").At(at)
 	}
 	return out, nil
+}
+
+func (s *scope) hasSource(name string) bool {
+	return slices.ContainsFunc(s.sources, func(from *source) bool { return from.isNamed(name) })
 }
 
 // defaultName returns the name of a result column without an alias.

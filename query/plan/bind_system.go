@@ -17,6 +17,7 @@ func (b *binder) systemTable(r *pgquery.RangeVar) *system.Relation {
 // fromSystem binds a system relation. The plan contains its rows, so it is only valid for the schema that it was
 // bound in.
 func (b *binder) fromSystem(of *system.Relation, r *pgquery.RangeVar) (Rel, []*source, error) {
+	b.systemTables = append(b.systemTables, of)
 	if of.FactsOf() != 0 {
 		return b.fromSession(of, r)
 	}

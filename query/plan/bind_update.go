@@ -13,6 +13,10 @@ import (
 // BindUpdate binds an UPDATE. The parameters are those of Bind.
 func BindUpdate(schema *catalog.Schema, sql string, s *pgquery.UpdateStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	return b.bindUpdate(s)
+}
+
+func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
 	w, err := b.bindChangedRows(catalog.MayUpdate, s.Relation, s.WithClause, s.FromClause, s.WhereClause)
 	if err != nil {
 		return nil, err
@@ -76,6 +80,10 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 // BindDelete binds a DELETE. The parameters are those of Bind.
 func BindDelete(schema *catalog.Schema, sql string, s *pgquery.DeleteStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{schema: schema, sql: sql, params: slices.Clone(params), returned: returned}
+	return b.bindDelete(s)
+}
+
+func (b *binder) bindDelete(s *pgquery.DeleteStmt) (*Change, error) {
 	w, err := b.bindChangedRows(catalog.MayDelete, s.Relation, s.WithClause, s.UsingClause, s.WhereClause)
 	if err != nil {
 		return nil, err

@@ -39,3 +39,27 @@ with a as (delete from p returning id) delete from c returning id;
 select (select count(*) from p), (select count(*) from c);
 drop table c;
 drop table p;
+-- Several parts change different rows of one table.
+create table members (list int, person int, status text, primary key (list, person));
+insert into members values (1, 1, 'new'), (2, 1, 'new'), (3, 1, 'new');
+with d as (delete from members where list <> all ('{1,4}')), u as (insert into members values (unnest('{1,4}'::int[]), 1, 'in') on conflict (list, person) do update set status = 'again') select 1;
+with u as (update members set status = 'out' where list = 1) delete from members where list = 4 returning list;
+with a as (insert into members values (5, 1, 'a') on conflict do nothing), b as (insert into members values (6, 1, 'b') on conflict do nothing) update members set person = 2 returning list;
+create unique index on members (status) where status = 'out';
+with u as (update members set status = 'out' where list = 5) update members set status = 'in' where list <> 5 returning list;
+with u as (update members set status = 'in' where list = 5 returning list) update members set status = 'out' where list = (select list + 1 from u) returning list;
+select * from members order by list;
+-- Parameters get their types from any part, and from the columns that an INSERT selects them for.
+create table people (id int primary key, born date, token uuid unique);
+prepare enrol as with p as (insert into people select $1, $2, $3 where not exists (select from people where id = $1::int)
+returning id)
+  insert into members select unnest($4::int[]), id, $5 from p;
+execute enrol(7, '2020-02-03', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '{8,9}', 'new');
+deallocate enrol;
+select * from people join members on person = id order by list;
+-- A condition on parameters alone guards the casts after it.
+prepare guarded as select id from people where $1 <> '' and token = $1::uuid;
+execute guarded('');
+execute guarded('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11');
+execute guarded('wrong');
+deallocate guarded;
