@@ -316,6 +316,9 @@ func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Typ
 	case n.GetDeleteStmt() != nil:
 		c.command = "DELETE"
 		c.change, err = plan.BindDelete(c.schema, sql, n.GetDeleteStmt(), params, returned...)
+	case n.GetMergeStmt() != nil:
+		c.command = "MERGE"
+		c.change, err = plan.BindMerge(c.schema, sql, n.GetMergeStmt(), params, returned...)
 	default:
 		return nil, errUnsupported(n)
 	}

@@ -168,7 +168,7 @@ func parseCached(sql string) (*pgquery.Node, error) {
 
 // hasPlan reports whether a statement needs a plan.
 func hasPlan(n *pgquery.Node) bool {
-	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil
+	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil
 }
 
 // inside runs fn in the current block, or in a read-only transaction of its own.

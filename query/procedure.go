@@ -175,9 +175,10 @@ func (f *frame) query(ctx context.Context, sql string) (*Result, error) {
 	return f.host.run(ctx, sql, n, args)
 }
 
-// changesOrReads reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE or DELETE.
+// changesOrReads reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE or MERGE.
 func changesOrReads(n *pgquery.Node) bool {
-	return n.GetSelectStmt() != nil && n.GetSelectStmt().IntoClause == nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil
+	return n.GetSelectStmt() != nil && n.GetSelectStmt().IntoClause == nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil ||
+		n.GetMergeStmt() != nil
 }
 
 // eval returns the value of an expression.

@@ -187,7 +187,7 @@ func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []t
 		}
 	}
 	if !changesOrReads(n) {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE and DELETE").
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE, DELETE and MERGE").
 			In("SQL statement \"" + strings.TrimSpace(sql) + "\"")
 	}
 	outer := c.st.Session

@@ -123,7 +123,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 		}
 	}
 	// Outside of a block a conflict is rare, and a retry costs less than locks.
-	if c != nil && c.Old && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
+	if c != nil && c.Old && c.Merges == nil && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
 		st.changes = c.Table
 		if err := st.lockChanged(ctx, tx); err != nil {
 			return nil, err
@@ -186,6 +186,9 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	all := st.spool
 	all.rows = rows
+	if c.Merges != nil {
+		return r, st.applyMerge(ctx, tx, c, all, r, foreign)
+	}
 	if st.later != nil {
 		return r, st.later.add(ctx, tx, &changeWithin{of: c, rows: all, foreign: foreign}, r)
 	}

@@ -33,5 +33,5 @@ func errUnsupported(n *pgquery.Node) error {
 		}
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", command).
-		With("Supported are SELECT, VALUES, INSERT, UPDATE, DELETE, TRUNCATE, COPY, CREATE, ALTER and DROP of tables, views, indexes, sequences, enums, domains, schemas, databases and roles, transactions, cursors, SET and SHOW.", "")
+		With("Supported are SELECT, VALUES, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, CREATE, ALTER and DROP of tables, views, indexes, sequences, enums, domains, schemas, databases and roles, transactions, cursors, SET and SHOW.", "")
 }

@@ -93,7 +93,7 @@ func (c *conn) commandComplete(r *query.Result, rows int) {
 		b = strconv.AppendInt(append(b, ' '), int64(rows), 10)
 	case "INSERT":
 		b = strconv.AppendInt(append(b, " 0 "...), int64(r.Changed), 10)
-	case "UPDATE", "DELETE", "COPY", "MOVE":
+	case "UPDATE", "DELETE", "MERGE", "COPY", "MOVE":
 		b = strconv.AppendInt(append(b, ' '), int64(r.Changed), 10)
 	case "SET", "RESET", "DISCARD ALL", "COMMIT", "ROLLBACK":
 		c.out.finishMessage(setLength(append(b, 0), at, 0))

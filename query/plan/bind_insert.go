@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A Change is a bound INSERT, UPDATE or DELETE.
+// A Change is a bound INSERT, UPDATE, DELETE or MERGE.
 type Change struct {
 	Table *catalog.Table
 	// Rows computes the affected rows. Its columns are those of the old row if Old is set, those of the new row
@@ -29,6 +29,8 @@ type Change struct {
 	Returned int
 	// Sets are the columns that an UPDATE assigns.
 	Sets []int
+	// Merges are what the WHEN clauses of a MERGE do, nil for other statements. The last column of Rows is the place of a row's clause.
+	Merges []catalog.Event
 	// Conflict is the ON CONFLICT clause, nil if a duplicate key is an error.
 	Conflict *Conflict
 }

@@ -1,0 +1,60 @@
+package query
+
+import (
+	"context"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// applyMerge writes the rows of a MERGE as a DELETE, an UPDATE and an INSERT. In that order each can take the keys that the one before has
+// freed. foreign may be nil.
+func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change, all *changedRows, r *Result, foreign *foreignKeys) error {
+	defer all.close()
+	byEvent, err := splitMerge(c, all)
+	if err != nil {
+		return err
+	}
+	var parts []*changeWithin
+	for _, e := range []catalog.Event{catalog.Delete, catalog.Update, catalog.Insert} {
+		of := &plan.Change{Table: c.Table, Old: e != catalog.Insert, New: e != catalog.Delete, Once: true}
+		rows := &changedRows{e: st.e, rows: byEvent[e]}
+		if of.Old && (tx.PerStatement() || hasLockTimeout(ctx)) {
+			if err := rows.lock(ctx, tx, c.Table, removedKeys(ctx, tx, of)); err != nil {
+				return err
+			}
+		}
+		parts, r.Changed = append(parts, &changeWithin{of: of, rows: rows, foreign: foreign}), r.Changed+len(rows.rows)
+	}
+	if err := st.applyChangesWithin(ctx, tx, parts); err != nil {
+		return err
+	}
+	for e, rows := range byEvent {
+		st.db.counters.addChange(c.Table, string(e), len(rows))
+	}
+	return st.enforceForeignKeys(ctx, foreign)
+}
+
+// splitMerge divides the rows of a MERGE by what happens to them, in memory. Each keeps the versions that a change of its kind has.
+func splitMerge(c *plan.Change, all *changedRows) (map[catalog.Event][][]value.Value, error) {
+	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
+	return byEvent, all.all(func(rows [][]value.Value) error {
+		for _, row := range rows {
+			e := c.Merges[row[2*n].Int()]
+			if e == catalog.Insert {
+				byEvent[e] = append(byEvent[e], row[n:2*n])
+				continue
+			}
+			key := c.Table.RowKey(row[:n])
+			if seen[key] {
+				return sqlstate.New(sqlstate.CardinalityViolation, "MERGE command cannot affect row a second time").
+					With("", "Ensure that not more than one source row matches any one target row.")
+			}
+			seen[key], byEvent[e] = true, append(byEvent[e], row[:2*n])
+		}
+		return nil
+	})
+}
