@@ -27,20 +27,16 @@ var benchPackages = []string{"harness/target", "harness/scale", "harness/cmd", "
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // the other layers, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{"consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
+var consensusPackages = []string{"consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
 
 // aboveFacade are packages that import the facade of their layer, instead of being imported by it.
 var aboveFacade = []string{"txn/saga", "query/pgwire"}
 
-// layerOf returns the layer of a package, "harness", or "shared" for the packages below all layers.
+// layerOf returns the layer of a package, or "harness".
 func layerOf(dir string) (layer string, ok bool) {
 	switch first, _, _ := strings.Cut(dir, "/"); {
 	case dir == ".":
 		return "root", true
-	case dir == "internal/pagecache": // only for tests, like the harness
-		return "harness", true
-	case first == "internal":
-		return "shared", true
 	case first == "harness":
 		for _, pkg := range benchPackages {
 			if dir == pkg || strings.HasPrefix(dir, pkg+"/") {
@@ -70,7 +66,7 @@ const (
 // of the module.
 func forbidden(from, to string, r role) string {
 	lower, upper := mustLayerOf(to), mustLayerOf(from)
-	if r == outerTest || from == to || lower == "shared" {
+	if r == outerTest || from == to {
 		return ""
 	}
 	if lower == "harness" {
@@ -78,9 +74,6 @@ func forbidden(from, to string, r role) string {
 			return "the database does not link its benchmark harness"
 		}
 		return ""
-	}
-	if upper == "shared" {
-		return "a shared package imports no layer"
 	}
 	if upper == "harness" {
 		return "this package of the harness imports no layer"
@@ -283,8 +276,6 @@ func TestLayersReject(t *testing.T) {
 		{"bench to all", "harness/cmd/phantom/doc.go", imports("phantom", ".", "harness", "harness/target", "consensus"), ""},
 		{"layer to harness", "txn/doc.go", imports("txn", "harness/load"), "txn/doc.go: imports harness/load: the database does not link its benchmark harness"},
 		{"root to bench", "doc.go", imports("phantomdb", "harness/target"), "./doc.go: imports harness/target: root is below bench"},
-		{"layer to shared", "query/backup/doc.go", imports("backup", "internal/atomicfile"), ""},
-		{"shared to layer", "internal/folder/doc.go", imports("folder", "consensus"), "internal/folder/doc.go: imports consensus: a shared package imports no layer"},
 		{"new layer", "cache/doc.go", imports("cache"), "cache: is in no layer of the table"},
 		{"new consensus package", "consensus/extra/doc.go", imports("extra"), "consensus/extra: is in no layer of the table"},
 		{"no comment", "txn/doc.go", "package txn\n", "txn: no package comment in doc.go"},

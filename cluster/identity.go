@@ -10,7 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/internal/folder"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
 // An identity names the node that a directory belongs to. It is first written with only Request,

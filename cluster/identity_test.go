@@ -6,7 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/internal/folder"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
 // Files of a later version are refused with their name.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/internal/folder"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
 // A clusterView is the node's latest known State of the meta group. It never moves back.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/phantomdb/phantomdb/consensus/folder"
 	"github.com/phantomdb/phantomdb/consensus/stream"
-	"github.com/phantomdb/phantomdb/internal/folder"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/internal/folder"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
 // Stage implements consensus.StateMachine. It copies the stream to a synced temporary file while it

@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
-	"github.com/phantomdb/phantomdb/internal/pagecache"
+	"github.com/phantomdb/phantomdb/harness/pagecache"
 )
 
 // failSegments makes all syncs of segments fail, or succeed again.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/phantomdb/phantomdb/internal/pagecache"
+	"github.com/phantomdb/phantomdb/harness/pagecache"
 )
 
 // Data after the highest recorded durable position is rewritten in all segments, not only in the

@@ -10,13 +10,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/phantomdb/phantomdb/internal/atomicfile"
 )
 
 // blockName returns the path of a block, with slashes.
@@ -165,29 +164,36 @@ func (f *Folder) put(digest, data []byte) (int64, error) {
 	return int64(len(data)), writeFileAtomically(name, data)
 }
 
-// writeFileAtomically replaces a file. Its name is durable after syncDir.
+// writeFileAtomically writes a file atomically.
 func writeFileAtomically(name string, data []byte) error {
 	t, err := os.CreateTemp(filepath.Dir(name), ".new-*")
 	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	if _, err = t.Write(data); err == nil {
-		err = atomicfile.Rename(t, name)
-	} else {
-		err = errors.Join(err, t.Close(), os.Remove(t.Name()))
+	_, err = t.Write(data)
+	if err == nil {
+		err = t.Sync()
+	}
+	if err = errors.Join(err, t.Close()); err == nil {
+		err = os.Rename(t.Name(), name)
 	}
 	if err != nil {
-		return fmt.Errorf("backup: %w", err)
+		return fmt.Errorf("backup: %w", errors.Join(err, os.Remove(t.Name())))
 	}
 	return nil
 }
 
-// syncDir makes the new names in a directory durable.
+// syncDir syncs a directory, so that new names in it are durable. Windows does so by itself, and cannot
+// sync directories.
 func syncDir(name string) error {
-	if err := atomicfile.SyncFolder(name); err != nil {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	d, err := os.Open(name)
+	if err != nil {
 		return fmt.Errorf("backup: %w", err)
 	}
-	return nil
+	return errors.Join(d.Sync(), d.Close())
 }
 
 // finish writes the manifest after all blocks are durable, which completes the backup.

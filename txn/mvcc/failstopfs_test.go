@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/internal/pagecache"
+	"github.com/phantomdb/phantomdb/harness/pagecache"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 

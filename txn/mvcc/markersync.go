@@ -3,7 +3,7 @@ package mvcc
 import (
 	"strings"
 
-	"github.com/phantomdb/phantomdb/internal/folder"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
 // beforeMarker syncs the directory before a marker file is created or removed.

@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/internal/atomicfile"
+	"github.com/phantomdb/phantomdb/harness/internal/atomicfile"
 )
 
 // Temporary is the default suffix of temporary files.

@@ -1,4 +1,3 @@
-// Package spill has the temporary files of statements whose rows exceed their memory.
 package spill
 
 import (

@@ -6,8 +6,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
+
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // A smallDisk is a file system with so many free bytes.
 type smallDisk struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/internal/pagecache"
+	"github.com/phantomdb/phantomdb/harness/pagecache"
 )
 
 func read(t *testing.T, fs vfs.FS, name string) string {
