@@ -181,7 +181,7 @@ func (st *statement) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog
 	}
 	for _, o := range t.Sequences {
 		if q := schema.SequenceByID(o.Sequence); q != nil {
-			if schema, err = dropDefaults(tx, schema, q, t, "table "+t.Name, r.cascade); err != nil {
+			if schema, err = dropDefaults(tx, schema, q, t, "table "+t.Name, r); err != nil {
 				return nil, err
 			}
 		}
@@ -214,7 +214,7 @@ func (st *statement) dropSequence(tx *txn.Tx, schema *catalog.Schema, name strin
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop sequence %s because column %s of table %s requires it", q.Name, t.Columns[i].Name, t.Name).
 			With("", "You can drop column "+t.Columns[i].Name+" of table "+t.Name+" instead.")
 	}
-	schema, err := dropDefaults(tx, schema, q, nil, "sequence "+q.Name, r.cascade)
+	schema, err := dropDefaults(tx, schema, q, nil, "sequence "+q.Name, r)
 	if err != nil {
 		return nil, err
 	}

@@ -189,19 +189,19 @@ func renameSequence(tx *txn.Tx, schema *catalog.Schema, old *catalog.Sequence, n
 	if err != nil {
 		return nil, err
 	}
-	return replaceDefaults(tx, schema, old, nil, func(c *catalog.Column, call string) error {
+	return replaceDefaults(tx, schema, old, nil, func(_ *catalog.Table, c *catalog.Column, call string) error {
 		c.Default = strings.ReplaceAll(c.Default, call, catalog.NextvalDefault(name))
 		return nil
 	})
 }
 
 // dropDefaults drops the defaults that call nextval for a sequence, except those of one table. Without cascade it
-// returns an error if there are any. what names the object that is being dropped.
-func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, what string, cascade bool) (*catalog.Schema, error) {
-	return replaceDefaults(tx, schema, q, except, func(c *catalog.Column, _ string) error {
-		if !cascade {
+// returns an error if a table that stays has any. what names the object that is being dropped.
+func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, what string, r *removal) (*catalog.Schema, error) {
+	return replaceDefaults(tx, schema, q, except, func(t *catalog.Table, c *catalog.Column, _ string) error {
+		if !r.cascade && !r.names[t.QualifiedName()] {
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).
-				With(fmt.Sprintf("default value for column %s depends on sequence %s", c.Name, q.Name), "Use DROP ... CASCADE to drop the dependent objects too.")
+				With(fmt.Sprintf("default value for column %s of table %s depends on sequence %s", c.Name, t.Name, q.Name), "Use DROP ... CASCADE to drop the dependent objects too.")
 		}
 		c.Default = ""
 		return nil
@@ -209,7 +209,9 @@ func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, excep
 }
 
 // replaceDefaults calls fn for copies of the columns whose default calls nextval for a sequence, with that call.
-func replaceDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, fn func(c *catalog.Column, call string) error) (*catalog.Schema, error) {
+func replaceDefaults(
+	tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, fn func(t *catalog.Table, c *catalog.Column, call string) error,
+) (*catalog.Schema, error) {
 	call := catalog.NextvalDefault(q.QualifiedName())
 	uses := func(c catalog.Column) bool { return strings.Contains(c.Default, call) }
 	for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {
@@ -220,7 +222,7 @@ func replaceDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, ex
 		next := t.Copy()
 		for i := range next.Columns {
 			if uses(next.Columns[i]) {
-				if err := fn(&next.Columns[i], call); err != nil {
+				if err := fn(t, &next.Columns[i], call); err != nil {
 					return nil, err
 				}
 			}

@@ -142,3 +142,7 @@ alter sequence other.q owned by other.w.id;
 drop schema other cascade;
 drop table w;
 drop role q_owner;
+create table numbered_first (id serial);
+create table numbered_like (like numbered_first including all);
+drop table numbered_first;
+drop table numbered_first, numbered_like;
