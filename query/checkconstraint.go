@@ -56,13 +56,18 @@ func testRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.
 	valid, check, err := c.violation(ctx, tx, rows)
 	if check != nil {
 		err = sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", t.Name, check.Name).
-			With("Failing row contains "+describeRow(t, rows[valid])+".", "").On(t.QualifiedName(), "", check.Name)
+			With(failingRow(t, rows[valid]), "").On(t.QualifiedName(), "", check.Name)
 	}
 	return valid, err
 }
 
 // maxDescribedBytes is how much of a value describeRow shows.
 const maxDescribedBytes = 64
+
+// failingRow returns the detail of an error of a row that violates a constraint.
+func failingRow(t *catalog.Table, values []value.Value) string {
+	return "Failing row contains " + describeRow(t, values) + "."
+}
 
 // describeRow returns the values of a row for an error's detail.
 func describeRow(t *catalog.Table, values []value.Value) string {

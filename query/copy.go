@@ -1,8 +1,8 @@
 package query
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -23,16 +23,19 @@ type Copy struct {
 	In bool
 	// Columns are the columns of the rows.
 	Columns []plan.Output
+	// SourceLine is the line of the client's data in which the next row for Add ends, for errors. 0: the number of the row.
+	SourceLine int
 
 	s     *Session
 	table *catalog.Table
 	into  []int           // by column of the rows: its index in table
 	rest  []defaultColumn // the other columns
 	last  bool            // no other statement follows in its transaction
-	line  int             // rows added so far
+	added int             // rows added so far
 	// rows have not been written yet; bytes is their size.
 	rows       [][]value.Value
 	bytes      int
+	lines      []int           // of rows
 	encoded    [][]value.Value // the batch before rows, if its memory can be used again
 	id         int64           // hidden row id of the first of rows, in a table without a primary key
 	frozenRows *loadWriter     // for COPY WITH (FREEZE); nil before its first write
@@ -221,7 +224,7 @@ func (s *Session) singleValue(ctx context.Context, q *plannedQuery) (value.Value
 
 // Add adds a row with a value for each of Columns.
 func (c *Copy) Add(ctx context.Context, row []value.Value) error {
-	c.line++
+	c.added++
 	c.progress.rows.Add(1)
 	values := c.nextRow()
 	for i, place := range c.into {
@@ -236,7 +239,7 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 			return err
 		}
 	}
-	c.rows = append(c.rows, values)
+	c.rows, c.lines = append(c.rows, values), append(c.lines, cmp.Or(c.SourceLine, c.added))
 	c.bytes += bytesOf(row)
 	if len(c.rows) < rowsPerWrite && c.bytes < copyBytes {
 		return nil
@@ -276,6 +279,13 @@ func (c *Copy) beginLoad(ctx context.Context) error {
 
 // write writes the collected rows.
 func (c *Copy) write(ctx context.Context) error {
+	rows, lines := c.rows, c.lines
+	c.lines = lines[:0]
+	return c.locateViolation(c.writeRows(ctx), rows, lines)
+}
+
+// writeRows is write, with errors that name no line.
+func (c *Copy) writeRows(ctx context.Context) error {
 	if !c.wrote && c.load == nil && len(c.s.loaded) > 0 { // a few rows, in a block with loads
 		if err := c.beginLoad(ctx); err != nil {
 			return err
@@ -364,9 +374,9 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.s.EndImplicitBlock(ctx)
 	}
 	if err == nil {
-		c.s.db.counters.addChange(c.table, "INSERT", c.line)
+		c.s.db.counters.addChange(c.table, "INSERT", c.added)
 	}
-	return c.line, err
+	return c.added, err
 }
 
 // publish makes the rows of a load visible: at once, or with the COMMIT of the block.
@@ -399,13 +409,4 @@ func (c *Copy) close(ctx context.Context) error {
 		return c.frozenRows.abort()
 	}
 	return nil
-}
-
-// FailAt returns err with the place in the client's data where it was met, such as "line 3, column a".
-func (c *Copy) FailAt(place string, err error) error {
-	var known *sqlstate.Error
-	if errors.As(err, &known) && known.Context == "" {
-		return known.In("COPY " + c.table.Name + ", " + place)
-	}
-	return err
 }

@@ -131,7 +131,8 @@ func (f *CopyFormat) check(o copyOptions, in bool) error {
 	forceNulls := f.lists["force_null"] != nil || f.lists["force_not_null"] != nil
 	switch {
 	case encoding != "" && encoding != "utf8":
-		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY in encoding %q is not supported", o["encoding"])
+		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY in encoding %q is not supported", o["encoding"]).
+			With("", "Convert the file to UTF-8, for example with iconv.")
 	case f.CSV && f.Quote == f.Delimiter:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "COPY delimiter and quote must be different")
 	case strings.ContainsAny(f.Null, "\r\n"+string(rune(f.Delimiter))) && !f.Binary:

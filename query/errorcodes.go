@@ -55,7 +55,7 @@ func failure(err error, schema *catalog.Schema) error {
 	case errors.Is(err, txn.ErrSkewed):
 		return sqlstate.New(sqlstate.CannotConnectNow, "%w", err)
 	case errors.Is(err, context.Canceled):
-		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request: %w", context.Canceled)
+		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request%.0w", context.Canceled) // wraps it without its text
 	case errors.Is(err, context.DeadlineExceeded):
 		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to its deadline: %w", context.DeadlineExceeded)
 	case errors.Is(err, txn.ErrClosed):

@@ -177,7 +177,7 @@ func completeRow(t *catalog.Table, values []value.Value, fresh bool, id int64) e
 		}
 		if c.NotNull && values[i].IsNull() {
 			return sqlstate.New(sqlstate.NotNullViolation, "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				With("Failing row contains "+describeRow(t, values)+".", "").On(t.QualifiedName(), c.Name, "")
+				With(failingRow(t, values), "").On(t.QualifiedName(), c.Name, "")
 		}
 	}
 	return nil
@@ -313,8 +313,11 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 func errUniqueViolation(t *catalog.Table, constraint, columns string) error {
 	detail := ""
 	if columns != "" {
-		detail = "Key " + columns + " already exists."
+		detail = existingKey(columns)
 	}
 	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", constraint).
 		With(detail, "").On(t.QualifiedName(), "", constraint)
 }
+
+// existingKey returns the detail of an error of a duplicate key.
+func existingKey(columns string) string { return "Key " + columns + " already exists." }

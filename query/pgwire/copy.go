@@ -107,6 +107,7 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 		if err := lines.parseValues(fields, row); err != nil {
 			return err
 		}
+		to.SourceLine = lines.line
 		return to.Add(ctx, row)
 	}
 	fail := func(err error) error {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -100,7 +101,7 @@ func TestCopy(t *testing.T) {
 func TestCopyTellsWhere(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
-	_, err := c.Exec(ctx, "create table t (a int, b text)")
+	_, err := c.Exec(ctx, "create table t (a int primary key check (a > 0), b text unique)")
 	require.NoError(t, err)
 	for _, x := range []struct{ options, data, where string }{
 		{"", "1\tx\nx\ty\n", `COPY t, line 2, column a: "x"`},
@@ -109,11 +110,37 @@ func TestCopyTellsWhere(t *testing.T) {
 		{"csv", "1,x\n2,\"y\n3,z\n", `COPY t, line 4: "2,"y` + "\n3,z\n\""},
 		{"csv", "1,x\n" + strings.Repeat("9", 200) + ",x\n", `COPY t, line 2, column a: "` + strings.Repeat("9", 100) + `..."`},
 		{"(format csv, header match)", "a,c\n1,x\n", `COPY t, line 1: "a,c"`},
+		{"csv header", "a,b\r1,\"x\ry\"\r2,x,3\r", `COPY t, line 4: "2,x,3"`},
+		{"csv", "1,x\r2,y\n", `COPY t, line 2: "2,y"`},
+		{"csv header", "\xff\xfea", `COPY t, line 1: "a"`}, // what psql sends of a file in UTF-16
+		{"csv header", "a,b\n1,\"x\ny\"\n2,y\n1,z\n1,w\n", "COPY t, line 5"},
+		{"", "1\tx\n2\tx\n", "COPY t, line 2"},
+		{"", "1\tx\n0\ty\n3\tz\n", "COPY t, line 2"},
+		{"", numbered(1, 4_100) + "\\N\ty\n", "COPY t, line 4101"},
 	} {
 		_, err := c.PgConn().CopyFrom(ctx, strings.NewReader(x.data), "copy t from stdin "+x.options)
 		var e *pgconn.PgError
 		require.ErrorAs(t, err, &e, x.data)
 		require.Equal(t, x.where, e.Where, e.Message)
+	}
+}
+
+// Files as spreadsheets save them have the rows of the plain file, also if they arrive byte by byte.
+func TestCopyOfSavedFiles(t *testing.T) {
+	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
+	_, err := c.Exec(ctx, "create table t (a int, b text)")
+	require.NoError(t, err)
+	for data, options := range map[string]string{
+		"a,b\r1,x\r2,y\r": "csv header", "1,x\r2,y": "csv", "1\tx\r2\ty\r": "", "1,x\r\n2,y\r\n": "csv",
+		"\uFEFF1,x\n2,y\n": "csv", "\uFEFFa\tb\n1\tx\n2\ty\n": "(header match)",
+	} {
+		for _, from := range []io.Reader{strings.NewReader(data), iotest.OneByteReader(strings.NewReader(data))} {
+			_, err := c.PgConn().CopyFrom(ctx, from, "copy t from stdin "+options)
+			require.NoError(t, err, "%q", data)
+			var got string
+			require.NoError(t, c.QueryRow(ctx, "with d as (delete from t returning *) select string_agg(a || b, ' ' order by a) from d").Scan(&got))
+			require.Equal(t, "1x 2y", got, "%q", data)
+		}
 	}
 }
 

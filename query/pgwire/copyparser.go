@@ -2,7 +2,9 @@ package pgwire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,6 +25,7 @@ type copyParser struct {
 	partialRow []byte // the incomplete last row
 	scanned    int    // how many bytes of partialRow were searched for the end of the row
 	quoted     bool   // whether a quoted CSV field is open at scanned
+	lineEnd    byte   // that of the first line: \n, also after \r, or \r alone; 0 before it
 	headerRead bool   // the header was read
 	ended      bool   // the end marker was read; further data is ignored
 	line       int    // number of the last line of the current row
@@ -75,7 +78,7 @@ func (l *copyParser) finish(row func([][]byte) error) error {
 	case l.Binary:
 		return l.failField("", nil, badCopy("unexpected EOF in COPY data"))
 	}
-	if err := l.feed([]byte{'\n'}, row); err != nil {
+	if err := l.feed([]byte{cmp.Or(l.lineEnd, '\n')}, row); err != nil {
 		return err
 	}
 	if len(l.partialRow) > 0 {
@@ -94,8 +97,16 @@ func (l *copyParser) parseRow(data []byte, row func([][]byte) error) (int, error
 		return 0, nil
 	}
 	line := bytes.TrimSuffix(data[:n], []byte{'\r'})
-	l.line += 1 + bytes.Count(line, []byte{'\n'})
+	if l.line == 0 && (l.CSV || l.Header) { // spreadsheets write a byte order mark; in a dump it would be data
+		line = bytes.TrimPrefix(line, []byte("\uFEFF"))
+	}
+	isFirst := l.line == 0
+	l.line += 1 + bytes.Count(line, []byte{l.lineEnd})
 	switch {
+	case isFirst && (bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff"))):
+		return 0, l.failField("", line, sqlstate.New(sqlstate.CharacterNotInRepertoire, "the data of COPY is in UTF-16, expected UTF-8"))
+	case data[n] != l.lineEnd:
+		return 0, l.failField("", line, badCopy("the line ends with a newline, and the first one with a carriage return alone"))
 	case string(line) == `\.`:
 		l.ended = true
 		return n + 1, nil
@@ -136,6 +147,9 @@ func (l *copyParser) failField(column string, text []byte, err error) error {
 	if l.Binary {
 		return err
 	}
+	if e := (*sqlstate.Error)(nil); errors.As(err, &e) && e.Code == sqlstate.CharacterNotInRepertoire {
+		err = e.With(e.Detail, "Convert the file to UTF-8, for example with iconv.")
+	}
 	more := ""
 	if len(text) > maxShownBytes {
 		text, more = text[:maxShownBytes], "..."
@@ -148,14 +162,15 @@ func (l *copyParser) failField(column string, text []byte, err error) error {
 // all lines after it.
 func (l *copyParser) failRow(rest []byte, err *sqlstate.Error) error {
 	first := l.line + 1
-	l.line += bytes.Count(rest, []byte{'\n'}) + 1
+	l.line += bytes.Count(rest, []byte{cmp.Or(l.lineEnd, '\n')}) + 1
 	if l.CSV {
 		err = err.With("", fmt.Sprintf("The row begins in line %d. Look for a quote there that is not closed.", first))
 	}
 	return l.failField("", rest, err)
 }
 
-// endOfLine returns the index of the newline that ends the first row, or -1. It skips escaped and quoted ones.
+// endOfLine returns the index of the newline or carriage return that ends the first row, or -1. It skips escaped and quoted ones. As in
+// PostgreSQL, the first line of the data decides whether a carriage return alone ends a line.
 func (l *copyParser) endOfLine(data []byte) int {
 	for i := l.scanned; i < len(data); i++ {
 		switch c := data[i]; {
@@ -166,7 +181,16 @@ func (l *copyParser) endOfLine(data []byte) int {
 			}
 		case l.CSV && c == l.Quote:
 			l.quoted = !l.quoted
-		case c == '\n' && !l.quoted:
+		case l.quoted:
+		case c == '\n':
+			l.lineEnd = cmp.Or(l.lineEnd, c)
+			return i
+		case c != '\r':
+		case l.lineEnd == 0 && i+1 == len(data): // a newline may follow
+			l.scanned = i
+			return -1
+		case l.lineEnd == c, l.lineEnd == 0 && data[i+1] != '\n':
+			l.lineEnd = c
 			return i
 		}
 	}

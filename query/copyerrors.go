@@ -1,0 +1,58 @@
+package query
+
+import (
+	"errors"
+	"strconv"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// FailAt returns err with the place in the client's data where it was met, such as "line 3, column a".
+func (c *Copy) FailAt(place string, err error) error {
+	var known *sqlstate.Error
+	if errors.As(err, &known) && known.Context == "" {
+		return known.In("COPY " + c.table.Name + ", " + place)
+	}
+	return err
+}
+
+// locateViolation adds a line to the error of a constraint, if one of some rows violates it. Constraints are checked for many rows
+// at once, so the row is found again by the detail of the error.
+func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) error {
+	var known *sqlstate.Error
+	if !errors.As(err, &known) || known.Table != c.table.Name {
+		return err
+	}
+	found := -1
+	for i, values := range rows {
+		if known.Code == sqlstate.UniqueViolation && hasKey(c.table, values, known) {
+			isSecond := found >= 0
+			if found = i; isSecond { // of two rows with a key, the later one is the duplicate
+				break
+			}
+		} else if known.Code != sqlstate.UniqueViolation && known.Detail == failingRow(c.table, values) {
+			found = i
+			break
+		}
+	}
+	if found < 0 {
+		return err
+	}
+	return c.FailAt("line "+strconv.Itoa(lines[found]), err)
+}
+
+// hasKey reports whether a row has the key that the error of a duplicate names. It knows no keys of expressions or partial indexes.
+func hasKey(t *catalog.Table, values []value.Value, duplicate *sqlstate.Error) bool {
+	columns := t.Key
+	if duplicate.Constraint != t.KeyName() {
+		columns = nil
+		for i := range t.Indexes {
+			if x := &t.Indexes[i]; x.Name == duplicate.Constraint && !x.Computes() {
+				columns = x.Columns
+			}
+		}
+	}
+	return columns != nil && duplicate.Detail == existingKey(t.Text(columns, values))
+}
