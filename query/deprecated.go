@@ -58,4 +58,4 @@ func (r *Result) Gather() error { return r.ReadAll() }
 // Fail is FailAt for the row after the last one that was added.
 //
 // Deprecated: Use FailAt.
-func (c *Copy) Fail(err error) error { return c.FailAt("line "+strconv.Itoa(c.line+1), err) }
+func (c *Copy) Fail(err error) error { return c.FailAt("line "+strconv.Itoa(c.added+1), err) }
