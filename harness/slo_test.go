@@ -55,7 +55,7 @@ func TestLevelIsJudgedBySlices(t *testing.T) {
 		"none late":     {filled(slo, 20, never, never), certain, whole, met, ""},
 		"evenly below":  {filled(slo, 20, each(7), never), certain, whole, met, ""},
 		"evenly above":  {filled(slo, 20, each(14), never), certain, whole, broken, "1.4 % of 20000 operations took longer than 1ms"},
-		"on the limit":  {filled(slo, 20, each(10), never), certain, whole, undecided, "1 % of 20000 operations took longer than 1ms, and by"},
+		"on the limit":  {filled(slo, 20, each(10), never), certain, whole, undecided, "1 % of 20000 operations took longer than 1ms, with an upper confidence bound of"},
 		"one burst":     {filled(slo, 20, only(4, 140), never), certain, whole, undecided, "0.7 % of 20000 operations took longer than 1ms, with an upper confidence bound of 2.4"},
 		"small burst":   {filled(slo, 20, only(4, 50), never), certain, whole, met, ""},
 		"likely":        {filled(slo, 20, only(4, 90), never), likely, whole, met, ""},

@@ -120,7 +120,8 @@ func nameType(schema *catalog.Schema, t *catalog.Type, namespace, name string) e
 // The limits of an enum. The length is PostgreSQL's; the number is that of the OIDs which a type has for its labels.
 const (
 	maxLabelBytes = 63
-	maxLabels     = catalog.OIDsPerObject - 2
+	maxLabels     = 1022
+	_             = uint(catalog.OIDsPerObject - 2 - maxLabels) // does not compile if there are too few
 )
 
 func checkNewLabel(t *catalog.Type, label string) error {

@@ -169,10 +169,10 @@ func TestDeposedOracleReturnsNothing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	o, err := w.parts[0].Oracle(splitByHome(t, 20*time.Second), w.leads(1, "key"))
 	require.NoError(t, err)
-	_, err = o.Take(t.Context(), 1)
+	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 	w.parts[0].EndLeaseholders()
-	_, err = o.Take(t.Context(), 1)
+	_, err = o.Allocate(t.Context(), 1)
 	require.ErrorIs(t, err, consensus.ErrRejected)
 }
 
