@@ -161,7 +161,8 @@ func TestRepeatedCommitKeepsLocks(t *testing.T) {
 				return tx.Put(key, []byte("2"))
 			})
 		}()
-		time.Sleep(20 * time.Millisecond) // until it waits
+		time.Sleep(20 * time.Millisecond)                       // until it waits
+		require.NoError(t, w.parts[1].Clock().Observe(tx.At())) // the last commit has moved the clock of node 1 ahead
 		require.NoError(t, w.client(2, txn.ClientOptions{}).Run(ctx, txn.TxOptions{At: tx.At().Add(w.parts[0].Clock().Bound())}, func(tx *txn.Tx) error {
 			_, _, err := tx.Get(ctx, key)
 			return err
