@@ -198,14 +198,16 @@ func isPhase(m Mark) bool { return m.Kind == Phase }
 
 // endMarks ends the open marks for which isMeant returns true.
 func (p *Page) endMarks(to float64, isMeant func(Mark) bool) {
-	p.change(func(a *About) {
-		a.Marks = slices.Clone(a.Marks)
-		for i := range a.Marks {
-			if m := &a.Marks[i]; m.To == nil && isMeant(*m) {
-				m.To = &to
-			}
+	p.change(func(a *About) { a.endMarks(to, isMeant) })
+}
+
+func (a *About) endMarks(to float64, isMeant func(Mark) bool) {
+	a.Marks = slices.Clone(a.Marks)
+	for i := range a.Marks {
+		if m := &a.Marks[i]; m.To == nil && isMeant(*m) {
+			m.To = &to
 		}
-	})
+	}
 }
 
 // Note marks something that happens in a moment.

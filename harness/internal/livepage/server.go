@@ -58,8 +58,9 @@ func (p *Page) Serve(address string) (url string, err error) {
 
 // Finish shows the result of the run, replaces the tables unless there are none, updates open tabs, and stops the server.
 func (p *Page) Finish(s Status, tables []Table) {
-	p.endMarks(p.now(), func(Mark) bool { return true })
+	now := p.now()
 	p.change(func(a *About) {
+		a.endMarks(now, func(Mark) bool { return true })
 		a.Status, a.Over = s, true
 		if len(tables) > 0 {
 			a.Tables = tables
