@@ -320,3 +320,24 @@ func TestClear(t *testing.T) {
 	require.ErrorAs(t, err, &aborted, "what was read then may be gone")
 	require.Equal(t, txn.Expired, aborted.Reason)
 }
+
+// A protection just above a drop does not delay Clear: the GC threshold rises right up to it.
+func TestClearBelowProtection(t *testing.T) {
+	w := closing(t, 3, 1, 20*time.Millisecond, 200*time.Millisecond)
+	c, ctx := w.client(1, txn.ClientOptions{}), t.Context()
+	clears := func(dropped hlc.Timestamp) func() bool {
+		return func() bool {
+			done, err := c.Clear(ctx, "10", "11", dropped, w.after(c))
+			return assert.NoError(t, err) && done
+		}
+	}
+	first := w.after(c)
+	release, err := c.Protect(ctx, "", "", first, time.Hour)
+	require.NoError(t, err)
+	_, err = c.Protect(ctx, "", "", first.Next(), time.Hour)
+	require.NoError(t, err)
+	require.Eventually(t, clears(first), 20*time.Second, 20*time.Millisecond)
+	require.False(t, clears(first.Next())())
+	require.NoError(t, release(ctx))
+	require.Eventually(t, clears(first.Next()), 20*time.Second, 20*time.Millisecond)
+}

@@ -99,20 +99,23 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 		return true
 	})
 	threshold := min(st.Closed, now.Add(-p.o.Retention), oldest)
-	expired := []uint64(nil)
+	expired, protected := []uint64(nil), hlc.Max
 	st.Protected(func(name uint64, q mvcc.Protection) {
 		if q.Until < now {
 			expired = append(expired, name)
 		} else {
-			threshold = min(threshold, q.TS)
+			protected = min(protected, q.TS)
 		}
 	})
+	threshold = min(threshold, protected)
 	dead, ended := p.deadNodesIn(store, span), false
 	store.Provisionals(func(q *mvcc.Provisional) bool {
 		ended = !q.Open() && (q.Status == mvcc.Aborted || q.TS <= st.Threshold)
 		return !ended
 	})
-	raise := threshold > st.Threshold.Add(p.o.Retention/16)
+	// Small steps are not worth a proposal, except the last one before a protection: Clear may wait
+	// for it, and no larger step follows while the protection lasts.
+	raise := threshold > st.Threshold.Add(p.o.Retention/16) || threshold == protected && threshold > st.Threshold
 	if !raise && len(expired) < maxExpiredProtections {
 		expired = nil
 	}

@@ -40,6 +40,7 @@ func (w *world) read(node int, key string) string {
 	w.t.Helper()
 	tx, err := w.client(node, txn.ClientOptions{}).Begin(w.t.Context(), txn.TxOptions{Set: true, Level: txn.Strict, ReadOnly: true})
 	require.NoError(w.t, err)
+	defer tx.Rollback(w.t.Context()) // an open transaction would hold back garbage collection
 	value, _ := w.get(tx, key)
 	return value
 }
