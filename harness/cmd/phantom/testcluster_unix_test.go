@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"syscall"
 	"testing"
 	"time"
@@ -127,6 +128,17 @@ func (f *testCluster) leave(i int) {
 func (f *testCluster) pause(i int, still bool) {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.pause(i, still))
+	if !still {
+		return
+	}
+	// The signal takes effect later: on a busy machine the node may answer another request first.
+	var status syscall.WaitStatus
+	err := error(syscall.EINTR)
+	for errors.Is(err, syscall.EINTR) {
+		_, err = syscall.Wait4(f.nodes[i-1].process.Process.Pid, &status, syscall.WUNTRACED, nil)
+	}
+	require.NoError(f.t, err)
+	require.False(f.t, status.Exited(), "node %d has ended", i)
 }
 
 // web is where people and their monitoring find a node.
