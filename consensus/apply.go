@@ -17,8 +17,24 @@ type applyTask struct {
 	err        error
 }
 
+// An applier runs the apply tasks of a host: an inlineApplier, or an applyPool with
+// Options.AsyncApply.
+type applier interface {
+	// submit is called on the replica's worker. It runs t, now or later, and then has the worker
+	// call applyDone.
+	submit(t *applyTask)
+}
+
+// An inlineApplier runs each task at once, on the replica's worker.
+type inlineApplier struct{}
+
+func (inlineApplier) submit(t *applyTask) {
+	t.run(&t.r.worker.applyScratch)
+	t.r.applyDone(t)
+}
+
 // apply handles a MsgStorageApply. Configuration changes and lost batches are handled here, on the
-// worker. The commands are applied to the machine here or on an apply worker.
+// worker. The host's applier applies the commands to the machine.
 func (r *replica) apply(m *pb.Message) {
 	if parts := splitAtAlone(m); parts != nil {
 		for _, part := range parts {
@@ -49,15 +65,7 @@ func (r *replica) apply(m *pb.Message) {
 			}
 		}
 	}
-	if r.host.opts.AsyncApply {
-		r.applying = true
-		r.machineUsers++
-		r.host.wg.Add(1)
-		r.host.pool.applyPool.post(t)
-		return
-	}
-	t.run(&r.worker.applyScratch)
-	r.applyDone(t)
+	r.host.applier.submit(t)
 }
 
 // splitAtAlone splits m before and after each standalone command. It returns nil if there is
@@ -87,25 +95,6 @@ func splitAtAlone(m *pb.Message) []*pb.Message {
 	cut(len(list))
 	parts[len(parts)-1].Responses = m.GetResponses()
 	return parts
-}
-
-// asyncApplyDone handles the end of a task of the apply workers.
-func (r *replica) asyncApplyDone(t *applyTask) {
-	r.applying = false
-	r.releaseMachine()
-	if r.stopped || r.host.dead.Load() {
-		if t.err != nil {
-			t.failBatches(t.err)
-		}
-		return
-	}
-	r.applyDone(t)
-	for len(r.applyBacklog) > 0 && !r.applying && !r.stopped {
-		m := r.applyBacklog[0]
-		r.applyBacklog = r.applyBacklog[1:]
-		r.apply(m)
-	}
-	r.runInstall()
 }
 
 // applyDone follows up on applied entries: it sends the responses to Raft, completes reads and

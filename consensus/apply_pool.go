@@ -56,11 +56,34 @@ func (p *applyPool) loop() {
 	}
 }
 
-func (p *applyPool) post(t *applyTask) {
+// submit queues a task. Its replica keeps later entries in applyBacklog until asyncApplyDone.
+func (p *applyPool) submit(t *applyTask) {
+	t.r.applying = true
+	t.r.machineUsers++
+	t.r.host.wg.Add(1)
 	p.mu.Lock()
 	p.tasks = append(p.tasks, t)
 	p.mu.Unlock()
 	p.notEmpty.Signal()
+}
+
+// asyncApplyDone completes a task of the pool on the replica's worker, and applies the backlog.
+func (r *replica) asyncApplyDone(t *applyTask) {
+	r.applying = false
+	r.releaseMachine()
+	if r.stopped || r.host.dead.Load() {
+		if t.err != nil {
+			t.failBatches(t.err)
+		}
+		return
+	}
+	r.applyDone(t)
+	for len(r.applyBacklog) > 0 && !r.applying && !r.stopped {
+		m := r.applyBacklog[0]
+		r.applyBacklog = r.applyBacklog[1:]
+		r.apply(m)
+	}
+	r.runInstall()
 }
 
 func (p *applyPool) close() {

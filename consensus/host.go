@@ -22,6 +22,7 @@ type Host struct {
 	logger      *slog.Logger
 	peers       *peerTable
 	workers     []*hostWorker // one per worker of the pool
+	applier     applier
 	snapshots   *snapshotter
 	watchdog    *watchdog
 	readAhead   readAheadBudget
@@ -62,8 +63,10 @@ func New(o Options) (*Host, error) {
 	h.snapshots = newSnapshotter(h)
 	h.watchdog = newWatchdog(h)
 	h.readAhead.limit = readAheadBudgetBytes
+	h.applier = inlineApplier{}
 	if o.AsyncApply {
 		h.pool.applyPool.start()
+		h.applier = h.pool.applyPool
 	}
 	for _, w := range h.pool.workers {
 		h.workers = append(h.workers, newHostWorker(h, w))
