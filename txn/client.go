@@ -107,11 +107,11 @@ type Client struct {
 	n *cluster.Node
 	o ClientOptions
 
+	source timestampSource // wraps o.Source
+
 	// observed is the highest timestamp at which a transaction of this client committed, or to
 	// which one moved its read timestamp. Later transactions begin above it.
 	observed atomic.Uint64
-	// lastIssued is the highest timestamp that Source has returned to this client.
-	lastIssued atomic.Uint64
 
 	hedges hedges
 }
@@ -133,7 +133,7 @@ func NewClient(n *cluster.Node, p *Participant, o ClientOptions) (*Client, error
 	if o.Source == nil {
 		o.Source = p.clock
 	}
-	return &Client{p: p, n: n, o: o}, nil
+	return &Client{p: p, n: n, o: o, source: newTimestampSource(p, o.Source)}, nil
 }
 
 // TxOptions configures one transaction. The zero value selects the client's defaults.
@@ -217,7 +217,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	if age != 0 {
 		t.id.Start = age
 	}
-	if t.level == Strict && !t.fixedTimestamp && c.usesNodeClock() {
+	if t.level == Strict && !t.fixedTimestamp && c.source.isNodeClock() {
 		// Another clock may be ahead of this one by the bound, and a new leaseholder writes ahead
 		// of its own clock by the bound. Commits after the first try need not be seen, so that a
 		// retried transaction whose reads are often overwritten succeeds in the end.
@@ -233,18 +233,15 @@ func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
 	if err := c.p.awaitClockCheck(ctx); err != nil {
 		return 0, err // before the wrong clock advances
 	}
-	ts, err := c.nextTimestamp(ctx)
+	ts, err := c.source.Timestamp(ctx)
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("txn: timestamp: %w", err)
 	}
 	if err := c.p.CheckClock(); err != nil {
 		return 0, err // the clock was set in between
 	}
-	if !c.usesNodeClock() { // the node does not supervise an oracle
-		wall, most := hlc.At(c.p.clock.Wall()), 2*c.p.clock.Bound()
-		if ahead := ts.Sub(wall); ahead > most {
-			return 0, fmt.Errorf("txn: timestamp %v: %w: it is %v ahead of %v, expected at most %v", ts, ErrFuture, ahead, wall, most)
-		}
+	if err := c.source.validate(ts); err != nil {
+		return 0, err
 	}
 	for {
 		seen := c.observed.Load()
@@ -255,28 +252,6 @@ func (c *Client) now(ctx context.Context) (hlc.Timestamp, error) {
 			return next, nil // also below later results
 		}
 	}
-}
-
-// usesNodeClock reports whether the node's clock provides the timestamps.
-func (c *Client) usesNodeClock() bool {
-	_, own := c.o.Source.(*hlc.Clock)
-	return own
-}
-
-// usesOracle reports whether one oracle provides the timestamps of all nodes.
-func (c *Client) usesOracle() bool {
-	_, all := c.o.Source.(*hlc.OracleClient)
-	return all
-}
-
-// nextTimestamp requests a timestamp from the source.
-func (c *Client) nextTimestamp(ctx context.Context) (hlc.Timestamp, error) {
-	ts, err := c.o.Source.Timestamp(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("txn: timestamp: %w", err)
-	}
-	raise(&c.lastIssued, ts)
-	return ts, nil
 }
 
 // observe makes later transactions of this client begin above ts.

@@ -96,7 +96,7 @@ func (t *Tx) Horizon() hlc.Timestamp { return max(t.at, t.horizon) }
 // its first statement, however long ago it began.
 func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	used := t.points.len()+len(t.spans)+len(t.list)+len(t.locked)+len(t.held)+len(t.heldSpans)+len(t.guards) > 0
-	if used || t.ended != nil || t.fixedTimestamp || t.readsFollowers || !t.c.usesNodeClock() {
+	if used || t.ended != nil || t.fixedTimestamp || t.readsFollowers || !t.c.source.isNodeClock() {
 		return nil
 	}
 	now, err := t.c.now(ctx)

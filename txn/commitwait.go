@@ -7,31 +7,45 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// awaitPast returns when all transactions that begin later, on any node, have timestamps above ts:
-// after an announcement to all nodes, after the clock bound, or when the oracle has passed ts.
-func (c *Client) awaitPast(ctx context.Context, ts hlc.Timestamp) error {
-	for c.usesOracle() && ts > hlc.Timestamp(c.lastIssued.Load()) {
-		at, err := c.nextTimestamp(ctx)
-		if err != nil {
-			return err
-		}
-		if ts > at {
-			sleep(ctx, ts.Sub(at))
-		}
+// commitWait returns after a strict commit when all later transactions, on any node, begin above
+// its timestamp. With a timestamp oracle it does so for each level. If ctx ends before, a later
+// transaction may not see the commit.
+func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
+	t.c.observe(ts)
+	t.unknown = false
+	if err := t.c.source.commitWait(ctx, t.level, ts); err != nil {
+		t.unknown = true
+		return &UnknownError{t.id, fmt.Errorf("it is committed, and may not be visible on all nodes yet: %w", err)}
 	}
-	if !c.usesNodeClock() {
+	return nil
+}
+
+// commitWait announces a commit to the live nodes. For a strict commit it waits until all nodes
+// have received the announcement, or else until the clock bound has passed.
+func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
+	p := s.p
+	if level != Strict {
+		p.announceToLive(ctx, ts)
 		return nil
 	}
-	if err := c.p.awaitClock(ctx, ts); err != nil {
+	if err := p.awaitClock(ctx, ts); err != nil {
 		return err
 	}
-	every := ts.Add(c.p.clock.Bound())
-	short, cancel := context.WithTimeout(ctx, every.Sub(hlc.At(c.p.clock.Wall())))
+	every := ts.Add(p.clock.Bound())
+	short, cancel := context.WithTimeout(ctx, every.Sub(hlc.At(p.clock.Wall())))
 	defer cancel()
-	if c.p.announceCommit(short, ts, true) == nil {
+	if p.announceCommit(short, ts, true) == nil {
 		return nil
 	}
-	return c.p.awaitClock(ctx, every)
+	return p.awaitClock(ctx, every)
+}
+
+// commitWait does not wait for a strict commit: no wait orders the timestamps of an unknown source.
+func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
+	if level != Strict {
+		s.p.announceToLive(ctx, ts)
+	}
+	return nil
 }
 
 // awaitClock returns when the node's wall clock has passed a timestamp.
@@ -46,21 +60,4 @@ func (p *Participant) awaitClock(ctx context.Context, ts hlc.Timestamp) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// commitWait returns after a strict commit when all later transactions, on any node, begin above
-// its timestamp. With a timestamp oracle it does so for each level. If ctx ends before, a later
-// transaction may not see the commit.
-func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
-	t.c.observe(ts)
-	t.unknown = false
-	if t.level != Strict && !t.c.usesOracle() {
-		t.c.p.announceToLive(ctx, ts)
-		return nil
-	}
-	if err := t.c.awaitPast(ctx, ts); err != nil {
-		t.unknown = true
-		return &UnknownError{t.id, fmt.Errorf("it is committed, and may not be visible on all nodes yet: %w", err)}
-	}
-	return nil
 }

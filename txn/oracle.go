@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -73,4 +74,33 @@ func (s *leaseholder) newOracle() (*hlc.Oracle, error) {
 			return err
 		},
 	})
+}
+
+// An oracleSource is a client of the one oracle that provides the timestamps of all nodes.
+type oracleSource struct {
+	externalSource
+	lastIssued atomic.Uint64 // the highest timestamp that the oracle has returned to this client
+}
+
+// Timestamp requests a timestamp from the oracle.
+func (s *oracleSource) Timestamp(ctx context.Context) (hlc.Timestamp, error) {
+	ts, err := s.Source.Timestamp(ctx)
+	if err == nil {
+		raise(&s.lastIssued, ts)
+	}
+	return ts, err
+}
+
+// commitWait waits at every level until the oracle has passed ts.
+func (s *oracleSource) commitWait(ctx context.Context, _ Level, ts hlc.Timestamp) error {
+	for ts > hlc.Timestamp(s.lastIssued.Load()) {
+		at, err := s.Timestamp(ctx)
+		if err != nil {
+			return fmt.Errorf("txn: timestamp: %w", err)
+		}
+		if ts > at {
+			sleep(ctx, ts.Sub(at))
+		}
+	}
+	return nil
 }

@@ -1,0 +1,59 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// A timestampSource is a ClientOptions.Source with the rules that depend on its kind.
+type timestampSource interface {
+	hlc.Source
+	// validate returns an error if a transaction must not begin at a timestamp of this source.
+	validate(ts hlc.Timestamp) error
+	// isNodeClock reports whether the node's clock provides the timestamps. Only then do strict
+	// transactions have an uncertainty interval.
+	isNodeClock() bool
+	// commitWait makes a commit at ts visible to later transactions on other nodes, as far as the
+	// level and the source guarantee that.
+	commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error
+}
+
+func newTimestampSource(p *Participant, source hlc.Source) timestampSource {
+	switch source := source.(type) {
+	case *hlc.Clock:
+		return &clockSource{source, p}
+	case *hlc.OracleClient:
+		return &oracleSource{externalSource: externalSource{source, p}}
+	}
+	return &externalSource{source, p}
+}
+
+// A clockSource is the node's hybrid logical clock, the default source.
+type clockSource struct {
+	*hlc.Clock
+	p *Participant
+}
+
+// validate accepts every timestamp, because the participant monitors the node's clock.
+func (*clockSource) validate(hlc.Timestamp) error { return nil }
+
+func (*clockSource) isNodeClock() bool { return true }
+
+// An externalSource is a source other than the node's clock.
+type externalSource struct {
+	hlc.Source
+	p *Participant
+}
+
+// validate rejects a timestamp that is too far ahead of the node's clock.
+func (s *externalSource) validate(ts hlc.Timestamp) error {
+	wall, most := hlc.At(s.p.clock.Wall()), 2*s.p.clock.Bound()
+	if ahead := ts.Sub(wall); ahead > most {
+		return fmt.Errorf("txn: timestamp %v: %w: it is %v ahead of %v, expected at most %v", ts, ErrFuture, ahead, wall, most)
+	}
+	return nil
+}
+
+func (*externalSource) isNodeClock() bool { return false }
