@@ -12,8 +12,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// The numbers of record statuses in packages commit and mvcc must agree; this is checked at compile
-// time.
+// Package commit models the protocol and package mvcc the stored record, which has no Pending or
+// Expired status and no reason. The statuses that both have are converted by number, so the
+// compiler checks here that the numbers agree.
 const (
 	_ = -uint(commit.Staging ^ commit.Status(mvcc.Staging))
 	_ = -uint(commit.Committed ^ commit.Status(mvcc.Committed))

@@ -120,25 +120,32 @@ func (s *leaseholder) acquire(ctx context.Context, w *writeRequest) (*requestLoc
 		}
 		h.keys = append(h.keys, keys...)
 	}
+	if err := h.acquireLatches(ctx, w, want); err != nil {
+		h.release()
+		return nil, err
+	}
+	return h, nil
+}
+
+// acquireLatches acquires the latches of a write. If another open transaction has a provisional version at one of its
+// keys, it releases them, waits for that transaction and tries again. The caller releases h after an error.
+func (h *requestLocks) acquireLatches(ctx context.Context, w *writeRequest, want []latch.Want) (err error) {
+	s := h.s
 	for {
-		var err error
-		var p *mvcc.Provisional
-		if h.guard, err = s.latches.Acquire(ctx, want); err == nil {
-			if err = s.checkConflicts(w); err == nil && s.store.HasOpenProvisional() {
-				p, err = s.openProvisional(w.keys(), w.txn.Key)
-			}
+		if h.guard, err = s.latches.Acquire(ctx, want); err != nil {
+			return err
 		}
-		if p == nil && err == nil {
-			return h, nil
+		if err := s.checkConflicts(w); err != nil || !s.store.HasOpenProvisional() {
+			return err
 		}
-		if err == nil {
-			h.guard.Release()
-			h.guard = latch.Guard{}
-			err = s.awaitTxnLock(ctx, w.txn.Key, p)
+		p, err := s.openProvisional(w.keys(), w.txn.Key)
+		if err != nil || p == nil {
+			return err
 		}
-		if err != nil {
-			h.release()
-			return nil, err
+		h.guard.Release()
+		h.guard = latch.Guard{}
+		if err := s.awaitTxnLock(ctx, w.txn.Key, p); err != nil {
+			return err
 		}
 	}
 }
@@ -195,13 +202,7 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 	if err != nil {
 		return 0, err
 	}
-	defer func() {
-		var refusal *Refusal
-		if errors.As(err, &refusal) && refusal.Reason == pushed {
-			h.keys = nil // the client commits again at once, and others must not write in between
-		}
-		h.release()
-	}()
+	defer func() { h.releaseAfterCommit(err) }()
 	for range maxWriteTries {
 		pending := s.pendingDependencies(w) // before evaluate: a version that is no longer pending is in the store then
 		l, err := s.evaluate(w.txn, keys, w, pending)
@@ -234,13 +235,9 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 		if err != nil {
 			return 0, err
 		}
-		if a.Verdict == mvcc.TooLow && len(h.released) > 0 {
-			return 0, &Refusal{Reason: Conflict, Key: h.released[0].key, TS: a.TS} // the locks were released already
-		}
 		if a.Verdict == mvcc.TooLow {
-			w.at = max(w.at, s.retryTimestamp(a))
-			if w.fixedTimestamp {
-				return 0, &Refusal{Reason: pushed, TS: w.at}
+			if err := h.raiseTimestamp(w, a); err != nil {
+				return 0, err
 			}
 			continue
 		}
@@ -250,6 +247,29 @@ func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Times
 		return max(at, a.TS), nil
 	}
 	return 0, &Refusal{Reason: Conflict, Key: w.writes[0].Key, TS: w.at}
+}
+
+// releaseAfterCommit is release for a commit with the result err. A pushed commit keeps its locks: the client commits
+// again at once, and others must not write in between.
+func (h *requestLocks) releaseAfterCommit(err error) {
+	var refusal *Refusal
+	if errors.As(err, &refusal) && refusal.Reason == pushed {
+		h.keys = nil
+	}
+	h.release()
+}
+
+// raiseTimestamp prepares another try of a commit that was applied as TooLow. It returns a Refusal if the leaseholder
+// cannot retry.
+func (h *requestLocks) raiseTimestamp(w *writeRequest, a mvcc.Answer) error {
+	if len(h.released) > 0 {
+		return &Refusal{Reason: Conflict, Key: h.released[0].key, TS: a.TS} // the locks were released already
+	}
+	w.at = max(w.at, h.s.retryTimestamp(a))
+	if w.fixedTimestamp {
+		return &Refusal{Reason: pushed, TS: w.at}
+	}
+	return nil
 }
 
 // commitCommand encodes the command of a one-phase commit at a timestamp. pending has the uncommitted version that

@@ -63,15 +63,9 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	if t.readOnly {
 		return nil, fmt.Errorf("txn: lock in %v: %w", t.id.Key, ErrReadOnly)
 	}
-	todo := make([]meta.Span, 0, len(keys))
-	for _, key := range keys {
-		if err := checkKey(key); err != nil {
-			return nil, err
-		}
-		todo = append(todo, point(key))
-	}
-	if len(todo) == 0 {
-		return nil, nil
+	todo, err := appendPointSpans(make([]meta.Span, 0, len(keys)), keys) // made here, so that it need not escape
+	if err != nil || len(todo) == 0 {
+		return nil, err
 	}
 	t.noteLocks(keys...)
 	skipped, late, stale := map[string]bool{}, hlc.Timestamp(0), false
@@ -115,9 +109,25 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 			return nil, t.fail(ctx, err)
 		}
 	}
-	if t.guarding {
-		return skipped, nil
+	if !t.guarding {
+		t.addLocksToReadSet(keys, skipped)
 	}
+	return skipped, nil
+}
+
+// appendPointSpans validates keys and appends a span for each.
+func appendPointSpans(spans []meta.Span, keys []string) ([]meta.Span, error) {
+	for _, key := range keys {
+		if err := checkKey(key); err != nil {
+			return nil, err
+		}
+		spans = append(spans, point(key))
+	}
+	return spans, nil
+}
+
+// addLocksToReadSet records the keys that were not skipped as granted and as read, so that the commit validates them.
+func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 	for _, key := range keys {
 		if !skipped[key] {
 			t.limitReadSet()
@@ -125,7 +135,6 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 			t.granted = append(t.granted, key)
 		}
 	}
-	return skipped, nil
 }
 
 // A lockResult tells whether another transaction has locked a key, or else when the key was last

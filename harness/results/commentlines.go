@@ -71,9 +71,7 @@ func (p *parser) parseMessages() {
 			s.open = 0 // reported for the whole section
 			p.addProblem(Interrupted, n, "the run is incomplete: %s", strings.TrimPrefix(line, IncompleteMark))
 		case strings.Contains(line, skipMark):
-			_, rest, _ := strings.Cut(line, skipMark)
-			skipped, why, _ := strings.Cut(rest, ": ")
-			p.set.Skips = append(p.set.Skips, Skip{Package: s.pkg, Name: skipped, Why: why, File: p.file, Line: p.lines[n-1].Number})
+			p.addSkip(s.pkg, n)
 		case strings.HasPrefix(line, "--- FAIL: "):
 			p.addProblem(Failed, n, "%s failed: expected it to pass", textAfter(line, "--- FAIL: "))
 		case strings.HasPrefix(line, "Benchmark") && p.lines[n-1].Cut:
@@ -86,6 +84,13 @@ func (p *parser) parseMessages() {
 	}
 	p.checkEnd(&s)
 	end()
+}
+
+// addSkip records the skipped case that line n names.
+func (p *parser) addSkip(pkg string, n int) {
+	_, rest, _ := strings.Cut(p.text(n), skipMark)
+	name, why, _ := strings.Cut(rest, ": ")
+	p.set.Skips = append(p.set.Skips, Skip{Package: pkg, Name: name, Why: why, File: p.file, Line: p.lines[n-1].Number})
 }
 
 // setPackage sets the package of results without a header, from the last line of their run.

@@ -29,39 +29,25 @@ var functions map[string]function
 
 func init() { // functions refer to themselves through the client
 	functions = map[string]function{
-		"+": arithmetic(func(a, b float64) float64 { return a + b }, addIntegers),
-		"-": arithmetic(func(a, b float64) float64 { return a - b }, subtractIntegers),
-		"*": arithmetic(func(a, b float64) float64 { return a * b }, multiplyIntegers),
-		"/": arithmetic(func(a, b float64) float64 { return a / b }, divideIntegers),
-		"mod": ofIntegers(func(a, b int64) (int64, error) {
-			if b == 0 {
-				return 0, errDivision
-			}
-			if b == -1 {
-				return 0, nil
-			}
-			return a % b, nil
-		}),
-		"=":  comparison(func(order int) bool { return order == 0 }),
-		"<>": comparison(func(order int) bool { return order != 0 }),
-		"<":  comparison(func(order int) bool { return order == -1 }),
-		"<=": comparison(func(order int) bool { return order == 0 || order == -1 }),
-		"&":  ofIntegers(func(a, b int64) (int64, error) { return a & b, nil }),
-		"|":  ofIntegers(func(a, b int64) (int64, error) { return a | b, nil }),
-		"#":  ofIntegers(func(a, b int64) (int64, error) { return a ^ b, nil }),
-		"<<": ofIntegers(func(a, b int64) (int64, error) { return a << (uint64(b) & 63), nil }),
-		">>": ofIntegers(func(a, b int64) (int64, error) { return a >> (uint64(b) & 63), nil }),
+		"+":   arithmetic(func(a, b float64) float64 { return a + b }, addIntegers),
+		"-":   arithmetic(func(a, b float64) float64 { return a - b }, subtractIntegers),
+		"*":   arithmetic(func(a, b float64) float64 { return a * b }, multiplyIntegers),
+		"/":   arithmetic(func(a, b float64) float64 { return a / b }, divideIntegers),
+		"mod": ofIntegers(moduloIntegers),
+		"=":   comparison(func(order int) bool { return order == 0 }),
+		"<>":  comparison(func(order int) bool { return order != 0 }),
+		"<":   comparison(func(order int) bool { return order == -1 }),
+		"<=":  comparison(func(order int) bool { return order == 0 || order == -1 }),
+		"&":   ofIntegers(func(a, b int64) (int64, error) { return a & b, nil }),
+		"|":   ofIntegers(func(a, b int64) (int64, error) { return a | b, nil }),
+		"#":   ofIntegers(func(a, b int64) (int64, error) { return a ^ b, nil }),
+		"<<":  ofIntegers(func(a, b int64) (int64, error) { return a << (uint64(b) & 63), nil }),
+		">>":  ofIntegers(func(a, b int64) (int64, error) { return a >> (uint64(b) & 63), nil }),
 		"not": {1, 1, false, func(_ *Client, args []value) (value, error) {
 			b, err := args[0].asBoolean()
 			return newBoolean(!b), err
 		}},
-		"abs": {1, 1, false, func(_ *Client, args []value) (value, error) {
-			if args[0].kind == integer {
-				return newInteger(max(args[0].int, -args[0].int)), nil
-			}
-			f, err := args[0].asDouble()
-			return newDouble(math.Abs(f)), err
-		}},
+		"abs": {1, 1, false, absoluteValue},
 		"int": {1, 1, false, func(_ *Client, args []value) (value, error) {
 			i, err := args[0].asInteger()
 			return newInteger(i), err
@@ -86,16 +72,7 @@ func init() { // functions refer to themselves through the client
 		"random_popular": popular(false), "random_latest": popular(true), "random_ycsb": randomYCSB,
 		"next_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Add(1)), nil }},
 		"last_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Load()), nil }},
-		"permute": {2, 3, true, func(_ *Client, args []value) (value, error) {
-			n, err := integers(args)
-			if err == nil && n[1] <= 0 {
-				err = fmt.Errorf("a size of %d: expected 1 or more", n[1])
-			}
-			if err != nil {
-				return value{}, err
-			}
-			return newInteger(permute(n[0], n[1], n[2])), nil
-		}},
+		"permute": {2, 3, true, permuteValue},
 	}
 }
 
@@ -103,6 +80,35 @@ var (
 	errDivision = errors.New("division by zero")
 	errRange    = errors.New("the result is out of the range of an integer")
 )
+
+func absoluteValue(_ *Client, args []value) (value, error) {
+	if args[0].kind == integer {
+		return newInteger(max(args[0].int, -args[0].int)), nil
+	}
+	f, err := args[0].asDouble()
+	return newDouble(math.Abs(f)), err
+}
+
+func permuteValue(_ *Client, args []value) (value, error) {
+	n, err := integers(args)
+	if err == nil && n[1] <= 0 {
+		err = fmt.Errorf("a size of %d: expected 1 or more", n[1])
+	}
+	if err != nil {
+		return value{}, err
+	}
+	return newInteger(permute(n[0], n[1], n[2])), nil
+}
+
+func moduloIntegers(a, b int64) (int64, error) {
+	if b == 0 {
+		return 0, errDivision
+	}
+	if b == -1 {
+		return 0, nil
+	}
+	return a % b, nil
+}
 
 func addIntegers(a, b int64) (int64, error) {
 	if s := a + b; (s > a) == (b > 0) {
