@@ -16,18 +16,18 @@ linters:
     - staticcheck
     # A value that is computed and thrown away is often an error forgotten.
     - ineffassign
-    # Nothing stands here that nothing uses.
+    # Dead code.
     - unused
     # A conversion that does nothing hides the one that truncates.
     - unconvert
     # Errors are wrapped with %w, so comparing or asserting them directly is a
-    # bug that shows only when someone adds a layer.
+    # bug that shows only when another layer wraps them.
     - errorlint
-    # An error that does not matter is dropped in writing: _ = f().
+    # An error that does not matter is discarded explicitly: _ = f().
     - errcheck
     # t.TempDir, t.Context and t.Setenv clean up after themselves.
     - usetesting
-    # Names and comments of what is exported; the rules are chosen below.
+    # Names and comments of exported identifiers; the rules are chosen below.
     - revive
     # Packages that something better has replaced; the list is below.
     - depguard
@@ -98,8 +98,8 @@ linters:
     # An unused exclusion is one whose reason has gone.
     warn-unused: true
     rules:
-      # What was only read, or was synced before, loses nothing when its Close
-      # fails. Where a Close is the last word on data, review must see to it.
+      # A file that was only read, or was synced before, loses no data if Close
+      # fails. Code review must check the calls on which durability depends.
       - text: Error return value of `.*Close` is not checked
         linters: [errcheck]
       # A test that wants an error checks it; the rest it may drop in a defer.

@@ -2,6 +2,7 @@ package phantomdb_test
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -16,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A workflow is what checkWorkflow reads of one for GitHub Actions.
+// A workflow has the fields of a GitHub Actions workflow that checkWorkflow reads.
 type workflow struct {
 	Permissions map[string]string `yaml:"permissions"`
 	Concurrency map[string]any    `yaml:"concurrency"`
@@ -50,7 +51,7 @@ func goVersion() string {
 	return strings.TrimPrefix(string(regexp.MustCompile(`(?m)^go \d+\.\d+`).Find(text)), "go ") + ".x"
 }
 
-// checkWorkflow returns what is wrong with a workflow, beside what actionlint finds.
+// checkWorkflow returns the problems of a workflow that actionlint does not find.
 func checkWorkflow(text string) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	var w workflow
@@ -146,8 +147,8 @@ jobs:
 	}
 }
 
-// TestTell has a run fail, fail again and recover, with a gh that writes down what it is asked.
-func TestTell(t *testing.T) {
+// A run fails, fails again and recovers. A fake gh prints its arguments.
+func TestFailedRunIsReportedInAnIssue(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil || runtime.GOOS == "windows" {
 		t.Skip("this test runs a script")
@@ -176,7 +177,7 @@ esac
 	}
 }
 
-// A history that cannot be fetched must not pass for none.
+// A history that cannot be fetched must not be treated as empty.
 func TestTrendIsFetchedOrTheRunFails(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil || runtime.GOOS == "windows" {
@@ -206,4 +207,38 @@ func TestTrendIsFetchedOrTheRunFails(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(remote, ".git"), filepath.Join(remote, "gone")))
 	out, err = run(here, fetch)
 	require.Error(t, err, out)
+}
+
+// go test passes if -run or -bench matches nothing, so a renamed test would silently drop out of a script.
+func TestScriptsNameExistingTests(t *testing.T) {
+	declared := map[string]bool{}
+	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz)\w*)\(`)
+	require.NoError(t, filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (entry.Name() == ".git" || entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), "_")):
+			return filepath.SkipDir
+		case !strings.HasSuffix(path, "_test.go"):
+			return nil
+		}
+		source, err := os.ReadFile(path)
+		for _, match := range declaration.FindAllSubmatch(source, -1) {
+			declared[string(match[1])] = true
+		}
+		return err
+	}))
+	entries, err := os.ReadDir(".ci")
+	require.NoError(t, err)
+	reference := regexp.MustCompile(`\b(Test|Benchmark|Fuzz)[A-Z]\w*`)
+	for _, entry := range entries {
+		if entry.IsDir() || filepath.Ext(entry.Name()) == ".txt" {
+			continue
+		}
+		script, err := os.ReadFile(filepath.Join(".ci", entry.Name()))
+		require.NoError(t, err)
+		for _, name := range reference.FindAllString(string(script), -1) {
+			require.True(t, declared[name], ".ci/%s names %s, which does not exist", entry.Name(), name)
+		}
+	}
 }

@@ -24,21 +24,21 @@ const (
 	quickFactor = 1.25
 )
 
-// A share is what the cases of a floor may last.
+// A share is the time budget of the cases of a layer.
 type share struct {
-	floor string
+	layer string
 	share time.Duration
 }
 
-// shares divides what the cases last among the floors; the root measures all of
+// shares divides the time of the cases among the layers; the root measures all of
 // them together. Booting counts in the total alone: it is a time that was
-// measured, on a machine that may have been busy, and the total leaves room.
+// measured, on a machine that may have been busy, and the total has a margin.
 var shares = []share{
 	{"consensus", time.Minute}, {"cluster", 30 * time.Second}, {"txn", time.Minute}, {"query", time.Minute},
 	{"", 20 * time.Second}, {"harness", 20 * time.Second},
 }
 
-// checkBudget adds up what the quick mode would take, from a run of every case
+// checkBudget estimates the duration of the quick mode, from a run of every case
 // once: the time of each package there is that of booting, and every case adds
 // its length.
 func checkBudget(file string, w io.Writer) (problems []string, err error) {
@@ -62,19 +62,19 @@ func checkBudget(file string, w io.Writer) (problems []string, err error) {
 	cases := casesOf(file)
 	for c := range cases {
 		pkg, _, _ := strings.Cut(c, " ")
-		took[floorOf(pkg)] += time.Duration(quickFactor * float64(quickLength))
+		took[layerOf(pkg)] += time.Duration(quickFactor * float64(quickLength))
 	}
 	total := boot
-	for floor := range took {
-		if !slices.ContainsFunc(shares, func(s share) bool { return s.floor == floor }) {
-			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s have no share of the time: expected one in shares", floor))
+	for layer := range took {
+		if !slices.ContainsFunc(shares, func(s share) bool { return s.layer == layer }) {
+			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s have no share of the time: expected one in shares", layer))
 		}
 	}
 	slices.Sort(problems)
 	for _, s := range shares {
-		total += took[s.floor]
-		if took[s.floor] > s.share {
-			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s take %v: expected at most %v", floorName(s.floor), took[s.floor].Round(time.Second), s.share))
+		total += took[s.layer]
+		if took[s.layer] > s.share {
+			problems = append(problems, fmt.Sprintf("quick mode: the cases of %s take %v: expected at most %v", layerName(s.layer), took[s.layer].Round(time.Second), s.share))
 		}
 	}
 	if len(cases) > quickCases {
@@ -104,15 +104,15 @@ func casesOf(file string) map[string]bool {
 	return cases
 }
 
-func floorName(floor string) string {
-	if floor == "" {
+func layerName(layer string) string {
+	if layer == "" {
 		return "the root package"
 	}
-	return floor
+	return layer
 }
 
-// floorOf is the first folder of a package in this module.
-func floorOf(pkg string) string {
-	floor, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(pkg, module), "/"), "/")
-	return floor
+// layerOf is the first folder of a package in this module.
+func layerOf(pkg string) string {
+	layer, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(pkg, module), "/"), "/")
+	return layer
 }

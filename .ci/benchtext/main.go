@@ -85,7 +85,7 @@ func checkLines(files []string, set *results.Set) (problems []string, err error)
 			return nil, err
 		}
 		if all := len(set.OfFile(name).Samples); whole != all {
-			problems = append(problems, fmt.Sprintf("%s: %d of %d results stand on a line of their own: something else was written into the others", name, whole, all))
+			problems = append(problems, fmt.Sprintf("%s: %d of %d results are on a line of their own: other output was written into the others", name, whole, all))
 		}
 	}
 	return problems, nil
@@ -200,7 +200,7 @@ func checkFilter(files []string, set *results.Set) (problems []string, err error
 		}
 		passed := results.Read("benchfilter", bytes.NewReader(text))
 		for _, p := range passed.Problems {
-			// It passes results on, and nothing of what stands behind them.
+			// benchfilter drops the lines that end a run.
 			if p.Kind != results.Interrupted {
 				problems = append(problems, p.String())
 			}
@@ -232,7 +232,7 @@ func tool(name string, args ...string) (out, notes []byte, err error) {
 	return stdout.Bytes(), stderr.Bytes(), nil
 }
 
-// checkNotes keeps those that a run of few samples does not earn.
+// checkNotes returns the warnings of benchstat that few samples do not explain.
 func checkNotes(notes []byte) (problems []string) {
 	for line := range strings.SplitSeq(strings.TrimSpace(string(notes)), "\n") {
 		if line != "" && !allowed.MatchString(line) {

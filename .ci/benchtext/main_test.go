@@ -46,8 +46,8 @@ func TestCheck(t *testing.T) {
 		{"sound", "", "", ""},
 		{"no results", sound, "PASS\n", "no benchmark results"},
 		{"syntax", "1	      1234 ns/op	         0", "one	      1234 ns/op	         0", "parsing iteration count"},
-		{"log before a result", "BenchmarkY-2 ", "a log lineBenchmarkY-2 ", "3 of 4 results stand on a line of their own"},
-		{"log within a result", "BenchmarkY-2 	", "BenchmarkY-2\na log line", "3 of 4 results stand on a line of their own"},
+		{"log before a result", "BenchmarkY-2 ", "a log lineBenchmarkY-2 ", "3 of 4 results are on a line of their own"},
+		{"log within a result", "BenchmarkY-2 	", "BenchmarkY-2\na log line", "3 of 4 results are on a line of their own"},
 		{"no end", "PASS\nok  	example/a	0.1s\n", "", "the results of example/a end here"},
 		{"second table", "PASS\nok", "phantom-note: ext4\nBenchmarkX/k=3/clients=1-2 1 1234 ns/op\nPASS\nok", "more than one table of sec/op in example/a"},
 		{"exact and not equal", "8 ops/s	 3 exact-msgs/op", "8 ops/s	 4 exact-msgs/op", "benchstat: "},
@@ -95,7 +95,7 @@ func TestLostCellsAreNamed(t *testing.T) {
 	require.Empty(t, problems)
 }
 
-// The tools lose nothing today, so the results that they are held against have
+// The tools lose nothing today, so the expected results have
 // one too many here.
 func TestLossIsNoticed(t *testing.T) {
 	files := write(t, sound)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// allowed are the notes that a run of few samples earns. The last belongs to
+// allowed matches the warnings that few samples cause. The last belongs to
 // counters that may be zero, such as errors/op: their mean is left out.
 var allowed = regexp.MustCompile(`^[A-Z]+[0-9]+: (need >= \d+ samples .*|all samples are equal|summaries must be >0 to compute geomean|ratios must be >0 to compute geomean|benchmark set differs from baseline; geomeans may not be comparable)$`)
 
@@ -17,8 +17,8 @@ type table struct {
 	values    []value
 }
 
-// A value stands in a row and a column, which is named after what stands above
-// it: a file, or the value of a key.
+// A value is identified by its row and column. The column is named after its
+// heading: a file, or the value of a key.
 type value struct{ row, column string }
 
 // readTables parses what benchstat -format=csv prints: blocks with an empty

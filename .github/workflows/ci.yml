@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 concurrency:
-  # A pull request is judged by its newest commit, main by each: a group has one pending run at most.
+  # A group has at most one pending run: a pull request tests its newest commit, and main every commit.
   group: ci-${{ github.event_name == 'pull_request' && github.ref || github.sha }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
@@ -85,6 +85,5 @@ jobs:
         with:
           go-version: '1.26.x'
           check-latest: true
-      # Short: these machines show that the code runs elsewhere, not how far
-      # its properties hold. The first job does that.
+      # -short: this job checks portability. The first job runs the full tests.
       - run: go test -short ./...

@@ -26,7 +26,7 @@ jobs:
           check-latest: true
       - run: .ci/nightly
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        # A night that missed an expectation is the one that people look at.
+        # The artifacts matter most when a baseline was missed.
         if: always()
         with:
           name: nightly
@@ -36,10 +36,10 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
-  # Writes to the repository, and so runs nothing but what it needs to.
+  # This job has write access to the repository, so it runs as little as possible.
   record:
     needs: measure
-    # A night that missed an expectation is a part of the history too; a run by hand on a branch is none.
+    # Runs that missed a baseline are recorded too; manual runs on other branches are not.
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.ref == 'refs/heads/main') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
@@ -96,8 +96,8 @@ jobs:
       - id: deploy
         uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0
 
-  # GitHub ends the schedules of a public repository without activity for 60 days, and says so to none. To enable a
-  # workflow again begins the 60 days anew.
+  # GitHub silently disables the schedules of a public repository after 60 days without activity. Enabling a workflow
+  # again restarts that period.
   schedules:
     if: ${{ github.event_name == 'schedule' }}
     runs-on: ubuntu-24.04

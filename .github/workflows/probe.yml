@@ -1,6 +1,6 @@
 name: probe
 
-# By hand, or as the last job of a deployment in this repository:
+# Run it manually, or as the last job of a deployment in this repository:
 #
 #   probe:
 #     needs: deploy
@@ -12,7 +12,7 @@ on:
   workflow_dispatch:
     inputs:
       nodes:
-        description: addresses of the nodes, with commas between
+        description: comma-separated addresses of the nodes
         required: true
         type: string
       for:
@@ -49,7 +49,7 @@ permissions:
   contents: read
 
 concurrency:
-  # Of its own for each run, for a third would take the place of a second that waits.
+  # One group per run: in a shared group a third run would cancel a pending second one.
   group: probe-${{ github.run_id }}
   cancel-in-progress: false
 

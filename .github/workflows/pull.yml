@@ -11,7 +11,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Fails if a benchmark regressed for certain, or is gone.
+  # Fails if a benchmark has a confirmed regression, or was removed.
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

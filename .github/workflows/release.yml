@@ -58,10 +58,10 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
-  # Writes to the repository, and so runs nothing but what it needs to.
+  # This job has write access to the repository, so it runs as little as possible.
   publish:
     needs: [baselines, soak]
-    # What a release has missed belongs to it too.
+    # The reports are attached also if a baseline was missed.
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -70,7 +70,7 @@ jobs:
           check-latest: true
       - run: .ci/faults
         env:
-          # Other faults every week; the log has the seeds.
+          # Different faults every week; the log has the seeds.
           PHANTOM_SEED: ${{ github.run_number }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -93,7 +93,7 @@ jobs:
           check-latest: true
       - run: .ci/mutate
         env:
-          # Other mistakes every week; the summary has the seed.
+          # Different mutants every week; the summary has the seed.
           PHANTOM_SEED: ${{ github.run_number }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: always()
@@ -149,7 +149,7 @@ jobs:
           if-no-files-found: error
           retention-days: 90
 
-  tell:
+  notify:
     needs: [stress, soak, faults, mutate, programs, versus]
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04

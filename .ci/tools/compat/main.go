@@ -1,5 +1,5 @@
-// Command compat says what a program, a script or a page that was written for an earlier version
-// would miss in this one:
+// Command compat lists the incompatible changes that would break a program, a script or a page
+// written for an earlier version:
 //
 //	compat OLD NEW EXCEPTIONS
 //

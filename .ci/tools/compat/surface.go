@@ -15,7 +15,7 @@ import (
 // variable is how environment variables of users are named.
 var variable = regexp.MustCompile(`^PHANTOM(DB)?_[A-Z0-9_]+$`)
 
-// surface lists what users type that is no identifier: flags, environment variables, routes, benchmarks.
+// surface lists the public names that are not Go identifiers: flags, environment variables, routes, benchmarks.
 func surface(dir string) ([]string, error) {
 	var list []string
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -77,7 +77,7 @@ func fileSurface(in, name string, file *ast.File) (list []string) {
 	return list
 }
 
-// call says what a call defines, by its name and its first text.
+// call returns the public name that a call defines, from the function's name and its first string.
 func call(c *ast.CallExpr) (kind, text string) {
 	f, ok := c.Fun.(*ast.SelectorExpr)
 	if !ok {

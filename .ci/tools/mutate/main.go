@@ -1,17 +1,17 @@
 //go:build unix
 
-// Command mutate looks for code that no test holds. It puts small mistakes into packages, one at a
-// time, runs the tests of the package, and lists the mistakes that no test noticed:
+// Command mutate finds untested code by mutation testing. It applies one small mutation at a
+// time, runs the tests of the package, and lists the mutants that survive:
 //
 //	mutate [-seed N] [-count N] [-for DURATION] PACKAGE... | FILE:LINE...
 //
-// The seed chooses among all mistakes of the packages: a comparison turned round or moved by one, a
-// guard, a ! or a +1 taken out, && for ||. With FILE:LINE it tries all of that line, which shows whether
-// a new test holds it. Some mistakes change nothing that a test could see.
+// The seed selects among all mutants of the packages: a negated comparison, a shifted boundary, a removed
+// guard, ! or +1, && for ||. With FILE:LINE it tries all mutants of that line, which shows whether
+// a new test covers it. Some mutants are equivalent to the original, so no test can kill them.
 //
-// The sources stay as they are: the compiler gets the mistake by -overlay. The summary, in Markdown,
-// goes to standard output and progress to standard error. The status is 0 if mistakes survive, and 1 if
-// that could not be found out, for example since a test fails without any.
+// The sources are not modified: the compiler gets the mutant through -overlay. The summary, in Markdown,
+// goes to standard output and progress to standard error. The status is 0 even if mutants survive. It is 1
+// if there is no result, for example because a test fails without a mutation.
 package main
 
 import (
@@ -35,9 +35,9 @@ import (
 )
 
 func main() {
-	seed := flag.Uint64("seed", 1, "chooses the mistakes")
-	count := flag.Int("count", 100, "how many mistakes are tried")
-	limit := flag.Duration("for", 3*time.Hour, "no mistake is begun after this time")
+	seed := flag.Uint64("seed", 1, "selects the mutants")
+	count := flag.Int("count", 100, "number of mutants to try")
+	limit := flag.Duration("for", 3*time.Hour, "time after which no further mutant starts")
 	flag.Parse()
 	if flag.NArg() == 0 {
 		fmt.Fprintln(os.Stderr, "mutate: expected packages such as ./txn/..., or places such as txn/mvcc/read.go:20")
@@ -57,7 +57,7 @@ type pkg struct {
 	TestGoFiles     []string
 	XTestGoFiles    []string
 
-	limit time.Duration // what the tests may take with a mistake
+	limit time.Duration // timeout of the tests of a mutant
 }
 
 func run(out io.Writer, args []string, seed uint64, count int, until time.Time) error {
@@ -102,7 +102,7 @@ func run(out io.Writer, args []string, seed uint64, count int, until time.Time) 
 		}
 	}
 	if tried == 0 {
-		return errors.New("nothing was tried: no mistake compiles, or the time is too short")
+		return errors.New("nothing was tried: no mutant compiles, or the time is too short")
 	}
 	report(out, seed, len(all), tried, survivors)
 	return nil
@@ -110,13 +110,13 @@ func run(out io.Writer, args []string, seed uint64, count int, until time.Time) 
 
 // report writes the summary.
 func report(out io.Writer, seed uint64, all, tried int, survivors []*mutant) {
-	fmt.Fprintf(out, "## Small mistakes that no test notices\n\nSeed %d chose %d of %d places. The tests of the package noticed %d mistakes and missed %d.\n",
+	fmt.Fprintf(out, "## Surviving mutants\n\nSeed %d selected %d of %d mutants. The tests of their packages killed %d, and %d survived.\n",
 		seed, tried, all, tried-len(survivors), len(survivors))
 	if len(survivors) == 0 {
 		return
 	}
 	slices.SortFunc(survivors, func(a, b *mutant) int { return cmp.Or(strings.Compare(a.file, b.file), a.line-b.line) })
-	fmt.Fprint(out, "\n| Place | Mistake | Line |\n|---|---|---|\n")
+	fmt.Fprint(out, "\n| Location | Mutation | Line |\n|---|---|---|\n")
 	cell := strings.NewReplacer("|", `\|`)
 	for _, m := range survivors {
 		fmt.Fprintf(out, "| %s:%d | %s | ``%s`` |\n", m.file, m.line, cell.Replace(m.what), cell.Replace(m.source))
@@ -126,7 +126,7 @@ func report(out io.Writer, seed uint64, all, tried int, survivors []*mutant) {
 // place is how an argument names a line.
 var place = regexp.MustCompile(`^(.+\.go):(\d+)$`)
 
-// find lists the mistakes of packages or lines, in the same order each time.
+// find lists the mutants of packages or lines, in the same order each time.
 func find(args []string) (all []mutant, err error) {
 	lines := map[string]bool{}
 	var patterns []string
@@ -177,8 +177,8 @@ func find(args []string) (all []mutant, err error) {
 	}
 }
 
-// measure runs the tests without a mistake. They may take three times as long with one, which may be slower
-// and still be noticed.
+// measure runs the tests without a mutation, and sets the timeout to three times their duration: a mutant
+// may be slower without failing.
 func (p *pkg) measure(work string) error {
 	start := time.Now()
 	result, text, err := p.test(work, "", 30*time.Minute)
@@ -186,21 +186,21 @@ func (p *pkg) measure(work string) error {
 		return err
 	}
 	if result != survived {
-		return fmt.Errorf("the tests of %s fail without any mistake:\n%s", p.ImportPath, text)
+		return fmt.Errorf("the tests of %s fail without a mutation:\n%s", p.ImportPath, text)
 	}
 	p.limit = 3*time.Since(start) + 30*time.Second
 	fmt.Fprintf(os.Stderr, "%s: tests take %v\n", p.ImportPath, time.Since(start).Round(time.Second))
 	return nil
 }
 
-// The results of a mistake.
+// The results for a mutant.
 const (
 	survived = "SURVIVED"
-	noticed  = "noticed"
+	killed   = "killed"
 	invalid  = "does not compile"
 )
 
-// try runs the tests with the mistake.
+// try runs the tests of the mutant.
 func (m *mutant) try(work string) (string, error) {
 	path := filepath.Join(m.pkg.Module.Dir, filepath.FromSlash(m.file))
 	source, err := os.ReadFile(path)
@@ -219,7 +219,7 @@ func (m *mutant) try(work string) (string, error) {
 	return result, err
 }
 
-// test compiles and runs the tests of a package. The text is what they or the compiler said.
+// test compiles and runs the tests of a package. text is their output, or the compiler's.
 func (p *pkg) test(work, overlay string, limit time.Duration) (result string, text []byte, err error) {
 	// Here the tests leave their files, also if they are killed.
 	temp := filepath.Join(work, "t")
@@ -228,7 +228,7 @@ func (p *pkg) test(work, overlay string, limit time.Duration) (result string, te
 	}
 	env := os.Environ()
 	if overlay != "" {
-		// In the environment, so that programs which the tests build have the mistake too.
+		// In the environment, so that programs which the tests build are mutated too.
 		env = append(env, "GOFLAGS="+strings.TrimSpace(os.Getenv("GOFLAGS")+" -overlay="+overlay))
 	}
 	binary := filepath.Join(work, "package.test")
@@ -244,15 +244,15 @@ func (p *pkg) test(work, overlay string, limit time.Duration) (result string, te
 	test := exec.CommandContext(ctx, binary, "-test.failfast", "-test.timeout="+limit.String())
 	test.Dir, test.Env = p.Dir, append(env, "TMPDIR="+temp)
 	test.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	end := func() error { return syscall.Kill(-test.Process.Pid, syscall.SIGKILL) }
-	test.Cancel, test.WaitDelay = end, time.Second
+	kill := func() error { return syscall.Kill(-test.Process.Pid, syscall.SIGKILL) }
+	test.Cancel, test.WaitDelay = kill, time.Second
 	text, err = test.CombinedOutput()
 	if test.Process == nil {
 		return "", nil, err
 	}
-	_ = end() // what they left running
+	_ = kill() // processes that they left running
 	if err != nil {
-		return noticed, text, nil
+		return killed, text, nil
 	}
 	return survived, text, nil
 }

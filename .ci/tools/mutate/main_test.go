@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// sample is a module whose test holds one of two guards.
+// sample is a module whose test covers one of two guards.
 var sample = map[string]string{
 	"go.mod": "module sample\n\ngo 1.26\n",
 	"a.go": `package sample
@@ -66,8 +66,8 @@ func TestMutants(t *testing.T) {
 		got = append(got, m.String())
 	}
 	want := []string{
-		"a.go:4: the guard was taken out", "a.go:4: > became <=", "a.go:4: > became >=",
-		"a.go:11: the guard was taken out", "a.go:11: || became &&", "a.go:11: ! was taken out",
+		"a.go:4: the guard was removed", "a.go:4: > became <=", "a.go:4: > became >=",
+		"a.go:11: the guard was removed", "a.go:11: || became &&", "a.go:11: ! was removed",
 	}
 	if !slices.Equal(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
@@ -85,9 +85,9 @@ func TestSurvivors(t *testing.T) {
 	if err := run(&out, []string{"./..."}, 1, 100, later); err != nil {
 		t.Fatal(err)
 	}
-	// 9 of 9 is no mistake: > and >= do the same.
+	// The mutant with >= is equivalent: both return 9 for 9.
 	for _, want := range []string{
-		"Seed 1 chose 6 of 6 places. The tests of the package noticed 2 mistakes and missed 4.",
+		"Seed 1 selected 6 of 6 mutants. The tests of their packages killed 2, and 4 survived.",
 		"| a.go:4 | > became >= | ``if n > 9 {`` |",
 		`| a.go:11 | \|\| became && | ` + "``if !a \\|\\| b {`` |",
 	} {
@@ -96,15 +96,15 @@ func TestSurvivors(t *testing.T) {
 		}
 	}
 	out.Reset()
-	if err := run(&out, []string{"a.go:4"}, 1, 100, later); err != nil || !strings.Contains(out.String(), "noticed 2 mistakes and missed 1") {
+	if err := run(&out, []string{"a.go:4"}, 1, 100, later); err != nil || !strings.Contains(out.String(), "killed 2, and 1 survived") {
 		t.Errorf("one line: %v\n%s", err, out.String())
 	}
 }
 
-func TestNothingIsFoundOut(t *testing.T) {
+func TestFailsWithoutAResult(t *testing.T) {
 	broken := map[string]string{"go.mod": sample["go.mod"], "a.go": sample["a.go"], "a_test.go": strings.Replace(sample["a_test.go"], "!= 8", "== 8", 1)}
 	untested := map[string]string{"go.mod": sample["go.mod"], "a.go": sample["a.go"]}
-	for want, files := range map[string]map[string]string{"fail without any mistake": broken, "found nothing to change": untested} {
+	for want, files := range map[string]map[string]string{"fail without a mutation": broken, "found nothing to change": untested} {
 		chdir(t, files)
 		if err := run(os.Stdout, []string{"."}, 1, 1, time.Now().Add(time.Hour)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

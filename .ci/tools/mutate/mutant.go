@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// A mutant is one small mistake in a file.
+// A mutant is a file with one small change.
 type mutant struct {
 	pkg      *pkg
 	file     string // its path from the module's folder
 	line     int
 	from, to int // the bytes of the file that text replaces
 	text     string
-	what     string // what the mistake is
+	what     string // description of the change
 	source   string // the line as it was
 }
 
 func (m *mutant) String() string { return fmt.Sprintf("%s:%d: %s", m.file, m.line, m.what) }
 
-// apply returns the file with the mistake. No line moves.
+// apply returns the mutated file. No line moves.
 func (m *mutant) apply(source []byte) []byte {
 	return append(append(append([]byte(nil), source[:m.from]...), m.text...), source[m.to:]...)
 }
 
-// Comparisons are turned round, or moved by one.
+// Comparisons are negated, or their boundary is shifted.
 var (
 	opposite = map[token.Token]token.Token{
 		token.EQL: token.NEQ, token.NEQ: token.EQL,
@@ -41,7 +41,7 @@ var (
 	}
 )
 
-// mutants finds all of a file. name is its path from the module's folder.
+// mutants returns all mutants of a file. name is its path from the module's folder.
 func mutants(path, name string) ([]mutant, error) {
 	source, err := os.ReadFile(path)
 	if err != nil {
@@ -75,11 +75,11 @@ func mutants(path, name string) ([]mutant, error) {
 			if guards(n) {
 				// The condition stays, so that what it uses is used.
 				add(n.Cond.Pos(), n.Cond.End(), "false && ("+string(source[fset.Position(n.Cond.Pos()).Offset:fset.Position(n.Cond.End()).Offset])+")",
-					"the guard was taken out")
+					"the guard was removed")
 			}
 		case *ast.UnaryExpr:
 			if n.Op == token.NOT {
-				add(n.OpPos, n.X.Pos(), "", "! was taken out")
+				add(n.OpPos, n.X.Pos(), "", "! was removed")
 			}
 		case *ast.BinaryExpr:
 			if !checksError(n) { // every test would notice
@@ -87,7 +87,7 @@ func mutants(path, name string) ([]mutant, error) {
 			}
 			swap(n, boundary)
 			if one, ok := n.Y.(*ast.BasicLit); ok && one.Value == "1" && (n.Op == token.ADD || n.Op == token.SUB) {
-				add(one.Pos(), one.End(), "0", n.Op.String()+"1 was taken out")
+				add(one.Pos(), one.End(), "0", n.Op.String()+"1 was removed")
 			}
 		}
 		return true

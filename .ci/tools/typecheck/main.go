@@ -1,4 +1,4 @@
-// Command typecheck says whether packages, their tests too, are valid Go on another system:
+// Command typecheck type-checks packages and their tests for another operating system:
 //
 //	GOOS=windows CGO_ENABLED=0 typecheck ./...
 //

@@ -1,27 +1,27 @@
 name: benchgate
-description: Is this pull request slower? Measures it and its base in turns.
+description: Checks a pull request for performance regressions by measuring it and its base alternately.
 
 # The token needs no more than contents: read, so that pull requests from forks are measured too.
 # docs/regressions.md explains the verdicts.
 inputs:
   bench:
-    description: Benchmarks to measure, a regular expression as for go test -bench. By default those that testdata/gate names, or those of what changed.
+    description: Benchmarks to measure, a regular expression as for go test -bench. By default those that testdata/gate names, or those of the changed packages.
   packages:
-    description: Their packages, with commas between them. By default ./...
+    description: Comma-separated packages of the benchmarks. By default ./...
   benchtime:
     description: Length of a run, such as 1s or 100x.
   prepare:
-    description: Command that makes files which git does not have, in each version, such as make generate.
+    description: Command that generates untracked files in each version, such as make generate.
   budget:
-    description: Time to measure in, which decides how often each benchmark runs.
+    description: Time budget of the measurement, which determines how often each benchmark runs.
     default: 10m
   fail-on:
     description: >-
       What fails the job: "counters" for allocations, bytes and other counts, while times only warn; "all" for times too, and for
-      benchmarks that are gone or could not be judged; "never".
+      benchmarks that were removed or have no verdict; "never".
     default: counters
   base:
-    description: Revision to compare with. By default the base of the pull request, and for a push what was there before.
+    description: Revision to compare with. By default the base of the pull request, and for a push the previous head of the branch.
   working-directory:
     description: Folder of the module.
     default: .
@@ -31,7 +31,7 @@ inputs:
 
 outputs:
   status:
-    description: 0 if nothing regressed, 1 if something did, 2 if nothing could be measured, 3 if something may have regressed or is gone.
+    description: 0 if nothing regressed, 1 if something did, 2 if nothing could be measured, 3 if something may have regressed or was removed.
     value: ${{ steps.gate.outputs.status }}
   summary:
     description: File with the summary, in Markdown.
@@ -43,7 +43,7 @@ runs:
     - id: gate
       shell: bash
       working-directory: ${{ inputs.working-directory }}
-      # Inputs are variables: a shell would run what an expression puts into a script.
+      # Inputs are passed as variables: an expression in the script would allow shell injection.
       env:
         BENCHGATE_BENCH: ${{ inputs.bench }}
         BENCHGATE_PACKAGES: ${{ inputs.packages }}

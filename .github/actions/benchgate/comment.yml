@@ -1,9 +1,9 @@
-# Copy this file to .github/workflows: it keeps one comment in a pull request up to date with what benchgate found, also in
-# one from a fork. The first comment comes when something has regressed.
+# Copy this file to .github/workflows: it keeps one comment in a pull request up to date with benchgate's summary, also for
+# forks. It creates the comment at the first regression.
 #
-# The token of a pull request from a fork may not write, so this workflow does, which GitHub runs as the default branch
-# has it. It runs no code of the pull request: it takes a text from an artifact, which says no more than its author could
-# write as a comment.
+# The token of a pull request from a fork is read-only, so this workflow writes the comment. GitHub runs it from the default
+# branch. It runs no code of the pull request: it only copies text from an artifact, which the author could also have
+# posted as a comment.
 name: benchmark comment
 
 on:
@@ -35,7 +35,7 @@ jobs:
           COMMIT: ${{ github.event.workflow_run.head_sha }}
         run: |
           repository=repos/$GITHUB_REPOSITORY
-          # The event does not name the pull request of a fork. An older commit has no say any more.
+          # The event does not name the pull request of a fork. Results of an older commit are ignored.
           number=$(gh api --method GET "$repository/pulls" -f state=open -f head="$HEAD" --jq "map(select(.head.sha == \"$COMMIT\"))[0].number // empty")
           artifact=$(gh api --method GET "$repository/actions/runs/$RUN/artifacts" -f name="$ARTIFACT" --jq '.artifacts[0].id // empty')
           if [ -z "$number" ] || [ -z "$artifact" ]; then exit 0; fi

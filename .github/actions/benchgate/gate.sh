@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The step of action.yml: measures the module in the current folder against its base, and tells GitHub the verdict.
+# The step of action.yml: measures the module in the current folder against its base, and reports the verdict to GitHub.
 #
 # Its inputs are the variables BENCHGATE_*. The status is 1 if something regressed that fails the job (fail-on), and
 # 2 if nothing could be measured.
@@ -15,11 +15,11 @@ counters | all | never) ;;
 *) refuse "fail-on: $BENCHGATE_FAIL_ON: expected counters, all or never" ;;
 esac
 if [ "${GITHUB_EVENT_NAME:-}" = pull_request_target ]; then
-	refuse 'on: pull_request_target would run the code of a stranger with a token that may write: expected on: pull_request'
+	refuse 'on: pull_request_target would run untrusted code with a token that may write: expected on: pull_request'
 fi
 command -v go >/dev/null || refuse 'there is no Go: expected a step with actions/setup-go before this one'
 
-# The base of a pull request is a branch. What a push replaced is a commit, unless the branch is new or was rewritten.
+# The base of a pull request is a branch. The base of a push is the previous head, unless the branch is new or was rewritten.
 known() { git merge-base "$1" HEAD >/dev/null 2>&1; }
 base=${BENCHGATE_BASE:-${GITHUB_BASE_REF:+origin/$GITHUB_BASE_REF}}
 if [ -z "$base" ]; then
@@ -32,7 +32,7 @@ work=$(mktemp -d "${RUNNER_TEMP:-/tmp}/benchgate.XXXXXX")
 out=$work/results
 mkdir "$out"
 # The action's module chooses its own Go. setup-go forbids that for all later steps (GOTOOLCHAIN=local), and the flags
-# and the workspace of the module that is measured are none of this one.
+# and the workspace of the measured module must not apply to this build.
 GOTOOLCHAIN=auto GOWORK=off GOFLAGS='-buildvcs=false -trimpath' CGO_ENABLED=0 \
 	go build -C "$GITHUB_ACTION_PATH/../../.." -o "$work/" ./harness/cmd/benchgate ./harness/internal/githubaction
 
