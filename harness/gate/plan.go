@@ -30,7 +30,7 @@ func (p Plan) Check() error {
 		return fmt.Errorf("%d pairs of every benchmark: expected %d to %d", p.Screen, MinPairs, MaxPairs)
 	}
 	if p.Confirm < minConfirm || p.Confirm > MaxPairs {
-		return fmt.Errorf("%d pairs to confirm what is flagged: expected %d to %d", p.Confirm, minConfirm, MaxPairs)
+		return fmt.Errorf("%d pairs to confirm flagged results: expected %d to %d", p.Confirm, minConfirm, MaxPairs)
 	}
 	return nil
 }
@@ -107,6 +107,6 @@ func (p Plan) ConfirmWithin(left, pair time.Duration, flagged []int) (Plan, erro
 		}
 		rows -= flagged[n-1]
 	}
-	return p, fmt.Errorf("%v are left to confirm what is flagged: expected %v, for %d pairs",
+	return p, fmt.Errorf("%v are left to confirm flagged results: expected %v, for %d pairs",
 		max(left, 0).Round(time.Second), (minConfirm * pair).Round(time.Second), minConfirm)
 }

@@ -57,12 +57,12 @@ func TestTimeDecidesThePairs(t *testing.T) {
 		require.Equal(t, Plan{Seed: 1, Screen: 12, Confirm: c.confirm, Again: c.again}, p, "%v for %v", c.left, c.flagged)
 	}
 	_, err = DefaultPlan().ConfirmWithin(44*time.Second, 5*time.Second, []int{1})
-	require.ErrorContains(t, err, "44s are left to confirm what is flagged: expected 45s, for 9 pairs")
+	require.ErrorContains(t, err, "44s are left to confirm flagged results: expected 45s, for 9 pairs")
 	p, err = Plan{Confirm: 9}.ConfirmWithin(time.Hour, 5*time.Second, []int{1, 1})
 	require.NoError(t, err)
 	require.Equal(t, 2, p.Again, "no more pairs were requested")
 	p = DefaultPlan()
 	require.NoError(t, p.Check())
 	require.ErrorContains(t, Plan{Screen: 5, Confirm: 24}.Check(), "5 pairs of every benchmark: expected 6 to 200")
-	require.ErrorContains(t, Plan{Screen: 6, Confirm: 3}.Check(), "3 pairs to confirm what is flagged: expected 9 to 200")
+	require.ErrorContains(t, Plan{Screen: 6, Confirm: 3}.Check(), "3 pairs to confirm flagged results: expected 9 to 200")
 }

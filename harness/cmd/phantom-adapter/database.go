@@ -20,8 +20,8 @@ type database interface {
 // A serverInfo has what decides whether a comparison with a server is fair.
 type serverInfo struct {
 	version string // with the name of the system
-	fsync   string // "on" if each commit is on disk before its acknowledgement, "off" if not, "" if the server does not tell
-	copies  int    // replicas that take part in a commit; 0 if the server does not tell
+	fsync   string // "on" if each commit is on disk before its acknowledgement, "off" if not, "" if the server does not report
+	copies  int    // replicas that take part in a commit; 0 if the server does not report
 	cache   string // memory for data
 }
 

@@ -132,7 +132,7 @@ func (c *client) show(name string) (result, error) {
 		}
 	}
 	if value == "" {
-		return result{}, errorf(undefinedObject, "the server does not tell %s", name)
+		return result{}, errorf(undefinedObject, "the server does not report %s", name)
 	}
 	return singleValue(name, value), nil
 }

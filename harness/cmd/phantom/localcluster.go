@@ -278,7 +278,7 @@ func (f *localCluster) awaitReplicated(ctx context.Context) error {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("the nodes do not settle: %s %s: %w", s.Verdict.Sentence, s.Verdict.Detail, errors.Join(err, ctx.Err()))
+			return fmt.Errorf("the nodes do not become healthy: %s %s: %w", s.Verdict.Sentence, s.Verdict.Detail, errors.Join(err, ctx.Err()))
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

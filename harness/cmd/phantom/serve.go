@@ -112,7 +112,7 @@ func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 }
 
 // errReported stands for an error that has been printed already.
-var errReported = errors.New("told")
+var errReported = errors.New("already reported")
 
 // readServe reads the configuration from flags, variables and a file. It returns all errors together.
 func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {

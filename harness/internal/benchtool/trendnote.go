@@ -22,7 +22,7 @@ as regressions. A change is named by its ID as show prints it; a commit stands
 for all changes whose range ends with it, and "all" for all that show lists.
 
 An accepted change begins a new history: what comes later is compared with its level.
-With a fixed one the runs since the change are set aside, and what comes later is
+With a fixed one the runs since the change are excluded, and later runs are
 compared with the level before it; if it is not as good, it is a regression again.
 
 Examples:
@@ -109,7 +109,7 @@ Examples:
   {program} trend prune
   {program} trend prune --older 0 --store ../trend
 
-Exit status: 0 if what is old is packed; 2 if not, and no run is lost then either.
+Exit status: 0 if the old runs are packed; 2 if not, and no run is lost then either.
 `,
 	}
 }

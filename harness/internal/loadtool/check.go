@@ -45,7 +45,7 @@ func parseCheck(text string) (*check, error) {
 	terms, sql, ok := strings.Cut(text, "=")
 	terms, c.sql = strings.TrimSpace(terms), strings.TrimSpace(sql)
 	if !ok || terms == "" || c.sql == "" {
-		return nil, errors.New("expected a script and a question, such as 'order = select count(*) from orders'")
+		return nil, errors.New("expected a script and a query, such as 'order = select count(*) from orders'")
 	}
 	switch terms {
 	case "constant":
@@ -144,7 +144,7 @@ func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 	found, err := c.queryNumber(ctx, check)
 	switch {
 	case err != nil && last:
-		check.violation = "could not be compared in the end: " + err.Error()
+		check.violation = "could not be evaluated after the run: " + err.Error()
 		return
 	case err != nil: // as may be while a node is down
 		return

@@ -8,14 +8,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 )
 
-const loadHelp = `Load runs scripts in the language of pgbench against any server that speaks PostgreSQL's
-protocol. Transactions begin when they are due, whether those before are over or not, and
-their latency counts from there: one that waits behind a stalled one is charged for it,
-and none is left out.
+const loadHelp = `Load runs pgbench scripts against any server that speaks PostgreSQL's protocol, in an
+open loop: transactions start on schedule, whether or not earlier ones have finished.
+Latency counts from the scheduled start, so it includes the wait behind a stalled
+transaction (no coordinated omission).
 
-Without --rate it first finds how many transactions a second the server can do, and then
-measures at a tenth to nine tenths of that. A server that falls behind is said to be
-overloaded; if this program was late itself, there are no figures.
+Without --rate it first measures the server's capacity in transactions a second, and then
+the latency at 10 % to 90 % of it. A server that falls behind is reported as overloaded.
+If the load generator itself was late, there are no figures.
 
 Examples:
 
@@ -25,58 +25,58 @@ Examples:
   {program} load -b select-only 127.0.0.1:5432 --rate 1000 --out new.txt    # for benchstat old.txt new.txt
 
 A workload is a file with tables, transactions, levels and checks, or a standard one: orderentry (derived from
-TPC-C), smallbank, pgbench/tpcb-like, sysbench/read-write, ycsb/a to ycsb/f, and the questions of decision (derived from
-TPC-H), star and clicks. Its tables are made and filled if they are missing:
+TPC-C), smallbank, pgbench/tpcb-like, sysbench/read-write, ycsb/a to ycsb/f, and the analytical queries of decision
+(derived from TPC-H), star and clicks. Its tables are created and filled if they are missing:
 
-  {program} load smallbank 127.0.0.1:5432                               # money is neither lost nor made
+  {program} load smallbank 127.0.0.1:5432                               # checks that money is conserved
   {program} load orderentry -s 10 127.0.0.1:5432 --rate 200 --for 5m    # ten warehouses
 
-The tables of the built-in scripts are those of pgbench -i. Give the address of each node: clients are
-divided among them, and go to the next when one fails. Transactions that the server refused because
-of a conflict (40001, 40P01) or a shutdown begin anew; the latency is that of all tries.
+The built-in scripts use the tables of pgbench -i. Give the address of each node: clients are
+distributed over them, and fail over to the next. Transactions that fail because of a conflict
+(40001, 40P01) or a shutdown are retried; the latency includes all tries.
 
 MariaDB, etcd and Redis are reached through the program phantom-adapter, other systems through that of --adapter:
 
   {program} load ycsb/b redis://db1:6379 --rate 5000
 
-A check proves that what was acknowledged is there, while the load goes on and afterwards: since the begin the
-number must have grown by the transactions of a script. constant = is for what never changes, such as the
-sum of all balances, and empty = for a question that must find nothing.
+A check verifies, during and after the run, that acknowledged writes are in the database: the result of its
+query must have grown by the number of transactions of a script. constant = is for an invariant, such as the
+sum of all balances, and empty = for a query that must return no row.
 
   {program} load order.sql db1:5432 --rate 200 --check 'order = select count(*) from orders'
 
 Rates: 500 is random arrivals with that mean, 500..3000 a ramp, 500,1000,2000 steps, spike:500..5000 a tenth
-of the time at the second rate, sine:500..1500x3 three waves, and replay:FILE the moments in a file, one a line.
+of the time at the second rate, sine:500..1500x3 three waves, and replay:FILE the start times in a file, one per line.
 Phases follow each other without a pause; one called warm is not measured:
 
   {program} load order.sql db1:5432 --phase 'warm 10s 500' --phase 'rush 2m spike:500..5000' --phase 'night 1m 50'
 
-With --for they take that long together, so that a day fits into an hour. A phase can have faults and nightly jobs:
+--for scales the phases to that total duration, so that a day fits into an hour. A phase can have faults and nightly jobs:
 
   {program} load smallbank --nodes 3 --for 1h \
     --phase 'morning 2h 30 with rolling-restart' --phase 'day 16h sine:10..60x2' --phase 'night 6h 10 with backup,analyze,index-build'
 
-After a spike it tells how long the queue was, and whether the server recovers. With --try-timeout clients
-give up and ask again, as applications do, which can keep a server overloaded when the spike is long over.
+After a spike it reports the longest queue, and whether the server recovers. With --try-timeout clients
+time out and retry, as applications do, which can keep a server overloaded long after the spike.
 
-A log of PostgreSQL (log_destination = jsonlog, log_statement = all) is replayed on a copy of the database: sessions
-stay sessions, with their order and gaps. What the log lacks is counted.
+A PostgreSQL log (log_destination = jsonlog, log_statement = all) is replayed on a copy of the database. Each session
+keeps its order and its pauses. Statements that the log does not record completely are counted.
 
   {program} load postgresql-Mon.json postgresql-Tue.json.gz postgres://me@copy/shop --speed 2
 
-After a long run it tells how much memory and disk the server takes, what leaks, and in how many days the disk is full.
-Nodes of PhantomDB tell it at their address for metrics, others the size of the database alone:
+After a long run it reports the server's memory and disk usage, leaks, and the days until the disk is full.
+PhantomDB nodes provide these at their metrics address; other servers provide only the size of the database:
 
   {program} load order.sql db1:5432 --rate sine:100..1000 --for 1h --metrics db1:7480
 
-Levels: p50, p90, p99, p99.9, avg, max or errors, with < and a time or a share, and in front of it the name of
-a script if it is about one, and that of a phase: --level 'checkout p99 < 20ms' --level 'rush: errors < 0.1%'.
+Service levels: p50, p90, p99, p99.9, avg, max or errors, then < and a time or a share. A prefix limits the level to
+a script or a phase: --level 'checkout p99 < 20ms' --level 'rush: errors < 0.1%'.
 
-With --watch a browser shows the run while it goes on: rates, latencies, what waits, errors and checks, with faults on the
-same time axis, and levels that are lost at once. --page keeps that page, and --baseline shows a later run in front of it.
+--watch shows the run live in a browser: rates, latencies, the queue, errors and checks, with faults on the same time
+axis, and an alert as soon as a level is missed. --page saves that page, and --baseline draws a saved run behind this one.
 
-Exit status: 0 if all checks and levels held, of a curve the levels at its lowest load at least; 1 if one did not,
-or the server was overloaded at a rate that was asked for; 2 for bad input; 3 if nothing could be measured; 130 after
+Exit status: 0 if all checks and levels held (for a curve, the levels at its lowest load at least); 1 if one did not,
+or the server was overloaded at a requested rate; 2 for bad input; 3 if nothing could be measured; 130 after
 an interrupt.
 `
 
@@ -87,7 +87,7 @@ func Command(start Start) *cli.Command {
 		Run: func(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 			return run(ctx, c, self, args, start)
 		},
-		Summary: "load a database with your own transactions, and tell how long they take",
+		Summary: "load a database with your own transactions, and measure their latency",
 		Help:    loadHelp,
 	}
 }

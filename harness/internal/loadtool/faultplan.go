@@ -13,11 +13,11 @@ import (
 
 func (p *plan) defineFaultFlags(fs *flag.FlagSet) {
 	all := joinKinds(slices.Concat(nodeKinds, clusterKinds, statementKinds))
-	fs.Func("faults", "`kinds` of what happens beside the load, in turns every 10 s, with commas between: "+all, func(text string) error {
+	fs.Func("faults", "comma-separated `kinds` of faults to inject in rotation, one every 10 s: "+all, func(text string) error {
 		p.faults = append(p.faults, parseFaults(text)...)
 		return nil
 	})
-	fs.Func("fault-hook", "`command` that has a fault begin in a database of your own, such as 'crash=ssh {host} pkill -9 postgres'", func(text string) error { return p.addHook(text, false) })
+	fs.Func("fault-hook", "`command` that injects a fault into your own database, such as 'crash=ssh {host} pkill -9 postgres'", func(text string) error { return p.addHook(text, false) })
 	fs.Func("heal-hook", "`command` that heals it after 2 s, such as 'crash=ssh {host} pg_ctl start'", func(text string) error { return p.addHook(text, true) })
 }
 
@@ -94,7 +94,7 @@ func (p *plan) checkAddRemovePairs(kinds []fault.Kind) error {
 		}
 	}
 	if added != 0 && p.hooks[AddNode] == nil {
-		return fmt.Errorf("--faults: expected a %s behind each %s", RemoveNode, AddNode)
+		return fmt.Errorf("--faults: expected a %s after each %s", RemoveNode, AddNode)
 	}
 	return nil
 }

@@ -208,7 +208,7 @@ func (g *growthMonitor) write(c *cli.Console) {
 			}
 		}
 		if len(facts) == 0 {
-			fmt.Fprintf(c.Out, "\n%s: did not tell its size\n", s.name)
+			fmt.Fprintf(c.Out, "\n%s: did not report its size\n", s.name)
 			continue
 		}
 		fmt.Fprintf(c.Out, "\n%s: %s in the end%s\n", s.name, strings.Join(facts, ", "), s.forecast())
@@ -245,7 +245,7 @@ func (s *serverSeries) forecast() string {
 		return ""
 	}
 	if mean <= margin {
-		return "; the data do not grow for sure"
+		return "; the data show no significant growth"
 	}
 	text := fmt.Sprintf("; with this load the data grow by %sB a day (%sB to %sB)", formatSI(mean*day), formatSI((mean-margin)*day), formatSI((mean+margin)*day))
 	if free := s.last(freeColumn); !math.IsNaN(free) {

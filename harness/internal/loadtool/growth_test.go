@@ -60,8 +60,8 @@ func TestGrowth(t *testing.T) {
 		}
 		return map[string]float64{dataColumn: 1e9}
 	})
-	require.Equal(t, "\ndb1: 1 GB of data in the end; the data do not grow for sure\n", out)
-	require.Equal(t, "\ndb1: did not tell its size\n", growthAfter(t, func(float64) map[string]float64 { return nil }))
+	require.Equal(t, "\ndb1: 1 GB of data in the end; the data show no significant growth\n", out)
+	require.Equal(t, "\ndb1: did not report its size\n", growthAfter(t, func(float64) map[string]float64 { return nil }))
 }
 
 // Memory outside the Go heap that grows by less than the data is no leak.
@@ -106,6 +106,6 @@ func TestLeakOfTheLongestLife(t *testing.T) {
 		return heapOf(1e5*uptime(at), 5e7)
 	})
 	require.Contains(t, out, "leak: heap-live changes by 3.6e+08 B an hour")
-	require.Regexp(t, `most of it is of txn\.\(\*table\)\.keep \(\+1[56][0-9] MB\)\n`, out)
+	require.Regexp(t, `mostly in txn\.\(\*table\)\.keep \(\+1[56][0-9] MB\)\n`, out)
 	require.NotContains(t, out, "cache")
 }

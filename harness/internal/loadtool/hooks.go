@@ -25,7 +25,7 @@ func (p *plan) addHook(text string, heals bool) error {
 	name, command, ok := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
 	if !ok || name == "" || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-		return errors.New("expected a name of small letters, and a command, such as 'crash=./crash.sh {node}'")
+		return errors.New("expected a lowercase name, and a command, such as 'crash=./crash.sh {node}'")
 	}
 	words, err := splitWords(command)
 	if err != nil {

@@ -37,7 +37,7 @@ func TestHooks(t *testing.T) {
 	p := &plan{nodes: []*pgconn.Config{{Host: "db1", Port: 5432}, {Host: "db2", Port: 5433}}}
 	require.NoError(t, p.addHook("crash='"+program+"' {node} {host} '{address} $HOME'", false))
 	require.ErrorContains(t, p.addHook("crash=x", false), "already")
-	require.ErrorContains(t, p.addHook("Crash it=x", false), "expected a name")
+	require.ErrorContains(t, p.addHook("Crash it=x", false), "expected a lowercase name")
 	require.NoError(t, p.addHook("pause=x", true))
 	require.ErrorContains(t, p.checkHooks(), "there is no --fault-hook of that name")
 	delete(p.hooks, "pause")

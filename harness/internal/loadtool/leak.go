@@ -82,7 +82,7 @@ func (s *serverSeries) findings() []artifact.Finding {
 			found[i].Reason = cacheReason
 			found[i].Text += "; it has grown by less than the size of the data, and the Go heap does not leak"
 		} else if grown := s.leakSources(uptime, column); len(grown) > 0 {
-			found[i].Text += "; most of it is of " + strings.Join(grown, ", ")
+			found[i].Text += "; mostly in " + strings.Join(grown, ", ")
 		}
 	}
 	return found

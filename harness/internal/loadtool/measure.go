@@ -81,7 +81,7 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 		return
 	}
 	p.runWarmUp(ctx, w, nil)
-	p.showProgress(progress, w, phase{title: "as many as it can do", length: p.length})
+	p.showProgress(progress, w, phase{title: "measuring capacity", length: p.length})
 	capacity := w.Run(ctx, nil, p.length)
 	r.add("", capacity)
 	for _, share := range curveShares {

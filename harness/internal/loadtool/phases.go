@@ -43,7 +43,7 @@ func parsePhase(text string) (phase, error) {
 	if i := slices.Index(words, faultsWord); i >= 0 {
 		words, faults = words[:i], words[i+1:]
 		if len(faults) == 0 {
-			return phase{}, fmt.Errorf("expected faults behind %s, such as %s,%s", faultsWord, Backup, analyze)
+			return phase{}, fmt.Errorf("expected faults after %s, such as %s,%s", faultsWord, Backup, analyze)
 		}
 	}
 	if len(words) < 3 {
@@ -51,7 +51,7 @@ func parsePhase(text string) (phase, error) {
 	}
 	ph := phase{name: words[0], rate: strings.Join(words[2:], " "), faults: parseFaults(strings.Join(faults, ""))}
 	if !phaseName.MatchString(ph.name) {
-		return ph, fmt.Errorf("the name %s: expected small letters and digits, such as rush", ph.name)
+		return ph, fmt.Errorf("the name %s: expected lowercase letters and digits, such as rush", ph.name)
 	}
 	var err error
 	if ph.length, err = time.ParseDuration(words[1]); err != nil || ph.length < time.Second {

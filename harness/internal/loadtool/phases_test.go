@@ -84,8 +84,8 @@ func TestWrongPhases(t *testing.T) {
 	for text, want := range map[string]string{
 		"rush":              "expected a name, a time and a rate",
 		"rush 1m":           "expected a name, a time and a rate",
-		"Rush 1m 5":         "the name Rush: expected small letters",
-		"rush-8 1m 5":       "the name rush-8: expected small letters",
+		"Rush 1m 5":         "the name Rush: expected lowercase letters",
+		"rush-8 1m 5":       "the name rush-8: expected lowercase letters",
 		"rush soon 5":       "a time of soon: expected 1s or more",
 		"rush 1ms 5":        "a time of 1ms: expected 1s or more",
 		"rush 1m spike:5,6": "spike:5,6: expected 500",

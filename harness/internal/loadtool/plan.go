@@ -78,15 +78,15 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 	w.define(fs, p)
 	log := p.defineLoadFlags(fs)
 	p.defineGrowthFlags(fs)
-	fs.Func("level", "`level` to hold, such as 'p99 < 20ms'", func(text string) error {
+	fs.Func("level", "service `level` that the run must meet, such as 'p99 < 20ms'", func(text string) error {
 		l, err := parseServiceLevel(text)
 		p.levels = append(p.levels, l)
 		return err
 	})
 	fs.BoolVar(&p.drop, "drop", false, "remove the tables of a workload, and measure nothing")
 	fs.IntVar(&p.localNodes, "nodes", 0, "`number` of nodes of PhantomDB that are started on this machine for the run, in place of an address")
-	fs.BoolFunc("watch", "show the run in a browser while it goes on, at a free port of this machine or at --watch=ADDRESS", p.parseWatchAddress)
-	fs.Func("baseline", "`file` of an earlier --page, whose range stands behind the lines", func(text string) (err error) {
+	fs.BoolFunc("watch", "show the run live in a browser, at a free port of this machine or at --watch=ADDRESS", p.parseWatchAddress)
+	fs.Func("baseline", "`file` of an earlier --page, whose range is drawn behind the lines", func(text string) (err error) {
 		p.baseline, err = livepage.ReadEarlier(text)
 		return err
 	})
@@ -130,17 +130,17 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 		p.options.Variables[name] = value
 		return nil
 	})
-	fs.Int64Var(&p.options.Scale, "s", 0, "`number` that is the variable scale; default: that of the tables for built-in scripts, else 1")
+	fs.Int64Var(&p.options.Scale, "s", 0, "`number` for the variable scale; default: that of the tables for built-in scripts, else 1")
 	fs.StringVar(&w.protocol, "M", "simple", "`protocol`: simple, extended or prepared")
-	fs.IntVar(&p.clients, "c", 20, "`clients`: how many transactions can be under way")
-	fs.Uint64Var(&p.options.Seed, "random-seed", 1, "`number` from which all that is random follows, as in pgbench")
+	fs.IntVar(&p.clients, "c", 20, "number of `clients`, which limits the concurrent transactions")
+	fs.Uint64Var(&p.options.Seed, "random-seed", 1, "`seed` of all random choices, as in pgbench")
 	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
 	fs.DurationVar(&p.warmUp, "warmup", 2*time.Second, "`duration` of the same load before it, which is not measured")
 	fs.DurationVar(&p.timeout, "timeout", 30*time.Second, "`duration` after which a transaction has failed")
-	fs.IntVar(&p.maxTries, "max-tries", 10, "`number` of tries that a transaction has")
-	fs.DurationVar(&p.tryTimeout, "try-timeout", 0, "`duration` after which a client gives up a try and begins anew, as applications do; default: it waits")
+	fs.IntVar(&p.maxTries, "max-tries", 10, "maximum `number` of tries per transaction")
+	fs.DurationVar(&p.tryTimeout, "try-timeout", 0, "`duration` after which a client abandons a try and retries, as applications do; default: no timeout")
 	fs.Float64Var(&p.maxLagShare, "lag", pace.LagShare, "`share` of the mean latency that this program may add itself; beyond it there are no figures")
-	fs.Func("check", "`check` of what is in the database, such as 'order = select count(*) from orders'", func(text string) error {
+	fs.Func("check", "`check` of the database's contents, such as 'order = select count(*) from orders'", func(text string) error {
 		check, err := parseCheck(text)
 		p.checks = append(p.checks, check)
 		return err
@@ -231,7 +231,7 @@ func (p *plan) validate() error {
 	}
 	errs = append(errs, p.checkHooks(), p.checkFaults())
 	if p.baseline != nil && p.watch == "" && p.page == "" {
-		errs = append(errs, errors.New("--baseline stands behind the lines of a page: expected --watch or --page too"))
+		errs = append(errs, errors.New("--baseline needs a page to draw on: expected --watch or --page too"))
 	}
 	if p.maxTries < 1 {
 		errs = append(errs, fmt.Errorf("--max-tries is %d, expected 1 or more", p.maxTries))

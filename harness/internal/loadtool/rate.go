@@ -43,7 +43,7 @@ func (p *plan) defineLoadFlags(fs *flag.FlagSet) *recording {
 func (p *plan) checkLoad(log *recording) error {
 	var errs []error
 	if p.recording == nil && (log.speed != 1 || log.database != "") {
-		errs = append(errs, errors.New("--speed and --log-database are about a log: expected one, such as postgresql.json"))
+		errs = append(errs, errors.New("--speed and --log-database apply to a log: expected one, such as postgresql.json"))
 	}
 	if p.hasLength && len(p.phases) > 0 {
 		errs = append(errs, p.scalePhases())

@@ -178,7 +178,7 @@ func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 	case len(names) == 1:
 		rec.database = names[0]
 	default:
-		return fmt.Errorf("the log is of the databases %s: say which one with --log-database", strings.Join(names, ", "))
+		return fmt.Errorf("the log has the databases %s: choose one with --log-database", strings.Join(names, ", "))
 	}
 	return nil
 }
@@ -281,14 +281,14 @@ func (rec *recording) write(c *cli.Console) {
 	for _, database := range slices.Sorted(maps.Keys(rec.otherDatabases)) {
 		say(rec.otherDatabases[database], "statements in database "+database)
 	}
-	say(rec.broken, "records that are broken")
+	say(rec.broken, "malformed records")
 	say(rec.tooLong, fmt.Sprintf("records of more than %d MiB", jsonlog.MaxRecordBytes>>20))
 	if rec.preexistingSessions+rec.mayBeCut > 0 || len(rec.users) > 1 {
-		fmt.Fprintln(c.Out, "\nperhaps otherwise than then:")
+		fmt.Fprintln(c.Out, "\nmay differ from the original:")
 	}
 	say(rec.preexistingSessions, "sessions that began before the log: it lacks their settings, temporary tables and open transactions")
 	say(rec.mayBeCut, "statements with a parameter that ends in '...', as one does that log_parameter_max_length cut")
 	if len(rec.users) > 1 {
-		say(len(rec.users), "users, whose sessions were all of the one of the address")
+		say(len(rec.users), "users, whose sessions all ran as the user of the address")
 	}
 }

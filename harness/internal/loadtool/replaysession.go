@@ -147,7 +147,7 @@ func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
 }
 
 // errLost is the error of the remaining statements in a transaction whose connection broke.
-var errLost = errors.New("the connection broke before in the transaction")
+var errLost = errors.New("the connection broke earlier in the transaction")
 
 // runStatement runs a statement. A failure is no error if the statement also failed in the log.
 func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {

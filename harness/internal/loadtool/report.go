@@ -97,7 +97,7 @@ func (r *summary) writeTable(c *cli.Console) {
 		}
 	}
 	if r.internalError != nil {
-		fmt.Fprintf(c.Out, "\n%s a defect of the server, by its own account: %s\n", c.Paint(cli.Red, "wrong:"), *r.internalError)
+		fmt.Fprintf(c.Out, "\n%s the server reported an internal error: %s\n", c.Paint(cli.Red, "wrong:"), *r.internalError)
 	}
 }
 
@@ -138,7 +138,7 @@ func (r *summary) rowName(run measurement) string {
 	case !r.plan.isCurve():
 		return phase{name: run.phase, rate: run.load}.String()
 	case run.load == "":
-		return "all it can do"
+		return "capacity"
 	}
 	var share float64
 	_, _ = fmt.Sscan(run.load, &share)

@@ -45,7 +45,7 @@ func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 		}
 	}
 	if len(before) < recoveredSeconds || len(after) < recoveredSeconds || e.baseline == 0 {
-		e.diagnosis = "too short to tell whether the server recovers: take a longer --for"
+		e.diagnosis = "too short to measure whether the server recovers: use a longer --for"
 		return e
 	}
 	limit := recoveredFactor*e.baseline + recoveredSlack
@@ -88,7 +88,7 @@ func diagnoseNoRecovery(before, after []loadtest.Slice) string {
 		left := time.Duration(float64(waiting) / float64(ahead) * float64(is.time))
 		return fmt.Sprintf("%d transactions still waited in the end: at this pace it takes another %v to recover", waiting, left.Round(time.Second))
 	}
-	text := fmt.Sprintf("metastable failure: the load is that of before the spike, and the server does not keep up with it anymore: %.3g %% of what is due succeeds", 100*float64(is.done)/float64(max(due, 1)))
+	text := fmt.Sprintf("metastable failure: the load is back at its level before the spike, but the server no longer keeps up: %.3g %% of the offered transactions succeed", 100*float64(is.done)/float64(max(due, 1)))
 	if now, then := is.retryRate(), was.retryRate(); now > 2*then && float64(is.retries) > retryStormShare*float64(due) {
 		text += fmt.Sprintf(". Retries keep it busy: %.3g a second, %.3g before", now, then)
 	}

@@ -99,7 +99,7 @@ func TestMetastableFailure(t *testing.T) {
 	require.Zero(t, status)
 
 	out, status = loadCrowded(t, "-b=select-only", "--rate=spike:10..100", "--for=30s", "--try-timeout=200ms")
-	require.Contains(t, out, "It did not recover: metastable failure: the load is that of before the spike")
+	require.Contains(t, out, "It did not recover: metastable failure: the load is back at its level before the spike")
 	require.Regexp(t, "Retries keep it busy: [0-9.]+ a second, 0 before", out)
 	require.Equal(t, cli.StatusMiss, status)
 }

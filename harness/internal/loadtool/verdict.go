@@ -77,9 +77,9 @@ func (r *summary) successSentence() string {
 	}
 	switch {
 	case r.plan.isCurve() && len(r.runs) > 0:
-		return "It can do " + formatRate(r.runs[0].result.Rate()) + " transactions a second, and keeps up with " + most + "."
+		return "The capacity is " + formatRate(r.runs[0].result.Rate()) + " transactions a second, and the server keeps up with " + most + "."
 	case len(r.runs) == 1:
-		return "All is well at " + most + "."
+		return "No problems at " + most + "."
 	}
-	return "All is well in all phases."
+	return "No problems in any phase."
 }

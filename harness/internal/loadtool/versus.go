@@ -25,12 +25,12 @@ func VersusCommand(servers Servers) *cli.Command {
 		Run: func(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 			return runVersus(ctx, c, self, args, servers)
 		},
-		Summary: "compare servers under the same load, one after the other in turns",
-		Help: `Versus gives several servers the same transactions, in turns, and prints how long these take on each of them at the
-same rates. First it finds how many transactions a second each can do; the rates are shares of what the fastest can.
+		Summary: "compare servers under the same load, in alternating rounds",
+		Help: `Versus runs the same transactions on several servers in alternating rounds, and prints their latencies at the
+same rates. First it measures the capacity of each server; the rates are fractions of the highest capacity.
 
-A server is an address, as in load, with a name in front if you like: old=127.0.0.1:5432. Nodes of one database stand with
-commas between. Or it is started for the comparison and removed afterwards: postgres is the PostgreSQL that is installed,
+A server is an address, as in load, with an optional name in front: old=127.0.0.1:5432. Commas separate the nodes of one
+database. Or a server is started for the comparison and removed afterwards: postgres is the PostgreSQL that is installed,
 phantomdb a node of this program, phantomdb:3 a database of three. These have their defaults, but the same --cache.
 
 mariadb, etcd and redis are started too, or are addresses such as redis://db1:6379. The program phantom-adapter translates
@@ -38,7 +38,7 @@ statements for them, and that of --adapter for other systems. etcd and Redis run
 ycsb, and these are serializable. Since an adapter adds a hop, the other servers of such a comparison get one too.
 
 Connections have the same isolation level on all servers, and wait for durable commits where a server lets them choose.
-What remains different is printed. Where servers differ in durability, isolation or copies, there is no ratio. --assume
+Remaining differences are printed. Where servers differ in durability, isolation or copies, there is no ratio. --assume
 states what a server does not report.
 
 Examples:
@@ -110,7 +110,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 	var w workloadFlags
 	w.define(fs, v.plan)
 	fs.StringVar(&v.isolation, "isolation", "read committed", "`level` of all transactions: read committed, repeatable read or serializable")
-	fs.Func("rate", "`transactions` a second, several with commas between; default: shares of what the fastest server can do", func(text string) error {
+	fs.Func("rate", "comma-separated `rates` in transactions a second; default: fractions of the fastest server's capacity", func(text string) error {
 		for one := range strings.SplitSeq(text, ",") {
 			rate, err := strconv.ParseFloat(strings.TrimSpace(one), 64)
 			if err != nil || !(rate >= minCurveRate && rate <= 1e7) {
@@ -120,7 +120,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 		}
 		return nil
 	})
-	fs.IntVar(&v.rounds, "rounds", 3, "`number` of times that each server has its turn")
+	fs.IntVar(&v.rounds, "rounds", 3, "`number` of rounds, each with one run per server")
 	fs.Int64Var(&v.plan.cacheMiB, "cache", 1024, "`MiB` for the cache of data in each server that is started")
 	fs.Func("assume", "`guarantee` of a server that does not report it, such as 'crdb copies=3' or 'crdb fsync=on'", func(text string) error {
 		a, err := parseAssumption(text)
@@ -222,7 +222,7 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 		progress.Tell(fmt.Sprintf("round %d of %d: %s, %s", round+1, v.rounds, x.name, what))
 	}
 	if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
-		tell(round, x, "as many as it can do")
+		tell(round, x, "measuring capacity")
 		return x.measureCapacity(ctx)
 	}); err != nil {
 		return err

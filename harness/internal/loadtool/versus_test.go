@@ -52,7 +52,7 @@ func TestComparisonOfServers(t *testing.T) {
 		cells[r.Name] = r.Cells
 	}
 	require.Equal(t, []string{"2 ms", "4 ms"}, cells["p50 at 100"])
-	require.Equal(t, []string{"2 ms", "more than it can do"}, cells["p99 at 500"])
+	require.Equal(t, []string{"2 ms", "above its capacity"}, cells["p99 at 500"])
 
 	var page, text bytes.Buffer
 	require.NoError(t, v.writePage(&page, table))

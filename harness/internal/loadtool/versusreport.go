@@ -86,7 +86,7 @@ func (v *comparison) table() versusTable {
 	for _, x := range v.compared {
 		t.Servers = append(t.Servers, x.name)
 	}
-	t.Figures = append(t.Figures, v.row("all it can do", func(x *comparedServer) string { return formatRate(x.medianCapacity()) }))
+	t.Figures = append(t.Figures, v.row("capacity", func(x *comparedServer) string { return formatRate(x.medianCapacity()) }))
 	for i, rate := range v.rates {
 		for _, q := range []struct {
 			name string
@@ -109,7 +109,7 @@ func (v *comparison) table() versusTable {
 // latencyCell returns a latency, or why there is none.
 func (x *comparedServer) latencyCell(rate int, q float64) string {
 	if len(x.runs[rate]) == 0 {
-		return "more than it can do"
+		return "above its capacity"
 	}
 	d, ok := x.latency(rate, q)
 	if !ok {

@@ -82,7 +82,7 @@ func (j *Injector) Serve(in io.Reader, out io.Writer) {
 			fmt.Fprintln(out, "refused", err)
 			continue
 		}
-		j.logger.Warn("a test has this node fail", "fault", lines.Text())
+		j.logger.Warn("fault injection changed", "fault", lines.Text())
 		fmt.Fprintln(out, "affected", j.affected.Swap(0))
 	}
 }
@@ -129,7 +129,7 @@ func (j *Injector) Active() string {
 	for _, x := range []struct {
 		what   string
 		folder *string
-	}{{"no room in ", j.full.Load()}, {"syncs fail in ", j.broken.Load()}, {"syncs hang in ", j.hung.Load()}} {
+	}{{"no space in ", j.full.Load()}, {"syncs fail in ", j.broken.Load()}, {"syncs hang in ", j.hung.Load()}} {
 		if x.folder != nil {
 			all = append(all, x.what+*x.folder)
 		}

@@ -51,7 +51,7 @@ func TestFaultsByLine(t *testing.T) {
 	require.WithinDuration(t, time.Now().Add(-time.Hour), j.Wall(), time.Minute)
 	tell("flood", `refused "flood": expected full, room, slow, sync, hang, heal or clock`, "each sync takes 20ms longer, the clock is wrong by -1h0m0s")
 	tell("heal", "affected 1", "the clock is wrong by -1h0m0s")
-	tell("full "+dir, "affected 0", "no room in "+dir+", the clock is wrong by -1h0m0s")
+	tell("full "+dir, "affected 0", "no space in "+dir+", the clock is wrong by -1h0m0s")
 	_, err = j.FS.Create(filepath.Join(dir, "b"), vfs.WriteCategoryUnspecified)
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.NoError(t, lines.Close())

@@ -130,7 +130,7 @@ const phantom = (() => {
 	const finish = (figure, chart) => {
 		const plot = figure.querySelector(".plot"), canvas = plot.querySelector("canvas");
 		canvas.setAttribute("role", "img");
-		canvas.setAttribute("aria-label", figure.querySelector("figcaption").textContent + ": " + chart.axisTitles.join(" by ") + "; the same numbers stand in the table below the chart");
+		canvas.setAttribute("aria-label", figure.querySelector("figcaption").textContent + ": " + chart.axisTitles.join(" by ") + "; the same numbers are in the table below the chart");
 		fitted.set(plot, chart);
 		sizes.observe(plot);
 	};

@@ -73,7 +73,7 @@ func Open(t *testing.T, chromium, page, script string, dark bool, widths ...int)
 	messages := make([]string, len(widths))
 	for i := range widths {
 		m := regexp.MustCompile(fmt.Sprintf(`(?s)<pre id="seen%d">(.*?)</pre>`, i)).FindSubmatch(out)
-		require.NotNil(t, m, "frame %d told nothing; the browser said:\n%s", i, errs.String())
+		require.NotNil(t, m, "frame %d posted no message; the browser printed:\n%s", i, errs.String())
 		messages[i] = html.UnescapeString(string(m[1]))
 	}
 	return messages
