@@ -20,7 +20,7 @@ import (
 //
 // No node may miss an announcement. A starting node asks all others for their clocks, and advances
 // to the latest. The answers cover earlier announcements; later ones reach the node, because its
-// question has made it known to the others. If a node does not answer, the starting one waits for
+// request has made it known to the others. If a node does not answer, the starting one waits for
 // maxNodeListAge and the clock bound. That covers all announcements: they use a list of nodes that is at
 // most maxNodeListAge old, and their timestamps have passed at the sender's clock.
 

@@ -173,7 +173,7 @@ func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.
 // checkRoom refuses a part of a bulk write while the node's disk is nearly full. Otherwise a load that is too large would end all
 // nodes that have its shards at about the same time, because a node stops when it cannot write.
 func (s *leaseholder) checkRoom() error {
-	free, enough := s.store.HasRoom()
+	free, enough := s.store.HasFreeSpace()
 	if enough {
 		return nil
 	}

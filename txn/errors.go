@@ -20,7 +20,7 @@ var (
 	ErrUnanswered = consensus.ErrUnknown
 )
 
-// A Reason tells why a transaction was aborted.
+// A Reason is why a transaction was aborted.
 type Reason byte
 
 // The reasons.

@@ -249,11 +249,11 @@ func parseNodeCompute(b []byte) (q nodeComputeRequest, err error) {
 // appendNodeResults encodes results. It omits missing ones, and those that exceed maxNodeComputeBytes in
 // total.
 func appendNodeResults(b []byte, answers [][]byte) []byte {
-	room := maxNodeComputeBytes
+	remaining := maxNodeComputeBytes
 	for _, a := range answers {
-		there := a != nil && len(a) <= room
+		there := a != nil && len(a) <= remaining
 		if b = codec.AppendBool(b, there); there {
-			b, room = codec.AppendBytes(b, a), room-len(a)
+			b, remaining = codec.AppendBytes(b, a), remaining-len(a)
 		}
 	}
 	return b

@@ -51,7 +51,7 @@ func (q *prewriteRequest) encode() []byte {
 	return append(codec.AppendBool(b, q.firstCommitterWins), q.block...)
 }
 
-// prewriteSince stands in a prewriteRequest instead of firstCommitterWins if timestamps follow.
+// prewriteSince replaces firstCommitterWins in a prewriteRequest if timestamps follow.
 const prewriteSince = 2
 
 func parsePrewrite(b []byte) (q prewriteRequest, err error) {

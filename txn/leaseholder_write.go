@@ -40,7 +40,7 @@ type writeRequest struct {
 	promised     []string     // with modeStage
 }
 
-// A writeMode tells what the writes become.
+// A writeMode selects how the writes are stored.
 type writeMode byte
 
 const (

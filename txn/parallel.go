@@ -75,6 +75,6 @@ func (c *parallelCalls) runWorker() {
 //
 //go:noinline
 func growStack(i int) byte {
-	var room [12 << 10]byte
-	return room[i&1]
+	var frame [12 << 10]byte
+	return frame[i&1]
 }

@@ -23,7 +23,7 @@ import (
 // Locks are in the memory of leaseholders. If one is lost, another transaction can write the key, and Commit fails.
 
 // ErrStatementStale reports that a row was changed after the snapshot of the statement that has read it, and before the
-// statement has locked it. The transaction is at ReadCommitted, and goes on: call NextSnapshot, and run the statement again.
+// statement has locked it. The transaction is at ReadCommitted, and remains open: call NextSnapshot, and run the statement again.
 // Locks remain, so that each row can cause this once.
 var ErrStatementStale = errors.New("a row has changed since the snapshot of the statement")
 

@@ -116,7 +116,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 	if len(runs) > 0 {
 		t.First, t.Last = runs[0].Environment.Start, runs[len(runs)-1].Environment.Start
 	}
-	told := map[string]bool{} // annotations that are listed already, for another machine
+	listed := map[string]bool{} // annotations that are listed already, for another machine
 	for _, s := range t.Series {
 		s.scaleByReference()
 		if len(s.Points) >= LeastPoints {
@@ -126,8 +126,8 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 		for i := range notes {
 			if c, ok := notes[i].changeOf(s.Key); ok && c.From >= runs[0].ID {
 				about = append(about, c)
-				if id := fmt.Sprint(i, s.Key); !told[id] {
-					told[id] = true
+				if id := fmt.Sprint(i, s.Key); !listed[id] {
+					listed[id] = true
 					t.Changes = append(t.Changes, c)
 				}
 			}
@@ -146,20 +146,20 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 }
 
 // changes finds the changes of a series that annotations do not cover.
-func (s *Series) changes(told []Change) (list []Change) {
+func (s *Series) changes(annotated []Change) (list []Change) {
 	part := *s
 	part.Points = nil
 	for _, p := range s.Points {
-		aside, cut := false, false
-		for _, c := range told {
-			aside = aside || c.State == StateFixed && c.From <= p.Run && p.Run < c.To
+		excluded, cut := false, false
+		for _, c := range annotated {
+			excluded = excluded || c.State == StateFixed && c.From <= p.Run && p.Run < c.To
 			cut = cut || c.State == StateAccepted && p.Run >= c.To && len(part.Points) > 0 && part.Points[len(part.Points)-1].Run < c.To
 		}
-		if cut && !aside {
+		if cut && !excluded {
 			list = append(list, part.findChanges(false)...)
 			part.Points = nil
 		}
-		if !aside {
+		if !excluded {
 			part.Points = append(part.Points, p)
 		}
 	}

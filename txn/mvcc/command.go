@@ -73,7 +73,7 @@ func AppendHeader(b []byte, h *Header) []byte {
 // A Kind is the kind of a write.
 type Kind byte
 
-// The kinds of what is written.
+// The kinds of writes.
 const (
 	Put    Kind = 1 + iota // sets a value
 	Delete                 // removes the value

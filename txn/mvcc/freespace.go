@@ -6,8 +6,8 @@ import "github.com/cockroachdb/pebble/v2/vfs"
 // 20 times as much it is a twentieth.
 const minFreeBytes = 1 << 30
 
-// HasRoom reports whether there is enough free disk space for bulk writes, and how much is free. A file system that does not tell
-// has room.
+// HasRoom reports whether there is enough free disk space for bulk writes, and how much is free. A file system that does not report
+// its usage counts as having enough.
 func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
 	u, err := fs.GetDiskUsage(dir)
 	if err != nil {
@@ -16,5 +16,5 @@ func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
 	return u.AvailBytes, u.AvailBytes >= min(minFreeBytes, u.TotalBytes/20)
 }
 
-// HasRoom is the function HasRoom for the directory of the store.
-func (s *Store) HasRoom() (freeBytes uint64, enough bool) { return HasRoom(s.e.opts.FS, s.e.opts.Dir) }
+// HasFreeSpace reports whether the disk of the store has enough free space for bulk writes, and how much is free.
+func (s *Store) HasFreeSpace() (freeBytes uint64, enough bool) { return HasRoom(s.e.opts.FS, s.e.opts.Dir) }

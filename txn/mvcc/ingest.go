@@ -9,7 +9,7 @@ import (
 )
 
 // A large block of a bulk load bypasses the memtable: each replica writes it as an SSTable, which Pebble links into the lowest
-// level that has room (as AddSSTable of CockroachDB). That saves a skiplist insertion, a flush and the compactions of each row.
+// level where it fits (as AddSSTable of CockroachDB). That saves a skiplist insertion, a flush and the compactions of each row.
 // The log carries the packed rows and not the file, so it does not depend on Pebble's file format.
 //
 // Each replica decides for itself, because the rows are the same either way. But ingested rows are durable at once, before

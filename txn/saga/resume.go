@@ -110,19 +110,19 @@ func (o *Orchestrator) forEachAbandoned(ctx context.Context, home string, fn fun
 				return err
 			}
 			found, next = nil, ""
-			lives := map[string]lease{}
+			leases := map[string]lease{}
 			for _, row := range rows {
 				c := codec.Read(row.Value)
 				owner, incarnation := c.Text(1<<16), c.Uvarint()
 				if err := c.End(); err != nil {
 					return fmt.Errorf("saga: row %q is %w", row.Key, err)
 				}
-				l, known := lives[owner]
+				l, known := leases[owner]
 				if !known {
 					if l, err = getLease(ctx, tx, owner); err != nil {
 						return err
 					}
-					lives[owner] = l
+					leases[owner] = l
 				}
 				mine := owner == o.lease && incarnation == o.incarnation // listed too: an earlier takeover may have failed after its commit
 				if mine || l.incarnation != incarnation || l.until <= tx.At() {

@@ -130,7 +130,7 @@ func (r *run) release() {
 // minSlotlessWait is the shortest wait for which a run gives up its slot.
 const minSlotlessWait = 100 * time.Millisecond
 
-// releaseSlot makes the run count towards Options.Waiting instead of Options.Limit, if the former has room.
+// releaseSlot makes the run count towards Options.Waiting instead of Options.Limit, if the former is not exhausted.
 func (r *run) releaseSlot() {
 	if r.waits {
 		return

@@ -164,7 +164,7 @@ func progressDisplay(p *cli.Progress, done string) func(backup.Progress) {
 			what = "verified"
 		}
 		seconds := max(time.Since(began).Seconds(), 0.001)
-		p.Tell(fmt.Sprintf("%s %s, %s/s", text, what, bytesText(int64(float64(at.Bytes)/seconds))))
+		p.SetText(fmt.Sprintf("%s %s, %s/s", text, what, bytesText(int64(float64(at.Bytes)/seconds))))
 	}
 }
 

@@ -81,23 +81,23 @@ func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 		}
 		return err
 	}
-	life, end := context.WithCancel(context.Background())
-	defer end()
+	background, cancel := context.WithCancel(context.Background())
+	defer cancel()
 	var work sync.WaitGroup
 	if s.strict != nil && !n.setStrict(ctx) {
-		work.Go(func() { n.keepSettingStrict(life) })
+		work.Go(func() { n.keepSettingStrict(background) })
 	}
 	ended, err := n.openSQL()
 	if err != nil {
-		end()
+		cancel()
 		work.Wait()
 		return errors.Join(err, n.node.Close())
 	}
-	work.Go(func() { n.activity.recordPoints(life, n.readActivity) })
-	work.Go(func() { n.reloadOn(life, hangups) })
-	work.Go(func() { n.catchUp(life) })
+	work.Go(func() { n.activity.recordPoints(background, n.readActivity) })
+	work.Go(func() { n.reloadOn(background, hangups) })
+	work.Go(func() { n.catchUp(background) })
 	defer work.Wait()
-	defer end()
+	defer cancel()
 	n.ready.Store(true)
 	at := n.node.Cluster()
 	fmt.Fprintf(c.Out, "node %d of cluster %#x\nlisten %s\nsql %s\nhttp %s\nready\n", at.ID(), at.Cluster(), at.Address(), n.sqlAddress, pages)

@@ -67,7 +67,7 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		_, err = requestRemovalStep(ctx, rest[1], node, true)
 	} else {
 		progress := cli.StartProgress(c, fmt.Sprintf("removing node %d", node))
-		err = removeNode(ctx, rest[1], node, progress.Tell)
+		err = removeNode(ctx, rest[1], node, progress.SetText)
 		progress.Close()
 	}
 	switch {
@@ -86,13 +86,13 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 }
 
 // removeNode asks one node to remove another, and waits until it is removed.
-func removeNode(ctx context.Context, address string, node uint64, tell func(string)) error {
+func removeNode(ctx context.Context, address string, node uint64, onProgress func(string)) error {
 	for {
 		left, err := requestRemovalStep(ctx, address, node, false)
 		if err != nil || left == 0 {
 			return err
 		}
-		tell(fmt.Sprintf("removing node %d, %s left", node, plural(left, "copy is", "copies are")))
+		onProgress(fmt.Sprintf("removing node %d, %s left", node, plural(left, "copy is", "copies are")))
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():

@@ -33,7 +33,7 @@ func (s *shell) showProgress(ctx context.Context) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		followStatement(ctx, s.config, s.conn.PID(), func(text string) { p.Tell(text + ",") })
+		followStatement(ctx, s.config, s.conn.PID(), func(text string) { p.SetText(text + ",") })
 	}()
 	return func() {
 		cancel()

@@ -32,7 +32,7 @@ func verifyAdvice(ctx context.Context, c *cli.Console, list []report.Bottleneck)
 	defer p.Close()
 	for i := range list {
 		a := &list[i].Cases[0]
-		p.Tell(fmt.Sprintf("trying advice %d of %d, %s: %s, after", i+1, len(list), a.Rule, a.Name))
+		p.SetText(fmt.Sprintf("trying advice %d of %d, %s: %s, after", i+1, len(list), a.Rule, a.Name))
 		if a.Outcome = measureAdvice(ctx, c, root, a); ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -66,7 +66,7 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.progress.Tell("judging, after")
+	m.progress.SetText("judging, after")
 	if err := m.acceptRegressions(ctx, rows); err != nil {
 		return nil, err
 	}

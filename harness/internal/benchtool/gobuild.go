@@ -59,7 +59,7 @@ func (m *gateRun) prepareSide(ctx context.Context, s *side) error {
 	if m.spec.prepare == "" {
 		return nil
 	}
-	m.progress.Tell("running " + m.spec.prepare + " for " + s.title + ", after")
+	m.progress.SetText("running " + m.spec.prepare + " for " + s.title + ", after")
 	shell, flag := "sh", "-c"
 	if runtime.GOOS == "windows" {
 		shell, flag = "cmd", "/c"

@@ -45,7 +45,7 @@ func (m *gateRun) measureRound(ctx context.Context, stage gate.Stage, plan gate.
 			}
 			continue
 		}
-		m.progress.Tell(m.describeStage(stage, pair, pairs, (pairs-pair)*len(open)-at) + shortPackage(b.pkg) + " " + b.name + ", after")
+		m.progress.SetText(m.describeStage(stage, pair, pairs, (pairs-pair)*len(open)-at) + shortPackage(b.pkg) + " " + b.name + ", after")
 		took, err := m.measurePair(ctx, stage, plan, pair, i)
 		if err != nil {
 			return spent, err
@@ -157,7 +157,7 @@ func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.
 		b := m.cases[i]
 		c := m.journal.cause(b)
 		if c == nil {
-			m.progress.Tell("looking for the cause of " + b.name + ", after")
+			m.progress.SetText("looking for the cause of " + b.name + ", after")
 			c = &gate.Cause{Package: b.pkg, Benchmark: b.name, Moved: gate.Moves(&list[i])}
 			if !list[i].Settled() {
 				err := m.compareProfiles(ctx, i, &list[i], c)

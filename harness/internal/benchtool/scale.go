@@ -239,7 +239,7 @@ func (s *scaleSpec) sweep(ctx context.Context, c *cli.Console) (status int, err 
 	w := &cli.LineWriter{Line: func(text string) {
 		r.writeLine(text)
 		if name, _, _ := strings.Cut(text, " "); s.axis == "" && strings.HasPrefix(name, "Benchmark") {
-			p.Tell("virtual time, done with " + name)
+			p.SetText("virtual time, done with " + name)
 		}
 	}}
 	measured := 0 // sizes that had a benchmark
@@ -252,7 +252,7 @@ func (s *scaleSpec) sweep(ctx context.Context, c *cli.Console) (status int, err 
 		if i > 0 {
 			left = fmt.Sprintf(", about %s to go", cli.Clock(time.Since(p.Start)/time.Duration(i)*time.Duration(s.run.count*len(s.sizes)-i)))
 		}
-		p.Tell(fmt.Sprintf("[%d/%d] %s%s, after", i+1, s.run.count*len(s.sizes), s.describeSize(s.sizes[at]), left))
+		p.SetText(fmt.Sprintf("[%d/%d] %s%s, after", i+1, s.run.count*len(s.sizes), s.describeSize(s.sizes[at]), left))
 		before, _ := p.counts()
 		one, err := c.GoTest(ctx, s.argsOf(args, s.sizes[at]), s.envOf(s.sizes[at]), w)
 		switch {

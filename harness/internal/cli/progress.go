@@ -31,13 +31,13 @@ type Progress struct {
 // StartProgress starts to display what the command does, after a short delay.
 func StartProgress(c *Console, what string) *Progress {
 	p := &Progress{c: c, Start: time.Now(), stop: make(chan struct{})}
-	p.Tell(what)
+	p.SetText(what)
 	p.done.Go(p.loop)
 	return p
 }
 
-// Tell changes the displayed text. The elapsed time follows it.
-func (p *Progress) Tell(what string) {
+// SetText changes the displayed text. The elapsed time follows it.
+func (p *Progress) SetText(what string) {
 	p.Follow(func() string { return what + " " + Clock(time.Since(p.Start)) })
 }
 

@@ -4,6 +4,6 @@
 //	logging_collector = on
 //	log_statement = all
 //
-// A log may be packed with gzip, be saved as UTF-16, or have gone through jq. What cannot be read in it is counted, not an error: a
+// A log may be compressed with gzip, saved as UTF-16, or reformatted by jq. Malformed records are counted, and are not an error: a
 // log ends in the middle of a record when the disk is full or the server crashes.
 package jsonlog

@@ -18,7 +18,7 @@ import (
 
 // An Entry is a record of the log that is about a client.
 type Entry struct {
-	// At is the time since the first record of the log. It never descends, neither where clocks were set.
+	// At is the time since the first record of the log. It never decreases, even if the clock was set back.
 	At       time.Duration
 	Session  string
 	Database string
@@ -98,7 +98,7 @@ func (l *Log) Next() (*Entry, error) {
 		}
 		e := &Entry{At: l.now, Session: r.Session, Database: r.Database, User: r.User, IsOlder: l.isOlder(r.SessionStart)}
 		switch {
-		case r.Severity == "LOG" && r.Context == "": // with a context it is what a function says
+		case r.Severity == "LOG" && r.Context == "": // a message with a context comes from a function
 			e.Statement = parseStatement(r.Message, r.Detail)
 		case r.Severity == "ERROR":
 			e.Failed = r.Statement
@@ -107,7 +107,7 @@ func (l *Log) Next() (*Entry, error) {
 	}
 }
 
-// Broken returns how many records had no end or were no records so far, and how many were longer than MaxRecordBytes.
+// Broken returns how many records were truncated or malformed so far, and how many were longer than MaxRecordBytes.
 func (l *Log) Broken() (broken, tooLong int) { return l.broken + l.objects.broken, l.objects.tooLong }
 
 // nextRecord returns the next record, and sets the time to that of it.
@@ -139,7 +139,7 @@ func (l *Log) nextRecord() (*record, error) {
 	}
 }
 
-// open opens a file as people save it.
+// open opens a file, which may be compressed or in UTF-16.
 func (l *Log) open(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -162,10 +162,10 @@ func (l *Log) open(path string) error {
 	return nil
 }
 
-// clock is the form of times in a log, without the zone behind them.
+// clock is the form of times in a log, without the trailing zone.
 const clock = "2006-01-02 15:04:05.999"
 
-// setTime sets the time to that of a record. Where the zone changes, as in the night in which summer time begins, it goes on.
+// setTime sets the time to that of a record. The time stays continuous when the zone changes, as for daylight saving time.
 func (l *Log) setTime(text string) bool {
 	i := strings.LastIndexByte(text, ' ')
 	if i < 0 {
@@ -186,7 +186,7 @@ func (l *Log) setTime(text string) bool {
 	return true
 }
 
-// isOlder reports whether a session began before the log. The time of its begin has no parts of a second.
+// isOlder reports whether a session began before the log. The log has its start time only to the second.
 func (l *Log) isOlder(start string) bool {
 	i := max(strings.LastIndexByte(start, ' '), 0)
 	at, err := time.Parse(clock, start[:i])

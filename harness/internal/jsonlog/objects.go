@@ -5,7 +5,7 @@ import "bufio"
 // MaxRecordBytes bounds a record of the log, and so a statement. Longer ones are left out.
 const MaxRecordBytes = 16 << 20
 
-// objects reads JSON objects that have no others in them, which is what the records of a log are. It needs no line ends.
+// objects reads flat JSON objects, which are the records of a log. It does not depend on line breaks.
 type objects struct {
 	in      *bufio.Reader
 	most    int    // bytes of an object

@@ -17,26 +17,26 @@ type Statement struct {
 	Parameters [][]byte
 	// Prepare is the PREPARE behind the name of an EXECUTE, if the log has it.
 	Prepare string
-	// Lacks says what the log has not, so that the statement cannot be repeated.
+	// Lacks is the information that the log lacks to replay the statement.
 	Lacks Lack
-	// MayBeCut says that a parameter ends as one does that log_parameter_max_length cut.
+	// MayBeCut says that a parameter looks truncated by log_parameter_max_length.
 	MayBeCut bool
 }
 
-// A Lack is what a log has not of a statement.
+// A Lack is a reason why a logged statement cannot be replayed.
 type Lack string
 
-// What logs lack.
+// The reasons.
 const (
 	CopyData   Lack = "COPY FROM STDIN, whose data is not in the log"
 	Parameters Lack = "statements without their parameters (log_parameter_max_length)"
 	FastPath   Lack = "function calls by the fast-path protocol"
 )
 
-// parseStatement reads a message of the log. It returns nil if that is about no statement, or about one that another message has:
+// parseStatement reads a message of the log. It returns nil if the message has no statement, or repeats that of another message:
 // the following rows of a cursor, and the parts of the extended protocol before the execution.
 func parseStatement(message, detail string) *Statement {
-	if rest, ok := strings.CutPrefix(message, "duration: "); ok { // log_min_duration_statement, of what log_statement has not
+	if rest, ok := strings.CutPrefix(message, "duration: "); ok { // log_min_duration_statement, for statements that log_statement omits
 		_, message, _ = strings.Cut(rest, " ms  ")
 	}
 	if strings.HasPrefix(message, "fastpath function call: ") {
@@ -78,7 +78,7 @@ func (s *Statement) readParameters(detail string) {
 	}
 }
 
-// usesParameters reports whether a statement needs parameters. The body of a function has numbers for its own.
+// usesParameters reports whether a statement needs parameters. In the body of a function, $1 refers to the function's own.
 func usesParameters(sql string) bool {
 	if word := FirstWord(sql); word == "create" || word == "do" {
 		return false
@@ -132,7 +132,7 @@ func cutQuoted(text string) (value []byte, rest string, ok bool) {
 	return nil, text, false
 }
 
-// FirstWord returns the first word of a statement in small letters, behind comments and parentheses.
+// FirstWord returns the first word of a statement in lower case, after comments and parentheses.
 func FirstWord(sql string) string {
 	for {
 		sql = strings.TrimLeft(sql, " \t\r\n(;")

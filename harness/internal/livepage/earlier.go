@@ -16,7 +16,7 @@ import (
 // maxPageBytes is several times the largest page.
 const maxPageBytes = 64 << 20
 
-// aroundSeconds is how far from a moment the figures of its range lie.
+// aroundSeconds is half the width of the window from which a range is computed.
 const aroundSeconds = 5
 
 // An Earlier is an earlier run, read from the file of its page.
@@ -67,7 +67,7 @@ func decode(page []byte, u *update) error {
 	return nil
 }
 
-// Around returns the range of the figures about a time after the begin of a phase, counted from 0 on, or nil if there are none.
+// Around returns the range of the figures around a time after the start of a phase (numbered from 0), or nil if there are none.
 func (e *Earlier) Around(phase int, after time.Duration) *Range {
 	var phases []Mark
 	for _, m := range e.About.Marks {

@@ -52,7 +52,7 @@ func fold(columns []artifact.Floats, merge func(a, b float64) float64) artifact.
 	return all
 }
 
-// with returns the range that has both.
+// with returns the union of two ranges.
 func (r *Range) with(o *Range) *Range {
 	if r == nil || o == nil {
 		if r == nil {

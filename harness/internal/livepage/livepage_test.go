@@ -70,7 +70,7 @@ func (b tab) next() (e event) {
 	return e
 }
 
-// A tab gets all there is, then what changes, and hears of the end.
+// A tab receives the full state, then the changes, and then the end of the run.
 func TestTabsAreToldWhatChanges(t *testing.T) {
 	p := livepage.New(about())
 	url, err := p.Serve("127.0.0.1:0")
@@ -226,7 +226,7 @@ func TestOtherHostsAreRefused(t *testing.T) {
 	}
 }
 
-// lookScript tells what a reader sees of the page.
+// lookScript reports what a reader sees of the page.
 const lookScript = `addEventListener("load", () => setTimeout(() => {
 	const charts = [...document.querySelectorAll("figure.chart canvas")];
 	const drawn = (c) => new Set(new Uint32Array(c.getContext("2d").getImageData(0, 0, c.width, c.height).data.buffer)).size;

@@ -28,13 +28,13 @@ type About struct {
 	Title  string    `json:"title"`
 	Began  time.Time `json:"began"`
 	Facts  []string  `json:"facts,omitempty"`
-	// Noun is what operations are called at the begin of a title. Default: Transactions.
+	// Noun is what operations are called at the start of a title. Default: Transactions.
 	Noun string `json:"noun,omitempty"`
 	// Kinds of operations, MaxKinds at most. A point has figures of all together first, and then, if there are several kinds, of each.
 	Kinds []string `json:"kinds"`
 	// Charts are shown in addition to those of the operations.
 	Charts []Chart `json:"charts,omitempty"`
-	// Earlier names the run whose range stands behind the lines, and is empty without one.
+	// Earlier names the run whose range is drawn behind the lines, and is empty without one.
 	Earlier string  `json:"earlier,omitempty"`
 	Status  Status  `json:"status"`
 	Marks   []Mark  `json:"marks,omitempty"`
@@ -50,7 +50,7 @@ type Chart struct {
 	Lines []string `json:"lines"`
 }
 
-// A Status is how the run stands, in a sentence.
+// A Status summarizes the state of the run in a sentence.
 type Status struct {
 	State    string `json:"state"` // kept, open, missed or none, as in reports
 	Sentence string `json:"sentence"`
@@ -80,7 +80,7 @@ type Range struct {
 
 // Kinds of marks.
 const (
-	Phase = "phase" // the begin of a measurement
+	Phase = "phase" // the start of a measurement
 	Fault = "fault"
 	Event = "event" // something that the server did
 	Work  = "work"  // background work of the server
@@ -210,7 +210,7 @@ func (a *About) endMarks(to float64, isMeant func(Mark) bool) {
 	}
 }
 
-// Note marks something that happens in a moment.
+// Note marks an instantaneous event.
 func (p *Page) Note(kind, text string) {
 	at := p.now()
 	p.addMark(Mark{Kind: kind, Text: text, From: at, To: &at})
@@ -225,7 +225,7 @@ func (p *Page) AddCurve(name string, h *measure.Histogram) {
 }
 
 // addMark adds a mark. If there are too many, it replaces the oldest one of the server's own activity, which is most of them in a long
-// run. Only if there is none does a fault or an alert go.
+// run. A fault or an alert is dropped only if there is no such mark.
 func (p *Page) addMark(m Mark) {
 	p.change(func(a *About) {
 		all := a.Marks

@@ -28,10 +28,10 @@ var (
 const (
 	// maxTabs bounds the work that readers cause.
 	maxTabs = 20
-	// tabPatience is how long a tab may read nothing.
-	tabPatience = 10 * time.Second
-	// lastWords is how long Finish waits for tabs to receive the last update.
-	lastWords = time.Second
+	// tabWriteTimeout is how long a tab may read nothing.
+	tabWriteTimeout = 10 * time.Second
+	// finishTimeout is how long Finish waits for tabs to receive the last update.
+	finishTimeout = time.Second
 )
 
 // A server sends a page to browsers.
@@ -67,7 +67,7 @@ func (p *Page) Finish(s Status, tables []Table) {
 		}
 	})
 	if p.server != nil {
-		p.server.http.Finish(lastWords)
+		p.server.http.Finish(finishTimeout)
 	}
 }
 
@@ -92,11 +92,11 @@ func (p *Page) write(w io.Writer, live bool) error {
 func (p *Page) servePage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(tabPatience))
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(tabWriteTimeout))
 	_ = p.write(w, true) // an error means that the reader has gone
 }
 
-// serveEvents sends what changes as server-sent events: all at first, and then whatever is new when the last was read.
+// serveEvents sends the page as server-sent events: its full state first, and then the changes since the previous event.
 func (p *Page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	defer p.server.tabs.Add(-1)
 	if p.server.tabs.Add(1) > maxTabs {
@@ -113,7 +113,7 @@ func (p *Page) serveEvents(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return
 		}
-		_ = control.SetWriteDeadline(time.Now().Add(tabPatience))
+		_ = control.SetWriteDeadline(time.Now().Add(tabWriteTimeout))
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", text); err != nil || control.Flush() != nil {
 			return
 		}

@@ -16,13 +16,13 @@ type Step struct {
 	Due time.Duration
 	// Kind is its index in the mix.
 	Kind int
-	// Do does it.
+	// Do runs the step.
 	Do func(ctx context.Context) error
 	// IsLast says that no step of the session follows.
 	IsLast bool
 }
 
-// Replay does the steps of sessions, which next returns in the order in which they are due until it returns nil. Sessions do not
+// Replay runs the steps of sessions, which next returns in the order in which they are due until it returns nil. Sessions do not
 // wait for each other. Clients and Do of the workload have no effect, nor have the weights of its mix.
 func (w *Workload) Replay(ctx context.Context, next func() *Step) *Result {
 	r := &replay{run: w.newRun("those before in the session"), queues: map[int]*queue{}}

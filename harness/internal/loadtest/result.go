@@ -25,7 +25,7 @@ type Result struct {
 	Invalid string
 }
 
-// A KindResult is that of one kind of operations.
+// A KindResult has the measurements of one kind of operation.
 type KindResult struct {
 	Name    string
 	Latency *measure.Histogram
@@ -40,7 +40,7 @@ func (r *Result) Rate() float64 { return float64(r.Done()) / max(r.Elapsed.Secon
 
 // A Slice is a part of a run, with the operations that ended in it.
 type Slice struct {
-	Begin, End time.Duration // from the begin of the run, or of the phase if it is one of its result
+	Begin, End time.Duration // from the start of the run, or of the phase if it is one of its result
 	Kinds      []SliceKind
 	Waiting    int           // for a client, at the end
 	Oldest     time.Duration // how long the first of them has waited

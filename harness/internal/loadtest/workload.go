@@ -18,7 +18,7 @@ type Workload struct {
 	Clients int
 	// Mix draws the kind of each operation.
 	Mix load.Mix
-	// Do does one operation of a client, from 0 to Clients-1.
+	// Do runs one operation of a client, from 0 to Clients-1.
 	Do func(ctx context.Context, client, kind int) error
 	// Seed determines all random choices.
 	Seed uint64
@@ -30,7 +30,7 @@ type Workload struct {
 	Slice time.Duration
 	// Retries returns the number of retries so far. Default: none.
 	Retries func() int64
-	// Ended is called with each operation, from many goroutines: when it was due, when it was over, and how. Default: nothing.
+	// Ended is called with each operation, from many goroutines: its due time, its end time and its error. Default: nothing.
 	Ended func(due, end time.Duration, err error)
 	// Watch is called with each slice of the run when it is over. Default: nothing.
 	Watch func(Slice)

@@ -20,7 +20,7 @@ func workload(t *testing.T, clients int, do func(ctx context.Context, client, ki
 	return &loadtest.Workload{Clients: clients, Mix: mix, Do: do, Seed: 1}
 }
 
-// A system that stands still for a second is charged with the wait of all operations that were due meanwhile.
+// A system that stalls for a second is charged with the wait of all operations that were due meanwhile.
 func TestStallIsCharged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -58,7 +58,7 @@ func TestOverload(t *testing.T) {
 		require.Less(t, time.Since(begin), 20*time.Second)
 		require.Equal(t, r.Offered, r.Done()+r.Dropped)
 
-		// It is told too if the run is over before that.
+		// It is also reported if the run ends before that.
 		r = w.Run(t.Context(), load.Constant(30), 5*time.Second)
 		require.Contains(t, r.Overloaded, "waited for a client in the end")
 		require.EqualValues(t, 150, r.Done())
@@ -89,7 +89,7 @@ func TestClosedLoop(t *testing.T) {
 	})
 }
 
-// An interrupt ends a run, and what was measured until then is told.
+// An interrupt ends a run, and the measurements until then are reported.
 func TestInterrupt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -37,7 +37,7 @@ func (r *summary) writeRun(dir, process string, order int, run measurement) erro
 		Package: textPackage, Name: r.benchmarkName(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Errors.Total(), Values: valuesOf(x, x.Latency, x.Errors.Total()),
 		Seed: r.plan.options.Seed, Start: run.begin, Elapsed: int64(x.Elapsed), Invalid: x.Invalid,
 	}
-	if order == len(r.runs)-1 { // what grows does so over all of them
+	if order == len(r.runs)-1 { // growth is measured over the entire run
 		s.Findings = r.plan.growth.findings()
 	}
 	series := artifact.Series{Interval: int64(time.Second)}

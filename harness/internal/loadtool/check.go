@@ -16,7 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// A check compares a number in the database with the transactions that were acknowledged: since the begin of the run it must
+// A check compares a number in the database with the transactions that were acknowledged: since the start of the run it must
 // have grown by them. An empty check instead requires that its query returns no row.
 type check struct {
 	text  string
@@ -146,7 +146,7 @@ func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 	case err != nil && last:
 		check.violation = "could not be evaluated after the run: " + err.Error()
 		return
-	case err != nil: // as may be while a node is down
+	case err != nil: // expected while a node is down
 		return
 	}
 	check.evaluations++
@@ -157,7 +157,7 @@ func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 		return
 	}
 	after := c.termCounts(check, func(n *outcomeCounts) int64 {
-		failed := n.failed.Load() // before begun, so that none is missing that may be there
+		failed := n.failed.Load() // before begun, so that the upper bound includes all possible commits
 		return n.begun.Load() - failed
 	})
 	grown := new(big.Rat).Sub(found, check.initial)

@@ -22,7 +22,7 @@ type clientPool struct {
 	all           []*client
 	counts        []outcomeCounts // by script
 	retries       atomic.Int64
-	internalError atomic.Pointer[string] // the first error by which the server says that it is at fault
+	internalError atomic.Pointer[string] // the first internal error that the server reports
 }
 
 type client struct {

@@ -32,7 +32,7 @@ type Start func(nodes int, faulty bool) (Cluster, error)
 // The kinds of fault that package fault does not have.
 const (
 	Clock          fault.Kind = "clock"           // the clock of a node is so wrong that it must not serve
-	FullDisk       fault.Kind = "full-disk"       // a node has no room, until it is given some and starts again
+	FullDisk       fault.Kind = "full-disk"       // the disk of a node is full until the node restarts with free space
 	RollingRestart fault.Kind = "rolling-restart" // of all nodes, one by one
 	AddNode        fault.Kind = "add-node"        // until it has its part of the data
 	RemoveNode     fault.Kind = "remove-node"     // the last one that was added
@@ -42,7 +42,7 @@ const (
 )
 
 var (
-	// nodeKinds are the faults of package fault that a Cluster has, clusterKinds its others, and statementKinds those of any server.
+	// nodeKinds are the faults of package fault that a Cluster supports, clusterKinds its others, and statementKinds those of any server.
 	nodeKinds    = []fault.Kind{fault.Crash, fault.Restart, fault.Pause, fault.Partition, fault.OneWay, fault.SlowDisk}
 	clusterKinds = []fault.Kind{Clock, FullDisk, RollingRestart, AddNode, RemoveNode, Backup}
 

@@ -153,7 +153,7 @@ func (p *plan) startProcesses(ctx context.Context, start Start) (stop func(), er
 	return p.cluster.Close, nil
 }
 
-// fail says why nothing was measured, unless the user interrupted it.
+// fail prints why nothing was measured, unless the user interrupted it.
 func fail(ctx context.Context, c *cli.Console, err error) int {
 	if ctx.Err() != nil {
 		return cli.StatusInterrupted

@@ -105,7 +105,7 @@ type scheduledFault struct {
 	at   time.Duration
 }
 
-// A faultPlan is the schedule of faults during a load: either some kinds in turns until the end, or single faults at given times.
+// A faultPlan is the schedule of faults during a load: either a rotation of kinds until the end, or single faults at given times.
 type faultPlan struct {
 	rotation  []fault.Kind
 	scheduled []scheduledFault // without a rotation
@@ -117,7 +117,7 @@ func (p *plan) faultPlan() *faultPlan {
 	f := &faultPlan{rotation: slices.Clone(p.faults), length: p.totalDuration()}
 	begin := time.Duration(0)
 	for _, ph := range p.phases {
-		for i, kind := range ph.faults { // at even distances
+		for i, kind := range ph.faults { // evenly spaced
 			f.scheduled = append(f.scheduled, scheduledFault{kind, begin + time.Duration(i+1)*ph.length/time.Duration(len(ph.faults)+1)})
 		}
 		begin += ph.length

@@ -29,12 +29,12 @@ const (
 // An injectedFault lasts until it was healed: a node that crashed serves again.
 type injectedFault struct {
 	kind     fault.Kind
-	node     uint64 // 0: it is about all of them
+	node     uint64 // 0: all nodes
 	from, to time.Duration
 	invalid  string // why the sample does not count; "" if it does
 }
 
-// An outcome is that of one transaction.
+// An outcome is the result of one transaction.
 type outcome struct {
 	due, end        time.Duration
 	failed, unknown bool
@@ -49,7 +49,7 @@ type faultRecorder struct {
 	customKinds []fault.Kind // that the target injects by itself
 	clock       measure.Clock
 	nodes       int
-	faults      []injectedFault // of the goroutine that injects them, as are the errors
+	faults      []injectedFault // owned by the injecting goroutine, as are the errors
 	errs        []error
 	// watcher shows the faults on the live page.
 	watcher *watcher

@@ -19,7 +19,7 @@ import (
 
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// What clients notice of a fault is told from their transactions alone.
+// The effects of a fault are computed from the transactions of clients alone.
 func TestFaultEffects(t *testing.T) {
 	r := faultRecorder{faults: []injectedFault{{kind: "crash", node: 1, from: ms(5000), to: ms(7000)}, {kind: "pause", node: 2, from: ms(15000), to: ms(17000)}}}
 	for due := 0; due < 25_000; due += 10 {
@@ -125,7 +125,7 @@ func TestFaultsInTurns(t *testing.T) {
 	})
 }
 
-// The faults of a phase happen once each, at even distances. Those that come too late are told.
+// The faults of a phase happen once each, evenly spaced. Skipped ones are reported.
 func TestFaultsOfPhases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &plan{}

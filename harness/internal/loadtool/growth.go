@@ -259,7 +259,7 @@ const (
 	// growthParts is the number of parts of a run whose growth is compared, to estimate the error of the rate. A linear fit would fail for
 	// loads that vary.
 	growthParts = 10
-	// growthConfidence is that of a forecast.
+	// growthConfidence is the confidence level of a forecast.
 	growthConfidence = 0.95
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// growthAfter returns what is told of a server after an hour. read says how large it is after some seconds.
+// growthAfter returns the report on a server after an hour. read returns its size after some seconds.
 func growthAfter(t *testing.T, read func(seconds float64) map[string]float64) (out string) {
 	return growthWithProfiles(t, read, nil)
 }

@@ -63,7 +63,7 @@ func (p *plan) checkHooks() error {
 	return nil
 }
 
-// splitWords divides a command at its spaces. Words can stand in quotes of either kind, and a backslash means itself.
+// splitWords splits a command at spaces. Words can be in single or double quotes, and a backslash is not special.
 func splitWords(text string) (words commandLine, err error) {
 	var word strings.Builder
 	quote, begun := rune(0), false

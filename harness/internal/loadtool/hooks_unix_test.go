@@ -29,7 +29,7 @@ func TestHookWords(t *testing.T) {
 	}
 }
 
-// A hook gets the node that the fault is about. Its output is told if it fails.
+// A hook gets the node of the fault. Its output is reported if it fails.
 func TestHooks(t *testing.T) {
 	dir := t.TempDir()
 	program, told := filepath.Join(dir, "a program"), filepath.Join(dir, "told")

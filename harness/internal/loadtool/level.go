@@ -16,7 +16,7 @@ import (
 type serviceLevel struct {
 	text      string
 	phase     string  // the phase that it applies to; "": all phases without a level of their own
-	script    string  // the kind that it is about; "": all
+	script    string  // the kind that it applies to; "": all
 	quantile  float64 // of the latency; 0: see the following
 	statistic string  // avg, max, errors
 	latency   time.Duration

@@ -63,7 +63,7 @@ func parsePhase(text string) (phase, error) {
 	return ph, nil
 }
 
-// parsePhases reads a phase a line.
+// parsePhases reads one phase per line.
 func parsePhases(lines []string) (all []phase, err error) {
 	for _, line := range lines {
 		ph, err := parsePhase(line)

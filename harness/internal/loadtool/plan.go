@@ -258,10 +258,10 @@ func (p *plan) validate() error {
 // maxLocalNodes bounds the nodes that share this machine.
 const maxLocalNodes = 9
 
-// maxClients bounds a typing error: each client is a connection.
+// maxClients guards against a typo: each client is a connection.
 const maxClients = 10_000
 
-// kindOf returns the place of a script in the mix, -1 if it is none.
+// kindOf returns the index of a script in the mix, or -1.
 func (p *plan) kindOf(name string) int {
 	for i := range p.mix.Len() {
 		if p.mix.Kind(i).Name == name {

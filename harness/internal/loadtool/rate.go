@@ -132,7 +132,7 @@ func parseRates(text string) (rates []float64, isRange bool, err error) {
 	return rates, isRange, nil
 }
 
-// replayStarts reads a file with the moments at which transactions began, one a line.
+// replayStarts reads a file with the start times of transactions, one per line.
 func replayStarts(path string) (load.Schedule, error) {
 	text, err := readText(path)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 // A recording is a PostgreSQL log to replay. Only the statements in one database are replayed.
 type recording struct {
 	paths    []string
-	log      *jsonlog.Log // at its begin
+	log      *jsonlog.Log // at its start
 	speed    float64
 	database string // "": the only database in the log, or that of the address
 
@@ -220,7 +220,7 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 	return true
 }
 
-// maxKindWeight is that of package load.
+// maxKindWeight is the greatest weight that package load accepts.
 const maxKindWeight = 1_000_000
 
 // due converts a time in the log to a time in the replay.

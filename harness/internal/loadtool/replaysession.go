@@ -33,7 +33,7 @@ type replayedSession struct {
 	*replayedSessions
 	*recordedSession
 	next  int           // of the statements
-	ready chan struct{} // closed when conn is there, or could not be made
+	ready chan struct{} // closed when the attempt to connect has finished
 
 	// Owned by the goroutine that runs the statements.
 	conn     *pgconn.PgConn // nil: none could be made yet

@@ -37,7 +37,7 @@ func (p *plan) readScripts(files, builtins []string) error {
 			return fmt.Errorf("%s: a weight of %s: expected a number from 0 on", name, weight)
 		}
 		s, err := read(name)
-		if err != nil || w == 0 { // as in pgbench: not now
+		if err != nil || w == 0 { // as in pgbench: the script is skipped
 			return err
 		}
 		p.scripts = append(p.scripts, s)
@@ -81,7 +81,7 @@ func readScript(path string) (*pgbench.Script, error) {
 	return pgbench.Parse(path, text)
 }
 
-// readText reads a script or a workload as people save it.
+// readText reads a script or a workload in UTF-8 or UTF-16.
 func readText(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil {

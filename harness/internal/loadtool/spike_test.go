@@ -16,7 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// A crowdedServer takes the longer for a statement the more are under way, and goes on with those whose client has given up.
+// A crowdedServer slows down with the number of concurrent statements, and keeps running those whose client has timed out.
 type crowdedServer struct{ underWay atomic.Int64 }
 
 const (
@@ -91,7 +91,7 @@ func loadCrowded(t *testing.T, args ...string) (out string, status int) {
 	return out, status
 }
 
-// After a spike a server whose clients wait works off what is due. If they give up and ask again, it never does.
+// After a spike a server drains its queue if its clients wait. If they time out and retry, it never does.
 func TestMetastableFailure(t *testing.T) {
 	out, status := loadCrowded(t, "-b=select-only", "--rate=spike:10..100", "--for=30s")
 	require.Regexp(t, `\nspike:10..100/s: [0-9]{3} transactions waited at most. [0-9]+s after the spike they were as fast as before: a median of [24]0 ms\n`, out)

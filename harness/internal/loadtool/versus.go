@@ -80,7 +80,7 @@ type comparedServer struct {
 	// capacities are transactions a second in a closed loop, by round.
 	capacities   []float64
 	capacityRuns []*loadtest.Result // of these rounds
-	// runs are those at each rate. None: the server cannot do as many.
+	// runs are the measurements at each rate. There are none above the server's capacity.
 	runs [][]*loadtest.Result
 }
 
@@ -139,7 +139,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 	return v, nil
 }
 
-// minCacheMiB is the cache of a PhantomDB node with the least memory, and maxCacheMiB bounds a typing error.
+// minCacheMiB is the cache of a PhantomDB node with the least memory, and maxCacheMiB guards against a typo.
 const minCacheMiB, maxCacheMiB = 64, 1 << 20
 
 // validate returns the errors of the flags and servers that only a comparison has.
@@ -218,11 +218,11 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	}
 	progress := cli.StartProgress(c, "versus")
 	defer progress.Close()
-	tell := func(round int, x *comparedServer, what string) {
-		progress.Tell(fmt.Sprintf("round %d of %d: %s, %s", round+1, v.rounds, x.name, what))
+	showRound := func(round int, x *comparedServer, what string) {
+		progress.SetText(fmt.Sprintf("round %d of %d: %s, %s", round+1, v.rounds, x.name, what))
 	}
 	if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
-		tell(round, x, "measuring capacity")
+		showRound(round, x, "measuring capacity")
 		return x.measureCapacity(ctx)
 	}); err != nil {
 		return err
@@ -237,7 +237,7 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 	for i, rate := range v.rates {
 		if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
 			if rate < x.medianCapacity() {
-				tell(round, x, formatRate(rate))
+				showRound(round, x, formatRate(rate))
 				x.runs[i] = append(x.runs[i], x.run(ctx, load.Poisson(rate)))
 			}
 			return nil
@@ -368,7 +368,7 @@ func (x *comparedServer) run(ctx context.Context, s load.Schedule) *loadtest.Res
 	return w.Run(ctx, s, p.length)
 }
 
-// medianCapacity returns how many transactions a second the server can do.
+// medianCapacity returns the median capacity of the rounds, in transactions a second.
 func (x *comparedServer) medianCapacity() float64 {
 	return measure.Median(slices.Sorted(slices.Values(x.capacities)))
 }

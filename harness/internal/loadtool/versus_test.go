@@ -126,7 +126,7 @@ func TestComparisonTellsWhatIsMissing(t *testing.T) {
 	require.Equal(t, cli.StatusMissing, v.status())
 }
 
-// Each server is first in some round, and rates are round numbers below what the fastest can do.
+// Each server is first in some round, and rates are round numbers below the highest capacity.
 func TestTurnsOfServers(t *testing.T) {
 	v := compared(t)
 	var order []string

@@ -28,7 +28,7 @@ var versusPage = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("versus").Funcs(template.FuncMap{"rows": rows}).Parse(versusText))
 })
 
-// versusCurves are what the page draws: the 99th percentile of each server over the rate.
+// versusCurves are the lines of the chart: the 99th percentile of each server over the rate.
 type versusCurves struct {
 	Rates []float64     `json:"rates"`
 	Lines []versusCurve `json:"lines"`
@@ -36,7 +36,7 @@ type versusCurves struct {
 
 type versusCurve struct {
 	Name string          `json:"name"`
-	Most float64         `json:"most"` // transactions a second that it can do
+	Most float64         `json:"most"` // capacity in transactions a second
 	P99  artifact.Floats `json:"p99"`
 }
 

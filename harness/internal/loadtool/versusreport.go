@@ -20,7 +20,7 @@ import (
 // A versusTable is the table in the text and on the page, with a column for each server.
 type versusTable struct {
 	Servers []string
-	Facts   []versusRow // what servers say of themselves
+	Facts   []versusRow // settings that the servers report
 	Figures []versusRow
 	Ratios  []string // or why there is none
 	Checks  []string
@@ -48,7 +48,7 @@ func (v *comparison) row(name string, cell func(*comparedServer) string) versusR
 	return r
 }
 
-// facts returns what decides whether the comparison is fair.
+// facts returns the settings that decide whether the comparison is fair.
 func (v *comparison) facts() []versusRow {
 	settings := map[string]string{}
 	for _, x := range v.compared {

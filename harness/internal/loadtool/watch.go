@@ -54,7 +54,7 @@ type watchedLevel struct {
 	endAlert func()        // ends its alert
 }
 
-// openPage makes the page that --watch and --page ask for, and says where it is.
+// openPage makes the page that --watch and --page ask for, and prints its address.
 func (p *plan) openPage(c *cli.Console, r *summary) error {
 	if p.watch == "" && p.page == "" {
 		return nil
@@ -289,7 +289,7 @@ func withWaiting(sum loadtest.SliceKind, s loadtest.Slice, script string) latenc
 		return &sum
 	}
 	h := sum.Histogram()
-	for i := range s.Waiting { // due at even distances
+	for i := range s.Waiting { // their due times are evenly spaced
 		h.Record(s.Oldest / time.Duration(s.Waiting) * time.Duration(i+1))
 	}
 	return h

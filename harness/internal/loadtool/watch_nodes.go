@@ -39,7 +39,7 @@ type watchedNode struct {
 	openMarks map[string]func()  // functions that end the marks of its background work
 }
 
-// A usage has the resources that all nodes have used since the begin.
+// A usage has the resources that all nodes have used since the start.
 type usage struct {
 	at           time.Time
 	cpu, written float64 // in seconds and bytes
@@ -93,7 +93,7 @@ func (w *watcher) scrapeNodes(running context.Context) {
 		}
 	}
 	asking.Wait()
-	if running.Err() == nil { // else it cut the answers short
+	if running.Err() == nil { // otherwise the cancellation has aborted the requests
 		w.recordNodeMetrics(time.Now(), answers)
 	}
 }

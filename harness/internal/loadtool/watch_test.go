@@ -33,7 +33,7 @@ func shown(t *testing.T, p *plan) livepage.About {
 	return page.About
 }
 
-// watchedRun measures a server that stands still from the fifth second to the eighth.
+// watchedRun measures a server that stalls from the fifth second to the eighth.
 func watchedRun(t *testing.T, levels ...string) *plan {
 	t.Helper()
 	p := &plan{clients: 2, page: "page.html", rate: load.Constant(100), rateText: "100", length: 30 * time.Second, checks: []*check{{text: "constant = select 1"}}}
@@ -66,7 +66,7 @@ func watchedRun(t *testing.T, levels ...string) *plan {
 	return p
 }
 
-// An alert appears while the server still stands, and ends when the last seconds hold the level again.
+// An alert appears while the server is still stalled, and ends when the last seconds meet the level again.
 func TestLostLevelIsAnAlertAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := shown(t, watchedRun(t, "p99 < 20ms", "order max < 1h", "errors < 90%"))
@@ -127,7 +127,7 @@ func TestWrongCheckIsAnAlert(t *testing.T) {
 	})
 }
 
-// What nodes did since they were looked at last stands on the time axis, and what they took is divided by the transactions.
+// Node events since the last scrape are marked on the time axis, and resource usage is shown per transaction.
 func TestNodesOnThePage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &plan{page: "page.html", cluster: twoNodes{}}
@@ -177,7 +177,7 @@ func TestOnlyHeavyGarbageCollectionIsMarked(t *testing.T) {
 	require.Equal(t, "node 2 collects garbage", marks[0].Text)
 }
 
-// A node that stands still does not hold up the others.
+// A stalled node does not delay the others.
 func TestNodeWithoutAnAnswer(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, leadsMetric+" 3\n") }))
 	defer node.Close()

@@ -132,8 +132,8 @@ func (p *plan) prepareTables(ctx context.Context, c *cli.Console) (*pgbench.Clie
 	}
 	progress := cli.StartProgress(c, "looking for the tables of "+w.Name)
 	defer progress.Close()
-	f.Tell = func(table string, share float64) {
-		progress.Tell(fmt.Sprintf("filling %s, %.0f %%,", table, 100*share))
+	f.OnProgress = func(table string, share float64) {
+		progress.SetText(fmt.Sprintf("filling %s, %.0f %%,", table, 100*share))
 	}
 	if err := f.Fill(ctx); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ type Injector struct {
 	FS vfs.FS
 
 	logger   *slog.Logger
-	full     atomic.Pointer[string] // nil: there is room
+	full     atomic.Pointer[string] // nil: the disk is not full
 	broken   atomic.Pointer[string] // nil: syncs succeed
 	hung     atomic.Pointer[string] // nil: syncs return
 	slow     atomic.Int64           // a time.Duration that each sync takes longer
@@ -32,7 +32,7 @@ type Injector struct {
 	affected atomic.Int64           // operations since the last line
 }
 
-// New returns an injector that has nothing fail yet.
+// New returns an injector without active faults.
 func New(fs vfs.FS, logger *slog.Logger) *Injector {
 	j := &Injector{logger: logger}
 	j.FS = errorfs.Wrap(newVolatileFS(fs), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -72,7 +72,7 @@ func (j *Injector) Wall() time.Time {
 	return time.Now().Add(ahead)
 }
 
-// Serve does what each line says, until there are no more. Nothing fails from then on.
+// Serve executes one command per line until the input ends. Then it heals all faults.
 func (j *Injector) Serve(in io.Reader, out io.Writer) {
 	defer j.healSyncs()
 	defer j.full.Store(nil)
@@ -123,7 +123,7 @@ func (j *Injector) healSyncs() {
 	j.slow.Store(0)
 }
 
-// Active says what fails now, and is empty if nothing does.
+// Active describes the active faults. It is empty if there are none.
 func (j *Injector) Active() string {
 	var all []string
 	for _, x := range []struct {
@@ -166,7 +166,7 @@ func (j *Injector) disturbSync(op errorfs.Op) error {
 	return nil
 }
 
-// refuseGrowth refuses what needs more of a full disk, as a file system does.
+// refuseGrowth fails operations that need space on a full disk, as a file system does.
 func (j *Injector) refuseGrowth(op errorfs.Op) error {
 	full := j.full.Load()
 	if full == nil || !strings.Contains(op.Path, *full) {

@@ -45,8 +45,8 @@ func (v *volatileFS) move(from, to string) {
 	}
 }
 
-// settle writes the buffered writes of a file to disk.
-func (v *volatileFS) settle(name string) error {
+// flush writes the buffered writes of a file to disk.
+func (v *volatileFS) flush(name string) error {
 	v.mu.Lock()
 	d := v.files[name]
 	v.mu.Unlock()
@@ -58,11 +58,11 @@ func (v *volatileFS) settle(name string) error {
 		return err
 	}
 	defer f.Close()
-	return d.settle(f)
+	return d.flush(f)
 }
 
-// settle writes all buffered writes to the file, in their order.
-func (d *volatileData) settle(f vfs.File) error {
+// flush writes all buffered writes to the file, in their order.
+func (d *volatileData) flush(f vfs.File) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, w := range d.writes {
@@ -74,7 +74,7 @@ func (d *volatileData) settle(f vfs.File) error {
 	return nil
 }
 
-// open has writes to a file wait.
+// open wraps a file so that its writes are buffered.
 func (v *volatileFS) open(name string, f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (v *volatileFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vf
 
 // Open implements vfs.FS.
 func (v *volatileFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
-	if err := v.settle(name); err != nil {
+	if err := v.flush(name); err != nil {
 		return nil, err
 	}
 	return v.FS.Open(name, o...)
@@ -117,7 +117,7 @@ func (v *volatileFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 
 // Stat implements vfs.FS.
 func (v *volatileFS) Stat(name string) (vfs.FileInfo, error) {
-	if err := v.settle(name); err != nil {
+	if err := v.flush(name); err != nil {
 		return nil, err
 	}
 	return v.FS.Stat(name)
@@ -125,7 +125,7 @@ func (v *volatileFS) Stat(name string) (vfs.FileInfo, error) {
 
 // Link implements vfs.FS.
 func (v *volatileFS) Link(from, to string) error {
-	if err := v.settle(from); err != nil {
+	if err := v.flush(from); err != nil {
 		return err
 	}
 	return v.FS.Link(from, to)
@@ -181,7 +181,7 @@ func (f *volatileFile) Stat() (vfs.FileInfo, error) {
 }
 
 // Sync implements vfs.File. It need not sync the real file, because the operating system keeps the data when the process is killed.
-func (f *volatileFile) Sync() error { return f.data.settle(f.File) }
+func (f *volatileFile) Sync() error { return f.data.flush(f.File) }
 
 // SyncData implements vfs.File.
 func (f *volatileFile) SyncData() error { return f.Sync() }

@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// What is not synced is not in the file, under whichever name, until a program opens it.
+// Unsynced writes do not reach the file, under any of its names, until a program opens it.
 func TestVolatileFS(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "a")
 	v := newVolatileFS(vfs.Default)

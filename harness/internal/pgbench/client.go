@@ -51,7 +51,7 @@ type Client struct {
 	before    Rand // when the last script began
 	out       io.Writer
 	text      []byte  // of the last statement, for the next one
-	rounds    []int64 // how often the \repeat under way are to run
+	rounds    []int64 // iteration counts of the active \repeat loops
 	rows      []byte  // what Generate returns
 	keys      map[keyRange]load.Keys
 	ids       *atomic.Int64 // of next_id, for all clients
@@ -77,7 +77,7 @@ func NewClients(n int, o Options) []*Client {
 	return all
 }
 
-// Evaluate computes an expression that is a whole number.
+// Evaluate computes an expression that is an integer.
 func (c *Client) Evaluate(text string) (int64, error) {
 	e, err := parseExpression(&lexer{src: text})
 	if err != nil {
@@ -104,7 +104,7 @@ func (c *Client) Share(from *Client) {
 	}
 }
 
-// Connect gives the client a connection, its first or one for that which broke. The client does not close it.
+// Connect gives the client a connection, its first or a replacement. The client does not close it.
 func (c *Client) Connect(conn *pgconn.PgConn) { c.conn, c.prepared = conn, map[*statement]string{} }
 
 func (c *Client) set(name string, v value) {
@@ -137,7 +137,7 @@ func (c *Client) debug(v value) {
 	}
 }
 
-// Run runs a script from its begin to its end. After an error the transaction under way is rolled back, and the connection can
+// Run runs a script from start to end. After an error the open transaction is rolled back, and the connection can
 // be used again unless it is closed.
 func (c *Client) Run(ctx context.Context, s *Script) error {
 	c.before = c.rand
@@ -155,7 +155,7 @@ func (c *Client) run(ctx context.Context, s *Script) error {
 	c.rounds = c.rounds[:0]
 	for i := 0; i < len(s.steps); i++ {
 		status := c.conn.TxStatus()
-		next, err := c.do(ctx, s, i)
+		next, err := c.runStep(ctx, s, i)
 		if err != nil {
 			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && s.steps[i].decides(status)
 			return &Error{s.Name, s.steps[i].line, unknown || serverIsUnsure(err), c.abandon(ctx, err)}
@@ -209,13 +209,13 @@ func (c *Client) abandon(ctx context.Context, err error) error {
 		_ = p.Close()
 	}
 	if !c.conn.IsClosed() && c.conn.TxStatus() != 'I' {
-		_ = c.conn.Exec(ctx, "ROLLBACK").Close() // the next transaction finds what is wrong with the connection
+		_ = c.conn.Exec(ctx, "ROLLBACK").Close() // the next transaction detects a broken connection
 	}
 	return err
 }
 
-// do does a step and returns the next one.
-func (c *Client) do(ctx context.Context, s *Script, i int) (next int, err error) {
+// runStep executes a step and returns the index of the next one.
+func (c *Client) runStep(ctx context.Context, s *Script, i int) (next int, err error) {
 	next = i + 1
 	switch x := &s.steps[i]; x.action {
 	case send:
@@ -277,13 +277,13 @@ func (c *Client) send(ctx context.Context, s *statement) error {
 	switch c.protocol {
 	case Extended:
 		kept, err := read(s, c.conn.ExecParams(ctx, s.extended, s.parameters(c), nil, nil, nil))
-		return c.keep(s, kept, true, err)
+		return c.storeResult(s, kept, true, err)
 	case Prepared:
 		if err := c.prepare(ctx, s); err != nil {
 			return err
 		}
 		kept, err := read(s, c.conn.ExecPrepared(ctx, c.prepared[s], s.parameters(c), nil, nil))
-		return c.keep(s, kept, true, err)
+		return c.storeResult(s, kept, true, err)
 	}
 	results := c.conn.Exec(ctx, s.simple(c))
 	var err error
@@ -291,7 +291,7 @@ func (c *Client) send(ctx context.Context, s *statement) error {
 		var kept result
 		kept, err = read(s, results.ResultReader())
 		more = results.NextResult()
-		err = c.keep(s, kept, !more, err)
+		err = c.storeResult(s, kept, !more, err)
 	}
 	return errors.Join(err, results.Close())
 }
@@ -309,7 +309,7 @@ func (c *Client) prepare(ctx context.Context, s *statement) error {
 	return nil
 }
 
-// A result is what \gset and \aset need of one.
+// A result has the parts of a query result that \gset and \aset need.
 type result struct {
 	rows  int
 	names []string
@@ -337,8 +337,8 @@ func read(s *statement, r *pgconn.ResultReader) (kept result, err error) {
 	return kept, err
 }
 
-// keep sets variables to the last row of a result, if the statement says so. last tells that no result follows.
-func (c *Client) keep(s *statement, r result, last bool, err error) error {
+// storeResult assigns the last row of a result to variables, for \gset and \aset. last reports that no result follows.
+func (c *Client) storeResult(s *statement, r result, last bool, err error) error {
 	if err != nil || s.keeps == nothing || s.keeps == lastRow && !last {
 		return err
 	}
@@ -354,7 +354,7 @@ func (c *Client) keep(s *statement, r result, last bool, err error) error {
 	return nil
 }
 
-// startPipeline prepares the statements of a pipeline, and has the following ones wait for no answer.
+// startPipeline prepares the statements of a pipeline, and enters pipeline mode.
 func (c *Client) startPipeline(ctx context.Context, steps []step) error {
 	if c.protocol != Extended && c.protocol != Prepared {
 		return errors.New("a pipeline needs the protocol extended or prepared (-M)")

@@ -12,7 +12,7 @@
 //
 // # Beyond pgbench
 //
-// Scripts of a workload also need texts, loops and what else a table is filled with:
+// Scripts of a workload also need texts, loops and other generators of table data:
 //
 //	\letters NAME LEAST MOST      random letters, as many as the two expressions say
 //	\pick NAME INDEX WORD...      the word with an index from 0 on

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// An expression is a compiled one: it computes its value with the variables and the random numbers of a client.
+// An expression is a compiled expression. It computes its value with the variables and the random numbers of a client.
 type expression func(*Client) (value, error)
 
 // parseExpression reads an expression up to the end of its line.
@@ -32,7 +32,7 @@ func (l *lexer) unexpected() error {
 	return fmt.Errorf("unexpected %q", l.token.text)
 }
 
-// Operators by how strongly they bind, as in PostgreSQL.
+// Operator precedence, as in PostgreSQL.
 const (
 	loosest = iota
 	bindOr
@@ -103,7 +103,7 @@ func (l *lexer) binary(left expression, binding int, function string, swapped bo
 	return call(function, left, right)
 }
 
-// both returns AND, or OR, which ends with the left operand where that decides.
+// both returns AND or OR, with short-circuit evaluation.
 func both(left, right expression, decides bool) expression {
 	return func(c *Client) (value, error) {
 		for _, e := range [...]expression{left, right} {
@@ -148,7 +148,7 @@ func (l *lexer) is(left expression) (expression, error) {
 
 var constants = map[string]value{"null": {}, "true": newBoolean(true), "false": newBoolean(false)}
 
-// operand parses what stands between binary operators.
+// operand parses an operand of a binary operator.
 func (l *lexer) operand() (expression, error) {
 	t := l.token
 	if err := l.next(); err != nil {
@@ -213,7 +213,7 @@ func (l *lexer) prefixed(operator string) (expression, error) {
 	return call("not", e)
 }
 
-// choice parses CASE behind its first word.
+// choice parses CASE after its keyword.
 func (l *lexer) choice() (expression, error) {
 	var conditions, results []expression
 	for l.token.text == "when" {
@@ -256,7 +256,7 @@ func (l *lexer) choice() (expression, error) {
 	}, l.expect("end")
 }
 
-// function parses a call behind its name.
+// function parses a call after its name.
 func (l *lexer) function(name string) (expression, error) {
 	if err := l.next(); err != nil {
 		return nil, err

@@ -89,7 +89,7 @@ func (p *parser) endRepeat(s *step) error {
 	return nil
 }
 
-// extend does a step that pgbench does not have, and returns the next one.
+// extend executes a step that pgbench does not have, and returns the next one.
 func (c *Client) extend(s *step, next int) (int, error) {
 	switch s.action {
 	case setText:
@@ -194,7 +194,7 @@ func (c *Client) integer(e expression) (int64, error) {
 	return v.asInteger()
 }
 
-// letters returns random small letters: ten of each random number.
+// letters returns random lowercase letters: ten from each random number.
 func (c *Client) letters(n int) string {
 	b := make([]byte, n)
 	for i := 0; i < n; {

@@ -206,7 +206,7 @@ func arithmetic(f func(a, b float64) float64, g func(a, b int64) (int64, error))
 	}}
 }
 
-// comparison asks accept what the order of two numbers means: -1, 0, 1, or 2 where one is none.
+// comparison passes the order of two numbers to accept: -1, 0, 1, or 2 if one is NaN.
 func comparison(accept func(order int) bool) function {
 	return function{2, 2, false, func(_ *Client, args []value) (value, error) {
 		if hasDouble(args) {

@@ -16,7 +16,7 @@ type lexer struct {
 	start int
 }
 
-// A token of an expression: a number, ":" with the name of a variable, a name in small letters, or an operator. The end of
+// A token of an expression: a number, ":" with the name of a variable, a name in lower case, or an operator. The end of
 // the line has none of these.
 type token struct {
 	text     string
@@ -27,7 +27,7 @@ type token struct {
 
 const (
 	blanks    = " \t\r\f\v"
-	minusLess = 1 << 63 // only behind a minus an integer: the lowest one
+	minusLess = 1 << 63 // the minimum integer, valid only after a minus
 )
 
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c >= 0x80 }

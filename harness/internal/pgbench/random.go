@@ -34,7 +34,7 @@ func (r *Rand) Uint64() uint64 {
 	return bits.RotateLeft64(s0*5, 7) * 9
 }
 
-// float returns a number from 0 on and below 1.
+// float returns a number in [0, 1).
 func (r *Rand) float() float64 { return math.Ldexp(float64(r.Uint64()>>12), -52) }
 
 // below returns a number from 0 to most, by rejection.

@@ -50,7 +50,7 @@ func (c *Client) Generate(to []byte, s *Script, seed uint64, i int64) ([]byte, e
 	c.set("i", newInteger(i))
 	c.rounds, c.rows = c.rounds[:0], to
 	for n := 0; n < len(s.steps); {
-		next, err := c.do(context.Background(), s, n) // no step of these waits
+		next, err := c.runStep(context.Background(), s, n) // no step of these waits
 		if err != nil {
 			return to, &Error{Script: s.Name, Line: s.steps[n].line, Err: err}
 		}

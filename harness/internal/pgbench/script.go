@@ -17,7 +17,7 @@ type Script struct {
 	steps []step
 }
 
-// A step sends a statement or does what a backslash command says. Conditions are jumps.
+// A step sends a statement or executes a backslash command. Conditions are jumps.
 type step struct {
 	action     action
 	line       int
@@ -52,14 +52,14 @@ const (
 	emitRow
 )
 
-// A sleep lasts a number of units, which may stand in a variable.
+// A sleep lasts a number of units, which may come from a variable.
 type sleep struct {
 	count    int64
 	variable string
 	unit     time.Duration
 }
 
-// An Error is one of a script, with its place.
+// An Error is an error in a script, with its position.
 type Error struct {
 	Script string
 	Line   int
@@ -128,7 +128,7 @@ type parser struct {
 type condition struct {
 	repeats  bool
 	line     int
-	untaken  int   // the jump that skips the branch under way; -1 behind \else
+	untaken  int   // the jump that skips the current branch; -1 after \else
 	finished []int // the jumps from the ends of branches
 }
 
@@ -143,7 +143,7 @@ func (p *parser) lineOf(pos int) int {
 	return p.line
 }
 
-// command parses a backslash command behind its backslash.
+// command parses a backslash command after its backslash.
 func (p *parser) command() error {
 	l := lexer{src: p.sql.src, pos: p.sql.pos}
 	name := strings.ToLower(l.word())
@@ -169,7 +169,7 @@ func (p *parser) command() error {
 		s.action = pause
 		s.sleep, err = parseSleep(&l)
 	case "gset", "aset":
-		err = p.keep(name, l.word())
+		err = p.parseGset(name, l.word())
 	case "startpipeline", "syncpipeline", "endpipeline":
 		err = p.pipe(name, &s)
 	case "shell", "setshell":
@@ -189,7 +189,7 @@ func (p *parser) command() error {
 	return nil
 }
 
-// finish goes to the next line, with nothing left on this one.
+// finish advances to the next line. The rest of this one must be empty.
 func (p *parser) finish(l *lexer) error {
 	if word := l.word(); word != "" {
 		return fmt.Errorf("unexpected %q", word)
@@ -243,8 +243,8 @@ func (p *parser) branch(name string, s step) error {
 	return nil
 }
 
-// keep has the statement before keep its results in variables.
-func (p *parser) keep(name, prefix string) error {
+// parseGset parses \gset and \aset, which store the results of the preceding statement in variables.
+func (p *parser) parseGset(name, prefix string) error {
 	n := len(p.script.steps)
 	if n == 0 || p.script.steps[n-1].action != send || p.script.steps[n-1].statement.keeps != nothing {
 		return errors.New("expected a statement before it")

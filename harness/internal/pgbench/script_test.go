@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 )
 
-// What is wrong with a script is said before it runs, with its line.
+// Errors in a script are reported before it runs, with their line.
 func TestWrongScripts(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

@@ -2,7 +2,7 @@ package pgbench
 
 import "strings"
 
-// A sqlLexer divides a script into statements, as psql does: a semicolon ends one unless it stands in quotes, parentheses, a
+// A sqlLexer divides a script into statements, as psql does: a semicolon ends one unless it is in quotes, parentheses, a
 // comment or the body of a function.
 type sqlLexer struct {
 	src string
@@ -11,11 +11,11 @@ type sqlLexer struct {
 	text      strings.Builder // of the statement
 	begin     int             // where it begins
 	depth     int             // of parentheses
-	words     []string        // the first ones of the statement, in small letters
+	words     []string        // the first ones of the statement, in lower case
 	beginning int             // BEGIN and CASE in the body of a function that wait for their END
 }
 
-// statement returns the next one with its semicolon. Without one it ends at a backslash, behind which a command follows, or
+// statement returns the next one with its semicolon. Without one it ends at a backslash, which starts a command, or
 // at the end of the script. Comments and blanks before a statement are not part of it.
 func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.text.Reset()
@@ -32,21 +32,21 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 			}
 			l.space(end)
 		case strings.HasPrefix(rest, "/*"):
-			l.take(commentLength(rest))
+			l.consume(commentLength(rest))
 		case c == '\'', c == '"':
-			l.take(quotedLength(rest, c, false))
+			l.consume(quotedLength(rest, c, false))
 		case c == '$':
-			l.take(dollarLength(rest))
+			l.consume(dollarLength(rest))
 		case isLetter(c):
 			l.word(rest)
 		case strings.HasPrefix(rest, `\;`), strings.HasPrefix(rest, `\:`):
 			l.pos++
-			l.take(1)
+			l.consume(1)
 		case c == '\\':
 			l.pos++
 			return l.text.String(), true
 		case c == ';' && l.depth == 0 && l.beginning == 0:
-			l.take(1)
+			l.consume(1)
 			return l.text.String(), false
 		default:
 			switch c {
@@ -55,13 +55,13 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 			case ')':
 				l.depth = max(l.depth-1, 0)
 			}
-			l.take(1)
+			l.consume(1)
 		}
 	}
 	return l.text.String(), false
 }
 
-func (l *sqlLexer) take(n int) {
+func (l *sqlLexer) consume(n int) {
 	if l.text.Len() == 0 {
 		l.begin = l.pos
 	}
@@ -69,23 +69,23 @@ func (l *sqlLexer) take(n int) {
 	l.pos += n
 }
 
-// space takes blanks and comments, but not before the statement.
+// space consumes blanks and comments, but not before the statement.
 func (l *sqlLexer) space(n int) {
 	if l.text.Len() == 0 {
 		l.pos += n
 	} else {
-		l.take(n)
+		l.consume(n)
 	}
 }
 
-// word takes a name, or the first letters of a string such as E'...', whose backslashes escape.
+// word consumes a name, or the first letters of a string such as E'...', whose backslashes escape.
 func (l *sqlLexer) word(rest string) {
 	n := 1
 	for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n]) || rest[n] == '$') {
 		n++
 	}
 	if n == 1 && rest[0]|0x20 == 'e' && strings.HasPrefix(rest[1:], "'") {
-		l.take(1 + quotedLength(rest[1:], '\'', true))
+		l.consume(1 + quotedLength(rest[1:], '\'', true))
 		return
 	}
 	word := strings.ToLower(rest[:n])
@@ -100,7 +100,7 @@ func (l *sqlLexer) word(rest string) {
 			l.beginning--
 		}
 	}
-	l.take(n)
+	l.consume(n)
 }
 
 // makesFunction reports whether the statement is CREATE [OR REPLACE] FUNCTION or PROCEDURE.
@@ -112,7 +112,7 @@ func (l *sqlLexer) makesFunction() bool {
 	return len(w) >= 2 && w[0] == "create" && (w[1] == "function" || w[1] == "procedure")
 }
 
-// commentLength returns the length of a comment, in which there may be others.
+// commentLength returns the length of a comment, which may have nested comments.
 func commentLength(s string) int {
 	depth := 0
 	for i := 0; i < len(s); {

@@ -8,11 +8,11 @@ import (
 // A statement is SQL text with variables in it. pgbench knows nothing of quotes here: a ":name" in a string is a variable too.
 type statement struct {
 	parts []string
-	// variables stand between the parts.
+	// variables are interpolated between the parts.
 	variables []string
 	extended  string // the text with $1, $2, ... for them
 
-	// What \gset and \aset keep of the results: the last one, or all. Prefix stands before the names of the columns.
+	// What \gset and \aset keep of the results: the last one, or all. Prefix is prepended to the names of the columns.
 	keeps  keeping
 	prefix string
 }
@@ -56,7 +56,7 @@ func newStatement(text string) *statement {
 	return s
 }
 
-// simple returns the statement with its variables in it. Names that are no variables stay.
+// simple returns the statement with its variables in it. Undefined names are left unchanged.
 func (s *statement) simple(c *Client) string { return s.fill(c, (*variable).literal) }
 
 // fill returns the text with the texts of its variables.
@@ -77,7 +77,7 @@ func (s *statement) fill(c *Client, textOf func(*variable) string) string {
 	return string(c.text)
 }
 
-// parameters returns the variables' texts. A null is the text NULL, as pgbench sends it, and what is no variable a null.
+// parameters returns the variables' texts. A null is the text NULL, as pgbench sends it, and an undefined variable is a null.
 func (s *statement) parameters(c *Client) [][]byte {
 	all := make([][]byte, len(s.variables))
 	for i, name := range s.variables {
@@ -88,7 +88,7 @@ func (s *statement) parameters(c *Client) [][]byte {
 	return all
 }
 
-// word returns the first word of the statement, in small letters.
+// word returns the first word of the statement, in lower case.
 func (s *statement) word() string {
 	text := strings.TrimLeft(s.parts[0], " (\t\r\n")
 	end := 0

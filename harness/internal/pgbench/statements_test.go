@@ -27,7 +27,7 @@ var record = flag.Bool("record", false, "write what pgbench sends to testdata")
 
 const transactions, seed = 3, 42
 
-// A server gets the same statements from us as from pgbench. Those of pgbench 15 stand in testdata; where there is one of
+// A server gets the same statements from us as from pgbench. Those of pgbench 15 are in testdata; where there is one of
 // version 15 or later, it is asked again.
 //
 //	go test ./harness/internal/pgbench -run=Statements -record
@@ -247,7 +247,7 @@ func (s *recorder) serve(c net.Conn) error {
 
 var columns = &pgproto3.RowDescription{Fields: []pgproto3.FieldDescription{{Name: []byte("a"), DataTypeOID: 23, DataTypeSize: 4}, {Name: []byte("b"), DataTypeOID: 701, DataTypeSize: 8}}}
 
-// answer answers a text, and follows whether a transaction is under way. simple tells that it may have several statements.
+// answer answers a text, and follows whether a transaction is under way. simple reports that it may have several statements.
 func answer(b *pgproto3.Backend, text string, status *byte, simple bool) {
 	statements := 1
 	if simple {

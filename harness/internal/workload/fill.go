@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 )
 
-// The tables of a workload are noted in a table, with what they were made of. They count when all is there: a load that was
-// interrupted goes on with the first table that is empty, since each is filled by one COPY. All statements are simple queries by primary
+// A bookkeeping table records the scale and seed of each workload, and whether its tables are complete. An
+// interrupted load resumes at the first empty table, since each is filled by one COPY. All statements are simple queries by primary
 // key, which the adapters of other systems can run too.
 const (
 	noteTable = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
@@ -32,13 +32,13 @@ type Filler struct {
 	Client *pgbench.Client
 	Scale  int64
 	Seed   uint64
-	// Tell is called now and then with a table and the share of it that was sent. Default: nothing.
-	Tell func(table string, share float64)
+	// OnProgress is called periodically with a table and the share of it that was sent. Default: nothing.
+	OnProgress func(table string, share float64)
 }
 
-// Fill makes and fills the tables, or what is missing of them.
+// Fill creates and fills the tables that are missing or incomplete.
 func (f *Filler) Fill(ctx context.Context) error {
-	if err := f.ask(ctx, noteTable); err != nil {
+	if err := f.exec(ctx, noteTable); err != nil {
 		return err
 	}
 	name, scale, seed := f.Name, fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))
@@ -58,7 +58,7 @@ func (f *Filler) Fill(ctx context.Context) error {
 		if err := f.run(ctx, f.Setup); err != nil {
 			return err
 		}
-		if err := f.ask(ctx, fmt.Sprintf(beginNote, f.quotedName(), scale, seed)); err != nil {
+		if err := f.exec(ctx, fmt.Sprintf(beginNote, f.quotedName(), scale, seed)); err != nil {
 			return err
 		}
 	}
@@ -70,25 +70,25 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.run(ctx, f.Finish); err != nil {
 		return err
 	}
-	return f.ask(ctx, fmt.Sprintf(endNote, f.quotedName()))
+	return f.exec(ctx, fmt.Sprintf(endNote, f.quotedName()))
 }
 
 // Drop removes the tables.
 func (f *Filler) Drop(ctx context.Context) error {
 	for i := len(f.Tables) - 1; i >= 0; i-- { // those that others refer to were made first
-		if err := f.ask(ctx, "drop table if exists "+f.Tables[i].Name); err != nil {
+		if err := f.exec(ctx, "drop table if exists "+f.Tables[i].Name); err != nil {
 			return err
 		}
 	}
-	if err := f.ask(ctx, noteTable); err != nil {
+	if err := f.exec(ctx, noteTable); err != nil {
 		return err
 	}
-	return f.ask(ctx, fmt.Sprintf(dropNote, f.quotedName()))
+	return f.exec(ctx, fmt.Sprintf(dropNote, f.quotedName()))
 }
 
 func (f *Filler) quotedName() string { return "'" + strings.ReplaceAll(f.Name, "'", "''") + "'" }
 
-func (f *Filler) ask(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
+func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
 
 func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
 	if s == nil {
@@ -139,8 +139,8 @@ func (f *Filler) generate(to io.Writer, t Table, count int64) error {
 		if _, err := w.Write(row); err != nil {
 			return err
 		}
-		if f.Tell != nil && i%10_000 == 0 {
-			f.Tell(t.Name, float64(i)/float64(count))
+		if f.OnProgress != nil && i%10_000 == 0 {
+			f.OnProgress(t.Name, float64(i)/float64(count))
 		}
 	}
 	return w.Flush()

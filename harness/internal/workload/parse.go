@@ -15,7 +15,7 @@ import (
 
 // A Workload is a parsed workload file.
 type Workload struct {
-	Name string // that of the file, without its ending
+	Name string // the file name without its extension
 	// About is the first paragraph.
 	About   string
 	Define  *pgbench.Script // nil: none, as with the following
@@ -46,7 +46,7 @@ type Mix struct {
 //go:embed standard
 var standard embed.FS
 
-// Ending is that of the names of files.
+// Ending is the extension of workload files.
 const Ending = ".load"
 
 // Standard returns the names of the standard workloads.
@@ -67,10 +67,10 @@ func OpenStandard(name string) (*Workload, error) {
 	return Parse(name+Ending, string(text))
 }
 
-// A section is what follows a line in brackets.
+// A section is the text after a heading in brackets.
 type section struct {
 	kind, name, rest string
-	line             int // of the first line behind the head
+	line             int // of the first line after the heading
 	text             string
 }
 
@@ -178,12 +178,12 @@ func (w *Workload) add(file string, s section) (err error) {
 	return nil
 }
 
-// index returns the place of a script, -1 if there is none of the name.
+// index returns the index of the script with a name, or -1.
 func (w *Workload) index(name string) int {
 	return slices.IndexFunc(w.Scripts, func(s *pgbench.Script) bool { return s.Title == name })
 }
 
-// addMix reads a script and its weight a line.
+// addMix reads one script and its weight per line.
 func (w *Workload) addMix(s section) error {
 	m := Mix{s.name, make([]int, len(w.Scripts))}
 	for _, line := range lines(s.text) {
@@ -214,7 +214,7 @@ func (w *Workload) Mix(name string) (Mix, error) {
 	return Mix{}, fmt.Errorf("%s has no mix %s: expected one of %s", w.Name, name, strings.Join(names, ", "))
 }
 
-// lines returns those with text, without comments. A line that is indented goes on with the one before.
+// lines returns the non-empty lines, without comments. An indented line continues the previous one.
 func lines(text string) (all []string) {
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)
