@@ -81,14 +81,14 @@ func BenchmarkConcurrent(b *testing.B) {
 	}
 }
 
-// A deed is a kind of operation, and how often it is drawn.
-type deed struct {
+// A weightedOperation is a kind of operation with its weight in the mix.
+type weightedOperation struct {
 	name   string
 	weight int
 	do     func(*bank, *query.Session, *harness.Client) error
 }
 
-var deeds = []deed{
+var deeds = []weightedOperation{
 	{"transfer", 800, (*bank).transfer}, {"read", 200, (*bank).read},
 	{"sum", 25, (*bank).sum}, {"report", 25, (*bank).report},
 	{"lead", 4, (*bank).lead}, {"reshape", 2, (*bank).reshape}, {"table", 2, (*bank).table},
@@ -97,7 +97,7 @@ var deeds = []deed{
 // mixes are how many of the deeds each has.
 var mixes = map[string]int{"oltp": 2, "htap": 4, "admin": 7}
 
-// A bank has accounts in which there is as much as ever, however it is moved.
+// A bank has accounts whose total balance is constant.
 type bank struct {
 	*trio
 	starts []string       // of the shards of accounts
@@ -112,7 +112,7 @@ type bank struct {
 // each is what an account begins with.
 const each = 1_000
 
-// openBank makes so many accounts in 6 shards, each of one of 20 branches in 5 regions.
+// openBank creates accounts in 6 shards. Each belongs to one of 20 branches in 5 regions.
 func openBank(b *testing.B, t *trio, accounts int) *bank {
 	b.Helper()
 	k := &bank{trio: t, moved: make([]atomic.Int64, accounts), unsure: make([]atomic.Bool, accounts)}
@@ -131,7 +131,7 @@ func openBank(b *testing.B, t *trio, accounts int) *bank {
 // errWrong is of an answer that cannot be.
 var errWrong = errors.New("it is wrong")
 
-// check keeps the first wrong answer, which errors of other kinds are not.
+// check records the first wrong result. It ignores other errors.
 func (k *bank) check(err error) error {
 	if errors.Is(err, errWrong) {
 		k.wrong.CompareAndSwap(nil, &err)
@@ -177,15 +177,15 @@ func (k *bank) read(s *query.Session, c *harness.Client) error {
 }
 
 func (k *bank) sum(s *query.Session, c *harness.Client) error {
-	return k.whole(c.Context, s, "select sum(balance), count(*) from accounts")
+	return k.checkTotals(c.Context, s, "select sum(balance), count(*) from accounts")
 }
 
 func (k *bank) report(s *query.Session, c *harness.Client) error {
-	return k.whole(c.Context, s, "select sum(balance), count(*), region from accounts join branches using (branch) group by region order by region")
+	return k.checkTotals(c.Context, s, "select sum(balance), count(*), region from accounts join branches using (branch) group by region order by region")
 }
 
-// whole has a query return balances and numbers of accounts, which must be those of all.
-func (k *bank) whole(ctx context.Context, s *query.Session, sql string) error {
+// checkTotals runs a query for balances and numbers of accounts, which must add up to the totals of the bank.
+func (k *bank) checkTotals(ctx context.Context, s *query.Session, sql string) error {
 	r, err := s.Run(ctx, sql)
 	if err != nil {
 		return err
@@ -269,7 +269,7 @@ func (k *bank) table(s *query.Session, c *harness.Client) error {
 	return nil
 }
 
-// audit fails the benchmark if an answer was wrong, or if an account has not what it should.
+// audit fails the benchmark if a result was wrong, or if an account has a wrong balance.
 func (k *bank) audit(b *testing.B) {
 	b.Helper()
 	if err := k.wrong.Load(); err != nil {
@@ -277,7 +277,7 @@ func (k *bank) audit(b *testing.B) {
 	}
 	s := k.nodes[0].Engine().Session()
 	defer s.Close(b.Context())
-	require.NoError(b, k.whole(within(b, time.Minute), s, "select sum(balance), count(*) from accounts"))
+	require.NoError(b, k.checkTotals(within(b, time.Minute), s, "select sum(balance), count(*) from accounts"))
 	want := make([]string, len(k.moved))
 	for i := range want {
 		want[i] = strconv.FormatInt(each+k.moved[i].Load(), 10)

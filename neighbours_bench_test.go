@@ -48,11 +48,11 @@ func BenchmarkNeighbours(b *testing.B) {
 					if key == trouble.shard {
 						to = 2
 					}
-					k.hand(b, key, to)
+					k.transferLeadership(b, key, to)
 				}
 			}
-			n := k.settle(b, clients)
-			var with, without stretch
+			n := k.startNeighbours(b, clients)
+			var with, without intervalStats
 			harness.Events(b, harness.Spec{Counters: k.counters}, func(i int) (harness.Event, error) {
 				trouble.prepare()
 				place()
@@ -78,17 +78,17 @@ func BenchmarkNeighbours(b *testing.B) {
 // turn is how long a trouble lasts at most.
 const turn = 250 * time.Millisecond
 
-// A stretch is what neighbours did in some time.
-type stretch struct {
+// An intervalStats has the results of the neighbours in an interval.
+type intervalStats struct {
 	took         time.Duration
 	done, errors int64
 	longest      time.Duration // for which a transfer was under way in it
 }
 
-func (s stretch) rate() float64 { return float64(s.done) / max(s.took.Seconds(), 1e-9) }
+func (s intervalStats) rate() float64 { return float64(s.done) / max(s.took.Seconds(), 1e-9) }
 
-func (s stretch) and(t stretch) stretch {
-	return stretch{s.took + t.took, s.done + t.done, s.errors + t.errors, max(s.longest, t.longest)}
+func (s intervalStats) and(t intervalStats) intervalStats {
+	return intervalStats{s.took + t.took, s.done + t.done, s.errors + t.errors, max(s.longest, t.longest)}
 }
 
 // neighbours are the clients of the healthy nodes. They transfer money until leave is called.
@@ -96,13 +96,13 @@ type neighbours struct {
 	leave func()
 
 	mu    sync.Mutex
-	now   stretch // without its time
+	now   intervalStats // without its time
 	since time.Time
 	begun []time.Time // the transfer that each has under way
 }
 
-// settle has clients at the first two nodes move money.
-func (k *bank) settle(b *testing.B, clients int) *neighbours {
+// startNeighbours starts clients that transfer money at the first two nodes.
+func (k *bank) startNeighbours(b *testing.B, clients int) *neighbours {
 	ctx, cancel := context.WithCancel(b.Context())
 	n, over := &neighbours{begun: make([]time.Time, clients)}, atomic.Bool{}
 	var work sync.WaitGroup
@@ -151,15 +151,15 @@ func (n *neighbours) age(client int) {
 	}
 }
 
-// watch returns what the neighbours do during something.
-func (n *neighbours) watch(during func()) stretch {
-	n.take()
+// watch returns the results of the neighbours while a function runs.
+func (n *neighbours) watch(during func()) intervalStats {
+	n.collect()
 	during()
-	return n.take()
+	return n.collect()
 }
 
-// take returns what they did since it was called last.
-func (n *neighbours) take() stretch {
+// collect returns their results since the last call.
+func (n *neighbours) collect() intervalStats {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i := range n.begun {
@@ -167,25 +167,25 @@ func (n *neighbours) take() stretch {
 	}
 	s := n.now
 	s.took = time.Since(n.since)
-	n.now, n.since = stretch{}, time.Now()
+	n.now, n.since = intervalStats{}, time.Now()
 	return s
 }
 
-// A trouble comes and goes.
-type trouble struct {
+// A disturbance is a fault or a load that can be turned on and off.
+type disturbance struct {
 	shard         string // where the shard begins that is to be led by the node in trouble, if there is one
 	prepare, have func()
 }
 
-var troubles = map[string]func(*testing.B, *trio) trouble{
+var troubles = map[string]func(*testing.B, *trio) disturbance{
 	"hotshard": hotShard, "slowdisk": slowDisk, "compaction": compaction,
 }
 
-func hotShard(b *testing.B, t *trio) trouble {
+func hotShard(b *testing.B, t *trio) disturbance {
 	at := t.create(b, "create table counters (id int primary key, n bigint not null) shard by hash (id) buckets 1")
 	require.Len(b, at, 1)
 	t.run(b, "insert into counters values (1, 0)")
-	return trouble{at[0], func() {}, func() {
+	return disturbance{at[0], func() {}, func() {
 		var work sync.WaitGroup
 		var over atomic.Bool
 		for range 16 {
@@ -203,9 +203,9 @@ func hotShard(b *testing.B, t *trio) trouble {
 	}}
 }
 
-func slowDisk(_ *testing.B, t *trio) trouble {
+func slowDisk(_ *testing.B, t *trio) disturbance {
 	d := &t.disks[2].slow
-	return trouble{"", func() {}, func() {
+	return disturbance{"", func() {}, func() {
 		d.Store(int64(20 * time.Millisecond))
 		time.Sleep(turn)
 		d.Store(0)
@@ -215,7 +215,7 @@ func slowDisk(_ *testing.B, t *trio) trouble {
 // compaction has a table loaded until the node wants to merge files of rows, which it may in turns with
 // the trouble alone. The others do that between them. What was loaded before is merged again each time:
 // that makes merges longer, and turns up to their 250 ms.
-func compaction(b *testing.B, t *trio) trouble {
+func compaction(b *testing.B, t *trio) disturbance {
 	t.run(b, "create table loaded (id bigint primary key, v text not null) shard by hash (id) buckets 1")
 	rows := 0
 	load := func() {
@@ -227,7 +227,7 @@ func compaction(b *testing.B, t *trio) trouble {
 		d.hold(true)
 	}
 	others, d := t.disks[:2], t.disks[2]
-	return trouble{"", func() {
+	return disturbance{"", func() {
 		for _, d := range others {
 			d.hold(false)
 		}
@@ -249,18 +249,18 @@ func compaction(b *testing.B, t *trio) trouble {
 	}}
 }
 
-// A transfer that is still running at the end of a stretch counts for its longest pause.
-func TestPausesOutlastTheirStretch(t *testing.T) {
+// A transfer that is still running at the end of an interval counts for its longest pause.
+func TestPauseSpansIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &neighbours{begun: make([]time.Time, 2)}
 		n.begin(0)
 		time.Sleep(time.Second)
 		s := n.watch(func() { time.Sleep(time.Minute) })
-		require.Equal(t, stretch{took: time.Minute, longest: time.Minute}, s)
+		require.Equal(t, intervalStats{took: time.Minute, longest: time.Minute}, s)
 		n.end(0, nil)
 		n.begin(1)
 		time.Sleep(time.Second)
 		n.end(1, nil)
-		require.Equal(t, stretch{took: time.Second, done: 2, longest: time.Second}, n.take())
+		require.Equal(t, intervalStats{took: time.Second, done: 2, longest: time.Second}, n.collect())
 	})
 }

@@ -35,8 +35,8 @@ func start(t testing.TB, o phantomdb.Options) *phantomdb.Node {
 	return n
 }
 
-// ask returns the one value that a query has.
-func ask(t testing.TB, db *sql.DB, query string) (v string) {
+// queryValue returns the single value of a query's result.
+func queryValue(t testing.TB, db *sql.DB, query string) (v string) {
 	t.Helper()
 	require.NoError(t, db.QueryRowContext(within(t, time.Minute), query).Scan(&v))
 	return v
@@ -63,7 +63,7 @@ func TestNodes(t *testing.T) {
 	run(t, db, "create table t (k int primary key, v text)")
 	run(t, db, "insert into t values (1, 'a'), (2, 'b'), (3, 'c')")
 	// Only strict transactions see at once what was committed at another node.
-	require.Eventually(t, func() bool { return ask(t, db3, "select count(*) from t") == "3" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return queryValue(t, db3, "select count(*) from t") == "3" }, time.Minute, time.Millisecond)
 
 	// The remaining nodes know their new leaders at once, without an election timeout.
 	gone := first.Cluster().ID()
@@ -79,7 +79,7 @@ func TestNodes(t *testing.T) {
 	require.Equal(t, gone, first.Cluster().ID())
 	back := first.Engine().DB()
 	t.Cleanup(func() { _ = back.Close() })
-	require.Eventually(t, func() bool { return ask(t, back, "select count(*) from t") == "4" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return queryValue(t, back, "select count(*) from t") == "4" }, time.Minute, time.Millisecond)
 
 	// Where all leave at once they do not wait for each other.
 	var work sync.WaitGroup
@@ -116,9 +116,9 @@ func unused(t testing.TB) string {
 	}
 }
 
-// TestFirstOfAListMakesTheCluster starts nodes with the same list: only the first one in it creates a
+// TestFirstNodeOfJoinListCreatesCluster starts nodes with the same list: only the first one in it creates a
 // cluster.
-func TestFirstOfAListMakesTheCluster(t *testing.T) {
+func TestFirstNodeOfJoinListCreatesCluster(t *testing.T) {
 	self := unused(t)
 	first := start(t, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "1"), Listen: self, Join: []string{self, "127.0.0.1:1"}, New: true, FoundAfter: time.Millisecond})
 	second := start(t, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "2"), Join: []string{self, "127.0.0.1:1"}})

@@ -110,13 +110,13 @@ func TestDataOfTheRelease(t *testing.T) {
 			finishSaga(t, last)
 			run(t, db, "create table later (id int primary key, v text)")
 			run(t, db, "insert into later select id, t from kinds where id < 100")
-			before := ask(t, db, "select count(*) from later")
+			before := queryValue(t, db, "select count(*) from later")
 			require.Eventually(t, func() bool { // nodes that have just come back may be suspect yet
 				err = last.Cluster().Raise(within(t, time.Minute), meta.Format)
 				return err == nil
 			}, time.Minute, 10*time.Millisecond, "%v", err)
 			require.Equal(t, string(expected), answersOf(t, db))
-			require.Equal(t, before, ask(t, db, "select count(*) from later"))
+			require.Equal(t, before, queryValue(t, db, "select count(*) from later"))
 			run(t, db, "create table raised (id int primary key)")
 			run(t, db, "insert into raised values (1)")
 		})

@@ -19,8 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// A trio is three whole nodes, each with a log and rows of its own on the disk of this machine, which
-// talk over sockets.
+// A trio is three complete nodes that communicate over sockets, each with its own log and store on this machine's disk.
 type trio struct {
 	nodes []*phantomdb.Node
 	disks []*disk
@@ -98,8 +97,8 @@ func (t *trio) leader(key string) (*meta.Shard, int) {
 	})
 }
 
-// hand has a node lead the shard that has a key.
-func (t *trio) hand(b *testing.B, key string, to int) {
+// transferLeadership makes a node the leader of the shard of a key.
+func (t *trio) transferLeadership(b *testing.B, key string, to int) {
 	b.Helper()
 	require.Eventually(b, func() bool {
 		sh, from := t.leader(key)
@@ -125,7 +124,7 @@ func (t *trio) counters() (c harness.Counters) {
 	return c
 }
 
-// A disk is that of one node, and can be made worse than it is.
+// A disk is the file system of one node. A benchmark can slow it down.
 type disk struct {
 	vfs.FS
 	syncs atomic.Int64

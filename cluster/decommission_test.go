@@ -96,7 +96,7 @@ func TestEmptyReplicaOfAbandonedMove(t *testing.T) {
 }
 
 // An empty replica of an abandoned move is replaced by that of the next move.
-func TestEmptyReplicaMakesRoomForNextMove(t *testing.T) {
+func TestEmptyReplicaIsReplacedByNextMove(t *testing.T) {
 	l := newCluster(t, 4, nil)
 	ids := createShards(t, l, 1)
 	await(t, l, "all replicas", isStable)

@@ -87,8 +87,8 @@ func (l *outcomeLedger) checkAll(a *faultCluster) {
 // A ledgerClient proposes commands for an outcomeLedger, each with its own key.
 type ledgerClient struct {
 	*historyClient
-	ledger *outcomeLedger
-	life   string // distinguishes clients with the same id
+	ledger      *outcomeLedger
+	incarnation string // distinguishes clients with the same id
 	// patience is the longest wait of a client. In hasty percent of the cases it hardly waits.
 	patience time.Duration
 	hasty    int
@@ -100,7 +100,7 @@ func newLedgerClient(a *faultCluster, l *outcomeLedger, seed uint64, id int, lif
 			tb: a.tb, a: a, id: id, rng: rand.New(rand.NewPCG(seed, 500+uint64(id))),
 			sessions: map[consensus.GroupID]*clientSession{}, guess: map[consensus.GroupID]consensus.NodeID{},
 		},
-		ledger: l, life: life, patience: 300 * time.Millisecond,
+		ledger: l, incarnation: life, patience: 300 * time.Millisecond,
 	}
 }
 
@@ -110,7 +110,7 @@ func (c *ledgerClient) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		c.ops++
 		g := consensus.GroupID(1 + c.rng.IntN(c.a.opts.groups))
-		key := fmt.Sprintf("%s.%d.%d", c.life, c.id, c.ops)
+		key := fmt.Sprintf("%s.%d.%d", c.incarnation, c.id, c.ops)
 		wait := c.patience
 		if c.rng.IntN(100) < c.hasty {
 			wait = time.Duration(c.rng.IntN(2000)) * time.Microsecond
@@ -162,12 +162,12 @@ func (c *ledgerClient) endOf(key string, err error) commandOutcome {
 	if rejected {
 		return certainlyNot
 	}
-	return cannotTell
+	return outcomeUnknown
 }
 
-// settle proposes in a session and retries the same sequence until it is applied, across crashes,
+// proposeUntilApplied proposes in a session and retries the same sequence until it is applied, across crashes,
 // or until ctx ends.
-func (c *ledgerClient) settle(ctx context.Context, work context.Context) {
+func (c *ledgerClient) proposeUntilApplied(ctx context.Context, work context.Context) {
 	for work.Err() == nil && ctx.Err() == nil {
 		c.ops++
 		g := consensus.GroupID(1 + c.rng.IntN(c.a.opts.groups))
@@ -180,7 +180,7 @@ func (c *ledgerClient) settle(ctx context.Context, work context.Context) {
 			continue
 		}
 		s.sequence++
-		key := fmt.Sprintf("%s.%d.%d", c.life, c.id, c.ops)
+		key := fmt.Sprintf("%s.%d.%d", c.incarnation, c.id, c.ops)
 		c.ledger.book(g, key, c.insist(ctx, g, key, s))
 	}
 }
@@ -195,10 +195,10 @@ func (c *ledgerClient) insist(ctx context.Context, g consensus.GroupID, key stri
 		}
 		if errors.Is(err, consensus.ErrNoSession) || errors.Is(err, consensus.ErrSequenceExpired) {
 			c.tb.Errorf("%s: %v", key, err)
-			return cannotTell
+			return outcomeUnknown
 		}
 		if ctx.Err() != nil {
-			return cannotTell
+			return outcomeUnknown
 		}
 		time.Sleep(time.Millisecond)
 	}
@@ -224,20 +224,20 @@ func TestLedgerDetectsWrongOutcomes(t *testing.T) {
 		end  commandOutcome
 		want string
 	}{
-		{"once", applied, ""}, {"once", cannotTell, ""}, {"never", cannotTell, ""}, {"never", certainlyNot, ""},
+		{"once", applied, ""}, {"once", outcomeUnknown, ""}, {"never", outcomeUnknown, ""}, {"never", certainlyNot, ""},
 		{"once", certainlyNot, "rejected"}, {"never", applied, "acknowledged"},
-		{"twice", applied, "acknowledged"}, {"twice", cannotTell, "applied 2 times"}, {"other", applied, "no client proposed once"},
+		{"twice", applied, "acknowledged"}, {"twice", outcomeUnknown, "applied 2 times"}, {"other", applied, "no client proposed once"},
 	} {
 		l, heard := newOutcomeLedger(), &errorRecorder{TB: t}
-		l.book(1, "once", cannotTell)
-		l.book(1, "twice", cannotTell)
+		l.book(1, "once", outcomeUnknown)
+		l.book(1, "twice", outcomeUnknown)
 		if c.key == "other" {
 			delete(l.ends[1], "once")
 		}
 		l.book(1, c.key, c.end)
 		if c.key != "twice" {
 			delete(l.ends[1], "twice")
-			l.book(1, "twice", cannotTell)
+			l.book(1, "twice", outcomeUnknown)
 		}
 		l.check(heard, 1, m)
 		if said := heard.said.String(); c.want != "" && !strings.Contains(said, c.want) {

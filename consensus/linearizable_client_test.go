@@ -79,7 +79,7 @@ type commandOutcome int
 const (
 	applied commandOutcome = iota
 	certainlyNot
-	cannotTell
+	outcomeUnknown
 )
 
 // propose sends one command until its outcome is known or it gives up.
@@ -100,13 +100,13 @@ func (c *historyClient) propose(ctx context.Context, g consensus.GroupID, data [
 			if perr != nil {
 				c.tb.Errorf("client %d: %v", c.id, perr)
 			}
-			if end == cannotTell {
+			if end == outcomeUnknown {
 				c.told.settled++
 			}
 			c.told.applied++
 			return o, applied
 		case errors.Is(err, consensus.ErrUnknown):
-			end = cannotTell
+			end = outcomeUnknown
 			if command.Session == 0 || ctx.Err() != nil {
 				c.told.unknown++
 				return kv.Outcome{}, end
@@ -114,14 +114,14 @@ func (c *historyClient) propose(ctx context.Context, g consensus.GroupID, data [
 		case !errors.Is(err, consensus.ErrRejected):
 			// The session has one command in flight and nothing expires it.
 			c.tb.Errorf("client %d: session %d sequence %d: %v", c.id, command.Session, command.Sequence, err)
-			return kv.Outcome{}, cannotTell
+			return kv.Outcome{}, outcomeUnknown
 		}
 		if ctx.Err() != nil || end == certainlyNot && attempt > 5 {
 			break
 		}
 		time.Sleep(time.Duration(attempt) * 5 * time.Millisecond)
 	}
-	if end == cannotTell {
+	if end == outcomeUnknown {
 		c.told.unknown++
 	} else {
 		c.told.rejected++
@@ -187,7 +187,7 @@ func endCall(call *verify.Call, end commandOutcome) bool {
 	switch end {
 	case certainlyNot:
 		call.Failed()
-	case cannotTell:
+	case outcomeUnknown:
 		call.Unknown()
 	}
 	return end == applied

@@ -50,7 +50,7 @@ func TestOutcomesAreNeverConfused(t *testing.T) {
 	wg.Wait()
 	l.checkAll(a)
 	n := l.counts()
-	t.Logf("%d applied, %d rejected, %d unknown; disturbed %v", n[applied], n[certainlyNot], n[cannotTell], d.done)
+	t.Logf("%d applied, %d rejected, %d unknown; disturbed %v", n[applied], n[certainlyNot], n[outcomeUnknown], d.done)
 	for _, end := range n {
 		require.NotZero(t, end, "an outcome never occurred: %v", n)
 	}

@@ -63,7 +63,7 @@ func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
 	var wg sync.WaitGroup
 	for i := range 4 {
 		c := newLedgerClient(a, l, seed, i, "k")
-		wg.Go(func() { c.settle(ctx, work) })
+		wg.Go(func() { c.proposeUntilApplied(ctx, work) })
 	}
 	for range 3 {
 		require.True(t, a.awaitWrites(ctx), "seed %d: no progress", seed)
@@ -86,7 +86,7 @@ func powerLoss(t *testing.T, seed uint64, lose string, shared bool) {
 	l.checkAll(a)
 	n := l.counts()
 	require.NotZero(t, n[applied], "seed %d: nothing was acknowledged", seed)
-	require.Zero(t, n[cannotTell], "seed %d: commands of sessions with an unknown outcome", seed)
+	require.Zero(t, n[outcomeUnknown], "seed %d: commands of sessions with an unknown outcome", seed)
 }
 
 // TestCrashWhileSnapshotIsInstalled cuts the power of a follower at successive disk operations
@@ -147,7 +147,7 @@ func (a *faultCluster) fallBehind(ctx context.Context, l *outcomeLedger, round i
 	for {
 		require.NoError(a.tb, ctx.Err())
 		c.ops++
-		key := fmt.Sprintf("%s.%d.%0200d", c.life, c.ops, 0) // long, to fill the log quickly
+		key := fmt.Sprintf("%s.%d.%0200d", c.incarnation, c.ops, 0) // long, to fill the log quickly
 		l.book(1, key, c.once(ctx, 1, key, time.Second))
 		behind, err := a.nodes[victim-1].Host().Status(1)
 		require.NoError(a.tb, err)

@@ -79,9 +79,9 @@ func TestReadingCountersCostsNoAllocation(t *testing.T) {
 	require.Less(t, res.Extra["B/op"], 16.0)
 }
 
-// What a process allocates that only asks others is no cost of theirs, and its processor time is
-// one only with that of the others.
-func TestSystemsElsewhereHaveNoCostsHere(t *testing.T) {
+// The allocations of a client process are not costs of the external system. Its processor time is only reported together with that
+// of the system.
+func TestClientCostsAreNotChargedToExternalSystems(t *testing.T) {
 	for _, cpu := range []time.Duration{0, time.Hour} {
 		total := cpu
 		res, failed := bench(t, "10x", func(b *testing.B) {

@@ -400,7 +400,7 @@ func driftingRun(b *testing.B) {
 	parked.Wait()
 }
 
-func TestFindingIsRemarkedOnce(t *testing.T) {
+func TestFindingIsReportedOnce(t *testing.T) {
 	_, stderr, status := child(t, "drift", nil, benchArgs...)
 	require.Zero(t, status)
 	require.Equal(t, 1, strings.Count(stderr, "# leak BenchmarkChild: goroutines changes by"), stderr)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestClassesGoByName(t *testing.T) {
+func TestClassesAreChosenByName(t *testing.T) {
 	for name, want := range map[string]class{
 		"BenchmarkTransactions": classTransactions, "BenchmarkTransactionsSaga": classTransactions,
 		"BenchmarkQueries": classQueries, "BenchmarkQueriesJoin": classQueries,
@@ -147,7 +147,7 @@ func TestProfileOfSeveralPartsIsRefused(t *testing.T) {
 	require.Zero(t, status, stderr)
 }
 
-func TestParametersStandWithTheResult(t *testing.T) {
+func TestParametersArePrintedWithTheResult(t *testing.T) {
 	stdout, stderr, status := child(t, "lone", []string{"PHANTOM_SEED=7"}, append(benchArgs, "-test.benchtime=1x")...)
 	require.Zero(t, status)
 	require.Contains(t, stderr, "# phantom: mode=quick matrix=quick nodes=20 ")

@@ -102,7 +102,7 @@ func TestErrorsLimitTheCapacity(t *testing.T) {
 
 // With a level so generous that no operation of a step can be late, the growing backlog must reveal saturation. So
 // few operations cannot prove that the level is met.
-func TestPilingUpLimitsTheCapacity(t *testing.T) {
+func TestBacklogLimitsTheCapacity(t *testing.T) {
 	c, res, remarks := capacityOf(t, "20000x", Spec{Clients: 100}, SLO{Latency: time.Minute}, func() Op {
 		return (&server{service: func() time.Duration { return time.Millisecond }}).op
 	})

@@ -80,7 +80,7 @@ func TestEventsWarmUp(t *testing.T) {
 	}
 }
 
-func TestEventsFailAloud(t *testing.T) {
+func TestEventErrorsFailTheBenchmark(t *testing.T) {
 	for name, op := range map[string]func(int) (Event, error){
 		"all errors":   func(int) (Event, error) { return Event{}, errors.New("no") },
 		"unknown unit": func(int) (Event, error) { return Event{Took: 1, Values: map[string]float64{"furlongs": 1}}, nil },

@@ -63,9 +63,8 @@ func oneAtATime(d time.Duration) Op {
 	}
 }
 
-// What is not overload: operations that take a good part of the run, a rate that
-// rises, a stall near the end, and a system that becomes slower.
-func TestSlowIsNotBehind(t *testing.T) {
+// These are not overload: operations that last much of the run, a rising rate, a stall near the end, and a system that slows down.
+func TestSlowIsNotOverloaded(t *testing.T) {
 	defer pendingOutput.drain()
 	var begin time.Time
 	since := func() time.Duration { return time.Since(begin) }
@@ -185,8 +184,8 @@ func TestTimelineFolds(t *testing.T) {
 	}
 }
 
-// Each condition of a verdict, by what just meets it and what just does not.
-func TestWhatIsBehind(t *testing.T) {
+// Each condition of the overload verdict is tested just above and just below its threshold.
+func TestOverloadThresholds(t *testing.T) {
 	// Ten seconds at 1000/s with 100 clients. The queue is 100 ms long; a share of the window
 	// is 20 ms.
 	is := func(clients int, g latencyTrend) bool { return g.fallsBehind(10_000, clients, 10*time.Second) }
@@ -209,8 +208,8 @@ func TestWhatIsBehind(t *testing.T) {
 	require.False(t, latencyTrend{}.fallsBehind(0, 1, 0))
 }
 
-// The rest of a slice at the end, with few arrivals, would be all noise.
-func TestLastSliceIsNotLeftAlone(t *testing.T) {
+// A short slice at the end has so few arrivals that it would be all noise.
+func TestShortLastSliceIsMerged(t *testing.T) {
 	for few, want := range map[int]int{4: 10, 6: 11} {
 		var l latencyTimeline
 		l.reset(0)

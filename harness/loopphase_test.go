@@ -54,9 +54,8 @@ func TestPhaseRequestsFewOperationsAhead(t *testing.T) {
 	}
 }
 
-// Every worker has its part in every phase, also when the first to be woken is
-// done before the last was.
-func TestEveryMemberHasItsPart(t *testing.T) {
+// Every worker runs in every phase, even if the first one finishes before the last one is woken.
+func TestEveryWorkerRunsInEveryPhase(t *testing.T) {
 	const clients, phases = 8, 2000
 	r := newRuns(clients)
 	c := newClientPool(t.Context(), Spec{Clients: clients, Seed: 1}, r.op)

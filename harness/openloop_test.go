@@ -315,7 +315,7 @@ func TestContradictions(t *testing.T) {
 	require.Empty(t, k.contradiction(), "4 us an operation: most of the time is the harness's")
 }
 
-func TestOpenLoopFailsAloud(t *testing.T) {
+func TestOpenLoopErrorsFailTheBenchmark(t *testing.T) {
 	for name, op := range map[string]Op{
 		"errors":    func(*Client) error { return errors.New("disk on fire") },
 		"desertion": func(*Client) error { runtime.Goexit(); return nil },

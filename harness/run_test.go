@@ -69,7 +69,7 @@ func TestCountIsExact(t *testing.T) {
 // With 5000 operations of 256 clients each has 19 or 20 of its own if all take
 // the same time. One that stopped early, or took a large batch at the end while
 // others waited, would stand out.
-func TestNoClientRunsDry(t *testing.T) {
+func TestNoClientStopsEarly(t *testing.T) {
 	const clients, count = 256, 5000
 	r := runs{perClient: make([]atomic.Int64, clients), work: func() { time.Sleep(2 * time.Millisecond) }}
 	_, failed := bench(t, "5000x", func(b *testing.B) { Run(b, Spec{Clients: clients, Warmup: -1}, r.op) })
@@ -159,7 +159,7 @@ func TestErrorsAreCountedAndLeftOut(t *testing.T) {
 	}
 }
 
-func TestAllErrorsFailAloud(t *testing.T) {
+func TestRunWithOnlyErrorsFails(t *testing.T) {
 	for _, s := range []Spec{{Clients: 1}, {Clients: 4}, {Clients: 4, Warmup: -1}} {
 		_, failed := bench(t, "100x", func(b *testing.B) {
 			Run(b, s, func(*Client) error { return errors.New("disk on fire") })
@@ -170,7 +170,7 @@ func TestAllErrorsFailAloud(t *testing.T) {
 
 // An operation that calls FailNow or Goexit ends its client's goroutine. Run
 // must fail instead of waiting for it.
-func TestDesertedClientFails(t *testing.T) {
+func TestExitedClientFailsTheRun(t *testing.T) {
 	_, failed := bench(t, "1000x", func(b *testing.B) {
 		Run(b, Spec{Clients: 4, Warmup: -1}, func(c *Client) error {
 			if c.Iter == 3 { // every client, so that none is left to take a permit
@@ -356,9 +356,9 @@ func TestBatchesShrinkTowardsTheEnd(t *testing.T) {
 	require.Zero(t, estimateRemaining(0, time.Second, 0, 0, 0))
 }
 
-// What the second pass of a closed loop costs must be what the first one cost:
-// permits that carry as much, unless that would keep the watchdog waiting.
-func TestSecondPassGoesOutInBatches(t *testing.T) {
+// The second pass of a closed loop must have the same overhead as the first. So its permits are as large, unless that would
+// trigger the watchdog.
+func TestSecondPassUsesBatches(t *testing.T) {
 	for _, c := range []struct {
 		took time.Duration // the first pass
 		most int           // operations of a permit

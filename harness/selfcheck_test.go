@@ -44,8 +44,8 @@ func judged(t *testing.T, s Spec, count int, op Op, sabotage func(c *clientPool)
 
 var twoClients = Spec{Clients: 2, Schedule: load.Poisson(150), Overload: true}
 
-// Passes that are sound: with waits, with failures, and both loops.
-func TestSoundPassesAreBelieved(t *testing.T) {
+// Valid passes are accepted: with waits, with failures, and in both kinds of loop.
+func TestValidPassesAreAccepted(t *testing.T) {
 	fails := errors.New("no")
 	var i atomic.Int64
 	half := func(*Client) error {
@@ -142,8 +142,8 @@ func TestClientsAccountForTheirTime(t *testing.T) {
 	require.Contains(t, k.contradiction(), "latencies add up to 2s, and 20 clients were in operations for 40s of 40s")
 }
 
-// What a client spends between its operations is no latency, and it says so.
-func TestClientsNoteWhatTheyDoBetween(t *testing.T) {
+// A client records the time between its operations, which does not count as latency.
+func TestTimeBetweenOperationsIsRecorded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ms = time.Millisecond
 		c := newClientPool(t.Context(), Spec{Clients: 1, Seed: 1}, lasting(10*ms))
@@ -163,7 +163,7 @@ func TestClientsNoteWhatTheyDoBetween(t *testing.T) {
 	})
 }
 
-func TestSoundClosedLoopsAreNotRepeated(t *testing.T) {
+func TestValidClosedLoopsAreNotRepeated(t *testing.T) {
 	for _, benchtime := range []string{"1s", "300x"} {
 		for _, clients := range []int{1, 8, 100} {
 			var calls atomic.Int64

@@ -104,9 +104,9 @@ func TestWatchdogOverMicro(t *testing.T) {
 	}
 }
 
-func TestBarkShowsGoroutines(t *testing.T) {
+func TestWatchdogShowsGoroutines(t *testing.T) {
 	var out bytes.Buffer
 	writeDiagnosis(&out, time.Minute)
 	require.Contains(t, out.String(), "no progress for 1m0s")
-	require.Contains(t, out.String(), "TestBarkShowsGoroutines")
+	require.Contains(t, out.String(), "TestWatchdogShowsGoroutines")
 }

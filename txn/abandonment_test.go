@@ -16,14 +16,14 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// hanging boots a world of two shards. While hangs is set, the requests that resolve transactions
+// bootWithHangingResolves boots a world of two shards. While hangs is set, the requests that resolve transactions
 // at keys from "90" on time out, except for the first few, which fail. So does the first one at
 // "00/once".
-func hanging(t *testing.T) (w *world, hangs *atomic.Bool) {
+func bootWithHangingResolves(t *testing.T) (w *world, hangs *atomic.Bool) {
 	hangs = &atomic.Bool{}
 	var once atomic.Bool
 	var ends atomic.Int64
-	return bootEnding(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
+	return bootInterceptingResolves(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
 		if hangs.Load() && (q.Span.Start >= "90" || q.Span.Start == "00/once" && !once.Swap(true)) {
 			if ends.Add(1) <= 8 {
 				return nil, errors.New("fails")
@@ -39,7 +39,7 @@ func hanging(t *testing.T) (w *world, hangs *atomic.Bool) {
 // recover it as soon as the shard answers again.
 func TestCoordinatorAnnouncesAbandonment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, hangs := hanging(t)
+		w, hangs := bootWithHangingResolves(t)
 		_, _ = w.leader("00")
 		_, _ = w.leader("90")
 		hangs.Store(true)
@@ -59,7 +59,7 @@ func TestCoordinatorAnnouncesAbandonment(t *testing.T) {
 // Recoveries that wait for an unavailable shard do not delay those that need other shards.
 func TestUnavailableShardDoesNotDelayRecoveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, hangs := hanging(t)
+		w, hangs := bootWithHangingResolves(t)
 		hangs.Store(true)
 		c, known := w.client(1, txn.ClientOptions{}), make(chan error, 400)
 		for range cap(known) {

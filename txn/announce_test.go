@@ -35,7 +35,7 @@ func bootDeafWorld(t *testing.T) *deafWorld {
 		if node == 1 {
 			ahead = announceBound * 7 / 10
 		}
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(ahead) }, announceBound)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(ahead) }, announceBound)
 		require.NoError(t, err)
 		o.Clock = clock
 	}}
@@ -69,9 +69,9 @@ func (d *deafWorld) commit() hlc.Timestamp {
 	return o.TS
 }
 
-// later checks that a node begins transactions above ts. It returns false if the node's clock has
+// beginsAbove checks that a node begins transactions above ts. It returns false if the node's clock has
 // passed ts anyway.
-func (d *deafWorld) later(node int, ts hlc.Timestamp) bool {
+func (d *deafWorld) beginsAbove(node int, ts hlc.Timestamp) bool {
 	d.t.Helper()
 	tx, err := d.client(node, txn.ClientOptions{}).Begin(splitByHome(d.t, 30*time.Second), txn.TxOptions{})
 	behind := hlc.At(d.parts[node-1].Clock().Wall()) < ts
@@ -87,13 +87,13 @@ func TestAnnounce(t *testing.T) {
 	d := bootDeafWorld(t)
 	for heard := false; !heard; {
 		ts := d.commit()
-		two, three := d.later(2, ts), d.later(3, ts)
+		two, three := d.beginsAbove(2, ts), d.beginsAbove(3, ts)
 		heard = two && three
 	}
 
 	d.to.Store(1 << 3)
 	for range 2 {
-		d.later(3, d.commit())
+		d.beginsAbove(3, d.commit())
 	}
 	d.to.Store(0)
 
@@ -102,13 +102,13 @@ func TestAnnounce(t *testing.T) {
 		ts := d.commit()
 		d.crash(2)
 		require.NoError(t, d.start(splitByHome(t, 20*time.Second), 2))
-		heard = d.later(2, ts)
+		heard = d.beginsAbove(2, ts)
 	}
 	ts := d.commit()
 	d.crash(2)
 	d.to.Store(1<<1 | 1<<3)
 	require.NoError(t, d.start(splitByHome(t, 20*time.Second), 2))
-	d.later(2, ts)
+	d.beginsAbove(2, ts)
 }
 
 // An announcement also goes to nodes that have asked for the time and are not yet in the list of
@@ -117,12 +117,12 @@ func TestAnnounceReachesNewNodes(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 1})
 	const stranger = 99
 	told := func(who consensus.NodeID) bool {
-		list := w.parts[0].Everybody()
+		list := w.parts[0].AnnounceTargets()
 		require.Contains(t, list, w.Node(1).ID())
 		return slices.Contains(list, who)
 	}
 	require.Eventually(t, func() bool {
-		require.NoError(t, w.parts[0].Hear(stranger))
+		require.NoError(t, w.parts[0].ReceiveAnnouncement(stranger))
 		return told(stranger)
 	}, time.Minute, time.Nanosecond)
 	require.Eventually(t, func() bool { return !told(stranger) }, time.Minute, time.Millisecond, "it has been removed since")
@@ -136,7 +136,7 @@ func TestAnnounceReachesNewNodes(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.False(t, told(joined))
-	require.NoError(t, w.parts[0].Hear(joined))
+	require.NoError(t, w.parts[0].ReceiveAnnouncement(joined))
 	for range 3 {
 		require.True(t, told(joined))
 	}

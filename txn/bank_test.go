@@ -33,9 +33,9 @@ func (b *bank) pair(i int) [2]string {
 	return [2]string{fmt.Sprintf("%02d/stands", i*50/b.pairs), fmt.Sprintf("%02d/stands", 50+i*50/b.pairs)}
 }
 
-// found writes the accounts and pairs. Its commit is strict, so that all later transactions see
+// createAccounts writes the accounts and pairs. Its commit is strict, so that all later transactions see
 // them.
-func (b *bank) found(ctx context.Context, c *txn.Client) {
+func (b *bank) createAccounts(ctx context.Context, c *txn.Client) {
 	require.NoError(b.t, c.Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) error {
 		for i := range b.accounts {
 			if err := tx.Put(b.account(i), mvcc.AppendCounter(nil, eachHas)); err != nil {
@@ -53,20 +53,20 @@ func (b *bank) found(ctx context.Context, c *txn.Client) {
 	}))
 }
 
-// work runs one random transaction. It ignores failures.
-func (b *bank) work(ctx context.Context, c *txn.Client, rng *rand.Rand) {
+// runRandom runs one random transaction. It ignores failures.
+func (b *bank) runRandom(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 	switch rng.IntN(4) {
 	case 0:
 		b.audit(ctx, c, txn.TxOptions{Set: true, Level: txn.Level(rng.IntN(3)), ReadOnly: true, Followers: rng.IntN(3) == 0})
 	case 1:
-		b.fall(ctx, c, rng)
+		b.togglePair(ctx, c, rng)
 	default:
-		b.move(ctx, c, rng)
+		b.transfer(ctx, c, rng)
 	}
 }
 
-// move transfers money, by additions or by reads and writes.
-func (b *bank) move(ctx context.Context, c *txn.Client, rng *rand.Rand) {
+// transfer transfers money, by additions or by reads and writes.
+func (b *bank) transfer(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 	from, by := rng.IntN(b.accounts), 1+rng.IntN(b.accounts-1)
 	to, v, adds := (from+by)%b.accounts, int64(1+rng.IntN(50)), rng.IntN(2) == 0
 	o := txn.TxOptions{Set: true, Level: txn.Level(rng.IntN(2)), Protocol: txn.Protocol(rng.IntN(2))}
@@ -126,9 +126,9 @@ func (b *bank) audit(ctx context.Context, c *txn.Client, o txn.TxOptions) {
 	}
 }
 
-// fall changes one key of a pair to "no" if both are "yes", and back if one is "no". Write skew
+// togglePair changes one key of a pair to "no" if both are "yes", and back if one is "no". Write skew
 // would make both "no".
-func (b *bank) fall(ctx context.Context, c *txn.Client, rng *rand.Rand) {
+func (b *bank) togglePair(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 	keys, which := b.pair(rng.IntN(b.pairs)), rng.IntN(2)
 	err := c.Run(ctx, txn.TxOptions{Set: true, Level: txn.Serializable, Protocol: txn.Protocol(rng.IntN(2))}, func(tx *txn.Tx) error {
 		var stands [2]bool

@@ -53,7 +53,7 @@ func benchAbandoned(b *testing.B, crash string, shards int, protocol txn.Protoco
 		err = a.takeOver(ctx, w, protocol == txn.TwoPhase)
 		took := time.Since(began)
 		a.stop()
-		if back := w.back(ctx, victim); err == nil {
+		if back := w.restartNode(ctx, victim); err == nil {
 			err = back
 		}
 		return took, err
@@ -140,8 +140,8 @@ func (a *abandoned) takeOver(ctx context.Context, w *bench, none bool) error {
 	})
 }
 
-// back restarts a node, and returns when all nodes are live and all shards have leaders.
-func (w *bench) back(ctx context.Context, i int) error {
+// restartNode restarts a node, and returns when all nodes are live and all shards have leaders.
+func (w *bench) restartNode(ctx context.Context, i int) error {
 	if err := w.start(ctx, i); err != nil {
 		return err
 	}

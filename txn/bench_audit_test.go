@@ -62,7 +62,7 @@ func (a *audit) check(level isolation.Level) (committed int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var h isolation.History
-	a.before(&h)
+	a.addInitialWriters(&h)
 	for _, t := range a.txns {
 		h.Add(*t)
 		if t.Outcome == isolation.Committed {
@@ -88,9 +88,9 @@ func (a *audit) check(level isolation.Level) (committed int, err error) {
 	return committed, nil
 }
 
-// order finds the order of the numbers in each row from the versions that the shards have kept.
+// versionOrder finds the order of the numbers in each row from the versions that the shards have kept.
 // Without it, lost blind writes would not be detected.
-func (w *bench) order(b *testing.B, a *audit) {
+func (w *bench) versionOrder(b *testing.B, a *audit) {
 	b.Helper()
 	require.Eventually(b, func() bool { return w.intents() == 0 }, 20*time.Second, time.Millisecond, "what is committed becomes versions")
 	wanted := map[string]bool{}
@@ -114,9 +114,9 @@ func (w *bench) order(b *testing.B, a *audit) {
 	}
 }
 
-// before adds writers for the values from before the audit. Each value gets its own, because
+// addInitialWriters adds writers for the values from before the audit. Each value gets its own, because
 // nothing is known about their transactions.
-func (a *audit) before(h *isolation.History) {
+func (a *audit) addInitialWriters(h *isolation.History) {
 	type value struct {
 		key    string
 		number uint64

@@ -85,7 +85,7 @@ func BenchmarkCommit(b *testing.B) {
 				spec: harness.Spec{Clients: p.clients}, options: protocolOf(p.protocol), level: isolation.Serializable,
 				op: func(k *worker) error { return w.writeRows(k, p.shards) },
 			}
-			w.measure(b, l, w.hire(&l))
+			w.measure(b, l, w.newWorkers(&l))
 		})
 	}
 	benchWide(b)
@@ -124,7 +124,7 @@ func benchWide(b *testing.B) {
 		for _, at := range []string{"remote", "beside"} {
 			b.Run(harness.Name("protocol", protocol, "shards", 2, "disk", "none", "net", "wan5", "at", at, "clients", 1), func(b *testing.B) {
 				w := bootBench(b, benchSetup{local: precise})
-				first, second, node := w.two(b, at == "beside")
+				first, second, node := w.chooseTwoShards(b, at == "beside")
 				w.slow(wideTrip)
 				l := workload{
 					spec: harness.Spec{Clients: 1}, options: protocolOf(protocol), level: isolation.Serializable,
@@ -141,7 +141,7 @@ func benchWide(b *testing.B) {
 						})
 					},
 				}
-				workers := w.hire(&l)
+				workers := w.newWorkers(&l)
 				workers[0].c = w.client(node, l.options)
 				r := w.measure(b, l, workers)
 				if r.Invalid == "" {
@@ -152,14 +152,14 @@ func benchWide(b *testing.B) {
 	}
 }
 
-// two returns two shards, and a node that leads both or has no replica of either.
-func (w *bench) two(b *testing.B, beside bool) (first, second, node int) {
+// chooseTwoShards returns two shards, and a node that leads both or has no replica of either.
+func (w *bench) chooseTwoShards(b *testing.B, beside bool) (first, second, node int) {
 	b.Helper()
 	for first = range w.ids {
 		for second = first + 1; second < len(w.ids); second++ {
 			near := append(w.voters(first), w.voters(second)...)
 			if lead := w.leader(first); beside && slices.Contains(w.voters(second), lead) {
-				w.hand(b, second, lead)
+				w.transferLeadership(b, second, lead)
 				return first, second, lead
 			}
 			if beside {

@@ -47,9 +47,9 @@ func BenchmarkContention(b *testing.B) {
 				spec: harness.Spec{Clients: contenders}, options: txn.ClientOptions{MaxTries: 1000}, level: isolation.Serializable,
 				op: func(k *worker) error { return w.contend(k, rows) },
 			}
-			workers := w.hire(&l)
-			var m strife
-			l.after = func() { m = strifeOf(workers) }
+			workers := w.newWorkers(&l)
+			var m contentionCosts
+			l.after = func() { m = contentionCostsOf(workers) }
 			r := w.measure(b, l, workers)
 			if r.Invalid == "" {
 				m.report(b, r)
@@ -81,14 +81,14 @@ func (w *bench) contend(k *worker, rows zipf) error {
 	})
 }
 
-// A strife has the costs of contention.
-type strife struct {
+// A contentionCosts has the costs of contention.
+type contentionCosts struct {
 	retries, aborts int64
 	waited          time.Duration
 	fairness        float64
 }
 
-func strifeOf(workers []*worker) (m strife) {
+func contentionCostsOf(workers []*worker) (m contentionCosts) {
 	done, squares := 0.0, 0.0
 	for _, k := range workers {
 		m.retries += k.retries
@@ -101,7 +101,7 @@ func strifeOf(workers []*worker) (m strife) {
 	return m
 }
 
-func (m *strife) report(b *testing.B, r harness.Result) {
+func (m *contentionCosts) report(b *testing.B, r harness.Result) {
 	b.Helper()
 	m.reportTries(b, r)
 	b.ReportMetric(float64(m.waited)/float64(r.Ops), "wait-ns")
@@ -109,7 +109,7 @@ func (m *strife) report(b *testing.B, r harness.Result) {
 }
 
 // reportTries reports retries and rollbacks per operation.
-func (m *strife) reportTries(b *testing.B, r harness.Result) {
+func (m *contentionCosts) reportTries(b *testing.B, r harness.Result) {
 	b.Helper()
 	b.ReportMetric(float64(m.retries)/float64(r.Ops), "retries/op")
 	b.ReportMetric(float64(m.aborts)/float64(r.Ops), "aborts/op")

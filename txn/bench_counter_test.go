@@ -38,9 +38,9 @@ func BenchmarkHotCounter(b *testing.B) {
 					return err
 				},
 			}
-			workers := w.hire(&l)
-			var m strife
-			l.after = func() { m = strifeOf(workers) }
+			workers := w.newWorkers(&l)
+			var m contentionCosts
+			l.after = func() { m = contentionCostsOf(workers) }
 			l.check = func() int {
 				sum := int64(0)
 				for _, k := range workers {

@@ -40,9 +40,9 @@ func BenchmarkIsolation(b *testing.B) {
 				spec: harness.Spec{Clients: harness.Clients()}, options: txn.ClientOptions{Level: c.level}, level: c.want,
 				op: w.mixed,
 			}
-			workers := w.hire(&l)
-			var m strife
-			l.after = func() { m = strifeOf(workers) }
+			workers := w.newWorkers(&l)
+			var m contentionCosts
+			l.after = func() { m = contentionCostsOf(workers) }
 			if r := w.measure(b, l, workers); r.Invalid == "" {
 				m.reportTries(b, r)
 			}
@@ -57,7 +57,7 @@ func (w *bench) mixed(k *worker) error {
 	if k.recorded() {
 		rows = 200
 	}
-	list := different(k.rand, rows, 4)
+	list := distinctNumbers(k.rand, rows, 4)
 	writes := 2 * k.rand.IntN(2)
 	return k.run(txn.TxOptions{}, func(s *session) error {
 		for i, n := range list {
@@ -87,7 +87,7 @@ func BenchmarkTimestamp(b *testing.B) {
 				spec: harness.Spec{Clients: harness.Clients()}, level: isolation.Serializable,
 				op: w.mixed,
 			}
-			workers := w.hire(&l)
+			workers := w.newWorkers(&l)
 			if source == "oracle" {
 				clients := make([]*txn.Client, len(w.Nodes()))
 				for i, n := range w.Nodes() {

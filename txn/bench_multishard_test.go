@@ -24,14 +24,14 @@ func BenchmarkMultiShard(b *testing.B) {
 	for _, shards := range []int{2, 5, 20} {
 		b.Run(harness.Name("nodes", 20, "shards", shards), func(b *testing.B) {
 			w := bootBench(b, benchSetup{disk: "shared", local: precise})
-			var before, after effort
+			var before, after shardCounters
 			l := workload{
-				spec:  harness.Spec{Clients: 20, Start: func() { before = w.effort(b) }},
+				spec:  harness.Spec{Clients: 20, Start: func() { before = w.sumShardCounters(b) }},
 				level: isolation.Serializable,
 				op:    func(k *worker) error { return w.writeRows(k, shards) },
-				after: func() { after = w.effort(b) },
+				after: func() { after = w.sumShardCounters(b) },
 			}
-			workers := w.hire(&l)
+			workers := w.newWorkers(&l)
 			r := w.measure(b, l, workers)
 			if r.Invalid != "" {
 				return
@@ -45,16 +45,16 @@ func BenchmarkMultiShard(b *testing.B) {
 	}
 }
 
-// An effort has the counts of all shards since they began.
-type effort struct {
+// A shardCounters has the counts of all shards since they began.
+type shardCounters struct {
 	proposals uint64 // commands applied, by one replica
 	entries   uint64 // committed
 
 	commits, rounds uint64 // of transactions; see txn.Stats
 }
 
-// effort returns the counts of all shards.
-func (w *bench) effort(b *testing.B) (sum effort) {
+// sumShardCounters returns the counts of all shards.
+func (w *bench) sumShardCounters(b *testing.B) (sum shardCounters) {
 	b.Helper()
 	for i := range w.ids {
 		entries := uint64(0)

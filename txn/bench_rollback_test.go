@@ -34,15 +34,15 @@ func BenchmarkRollback(b *testing.B) {
 					for j := range keys {
 						keys[j] = w.key(1+7*j, i)
 					}
-					give := giveUp
+					give := rollBackWithLocks
 					if cause == "conflict" {
 						give = func(ctx context.Context, c *txn.Client, keys []string) (time.Duration, error) {
-							return beBeaten(ctx, c, rival, keys)
+							return commitAfterConflict(ctx, c, rival, keys)
 						}
 					}
 					took, err := give(b.Context(), c, keys)
 					if err == nil {
-						err = without(b.Context(), rival, keys, "lost")
+						err = requireNoRows(b.Context(), rival, keys, "lost")
 					}
 					return took, err
 				})
@@ -51,8 +51,8 @@ func BenchmarkRollback(b *testing.B) {
 	}
 }
 
-// giveUp rolls back a transaction that has locks.
-func giveUp(ctx context.Context, c *txn.Client, keys []string) (time.Duration, error) {
+// rollBackWithLocks rolls back a transaction that has locks.
+func rollBackWithLocks(ctx context.Context, c *txn.Client, keys []string) (time.Duration, error) {
 	began := time.Now()
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	if err != nil {
@@ -70,9 +70,9 @@ func giveUp(ctx context.Context, c *txn.Client, keys []string) (time.Duration, e
 	return time.Since(began), nil
 }
 
-// beBeaten makes a transaction commit after a conflicting one. It takes no locks, because the other
+// commitAfterConflict makes a transaction commit after a conflicting one. It takes no locks, because the other
 // transaction would wait for them.
-func beBeaten(ctx context.Context, c, rival *txn.Client, keys []string) (time.Duration, error) {
+func commitAfterConflict(ctx context.Context, c, rival *txn.Client, keys []string) (time.Duration, error) {
 	began := time.Now()
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	if err != nil {
@@ -110,8 +110,8 @@ func beBeaten(ctx context.Context, c, rival *txn.Client, keys []string) (time.Du
 	return took, nil
 }
 
-// without requires that no row has a value.
-func without(ctx context.Context, c *txn.Client, keys []string, value string) error {
+// requireNoRows requires that no row has a value.
+func requireNoRows(ctx context.Context, c *txn.Client, keys []string, value string) error {
 	return c.Run(ctx, latest, func(tx *txn.Tx) error {
 		for _, key := range keys {
 			b, _, err := tx.Get(ctx, key)

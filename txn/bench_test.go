@@ -77,7 +77,7 @@ func bootBench(b *testing.B, s benchSetup) *bench {
 		}
 	}
 	w.world = boot(b, o)
-	w.spread(b)
+	w.spreadLeaders(b)
 	return w
 }
 
@@ -107,8 +107,8 @@ func (w *bench) voters(shard int) (list []int) {
 	return list
 }
 
-// hand transfers the leadership of a shard to a node.
-func (w *bench) hand(b *testing.B, shard, to int) {
+// transferLeadership transfers the leadership of a shard to a node.
+func (w *bench) transferLeadership(b *testing.B, shard, to int) {
 	b.Helper()
 	s, _ := w.Node(1).View()
 	sh, _ := s.Shard(w.ids[shard])
@@ -125,8 +125,8 @@ func (w *bench) hand(b *testing.B, shard, to int) {
 	}, 20*time.Second, time.Millisecond)
 }
 
-// spread transfers leaderships until no node leads more than two shards.
-func (w *bench) spread(b *testing.B) {
+// spreadLeaders transfers leaderships until no node leads more than two shards.
+func (w *bench) spreadLeaders(b *testing.B) {
 	b.Helper()
 	require.Eventually(b, func() bool {
 		leads := map[int]int{}
@@ -142,7 +142,7 @@ func (w *bench) spread(b *testing.B) {
 				continue
 			}
 			to := slices.MinFunc(w.voters(i), func(a, b int) int { return leads[a] - leads[b] })
-			w.hand(b, i, to)
+			w.transferLeadership(b, i, to)
 			leads[from]--
 			leads[to]++
 		}

@@ -46,16 +46,16 @@ func BenchmarkTransactions(b *testing.B) {
 			op: func(k *worker) error {
 				kind := mix.Kind(k.kind).Name
 				if k.kind < len(bankKinds) {
-					return bank.one(k, kind)
+					return bank.runOne(k, kind)
 				}
-				return orders.one(k, kind)
+				return orders.runOne(k, kind)
 			},
 		}
-		workers := w.hire(&l)
+		workers := w.newWorkers(&l)
 		fill(b, workers, nodes, bank.fill)
 		fill(b, workers, nodes, orders.fill)
-		var m strife
-		l.after = func() { m = strifeOf(workers) }
+		var m contentionCosts
+		l.after = func() { m = contentionCostsOf(workers) }
 		r := w.measure(b, l, workers)
 		money := int64(2 * bankOpening * bankCustomers)
 		for _, k := range workers {

@@ -55,8 +55,8 @@ type session struct {
 	h *isolation.Txn // nil in the measured part
 }
 
-// hire returns the workers of a case, evenly distributed over the nodes.
-func (w *bench) hire(l *workload) []*worker {
+// newWorkers returns the workers of a case, evenly distributed over the nodes.
+func (w *bench) newWorkers(l *workload) []*worker {
 	numbers := new(atomic.Uint64)
 	clients := make([]*txn.Client, len(w.Nodes()))
 	for i := range clients {
@@ -143,7 +143,7 @@ func (w *bench) verify(b *testing.B, l *workload, workers []*worker, ops int) in
 		})
 	}
 	work.Wait()
-	w.order(b, a)
+	w.versionOrder(b, a)
 	committed, err := a.check(l.level)
 	if last := errors.Join(errs...); err != nil || errors.Is(last, errWrong) {
 		b.Fatalf("%v; the last errors of clients: %v", err, last)
@@ -186,9 +186,9 @@ func (k *worker) run(o txn.TxOptions, fn func(*session) error) error {
 // that transactions conflict.
 func (k *worker) recorded() bool { return k.audit != nil }
 
-// different draws several different numbers below n. n must be much larger: shuffling all numbers
+// distinctNumbers draws several different numbers below n. n must be much larger: shuffling all numbers
 // would cost as much as a transaction.
-func different(r *rand.Rand, n, count int) []int {
+func distinctNumbers(r *rand.Rand, n, count int) []int {
 	list := make([]int, 0, count)
 	for len(list) < count {
 		if i := r.IntN(n); !slices.Contains(list, i) {

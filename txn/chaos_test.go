@@ -40,12 +40,12 @@ func (w *world) start(ctx context.Context, i int) error {
 	return nil
 }
 
-// skewed boots four shards on nodes whose clocks differ by up to the bound, and which suspect
+// bootSkewed boots four shards on nodes whose clocks differ by up to the bound, and which suspect
 // failures soon.
-func skewed(t *testing.T, nodes int, seed uint64) worldOptions {
+func bootSkewed(t *testing.T, nodes int, seed uint64) worldOptions {
 	o := worldOptions{nodes: nodes, shards: 4, participant: func(node int, o *txn.Options) {
 		d := time.Duration(rand.New(rand.NewPCG(seed, uint64(1000+node))).Int64N(int64(hlc.DefaultBound * 3 / 4)))
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(d) }, 0)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(d) }, 0)
 		require.NoError(t, err)
 		o.Clock = clock
 	}}
@@ -68,11 +68,11 @@ func TestTransactionsUnderFaults(t *testing.T) {
 	}
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	w := boot(t, skewed(t, nodes, seed))
-	m := &mixer{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
+	w := boot(t, bootSkewed(t, nodes, seed))
+	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
 	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
 	b := &bank{t: t, accounts: 20, pairs: 5}
-	b.found(splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
+	b.createAccounts(splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	for i := range 8 {
@@ -80,7 +80,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					m.one(splitByHome(t, 20*time.Second), c, i, rng)
+					m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -92,7 +92,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					b.work(splitByHome(t, 20*time.Second), c, rng)
+					b.runRandom(splitByHome(t, 20*time.Second), c, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -125,7 +125,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 }
 
 // readAll records the final state.
-func (m *mixer) readAll(t *testing.T) {
+func (m *listWorkload) readAll(t *testing.T) {
 	c := m.w.client(1, txn.ClientOptions{})
 	h := isolation.Txn{Client: 1000, Begin: time.Since(m.began), Outcome: isolation.Committed}
 	ctx := splitByHome(t, 20*time.Second)

@@ -27,7 +27,7 @@ func TestMergeSpans(t *testing.T) {
 			}
 		}
 		most := 1 + r.IntN(20)
-		got := txn.Merged(slices.Clone(list), most)
+		got := txn.MergeSpans(slices.Clone(list), most)
 		require.LessOrEqual(t, len(got), most)
 		for i, sp := range got {
 			require.True(t, slices.ContainsFunc(list, func(o meta.Span) bool { return o.Start == sp.Start }), "%v in %v", sp, list)
@@ -41,7 +41,7 @@ func TestMergeSpans(t *testing.T) {
 		}
 	}
 	list := []meta.Span{{Start: "b1", End: "b2"}, {Start: "a8", End: "a9"}, {Start: "b4", End: "b5"}, {Start: "a1", End: "a2"}, {Start: "b2", End: "b3"}}
-	require.Equal(t, []meta.Span{{Start: "a1", End: "a9"}, {Start: "b1", End: "b5"}}, txn.Merged(list, 2), "not from a to b")
+	require.Equal(t, []meta.Span{{Start: "a1", End: "a9"}, {Start: "b1", End: "b5"}}, txn.MergeSpans(list, 2), "not from a to b")
 }
 
 // The read set can be of any size, and the commit still validates all of it.

@@ -145,5 +145,5 @@ func TestAdditionToOwnWrite(t *testing.T) {
 			require.ErrorIs(t, tx.Commit(ctx), txn.ErrEnded)
 		})
 	}
-	w.free("n")
+	w.requireFree("n")
 }

@@ -18,9 +18,9 @@ import (
 func TestReadsAheadOfClocksAreRepeatable(t *testing.T) {
 	const behind = 150 * time.Millisecond
 	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(i int, o *txn.Options) {
-		wall := steady
+		wall := steadyClock
 		if i == 3 {
-			wall = func() time.Time { return steady().Add(-behind) }
+			wall = func() time.Time { return steadyClock().Add(-behind) }
 		}
 		c, err := hlc.NewClock(wall, hlc.DefaultBound)
 		require.NoError(t, err)
@@ -29,7 +29,7 @@ func TestReadsAheadOfClocksAreRepeatable(t *testing.T) {
 	ctx := splitByHome(t, time.Minute)
 	c1, c3 := w.client(1, txn.ClientOptions{}), w.client(3, txn.ClientOptions{})
 	for range 2 {
-		w.leads(1, "00")
+		w.awaitLeader(1, "00")
 		w.put(c1, "00", "before")
 		clock := w.parts[0].Clock()
 		time.Sleep(2*clock.Bound() + behind) // the versions written under the new lease are in the past then
@@ -57,9 +57,9 @@ func TestReadsAheadOfClocksAreRepeatable(t *testing.T) {
 func TestReadsAheadOfClocksAreLinearizable(t *testing.T) {
 	const behind = 150 * time.Millisecond
 	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(i int, o *txn.Options) {
-		wall := steady
+		wall := steadyClock
 		if i == 3 {
-			wall = func() time.Time { return steady().Add(-behind) }
+			wall = func() time.Time { return steadyClock().Add(-behind) }
 		}
 		c, err := hlc.NewClock(wall, hlc.DefaultBound)
 		require.NoError(t, err)
@@ -76,8 +76,8 @@ func TestReadsAheadOfClocksAreLinearizable(t *testing.T) {
 		return value
 	}
 	for _, next := range []string{"1", "2", "3"} {
-		w.leads(2, "00")
-		w.leads(1, "00")
+		w.awaitLeader(2, "00")
+		w.awaitLeader(1, "00")
 		written := make(chan error, 1)
 		go func() {
 			written <- w.client(1, strict).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put("00", []byte(next)) })

@@ -47,7 +47,7 @@ func (c *clocks) joined(_ int, o *cluster.Options) {
 // boot boots a world with these clocks.
 func (c *clocks) boot(t *testing.T, nodes, shards int) *world {
 	o := worldOptions{nodes: nodes, shards: shards, joined: c.joined, participant: func(node int, o *txn.Options) {
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(time.Duration(c.at[node-1].Load())) }, skewBound)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(time.Duration(c.at[node-1].Load())) }, skewBound)
 		require.NoError(t, err)
 		o.Clock = clock
 	}}
@@ -59,8 +59,8 @@ func (c *clocks) boot(t *testing.T, nodes, shards int) *world {
 	return boot(t, o)
 }
 
-// fenced waits until a node is fenced, or serves again.
-func (w *world) fenced(node int, want bool) error {
+// awaitFenced waits until a node is fenced, or serves again.
+func (w *world) awaitFenced(node int, want bool) error {
 	w.t.Helper()
 	c, err := w.client(node, txn.ClientOptions{}), error(nil)
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -76,13 +76,13 @@ func (w *world) fenced(node int, want bool) error {
 	return nil
 }
 
-// putBy writes a key with a client on a node.
-func (w *world) putBy(node int, key string) error {
+// putOnNode writes a key with a client on a node.
+func (w *world) putOnNode(node int, key string) error {
 	return w.client(node, txn.ClientOptions{}).Run(splitByHome(w.t, 5*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, []byte(key)) })
 }
 
-// leads waits until a node leads the shard of a key.
-func (w *world) leads(node int, key string) *cluster.Replica {
+// awaitLeader waits until a node leads the shard of a key.
+func (w *world) awaitLeader(node int, key string) *cluster.Replica {
 	w.t.Helper()
 	n := w.Node(node)
 	at, ok := n.Locate(key)
@@ -108,14 +108,14 @@ func TestDriftOnABusyMachine(t *testing.T) {
 	const bound = 50 * time.Millisecond
 	looks, set := 0, time.Duration(0)
 	clock, err := hlc.NewClock(func() time.Time {
-		now := steady().Add(set)
+		now := steadyClock().Add(set)
 		if looks++; looks%3 == 0 {
 			time.Sleep(bound / 2)
 		}
 		return now
 	}, bound)
 	require.NoError(t, err)
-	drift := txn.Drifts(clock)
+	drift := txn.DriftMeter(clock)
 	for range 10 {
 		require.Less(t, drift().Abs(), bound/5)
 	}
@@ -137,7 +137,7 @@ func TestClocksWithinTheBound(t *testing.T) {
 		c.set(i+1, d)
 	}
 	w := c.boot(t, 5, 4)
-	m := &mixer{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
+	m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: txn.Strict, Protocol: txn.Protocol(seed % 2)}}
 	m.run(8, 2*time.Second)
 	m.readAll(t)
 	m.check(isolation.StrictSerializable)
@@ -156,8 +156,8 @@ func TestWrongClockFencesNode(t *testing.T) {
 	var c clocks
 	w := c.boot(t, 3, 1)
 	victim := 1 + int(seed%3)
-	r := w.leads(victim, "00")
-	require.NoError(t, w.putBy(victim, "00"))
+	r := w.awaitLeader(victim, "00")
+	require.NoError(t, w.putOnNode(victim, "00"))
 	open, err := w.client(victim, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
 	require.NoError(t, err)
 	require.NoError(t, open.Put("01", nil))
@@ -168,7 +168,7 @@ func TestWrongClockFencesNode(t *testing.T) {
 		c.set(victim, d)
 		time.Sleep(20 * time.Millisecond)
 	}
-	err = w.fenced(victim, true)
+	err = w.awaitFenced(victim, true)
 	var skewed *txn.SkewedError
 	require.ErrorAs(t, err, &skewed)
 	require.ErrorIs(t, err, consensus.ErrRejected)
@@ -177,25 +177,25 @@ func TestWrongClockFencesNode(t *testing.T) {
 	require.Contains(t, err.Error(), skewBound.String())
 	for i := range 3 {
 		if i+1 != victim {
-			require.NoError(t, w.putBy(i+1, "00"))
+			require.NoError(t, w.putOnNode(i+1, "00"))
 		}
 	}
 	require.Eventually(t, func() bool { return !r.Leads() }, 5*time.Second, time.Millisecond, "it leads yet")
 
 	c.set(victim, 0)
-	require.NoError(t, w.fenced(victim, false))
-	require.NoError(t, w.putBy(victim, "02"))
-	w.leads(victim, "00")
-	require.NoError(t, w.putBy(victim, "00"))
+	require.NoError(t, w.awaitFenced(victim, false))
+	require.NoError(t, w.putOnNode(victim, "02"))
+	w.awaitLeader(victim, "00")
+	require.NoError(t, w.putOnNode(victim, "00"))
 }
 
-// A setter is a timestamp source that sets the node's clock before it returns.
-type setter struct {
+// A clockSettingSource is a timestamp source that sets the node's clock before it returns.
+type clockSettingSource struct {
 	hlc.Source
 	set func()
 }
 
-func (s setter) Timestamp(ctx context.Context) (hlc.Timestamp, error) {
+func (s clockSettingSource) Timestamp(ctx context.Context) (hlc.Timestamp, error) {
 	s.set()
 	return s.Source.Timestamp(ctx)
 }
@@ -212,7 +212,7 @@ func TestClockThatWasSetFencesNode(t *testing.T) {
 	victim := 1 + slices.Index(w.Nodes(), leader)
 	r, err := leader.Replica(shard)
 	require.NoError(t, err)
-	require.NoError(t, p.Inherit(r))
+	require.NoError(t, p.InheritReads(r))
 
 	// The shard must have no other replica, so that the node leads it whatever its clock shows.
 	other := w.client(1+victim%3, txn.ClientOptions{})
@@ -232,14 +232,14 @@ func TestClockThatWasSetFencesNode(t *testing.T) {
 
 	// A clock that is set during a call is detected too.
 	far := 16 * skewBound
-	client, err := txn.NewClient(leader, p, txn.ClientOptions{Source: setter{p.Clock(), func() { c.set(victim, far) }}})
+	client, err := txn.NewClient(leader, p, txn.ClientOptions{Source: clockSettingSource{p.Clock(), func() { c.set(victim, far) }}})
 	require.NoError(t, err)
 	_, err = client.Begin(t.Context(), txn.TxOptions{})
 	require.ErrorIs(t, err, txn.ErrSkewed)
 	now := p.Clock().Last()
-	require.ErrorIs(t, p.Inherit(r), txn.ErrSkewed)
+	require.ErrorIs(t, p.InheritReads(r), txn.ErrSkewed)
 	left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: now}, Anchor: "01"}
-	require.ErrorIs(t, p.Leave(splitByHome(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
+	require.ErrorIs(t, p.WriteOrphanIntent(splitByHome(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
 	require.Eventually(t, func() bool { return p.Waiting() == 0 }, 5*time.Second, time.Millisecond, "it waits yet")
 	cancel()
 	require.Error(t, <-waited)
@@ -248,22 +248,22 @@ func TestClockThatWasSetFencesNode(t *testing.T) {
 
 	// Rejected requests do not advance the clock.
 	last := p.Clock().Last()
-	require.NotNil(t, w.fenced(victim, true))
+	require.NotNil(t, w.awaitFenced(victim, true))
 	require.Equal(t, last, p.Clock().Last())
 
 	// The node needs answers from a majority; missing answers are not enough.
 	c.silent.Store(true)
 	c.set(victim, 0)
 	for range 40 {
-		require.NotNil(t, w.fenced(victim, true))
+		require.NotNil(t, w.awaitFenced(victim, true))
 		time.Sleep(20 * time.Millisecond)
 	}
 	c.silent.Store(false)
 
 	// The timestamps issued meanwhile must not be ahead of what other clocks may show.
-	require.NoError(t, w.fenced(victim, false))
+	require.NoError(t, w.awaitFenced(victim, false))
 	require.LessOrEqual(t, p.Clock().Last().Sub(hlc.At(p.Clock().Wall())), skewBound)
-	require.NoError(t, w.putBy(1+victim%3, "00"))
+	require.NoError(t, w.putOnNode(1+victim%3, "00"))
 }
 
 // No committed write is lost while clocks are set by more than the bound.
@@ -277,7 +277,7 @@ func TestClocksJump(t *testing.T) {
 	}
 	wrong := (nodes - 1) / 2 // a minority
 	w := c.boot(t, nodes, 4)
-	m := &mixer{w: w, keys: 8, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
+	m := &listWorkload{w: w, keys: 8, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
 	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
@@ -285,7 +285,7 @@ func TestClocksJump(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)))
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.one(splitByHome(t, 5*time.Second), f.client(rng), i, rng)
+				m.runOne(splitByHome(t, 5*time.Second), f.client(rng), i, rng)
 				time.Sleep(time.Millisecond) // a fenced node fails at once
 			}
 		})
@@ -299,7 +299,7 @@ func TestClocksJump(t *testing.T) {
 		c.set(i+1, 0)
 	}
 	for i := range wrong {
-		require.NoError(t, w.fenced(i+1, false))
+		require.NoError(t, w.awaitFenced(i+1, false))
 	}
 	before := m.counts[isolation.Committed].Load()
 	require.Eventually(t, func() bool { return m.counts[isolation.Committed].Load() > before+20 }, 10*time.Second, time.Millisecond)
@@ -321,6 +321,6 @@ func TestWrongClockFromTheBeginning(t *testing.T) {
 		_, err := w.client(i, txn.ClientOptions{}).Begin(splitByHome(t, 10*time.Second), txn.TxOptions{})
 		require.ErrorIs(t, err, txn.ErrSkewed)
 		c.set(i, 0)
-		require.NoError(t, w.fenced(i, false))
+		require.NoError(t, w.awaitFenced(i, false))
 	}
 }

@@ -40,8 +40,8 @@ func sum(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	return strconv.AppendInt(arg[:len(arg):len(arg)], int64(total), 10), err
 }
 
-// computing boots a world with the program, and n accounts of 100 in each shard.
-func computing(t *testing.T, shards, n int) (w *world, calls []txn.Call) {
+// bootWithProgram boots a world with the program, and n accounts of 100 in each shard.
+func bootWithProgram(t *testing.T, shards, n int) (w *world, calls []txn.Call) {
 	w = boot(t, worldOptions{nodes: 3, shards: shards, participant: func(_ int, o *txn.Options) { o.Programs = map[string]txn.Program{"sum": sum} }})
 	require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 		for i := range shards {
@@ -59,9 +59,9 @@ func computing(t *testing.T, shards, n int) (w *world, calls []txn.Call) {
 	return w, calls
 }
 
-// sees returns a client that sees the accounts: writes under a new lease may be ahead of the
+// clientSeeingAccounts returns a client that sees the accounts: writes under a new lease may be ahead of the
 // clocks.
-func (w *world) sees(node int, calls []txn.Call) *txn.Client {
+func (w *world) clientSeeingAccounts(node int, calls []txn.Call) *txn.Client {
 	c := w.client(node, txn.ClientOptions{})
 	require.NoError(w.t, c.Run(w.t.Context(), txn.TxOptions{Level: txn.Strict}, func(tx *txn.Tx) error {
 		_, err := tx.Compute(w.t.Context(), "sum", calls)
@@ -83,7 +83,7 @@ func total(t *testing.T, answers [][]byte) (n int) {
 // A program reads single rows of its span at the transaction's snapshot, and no row outside of the
 // span.
 func TestComputeGets(t *testing.T) {
-	w, calls := computing(t, 2, 3)
+	w, calls := bootWithProgram(t, 2, 3)
 	get := func(tx *txn.Tx, key string) (string, error) {
 		b, err := tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[0].End, Arg: []byte("get " + key)}})
 		return string(slices.Concat(b...)), err
@@ -91,7 +91,7 @@ func TestComputeGets(t *testing.T) {
 	require.NoError(t, w.client(1, txn.ClientOptions{}).Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 		return errors.Join(tx.Put("00/1", []byte("7")), tx.Delete("00/2"), tx.Put("00/3", nil))
 	}))
-	c := w.sees(2, calls)
+	c := w.clientSeeingAccounts(2, calls)
 	for key, want := range map[string]string{"00/0": "100 true", "00/1": "7 true", "00/2": " false", "00/3": " true", "00/4": " false"} {
 		require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: txn.Strict}, func(tx *txn.Tx) error {
 			got, err := get(tx, key)
@@ -110,7 +110,7 @@ func TestComputeGets(t *testing.T) {
 // Concurrent calls in all shards see one snapshot while money moves between them.
 func TestComputeSeesOneSnapshot(t *testing.T) {
 	const shards, accounts = 4, 3
-	w, calls := computing(t, shards, accounts)
+	w, calls := bootWithProgram(t, shards, accounts)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	var movers sync.WaitGroup
@@ -137,7 +137,7 @@ func TestComputeSeesOneSnapshot(t *testing.T) {
 	}
 	sums := 0
 	for _, level := range []txn.Level{txn.Snapshot, txn.Serializable, txn.Strict} {
-		c := w.sees(3, calls)
+		c := w.clientSeeingAccounts(3, calls)
 		for range 30 {
 			require.NoError(t, c.Run(t.Context(), txn.TxOptions{Level: level, Set: true, ReadOnly: true}, func(tx *txn.Tx) error {
 				answers, err := tx.Compute(t.Context(), "sum", calls)
@@ -157,8 +157,8 @@ func TestComputeSeesOneSnapshot(t *testing.T) {
 // Compute counts as a read: of two transactions that each write what the other has summed, at most
 // one can commit.
 func TestComputePreventsWriteSkew(t *testing.T) {
-	w, calls := computing(t, 2, 1)
-	c := w.sees(1, calls)
+	w, calls := bootWithProgram(t, 2, 1)
+	c := w.clientSeeingAccounts(1, calls)
 	var txs []*txn.Tx
 	for i := range 2 {
 		tx, err := c.Begin(t.Context(), txn.TxOptions{})
@@ -176,8 +176,8 @@ func TestComputePreventsWriteSkew(t *testing.T) {
 }
 
 func TestComputeRefuses(t *testing.T) {
-	w, calls := computing(t, 2, 1)
-	tx, err := w.sees(2, calls).Begin(t.Context(), txn.TxOptions{})
+	w, calls := bootWithProgram(t, 2, 1)
+	tx, err := w.clientSeeingAccounts(2, calls).Begin(t.Context(), txn.TxOptions{})
 	require.NoError(t, err)
 	_, err = tx.Compute(t.Context(), "sum", []txn.Call{{Start: calls[0].Start, End: calls[1].End}})
 	require.ErrorIs(t, err, cluster.ErrSplit)
@@ -195,8 +195,8 @@ func TestComputeRefuses(t *testing.T) {
 
 // The timestamp cache records Compute: a later write to the span gets a later timestamp.
 func TestLaterWriteIsAboveCompute(t *testing.T) {
-	w, calls := computing(t, 2, 1)
-	c := w.sees(1, calls)
+	w, calls := bootWithProgram(t, 2, 1)
+	c := w.clientSeeingAccounts(1, calls)
 	time.Sleep(hlc.DefaultBound) // a new shard assumes that all keys were read up to this time ahead
 	early, err := c.Begin(t.Context(), txn.TxOptions{})
 	require.NoError(t, err)
@@ -214,17 +214,17 @@ func TestLaterWriteIsAboveCompute(t *testing.T) {
 	}
 }
 
-// A jumpy clock has an adjustable offset.
-type jumpy struct{ ahead atomic.Int64 }
+// An offsetClock clock has an adjustable offset.
+type offsetClock struct{ ahead atomic.Int64 }
 
-func (*jumpy) Wall() time.Time       { return steady() }
-func (c *jumpy) Mono() time.Duration { return time.Since(began) + time.Duration(c.ahead.Load()) }
+func (*offsetClock) Wall() time.Time       { return steadyClock() }
+func (c *offsetClock) Mono() time.Duration { return time.Since(began) + time.Duration(c.ahead.Load()) }
 
 // Compute succeeds if the Raft lease expires for a moment, as under heavy load, and the node has
 // led all the time.
 func TestComputeBeyondTheLease(t *testing.T) {
 	const lease = 500 * time.Millisecond
-	clocks, runs := [3]jumpy{}, atomic.Int64{}
+	clocks, runs := [3]offsetClock{}, atomic.Int64{}
 	w := boot(t, worldOptions{
 		nodes: 3, shards: 1,
 		local: cluster.LocalOptions{Node: func(i int, c *cluster.Options) {

@@ -40,7 +40,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	for part := range 64 {
 		work.Go(func() {
 			for i := part; i < many; i += 64 {
-				if !assert.NoError(t, txn.LeaveBy(splitByHome(t, time.Minute), w.Node(1), left(i), fmt.Sprintf("00/%06d", i))) {
+				if !assert.NoError(t, txn.WriteOrphanIntentVia(splitByHome(t, time.Minute), w.Node(1), left(i), fmt.Sprintf("00/%06d", i))) {
 					return
 				}
 			}
@@ -56,7 +56,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	require.NoError(t, err)
 	began := time.Now()
 	require.Eventually(t, func() bool {
-		n, led := w.laid()
+		n, led := w.activeIntents()
 		return led == len(w.ids) && n == 0
 	}, 20*time.Second, time.Millisecond)
 	t.Logf("%d intents were gone %v after the node was declared dead", many, time.Since(began))

@@ -56,17 +56,17 @@ func TestReservationsEndWithTheirTransaction(t *testing.T) {
 		func(id.Txn) { require.NoError(t, add("00/n", -10, 0, 10)); require.NoError(t, add("00/n", 10, 0, 10)) },
 	} {
 		name := w.orphan(1, "90/never")
-		w.parts[0].Stands(name, true) // younger transactions wait while the coordinator knows it
+		w.parts[0].SetOpen(name, true) // younger transactions wait while the coordinator knows it
 		require.NoError(t, txn.Prepare(ctx, w.Node(2), name, nil, addTo("00/n", -7, 0, 10)))
 		for _, delta := range []int64{-4, 1} { // fails whether the transaction commits or not
 			_, err := txn.CommitOnce(ctx, w.Node(2), w.orphan(1, "00/n"), addTo("00/n", delta, 0, 10))
-			w.refused(err, txn.Conflict)
+			w.requireRefusal(err, txn.Conflict)
 			require.Equal(t, 1, w.intents(), "the test is too slow")
 		}
-		w.refused(txn.Prepare(ctx, w.Node(2), w.orphan(1, "90/never"), nil, addTo("00/n", -4, 0, 10)), txn.Conflict)
+		w.requireRefusal(txn.Prepare(ctx, w.Node(2), w.orphan(1, "90/never"), nil, addTo("00/n", -4, 0, 10)), txn.Conflict)
 		require.NoError(t, add("00/n", -3, 0, 10))
 		require.NoError(t, add("00/n", 3, -10, 20))
-		w.parts[0].Stands(name, false)
+		w.parts[0].SetOpen(name, false)
 		by(name)
 		require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, time.Millisecond)
 		outOfRange(add("00/n", -11, 0, 10))
@@ -164,7 +164,7 @@ func TestLockWaitsForAdditions(t *testing.T) {
 func TestReadWaitsForAdditions(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return errors.Join(tx.Add("00/n", 5), tx.Put("00/k", []byte("old"))) }))
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
@@ -173,10 +173,10 @@ func TestReadWaitsForAdditions(t *testing.T) {
 		require.NoError(t, err)
 		name := w.orphan(1, "90/anchor")
 		name.Start = before.At().Next()
-		forget, err := w.parts[0].Known(ctx, r, name, name.Start)
+		forget, err := w.parts[0].AssumeCommitted(ctx, r, name, name.Start)
 		require.NoError(t, err)
 		require.NoError(t, txn.Prepare(ctx, w.Node(1), name, nil, write))
-		reader, err := w.client(1, txn.ClientOptions{Source: told(name.Start.Next())}).Begin(ctx, txn.TxOptions{})
+		reader, err := w.client(1, txn.ClientOptions{Source: fixedSource(name.Start.Next())}).Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
 		if write.Kind == mvcc.Put {
 			value, _ := w.get(before, write.Key)
@@ -202,7 +202,7 @@ func TestReadWaitsForAdditions(t *testing.T) {
 // that reads a counter and writes it does not undo concurrent additions. Transactions that only add
 // do not conflict.
 func TestIsolationOfAdditions(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		x, y := s.x+"/n", s.y+"/n"
 		first, second := s.begin(1), s.begin(2)
 		require.Zero(t, number(t, first, y))
@@ -212,7 +212,7 @@ func TestIsolationOfAdditions(t *testing.T) {
 		require.NoError(t, first.Add(x, 1))
 		require.NoError(t, second.Add(y, 1))
 		require.NoError(t, first.Commit(s.ctx))
-		s.serial(second.Commit(s.ctx))
+		s.requireSerializationFailure(second.Commit(s.ctx))
 
 		first, second = s.begin(1), s.begin(2)
 		n := number(t, second, x)
@@ -221,7 +221,7 @@ func TestIsolationOfAdditions(t *testing.T) {
 		require.NoError(t, first.Add(x, 5))
 		require.NoError(t, second.Put(x, mvcc.AppendCounter(nil, n+1)))
 		require.NoError(t, first.Commit(s.ctx))
-		s.conflicts(second.Commit(s.ctx))
+		s.requireConflict(second.Commit(s.ctx))
 
 		first, second = s.begin(1), s.begin(2)
 		require.NoError(t, first.Add(x, 10))
@@ -241,7 +241,7 @@ func TestIsolationOfAdditions(t *testing.T) {
 		s.put(first, s.x+"/7")
 		s.put(second, s.y)
 		require.NoError(t, first.Commit(s.ctx))
-		s.serial(second.Commit(s.ctx))
+		s.requireSerializationFailure(second.Commit(s.ctx))
 	})
 }
 

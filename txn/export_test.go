@@ -23,11 +23,11 @@ import (
 // MaxProtections is the maximum number of protections per shard.
 const MaxProtections = maxProtections
 
-// EndForget is the first byte of a request to remove a record.
-const EndForget = requestForget
+// RequestForget is the first byte of a request to remove a record.
+const RequestForget = requestForget
 
-// Each calls a function concurrently.
-var Each = inParallel
+// InParallel calls a function concurrently.
+var InParallel = inParallel
 
 // Computed and ParseComputed encode and decode the response to a program call.
 var (
@@ -35,11 +35,11 @@ var (
 	ParseComputed = parseComputed
 )
 
-// Merged covers spans with a limited number of spans.
-var Merged = mergeSpans
+// MergeSpans covers spans with a limited number of spans.
+var MergeSpans = mergeSpans
 
-// Drifts returns a function that measures how far a wall clock was set.
-func Drifts(c *hlc.Clock) func() time.Duration {
+// DriftMeter returns a function that measures how far a wall clock was set.
+func DriftMeter(c *hlc.Clock) func() time.Duration {
 	k := &clockMonitor{}
 	k.init(c)
 	return func() time.Duration { return k.drift(c) - time.Duration(k.baseDrift.Load()) }
@@ -83,9 +83,9 @@ func (p *Participant) Dump() string {
 	return b.String()
 }
 
-// Leave writes an intent of a transaction without a coordinator in a shard that this node leads.
+// WriteOrphanIntent writes an intent of a transaction without a coordinator in a shard that this node leads.
 // Unless locked is set, it releases the intent's lock.
-func (p *Participant) Leave(ctx context.Context, r *cluster.Replica, txn id.Txn, key string, at hlc.Timestamp, locked bool) error {
+func (p *Participant) WriteOrphanIntent(ctx context.Context, r *cluster.Replica, txn id.Txn, key string, at hlc.Timestamp, locked bool) error {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return err
@@ -100,8 +100,8 @@ func (p *Participant) Leave(ctx context.Context, r *cluster.Replica, txn id.Txn,
 	return nil
 }
 
-// LeaveBy is Leave for any shard, through any node.
-func LeaveBy(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
+// WriteOrphanIntentVia is WriteOrphanIntent for any shard, through any node.
+func WriteOrphanIntentVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
 	return Prepare(ctx, n, txn, nil, mvcc.Write{Key: key, Kind: mvcc.Put, Value: []byte("left")})
 }
 
@@ -119,8 +119,8 @@ func Prepare(ctx context.Context, n *cluster.Node, txn id.Txn, promised []string
 	return err
 }
 
-// LockBy acquires an exclusive lock for a transaction.
-func LockBy(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
+// LockVia acquires an exclusive lock for a transaction.
+func LockVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
 	b, err := n.Call(ctx, serviceLock, key, (&lockRequest{readView: readView{txn: txn.Key, at: txn.Start}, key: key, mode: lock.Exclusive}).encode())
 	if err != nil {
 		return err
@@ -161,9 +161,9 @@ func (p *Participant) DecideFenced(ctx context.Context, r *cluster.Replica, txn 
 	return committed, errors.Join(fence, err)
 }
 
-// Usurp begins another lease of a shard without this leaseholder's knowledge. left reports whether
+// SupersedeLease begins another lease of a shard without this leaseholder's knowledge. ended reports whether
 // the leaseholder has ended.
-func (p *Participant) Usurp(ctx context.Context, r *cluster.Replica) (left func() bool, err error) {
+func (p *Participant) SupersedeLease(ctx context.Context, r *cluster.Replica) (ended func() bool, err error) {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return nil, err
@@ -172,9 +172,9 @@ func (p *Participant) Usurp(ctx context.Context, r *cluster.Replica) (left func(
 	return func() bool { return s.checkActive() != nil }, err
 }
 
-// Fates requests the outcome of a transaction like the cleanup after a dead node. It reports
+// QueryOutcome requests the outcome of a transaction like the cleanup after a dead node. It reports
 // whether the transaction is committed or open.
-func Fates(ctx context.Context, n *cluster.Node, txn id.Txn) (open bool, err error) {
+func QueryOutcome(ctx context.Context, n *cluster.Node, txn id.Txn) (open bool, err error) {
 	b, err := n.CallSpan(ctx, serviceOutcomes, point(txn.Anchor), appendTxns(nil, []id.Txn{txn}))
 	if err != nil {
 		return false, err
@@ -183,9 +183,9 @@ func Fates(ctx context.Context, n *cluster.Node, txn id.Txn) (open bool, err err
 	return err != nil || list[0].Status != commit.Aborted, err
 }
 
-// Garble makes a leaseholder receive a malformed result of a command. left reports whether the
+// InjectMalformedResult makes a leaseholder receive a malformed result of a command. ended reports whether the
 // leaseholder has ended.
-func (p *Participant) Garble(ctx context.Context, r *cluster.Replica) (left bool, err error) {
+func (p *Participant) InjectMalformedResult(ctx context.Context, r *cluster.Replica) (ended bool, err error) {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return false, err
@@ -194,8 +194,8 @@ func (p *Participant) Garble(ctx context.Context, r *cluster.Replica) (left bool
 	return s.checkActive() != nil, err
 }
 
-// Stands makes the coordinator report that a transaction is open, or that it does not know it.
-func (p *Participant) Stands(txn id.Txn, open bool) {
+// SetOpen makes the coordinator report that a transaction is open, or that it does not know it.
+func (p *Participant) SetOpen(txn id.Txn, open bool) {
 	if open {
 		p.registry.set(txn.Key, txnStatus{state: txnOpen})
 	} else {
@@ -203,9 +203,9 @@ func (p *Participant) Stands(txn id.Txn, open bool) {
 	}
 }
 
-// Known makes a leaseholder treat a transaction with unresolved intents as committed, as if its
+// AssumeCommitted makes a leaseholder treat a transaction with unresolved intents as committed, as if its
 // coordinator had said so, until forget is called.
-func (p *Participant) Known(ctx context.Context, r *cluster.Replica, txn id.Txn, ts hlc.Timestamp) (forget func(), err error) {
+func (p *Participant) AssumeCommitted(ctx context.Context, r *cluster.Replica, txn id.Txn, ts hlc.Timestamp) (forget func(), err error) {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return nil, err
@@ -226,9 +226,9 @@ func (p *Participant) Known(ctx context.Context, r *cluster.Replica, txn id.Txn,
 	}, nil
 }
 
-// Hold holds a write latch on a key until release is called. waiting returns the number of requests
+// HoldLatch holds a write latch on a key until release is called. waiting returns the number of requests
 // that wait for latches.
-func (p *Participant) Hold(ctx context.Context, r *cluster.Replica, key string) (release func(), waiting func() int, err error) {
+func (p *Participant) HoldLatch(ctx context.Context, r *cluster.Replica, key string) (release func(), waiting func() int, err error) {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return nil, nil, err
@@ -237,9 +237,9 @@ func (p *Participant) Hold(ctx context.Context, r *cluster.Replica, key string) 
 	return guard.Release, s.latches.Waiting, err
 }
 
-// Promise makes a shard's leaseholder expect an uncommitted value at a key, which is never written,
+// InjectPendingVersion makes a shard's leaseholder expect an uncommitted value at a key, which is never written,
 // until release is called.
-func (p *Participant) Promise(ctx context.Context, r *cluster.Replica, key, value string) (release func(), err error) {
+func (p *Participant) InjectPendingVersion(ctx context.Context, r *cluster.Replica, key, value string) (release func(), err error) {
 	s, err := p.leaseholder(ctx, r, r.Header().Generation)
 	if err != nil {
 		return nil, err
@@ -268,8 +268,8 @@ func (p *Participant) Latched(r *cluster.Replica, key string) bool {
 	return errors.Is(err, context.DeadlineExceeded)
 }
 
-// Occupy takes all slots for commits.
-func (p *Participant) Occupy() (release func()) {
+// FillCommitSlots takes all slots for commits.
+func (p *Participant) FillCommitSlots() (release func()) {
 	for range maxUnresolvedCommits {
 		p.commits <- struct{}{}
 	}
@@ -343,12 +343,12 @@ func (p *Participant) Waiting() (count int) {
 	return count
 }
 
-// Nearby returns the number of reads of a transaction that replicas on its node have answered.
-func (t *Tx) Nearby() int { return t.followerReads }
+// FollowerReads returns the number of reads of a transaction that replicas on its node have answered.
+func (t *Tx) FollowerReads() int { return t.followerReads }
 
-// Here starts an empty read of the node's own replica, and calls meanwhile during the read. It
+// ReadLocal starts an empty read of the node's own replica, and calls meanwhile during the read. It
 // reports whether the read was valid.
-func (t *Tx) Here(span meta.Span, meanwhile func()) (bool, error) {
+func (t *Tx) ReadLocal(span meta.Span, meanwhile func()) (bool, error) {
 	f, err := t.readLocal(span, func(*mvcc.Store) error {
 		meanwhile()
 		return nil
@@ -356,8 +356,8 @@ func (t *Tx) Here(span meta.Span, meanwhile func()) (bool, error) {
 	return f == readLocally, err
 }
 
-// Inherit initializes the timestamp cache of a new leaseholder.
-func (p *Participant) Inherit(r *cluster.Replica) error {
+// InheritReads initializes the timestamp cache of a new leaseholder.
+func (p *Participant) InheritReads(r *cluster.Replica) error {
 	p.mu.Lock()
 	s := p.newLeaseholder(r, 1, r.Header(), nil)
 	p.mu.Unlock()
@@ -383,9 +383,9 @@ func (p *Participant) Oracle(ctx context.Context, r *cluster.Replica) (*hlc.Orac
 	return s.oracle()
 }
 
-// Nearby returns an encoded request to a node's replicas, and a function that decodes and encodes
+// EncodeNodeCompute returns an encoded request to a node's replicas, and a function that decodes and encodes
 // it again.
-func Nearby(program string, calls []Call) (b []byte, again func([]byte) ([]byte, error)) {
+func EncodeNodeCompute(program string, calls []Call) (b []byte, again func([]byte) ([]byte, error)) {
 	q := nodeComputeRequest{readView{txn: id.Key{Node: 1, Epoch: 2, Seq: 3, Start: 4}, at: 5, horizon: 6}, program, calls}
 	return q.encode(), func(b []byte) ([]byte, error) {
 		q, err := parseNodeCompute(b)
@@ -393,28 +393,28 @@ func Nearby(program string, calls []Call) (b []byte, again func([]byte) ([]byte,
 	}
 }
 
-// NearbyAnswers returns encoded results, and the function that decodes them.
-func NearbyAnswers(answers [][]byte) (b []byte, read func(b []byte, n int) ([][]byte, error)) {
+// EncodeNodeResults returns encoded results, and the function that decodes them.
+func EncodeNodeResults(answers [][]byte) (b []byte, read func(b []byte, n int) ([][]byte, error)) {
 	return appendNodeResults(nil, answers), parseNodeResults
 }
 
-// Hedges returns how many of a number of visits may be hedged if all are slow.
-func Hedges(visits int) (second int) {
+// AllowedHedges returns how many of a number of requests may be hedged if all are slow.
+func AllowedHedges(requests int) (hedged int) {
 	var h hedges
-	for range visits {
+	for range requests {
 		h.requests.Add(1)
 		if h.allow() {
-			second++
+			hedged++
 		}
 	}
-	return second
+	return hedged
 }
 
-// Everybody returns the nodes that receive announcements.
-func (p *Participant) Everybody() []consensus.NodeID { return p.announceTargets(true) }
+// AnnounceTargets returns the nodes that receive announcements.
+func (p *Participant) AnnounceTargets() []consensus.NodeID { return p.announceTargets(true) }
 
-// Hear makes the participant receive an announcement from a node.
-func (p *Participant) Hear(from consensus.NodeID) error {
+// ReceiveAnnouncement makes the participant receive an announcement from a node.
+func (p *Participant) ReceiveAnnouncement(from consensus.NodeID) error {
 	_, err := p.serveAnnounce(p.ctx, from, append(appendTS(nil, p.clock.Last()), 0))
 	return err
 }
@@ -447,8 +447,8 @@ func (t *Tx) StreamNow(ctx context.Context) error {
 	return t.stream(ctx)
 }
 
-// StreamBy writes a provisional version of a transaction.
-func StreamBy(ctx context.Context, n *cluster.Node, txn id.Txn, key, value string) error {
+// StreamVia writes a provisional version of a transaction.
+func StreamVia(ctx context.Context, n *cluster.Node, txn id.Txn, key, value string) error {
 	q := prewriteRequest{txn: txn, at: txn.Start, read: txn.Start, block: packWrites([]mvcc.Write{{Key: key, Kind: mvcc.Put, Value: []byte(value)}})}
 	b, err := n.CallSpan(ctx, servicePrewrite, point(key), q.encode())
 	if err != nil {
@@ -474,8 +474,8 @@ func (p *Participant) StreamToStore(ctx context.Context, r *cluster.Replica, txn
 	return errors.Join(err, verdictError(a, nil))
 }
 
-// ConcludeBy sends the commit timestamp of a streamed transaction to a shard.
-func ConcludeBy(ctx context.Context, n *cluster.Node, txn id.Txn, key string, ts hlc.Timestamp) error {
+// ResolveProvisionalVia sends the commit timestamp of a streamed transaction to a shard.
+func ResolveProvisionalVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string, ts hlc.Timestamp) error {
 	b, err := n.CallSpan(ctx, serviceResolveProvisional, point(key), appendTS(txn.Key.Append(nil), ts))
 	if err != nil {
 		return err

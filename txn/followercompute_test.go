@@ -19,12 +19,12 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// A nearly world has more nodes than a shard has replicas, and shards that close timestamps soon.
+// A bootForFollowerCompute world has more nodes than a shard has replicas, and shards that close timestamps soon.
 // Each shard has a row of 100 at "1", and calls covers all of them. The result of the program
 // begins with the number of the node that ran it. first has functions that run before the program,
 // by node. at is a timestamp after all writes.
 // all is there.
-func nearly(t *testing.T, shards int) (w *world, calls []txn.Call, at hlc.Timestamp, first *sync.Map) {
+func bootForFollowerCompute(t *testing.T, shards int) (w *world, calls []txn.Call, at hlc.Timestamp, first *sync.Map) {
 	first = new(sync.Map)
 	o := worldOptions{nodes: 6, shards: shards, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag = 20 * time.Millisecond
@@ -50,7 +50,7 @@ func nearly(t *testing.T, shards int) (w *world, calls []txn.Call, at hlc.Timest
 // sums sums all shards at a timestamp, and returns the results and the nodes that ran the program.
 func (w *world) sums(c *txn.Client, at hlc.Timestamp, followers bool, calls []txn.Call) (total int, by []uint64, near int) {
 	w.t.Helper()
-	tx := w.at(c, at, followers)
+	tx := w.beginAt(c, at, followers)
 	answers, err := tx.Compute(splitByHome(w.t, 20*time.Second), "sum", calls)
 	require.NoError(w.t, err)
 	for _, b := range answers {
@@ -60,13 +60,13 @@ func (w *world) sums(c *txn.Client, at hlc.Timestamp, followers bool, calls []tx
 		require.NoError(w.t, err, "%q", b)
 		total, by = total+n, append(by, node)
 	}
-	return total, by, tx.Nearby()
+	return total, by, tx.FollowerReads()
 }
 
 // Programs run on the nearest replicas, on as few nodes as possible, with the same results as on
 // the leaders.
-func TestComputeNearby(t *testing.T) {
-	w, calls, at, _ := nearly(t, 8)
+func TestComputeOnFollowers(t *testing.T) {
+	w, calls, at, _ := bootForFollowerCompute(t, 8)
 	c := w.client(2, txn.ClientOptions{})
 	var by []uint64
 	require.Eventually(t, func() bool {
@@ -90,16 +90,16 @@ func TestComputeNearby(t *testing.T) {
 	total, _, _ = w.sums(c, w.after(c), true, calls)
 	require.Equal(t, 707, total, "the leaders know what is not closed yet")
 
-	_, err := w.at(c, at, true).Compute(t.Context(), "product", calls)
+	_, err := w.beginAt(c, at, true).Compute(t.Context(), "product", calls)
 	require.ErrorContains(t, err, `no program "product"`)
-	_, err = w.at(c, at, true).Compute(t.Context(), "sum", []txn.Call{{Start: "00", End: "99"}})
+	_, err = w.beginAt(c, at, true).Compute(t.Context(), "sum", []txn.Call{{Start: "00", End: "99"}})
 	require.ErrorIs(t, err, cluster.ErrSplit)
 }
 
 // A replica without a connection to its leader does not close timestamps. Other replicas run the
 // program.
-func TestComputeNearbyCutOff(t *testing.T) {
-	w, calls, at, _ := nearly(t, 1)
+func TestComputeAvoidsPartitionedFollower(t *testing.T) {
+	w, calls, at, _ := bootForFollowerCompute(t, 1)
 	asks := 1 + slices.IndexFunc(w.Nodes(), func(n *cluster.Node) bool { _, err := n.Replica(w.ids[0]); return err != nil })
 	c := w.client(asks, txn.ClientOptions{})
 	follower := uint64(0)
@@ -157,7 +157,7 @@ func (w *world) closedBy(at hlc.Timestamp, id meta.ShardID) (n int) {
 func TestComputeSurvivesCrash(t *testing.T) {
 	for _, followers := range []bool{false, true} {
 		t.Run(fmt.Sprintf("followers=%t", followers), func(t *testing.T) {
-			w, calls, at, first := nearly(t, 2)
+			w, calls, at, first := bootForFollowerCompute(t, 2)
 			c := w.client(1, txn.ClientOptions{})
 			require.Eventually(t, func() bool {
 				_, _, near := w.sums(c, at, true, calls)
@@ -187,7 +187,7 @@ func TestComputeSurvivesCrash(t *testing.T) {
 // If a node is much slower than the others, another one repeats its work, and the first call is
 // cancelled. If all nodes are slow, few calls are repeated.
 func TestComputeHedges(t *testing.T) {
-	w, calls, at, first := nearly(t, 8)
+	w, calls, at, first := bootForFollowerCompute(t, 8)
 	c := w.client(1, txn.ClientOptions{})
 	var by []uint64
 	require.Eventually(t, func() bool {
@@ -206,18 +206,18 @@ func TestComputeHedges(t *testing.T) {
 	require.NotContains(t, now, slow)
 	<-stopped
 
-	require.Equal(t, 8, txn.Hedges(8), "a few are nothing")
-	require.Equal(t, 8+50, txn.Hedges(1000))
+	require.Equal(t, 8, txn.AllowedHedges(8), "a few are nothing")
+	require.Equal(t, 8+50, txn.AllowedHedges(1000))
 }
 
 // Requests for followers and their responses survive encoding. Malformed ones are rejected.
-func TestNearbyMessages(t *testing.T) {
-	b, again := txn.Nearby("sum", []txn.Call{{Start: "a", End: "b", Arg: []byte("x")}, {Start: "c"}})
+func TestFollowerComputeMessages(t *testing.T) {
+	b, again := txn.EncodeNodeCompute("sum", []txn.Call{{Start: "a", End: "b", Arg: []byte("x")}, {Start: "c"}})
 	same, err := again(b)
 	require.NoError(t, err)
 	require.Equal(t, b, same)
 	answers := [][]byte{nil, {}, []byte("yes")}
-	said, read := txn.NearbyAnswers(answers)
+	said, read := txn.EncodeNodeResults(answers)
 	got, err := read(said, 3)
 	require.NoError(t, err)
 	require.Equal(t, answers, got)
@@ -232,7 +232,7 @@ func TestNearbyMessages(t *testing.T) {
 	_, err = read(said, 2)
 	require.ErrorIs(t, err, codec.ErrMalformed)
 	large := make([]byte, 9<<20)
-	said, read = txn.NearbyAnswers([][]byte{large, large, answers[2]})
+	said, read = txn.EncodeNodeResults([][]byte{large, large, answers[2]})
 	got, err = read(said, 3)
 	require.NoError(t, err)
 	require.Equal(t, [][]byte{large, nil, answers[2]}, got, "there is no room for two")

@@ -34,8 +34,8 @@ func (w *world) put(c *txn.Client, key, value string) {
 	require.NoError(w.t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, []byte(value)) }))
 }
 
-// at begins a transaction with the given read timestamp.
-func (w *world) at(c *txn.Client, at hlc.Timestamp, followers bool) *txn.Tx {
+// beginAt begins a transaction with the given read timestamp.
+func (w *world) beginAt(c *txn.Client, at hlc.Timestamp, followers bool) *txn.Tx {
 	w.t.Helper()
 	tx, err := c.Begin(w.t.Context(), txn.TxOptions{At: at, Followers: followers})
 	require.NoError(w.t, err)
@@ -46,13 +46,13 @@ func (w *world) at(c *txn.Client, at hlc.Timestamp, followers bool) *txn.Tx {
 // answered.
 func (w *world) get(tx *txn.Tx, key string) (value string, nearby bool) {
 	w.t.Helper()
-	before := tx.Nearby()
+	before := tx.FollowerReads()
 	b, there, err := tx.Get(splitByHome(w.t, 20*time.Second), key)
 	require.NoError(w.t, err)
 	if !there {
-		return "-", tx.Nearby() > before
+		return "-", tx.FollowerReads() > before
 	}
-	return string(b), tx.Nearby() > before
+	return string(b), tx.FollowerReads() > before
 }
 
 // follower returns the number of a node that has a replica of a key's shard and does not lead it.
@@ -67,8 +67,8 @@ func (w *world) follower(key string) int {
 	return 0
 }
 
-// alone cuts off a node from all others.
-func (w *world) alone(i int) {
+// isolate cuts off a node from all others.
+func (w *world) isolate(i int) {
 	for _, n := range w.Nodes() {
 		if v := w.Node(i); n != v {
 			w.Network().Cut(n.ID(), v.ID())
@@ -106,24 +106,24 @@ func TestFollowerReads(t *testing.T) {
 	old := w.after(other)
 	w.put(other, "10", "new")
 	at := w.after(other)
-	leads := w.at(other, at, false)
+	leads := w.beginAt(other, at, false)
 	rows, err := leads.Scan(splitByHome(t, 10*time.Second), "", "", 0)
 	require.NoError(t, err)
 	value, _ := w.get(leads, "10")
 	require.Equal(t, "new", value)
-	require.Zero(t, leads.Nearby())
+	require.Zero(t, leads.FollowerReads())
 	require.Eventually(t, func() bool {
-		_, nearby := w.get(w.at(c, at, true), "10")
+		_, nearby := w.get(w.beginAt(c, at, true), "10")
 		return nearby
 	}, 10*time.Second, 5*time.Millisecond, "the shard does not close the timestamp")
 
-	w.alone(f)
-	tx := w.at(c, at, true)
+	w.isolate(f)
+	tx := w.beginAt(c, at, true)
 	value, _ = w.get(tx, "10")
 	require.Equal(t, "new", value)
 	value, _ = w.get(tx, "11")
 	require.Equal(t, "-", value)
-	value, _ = w.get(w.at(c, old, true), "10")
+	value, _ = w.get(w.beginAt(c, old, true), "10")
 	require.Equal(t, "1", value)
 	found, err := tx.Scan(splitByHome(t, 10*time.Second), "", "", 0)
 	require.NoError(t, err)
@@ -138,29 +138,29 @@ func TestFollowerReads(t *testing.T) {
 	w.put(other, "10", "newer")
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	b, _, err := w.at(c, w.after(other), true).Get(ctx, "10")
+	b, _, err := w.beginAt(c, w.after(other), true).Get(ctx, "10")
 	require.Error(t, err, "it was told %q", b)
 	w.Network().Heal()
-	b, _, err = w.at(c, w.after(other), true).Get(splitByHome(t, 10*time.Second), "10")
+	b, _, err = w.beginAt(c, w.after(other), true).Get(splitByHome(t, 10*time.Second), "10")
 	require.NoError(t, err)
 	require.Equal(t, "newer", string(b))
 }
 
 // Followers without At reads at a timestamp that replicas have closed.
-func TestFollowersClose(t *testing.T) {
+func TestFollowersReadAtClosedTimestamp(t *testing.T) {
 	const lag = 200 * time.Millisecond
 	w := closing(t, 3, 1, lag, time.Minute)
 	w.put(w.client(1, txn.ClientOptions{}), "00", "old")
 	f := w.follower("00")
 	c := w.client(f, txn.ClientOptions{})
 	require.Eventually(t, func() bool {
-		value, _ := w.get(w.at(c, 0, true), "00")
+		value, _ := w.get(w.beginAt(c, 0, true), "00")
 		return value == "old"
 	}, 10*time.Second, 10*time.Millisecond)
 	_, store := w.store(f, w.ids[0])
 	first, began, count, nearby := store.Applied(), time.Now(), 0, 0
 	for ; time.Since(began) < 3*lag; count++ {
-		tx := w.at(c, 0, true)
+		tx := w.beginAt(c, 0, true)
 		require.ErrorIs(t, tx.Put("00", nil), txn.ErrReadOnly)
 		value, here := w.get(tx, "00")
 		require.Equal(t, "old", value)
@@ -168,7 +168,7 @@ func TestFollowersClose(t *testing.T) {
 			nearby++
 		}
 		// the latest timestamp that can be closed
-		w.get(w.at(c, hlc.At(time.Now().Add(-lag)), true), "00")
+		w.get(w.beginAt(c, hlc.At(time.Now().Add(-lag)), true), "00")
 	}
 	more := store.Applied() - first
 	require.LessOrEqual(t, more, uint64(time.Since(began)/(lag/2))+3, "commands for %d reads", count)
@@ -176,7 +176,7 @@ func TestFollowersClose(t *testing.T) {
 }
 
 // A read that meets an intent goes to the leader, which resolves the intent.
-func TestFollowersMeetIntents(t *testing.T) {
+func TestFollowerReadOfIntentGoesToLeader(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, time.Minute)
 	f := w.follower("00")
 	c := w.client(f, txn.ClientOptions{})
@@ -187,7 +187,7 @@ func TestFollowersMeetIntents(t *testing.T) {
 	require.NoError(t, err)
 	start := max(before.Next(), p.Clock().Now())
 	left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: start}, Anchor: "00"}
-	require.NoError(t, p.Leave(splitByHome(t, 10*time.Second), r, left, left.Anchor, start, true))
+	require.NoError(t, p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, left.Anchor, start, true))
 	_, store := w.store(f, w.ids[0])
 	require.Eventually(t, func() bool { return len(store.Intents("00")) > 0 }, 10*time.Second, time.Millisecond)
 	at := store.Intents("00")[0].TS
@@ -196,17 +196,17 @@ func TestFollowersMeetIntents(t *testing.T) {
 		return store.State().Closed >= at
 	}, 10*time.Second, time.Millisecond)
 
-	value, nearby := w.get(w.at(c, before, true), "00")
+	value, nearby := w.get(w.beginAt(c, before, true), "00")
 	require.True(t, nearby, "later intents are ignored")
 	require.Equal(t, "old", value)
-	_, nearby = w.get(w.at(c, at, true), "40")
+	_, nearby = w.get(w.beginAt(c, at, true), "40")
 	require.True(t, nearby, "it is at another key")
 	require.NotEmpty(t, store.Intents("00"), "the test is too slow")
-	value, nearby = w.get(w.at(c, at, true), "00")
+	value, nearby = w.get(w.beginAt(c, at, true), "00")
 	require.False(t, nearby)
 	require.Equal(t, "old", value)
 	require.Eventually(t, func() bool {
-		value, nearby = w.get(w.at(c, at, true), "00")
+		value, nearby = w.get(w.beginAt(c, at, true), "00")
 		return nearby
 	}, 10*time.Second, time.Millisecond)
 	require.Equal(t, "old", value)
@@ -225,20 +225,20 @@ func TestFollowerReadIsValidated(t *testing.T) {
 			w.put(other, "00", "value")
 			return store.State().Closed >= at
 		}, 10*time.Second, 5*time.Millisecond)
-		return w.at(c, at, true)
+		return w.beginAt(c, at, true)
 	}
 	tx := ready()
-	ok, err := tx.Here(whole, func() {})
+	ok, err := tx.ReadLocal(whole, func() {})
 	require.NoError(t, err)
 	require.True(t, ok)
-	ok, err = tx.Here(meta.Span{}, func() {})
+	ok, err = tx.ReadLocal(meta.Span{}, func() {})
 	require.NoError(t, err)
 	require.False(t, ok, "a part of it is another shard's")
 
 	// Garbage collection removes versions.
 	w.put(other, "01", "kept")
 	tx = ready()
-	ok, err = tx.Here(whole, func() {
+	ok, err = tx.ReadLocal(whole, func() {
 		require.Eventually(t, func() bool {
 			w.put(other, "00", "newer")
 			return store.State().Threshold > tx.At()
@@ -253,7 +253,7 @@ func TestFollowerReadIsValidated(t *testing.T) {
 
 	// The shard's span changes.
 	tx = ready()
-	ok, err = tx.Here(whole, func() {
+	ok, err = tx.ReadLocal(whole, func() {
 		generation := r.Header().Generation
 		_, err := w.Node(1).Split(splitByHome(t, 10*time.Second), "20")
 		require.NoError(t, err)
@@ -264,7 +264,7 @@ func TestFollowerReadIsValidated(t *testing.T) {
 
 	// The replica is removed.
 	tx = ready()
-	ok, err = tx.Here(meta.Span{Start: "00", End: "10"}, func() { w.crash(f) })
+	ok, err = tx.ReadLocal(meta.Span{Start: "00", End: "10"}, func() { w.crash(f) })
 	require.NoError(t, err)
 	require.False(t, ok)
 }
@@ -314,7 +314,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 					continue
 				}
 				sums := [2]int64{}
-				for j, tx := range []*txn.Tx{tx, w.at(c, tx.At(), false)} {
+				for j, tx := range []*txn.Tx{tx, w.beginAt(c, tx.At(), false)} {
 					list, err := tx.Scan(splitByHome(t, 20*time.Second), "", "", 0)
 					if err != nil {
 						t.Errorf("scan at %v: %v", tx.At(), err)
@@ -334,7 +334,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 					t.Errorf("at %v there are %d at followers and leaders, expected %d", tx.At(), sums, want)
 				}
 				read.Add(1)
-				nearby.Add(int64(tx.Nearby()))
+				nearby.Add(int64(tx.FollowerReads()))
 			}
 		})
 	}

@@ -22,14 +22,14 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A fullable is a file system that can be made to have no free space.
-type fullable struct {
+// A fillableFS is a file system that can be made to have no free space.
+type fillableFS struct {
 	full   atomic.Bool
 	only   string       // applies to files whose names contain this; empty for all
 	denied atomic.Int64 // failed writes
 }
 
-func (f *fullable) fs() vfs.FS {
+func (f *fillableFS) fs() vfs.FS {
 	return errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpCreate, errorfs.OpFileWrite, errorfs.OpFileWriteAt, errorfs.OpFilePreallocate, errorfs.OpMkdirAll:
@@ -52,7 +52,7 @@ func TestFullDisk(t *testing.T) {
 
 func fillDisk(t *testing.T, only string) {
 	const nodes, victim = 4, 2
-	disks := make([]fullable, nodes)
+	disks := make([]fillableFS, nodes)
 	disk := &disks[victim-1]
 	disk.only = only
 	seed := harness.Seed()
@@ -61,7 +61,7 @@ func fillDisk(t *testing.T, only string) {
 	o.local.FS = func(node int) (vfs.FS, string) { return disks[node-1].fs(), "node" }
 	o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
 	w := boot(t, o)
-	m := &mixer{w: w, keys: 12, faults: true, began: time.Now()}
+	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now()}
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	for i := range 8 {
@@ -73,7 +73,7 @@ func fillDisk(t *testing.T, only string) {
 		c := w.client(node, txn.ClientOptions{})
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.one(splitByHome(t, 20*time.Second), c, i, rng)
+				m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
 			}
 		})
 	}
@@ -108,7 +108,7 @@ func fillDisk(t *testing.T, only string) {
 // Requests that wait at a leader whose log can no longer be written move to the next leader,
 // although the leader has no pending proposal for that shard.
 func TestWaitersLeaveLeaderWithFullDisk(t *testing.T) {
-	disks := make([]fullable, 3)
+	disks := make([]fillableFS, 3)
 	o := worldOptions{nodes: 3, shards: 2}
 	o.local.FS = func(node int) (vfs.FS, string) { return disks[node-1].fs(), "node" }
 	o.local.Node = func(_ int, o *cluster.Options) { lan(o) }
@@ -118,7 +118,7 @@ func TestWaitersLeaveLeaderWithFullDisk(t *testing.T) {
 	at, _ := leader.Locate("00")
 	r, err := leader.Replica(at.Shard)
 	require.NoError(t, err)
-	_, waiting, err := p.Hold(splitByHome(t, 20*time.Second), r, "00/key")
+	_, waiting, err := p.HoldLatch(splitByHome(t, 20*time.Second), r, "00/key")
 	require.NoError(t, err)
 	put := func(key string) <-chan error {
 		c, ended := w.client(1+number%3, txn.ClientOptions{}), make(chan error, 1)

@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A mixer runs random transactions on lists and records their history.
-type mixer struct {
+// A listWorkload runs random transactions on lists and records their history.
+type listWorkload struct {
 	w       *world
 	history isolation.History
 	began   time.Time
@@ -31,7 +31,7 @@ type mixer struct {
 	counts  [3]atomic.Int64 // by outcome
 }
 
-func (m *mixer) key(i int) string { return fmt.Sprintf("%02d/list", i*100/m.keys) }
+func (m *listWorkload) key(i int) string { return fmt.Sprintf("%02d/list", i*100/m.keys) }
 
 func listOf(b []byte) (list []uint64) {
 	for ; len(b) > 0; b = b[8:] {
@@ -40,8 +40,8 @@ func listOf(b []byte) (list []uint64) {
 	return list
 }
 
-// one runs one transaction.
-func (m *mixer) one(ctx context.Context, c *txn.Client, client int, rng *rand.Rand) {
+// runOne runs one transaction.
+func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rng *rand.Rand) {
 	h := isolation.Txn{Client: client, Begin: time.Since(m.began)}
 	tx, err := c.Begin(ctx, m.options)
 	if err != nil {
@@ -101,7 +101,7 @@ func (m *mixer) one(ctx context.Context, c *txn.Client, client int, rng *rand.Ra
 }
 
 // run makes clients run transactions for a while.
-func (m *mixer) run(clients int, d time.Duration) {
+func (m *listWorkload) run(clients int, d time.Duration) {
 	m.began = time.Now()
 	ctx, cancel := context.WithTimeout(m.w.t.Context(), d)
 	defer cancel()
@@ -111,7 +111,7 @@ func (m *mixer) run(clients int, d time.Duration) {
 		rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.one(splitByHome(m.w.t, time.Minute), c, i, rng)
+				m.runOne(splitByHome(m.w.t, time.Minute), c, i, rng)
 			}
 		})
 	}
@@ -119,7 +119,7 @@ func (m *mixer) run(clients int, d time.Duration) {
 }
 
 // check checks the history against an isolation level.
-func (m *mixer) check(level isolation.Level) {
+func (m *listWorkload) check(level isolation.Level) {
 	m.w.t.Helper()
 	report, err := isolation.Check(&m.history, level)
 	require.NoError(m.w.t, err)
@@ -136,7 +136,7 @@ func (m *mixer) check(level isolation.Level) {
 // Transactions in one shard are serializable.
 func TestHistoryOfOneShard(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	m := &mixer{w: w, keys: 6}
+	m := &listWorkload{w: w, keys: 6}
 	m.run(8, 2*time.Second)
 	m.check(isolation.Serializable)
 }
@@ -149,7 +149,7 @@ func TestHistory(t *testing.T) {
 		} {
 			t.Run(fmt.Sprintf("%v/%v", protocol, level), func(t *testing.T) {
 				w := boot(t, worldOptions{nodes: 5, shards: 4})
-				m := &mixer{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: level, Protocol: protocol}}
+				m := &listWorkload{w: w, keys: 8, options: txn.TxOptions{Set: true, Level: level, Protocol: protocol}}
 				m.run(8, 2*time.Second)
 				m.check(want)
 			})

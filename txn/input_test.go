@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// saysAll requires an error to wrap another one and to contain texts.
-func saysAll(t *testing.T, err, kind error, names ...string) {
+// requireErrorWith requires an error to wrap another one and to contain texts.
+func requireErrorWith(t *testing.T, err, kind error, names ...string) {
 	t.Helper()
 	require.ErrorIs(t, err, kind)
 	for _, name := range names {
@@ -25,8 +25,8 @@ func saysAll(t *testing.T, err, kind error, names ...string) {
 	}
 }
 
-// free requires that keys are neither locked nor written.
-func (w *world) free(keys ...string) {
+// requireFree requires that keys are neither locked nor written.
+func (w *world) requireFree(keys ...string) {
 	w.t.Helper()
 	ctx := splitByHome(w.t, 20*time.Second)
 	require.NoError(w.t, w.client(2, txn.ClientOptions{MaxTries: 1}).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -46,13 +46,13 @@ func TestBadInput(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx := splitByHome(t, 30*time.Second)
 	_, err := txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Level: 7})
-	saysAll(t, err, txn.ErrLevel, "level 7", "expected snapshot, serializable or strict")
+	requireErrorWith(t, err, txn.ErrLevel, "level 7", "expected snapshot, serializable or strict")
 	_, err = txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Protocol: 7})
 	require.ErrorContains(t, err, "protocol")
 	_, err = txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{MaxReads: -1})
 	require.ErrorContains(t, err, "MaxReads -1")
 	_, err = txn.NewClient(w.Node(1), w.parts[1], txn.ClientOptions{})
-	saysAll(t, err, txn.ErrParticipant, "on node "+strconv.Itoa(int(w.Node(1).ID())), "serves node "+strconv.Itoa(int(w.Node(2).ID())))
+	requireErrorWith(t, err, txn.ErrParticipant, "on node "+strconv.Itoa(int(w.Node(1).ID())), "serves node "+strconv.Itoa(int(w.Node(2).ID())))
 	for _, n := range []*cluster.Node{nil, w.Node(1)} {
 		idle, err := txn.NewParticipant(txn.Options{})
 		require.NoError(t, err)
@@ -65,20 +65,20 @@ func TestBadInput(t *testing.T) {
 	c := w.client(1, txn.ClientOptions{MaxBytes: 1000, MaxReads: 3})
 	for _, set := range []bool{true, false} {
 		_, err = c.Begin(ctx, txn.TxOptions{Set: set, Level: 7})
-		saysAll(t, err, txn.ErrLevel, "level 7", "expected read committed, snapshot, serializable or strict")
+		requireErrorWith(t, err, txn.ErrLevel, "level 7", "expected read committed, snapshot, serializable or strict")
 		_, err = c.Begin(ctx, txn.TxOptions{Set: set, Protocol: 7})
 		require.ErrorContains(t, err, "protocol")
 	}
 	clock := w.parts[0].Clock()
 	far := clock.Now().Add(clock.Bound() + time.Hour)
 	_, err = c.Begin(ctx, txn.TxOptions{At: far})
-	saysAll(t, err, txn.ErrFuture, far.String(), "expected at most")
+	requireErrorWith(t, err, txn.ErrFuture, far.String(), "expected at most")
 	_, err = c.Protect(ctx, "", "", far, time.Hour)
-	saysAll(t, err, txn.ErrFuture, far.String(), "expected at most")
+	requireErrorWith(t, err, txn.ErrFuture, far.String(), "expected at most")
 	_, err = c.Protect(ctx, "", "", 0, time.Hour)
 	require.ErrorContains(t, err, "no timestamp")
-	_, err = w.client(1, txn.ClientOptions{Source: told(far)}).Begin(ctx, txn.TxOptions{})
-	saysAll(t, err, txn.ErrFuture, far.String(), "expected at most "+(2*clock.Bound()).String())
+	_, err = w.client(1, txn.ClientOptions{Source: fixedSource(far)}).Begin(ctx, txn.TxOptions{})
+	requireErrorWith(t, err, txn.ErrFuture, far.String(), "expected at most "+(2*clock.Bound()).String())
 	_, err = c.Outcome(ctx, w.orphan(1, ""))
 	require.ErrorContains(t, err, "anchor")
 
@@ -89,13 +89,13 @@ func TestBadInput(t *testing.T) {
 		for _, err := range []error{
 			tx.Put(key, nil), tx.Delete(key), tx.Add(key, 1), tx.AddBounded(key, 1, 0, 1), third(tx.Get(ctx, key)), third(tx.GetForUpdate(ctx, key)),
 		} {
-			saysAll(t, err, txn.ErrTooLarge, "key of", "expected 1 to")
+			requireErrorWith(t, err, txn.ErrTooLarge, "key of", "expected 1 to")
 			require.Less(t, len(err.Error()), 300, "it has all of the key")
 		}
 	}
-	saysAll(t, tx.Put("00/k", make([]byte, mvcc.MaxValueBytes+1)), txn.ErrTooLarge, `"00/k"`, "8388609", "8388608")
+	requireErrorWith(t, tx.Put("00/k", make([]byte, mvcc.MaxValueBytes+1)), txn.ErrTooLarge, `"00/k"`, "8388609", "8388608")
 	require.NoError(t, tx.Put("00/k", make([]byte, 600)))
-	saysAll(t, tx.Put("90/k", make([]byte, 600)), txn.ErrTooLarge, "1208", "1000")
+	requireErrorWith(t, tx.Put("90/k", make([]byte, 600)), txn.ErrTooLarge, "1208", "1000")
 	require.ErrorContains(t, tx.AddBounded("00/n", 1, 2, 1), "bounds 2 to 1")
 	_, err = tx.Scan(ctx, "00", "01", -1)
 	require.ErrorContains(t, err, "limit -1")
@@ -109,20 +109,20 @@ func TestBadInput(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, tx.Commit(ctx), "what was refused does not count")
-	w.free("00/1", "00/n", "90/k")
+	w.requireFree("00/1", "00/n", "90/k")
 
 	for _, o := range []txn.TxOptions{{ReadOnly: true}, {At: clock.Now()}, {Followers: true}} {
 		tx, err := c.Begin(ctx, o)
 		require.NoError(t, err)
-		saysAll(t, tx.Put("00/r", nil), txn.ErrReadOnly, `"00/r"`)
+		requireErrorWith(t, tx.Put("00/r", nil), txn.ErrReadOnly, `"00/r"`)
 		require.ErrorIs(t, third(tx.GetForUpdate(ctx, "00/r")), txn.ErrReadOnly)
 		require.NoError(t, tx.Commit(ctx))
 	}
-	w.free("00/r")
+	w.requireFree("00/r")
 }
 
 // Shards reject timestamps that no correct clock can show, and do not advance their clocks to them.
-func TestShardsRefuseTheFuture(t *testing.T) {
+func TestShardsRejectFutureTimestamps(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	ctx := splitByHome(t, 10*time.Second)
 	clock := w.parts[0].Clock()
@@ -132,12 +132,12 @@ func TestShardsRefuseTheFuture(t *testing.T) {
 		n := w.Node(node + 1)
 		require.ErrorContains(t, second(txn.CommitOnce(ctx, n, name, putOf("00/k", ""))), txn.ErrFuture.Error())
 		require.ErrorContains(t, txn.Prepare(ctx, n, name, []string{"00/k"}, putOf("00/k", "")), txn.ErrFuture.Error())
-		require.ErrorContains(t, txn.LockBy(ctx, n, name, "00/k"), txn.ErrFuture.Error())
+		require.ErrorContains(t, txn.LockVia(ctx, n, name, "00/k"), txn.ErrFuture.Error())
 	}
 	for i := range w.Nodes() {
 		require.Less(t, w.parts[i].Clock().Last(), name.Start)
 	}
-	w.free("00/k")
+	w.requireFree("00/k")
 }
 
 // All calls on a transaction that has ended return an error.
@@ -148,7 +148,7 @@ func TestUseAfterEnd(t *testing.T) {
 		func(tx *txn.Tx) { require.NoError(t, tx.Commit(ctx)) },
 		func(tx *txn.Tx) { tx.Rollback(ctx) },
 		func(tx *txn.Tx) { // this ends it too
-			w.refusedFor(tx.AddBounded("00/two", 5, 0, 1), txn.OutOfRange, tx.Commit(ctx))
+			w.requireAbortedFor(tx.AddBounded("00/two", 5, 0, 1), txn.OutOfRange, tx.Commit(ctx))
 		},
 	} {
 		tx, err := c.Begin(ctx, txn.TxOptions{})
@@ -163,17 +163,17 @@ func TestUseAfterEnd(t *testing.T) {
 			tx.Put("00/one", nil), tx.Delete("00/one"), tx.Add("00/one", 1), third(tx.Get(ctx, "00/one")), third(tx.GetForUpdate(ctx, "00/one")),
 			scan, tx.RollbackTo(point), tx.Commit(ctx), tx.Commit(ctx),
 		} {
-			saysAll(t, err, txn.ErrEnded, name)
+			requireErrorWith(t, err, txn.ErrEnded, name)
 		}
 		tx.Rollback(ctx)
 		require.Eventually(t, func() bool { return w.parts[0].Waiting() == 0 }, 10*time.Second, time.Millisecond)
-		w.free("00/one", "00/two", "90/two")
+		w.requireFree("00/one", "00/two", "90/two")
 	}
 }
 
-// refusedFor requires that a transaction is aborted permanently, and that the calls before
+// requireAbortedFor requires that a transaction is aborted permanently, and that the calls before
 // succeeded.
-func (w *world) refusedFor(before error, why txn.Reason, err error) {
+func (w *world) requireAbortedFor(before error, why txn.Reason, err error) {
 	w.t.Helper()
 	require.NoError(w.t, before)
 	var aborted *txn.AbortedError
@@ -195,7 +195,7 @@ func TestTooManyWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	saysAll(t, tx.Delete("k"), txn.ErrTooLarge, "1048577 times", "at most 1048576")
+	requireErrorWith(t, tx.Delete("k"), txn.ErrTooLarge, "1048577 times", "at most 1048576")
 	tx.Rollback(t.Context())
 }
 
@@ -222,13 +222,13 @@ func TestWriteExceedsCommandSize(t *testing.T) {
 				}
 				return nil
 			})
-			saysAll(t, err, txn.ErrTooLarge, "65536")
+			requireErrorWith(t, err, txn.ErrTooLarge, "65536")
 			var aborted *txn.AbortedError
 			require.ErrorAs(t, err, &aborted)
 			require.Equal(t, txn.TooLarge, aborted.Reason)
 			require.False(t, aborted.Retry())
 			require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, time.Millisecond)
-			w.free(keys...)
+			w.requireFree(keys...)
 		}
 	}
 	w.put(c, "00/a", strings.Repeat("v", most-1000))
@@ -309,7 +309,7 @@ func TestSavepoints(t *testing.T) {
 		require.Equal(t, "old", first(w.get(tx, "00/old")))
 		require.Equal(t, string(mvcc.AppendCounter(nil, 1)), first(w.get(tx, "00/n")))
 	}
-	saysAll(t, tx.RollbackTo(late), txn.ErrSavepoint, tx.ID().Key.String())
+	requireErrorWith(t, tx.RollbackTo(late), txn.ErrSavepoint, tx.ID().Key.String())
 	other, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	require.ErrorIs(t, other.RollbackTo(middle), txn.ErrSavepoint)

@@ -34,7 +34,7 @@ func TestIntentsWithoutLocks(t *testing.T) {
 		require.Eventually(t, func() bool { // or the shard has another leader since
 			leader, p := w.leader("00")
 			r, err := leader.Replica(w.ids[0])
-			return err == nil && p.Leave(splitByHome(t, 10*time.Second), r, left, "00", now, false) == nil
+			return err == nil && p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, "00", now, false) == nil
 		}, 20*time.Second, time.Millisecond)
 		var aborted *txn.AbortedError
 		require.ErrorAs(t, tx.Commit(splitByHome(t, 10*time.Second)), &aborted)
@@ -62,7 +62,7 @@ func TestLocksMeetIntents(t *testing.T) {
 	require.Eventually(t, func() bool {
 		leader, p := w.leader("00")
 		r, err := leader.Replica(w.ids[0])
-		return err == nil && p.Leave(splitByHome(t, 10*time.Second), r, left, "00", left.Start, false) == nil
+		return err == nil && p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, "00", left.Start, false) == nil
 	}, 20*time.Second, time.Millisecond)
 	_, _, err = tx.GetForUpdate(ctx, "00")
 	var aborted *txn.AbortedError
@@ -185,7 +185,7 @@ func TestHolderTakesConstantTime(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	leader, p := w.leader("00")
 	left := w.orphan(1+slices.Index(w.Nodes(), leader), "00/000")
-	p.Stands(left, true)
+	p.SetOpen(left, true)
 	var writes []mvcc.Write
 	for i := range 1000 {
 		writes = append(writes, mvcc.Write{Key: fmt.Sprintf("00/%03d", i), Kind: mvcc.Put})
@@ -199,7 +199,7 @@ func TestHolderTakesConstantTime(t *testing.T) {
 	require.Equal(t, left, holder)
 	// The cluster allocates concurrently, but less than a list of a thousand keys would need.
 	require.Less(t, testing.AllocsPerRun(1000, func() { store.OpenTransaction(left.Key) }), 5.0)
-	p.Stands(left, false)
+	p.SetOpen(left, false)
 	require.Eventually(t, func() bool {
 		_, holds := store.OpenTransaction(left.Key)
 		return !holds

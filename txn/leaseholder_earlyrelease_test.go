@@ -116,7 +116,7 @@ func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
 		},
 		"settles after a timeout": func(tx *txn.Tx, release func()) error {
 			release()
-			free, _, err := p.Hold(ctx, r, "00/k")
+			free, _, err := p.HoldLatch(ctx, r, "00/k")
 			require.NoError(t, err)
 			require.ErrorIs(t, tx.AwaitDependencies(splitByHome(t, 10*time.Millisecond)), context.DeadlineExceeded)
 			free()
@@ -124,7 +124,7 @@ func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
 		},
 	} {
 		for _, level := range []txn.Level{txn.Snapshot, txn.Serializable} {
-			release, err := p.Promise(ctx, r, "00/k", "promised")
+			release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
 			require.NoError(t, err)
 			tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: level})
 			require.NoError(t, err)
@@ -152,16 +152,16 @@ func TestUnconfirmedCommitLeavesNothing(t *testing.T) {
 	at, _ := n.Locate("00/k")
 	r, err := n.Replica(at.Shard)
 	require.NoError(t, err)
-	release, err := p.Promise(ctx, r, "00/k", "promised")
+	release, err := p.InjectPendingVersion(ctx, r, "00/k", "promised")
 	require.NoError(t, err)
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	_, _, err = tx.SpeculativeGetForUpdate(ctx, "00/k")
 	require.NoError(t, err)
 	release()
-	free, _, err := p.Hold(ctx, r, "00/k")
+	free, _, err := p.HoldLatch(ctx, r, "00/k")
 	require.NoError(t, err)
 	require.ErrorIs(t, tx.Commit(splitByHome(t, 10*time.Millisecond)), consensus.ErrRejected)
 	free()
-	w.free("00/k")
+	w.requireFree("00/k")
 }

@@ -38,9 +38,9 @@ func (g *gate) pass(ctx context.Context) {
 	}
 }
 
-// A large is a world of two shards, led by the first node. A transaction on the second node commits
+// A largeTxnWorld is a world of two shards, led by the first node. A transaction on the second node commits
 // in two phases: it has an intent at 90/a, and prepares its part at 00/a only after go is called.
-type large struct {
+type largeTxnWorld struct {
 	*world
 	ctx       context.Context
 	writer    *txn.Tx
@@ -48,25 +48,25 @@ type large struct {
 	prepare   func()
 }
 
-func layLarge(t *testing.T, o worldOptions, before func(*txn.Tx)) *large {
+func prepareLargeTxn(t *testing.T, o worldOptions, before func(*txn.Tx)) *largeTxnWorld {
 	o.nodes, o.shards = 3, 2
-	w := &large{world: boot(t, o), ctx: splitByHome(t, 60*time.Second), committed: make(chan error, 1)}
+	w := &largeTxnWorld{world: boot(t, o), ctx: splitByHome(t, 60*time.Second), committed: make(chan error, 1)}
 	c := w.client(2, txn.ClientOptions{})
-	w.leads(1, "00")
-	w.leads(1, "90")
+	w.awaitLeader(1, "00")
+	w.awaitLeader(1, "90")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
 	for _, key := range []string{"00/a", "90/a", "00/read"} {
 		w.put(c, key, "old")
 	}
-	w.past(c)
+	w.awaitClocksPast(c)
 	if bound := w.parts[1].Clock().Bound(); bound > 0 { // until the clocks have passed the first writes of the new leaseholders
 		require.Eventually(t, func() bool {
 			tx, err := c.Begin(w.ctx, txn.TxOptions{ReadOnly: true})
 			return err == nil && tx.At() <= hlc.At(w.parts[1].Clock().Wall())
 		}, 20*time.Second, time.Millisecond)
 	}
-	release, waiting, err := w.parts[0].Hold(w.ctx, r, "00/a")
+	release, waiting, err := w.parts[0].HoldLatch(w.ctx, r, "00/a")
 	require.NoError(t, err)
 	w.prepare = release
 	w.writer, err = c.Begin(w.ctx, txn.TxOptions{Set: true, Protocol: txn.TwoPhase, Level: txn.Serializable})
@@ -85,7 +85,7 @@ func layLarge(t *testing.T, o worldOptions, before func(*txn.Tx)) *large {
 // A transaction that reads a key of a large transaction during its commit, and writes another key,
 // commits before it.
 func TestReaderOfPushedTransactionCommits(t *testing.T) {
-	w := layLarge(t, worldOptions{}, nil)
+	w := prepareLargeTxn(t, worldOptions{}, nil)
 	time.AfterFunc(500*time.Millisecond, w.prepare)
 	tries := 0
 	err := w.client(3, txn.ClientOptions{}).Run(w.ctx, txn.TxOptions{Set: true, Level: txn.Serializable}, func(tx *txn.Tx) error {
@@ -108,7 +108,7 @@ func TestPushedTransactionHasTimeForItsParts(t *testing.T) {
 	for _, reads := range []bool{false, true} {
 		t.Run(fmt.Sprintf("reads=%v", reads), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := layLarge(t, worldOptions{}, nil)
+				w := prepareLargeTxn(t, worldOptions{}, nil)
 				if reads {
 					reader, err := w.client(3, txn.ClientOptions{}).Begin(w.ctx, txn.TxOptions{ReadOnly: true})
 					require.NoError(t, err)
@@ -131,7 +131,7 @@ func TestPushedTransactionHasTimeForItsReads(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var g gate
 				var checks atomic.Int64
-				w := layLarge(t, worldOptions{joined: func(_ int, o *cluster.Options) {
+				w := prepareLargeTxn(t, worldOptions{joined: func(_ int, o *cluster.Options) {
 					inner := o.Services["txn.check"]
 					o.Services["txn.check"] = func(ctx context.Context, q *cluster.Request) ([]byte, error) {
 						checks.Add(1)
@@ -171,7 +171,7 @@ func TestPushedTransactionHasTimeForItsReads(t *testing.T) {
 // A read whose push gets no answer from the coordinator repeats it.
 func TestReadPushIsRetried(t *testing.T) {
 	var lose atomic.Bool
-	w := layLarge(t, worldOptions{joined: func(_ int, o *cluster.Options) {
+	w := prepareLargeTxn(t, worldOptions{joined: func(_ int, o *cluster.Options) {
 		inner := o.NodeServices["txn.status"]
 		o.NodeServices["txn.status"] = func(ctx context.Context, from consensus.NodeID, b []byte) ([]byte, error) {
 			if lose.CompareAndSwap(true, false) {
@@ -202,7 +202,7 @@ func TestReadPushIsRetried(t *testing.T) {
 func TestStrictReadsWaitForDecisions(t *testing.T) {
 	const bound = time.Second
 	var g gate
-	w := layLarge(t, worldOptions{joined: func(_ int, o *cluster.Options) {
+	w := prepareLargeTxn(t, worldOptions{joined: func(_ int, o *cluster.Options) {
 		inner := o.Services["txn.end"]
 		o.Services["txn.end"] = func(ctx context.Context, q *cluster.Request) ([]byte, error) {
 			b, err := inner(ctx, q)
@@ -214,7 +214,7 @@ func TestStrictReadsWaitForDecisions(t *testing.T) {
 		if node == 3 {
 			ahead = bound * 7 / 10
 		}
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(ahead) }, bound)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(ahead) }, bound)
 		require.NoError(t, err)
 		o.Clock = clock
 	}}, nil)
@@ -234,9 +234,9 @@ func TestStrictReadsWaitForDecisions(t *testing.T) {
 
 // A read that waits for the outcome of a transaction continues when the outcome is known, and does
 // not wait for the intents to be resolved.
-func TestReadsGoOnWhenTheOutcomeIsKnown(t *testing.T) {
+func TestReadsDoNotWaitForIntentResolution(t *testing.T) {
 	var g gate
-	w := layLarge(t, worldOptions{joined: func(_ int, o *cluster.Options) {
+	w := prepareLargeTxn(t, worldOptions{joined: func(_ int, o *cluster.Options) {
 		inner := o.Services["txn.end"]
 		o.Services["txn.end"] = func(ctx context.Context, q *cluster.Request) ([]byte, error) {
 			if q.Span.Start >= "90" {
@@ -260,7 +260,7 @@ func TestReadsGoOnWhenTheOutcomeIsKnown(t *testing.T) {
 // Nodes of the first release know only four states of a transaction, and release the locks of
 // transactions in any other state.
 func TestStatusForNodesOfTheFirstRelease(t *testing.T) {
-	w := layLarge(t, worldOptions{}, nil)
+	w := prepareLargeTxn(t, worldOptions{}, nil)
 	defer w.prepare()
 	b, err := w.Node(1).CallNode(w.ctx, w.Node(2).ID(), "txn.status", w.writer.ID().Key.Append(nil))
 	require.NoError(t, err)
@@ -273,7 +273,7 @@ func TestRetryWaitsForItsFormerIntents(t *testing.T) {
 		t.Run(fmt.Sprintf("locks=%v", locks), func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1})
 			ctx, c := splitByHome(t, 120*time.Second), w.client(1, txn.ClientOptions{})
-			w.leads(1, "00")
+			w.awaitLeader(1, "00")
 			keys := make([]string, 20_000)
 			for i := range keys {
 				keys[i] = fmt.Sprintf("00/%06d", i)
@@ -323,7 +323,7 @@ func TestAbortedTransactionPreparesNoMoreParts(t *testing.T) {
 		}
 	}})
 	ctx, c := splitByHome(t, 60*time.Second), w.client(1, txn.ClientOptions{})
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	w.put(c, "00/000000", "old")
 	tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.Serializable})
 	require.NoError(t, err)

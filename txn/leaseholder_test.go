@@ -16,15 +16,15 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// A reading is a transaction that has found no value at some keys. The shard's leader has served at
+// An absentReader is a transaction that has found no value at some keys. The shard's leader has served at
 // lower timestamps before, so that only its timestamp cache protects the read.
-type reading struct {
+type absentReader struct {
 	w    *world
 	tx   *txn.Tx
 	keys []string
 }
 
-func (w *world) reads(node int, keys ...string) *reading {
+func (w *world) reads(node int, keys ...string) *absentReader {
 	w.t.Helper()
 	c := w.client(node, txn.ClientOptions{})
 	for _, key := range keys {
@@ -32,12 +32,12 @@ func (w *world) reads(node int, keys ...string) *reading {
 	}
 	tx, err := c.Begin(w.t.Context(), txn.TxOptions{})
 	require.NoError(w.t, err)
-	r := &reading{w: w, tx: tx, keys: keys}
+	r := &absentReader{w: w, tx: tx, keys: keys}
 	r.again()
 	return r
 }
 
-func (r *reading) again() {
+func (r *absentReader) again() {
 	r.w.t.Helper()
 	for _, key := range r.keys {
 		value, _ := r.w.get(r.tx, key)
@@ -47,10 +47,10 @@ func (r *reading) again() {
 
 // writes writes the keys with a client whose clock is behind the read timestamp, and requires that
 // the read is repeatable.
-func (r *reading) writes(node int) {
+func (r *absentReader) writes(node int) {
 	r.w.t.Helper()
 	ctx := splitByHome(r.w.t, 20*time.Second)
-	c := r.w.client(node, txn.ClientOptions{Source: told(r.tx.At().Prev())})
+	c := r.w.client(node, txn.ClientOptions{Source: fixedSource(r.tx.At().Prev())})
 	require.NoError(r.w.t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		for _, key := range r.keys {
 			if err := tx.Put(key, []byte("below")); err != nil {
@@ -119,7 +119,7 @@ func TestWritesStayAboveWrites(t *testing.T) {
 		for _, key := range keys {
 			w.put(c, key, "")
 		}
-		w.past(c)
+		w.awaitClocksPast(c)
 		var before hlc.Timestamp
 		for _, value := range []string{"first", "second"} {
 			require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -131,7 +131,7 @@ func TestWritesStayAboveWrites(t *testing.T) {
 				}
 				return nil
 			}))
-			c = w.client(2, txn.ClientOptions{Source: told(before)})
+			c = w.client(2, txn.ClientOptions{Source: fixedSource(before)})
 		}
 		for _, key := range keys {
 			require.Equal(t, "second", w.read(3, key))
@@ -149,28 +149,28 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 		if node > 1 {
 			by = 0
 		}
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(by) }, bound)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(by) }, bound)
 		require.NoError(t, err)
 		o.Clock = clock
 	}
 	for _, lead = range []time.Duration{bound * 7 / 10, 0} {
 		t.Run("leader/ahead="+lead.String(), func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
-			w.leads(1, "00")
+			w.awaitLeader(1, "00")
 			r := w.reads(1, "00/k")
-			w.leads(2, "00")
+			w.awaitLeader(2, "00")
 			r.writes(2)
 		})
 	}
 	t.Run("clock", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
-		w.leads(1, "00")
-		ahead := told(w.parts[0].Clock().Now().Add(bound * 9 / 10))
+		w.awaitLeader(1, "00")
+		ahead := fixedSource(w.parts[0].Clock().Now().Add(bound * 9 / 10))
 		tx, err := w.client(3, txn.ClientOptions{Source: ahead}).Begin(t.Context(), txn.TxOptions{})
 		require.NoError(t, err)
-		r := &reading{w: w, tx: tx, keys: []string{"00/k"}}
+		r := &absentReader{w: w, tx: tx, keys: []string{"00/k"}}
 		r.again()
-		w.leads(2, "00")
+		w.awaitLeader(2, "00")
 		r.writes(2)
 	})
 	t.Run("split", func(t *testing.T) {
@@ -183,8 +183,8 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 	})
 	t.Run("merge", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 2, participant: bounded})
-		w.leads(1, "00")
-		w.leads(2, "90")
+		w.awaitLeader(1, "00")
+		w.awaitLeader(2, "90")
 		left, right := w.reads(1, "10/k"), w.reads(1, "10/l", "90/k")
 		right.keys = right.keys[1:]
 		require.NoError(t, w.Node(1).Merge(splitByHome(t, 10*time.Second), w.ids[0]))
@@ -208,11 +208,11 @@ func TestCommandOfFormerLeaseIsRejected(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	for i, keys := range [][]string{{"00/k"}, {"00/k", "90/k"}} {
-		w.leads(1, "00")
+		w.awaitLeader(1, "00")
 		r, err := w.Node(1).Replica(w.ids[0])
 		require.NoError(t, err)
 		for round := range 3 {
-			left, err := w.parts[0].Usurp(ctx, r)
+			left, err := w.parts[0].SupersedeLease(ctx, r)
 			require.NoError(t, err)
 			tx, err := c.Begin(ctx, txn.TxOptions{})
 			require.NoError(t, err)
@@ -258,7 +258,7 @@ func TestLeaseholderEndsWithLeadership(t *testing.T) {
 }
 
 // No request is evaluated for a key that a command in progress changes: all wait for its latch.
-func TestAllWaitForLatches(t *testing.T) {
+func TestAllRequestsWaitForLatches(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx := splitByHome(t, time.Minute)
 	c := w.client(1, txn.ClientOptions{})
@@ -302,13 +302,13 @@ func TestAllWaitForLatches(t *testing.T) {
 			if v.name == "prevent" {
 				require.NoError(t, txn.Prepare(ctx, w.Node(1), away, []string{away.Anchor, key}, putOf(away.Anchor, "")))
 			}
-			w.leads(1, "00")
+			w.awaitLeader(1, "00")
 			r, err := w.Node(1).Replica(w.ids[0])
 			require.NoError(t, err)
 			reader, err = c.Begin(ctx, txn.TxOptions{})
 			require.NoError(t, err)
 			w.get(reader, key)
-			release, waiting, err := w.parts[0].Hold(ctx, r, key)
+			release, waiting, err := w.parts[0].HoldLatch(ctx, r, key)
 			require.NoError(t, err)
 			done := make(chan error, 1)
 			go func() { done <- v.fn("00/" + v.name) }()
@@ -324,7 +324,7 @@ func TestAllWaitForLatches(t *testing.T) {
 func TestLeaseholderRestoresLocks(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	for _, key := range []string{"00/k", "90/k"} {
 		w.put(c, key, "old")
 	}
@@ -334,7 +334,7 @@ func TestLeaseholderRestoresLocks(t *testing.T) {
 	name.Start = older.At().Next() // above all reads and writes
 	require.NoError(t, txn.Prepare(ctx, w.Node(1), name, []string{"90/k", "00/k"}, putOf("90/k", "new")))
 	require.NoError(t, txn.Prepare(ctx, w.Node(1), name, nil, putOf("00/k", "new")))
-	w.leads(2, "00")
+	w.awaitLeader(2, "00")
 	value, _, err := older.GetForUpdate(ctx, "00/k")
 	require.NoError(t, err)
 	require.Equal(t, "new", string(value))
@@ -379,10 +379,10 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1})
 			ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 			w.put(c, "90/k", "value")
-			w.leads(2, "00")
+			w.awaitLeader(2, "00")
 			r, err := w.Node(2).Replica(w.ids[0])
 			require.NoError(t, err)
-			release, waiting, err := w.parts[1].Hold(ctx, r, "90/k")
+			release, waiting, err := w.parts[1].HoldLatch(ctx, r, "90/k")
 			require.NoError(t, err)
 			tx, err := c.Begin(ctx, txn.TxOptions{})
 			require.NoError(t, err)

@@ -39,7 +39,7 @@ func TestScansMergeCommittedIntents(t *testing.T) {
 	}
 	w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) { o.Programs = map[string]txn.Program{"text": text} }})
 	ctx, c, rng := splitByHome(t, 60*time.Second), w.client(1, txn.ClientOptions{}), rand.New(rand.NewPCG(harness.Seed(), 1))
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
 	for round := range 20 {
@@ -63,7 +63,7 @@ func TestScansMergeCommittedIntents(t *testing.T) {
 		require.NoError(t, err)
 		name := w.orphan(1, "00/anchor")
 		name.Start = before.At().Next()
-		forget, err := w.parts[0].Known(ctx, r, name, name.Start)
+		forget, err := w.parts[0].AssumeCommitted(ctx, r, name, name.Start)
 		require.NoError(t, err)
 		var writes []mvcc.Write
 		for i := range 40 {
@@ -86,7 +86,7 @@ func TestScansMergeCommittedIntents(t *testing.T) {
 			now[keyAt(0)] = "new"
 		}
 		require.NoError(t, txn.Prepare(ctx, w.Node(1), name, nil, writes...))
-		after, err := w.client(1, txn.ClientOptions{Source: told(name.Start.Next())}).Begin(ctx, txn.TxOptions{})
+		after, err := w.client(1, txn.ClientOptions{Source: fixedSource(name.Start.Next())}).Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
 		for _, reader := range []struct {
 			tx   *txn.Tx
@@ -122,7 +122,7 @@ func TestScansMergeCommittedIntents(t *testing.T) {
 			reader.tx.Rollback(ctx)
 		}
 		forget()
-		w.parts[0].Stands(name, false) // the next round of maintenance recovers it
+		w.parts[0].SetOpen(name, false) // the next round of maintenance recovers it
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A stage runs the steps of concurrent transactions on two rows, both "0" at first. If a level
+// An isolationTest runs the steps of concurrent transactions on two rows, both "0" at first. If a level
 // aborts a reader instead of returning the expected value, that is no anomaly.
-type stage struct {
+type isolationTest struct {
 	t    *testing.T
 	w    *world
 	ctx  context.Context
@@ -29,10 +29,10 @@ type stage struct {
 	seq   int
 }
 
-// stages runs a test with all isolation levels and commit protocols.
-func stages(t *testing.T, fn func(*testing.T, *stage)) {
+// forEachIsolation runs a test with all isolation levels and commit protocols.
+func forEachIsolation(t *testing.T, fn func(*testing.T, *isolationTest)) {
 	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: func(_ int, o *txn.Options) {
-		clock, err := hlc.NewClock(steady, skewBound) // strict commits wait for the clock bound
+		clock, err := hlc.NewClock(steadyClock, skewBound) // strict commits wait for the clock bound
 		require.NoError(t, err)
 		o.Clock = clock
 	}})
@@ -60,7 +60,7 @@ func stages(t *testing.T, fn func(*testing.T, *stage)) {
 			}
 			n++
 			t.Run(fmt.Sprintf("isolation=%v/%s", level, c.name), func(t *testing.T) {
-				s := &stage{
+				s := &isolationTest{
 					t: t, w: w, ctx: splitByHome(t, 30*time.Second), wide: c.wide, stale: c.stale,
 					o: txn.TxOptions{Set: true, Level: level, Protocol: c.protocol},
 					x: fmt.Sprintf("00/%03d/x", n), y: fmt.Sprintf("%s/%03d/y", c.y, n),
@@ -75,7 +75,7 @@ func stages(t *testing.T, fn func(*testing.T, *stage)) {
 }
 
 // begin begins a transaction of a client that sees the rows.
-func (s *stage) begin(node int) *txn.Tx {
+func (s *isolationTest) begin(node int) *txn.Tx {
 	s.t.Helper()
 	c := s.w.client(node, txn.ClientOptions{})
 	require.NoError(s.t, c.Run(s.ctx, txn.TxOptions{Set: true, Level: txn.Strict, ReadOnly: true}, func(tx *txn.Tx) error {
@@ -87,34 +87,34 @@ func (s *stage) begin(node int) *txn.Tx {
 	if s.stale && node == 2 {
 		at := tx.At()
 		tx.Rollback(s.ctx)
-		tx, err = s.w.client(node, txn.ClientOptions{Source: told(at)}).Begin(s.ctx, s.o)
+		tx, err = s.w.client(node, txn.ClientOptions{Source: fixedSource(at)}).Begin(s.ctx, s.o)
 		require.NoError(s.t, err)
 	}
 	return tx
 }
 
-// told is a timestamp source with a fixed result.
-type told hlc.Timestamp
+// fixedSource is a timestamp source with a fixed result.
+type fixedSource hlc.Timestamp
 
-func (s told) Timestamp(context.Context) (hlc.Timestamp, error) { return hlc.Timestamp(s), nil }
+func (s fixedSource) Timestamp(context.Context) (hlc.Timestamp, error) { return hlc.Timestamp(s), nil }
 
-func (s *stage) get(tx *txn.Tx, key string) string {
+func (s *isolationTest) get(tx *txn.Tx, key string) string {
 	s.t.Helper()
 	value, _ := s.w.get(tx, key)
 	return value
 }
 
-// still returns what a transaction reads again, or "aborted".
-func (s *stage) still(tx *txn.Tx, key string) string {
+// reread returns what a transaction reads again, or "aborted".
+func (s *isolationTest) reread(tx *txn.Tx, key string) string {
 	s.t.Helper()
 	b, _, err := tx.Get(s.ctx, key)
 	return s.orAborted(string(b), err)
 }
 
-func (s *stage) orAborted(value string, err error) string {
+func (s *isolationTest) orAborted(value string, err error) string {
 	s.t.Helper()
 	if s.o.Level == txn.Strict && err != nil {
-		s.conflicts(err)
+		s.requireConflict(err)
 		return "aborted"
 	}
 	require.NoError(s.t, err)
@@ -122,7 +122,7 @@ func (s *stage) orAborted(value string, err error) string {
 }
 
 // put writes a row, and keys of the transaction's own in other shards.
-func (s *stage) put(tx *txn.Tx, key string) {
+func (s *isolationTest) put(tx *txn.Tx, key string) {
 	s.t.Helper()
 	require.NoError(s.t, tx.Put(key, []byte("1")))
 	for _, at := range s.wide {
@@ -131,8 +131,8 @@ func (s *stage) put(tx *txn.Tx, key string) {
 	}
 }
 
-// conflicts requires that an error reports a conflict.
-func (s *stage) conflicts(err error) {
+// requireConflict requires that an error reports a conflict.
+func (s *isolationTest) requireConflict(err error) {
 	s.t.Helper()
 	var aborted *txn.AbortedError
 	require.ErrorAs(s.t, err, &aborted)
@@ -140,19 +140,19 @@ func (s *stage) conflicts(err error) {
 	require.True(s.t, aborted.Retry())
 }
 
-// serial requires that a commit fails on the levels that are serializable.
-func (s *stage) serial(err error) {
+// requireSerializationFailure requires that a commit fails on the levels that are serializable.
+func (s *isolationTest) requireSerializationFailure(err error) {
 	s.t.Helper()
 	if s.o.Level == txn.Snapshot {
 		require.NoError(s.t, err)
 		return
 	}
-	s.conflicts(err)
+	s.requireConflict(err)
 }
 
 // Two transactions read the same row and write it. The second commit fails on all levels.
 func TestLostUpdate(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		first, second := s.begin(1), s.begin(2)
 		require.Equal(t, "0", s.get(first, s.x))
 		require.Equal(t, "0", s.get(second, s.x))
@@ -160,7 +160,7 @@ func TestLostUpdate(t *testing.T) {
 		s.put(first, s.y)
 		s.put(second, s.x)
 		require.NoError(t, first.Commit(s.ctx))
-		s.conflicts(second.Commit(s.ctx))
+		s.requireConflict(second.Commit(s.ctx))
 		require.Equal(t, "first", s.get(s.begin(3), s.x))
 	})
 }
@@ -168,7 +168,7 @@ func TestLostUpdate(t *testing.T) {
 // Two transactions read both rows, and write one each. In a serial order, one would see the write
 // of the other. Snapshot permits this.
 func TestWriteSkew(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		first, second := s.begin(1), s.begin(2)
 		for _, tx := range []*txn.Tx{first, second} {
 			require.Equal(t, "0", s.get(tx, s.x))
@@ -177,13 +177,13 @@ func TestWriteSkew(t *testing.T) {
 		s.put(first, s.x)
 		s.put(second, s.y)
 		require.NoError(t, first.Commit(s.ctx))
-		s.serial(second.Commit(s.ctx))
+		s.requireSerializationFailure(second.Commit(s.ctx))
 	})
 }
 
 // Hold prevents write skew at the level Snapshot too.
 func TestHold(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		first, second := s.begin(1), s.begin(2)
 		for _, tx := range []*txn.Tx{first, second} {
 			require.Equal(t, "0", s.get(tx, s.x))
@@ -194,21 +194,21 @@ func TestHold(t *testing.T) {
 		s.put(first, s.x)
 		s.put(second, s.y)
 		require.NoError(t, first.Commit(s.ctx))
-		s.conflicts(second.Commit(s.ctx))
+		s.requireConflict(second.Commit(s.ctx))
 	})
 }
 
 // A transaction reads one row before and one after another transaction has written both. It must
 // see both writes or none.
 func TestReadSkew(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		reader, writer := s.begin(1), s.begin(2)
 		require.Equal(t, "0", s.get(reader, s.x))
 		s.put(writer, s.x)
 		s.put(writer, s.y)
 		require.NoError(t, writer.Commit(s.ctx))
-		if s.still(reader, s.y) != "aborted" {
-			require.Equal(t, "0", s.still(reader, s.y))
+		if s.reread(reader, s.y) != "aborted" {
+			require.Equal(t, "0", s.reread(reader, s.y))
 			require.NoError(t, reader.Commit(s.ctx))
 		}
 	})
@@ -216,13 +216,13 @@ func TestReadSkew(t *testing.T) {
 
 // A repeated read returns the same value, or the transaction is aborted.
 func TestNonRepeatableRead(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		reader, writer := s.begin(2), s.begin(1)
 		require.Equal(t, "0", s.get(reader, s.x))
 		s.put(writer, s.x)
 		require.NoError(t, writer.Commit(s.ctx))
-		if s.still(reader, s.x) != "aborted" {
-			require.Equal(t, "0", s.still(reader, s.x))
+		if s.reread(reader, s.x) != "aborted" {
+			require.Equal(t, "0", s.reread(reader, s.x))
 			require.NoError(t, reader.Commit(s.ctx))
 		}
 	})
@@ -232,7 +232,7 @@ func TestNonRepeatableRead(t *testing.T) {
 // and of two transactions that scan a span and change it, one must see the change of the other.
 // Snapshot permits the latter.
 func TestPhantom(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		scan := func(tx *txn.Tx) string {
 			rows, err := tx.Scan(s.ctx, s.x, s.y+"/z", 0)
 			return s.orAborted(fmt.Sprint(len(rows)), err)
@@ -244,7 +244,7 @@ func TestPhantom(t *testing.T) {
 		s.put(second, s.y+"/new")
 		require.NoError(t, first.Commit(s.ctx))
 		if scan(second) != "aborted" {
-			s.serial(second.Commit(s.ctx))
+			s.requireSerializationFailure(second.Commit(s.ctx))
 		}
 
 		first, second = s.begin(1), s.begin(2)
@@ -253,13 +253,13 @@ func TestPhantom(t *testing.T) {
 		require.NoError(t, first.Delete(s.x))
 		require.NoError(t, second.Delete(s.y))
 		require.NoError(t, first.Commit(s.ctx))
-		s.serial(second.Commit(s.ctx))
+		s.requireSerializationFailure(second.Commit(s.ctx))
 	})
 }
 
 // No transaction reads writes of uncommitted or aborted transactions.
 func TestDirtyRead(t *testing.T) {
-	stages(t, func(t *testing.T, s *stage) {
+	forEachIsolation(t, func(t *testing.T, s *isolationTest) {
 		writer := s.begin(1)
 		_, _, err := writer.GetForUpdate(s.ctx, s.x)
 		require.NoError(t, err)
@@ -295,7 +295,7 @@ func TestStaleRead(t *testing.T) {
 				var clocks clocks
 				clocks.set(1, skewBound*7/10) // no node is so far from most others that it is fenced
 				w := clocks.boot(t, 3, 1)
-				w.leads(2, "00")
+				w.awaitLeader(2, "00")
 				ctx := splitByHome(t, 30*time.Second)
 				found := func(key string) bool {
 					require.NoError(t, w.client(1, txn.ClientOptions{}).Run(ctx, txn.TxOptions{Set: true, Level: c.writer}, func(tx *txn.Tx) error { return tx.Put(key, nil) }))

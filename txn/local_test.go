@@ -58,7 +58,7 @@ func boot(t testing.TB, o worldOptions) *world {
 			o.participant(i, &po)
 		}
 		if po.Clock == nil {
-			clock, err := hlc.NewClock(steady, 0)
+			clock, err := hlc.NewClock(steadyClock, 0)
 			require.NoError(t, err)
 			po.Clock = clock
 		}
@@ -90,9 +90,9 @@ func boot(t testing.TB, o worldOptions) *world {
 
 var began = time.Now()
 
-// steady is a wall clock that is never set. The machine's clock might be set during a test, and its
+// steadyClock is a wall clock that is never set. The machine's clock might be set during a test, and its
 // nodes would be fenced for a while.
-func steady() time.Time { return began.Add(time.Since(began)) }
+func steadyClock() time.Time { return began.Add(time.Since(began)) }
 
 // create creates the shards, and waits until all replicas exist.
 func (w *world) create(n int) {
@@ -168,9 +168,9 @@ func (w *world) dump() {
 	}
 }
 
-// laid returns the number of intents in the shards that have an active leaseholder, and the number
+// activeIntents returns the number of intents in the shards that have an active leaseholder, and the number
 // of those shards.
-func (w *world) laid() (count, led int) {
+func (w *world) activeIntents() (count, led int) {
 	for i := range w.Dirs() {
 		if w.Node(i+1) != nil {
 			n, l := w.parts[i].Intents()
@@ -182,6 +182,6 @@ func (w *world) laid() (count, led int) {
 
 // intents returns the number of intents in all shards.
 func (w *world) intents() int {
-	n, _ := w.laid()
+	n, _ := w.activeIntents()
 	return n
 }

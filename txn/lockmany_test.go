@@ -129,7 +129,7 @@ func TestNoWaitIgnoresLocksOfDeadNode(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	c, ctx := w.client(1, txn.ClientOptions{}), splitByHome(t, 30*time.Second)
 	gone := id.Txn{Key: id.Key{Node: 99, Epoch: 1, Seq: 1, Start: 1}, Anchor: "10/a"}
-	require.NoError(t, txn.LockBy(ctx, w.Node(1), gone, "10/a"))
+	require.NoError(t, txn.LockVia(ctx, w.Node(1), gone, "10/a"))
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	left, err := tx.Lock(ctx, []string{"10/a"}, txn.LockOptions{NoWait: true})

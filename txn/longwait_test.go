@@ -18,7 +18,7 @@ func TestCommitAfterLongWait(t *testing.T) {
 	const lag = 50 * time.Millisecond
 	w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) { o.ClosedLag = lag }})
 	ctx := splitByHome(t, 30*time.Second)
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
 	over := make(chan struct{})
@@ -40,7 +40,7 @@ func TestCommitAfterLongWait(t *testing.T) {
 	}
 	for i := range 5 {
 		for _, keys := range [][]string{{"00/k", "00/l"}, {"00/k", "90/l"}} {
-			release, waiting, err := w.parts[0].Hold(ctx, r, "00/k")
+			release, waiting, err := w.parts[0].HoldLatch(ctx, r, "00/k")
 			require.NoError(t, err)
 			tx, err := w.client(2, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 			require.NoError(t, err)

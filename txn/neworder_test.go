@@ -72,8 +72,8 @@ func (m *orderEntry) fill(s *session, w int) error {
 // errNoItem is the expected reason to roll back a new order.
 var errNoItem = errors.New("no such item")
 
-// one runs one transaction of a kind.
-func (m *orderEntry) one(k *worker, kind string) error {
+// runOne runs one transaction of a kind.
+func (m *orderEntry) runOne(k *worker, kind string) error {
 	w, d, c := k.rand.IntN(m.warehouses), k.rand.IntN(orderDistricts), k.rand.IntN(orderCustomers)
 	switch kind {
 	case "neworder":
@@ -81,9 +81,9 @@ func (m *orderEntry) one(k *worker, kind string) error {
 	case "payment":
 		return m.payment(k, w, d, c)
 	case "orderstatus":
-		return k.run(txn.TxOptions{ReadOnly: true}, func(s *session) error { return m.status(s, w, d, c) })
+		return k.run(txn.TxOptions{ReadOnly: true}, func(s *session) error { return m.orderStatus(s, w, d, c) })
 	case "stocklevel":
-		return k.run(txn.TxOptions{ReadOnly: true}, func(s *session) error { return m.level(s, w, d) })
+		return k.run(txn.TxOptions{ReadOnly: true}, func(s *session) error { return m.stockLevel(s, w, d) })
 	}
 	return fmt.Errorf("no such transaction: %s", kind)
 }
@@ -93,7 +93,7 @@ type line struct{ item, supplier, quantity int }
 
 // lines draws 5 to 15 order lines with different items.
 func (m *orderEntry) lines(r *rand.Rand, w int) (list []line) {
-	for _, i := range different(r, orderItems, 5+r.IntN(11)) {
+	for _, i := range distinctNumbers(r, orderItems, 5+r.IntN(11)) {
 		l := line{i, w, 1 + r.IntN(10)}
 		if r.IntN(100) == 0 {
 			l.supplier = m.other(r, w)
@@ -126,7 +126,7 @@ func (m *orderEntry) newOrder(k *worker, w, d, c int) error {
 		}
 		var text strings.Builder
 		for _, l := range lines {
-			if err := m.take(s, l); err != nil {
+			if err := m.reduceStock(s, l); err != nil {
 				return err
 			}
 			fmt.Fprintf(&text, "%d,%d,%d;", l.item, l.supplier, l.quantity)
@@ -145,8 +145,8 @@ func (m *orderEntry) newOrder(k *worker, w, d, c int) error {
 	return err
 }
 
-// take removes an order line's quantity from the stock, which is refilled when it is low.
-func (m *orderEntry) take(s *session, l line) error {
+// reduceStock removes an order line's quantity from the stock, which is refilled when it is low.
+func (m *orderEntry) reduceStock(s *session, l line) error {
 	key := m.stock(l.supplier, l.item)
 	left, err := s.amount(key)
 	if err != nil {
@@ -177,8 +177,8 @@ func (m *orderEntry) payment(k *worker, w, d, c int) error {
 	})
 }
 
-// status reads a customer's balance and the latest order.
-func (m *orderEntry) status(s *session, w, d, c int) error {
+// orderStatus reads a customer's balance and the latest order.
+func (m *orderEntry) orderStatus(s *session, w, d, c int) error {
 	if _, err := s.amount(m.customer(w, d, c)); err != nil {
 		return err
 	}
@@ -193,8 +193,8 @@ func (m *orderEntry) status(s *session, w, d, c int) error {
 	return err
 }
 
-// level reads the latest order of a district, and the stock of its items.
-func (m *orderEntry) level(s *session, w, d int) error {
+// stockLevel reads the latest order of a district, and the stock of its items.
+func (m *orderEntry) stockLevel(s *session, w, d int) error {
 	n, err := s.amount(m.next(w, d))
 	if err != nil || n == 1 {
 		return err

@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A taken timestamp was requested between two times.
-type taken struct {
+// An issuedTimestamp timestamp was requested between two times.
+type issuedTimestamp struct {
 	ts         hlc.Timestamp
 	begin, end time.Duration
 }
@@ -35,19 +35,19 @@ func TestOracleUnderFaults(t *testing.T) {
 	}
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	w := boot(t, skewed(t, 5, seed))
+	w := boot(t, bootSkewed(t, 5, seed))
 	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}, source: func(n *cluster.Node) hlc.Source { return txn.NewOracle(n, "") }}
-	m := &mixer{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Level: txn.Strict}}
+	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Level: txn.Strict}}
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	var mu sync.Mutex
-	var all []taken
+	var all []issuedTimestamp
 	for i := range 4 {
 		rng, other := rand.New(rand.NewPCG(seed, uint64(i))), rand.New(rand.NewPCG(seed, uint64(100+i)))
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					m.one(splitByHome(t, 20*time.Second), c, i, rng)
+					m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -60,7 +60,7 @@ func TestOracleUnderFaults(t *testing.T) {
 					time.Sleep(time.Millisecond)
 					continue
 				}
-				at := taken{begin: time.Since(m.began)}
+				at := issuedTimestamp{begin: time.Since(m.began)}
 				var err error
 				if at.ts, err = oracle.Timestamp(ctx); err == nil {
 					at.end = time.Since(m.began)
@@ -84,7 +84,7 @@ func TestOracleUnderFaults(t *testing.T) {
 	work.Wait()
 	m.check(isolation.StrictSerializable)
 	t.Logf("%d timestamps", len(all))
-	inOrder(t, all)
+	requireRealTimeOrder(t, all)
 }
 
 // oracle returns an OracleClient on a live node.
@@ -98,13 +98,13 @@ func (f *faults) oracle(rng *rand.Rand) *hlc.OracleClient {
 	return txn.NewOracle(f.w.Node(i), "")
 }
 
-// inOrder requires that timestamps are unique, and above all that were returned before their
+// requireRealTimeOrder requires that timestamps are unique, and above all that were returned before their
 // request.
-func inOrder(t *testing.T, all []taken) {
+func requireRealTimeOrder(t *testing.T, all []issuedTimestamp) {
 	t.Helper()
 	byEnd := slices.Clone(all)
-	slices.SortFunc(byEnd, func(a, b taken) int { return int(a.end - b.end) })
-	slices.SortFunc(all, func(a, b taken) int { return int(a.begin - b.begin) })
+	slices.SortFunc(byEnd, func(a, b issuedTimestamp) int { return int(a.end - b.end) })
+	slices.SortFunc(all, func(a, b issuedTimestamp) int { return int(a.begin - b.begin) })
 	seen := map[hlc.Timestamp]bool{}
 	var highest hlc.Timestamp
 	for _, at := range all {
@@ -148,7 +148,7 @@ func TestNextOracleIsAboveReservedWindows(t *testing.T) {
 		if node == 2 {
 			d = hlc.DefaultBound / 2
 		}
-		clock, err := hlc.NewClock(func() time.Time { return steady().Add(-d) }, 0)
+		clock, err := hlc.NewClock(func() time.Time { return steadyClock().Add(-d) }, 0)
 		require.NoError(t, err)
 		o.Clock = clock
 	}})
@@ -156,7 +156,7 @@ func TestNextOracleIsAboveReservedWindows(t *testing.T) {
 	w.put(w.client(1, txn.ClientOptions{}), "00/key", "")
 	var last hlc.Timestamp
 	for i := range 6 {
-		w.leads(1+i%3, "00")
+		w.awaitLeader(1+i%3, "00")
 		ts, err := txn.NewOracle(w.Node(1+(i+1)%3), "").Timestamp(ctx)
 		require.NoError(t, err)
 		require.Greater(t, ts, last)
@@ -167,7 +167,7 @@ func TestNextOracleIsAboveReservedWindows(t *testing.T) {
 // An oracle that is deposed during a request returns no timestamp.
 func TestDeposedOracleReturnsNothing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	o, err := w.parts[0].Oracle(splitByHome(t, 20*time.Second), w.leads(1, "key"))
+	o, err := w.parts[0].Oracle(splitByHome(t, 20*time.Second), w.awaitLeader(1, "key"))
 	require.NoError(t, err)
 	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
@@ -176,7 +176,7 @@ func TestDeposedOracleReturnsNothing(t *testing.T) {
 	require.ErrorIs(t, err, consensus.ErrRejected)
 }
 
-func TestOracleRefusesBadQuestions(t *testing.T) {
+func TestOracleRefusesBadRequests(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	for _, q := range [][]byte{nil, {0}, {1, 1}, binary.AppendUvarint(nil, hlc.MaxBatch+1)} {
 		_, err := w.Node(1).Call(splitByHome(t, 20*time.Second), "txn.timestamps", "", q)

@@ -46,8 +46,8 @@ func TestDuplicateCommit(t *testing.T) {
 		require.NoError(t, err)
 		require.False(t, o.Committed)
 		_, err = txn.CommitOnce(ctx, n, late, putOf("00/late", "late"))
-		w.refused(err, txn.Recovered)
-		w.refused(txn.Prepare(ctx, n, late, []string{"00/late", "90/late"}, putOf("00/late", "late")), txn.Recovered)
+		w.requireRefusal(err, txn.Recovered)
+		w.requireRefusal(txn.Prepare(ctx, n, late, []string{"00/late", "90/late"}, putOf("00/late", "late")), txn.Recovered)
 	}
 	require.Equal(t, "-", w.read(3, "00/late"))
 }
@@ -130,8 +130,8 @@ func TestOutcomeExpires(t *testing.T) {
 	}
 	for _, name := range []id.Txn{done, gone} {
 		_, err = txn.CommitOnce(ctx, n, name, putOf("00/done", "again"))
-		w.refused(err, txn.Expired)
-		w.refused(txn.Prepare(ctx, n, name, []string{"00/done"}, putOf("00/done", "again")), txn.Expired)
+		w.requireRefusal(err, txn.Expired)
+		w.requireRefusal(txn.Prepare(ctx, n, name, []string{"00/done"}, putOf("00/done", "again")), txn.Expired)
 	}
 	for _, tx := range []*txn.Tx{open, parts} {
 		var aborted *txn.AbortedError
@@ -159,10 +159,10 @@ func TestReadBelowThreshold(t *testing.T) {
 	for node := range 3 {
 		c := w.client(node+1, txn.ClientOptions{})
 		for _, followers := range []bool{false, true} {
-			saysAll(t, third(w.at(c, at, followers).Get(ctx, "00/k")), txn.ErrSnapshotTooOld, at.String(), "expected")
-			saysAll(t, second(w.at(c, at, followers).Scan(ctx, "00", "01", 0)), txn.ErrSnapshotTooOld, at.String(), "expected")
+			requireErrorWith(t, third(w.beginAt(c, at, followers).Get(ctx, "00/k")), txn.ErrSnapshotTooOld, at.String(), "expected")
+			requireErrorWith(t, second(w.beginAt(c, at, followers).Scan(ctx, "00", "01", 0)), txn.ErrSnapshotTooOld, at.String(), "expected")
 		}
-		saysAll(t, second(c.Protect(ctx, "", "", at, time.Minute)), txn.ErrSnapshotTooOld, at.String())
+		requireErrorWith(t, second(c.Protect(ctx, "", "", at, time.Minute)), txn.ErrSnapshotTooOld, at.String())
 	}
 	require.Equal(t, "new", w.read(1, "00/k"))
 }

@@ -74,8 +74,8 @@ func TestActiveTransactionIsGivenTime(t *testing.T) {
 		leader, _ := w.leader("00")
 		far := w.follower("00")
 		name := w.orphan(far, "00/k")
-		w.parts[far-1].Stands(name, true)
-		require.NoError(t, txn.LeaveBy(t.Context(), leader, name, "00/k"))
+		w.parts[far-1].SetOpen(name, true)
+		require.NoError(t, txn.WriteOrphanIntentVia(t.Context(), leader, name, "00/k"))
 		time.Sleep(age)
 		require.Equal(t, 1, w.intents())
 		w.slow(late)
@@ -91,7 +91,7 @@ func TestActiveTransactionIsGivenTime(t *testing.T) {
 // transaction's coordinator, which does not give up while there is progress, and from a recovery.
 func TestSlowResolutionCompletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := bootEnding(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
+		w := bootInterceptingResolves(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
 			select {
 			case <-time.After(1500 * time.Millisecond):
 				return next(ctx, q)
@@ -127,7 +127,7 @@ func TestWaitersWakeAtOnce(t *testing.T) {
 			require.NoError(t, err)
 			name := w.orphan(far, "00/k")
 			name.Start = max(name.Start, older.At().Next())
-			w.parts[far-1].Stands(name, true)
+			w.parts[far-1].SetOpen(name, true)
 			require.NoError(t, txn.Prepare(t.Context(), leader, name, []string{"00/k"}, putOf("00/k", "left")))
 			time.Sleep(20 * time.Second)
 			waited := make(chan error, 1)
@@ -158,7 +158,7 @@ func TestSlowShardsAreCleanedUp(t *testing.T) {
 		name := w.orphan(w.follower("00"), "00/k")
 		w.slow(late)
 		time.Sleep(5 * time.Second)
-		require.NoError(t, txn.LeaveBy(t.Context(), leader, name, "00/k"))
+		require.NoError(t, txn.WriteOrphanIntentVia(t.Context(), leader, name, "00/k"))
 		require.Equal(t, 1, w.intents())
 		time.Sleep(10 * time.Second)
 		require.Zero(t, w.intents())

@@ -13,12 +13,12 @@ import (
 )
 
 // All calls run concurrently, on however few goroutines: none must return before all have begun.
-func TestEachIsConcurrent(t *testing.T) {
+func TestInParallelIsConcurrent(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 3, 50} {
 		var begun sync.WaitGroup
 		begun.Add(n)
 		made := make([]int, n)
-		txn.Each(n, func(i int) {
+		txn.InParallel(n, func(i int) {
 			begun.Done()
 			begun.Wait()
 			made[i]++
@@ -30,7 +30,7 @@ func TestEachIsConcurrent(t *testing.T) {
 }
 
 // The result of a program or its error survives encoding. Malformed responses are rejected.
-func TestComputedAnswers(t *testing.T) {
+func TestComputeResultEncoding(t *testing.T) {
 	for _, answer := range []string{"", "rows"} {
 		b, err := txn.Computed([]byte(answer), 7, nil)
 		require.NoError(t, err)

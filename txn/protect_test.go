@@ -59,7 +59,7 @@ func TestProtect(t *testing.T) {
 		for i := range 3 {
 			for _, followers := range []bool{false, true} {
 				for _, key := range []string{"00", "60"} { // they were in one shard before
-					value, _ := w.get(w.at(w.client(i+1, txn.ClientOptions{}), at, followers), key)
+					value, _ := w.get(w.beginAt(w.client(i+1, txn.ClientOptions{}), at, followers), key)
 					require.Equal(t, "old", value)
 				}
 			}
@@ -78,7 +78,7 @@ func TestProtect(t *testing.T) {
 			w.rewrite(c, 1, key)
 			return w.versions(key, at) == 0
 		}, 10*time.Second, time.Millisecond)
-		_, _, err = w.at(c, at, true).Get(splitByHome(t, 10*time.Second), key)
+		_, _, err = w.beginAt(c, at, true).Get(splitByHome(t, 10*time.Second), key)
 		require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 	}
 	for i := range 3 {
@@ -102,11 +102,11 @@ func TestProtectionsEnd(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, other(ctx))
 	w.rewrite(c, 800*time.Millisecond, "00")
-	value, _ := w.get(w.at(c, at, true), "00")
+	value, _ := w.get(w.beginAt(c, at, true), "00")
 	require.Equal(t, "old", value)
 	require.Eventually(t, func() bool {
 		w.rewrite(c, 1, "00")
-		_, _, err := w.at(c, at, true).Get(ctx, "00")
+		_, _, err := w.beginAt(c, at, true).Get(ctx, "00")
 		return errors.Is(err, txn.ErrSnapshotTooOld)
 	}, 10*time.Second, 10*time.Millisecond)
 	_, store := w.store(1, w.ids[0])
@@ -156,7 +156,7 @@ func TestRetention(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, retention)
 	c := w.client(1, txn.ClientOptions{})
 	w.put(c, "00", "old")
-	at, r := w.after(c), w.leads(1, "00")
+	at, r := w.after(c), w.awaitLeader(1, "00")
 	store := r.Store().(*mvcc.Store)
 	for end, rose := time.Now().Add(20*time.Second), false; !rose; time.Sleep(time.Millisecond) {
 		require.True(t, time.Now().Before(end), "the threshold does not rise")
@@ -172,8 +172,8 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, 50*time.Millisecond)
 	leader, p := w.leader("00")
 	left := w.orphan(1+slices.Index(w.Nodes(), leader), "00/left")
-	p.Stands(left, true)
-	require.NoError(t, txn.LeaveBy(splitByHome(t, 10*time.Second), leader, left, "00/left"))
+	p.SetOpen(left, true)
+	require.NoError(t, txn.WriteOrphanIntentVia(splitByHome(t, 10*time.Second), leader, left, "00/left"))
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
 	store := r.Store().(*mvcc.Store)
@@ -189,7 +189,7 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 			require.LessOrEqual(t, st.Threshold, i.TS)
 		}
 		if looked == 50 {
-			p.Stands(left, false)
+			p.SetOpen(left, false)
 		}
 		rose = st.Threshold > at
 	}
@@ -198,7 +198,7 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 
 // A transaction that has read a value cannot commit after the value was deleted and garbage
 // collection has removed the tombstone.
-func TestDeletedAndSweptIsAConflict(t *testing.T) {
+func TestCollectedTombstoneIsAConflict(t *testing.T) {
 	w := closing(t, 3, 2, 20*time.Millisecond, 400*time.Millisecond)
 	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	w.put(c, "00", "there")

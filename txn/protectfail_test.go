@@ -21,8 +21,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// protecting calls fail before a shard adds or removes a protection, and returns its error instead.
-func protecting(fail func(shard string, remove bool) error) func(int, *cluster.Options) {
+// interceptProtections calls fail before a shard adds or removes a protection, and returns its error instead.
+func interceptProtections(fail func(shard string, remove bool) error) func(int, *cluster.Options) {
 	const protect = "txn.protect"
 	return func(_ int, o *cluster.Options) {
 		inner := o.Services[protect]
@@ -40,7 +40,7 @@ func protecting(fail func(shard string, remove bool) error) func(int, *cluster.O
 func TestFailedProtectionDoesNotStopOthers(t *testing.T) {
 	var asked, removed atomic.Int64
 	var fails atomic.Bool
-	w := boot(t, worldOptions{nodes: 3, shards: 2, joined: protecting(func(shard string, remove bool) error {
+	w := boot(t, worldOptions{nodes: 3, shards: 2, joined: interceptProtections(func(shard string, remove bool) error {
 		switch {
 		case shard == "" && fails.Load():
 			return errors.New("failed")
@@ -80,7 +80,7 @@ func TestProtectionIsRetried(t *testing.T) {
 	var protects, removes atomic.Int64
 	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag, o.Retention = 20*time.Millisecond, retention
-	}, joined: protecting(func(_ string, remove bool) error {
+	}, joined: interceptProtections(func(_ string, remove bool) error {
 		if remove && removes.Add(1) == 1 || !remove && protects.Add(1) == 1 {
 			return errors.New("failed")
 		}

@@ -39,12 +39,12 @@ func TestReadCommittedWithoutLostLocks(t *testing.T) {
 			for _, changed := range []bool{true, false} {
 				n++
 				key := fmt.Sprintf("10/%03d", n)
-				w.leads(1, key)
+				w.awaitLeader(1, key)
 				w.put(c, key, "old")
 				tx, err := c.Begin(ctx, txn.TxOptions{Level: txn.ReadCommitted})
 				require.NoError(t, err)
 				require.NoError(t, use(tx, key))
-				w.leads(2, key)
+				w.awaitLeader(2, key)
 				if changed {
 					w.put(w.client(2, txn.ClientOptions{}), key, "other")
 				}
@@ -143,7 +143,7 @@ func TestReadCommittedStreams(t *testing.T) {
 func TestRepeatedCommitKeepsLocks(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
 	c, ctx := w.client(1, txn.ClientOptions{}), t.Context()
-	w.leads(3, "10") // a read advances the clocks of its node and of the leader, and must not advance that of node 1
+	w.awaitLeader(3, "10") // a read advances the clocks of its node and of the leader, and must not advance that of node 1
 	for i, level := range []txn.Level{txn.ReadCommitted, txn.Snapshot, txn.Serializable} {
 		key := fmt.Sprintf("10/%d", i)
 		w.put(c, key, "0")

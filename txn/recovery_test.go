@@ -27,8 +27,8 @@ func putOf(key, value string) mvcc.Write {
 	return mvcc.Write{Key: key, Kind: mvcc.Put, Value: []byte(value)}
 }
 
-// refused requires a Refusal with a reason.
-func (w *world) refused(err error, why ...txn.Reason) {
+// requireRefusal requires a Refusal with a reason.
+func (w *world) requireRefusal(err error, why ...txn.Reason) {
 	w.t.Helper()
 	var no *txn.Refusal
 	require.ErrorAs(w.t, err, &no)
@@ -79,7 +79,7 @@ func TestStagingTransactionIsRecovered(t *testing.T) {
 			name.Start = older.At().Next() // above all reads and writes
 			keys := []string{"00/a", "90/b"}
 			if c.pushed {
-				tx, err := w.client(1, txn.ClientOptions{Source: told(name.Start)}).Begin(ctx, txn.TxOptions{})
+				tx, err := w.client(1, txn.ClientOptions{Source: fixedSource(name.Start)}).Begin(ctx, txn.TxOptions{})
 				require.NoError(t, err)
 				require.Equal(t, "old", first(w.get(tx, "90/b")))
 			}
@@ -121,10 +121,10 @@ func TestStagingTransactionIsRecovered(t *testing.T) {
 			if c.missing {
 				// Leaseholders remember that its locks were lost. The next ones only know the log.
 				for _, node := range []int{1, 2} {
-					w.leads(node, "90")
-					w.refused(txn.Prepare(ctx, n, name, nil, putOf("90/b", "late")), txn.Recovered, txn.Wounded)
-					w.leads(node, "00")
-					w.refused(txn.Prepare(ctx, n, name, keys, putOf("00/a", "late")), txn.Recovered, txn.Wounded)
+					w.awaitLeader(node, "90")
+					w.requireRefusal(txn.Prepare(ctx, n, name, nil, putOf("90/b", "late")), txn.Recovered, txn.Wounded)
+					w.awaitLeader(node, "00")
+					w.requireRefusal(txn.Prepare(ctx, n, name, keys, putOf("00/a", "late")), txn.Recovered, txn.Wounded)
 				}
 				require.Equal(t, "old", w.read(3, "90/b"))
 			}
@@ -135,9 +135,9 @@ func TestStagingTransactionIsRecovered(t *testing.T) {
 
 func first[A, B any](a A, _ B) A { return a }
 
-// past waits until the clocks have passed the writes of a client: a new leaseholder writes ahead of
+// awaitClocksPast waits until the clocks have passed the writes of a client: a new leaseholder writes ahead of
 // them.
-func (w *world) past(c *txn.Client) {
+func (w *world) awaitClocksPast(c *txn.Client) {
 	w.t.Helper()
 	old, err := c.Begin(w.t.Context(), txn.TxOptions{})
 	require.NoError(w.t, err)
@@ -152,7 +152,7 @@ func (w *world) past(c *txn.Client) {
 func TestCommitIsAtomicWhileIntentIsMissing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
 	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
-	w.leads(1, "00")
+	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
 	for _, keys := range [][]string{{"00/a", "90/a"}, {"90/b", "00/b"}} { // the anchor first
@@ -164,8 +164,8 @@ func TestCommitIsAtomicWhileIntentIsMissing(t *testing.T) {
 			for _, key := range keys {
 				w.put(c, key, "old")
 			}
-			w.past(c)
-			release, waiting, err := w.parts[0].Hold(ctx, r, here)
+			w.awaitClocksPast(c)
+			release, waiting, err := w.parts[0].HoldLatch(ctx, r, here)
 			require.NoError(t, err)
 			committed, read := make(chan error, 1), make(chan string, 1)
 			writer, err := c.Begin(ctx, txn.TxOptions{Set: true, Protocol: protocol})
@@ -212,14 +212,14 @@ func TestCommitIsAtomicWhileIntentIsMissing(t *testing.T) {
 
 // Whether a transaction's node is fenced is decided when its commit is applied, not when it is
 // evaluated.
-func TestFencedWhileItIsDecided(t *testing.T) {
+func TestFenceIsCheckedAtApply(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	ctx := splitByHome(t, 20*time.Second)
 	leader, p := w.leader("00")
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
 	name := w.orphan(1, "00/k")
-	require.NoError(t, txn.LeaveBy(ctx, w.Node(1), name, "00/k"))
+	require.NoError(t, txn.WriteOrphanIntentVia(ctx, w.Node(1), name, "00/k"))
 	committed, err := p.DecideFenced(ctx, r, name)
 	require.NoError(t, err)
 	require.False(t, committed)
@@ -240,15 +240,15 @@ func TestAbandonedTransactionCannotBegin(t *testing.T) {
 	_, err := txn.CommitOnce(ctx, n, committed, putOf("00/c", ""))
 	require.NoError(t, err)
 	for range 2 {
-		open, err := txn.Fates(ctx, n, name)
+		open, err := txn.QueryOutcome(ctx, n, name)
 		require.NoError(t, err)
 		require.False(t, open)
-		open, err = txn.Fates(ctx, n, committed)
+		open, err = txn.QueryOutcome(ctx, n, committed)
 		require.NoError(t, err)
 		require.True(t, open)
 		_, err = txn.CommitOnce(ctx, n, name, putOf("00/k", "late"))
-		w.refused(err, txn.Fenced)
-		w.refused(txn.Prepare(ctx, n, name, []string{"00/k"}, putOf("00/k", "late")), txn.Fenced)
+		w.requireRefusal(err, txn.Fenced)
+		w.requireRefusal(txn.Prepare(ctx, n, name, []string{"00/k"}, putOf("00/k", "late")), txn.Fenced)
 	}
 	require.Equal(t, "-", w.read(1, "00/k"))
 }
@@ -267,7 +267,7 @@ func TestCommitsAreBounded(t *testing.T) {
 	}
 	require.NoError(t, wide().Commit(splitByHome(t, 10*time.Second)))
 	require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, time.Millisecond)
-	release := w.parts[0].Occupy()
+	release := w.parts[0].FillCommitSlots()
 	gave, cancel := context.WithCancel(t.Context())
 	patient, impatient := make(chan error, 1), make(chan error, 1)
 	go func() { patient <- wide().Commit(splitByHome(t, 20*time.Second)) }()
@@ -318,7 +318,7 @@ func TestAbandonedTransactionsAreCleanedUp(t *testing.T) {
 	require.NoError(t, txn.Prepare(ctx, n, aborted, nil, putOf("00/a", "")))
 	require.NoError(t, txn.Prepare(ctx, n, whole, []string{"90/whole"}, putOf("90/whole", "")))
 	holder := w.orphan(1, "")
-	require.NoError(t, txn.LockBy(ctx, n, holder, "00/locked"))
+	require.NoError(t, txn.LockVia(ctx, n, holder, "00/locked"))
 	tx, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{}) // younger than the abandoned one
 	require.NoError(t, err)
 	require.NoError(t, third(tx.GetForUpdate(ctx, "00/locked")))
@@ -336,10 +336,10 @@ func TestHolderIsPushedOnceItsIntentExists(t *testing.T) {
 	older, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	name := w.orphan(1, "00/k")
-	w.parts[0].Stands(name, true)
+	w.parts[0].SetOpen(name, true)
 	w.slow(40 * time.Millisecond)
 	laid := make(chan error, 1)
-	go func() { laid <- txn.LeaveBy(ctx, leader, name, "00/k") }()
+	go func() { laid <- txn.WriteOrphanIntentVia(ctx, leader, name, "00/k") }()
 	time.Sleep(2 * time.Millisecond)
 	began := time.Now()
 	require.NoError(t, older.Put("00/k", []byte("older")))

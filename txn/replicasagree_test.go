@@ -17,7 +17,7 @@ import (
 func (w *world) agree() {
 	w.t.Helper()
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		why := w.differ()
+		why := w.replicaDifference()
 		if why == "" {
 			return
 		}
@@ -28,8 +28,8 @@ func (w *world) agree() {
 	}
 }
 
-// differ describes a difference between replicas, and is empty if there is none.
-func (w *world) differ() string {
+// replicaDifference describes a difference between replicas, and is empty if there is none.
+func (w *world) replicaDifference() string {
 	s, _ := w.Node(1).View()
 	for _, sh := range s.Shards() {
 		if sh.ID == meta.MetaShard {

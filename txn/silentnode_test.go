@@ -41,7 +41,7 @@ func TestSilentNodeIsRecoveredSoon(t *testing.T) {
 		const silent = 3
 		var hangs atomic.Bool
 		w := boot(t, silentNode(silent, &hangs))
-		w.leads(1, "00")
+		w.awaitLeader(1, "00")
 		w.slow(late)
 		time.Sleep(5 * time.Second) // nodes measure the round trips meanwhile
 		hangs.Store(true)
@@ -49,7 +49,7 @@ func TestSilentNodeIsRecoveredSoon(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c := w.client(1, txn.ClientOptions{})
 		for range 5 {
-			require.NoError(t, txn.LeaveBy(t.Context(), w.Node(1), w.orphan(silent, "00/k"), "00/k"))
+			require.NoError(t, txn.WriteOrphanIntentVia(t.Context(), w.Node(1), w.orphan(silent, "00/k"), "00/k"))
 			began := time.Now()
 			w.put(c, "00/k", "")
 			require.Less(t, time.Since(began), 500*time.Millisecond)
@@ -62,7 +62,7 @@ func TestLargeTransactionSurvivesSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		w := boot(t, silentNode(3, &hangs))
-		w.leads(1, "00")
+		w.awaitLeader(1, "00")
 		tx, err := w.client(3, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
 		require.NoError(t, err)
 		for _, key := range streamedKeys(100) {
@@ -106,7 +106,7 @@ func TestLargeTransactionOfSilentNodeIsRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		w := boot(t, silentNode(3, &hangs))
-		w.leads(1, "00")
+		w.awaitLeader(1, "00")
 		tx, err := w.client(3, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
 		require.NoError(t, err)
 		require.NoError(t, errors.Join(tx.Put("anchor", nil), tx.Put("a", nil), tx.StreamNow(t.Context())))

@@ -55,9 +55,9 @@ func (m *smallBank) fill(s *session, shard int) error {
 // errUnfunded is the expected reason to roll back a transaction.
 var errUnfunded = errors.New("not enough money")
 
-// one runs one transaction of a kind.
-func (m *smallBank) one(k *worker, kind string) error {
-	a, b := m.two(k)
+// runOne runs one transaction of a kind.
+func (m *smallBank) runOne(k *worker, kind string) error {
+	a, b := m.twoCustomers(k)
 	v := int64(1 + k.rand.IntN(100))
 	brings := int64(0) // money that the last try adds to the bank
 	err := k.run(txn.TxOptions{ReadOnly: kind == "balance"}, func(s *session) error {
@@ -76,7 +76,7 @@ func (m *smallBank) one(k *worker, kind string) error {
 		case "savings":
 			brings, err = v, s.add(m.savings(a), v, true)
 		case "check":
-			brings, err = m.check(s, a, v)
+			brings, err = m.writeCheck(s, a, v)
 		default:
 			err = fmt.Errorf("no such transaction: %s", kind)
 		}
@@ -91,10 +91,10 @@ func (m *smallBank) one(k *worker, kind string) error {
 	return err
 }
 
-// two draws two customers. In the recorded part both are among the frequent ones.
-func (m *smallBank) two(k *worker) (a, b int) {
+// twoCustomers draws two customers. In the recorded part both are among the frequent ones.
+func (m *smallBank) twoCustomers(k *worker) (a, b int) {
 	if k.recorded() {
-		few := different(k.rand, min(bankHot, m.customers), 2)
+		few := distinctNumbers(k.rand, min(bankHot, m.customers), 2)
 		return few[0], few[1]
 	}
 	a, b = int(m.draw.Key(k.rand)), int(m.draw.Key(k.rand))
@@ -130,8 +130,8 @@ func (m *smallBank) total(s *session, c int) (int64, error) {
 	return x + y, err
 }
 
-// check cashes a check, with a penalty of 1 if it is not covered.
-func (m *smallBank) check(s *session, c int, v int64) (brings int64, err error) {
+// writeCheck cashes a check, with a penalty of 1 if it is not covered.
+func (m *smallBank) writeCheck(s *session, c int, v int64) (brings int64, err error) {
 	has, err := m.total(s, c)
 	if err != nil {
 		return 0, err

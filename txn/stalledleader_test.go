@@ -26,7 +26,7 @@ func TestClientsLeaveStalledLeader(t *testing.T) {
 	}
 	w := boot(t, o)
 	const number, key = 3, "00/k"
-	r := w.leads(number, key)
+	r := w.awaitLeader(number, key)
 	goesOn := make(chan struct{})
 	defer close(goesOn)
 	c, ctx := w.client(number, txn.ClientOptions{}), splitByHome(t, 20*time.Second)
@@ -43,7 +43,7 @@ func TestClientsLeaveStalledLeader(t *testing.T) {
 	require.True(t, r.Leads(), "it has heard that others lead")
 	ended, end := context.WithCancel(ctx)
 	end()
-	_, _, err := w.parts[number-1].Hold(ended, r, key)
+	_, _, err := w.parts[number-1].HoldLatch(ended, r, key)
 	require.ErrorIs(t, err, consensus.ErrRejected)
 	require.NotErrorIs(t, err, context.Canceled, "no request waits for a leaseholder")
 }

@@ -142,7 +142,7 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 	}
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
-	o := skewed(t, 5, seed)
+	o := bootSkewed(t, 5, seed)
 	clocks := o.participant
 	o.participant = func(node int, o *txn.Options) {
 		clocks(node, o)

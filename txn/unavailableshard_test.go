@@ -19,8 +19,8 @@ import (
 // A service answers requests for a shard.
 type service = func(context.Context, *cluster.Request) ([]byte, error)
 
-// bootEnding boots a world of two shards. fn intercepts the requests that resolve transactions.
-func bootEnding(t *testing.T, fn func(ctx context.Context, q *cluster.Request, next service) ([]byte, error)) *world {
+// bootInterceptingResolves boots a world of two shards. fn intercepts the requests that resolve transactions.
+func bootInterceptingResolves(t *testing.T, fn func(ctx context.Context, q *cluster.Request, next service) ([]byte, error)) *world {
 	return boot(t, worldOptions{nodes: 3, shards: 2, joined: func(_ int, o *cluster.Options) {
 		const end = "txn.end"
 		next := o.Services[end]
@@ -28,11 +28,11 @@ func bootEnding(t *testing.T, fn func(ctx context.Context, q *cluster.Request, n
 	}})
 }
 
-// endless boots a world in which transactions cannot be resolved at keys from "90" on while unled
+// bootWithFailingResolves boots a world in which transactions cannot be resolved at keys from "90" on while unled
 // is set, as if the shard had no leader.
-func endless(t *testing.T) (w *world, unled *atomic.Bool) {
+func bootWithFailingResolves(t *testing.T) (w *world, unled *atomic.Bool) {
 	unled = &atomic.Bool{}
-	return bootEnding(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
+	return bootInterceptingResolves(t, func(ctx context.Context, q *cluster.Request, next service) ([]byte, error) {
 		if unled.Load() && q.Span.Start >= "90" {
 			return nil, fmt.Errorf("unled: %w", consensus.ErrRejected)
 		}
@@ -42,7 +42,7 @@ func endless(t *testing.T) (w *world, unled *atomic.Bool) {
 
 // Recoveries that wait for an unavailable shard do not delay others.
 func TestRecoveriesOfManyTransactionsWithUnavailableShard(t *testing.T) {
-	w, unled := endless(t)
+	w, unled := bootWithFailingResolves(t)
 	ctx := splitByHome(t, 30*time.Second)
 	unled.Store(true)
 	c, known := w.client(1, txn.ClientOptions{}), make(chan error, 600)
@@ -68,7 +68,7 @@ func TestRecoveriesOfManyTransactionsWithUnavailableShard(t *testing.T) {
 // recovery after a while. The number of recoveries stays bounded, and they succeed when the shard
 // is available again.
 func TestCoordinatorLeavesUnavailableShard(t *testing.T) {
-	w, unled := endless(t)
+	w, unled := bootWithFailingResolves(t)
 	c := w.client(1, txn.ClientOptions{})
 	_, _ = w.leader("00")
 	_, _ = w.leader("90")

@@ -106,7 +106,7 @@ func TestLeaseholderEndsDuringCommit(t *testing.T) {
 		p.EndLeaseholders()
 		require.ErrorIs(t, <-ended, consensus.ErrUnknown)
 		w.Network().Heal()
-		w.ends(tx, keys[0])
+		w.requireOutcome(tx, keys[0])
 	}
 }
 
@@ -143,14 +143,14 @@ func TestCommitEndsWithContext(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.True(t, p.Latched(r, "00"))
 		w.Network().Heal()
-		w.ends(tx, keys[0])
+		w.requireOutcome(tx, keys[0])
 		require.Eventually(t, func() bool { return !p.Latched(r, "00") }, 20*time.Second, time.Millisecond)
 	}
 }
 
-// ends requires that a commit with an unknown outcome gets one, and that the value of the key
+// requireOutcome requires that a commit with an unknown outcome gets one, and that the value of the key
 // agrees with it.
-func (w *world) ends(tx *txn.Tx, key string) {
+func (w *world) requireOutcome(tx *txn.Tx, key string) {
 	w.t.Helper()
 	err := tx.Commit(splitByHome(w.t, 20*time.Second))
 	if err != nil {
@@ -280,7 +280,7 @@ func TestMalformedAnswerToCommand(t *testing.T) {
 	leader, p := w.leader("00")
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
-	left, err := p.Garble(splitByHome(t, 20*time.Second), r)
+	left, err := p.InjectMalformedResult(splitByHome(t, 20*time.Second), r)
 	require.ErrorIs(t, err, consensus.ErrUnknown)
 	require.True(t, left)
 }

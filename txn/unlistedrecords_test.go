@@ -31,7 +31,7 @@ func TestRecordOfLargeTransactionIsRemoved(t *testing.T) {
 							return next(ctx, q)
 						default:
 						}
-						if last == forget && q.Body[0] != byte(txn.EndForget) {
+						if last == forget && q.Body[0] != byte(txn.RequestForget) {
 							return next(ctx, q)
 						}
 						die()
@@ -39,7 +39,7 @@ func TestRecordOfLargeTransactionIsRemoved(t *testing.T) {
 						return nil, ctx.Err()
 					}
 				}})
-				w.leads(1, "00")
+				w.awaitLeader(1, "00")
 				tx, err := w.client(3, txn.ClientOptions{}).Begin(t.Context(), txn.TxOptions{})
 				require.NoError(t, err)
 				require.NoError(t, errors.Join(tx.Put("00/anchor", nil), tx.Put("00/k", nil), tx.Put("50/k", nil), tx.Put("90/k", []byte("v")), tx.StreamNow(t.Context())))

@@ -11,7 +11,7 @@ import (
 
 // Identify returns the cluster and node at an address. With TLS it needs a certificate of the same
 // authority, for any node.
-func TestWho(t *testing.T) {
+func TestIdentify(t *testing.T) {
 	var log logRecorder
 	s := newTCPNodes()
 	plain := s.open(t, 7, func(o *TCPOptions) { o.Cluster, o.Logger = 77, log.logger() })
@@ -36,7 +36,7 @@ func TestWho(t *testing.T) {
 
 // Identify returns when its context ends if the server is silent, and at once if the response is
 // invalid.
-func TestWhoTimeout(t *testing.T) {
+func TestIdentifyTimeout(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -271,7 +271,7 @@ func TestBind(t *testing.T) {
 }
 
 // Directories sort by name, samples by time.
-func TestFoldersStandInOrder(t *testing.T) {
+func TestFoldersAreSorted(t *testing.T) {
 	root := t.TempDir()
 	for order := range 12 {
 		folder(t, root, sample("BenchmarkX", order, nil))

@@ -119,7 +119,7 @@ func TestPackagesAreDistinguished(t *testing.T) {
 	require.Equal(t, baseline.Missing, judge(t, latency, set)[0].Verdict, "a benchmark of the same name elsewhere")
 }
 
-func TestSkippedCaseSaysWhy(t *testing.T) {
+func TestSkippedCaseHasAReason(t *testing.T) {
 	set := results.Read("text", strings.NewReader("phantom-mode: standard\npkg: p.q\n# skipped BenchmarkPut/disk=sync: not a disk\nBenchmarkGet 1 1 ns/op\n"))
 	f := judge(t, latency, set)[0]
 	require.Equal(t, baseline.Missing, f.Verdict)

@@ -118,7 +118,7 @@ func TestSyntaxErrors(t *testing.T) {
 	}
 }
 
-func TestEveryMistakeIsNamed(t *testing.T) {
+func TestEveryErrorIsReported(t *testing.T) {
 	text := strings.NewReplacer("runs: 24", "runs: 1", "law: efficiency", "law: x", "< 5ms", "5").Replace(file)
 	list, err := parse(text)
 	require.Empty(t, list)

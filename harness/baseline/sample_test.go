@@ -46,14 +46,14 @@ func TestInvalidSamplesHaveNoValues(t *testing.T) {
 	require.Equal(t, results.Summary{N: 1, Median: 100, Low: f.Summary.Low, High: f.Summary.High}, f.Summary)
 }
 
-func TestSamplesThatAreLeftCanMiss(t *testing.T) {
+func TestRemainingSamplesCanMiss(t *testing.T) {
 	f := judge(t, latency, text("standard", "Put/disk=sync 1 invalid", "Put/disk=sync 6e6 avg-ns"))[0]
 	require.Equal(t, baseline.Miss, f.Verdict)
 	require.Equal(t, "1 of 2 samples are missing: invalid", f.Note)
 }
 
-// Whatever the samples that are left say short of a miss, the expectation is open.
-func TestSamplesThatAreLeftDecideNothing(t *testing.T) {
+// Unless the remaining samples miss the expectation, it stays open.
+func TestRemainingSamplesCannotPass(t *testing.T) {
 	for _, rows := range [][]string{
 		{"4e6", "4e6", "4e6", "4e6", "4e6", "4e6"},
 		{"3e6", "4e6", "4e6", "4e6", "4e6", "6e6"}, // within noise

@@ -60,7 +60,7 @@ func TestGeneratedPlansKeepTheirBounds(t *testing.T) {
 }
 
 // The bound above is kept by MaxDown and not by luck.
-func TestWithoutMaxDownMajoritiesFall(t *testing.T) {
+func TestWithoutMaxDownMajoritiesFail(t *testing.T) {
 	fallen := 0
 	for seed := range uint64(200) {
 		if generate(t, Options{Seed: seed, Nodes: five, MaxDown: -1}).MostDown() > 2 {

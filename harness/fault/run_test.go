@@ -153,7 +153,7 @@ func TestRunHealsWhenStopped(t *testing.T) {
 	})
 }
 
-func TestRunThatIsOverBreaksNothing(t *testing.T) {
+func TestFinishedRunInjectsNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	p := Plan{Nodes: five, Safety: time.Second, Events: []Event{{Kind: Crash, At: 0, For: ms, Nodes: []uint64{1}}}}

@@ -222,7 +222,7 @@ func TestBandsRaiseThresholds(t *testing.T) {
 }
 
 // One run that went wrong does not hide a regression behind the noise of a counter.
-func TestOneAccidentIsNoNoise(t *testing.T) {
+func TestOneOutlierIsNotNoise(t *testing.T) {
 	base := steps(12, 100, 0)
 	base[5] = 150
 	s := series("msgs/op", base, steps(12, 105, 0.0001))

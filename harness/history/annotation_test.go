@@ -14,7 +14,7 @@ func annotation() Annotation {
 	return Annotation{Time: day(3), Verdict: StateAccepted, Reason: "it is worth it", Changes: []Change{{ID: "t1234567", Key: Key{Benchmark: "Put", Unit: "ns/op"}, From: id, To: id}}}
 }
 
-func TestAnnotationsComeBack(t *testing.T) {
+func TestAnnotationsRoundTrip(t *testing.T) {
 	s, _ := newStore(t, 0)
 	second := annotation()
 	second.Time, second.Reason = day(1), "older"

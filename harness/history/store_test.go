@@ -50,7 +50,7 @@ func load(t *testing.T, s *Store) []Stored {
 	return list
 }
 
-func TestRunsComeBack(t *testing.T) {
+func TestRunsRoundTrip(t *testing.T) {
 	s, ids := newStore(t, 3)
 	list := load(t, s)
 	require.Len(t, list, 3)

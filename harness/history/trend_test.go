@@ -119,8 +119,8 @@ func TestDirectionOfAChange(t *testing.T) {
 	}
 }
 
-// A leap that is many times as large as the noise is seen, however the noise happens to lie.
-func TestLeap(t *testing.T) {
+// A step that is many times as large as the noise is detected, with any noise.
+func TestLargeStep(t *testing.T) {
 	r := random()
 	for range 20 {
 		for at := 7; at <= 13; at++ {
@@ -284,7 +284,7 @@ func TestReferenceExplainsMachineChanges(t *testing.T) {
 	})
 }
 
-func TestMachinesAreApart(t *testing.T) {
+func TestMachinesHaveSeparateSeries(t *testing.T) {
 	runs := history(noisy(random(), 40, 0.01, 0, 0), "ns/op")
 	other := history(raise(noisy(random(), 40, 0.01, 0, 0), 0, 1), "ns/op")
 	for i := range runs {

@@ -47,8 +47,8 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-// Rows of several machines stand apart, since a median over them is of nothing.
-func TestMachinesStandApart(t *testing.T) {
+// Each machine has its own rows, because a median over several machines is meaningless.
+func TestMachinesHaveSeparateRows(t *testing.T) {
 	m := build(t, fromText(t, head+"BenchmarkX-2 100 1e6 avg-ns\ncpu: d\nBenchmarkX-2 100 3e6 avg-ns\n"))
 	require.Len(t, m.Machines, 2)
 	cases := m.Floors[0].Benchmarks[0].Cases
@@ -120,8 +120,8 @@ func TestFewSamplesGetANotice(t *testing.T) {
 	require.Contains(t, written(t, m.WriteHTML), "8.80 <i>ms</i><small>n = 1</small>")
 }
 
-// Of two units that count the same, the table has the one that counts better.
-func TestAllocationsStandOnce(t *testing.T) {
+// Of two units for the same quantity, the table shows the more precise one.
+func TestAllocationsAreShownOnce(t *testing.T) {
 	m := build(t, fromText(t, head+"BenchmarkX-2 100 5 avg-ns 8 allocs/op 8.75 mallocs/op\n"))
 	summary := written(t, m.WriteMarkdown)
 	require.Contains(t, summary, "| Cost per operation | allocations |\n")

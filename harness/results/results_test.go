@@ -38,7 +38,7 @@ PASS
 
 func read(text string) *results.Set { return results.Read("bench.txt", strings.NewReader(text)) }
 
-func TestSoundText(t *testing.T) {
+func TestValidText(t *testing.T) {
 	s := read(sound)
 	require.Empty(t, s.Problems)
 	require.Len(t, s.Samples, 4)
@@ -69,7 +69,7 @@ func TestSoundText(t *testing.T) {
 	require.Equal(t, "example.com/b", rows[2].Package)
 }
 
-func TestProcessorsStandApart(t *testing.T) {
+func TestProcessorCountsHaveSeparateRows(t *testing.T) {
 	s := read(strings.ReplaceAll(sound, "1236 ns/op", "1236 ns/op") + "BenchmarkAlone-12345 1 1 ns/op\nBenchmarkAlone-x 1 1 ns/op\nBenchmarkAlone-0 1 1 ns/op\n")
 	var names []string
 	for _, sample := range s.Samples[4:] {
@@ -157,8 +157,8 @@ func TestProcessThatDied(t *testing.T) {
 	}
 }
 
-// A name without its result is torn text where its process went on.
-func TestNameBeforeAProcessThatWentOn(t *testing.T) {
+// A name without its result is a torn line if its process continued.
+func TestNameWithoutResult(t *testing.T) {
 	for _, next := range []string{"BenchmarkY 1 1 ns/op", "PASS", "ok  \texample.com/a\t0.1s", "pkg: example.com/c"} {
 		for _, name := range []string{"BenchmarkX", "BenchmarkX \ta log line"} {
 			s := read(sound + name + "\n" + next + "\nFAIL\texample.com/a\t0.1s\n")

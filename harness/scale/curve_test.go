@@ -88,7 +88,7 @@ func TestStepsAreCompared(t *testing.T) {
 	require.InDelta(t, 0.75, virtual.Steps[1].Efficiency.Median, 1e-9)
 }
 
-func TestModelsAreHeldAgainstRealRuns(t *testing.T) {
+func TestModelsAreComparedWithRealRuns(t *testing.T) {
 	set := read(t,
 		"M/time=virtual/nodes=3-2 40 ops/s 90000 cpu-ns/op", "M/time=real/nodes=3-2 10 ops/s 100000 cpu-ns/op",
 		"M/time=virtual/nodes=5-2 40 ops/s 90000 cpu-ns/op", "M/time=real/nodes=5-4 10 ops/s 100000 cpu-ns/op", "M/time=real/nodes=7-2 10 ops/s 1 cpu-ns/op",

@@ -45,9 +45,9 @@ func TestFitRecoversKnownParameters(t *testing.T) {
 	}
 }
 
-// With noise the intervals hold the truth about as often as they say. They are
-// computed from fixed seeds, so the counts are always the same.
-func TestIntervalsHoldTheTruth(t *testing.T) {
+// With noise, the confidence intervals cover the true values about as often as their level says. The seeds are fixed, so the
+// counts are always the same.
+func TestIntervalsCoverTrueParameters(t *testing.T) {
 	for _, law := range []Law{{1000, 0.02, 0}, {1000, 0.05, 0.0005}, {1000, 0.3, 0.001}} {
 		const series = 40
 		var sigma, kappa, ahead int

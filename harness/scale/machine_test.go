@@ -9,8 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// A kind of work is what nodes are charged for in virtual time, and what is counted in
-// real time.
+// A kind classifies the work that nodes are charged for in virtual time, and that is counted in real time.
 type kind int
 
 const (
@@ -23,8 +22,7 @@ const (
 	kinds
 )
 
-// A machine is processors in virtual time: what comes waits until one of them has done what
-// came before.
+// A machine simulates processors in virtual time. Work queues until a processor is free.
 type machine struct {
 	mu   sync.Mutex
 	free []time.Time   // guarded by mu; when each processor will have done all that it was given
@@ -69,7 +67,7 @@ type meter struct {
 	applied uint64 // of the pool: commands that were paid for
 }
 
-// pay returns when the machine has done so much work.
+// pay returns when the machine has done the work.
 func (n *meter) pay(k kind, count int) {
 	n.did[k].Add(int64(count))
 	if n.machine != nil {

@@ -71,7 +71,7 @@ func BenchmarkModel(b *testing.B) {
 					return
 				}
 				t := bootTrial(b, s)
-				harness.Run(b, harness.Spec{Clients: s.Clients, Loads: t.loads}, func(c *harness.Client) error { return t.one(c.Context, c.ID, c.Rand) })
+				harness.Run(b, harness.Spec{Clients: s.Clients, Loads: t.loads}, func(c *harness.Client) error { return t.runTransaction(c.Context, c.ID, c.Rand) })
 			})
 		}
 	}

@@ -27,7 +27,7 @@ const (
 	keysPerShard  = 100_000
 )
 
-// A spec says what a trial is like.
+// A spec configures a trial.
 type spec struct {
 	Nodes, Clients int
 	// Virtual says that the trial is in a bubble. Each node has a machine of its own then,
@@ -71,7 +71,7 @@ func bootTrial(tb testing.TB, s spec) *trial {
 		t.machines = []*machine{newMachine(s.Processors)}
 	}
 	began := time.Now()
-	o.Node = func(i int, co *cluster.Options) { t.furnish(i-1, co, began) }
+	o.Node = func(i int, co *cluster.Options) { t.configureNode(i-1, co, began) }
 	ctx, cancel := context.WithTimeout(tb.Context(), 2*time.Minute)
 	defer cancel()
 	tb.Cleanup(func() {
@@ -99,9 +99,9 @@ func bootTrial(tb testing.TB, s spec) *trial {
 	}
 	t.createShards(ctx)
 	if s.own() {
-		t.settle()
+		t.awaitBalance()
 	}
-	t.meet(0)
+	t.warmRoutes(0)
 	return t
 }
 
@@ -109,9 +109,9 @@ func bootTrial(tb testing.TB, s spec) *trial {
 // that, would have every trial take as much longer until loads are even.
 const loadWindow = time.Second
 
-// furnish gives a node its pool, its participant and its meter, and in virtual time a machine
+// configureNode gives a node its pool, its participant and its meter, and in virtual time a machine
 // and a disk.
-func (t *trial) furnish(i int, o *cluster.Options, began time.Time) {
+func (t *trial) configureNode(i int, o *cluster.Options, began time.Time) {
 	n := &meter{}
 	t.meters[i] = n
 	o.LoadWindow = time.Hour // nothing moves
@@ -175,12 +175,12 @@ func (t *trial) createShards(ctx context.Context) {
 // load is one that the cluster finds worth moving leaders for.
 const settlePace = 5 * time.Millisecond
 
-// settle has all nodes write in all shards alike until the cluster has seen to it that all lead
+// awaitBalance has all nodes write in all shards alike until the cluster has seen to it that all lead
 // equally many, or has had ten seconds for that. What it does later it does while it is
 // measured.
-func (t *trial) settle() {
+func (t *trial) awaitBalance() {
 	for start := time.Now(); !t.even() && time.Since(start) < 10*time.Second; {
-		t.meet(settlePace)
+		t.warmRoutes(settlePace)
 	}
 }
 
@@ -199,8 +199,8 @@ func (t *trial) even() bool {
 	return true
 }
 
-// meet makes a client on every node write to every shard, so that all nodes know the leaders.
-func (t *trial) meet(pace time.Duration) {
+// warmRoutes makes a client on every node write to every shard, so that all nodes know the leaders.
+func (t *trial) warmRoutes(pace time.Duration) {
 	var work sync.WaitGroup
 	errs := make([]error, t.spec.Nodes)
 	for node, c := range t.clients {
@@ -221,9 +221,9 @@ func (t *trial) meet(pace time.Duration) {
 // row is what a transaction writes.
 var row = make([]byte, 120)
 
-// one is a transaction of a client. It writes a row in a shard, and every other time one in
+// runTransaction is a transaction of a client. It writes a row in a shard, and every other time one in
 // another shard too.
-func (t *trial) one(ctx context.Context, client int, r *rand.Rand) error {
+func (t *trial) runTransaction(ctx context.Context, client int, r *rand.Rand) error {
 	node, shards := client%t.spec.Nodes, 1+r.IntN(2)
 	first, step := r.IntN(len(t.ids)), 1+r.IntN(len(t.ids)-1)
 	t.meters[node].pay(transactions, 1)
@@ -237,7 +237,7 @@ func (t *trial) one(ctx context.Context, client int, r *rand.Rand) error {
 	})
 }
 
-// loads is what each node has answered as a leader.
+// loads returns the number of requests that each node has answered as a leader.
 func (t *trial) loads() []int64 {
 	list := make([]int64, len(t.meters))
 	for i, n := range t.meters {
@@ -246,7 +246,7 @@ func (t *trial) loads() []int64 {
 	return list
 }
 
-// An outcome is what a trial did.
+// An outcome has the results of a trial.
 type outcome struct {
 	Ops     int64
 	Elapsed time.Duration
@@ -257,7 +257,7 @@ type outcome struct {
 	Loads   []int64 // of the nodes
 }
 
-// measure has the clients work, and returns what was done in a part of that.
+// measure runs the clients, and returns the results of a part of the run.
 func (t *trial) measure() outcome {
 	ctx, cancel := context.WithCancel(t.tb.Context())
 	var ops, latency atomic.Int64
@@ -267,7 +267,7 @@ func (t *trial) measure() outcome {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				start := time.Now()
-				if t.one(ctx, i, r) == nil {
+				if t.runTransaction(ctx, i, r) == nil {
 					ops.Add(1)
 					latency.Add(int64(time.Since(start)))
 				}

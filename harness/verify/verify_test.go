@@ -289,7 +289,7 @@ func TestUndecidedIsNoPass(t *testing.T) {
 	require.ErrorContains(t, err, `key "n": 23 operations, 22 of unknown outcome`)
 }
 
-func TestMisuseIsLoud(t *testing.T) {
+func TestMisusePanics(t *testing.T) {
 	c := NewHistory(0).Put(1, "x", "a")
 	require.Panics(t, func() { c.Value("a", true) }, "a put has no value to answer")
 	c.OK()

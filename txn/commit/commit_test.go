@@ -17,8 +17,8 @@ func TestInvalidPlans(t *testing.T) {
 	}
 }
 
-// happy commits a transaction at two participants with the given replies.
-func happy(t *testing.T, p Plan, prepared, resolved, forgotten, decided Reply) *Coordinator {
+// commitHappyPath commits a transaction at two participants with the given replies.
+func commitHappyPath(t *testing.T, p Plan, prepared, resolved, forgotten, decided Reply) *Coordinator {
 	c, err := NewCoordinator(p)
 	if err != nil {
 		t.Fatal(err)
@@ -40,10 +40,10 @@ func TestHappyPathAllocatesLittle(t *testing.T) {
 	p := plan(1, OneRound, false, 10, a, b)
 	done := Outcome{Status: Committed, TS: 10}
 	var prepared, resolved, forgotten, decided Reply = PrepareReply{TS: 10}, ResolveReply{Keys: b}, ForgetReply{}, DecideReply{Outcome: done}
-	c := happy(t, p, prepared, resolved, forgotten, decided)
+	c := commitHappyPath(t, p, prepared, resolved, forgotten, decided)
 	require.Equal(t, finished, c.phase)
 	require.Equal(t, done, c.Outcome())
-	got := testing.AllocsPerRun(100, func() { happy(t, p, prepared, resolved, forgotten, decided) })
+	got := testing.AllocsPerRun(100, func() { commitHappyPath(t, p, prepared, resolved, forgotten, decided) })
 	require.LessOrEqual(t, got, 6.0)
 }
 
@@ -90,7 +90,7 @@ func TestRecoveryFindsKeysInRecord(t *testing.T) {
 
 // An effect contains only keys that need a change. If all of them do, it reuses the slice of the
 // request.
-func TestEffectsAreOfSomeKeys(t *testing.T) {
+func TestEffectsOmitUnchangedKeys(t *testing.T) {
 	m := Prepare{Txn: plan(1, TwoPhase, false, 10, a).Txn, Keys: []string{"a", "b", "c"}, TS: 10}
 	e, r := Local{Keys: []Key{{}, {Intent: 12}, {}}}.Prepare(m, 11)
 	require.Equal(t, Effect{Lay: []string{"a", "c"}, LayTS: 11}, e)

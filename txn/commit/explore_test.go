@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// over reports whether a state is final, and an error if it is wrong.
-func (w *world) over(s *state) (bool, error) {
+// isFinal reports whether a state is final, and an error if it is wrong.
+func (w *world) isFinal(s *state) (bool, error) {
 	if s.mail[0] != 0 || s.actors != [maxActors]ident{} {
 		return false, nil
 	}
@@ -52,22 +52,22 @@ type search struct {
 // without further faults leads to a final state.
 func explore(sc *scene, limit int) explored {
 	w := newWorld(sc)
-	first, err := w.first()
+	first, err := w.initialState()
 	if err != nil {
 		return explored{err: err}
 	}
 	x := &search{world: w, seen: map[state]uint32{first: 0}, list: []state{first}, parents: []uint32{0}}
 	for i := uint32(0); int(i) < len(x.list); i++ {
 		if last, err := x.expand(i); err != nil {
-			return explored{states: len(x.list), err: err, story: append(x.story(i), last)}
+			return explored{states: len(x.list), err: err, story: append(x.describePath(i), last)}
 		}
 		if len(x.list) > limit {
 			return explored{states: len(x.list), err: fmt.Errorf("more than %d states", limit)}
 		}
 	}
 	r := explored{states: len(x.list), ways: x.found, good: len(x.good)}
-	if i, ok := hangs(len(x.list), x.from, x.to, x.good); ok {
-		r.err, r.story = fmt.Errorf("no way leads from here to a good end"), x.story(i)
+	if i, ok := firstStuckState(len(x.list), x.from, x.to, x.good); ok {
+		r.err, r.story = fmt.Errorf("no way leads from here to a good end"), x.describePath(i)
 	}
 	return r
 }
@@ -75,14 +75,14 @@ func explore(sc *scene, limit int) explored {
 // expand visits the successors of a state, and returns the first error.
 func (x *search) expand(i uint32) (last string, err error) {
 	s := x.list[i]
-	over, err := x.over(&s)
+	over, err := x.isFinal(&s)
 	switch {
 	case err != nil:
 		return "", err
 	case over:
 		x.good = append(x.good, i)
 	}
-	x.ways(s, false, func(_ string, next state, wrong error) {
+	x.visitSuccessors(s, false, func(_ string, next state, wrong error) {
 		if err = cmp.Or(err, wrong); err != nil {
 			return
 		}
@@ -97,7 +97,7 @@ func (x *search) expand(i uint32) (last string, err error) {
 		}
 	})
 	if err != nil {
-		x.ways(s, true, func(what string, _ state, wrong error) {
+		x.visitSuccessors(s, true, func(what string, _ state, wrong error) {
 			if wrong != nil && last == "" {
 				last = what
 			}
@@ -106,8 +106,8 @@ func (x *search) expand(i uint32) (last string, err error) {
 	return last, err
 }
 
-// hangs returns the first state from which no path leads to a final one.
-func hangs(n int, from, to, good []uint32) (uint32, bool) {
+// firstStuckState returns the first state from which no path leads to a final one.
+func firstStuckState(n int, from, to, good []uint32) (uint32, bool) {
 	start := make([]uint32, n+1) // index of the transitions to each state
 	for _, j := range to {
 		start[j+1]++
@@ -139,11 +139,11 @@ func hangs(n int, from, to, good []uint32) (uint32, bool) {
 	return uint32(max(i, 0)), i >= 0
 }
 
-// story describes the path to a state.
-func (x *search) story(i uint32) (lines []string) {
+// describePath describes the path to a state.
+func (x *search) describePath(i uint32) (lines []string) {
 	for ; i != 0; i = x.parents[i] {
 		what, found := "", false
-		x.ways(x.list[x.parents[i]], true, func(name string, next state, err error) {
+		x.visitSuccessors(x.list[x.parents[i]], true, func(name string, next state, err error) {
 			if err == nil && next == x.list[i] && !found {
 				what, found = name, true
 			}

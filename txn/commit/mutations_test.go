@@ -19,8 +19,8 @@ func asks[M Request](out []Output) bool {
 	return does(out, func(o Output) bool { _, ok := o.Request.(M); return ok })
 }
 
-// forgets is a mutation that hides a part of the state from shards that evaluate an M.
-func forgets[M Request](name string, blind func(*Local)) mutation {
+// hideState is a mutation that hides a part of the state from shards that evaluate an M.
+func hideState[M Request](name string, blind func(*Local)) mutation {
 	return mutation{name: name, before: func(req Request, l *Local) {
 		if _, ok := req.(M); ok {
 			blind(l)
@@ -28,8 +28,8 @@ func forgets[M Request](name string, blind func(*Local)) mutation {
 	}}
 }
 
-// omits is a mutation that removes a part of the effect of an M.
-func omits[M Request](name string, undo func(*Effect)) mutation {
+// omitEffect is a mutation that removes a part of the effect of an M.
+func omitEffect[M Request](name string, undo func(*Effect)) mutation {
 	return mutation{name: name, after: func(req Request, _ Local, e *Effect, r Reply) Reply {
 		if _, ok := req.(M); ok {
 			undo(e)
@@ -38,8 +38,8 @@ func omits[M Request](name string, undo func(*Effect)) mutation {
 	}}
 }
 
-// says is a mutation that changes replies.
-func says[R Reply](name string, change func(R) R) mutation {
+// mutateReplies is a mutation that changes replies.
+func mutateReplies[R Reply](name string, change func(R) R) mutation {
 	return mutation{name: name, after: func(_ Request, _ Local, _ *Effect, r Reply) Reply {
 		if was, ok := r.(R); ok {
 			return change(was)
@@ -48,8 +48,8 @@ func says[R Reply](name string, change func(R) R) mutation {
 	}}
 }
 
-// coordinates is a mutation of coordinators.
-func coordinates(name string, f func(c *Coordinator, in Input, out []Output) []Output) mutation {
+// mutateCoordinator is a mutation of coordinators.
+func mutateCoordinator(name string, f func(c *Coordinator, in Input, out []Output) []Output) mutation {
 	return mutation{name: name, stepped: func(m machine, in Input, out []Output) []Output {
 		if c, ok := m.(*Coordinator); ok {
 			return f(c, in, out)
@@ -58,8 +58,8 @@ func coordinates(name string, f func(c *Coordinator, in Input, out []Output) []O
 	}}
 }
 
-// recovers is a mutation of recoveries.
-func recovers(name string, f func(r *Recovery, in Input, out []Output) []Output) mutation {
+// mutateRecovery is a mutation of recoveries.
+func mutateRecovery(name string, f func(r *Recovery, in Input, out []Output) []Output) mutation {
 	return mutation{name: name, stepped: func(m machine, in Input, out []Output) []Output {
 		if r, ok := m.(*Recovery); ok {
 			return f(r, in, out)
@@ -78,44 +78,44 @@ func final(why Reason) func(PrepareReply) PrepareReply {
 }
 
 var (
-	resolvesEarly = coordinates("resolve before the record is committed", func(c *Coordinator, _ Input, out []Output) []Output {
+	resolvesEarly = mutateCoordinator("resolve before the record is committed", func(c *Coordinator, _ Input, out []Output) []Output {
 		if c.phase == committing && asks[Decide](out) {
 			out = sends(out, 1, Resolve{Txn: c.plan.Txn, Keys: b, Commit: true, TS: c.outcome.TS})
 		}
 		return out
 	})
-	acksEarly = coordinates("acknowledge before the record is committed", func(c *Coordinator, _ Input, out []Output) []Output {
+	acksEarly = mutateCoordinator("acknowledge before the record is committed", func(c *Coordinator, _ Input, out []Output) []Output {
 		if c.phase == committing && asks[Decide](out) && !c.acked {
 			c.acknowledge(c.outcome)
 			out = append(out, c.out[len(c.out)-1])
 		}
 		return out
 	})
-	forgetsEarly = coordinates("forget before all is resolved", func(c *Coordinator, _ Input, out []Output) []Output {
+	forgetsEarly = mutateCoordinator("forget before all is resolved", func(c *Coordinator, _ Input, out []Output) []Output {
 		if c.outcome.Status == Committed && asks[Resolve](out) {
 			out = sends(out, 0, Forget{Txn: c.plan.Txn})
 		}
 		return out
 	})
 	// The record is not floating, because its intents exist already.
-	floats = coordinates("take pushed intents for good", func(c *Coordinator, _ Input, out []Output) []Output {
+	floats = mutateCoordinator("take pushed intents for good", func(c *Coordinator, _ Input, out []Output) []Output {
 		c.plan.Floating = true
 		return out
 	})
-	abandons = coordinates("give up without asking the anchor", func(c *Coordinator, in Input, out []Output) []Output {
+	abandons = mutateCoordinator("give up without asking the anchor", func(c *Coordinator, in Input, out []Output) []Output {
 		if in.Kind == GiveUp && c.phase == aborting {
 			c.acknowledge(c.outcome)
 			out = append(out, c.out[len(c.out)-1])
 		}
 		return out
 	})
-	asksOnce = coordinates("send nothing again", func(_ *Coordinator, in Input, out []Output) []Output {
+	asksOnce = mutateCoordinator("send nothing again", func(_ *Coordinator, in Input, out []Output) []Output {
 		if in.Kind == Retry {
 			return nil
 		}
 		return out
 	})
-	believesOne = recovers("commit when one shard has answered", func(r *Recovery, in Input, out []Output) []Output {
+	believesOne = mutateRecovery("commit when one shard has answered", func(r *Recovery, in Input, out []Output) []Output {
 		if m, ok := in.Reply.(PreventReply); ok && r.stage == preventing {
 			for i := range r.answered {
 				r.answered[i] = true
@@ -140,63 +140,63 @@ var mutations = []struct {
 	{abandons, alone("", OneRound, false, 1, budget{giveUp: 1}), "and now is"},
 	{asksOnce, alone("", TwoPhase, false, 1, budget{lose: 1}), "no way leads"},
 	{believesOne, alone("", OneRound, false, 1, budget{}), "and now is"},
-	{says("take a pushed intent of a record that does not float for good", func(r QueryReply) QueryReply {
+	{mutateReplies("take a pushed intent of a record that does not float for good", func(r QueryReply) QueryReply {
 		r.Record.Floating = true
 		return r
 	}), alone("", OneRound, false, 1, budget{push: 1}), "and now is"},
-	{says("take a refusal by the lock table for final", final(Wounded)),
+	{mutateReplies("take a refusal by the lock table for final", final(Wounded)),
 		alone("", OneRound, false, 1, budget{wound: 1, double: 1}), "and now is committed"},
-	{says("take a refusal below the edge for final", final(TooOld)),
+	{mutateReplies("take a refusal below the edge for final", final(TooOld)),
 		alone("", OneRound, false, 1, budget{move: 1, double: 1}), "and now is"},
-	{says("take a part that is refused for clean", func(r PrepareReply) PrepareReply {
+	{mutateReplies("take a part that is refused for clean", func(r PrepareReply) PrepareReply {
 		r.Clean = r.Clean || r.Answer == Refused
 		return r
 	}), alone("", TwoPhase, false, 1, budget{double: 1}), "left intents [a]"},
-	{says("take an expired one for aborted", func(r QueryReply) QueryReply {
+	{mutateReplies("take an expired one for aborted", func(r QueryReply) QueryReply {
 		if r.Record.Status == Expired {
 			r.Record.Status = Aborted
 		}
 		return r
 	}), alone("", OneRound, false, 1, budget{move: 1}), "and now is aborted"},
-	{forgets[Query]("abort a staging record outright", func(l *Local) {
+	{hideState[Query]("abort a staging record outright", func(l *Local) {
 		if l.Record.Status == Staging {
 			l.Record = Record{}
 		}
 	}), alone("", OneRound, false, 1, budget{}), "it was committed ts=0.000000+10, and now is aborted"},
-	{forgets[Query]("query without looking at versions", func(l *Local) { l.Anchored = 0 }),
+	{hideState[Query]("query without looking at versions", func(l *Local) { l.Anchored = 0 }),
 		alone("", OneRound, false, 1, budget{}), "and now is aborted"},
-	{forgets[Decide]("decide without looking at versions", func(l *Local) { l.Anchored = 0 }),
+	{hideState[Decide]("decide without looking at versions", func(l *Local) { l.Anchored = 0 }),
 		alone("", OneRound, false, 1, budget{double: 1}), "left intents [], record committed"},
-	{forgets[Decide]("decide what is decided", func(l *Local) {
+	{hideState[Decide]("decide what is decided", func(l *Local) {
 		if l.Record.Status != Pending {
 			l.Record.Status = Staging
 		}
 	}), alone("", TwoPhase, false, 1, budget{}), "that was aborted and became"},
-	{forgets[Decide]("decide below the edge", func(l *Local) { l.Edge = 0 }),
+	{hideState[Decide]("decide below the edge", func(l *Local) { l.Edge = 0 }),
 		alone("", TwoPhase, false, 1, budget{move: 1}), "may begin nothing"},
-	{forgets[Decide]("decide for a fenced one without a record", func(l *Local) { l.Fenced = false }),
+	{hideState[Decide]("decide for a fenced one without a record", func(l *Local) { l.Fenced = false }),
 		alone("", TwoPhase, false, 1, budget{fence: 1}), "may begin nothing"},
-	{forgets[Prepare]("prepare though fenced", func(l *Local) { l.Fenced = false }),
+	{hideState[Prepare]("prepare though fenced", func(l *Local) { l.Fenced = false }),
 		alone("", TwoPhase, false, 1, budget{fence: 1}), "fenced=true"},
-	{forgets[Prepare]("prepare below the edge", func(l *Local) { l.Edge = 0 }),
+	{hideState[Prepare]("prepare below the edge", func(l *Local) { l.Edge = 0 }),
 		alone("", OneRound, false, 1, budget{move: 1}), "may begin nothing"},
-	{forgets[Prepare]("prepare what was applied", func(l *Local) {
+	{hideState[Prepare]("prepare what was applied", func(l *Local) {
 		for i := range l.Keys {
 			l.Keys[i].Applied = 0
 		}
 	}), alone("", OneRound, false, 1, budget{double: 1}), "an intent at b, where there was"},
-	{forgets[Prepare]("prepare over a tombstone", func(l *Local) {
+	{hideState[Prepare]("prepare over a tombstone", func(l *Local) {
 		for i := range l.Keys {
 			l.Keys[i].Buried = false
 		}
 	}), alone("", OneRound, false, 1, budget{}), "an intent at b, where there was"},
-	{forgets[Prepare]("prepare over an aborted record", func(l *Local) { l.Record = Record{} }),
+	{hideState[Prepare]("prepare over an aborted record", func(l *Local) { l.Record = Record{} }),
 		alone("", OneRound, false, 1, budget{crash: 1}), "aborted and became staging"},
-	{omits[Prevent]("leave no tombstones when preventing", func(e *Effect) { e.Bury = nil }),
+	{omitEffect[Prevent]("leave no tombstones when preventing", func(e *Effect) { e.Bury = nil }),
 		alone("", OneRound, false, 1, budget{}), "and now is aborted"},
-	{omits[Resolve]("leave no tombstones when aborting", func(e *Effect) { e.Bury = nil }),
+	{omitEffect[Resolve]("leave no tombstones when aborting", func(e *Effect) { e.Bury = nil }),
 		alone("", TwoPhase, false, 1, budget{giveUp: 1}), "left intents [b]"},
-	{omits[Query]("call it aborted and write no record", func(e *Effect) { e.Put = Record{} }),
+	{omitEffect[Query]("call it aborted and write no record", func(e *Effect) { e.Put = Record{} }),
 		alone("", TwoPhase, false, 1, budget{}), "it was aborted ts=0.000000+0, and now is committed"},
 }
 

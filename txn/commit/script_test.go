@@ -32,7 +32,7 @@ func TestScripts(t *testing.T) {
 	require.NotEmpty(t, files)
 	for _, path := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			p := &play{t: t}
+			p := &scriptRun{t: t}
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 				p.t = t
 				p.command(d)
@@ -44,8 +44,8 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// A play is a world with one transaction. A rival only holds and writes keys.
-type play struct {
+// A scriptRun is a world with one transaction. A rival only holds and writes keys.
+type scriptRun struct {
 	t      *testing.T
 	out    strings.Builder
 	sc     *scene
@@ -56,9 +56,9 @@ type play struct {
 	mail   []envelope
 }
 
-func (p *play) say(format string, args ...any) { fmt.Fprintf(&p.out, format+"\n", args...) }
+func (p *scriptRun) say(format string, args ...any) { fmt.Fprintf(&p.out, format+"\n", args...) }
 
-func (p *play) command(d *datadriven.TestData) {
+func (p *scriptRun) command(d *datadriven.TestData) {
 	switch d.Cmd {
 	case "txn":
 		p.begin(d)
@@ -71,7 +71,7 @@ func (p *play) command(d *datadriven.TestData) {
 			p.step(i, Input{Kind: Retry})
 		}
 	case "crash":
-		p.leave(0)
+		p.removeActor(0)
 	case "give-up":
 		p.step(0, Input{Kind: GiveUp, Reason: Deadline})
 	case "refreshed":
@@ -86,7 +86,7 @@ func (p *play) command(d *datadriven.TestData) {
 	case "hold", "release", "write":
 		p.rival(d.Cmd, p.arg(d, "key"))
 	case "push", "refuse", "fence", "window":
-		p.accident(d.Cmd, int(p.sc.lives(p.arg(d, "shard"))))
+		p.accident(d.Cmd, int(p.sc.shardOf(p.arg(d, "shard"))))
 	case "show":
 		p.show()
 	default:
@@ -94,13 +94,13 @@ func (p *play) command(d *datadriven.TestData) {
 	}
 }
 
-func (p *play) arg(d *datadriven.TestData, name string) (value string) {
+func (p *scriptRun) arg(d *datadriven.TestData, name string) (value string) {
 	d.ScanArgs(p.t, name, &value)
 	return value
 }
 
-func (p *play) begin(d *datadriven.TestData) {
-	*p = play{t: p.t, sc: &scene{}}
+func (p *scriptRun) begin(d *datadriven.TestData) {
+	*p = scriptRun{t: p.t, sc: &scene{}}
 	protocol := OneRound
 	if d.HasArg("protocol") {
 		require.Equal(p.t, TwoPhase.String(), p.arg(d, "protocol"))
@@ -135,13 +135,13 @@ func actorName(actor int) string {
 	return fmt.Sprintf("recovery %d", actor)
 }
 
-func (p *play) step(actor int, in Input) {
+func (p *scriptRun) step(actor int, in Input) {
 	if m := p.actors[actor]; m != nil {
 		p.take(actor, m.Step(in))
 	}
 }
 
-func (p *play) take(actor int, out []Output) {
+func (p *scriptRun) take(actor int, out []Output) {
 	require.NoError(p.t, p.actors[actor].check())
 	for _, o := range slices.Clone(out) {
 		if o.Kind != Send {
@@ -149,29 +149,29 @@ func (p *play) take(actor int, out []Output) {
 		}
 		switch o.Kind {
 		case Send:
-			for _, e := range p.sc.mail(int8(actor), o) {
+			for _, e := range p.sc.routeRequests(int8(actor), o) {
 				p.post(e)
 			}
 		case Finished:
-			p.leave(actor)
+			p.removeActor(actor)
 		}
 	}
 }
 
-func (p *play) post(e envelope) {
+func (p *scriptRun) post(e envelope) {
 	p.mail = append(p.mail, e)
 	p.say("%d. %s", len(p.mail), p.name(e))
 }
 
-func (p *play) name(e envelope) string {
+func (p *scriptRun) name(e envelope) string {
 	if e.req != nil {
 		return fmt.Sprintf("%s to %s: %v", actorName(int(e.actor)), p.sc.shards[e.shard][0], e.req)
 	}
 	return fmt.Sprintf("%s to %s: %v", p.sc.shards[e.shard][0], actorName(int(e.actor)), e.reply)
 }
 
-// leave removes an actor and the replies to it.
-func (p *play) leave(actor int) {
+// removeActor removes an actor and the replies to it.
+func (p *scriptRun) removeActor(actor int) {
 	p.actors[actor] = nil
 	p.mail = slices.DeleteFunc(p.mail, func(e envelope) bool { return int(e.actor) == actor && e.reply != nil })
 	for i := range p.mail {
@@ -181,7 +181,7 @@ func (p *play) leave(actor int) {
 	}
 }
 
-func (p *play) deliverSome(d *datadriven.TestData) {
+func (p *scriptRun) deliverSome(d *datadriven.TestData) {
 	n := 1
 	switch {
 	case d.HasArg("all"):
@@ -196,7 +196,7 @@ func (p *play) deliverSome(d *datadriven.TestData) {
 	p.deliver(n - 1)
 }
 
-func (p *play) deliver(i int) {
+func (p *scriptRun) deliver(i int) {
 	e := p.mail[i]
 	p.mail = slices.Delete(p.mail, i, i+1)
 	p.say("-> %s", p.name(e))
@@ -205,7 +205,7 @@ func (p *play) deliver(i int) {
 		return
 	}
 	sh := &p.shards[e.shard]
-	_, keys := about(e.req)
+	_, keys := txnAndKeysOf(e.req)
 	l, ts := sh.local(p.sc, 0, keys), p.sc.txns[0].TS
 	if p.pushed[e.shard] {
 		ts += pushed
@@ -224,12 +224,12 @@ func (p *play) deliver(i int) {
 	}
 }
 
-func (p *play) meddle(d *datadriven.TestData) {
+func (p *scriptRun) meddle(d *datadriven.TestData) {
 	if d.Cmd == "split" {
 		var part int
 		d.ScanArgs(p.t, "part", &part)
 		c := p.actors[0].(*Coordinator)
-		p.take(0, c.Resplit(part, singly(c.parts[part].keys)))
+		p.take(0, c.Resplit(part, splitIntoSingleKeys(c.parts[part].keys)))
 		return
 	}
 	var n int
@@ -243,8 +243,8 @@ func (p *play) meddle(d *datadriven.TestData) {
 	}
 }
 
-func (p *play) rival(what, key string) {
-	c := p.shards[p.sc.lives(key)].cell(key)
+func (p *scriptRun) rival(what, key string) {
+	c := p.shards[p.sc.shardOf(key)].cell(key)
 	switch what {
 	case "hold":
 		c.Of[1].Intent = 12
@@ -255,7 +255,7 @@ func (p *play) rival(what, key string) {
 	}
 }
 
-func (p *play) accident(what string, i int) {
+func (p *scriptRun) accident(what string, i int) {
 	switch what {
 	case "push":
 		p.pushed[i] = true
@@ -264,11 +264,11 @@ func (p *play) accident(what string, i int) {
 	case "fence":
 		p.shards[i].Fenced = true
 	case "window":
-		p.shards[i].move()
+		p.shards[i].raiseThreshold()
 	}
 }
 
-func (p *play) show() {
+func (p *scriptRun) show() {
 	for i, m := range p.actors {
 		if m != nil {
 			p.say("%s: %v", actorName(i), m)

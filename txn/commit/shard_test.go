@@ -72,8 +72,8 @@ func (s shard) local(sc *scene, t int, keys []string) Local {
 	return l
 }
 
-// move raises the GC threshold, and removes what is below it.
-func (s *shard) move() {
+// raiseThreshold raises the GC threshold, and removes what is below it.
+func (s *shard) raiseThreshold() {
 	s.Moved = true
 	for i := range s.Keys {
 		for t := range s.Keys[i].Of {
@@ -193,8 +193,8 @@ func evaluate(req Request, l Local, ts hlc.Timestamp) (Effect, Reply) {
 
 func both[R Reply](e Effect, r R) (Effect, Reply) { return e, r }
 
-// about returns the transaction and the keys of a request.
-func about(req Request) (seq uint64, keys []string) {
+// txnAndKeysOf returns the transaction and the keys of a request.
+func txnAndKeysOf(req Request) (seq uint64, keys []string) {
 	switch m := req.(type) {
 	case Prepare:
 		return m.Txn.Seq, m.Keys

@@ -127,8 +127,8 @@ func (w *world) envelope(e envelope) ident {
 	return w.envelopes.id(e, fmt.Sprintf("%#v", e))
 }
 
-// first returns the state in which all coordinators have begun.
-func (w *world) first() (state, error) {
+// initialState returns the state in which all coordinators have begun.
+func (w *world) initialState() (state, error) {
 	s := state{left: w.sc.limits}
 	for i, keys := range w.sc.shards {
 		var sh shard
@@ -168,7 +168,7 @@ func (w *world) step(s *state, actor int, in Input, from ident) error {
 	s.actors[actor] = r.machine
 	s.post(r.send...)
 	if r.machine == 0 {
-		w.leave(s, actor)
+		w.removeActor(s, actor)
 	}
 	t := w.txn(actor)
 	for _, o := range r.acks {
@@ -191,7 +191,7 @@ func (w *world) run(actor int, from ident, in Input) (r stepResult) {
 	}()
 	var out []Output
 	if c, ok := m.(*Coordinator); ok && in.Kind == bounced {
-		out = slices.Clone(c.Resplit(in.Part, singly(c.parts[in.Part].keys)))
+		out = slices.Clone(c.Resplit(in.Part, splitIntoSingleKeys(c.parts[in.Part].keys)))
 	} else {
 		out = slices.Clone(m.Step(in))
 	}
@@ -204,7 +204,7 @@ func (w *world) run(actor int, from ident, in Input) (r stepResult) {
 	for _, o := range out {
 		switch o.Kind {
 		case Send:
-			for _, e := range w.sc.mail(int8(actor), o) {
+			for _, e := range w.sc.routeRequests(int8(actor), o) {
 				r.send = append(r.send, w.envelope(e))
 			}
 		case Refresh:
@@ -218,8 +218,8 @@ func (w *world) run(actor int, from ident, in Input) (r stepResult) {
 	return r
 }
 
-// leave removes an actor. Its requests stay in transit without an owner.
-func (w *world) leave(s *state, actor int) {
+// removeActor removes an actor. Its requests stay in transit without an owner.
+func (w *world) removeActor(s *state, actor int) {
 	s.actors[actor] = 0
 	var keep []ident
 	for _, id := range s.mail {
@@ -248,7 +248,7 @@ func (w *world) deliver(s *state, id ident, r evalResult) error {
 	if r.reply != 0 {
 		s.post(r.reply)
 	}
-	seq, _ := about(e.req)
+	seq, _ := txnAndKeysOf(e.req)
 	t := int(seq) - 1
 	h := w.histories.list[s.history[t]]
 	for _, f := range r.facts {
@@ -265,7 +265,7 @@ func (w *world) evaluate(key evalKey) evalResult {
 		return r
 	}
 	e, sh := w.envelopes.list[key.envelope], w.shards.list[key.shard].clone()
-	seq, keys := about(e.req)
+	seq, keys := txnAndKeysOf(e.req)
 	t := int(seq) - 1
 	if sh.Split && len(keys) > 1 {
 		r := evalResult{shard: key.shard}

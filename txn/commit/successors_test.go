@@ -5,8 +5,8 @@ import "fmt"
 // visit is called with each successor, and its error if it is wrong.
 type visit func(what string, next state, err error)
 
-// ways visits all successors of s. It names the transitions if named is set.
-func (w *world) ways(s state, named bool, v visit) {
+// visitSuccessors visits all successors of s. It names the transitions if named is set.
+func (w *world) visitSuccessors(s state, named bool, v visit) {
 	name := func(format string, args ...any) string {
 		if !named {
 			return ""
@@ -23,9 +23,9 @@ func (w *world) ways(s state, named bool, v visit) {
 		e, rest := w.envelopes.list[id], s
 		rest.drop(i)
 		if e.req != nil && !e.bounced {
-			w.deliveries(rest, id, func(what string, next state, err error) { v(name("%v%s", e, what), next, err) })
+			w.visitDeliveries(rest, id, func(what string, next state, err error) { v(name("%v%s", e, what), next, err) })
 		} else {
-			w.arrivals(rest, id, name, v)
+			w.visitArrivals(rest, id, name, v)
 		}
 		if e.refresh || e.bounced {
 			continue
@@ -44,22 +44,22 @@ func (w *world) ways(s state, named bool, v visit) {
 	}
 	for a, m := range s.actors {
 		if m != 0 {
-			w.mishaps(s, a, name, v)
+			w.visitFaults(s, a, name, v)
 		}
 	}
 	for i := range w.sc.shards {
-		w.changes(s, i, name, v)
+		w.visitShardChanges(s, i, name, v)
 	}
 	for t := range w.sc.txns {
-		w.starts(s, t, name, v)
+		w.visitRecoveryStarts(s, t, name, v)
 	}
 }
 
 // naming names a transition if that is requested.
 type naming func(format string, args ...any) string
 
-// arrivals visits the results of messages to an actor.
-func (w *world) arrivals(s state, id ident, name naming, v visit) {
+// visitArrivals visits the results of messages to an actor.
+func (w *world) visitArrivals(s state, id ident, name naming, v visit) {
 	e := w.envelopes.list[id]
 	take := func(in Input, what string) {
 		next := s
@@ -78,8 +78,8 @@ func (w *world) arrivals(s state, id ident, name naming, v visit) {
 	}
 }
 
-// deliveries visits the results of a request.
-func (w *world) deliveries(s state, id ident, v visit) {
+// visitDeliveries visits the results of a request.
+func (w *world) visitDeliveries(s state, id ident, v visit) {
 	key := evalKey{shard: s.shards[w.envelopes.list[id].shard], envelope: id}
 	evaluate := func(s state, what string) evalResult {
 		r := w.evaluate(key)
@@ -105,8 +105,8 @@ func (w *world) deliveries(s state, id ident, v visit) {
 	}
 }
 
-// mishaps visits the faults of an actor.
-func (w *world) mishaps(s state, a int, name naming, v visit) {
+// visitFaults visits the faults of an actor.
+func (w *world) visitFaults(s state, a int, name naming, v visit) {
 	if w.silent(&s, a) {
 		next := s
 		err := w.step(&next, a, Input{Kind: Retry}, 0)
@@ -119,7 +119,7 @@ func (w *world) mishaps(s state, a int, name naming, v visit) {
 		next := s
 		next.left.crash--
 		next.crashed[a] = true
-		w.leave(&next, a)
+		w.removeActor(&next, a)
 		v(name("%d crashes", a), next, nil)
 	}
 	if s.left.giveUp > 0 {
@@ -130,8 +130,8 @@ func (w *world) mishaps(s state, a int, name naming, v visit) {
 	}
 }
 
-// changes visits the changes of a shard.
-func (w *world) changes(s state, i int, name naming, v visit) {
+// visitShardChanges visits the changes of a shard.
+func (w *world) visitShardChanges(s state, i int, name naming, v visit) {
 	sh := w.shards.list[s.shards[i]]
 	if s.left.fence > 0 && !sh.Fenced {
 		next, sh := s, sh.clone()
@@ -152,7 +152,7 @@ func (w *world) changes(s state, i int, name naming, v visit) {
 	}
 	sh = sh.clone()
 	s.left.move--
-	sh.move()
+	sh.raiseThreshold()
 	s.shards[i] = w.shard(sh)
 	for t, plan := range w.sc.txns {
 		if sh.cell(plan.Txn.Anchor) != nil {
@@ -174,9 +174,9 @@ func (w *world) silent(s *state, actor int) bool {
 	return true
 }
 
-// starts visits the recoveries of a transaction that can begin: where there is an intent, or a
+// visitRecoveryStarts visits the recoveries of a transaction that can begin: where there is an intent, or a
 // record that needs one.
-func (w *world) starts(s state, t int, name naming, v visit) {
+func (w *world) visitRecoveryStarts(s state, t int, name naming, v visit) {
 	if w.sc.patient && !s.crashed[t] || w.recovering(&s) >= w.sc.together {
 		return
 	}
@@ -190,7 +190,7 @@ func (w *world) starts(s state, t int, name naming, v visit) {
 		return
 	}
 	intents, record := w.remains(&s, t)
-	found := singly(intents)
+	found := splitIntoSingleKeys(intents)
 	if record == Staging || record == Committed {
 		found = append(found, nil)
 	}

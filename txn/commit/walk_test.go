@@ -48,36 +48,36 @@ func TestWalks(t *testing.T) {
 
 // walk takes one random walk, and reports whether it ended in a final state.
 func walk(t *testing.T, w *world, rng *rand.Rand) (steps int, over bool) {
-	s, err := w.first()
+	s, err := w.initialState()
 	require.NoError(t, err)
 	path := []state{s}
 	defer func() {
 		if p := recover(); p != nil {
-			t.Fatalf("%v:\n  %s", p, retell(w, path))
+			t.Fatalf("%v:\n  %s", p, describeWalk(w, path))
 		}
 	}()
 	for !over && len(path) < 300 && slices.Index(s.mail[:], 0) < maxMail-8 {
 		var next []state
-		w.ways(s, false, func(_ string, to state, wrong error) {
+		w.visitSuccessors(s, false, func(_ string, to state, wrong error) {
 			if wrong != nil {
-				t.Fatalf("%v:\n  %s", wrong, retell(w, path))
+				t.Fatalf("%v:\n  %s", wrong, describeWalk(w, path))
 			}
 			next = append(next, to)
 		})
 		s = next[rng.IntN(len(next))]
 		path = append(path, s)
-		if over, err = w.over(&s); err != nil {
-			t.Fatalf("%v:\n  %s", err, retell(w, path))
+		if over, err = w.isFinal(&s); err != nil {
+			t.Fatalf("%v:\n  %s", err, describeWalk(w, path))
 		}
 	}
 	return len(path), over
 }
 
-// retell describes a path.
-func retell(w *world, path []state) string {
+// describeWalk describes a path.
+func describeWalk(w *world, path []state) string {
 	x := &search{world: w, list: path, parents: make([]uint32, len(path))}
 	for i := range path[1:] {
 		x.parents[i+1] = uint32(i)
 	}
-	return strings.Join(x.story(uint32(len(path)-1)), "\n  ")
+	return strings.Join(x.describePath(uint32(len(path)-1)), "\n  ")
 }

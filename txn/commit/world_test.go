@@ -102,9 +102,9 @@ func (h *history) note(sc *scene, t int, f fact) error {
 	switch f.kind {
 	case committedFact:
 		h.explicit = true
-		return h.ends(Outcome{Status: Committed, TS: f.ts})
+		return h.checkOutcome(Outcome{Status: Committed, TS: f.ts})
 	case abortedFact, droppedFact:
-		return h.ends(Outcome{Status: Aborted})
+		return h.checkOutcome(Outcome{Status: Aborted})
 	case appliedFact:
 		bit := sc.bit(f.key)
 		switch {
@@ -114,7 +114,7 @@ func (h *history) note(sc *scene, t int, f fact) error {
 			return fmt.Errorf("a second version at %s", f.key)
 		}
 		h.applied |= bit
-		return h.ends(Outcome{Status: Committed, TS: f.ts})
+		return h.checkOutcome(Outcome{Status: Committed, TS: f.ts})
 	case forgottenFact:
 		if h.applied != sc.all(t) {
 			return fmt.Errorf("the record is forgotten, and not all intents are resolved")
@@ -123,8 +123,8 @@ func (h *history) note(sc *scene, t int, f fact) error {
 	return nil
 }
 
-// ends checks a reported outcome.
-func (h *history) ends(o Outcome) error {
+// checkOutcome checks a reported outcome.
+func (h *history) checkOutcome(o Outcome) error {
 	if h.fate != Pending && (h.fate != o.Status || h.ts != o.TS) {
 		return fmt.Errorf("it was %v ts=%v, and now is %v ts=%v", h.fate, h.ts, o.Status, o.TS)
 	}
@@ -143,7 +143,7 @@ func (h *history) checkAck(o Outcome, client bool) error {
 	switch {
 	case o.Status != Expired:
 		o.Reason = NoReason
-		return h.ends(o)
+		return h.checkOutcome(o)
 	case !h.moved:
 		return fmt.Errorf("expired inside the window")
 	}
@@ -171,20 +171,20 @@ func (sc *scene) all(t int) (mask uint8) {
 	return mask
 }
 
-// lives returns the shard of a key.
-func (sc *scene) lives(key string) int8 {
+// shardOf returns the shard of a key.
+func (sc *scene) shardOf(key string) int8 {
 	return int8(slices.IndexFunc(sc.shards, func(keys []string) bool { return slices.Contains(keys, key) }))
 }
 
-// mail sends the requests of a machine to the shards, like a driver. If shards may be split, a
+// routeRequests sends the requests of a machine to the shards, like a driver. If shards may be split, a
 // recovery asks for each key separately; a coordinator's requests are not divided, because it
 // learns of splits.
-func (sc *scene) mail(actor int8, o Output) (list []envelope) {
-	seq, keys := about(o.Request)
+func (sc *scene) routeRequests(actor int8, o Output) (list []envelope) {
+	seq, keys := txnAndKeysOf(o.Request)
 	e := envelope{actor: actor, part: int8(o.Part), req: o.Request}
 	switch o.Request.(type) {
 	case Query, Forget, Decide:
-		e.shard = sc.lives(sc.txns[seq-1].Txn.Anchor)
+		e.shard = sc.shardOf(sc.txns[seq-1].Txn.Anchor)
 		return append(list, e)
 	}
 	for s, here := range sc.shards {
@@ -221,8 +221,8 @@ func narrow(req Request, keys []string) Request {
 	panic(fmt.Sprintf("request %v", req))
 }
 
-// singly divides keys into single ones.
-func singly(keys []string) (list [][]string) {
+// splitIntoSingleKeys divides keys into single ones.
+func splitIntoSingleKeys(keys []string) (list [][]string) {
 	for i := range keys {
 		list = append(list, keys[i:i+1])
 	}

@@ -16,27 +16,27 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A dial is a wall clock that a test sets.
-type dial struct {
+// A manualClock is a wall clock that a test sets.
+type manualClock struct {
 	mu  sync.Mutex
 	now time.Time // guarded by mu
 }
 
-func newDial() *dial { return &dial{now: time.Unix(1_700_000_000, 0)} }
+func newManualClock() *manualClock { return &manualClock{now: time.Unix(1_700_000_000, 0)} }
 
-func (d *dial) wall() time.Time {
+func (d *manualClock) wall() time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.now
 }
 
-func (d *dial) turn(by time.Duration) {
+func (d *manualClock) turn(by time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.now = d.now.Add(by)
 }
 
-func newClock(t testing.TB, d *dial) *hlc.Clock {
+func newClock(t testing.TB, d *manualClock) *hlc.Clock {
 	c, err := hlc.NewClock(d.wall, 100*time.Millisecond)
 	require.NoError(t, err)
 	return c
@@ -84,7 +84,7 @@ func TestEncodedOrder(t *testing.T) {
 
 // The clock advances while the wall clock stands still or goes back.
 func TestClockNeverGoesBack(t *testing.T) {
-	d := newDial()
+	d := newManualClock()
 	c := newClock(t, d)
 	require.Zero(t, c.Last())
 	last := c.Now()
@@ -133,7 +133,7 @@ func TestClockTimestampsAreUnique(t *testing.T) {
 // Observe advances the clock. It rejects a timestamp that no correct clock can show, and then
 // changes nothing.
 func TestObserve(t *testing.T) {
-	d := newDial()
+	d := newManualClock()
 	c := newClock(t, d)
 	heard := hlc.At(d.wall()).Add(c.Bound())
 	require.NoError(t, c.Observe(heard))

@@ -35,7 +35,7 @@ func TestOffsetIsWithinItsError(t *testing.T) {
 }
 
 // The fastest of the latest round trips counts while it is recent.
-func TestFastestRecentTripCounts(t *testing.T) {
+func TestOffsetUsesFastestRecentRoundTrip(t *testing.T) {
 	o := hlc.NewOffsets(time.Second)
 	now := time.Unix(1_700_000_000, 0)
 	trip := func(took, ahead time.Duration) {

@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A ledger stores the reservations of oracles.
-type ledger struct {
+// A reservationStore stores the reservations of oracles.
+type reservationStore struct {
 	mu    sync.Mutex
 	upTo  hlc.Timestamp // guarded by mu
 	times int           // guarded by mu
@@ -24,7 +24,7 @@ type ledger struct {
 }
 
 // lease returns the lease check of a new oracle.
-func (l *ledger) lease() func(context.Context) error {
+func (l *reservationStore) lease() func(context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.owner++
@@ -41,7 +41,7 @@ func (l *ledger) lease() func(context.Context) error {
 
 var errDeposed = errors.New("deposed")
 
-func (l *ledger) reserve(_ context.Context, upTo hlc.Timestamp) error {
+func (l *reservationStore) reserve(_ context.Context, upTo hlc.Timestamp) error {
 	if l.gate != nil {
 		<-l.gate
 	}
@@ -58,21 +58,21 @@ func (l *ledger) reserve(_ context.Context, upTo hlc.Timestamp) error {
 	return nil
 }
 
-func (l *ledger) end() hlc.Timestamp {
+func (l *reservationStore) end() hlc.Timestamp {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.upTo
 }
 
-func newOracle(t testing.TB, d *dial, l *ledger) *hlc.Oracle {
+func newOracle(t testing.TB, d *manualClock, l *reservationStore) *hlc.Oracle {
 	o, err := hlc.NewOracle(hlc.OracleOptions{Lease: l.lease(), Floor: l.end(), Reserve: l.reserve, Wall: d.wall})
 	require.NoError(t, err)
 	return o
 }
 
 // Successive oracles hand out unique timestamps, and only reserved ones.
-func TestOracleAfterOracle(t *testing.T) {
-	d, l := newDial(), &ledger{}
+func TestSuccessiveOraclesIssueUniqueTimestamps(t *testing.T) {
+	d, l := newManualClock(), &reservationStore{}
 	last := hlc.Timestamp(0)
 	for range 5 {
 		o := newOracle(t, d, l)
@@ -89,7 +89,7 @@ func TestOracleAfterOracle(t *testing.T) {
 		d.turn(-20 * time.Millisecond) // another node's clock
 	}
 	require.Less(t, l.times, 50, "windows are reserved, not timestamps")
-	ts, err := newOracle(t, d, &ledger{}).Allocate(t.Context(), 1)
+	ts, err := newOracle(t, d, &reservationStore{}).Allocate(t.Context(), 1)
 	require.NoError(t, err)
 	require.Equal(t, hlc.At(d.wall()), ts, "it follows the wall clock")
 }
@@ -97,7 +97,7 @@ func TestOracleAfterOracle(t *testing.T) {
 // A deposed oracle hands out nothing, even from its reserved window, because its successor's
 // timestamps are higher.
 func TestOracleIsDeposed(t *testing.T) {
-	d, l := newDial(), &ledger{}
+	d, l := newManualClock(), &reservationStore{}
 	first := newOracle(t, d, l)
 	_, err := first.Allocate(t.Context(), 1)
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestOracleIsDeposed(t *testing.T) {
 }
 
 func TestOracleReservationFails(t *testing.T) {
-	d, l := newDial(), &ledger{fail: errors.New("no quorum")}
+	d, l := newManualClock(), &reservationStore{fail: errors.New("no quorum")}
 	o := newOracle(t, d, l)
 	_, err := o.Allocate(t.Context(), 1)
 	require.ErrorContains(t, err, "no quorum")
@@ -119,7 +119,7 @@ func TestOracleReservationFails(t *testing.T) {
 	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
 
-	l = &ledger{gate: make(chan struct{})}
+	l = &reservationStore{gate: make(chan struct{})}
 	o = newOracle(t, d, l)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
@@ -131,22 +131,22 @@ func TestOracleReservationFails(t *testing.T) {
 }
 
 func TestOracleRefusesBadInput(t *testing.T) {
-	o := newOracle(t, newDial(), &ledger{})
+	o := newOracle(t, newManualClock(), &reservationStore{})
 	for _, count := range []int{-1, 0, hlc.MaxBatch + 1} {
 		_, err := o.Allocate(t.Context(), count)
 		require.ErrorContains(t, err, "expected 1 to 65536")
 	}
 	_, err := hlc.NewOracle(hlc.OracleOptions{})
 	require.ErrorContains(t, err, "Reserve is required")
-	_, err = hlc.NewOracle(hlc.OracleOptions{Reserve: (&ledger{}).reserve})
+	_, err = hlc.NewOracle(hlc.OracleOptions{Reserve: (&reservationStore{}).reserve})
 	require.ErrorContains(t, err, "Lease is required")
-	_, err = hlc.NewOracle(hlc.OracleOptions{Reserve: (&ledger{}).reserve, Lease: (&ledger{}).lease(), Window: time.Hour})
+	_, err = hlc.NewOracle(hlc.OracleOptions{Reserve: (&reservationStore{}).reserve, Lease: (&reservationStore{}).lease(), Window: time.Hour})
 	require.ErrorContains(t, err, "expected 1ms to 1m")
 }
 
 // Calls share requests. No call gets a timestamp that was requested before it.
 func TestOracleClient(t *testing.T) {
-	o := newOracle(t, newDial(), &ledger{})
+	o := newOracle(t, newManualClock(), &reservationStore{})
 	asked := make(chan int)
 	c := hlc.NewOracleClient(func(ctx context.Context, count int) (hlc.Timestamp, error) {
 		asked <- count
@@ -198,7 +198,7 @@ func TestOracleClientFails(t *testing.T) {
 }
 
 // Cancelled calls are forgotten, however long a request takes.
-func TestOracleClientForgets(t *testing.T) {
+func TestOracleClientForgetsCancelledCalls(t *testing.T) {
 	hang, asked := make(chan struct{}), make(chan int, 10)
 	c := hlc.NewOracleClient(func(_ context.Context, count int) (hlc.Timestamp, error) { asked <- count; <-hang; return 1, nil })
 	ended := make(chan error, 1)

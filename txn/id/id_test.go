@@ -19,7 +19,7 @@ var some = []id.Txn{
 	{Key: id.Key{Node: math.MaxUint64, Epoch: 1 << 40, Seq: 127, Start: hlc.Max}, Anchor: "\x00\xff"},
 }
 
-func TestEncodingGoesBothWays(t *testing.T) {
+func TestEncodingRoundTrip(t *testing.T) {
 	for _, want := range some {
 		b := append(want.Append([]byte{7})[1:], "rest"...)
 		got, rest, err := id.DecodeTxn(b)

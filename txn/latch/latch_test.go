@@ -145,7 +145,7 @@ func TestSetsDoNotDeadlock(t *testing.T) {
 
 // A key that occurs twice in a request gets the mode that covers both, in any order, and does not
 // wait for itself.
-func TestStrongerModeCounts(t *testing.T) {
+func TestDuplicateKeyGetsStrongerMode(t *testing.T) {
 	for _, twice := range [][]Want{
 		{Point("k", Read), Point("k", Write)},
 		{Point("k", Write), Point("k", Read)},

@@ -206,7 +206,7 @@ func TestConcurrentRequests(t *testing.T) {
 						t.Error(err)
 					}
 				} else if guard, err := m.Acquire(ctx, want); err == nil {
-					meet(t, &held, modelOf(want))
+					checkExclusive(t, &held, modelOf(want))
 					guard.Release()
 				} else if !errors.Is(err, context.DeadlineExceeded) {
 					t.Error(err)
@@ -225,8 +225,8 @@ func TestConcurrentRequests(t *testing.T) {
 	require.NotEmpty(t, m.sets)
 }
 
-// meet uses the keys of a set, and checks that no other set has them.
-func meet(t *testing.T, held *[6][Chain + 1]atomic.Int32, ms modelSet) {
+// checkExclusive uses the keys of a set, and checks that no other set has them.
+func checkExclusive(t *testing.T, held *[6][Chain + 1]atomic.Int32, ms modelSet) {
 	for i, mode := range ms.modes {
 		held[i][mode].Add(1)
 	}

@@ -12,18 +12,18 @@ import (
 
 func TestTableIsFull(t *testing.T) {
 	table := newTable(t, Options{MaxWaiting: 1, MaxLocks: 3})
-	now(t, table, 1, "k", Exclusive)
-	first := later(t, table, 2, "k", Shared)
+	acquireNow(t, table, 1, "k", Exclusive)
+	first := acquireLater(t, table, 2, "k", Shared)
 	var full *OverloadError
 	require.ErrorAs(t, table.Acquire(t.Context(), txn(3), "k", Shared), &full)
 	require.Equal(t, OverloadError{Owner: txn(3), Key: "k", Locks: 1, Waiting: 1}, *full)
 	require.NoError(t, table.check())
-	now(t, table, 3, "l", Shared)
+	acquireNow(t, table, 3, "l", Shared)
 	require.ErrorAs(t, table.Acquire(t.Context(), txn(3), "m", Shared), &full)
 	require.Equal(t, OverloadError{Owner: txn(3), Key: "m", Locks: 2, Waiting: 1}, *full)
 	require.ErrorAs(t, table.Prepare(txn(3), Exclusive, "l", "m"), &full)
 	require.NoError(t, table.check())
-	now(t, table, 3, "l", Exclusive)
+	acquireNow(t, table, 3, "l", Exclusive)
 	require.NoError(t, table.Prepare(txn(3), Exclusive, "l"))
 	require.NoError(t, table.Restore(txn(4), Exclusive, "m", "n"), "the log is the truth")
 	require.NoError(t, table.Prepare(txn(3), Exclusive, "l"), "which takes nothing more")
@@ -34,8 +34,8 @@ func TestTableIsFull(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	table := newTable(t, Options{})
-	now(t, table, 1, "k", Exclusive)
-	waiter := later(t, table, 2, "k", Shared)
+	acquireNow(t, table, 1, "k", Exclusive)
+	waiter := acquireLater(t, table, 2, "k", Shared)
 	moved := errors.New("another node leads")
 	table.Close(moved)
 	table.Close(errors.New("a second time"))

@@ -23,8 +23,8 @@ func txn(i int) id.Key {
 	return id.Key{Node: 1, Epoch: 1, Seq: uint64(i), Start: hlc.Timestamp(100 + i)}
 }
 
-// now requires that a lock is granted at once.
-func now(t testing.TB, table *Table, i int, key string, mode Mode) {
+// acquireNow requires that a lock is granted at once.
+func acquireNow(t testing.TB, table *Table, i int, key string, mode Mode) {
 	t.Helper()
 	waits := table.Stats().Waits
 	require.NoError(t, table.Acquire(t.Context(), txn(i), key, mode))
@@ -32,8 +32,8 @@ func now(t testing.TB, table *Table, i int, key string, mode Mode) {
 	require.NoError(t, table.check())
 }
 
-// later starts a request, and returns when it waits.
-func later(t testing.TB, table *Table, i int, key string, mode Mode) chan error {
+// acquireLater starts a request, and returns when it waits.
+func acquireLater(t testing.TB, table *Table, i int, key string, mode Mode) chan error {
 	t.Helper()
 	return wait1(t, table, func() error { return table.Acquire(t.Context(), txn(i), key, mode) })
 }
@@ -58,8 +58,8 @@ func result(t testing.TB, done chan error) error {
 	}
 }
 
-// line returns the requests that wait for a key, in order.
-func line(table *Table, key string) (all []int) {
+// waiters returns the requests that wait for a key, in order.
+func waiters(table *Table, key string) (all []int) {
 	for _, w := range table.Waits() {
 		if w.Key == key {
 			all = append(all, int(w.Owner.Seq))
@@ -74,7 +74,7 @@ func TestCompatibleModes(t *testing.T) {
 	for a := Shared; a <= Add; a++ {
 		for b := Shared; b <= Add; b++ {
 			table := newTable(t, Options{Policy: NoWait})
-			now(t, table, 1, "k", a)
+			acquireNow(t, table, 1, "k", a)
 			err := table.Acquire(t.Context(), txn(2), "k", b)
 			if yes[[2]Mode{a, b}] {
 				require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestCompatibleModes(t *testing.T) {
 			require.ErrorAs(t, err, &conflict, "%v and %v", a, b)
 			require.Equal(t, ConflictError{Owner: txn(2), Holder: txn(1), Key: "k", Mode: b, Held: a}, *conflict)
 			require.Equal(t, Mode(0), table.Held(txn(2), "k"))
-			now(t, table, 2, "l", b)
+			acquireNow(t, table, 2, "l", b)
 		}
 	}
 }
@@ -99,8 +99,8 @@ func TestUpgrade(t *testing.T) {
 		{Add, Add, Add}, {Add, Shared, Exclusive}, {Add, Exclusive, Exclusive},
 	} {
 		table := newTable(t, Options{})
-		now(t, table, 1, "k", c.had)
-		now(t, table, 1, "k", c.wants)
+		acquireNow(t, table, 1, "k", c.had)
+		acquireNow(t, table, 1, "k", c.wants)
 		require.Equal(t, c.has, table.Held(txn(1), "k"), "%v and %v", c.had, c.wants)
 		require.Equal(t, 1, table.Stats().Locks)
 		table.Release(txn(1), "k", "never locked")
@@ -111,10 +111,10 @@ func TestUpgrade(t *testing.T) {
 // A request for a lock that its owner holds does not wait.
 func TestOwnerDoesNotWait(t *testing.T) {
 	table := newTable(t, Options{Policy: Detect})
-	now(t, table, 1, "k", Exclusive)
-	waiter := later(t, table, 2, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Exclusive)
+	waiter := acquireLater(t, table, 2, "k", Exclusive)
 	grants := table.Stats().Grants
-	now(t, table, 1, "k", Shared)
+	acquireNow(t, table, 1, "k", Shared)
 	require.NoError(t, table.Prepare(txn(1), Exclusive, "k"))
 	require.Equal(t, grants, table.Stats().Grants)
 	table.ReleaseAll(txn(1))
@@ -137,7 +137,7 @@ func TestTry(t *testing.T) {
 		table.ReleaseAll(txn(3))
 		require.Error(t, table.Try(txn(1), "k", 0))
 		if policy == WaitDie || policy == Detect {
-			waiter := later(t, table, 1, "k", Exclusive)
+			waiter := acquireLater(t, table, 1, "k", Exclusive)
 			require.ErrorAs(t, try(4, Shared), &conflict, "a request waits")
 			require.NoError(t, try(2, Exclusive))
 			require.NoError(t, table.check())
@@ -151,12 +151,12 @@ func TestTry(t *testing.T) {
 // become upgrades; otherwise they would wait for requests that wait for their owner.
 func TestConcurrentRequestsOfOneOwner(t *testing.T) {
 	table := newTable(t, Options{Policy: Detect})
-	now(t, table, 9, "k", Exclusive)
-	reader := later(t, table, 3, "k", Shared)
-	first := later(t, table, 1, "k", Shared)
-	writer := later(t, table, 2, "k", Exclusive)
-	add := later(t, table, 1, "k", Add)
-	again := later(t, table, 1, "k", Shared)
+	acquireNow(t, table, 9, "k", Exclusive)
+	reader := acquireLater(t, table, 3, "k", Shared)
+	first := acquireLater(t, table, 1, "k", Shared)
+	writer := acquireLater(t, table, 2, "k", Exclusive)
+	add := acquireLater(t, table, 1, "k", Add)
+	again := acquireLater(t, table, 1, "k", Shared)
 	require.Zero(t, table.Stats().Deadlocks, "no owner waits for itself")
 	require.Equal(t, []id.Key{txn(3), txn(9)}, table.WaitsFor(txn(1)))
 	table.ReleaseAll(txn(9))
@@ -172,12 +172,12 @@ func TestConcurrentRequestsOfOneOwner(t *testing.T) {
 
 	// All upgrades pass the queue.
 	table = newTable(t, Options{Policy: Detect})
-	now(t, table, 3, "k", Add)
+	acquireNow(t, table, 3, "k", Add)
 	all := []chan error{
-		later(t, table, 2, "k", Shared), later(t, table, 1, "k", Shared), later(t, table, 1, "k", Update),
+		acquireLater(t, table, 2, "k", Shared), acquireLater(t, table, 1, "k", Shared), acquireLater(t, table, 1, "k", Update),
 	}
 	require.NoError(t, table.Prepare(txn(1), Add, "k"))
-	require.Equal(t, []int{1, 1, 2}, line(table, "k"))
+	require.Equal(t, []int{1, 1, 2}, waiters(table, "k"))
 	require.Zero(t, table.Stats().Deadlocks)
 	table.ReleaseAll(txn(3))
 	require.NoError(t, result(t, all[1]))
@@ -191,20 +191,20 @@ func TestConcurrentRequestsOfOneOwner(t *testing.T) {
 func TestQueueIsFair(t *testing.T) {
 	for _, policy := range []Policy{WoundWait, Detect} {
 		table := newTable(t, Options{Policy: policy})
-		now(t, table, 1, "k", Shared)
-		writer := later(t, table, 2, "k", Exclusive)
-		readers := []chan error{later(t, table, 3, "k", Shared), later(t, table, 4, "k", Update), later(t, table, 5, "k", Shared)}
-		last := later(t, table, 6, "k", Exclusive)
-		require.Equal(t, []int{2, 3, 4, 5, 6}, line(table, "k"))
+		acquireNow(t, table, 1, "k", Shared)
+		writer := acquireLater(t, table, 2, "k", Exclusive)
+		readers := []chan error{acquireLater(t, table, 3, "k", Shared), acquireLater(t, table, 4, "k", Update), acquireLater(t, table, 5, "k", Shared)}
+		last := acquireLater(t, table, 6, "k", Exclusive)
+		require.Equal(t, []int{2, 3, 4, 5, 6}, waiters(table, "k"))
 		table.ReleaseAll(txn(1))
 		require.NoError(t, result(t, writer))
-		require.Equal(t, []int{3, 4, 5, 6}, line(table, "k"))
+		require.Equal(t, []int{3, 4, 5, 6}, waiters(table, "k"))
 		table.ReleaseAll(txn(2))
 		for _, reader := range readers {
 			require.NoError(t, result(t, reader))
 		}
 		require.Len(t, table.Holders("k"), 3)
-		require.Equal(t, []int{6}, line(table, "k"))
+		require.Equal(t, []int{6}, waiters(table, "k"))
 		for i := 3; i <= 5; i++ {
 			table.ReleaseAll(txn(i))
 		}
@@ -216,12 +216,12 @@ func TestQueueIsFair(t *testing.T) {
 // A request without conflicts is granted, whatever else waits.
 func TestRequestWithoutConflictIsGranted(t *testing.T) {
 	table := newTable(t, Options{Policy: Detect})
-	now(t, table, 1, "k", Update)
-	update := later(t, table, 2, "k", Update)
-	now(t, table, 3, "k", Shared)
-	upgrade := later(t, table, 1, "k", Exclusive)
-	reader := later(t, table, 4, "k", Shared) // not granted at once any more
-	require.Equal(t, []int{1, 2, 4}, line(table, "k"), "upgrades go first")
+	acquireNow(t, table, 1, "k", Update)
+	update := acquireLater(t, table, 2, "k", Update)
+	acquireNow(t, table, 3, "k", Shared)
+	upgrade := acquireLater(t, table, 1, "k", Exclusive)
+	reader := acquireLater(t, table, 4, "k", Shared) // not granted at once any more
+	require.Equal(t, []int{1, 2, 4}, waiters(table, "k"), "upgrades go first")
 	require.Equal(t, []id.Key{txn(3)}, table.WaitsFor(txn(1)))
 	require.Equal(t, []id.Key{txn(1)}, table.WaitsFor(txn(2)))
 	table.ReleaseAll(txn(3))
@@ -236,11 +236,11 @@ func TestCancel(t *testing.T) {
 	table := newTable(t, Options{})
 	gone := errors.New("gone")
 	ctx, cancel := context.WithCancelCause(t.Context())
-	now(t, table, 1, "k", Shared)
-	now(t, table, 2, "k", Shared)
-	now(t, table, 2, "l", Exclusive)
+	acquireNow(t, table, 1, "k", Shared)
+	acquireNow(t, table, 2, "k", Shared)
+	acquireNow(t, table, 2, "l", Exclusive)
 	upgrade := wait1(t, table, func() error { return table.Acquire(ctx, txn(2), "k", Exclusive) })
-	reader := later(t, table, 3, "k", Shared)
+	reader := acquireLater(t, table, 3, "k", Shared)
 	cancel(gone)
 	require.ErrorIs(t, result(t, upgrade), gone)
 	require.NoError(t, result(t, reader))
@@ -264,7 +264,7 @@ func TestCancelWhenGranted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 100 {
-		now(t, table, 1, "k", Exclusive)
+		acquireNow(t, table, 1, "k", Exclusive)
 		table.mu.Lock()
 		w, err := table.request(txn(2), "k", Exclusive)
 		table.unlock()
@@ -279,9 +279,9 @@ func TestCancelWhenGranted(t *testing.T) {
 // When AcquireAll fails, it releases the locks that it has acquired, and no others.
 func TestAcquireAll(t *testing.T) {
 	table := newTable(t, Options{Policy: NoWait})
-	now(t, table, 1, "b", Shared)
-	now(t, table, 1, "e", Exclusive)
-	now(t, table, 2, "c", Shared)
+	acquireNow(t, table, 1, "b", Shared)
+	acquireNow(t, table, 1, "e", Exclusive)
+	acquireNow(t, table, 2, "c", Shared)
 	keys := []string{"a", "b", "b", "e", "c", "d"}
 	var conflict *ConflictError
 	require.ErrorAs(t, table.AcquireAll(t.Context(), txn(1), keys, Exclusive), &conflict)
@@ -293,9 +293,9 @@ func TestAcquireAll(t *testing.T) {
 	require.Equal(t, 5, len(table.owners[txn(1)].holds))
 
 	table = newTable(t, Options{})
-	now(t, table, 1, "c", Exclusive)
+	acquireNow(t, table, 1, "c", Exclusive)
 	all := wait1(t, table, func() error { return table.AcquireAll(t.Context(), txn(2), keys, Exclusive) })
-	other := later(t, table, 3, "a", Exclusive)
+	other := acquireLater(t, table, 3, "a", Exclusive)
 	table.ReleaseAll(txn(1))
 	require.NoError(t, result(t, all))
 	table.ReleaseAll(txn(2))
@@ -303,8 +303,8 @@ func TestAcquireAll(t *testing.T) {
 
 	// Locks that were prepared in the meantime stay.
 	ctx, cancel := context.WithCancel(t.Context())
-	now(t, table, 1, "q", Exclusive)
-	now(t, table, 2, "p", Shared)
+	acquireNow(t, table, 1, "q", Exclusive)
+	acquireNow(t, table, 2, "p", Shared)
 	all = wait1(t, table, func() error { return table.AcquireAll(ctx, txn(2), []string{"o", "p", "q"}, Exclusive) })
 	require.NoError(t, table.Prepare(txn(2), Exclusive, "o", "p"))
 	cancel()
@@ -314,10 +314,10 @@ func TestAcquireAll(t *testing.T) {
 
 	// A lock that returns to a weaker mode is granted to waiting requests.
 	ctx, cancel = context.WithCancel(t.Context())
-	now(t, table, 4, "x", Shared)
-	now(t, table, 3, "y", Exclusive)
+	acquireNow(t, table, 4, "x", Shared)
+	acquireNow(t, table, 3, "y", Exclusive)
 	all = wait1(t, table, func() error { return table.AcquireAll(ctx, txn(4), []string{"x", "y"}, Exclusive) })
-	reader := later(t, table, 5, "x", Shared)
+	reader := acquireLater(t, table, 5, "x", Shared)
 	cancel()
 	require.ErrorIs(t, result(t, all), context.Canceled)
 	require.NoError(t, result(t, reader))

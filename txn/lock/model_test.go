@@ -52,14 +52,14 @@ func (w *walk) note() {
 				continue
 			}
 			require.Len(w.t, x.ready, 1)
-			w.told(i, x.err)
+			w.recordError(i, x.err)
 		}
 		w.waits[i] = left
 	}
 }
 
-// told records an error. An owner that has lost its locks or was refused gives up.
-func (w *walk) told(i int, err error) {
+// recordError records an error. An owner that has lost its locks or was refused gives up.
+func (w *walk) recordError(i int, err error) {
 	if err != nil && (fatal(err) || w.table.opts.Policy != Detect) {
 		w.ended[i] = true
 	}
@@ -72,7 +72,7 @@ func (w *walk) step() {
 	before := w.locks(i)
 	switch action := w.r.IntN(20); {
 	case w.ended[i] || action == 0:
-		w.end(i)
+		w.endTransaction(i)
 	case waits && action == 1:
 		x := w.waits[i][0]
 		w.table.mu.Lock()
@@ -83,7 +83,7 @@ func (w *walk) step() {
 		}
 	case w.ready[i] || waits && !w.parallel:
 	case action == 2:
-		w.told(i, w.table.Prepare(who, Exclusive+Mode(w.r.IntN(2)), w.key()))
+		w.recordError(i, w.table.Prepare(who, Exclusive+Mode(w.r.IntN(2)), w.key()))
 		w.ready[i] = w.table.owners[who] != nil && w.table.owners[who].prepared > 0
 		w.cancel(i)
 	case action == 3 && !waits:
@@ -105,7 +105,7 @@ func (w *walk) step() {
 		if x != nil {
 			w.waits[i] = append(w.waits[i], x)
 		}
-		w.told(i, err)
+		w.recordError(i, err)
 		if err != nil && !fatal(err) && !w.parallel {
 			require.Equal(w.t, before, w.locks(i), "%v", err)
 		}
@@ -127,8 +127,8 @@ func (w *walk) cancel(i int) {
 	}
 }
 
-// end ends a transaction. The next one with this number keeps its age.
-func (w *walk) end(i int) {
+// endTransaction ends a transaction. The next one with this number keeps its age.
+func (w *walk) endTransaction(i int) {
 	for _, x := range w.waits[i] {
 		if x.queued {
 			w.table.mu.Lock()
@@ -158,7 +158,7 @@ func (w *walk) finish() {
 		for i := range walkOwners {
 			w.note()
 			if len(w.waits[i]) == 0 || w.ended[i] || w.ready[i] {
-				w.end(i)
+				w.endTransaction(i)
 				require.NoError(w.t, w.table.check(), "round %d", w.round)
 			} else {
 				waiting = true

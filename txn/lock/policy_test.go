@@ -24,8 +24,8 @@ func (c *calls) note(format string, args ...any) {
 	c.list = append(c.list, fmt.Sprintf(format, args...))
 }
 
-// take returns the calls since the last take.
-func (c *calls) take() []string {
+// drain returns the calls since the last take.
+func (c *calls) drain() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := c.list
@@ -38,7 +38,7 @@ func (c *calls) expect(t testing.TB, want ...string) {
 	t.Helper()
 	var list []string
 	require.Eventually(t, func() bool {
-		list = append(list, c.take()...)
+		list = append(list, c.drain()...)
 		return len(list) >= len(want)
 	}, 10*time.Second, 50*time.Microsecond, "%q", want)
 	require.ElementsMatch(t, want, list)
@@ -62,13 +62,13 @@ func watched(t testing.TB, o Options) (*Table, *calls) {
 // locks and requests. Others are not affected.
 func TestWoundWait(t *testing.T) {
 	table, called := watched(t, Options{})
-	now(t, table, 1, "old", Exclusive)
-	now(t, table, 3, "k", Shared)
-	now(t, table, 3, "other", Exclusive)
-	now(t, table, 4, "k", Shared)
-	waiter := later(t, table, 4, "old", Shared)
-	stands := later(t, table, 5, "other", Shared)
-	now(t, table, 2, "k", Exclusive)
+	acquireNow(t, table, 1, "old", Exclusive)
+	acquireNow(t, table, 3, "k", Shared)
+	acquireNow(t, table, 3, "other", Exclusive)
+	acquireNow(t, table, 4, "k", Shared)
+	waiter := acquireLater(t, table, 4, "old", Shared)
+	stands := acquireLater(t, table, 5, "other", Shared)
+	acquireNow(t, table, 2, "k", Exclusive)
 	wounded := WoundedError{Owner: txn(4), By: txn(2), Key: "k"}
 	require.Equal(t, &wounded, result(t, waiter))
 	require.NoError(t, result(t, stands))
@@ -85,9 +85,9 @@ func TestWoundWait(t *testing.T) {
 	require.NoError(t, table.Check(txn(4)))
 
 	// A younger transaction waits, and compatible locks stay.
-	younger := later(t, table, 6, "k", Shared)
-	now(t, table, 1, "new", Shared)
-	now(t, table, 6, "new", Shared)
+	younger := acquireLater(t, table, 6, "k", Shared)
+	acquireNow(t, table, 1, "new", Shared)
+	acquireNow(t, table, 6, "new", Shared)
 	table.ReleaseAll(txn(2))
 	require.NoError(t, result(t, younger))
 	require.Equal(t, Shared, table.Held(txn(6), "new"))
@@ -97,13 +97,13 @@ func TestWoundWait(t *testing.T) {
 // reader, which may wait for the oldest.
 func TestWoundWaitQueueOrder(t *testing.T) {
 	table, called := watched(t, Options{})
-	now(t, table, 2, "k", Shared)
-	writer := later(t, table, 3, "k", Exclusive)
-	now(t, table, 1, "k", Shared)
-	last := later(t, table, 5, "k", Shared)
-	between := later(t, table, 4, "k", Shared)
-	require.Equal(t, []int{3, 4, 5}, line(table, "k"))
-	require.Empty(t, called.take())
+	acquireNow(t, table, 2, "k", Shared)
+	writer := acquireLater(t, table, 3, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Shared)
+	last := acquireLater(t, table, 5, "k", Shared)
+	between := acquireLater(t, table, 4, "k", Shared)
+	require.Equal(t, []int{3, 4, 5}, waiters(table, "k"))
+	require.Empty(t, called.drain())
 	table.ReleaseAll(txn(1))
 	table.ReleaseAll(txn(2))
 	require.NoError(t, result(t, writer))
@@ -119,16 +119,16 @@ func TestUpgradeDeadlock(t *testing.T) {
 	var deadlock *DeadlockError
 
 	table := newTable(t, Options{})
-	now(t, table, 1, "k", Shared)
-	now(t, table, 2, "k", Shared)
-	upgrade := later(t, table, 2, "k", Exclusive)
-	now(t, table, 1, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Shared)
+	acquireNow(t, table, 2, "k", Shared)
+	upgrade := acquireLater(t, table, 2, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Exclusive)
 	require.ErrorAs(t, result(t, upgrade), &wounded)
 
 	table = newTable(t, Options{Policy: WaitDie})
-	now(t, table, 1, "k", Shared)
-	now(t, table, 2, "k", Shared)
-	upgrade = later(t, table, 1, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Shared)
+	acquireNow(t, table, 2, "k", Shared)
+	upgrade = acquireLater(t, table, 1, "k", Exclusive)
 	require.ErrorAs(t, table.Acquire(t.Context(), txn(2), "k", Exclusive), &dead)
 	require.Equal(t, Shared, table.Held(txn(2), "k"))
 	table.ReleaseAll(txn(2))
@@ -136,9 +136,9 @@ func TestUpgradeDeadlock(t *testing.T) {
 
 	for _, first := range []int{1, 2} { // the younger one is aborted, whichever comes first
 		table = newTable(t, Options{Policy: Detect})
-		now(t, table, 1, "k", Shared)
-		now(t, table, 2, "k", Shared)
-		upgrade = later(t, table, first, "k", Exclusive)
+		acquireNow(t, table, 1, "k", Shared)
+		acquireNow(t, table, 2, "k", Shared)
+		upgrade = acquireLater(t, table, first, "k", Exclusive)
 		err := table.Acquire(t.Context(), txn(3-first), "k", Exclusive)
 		if first == 2 {
 			require.NoError(t, err)
@@ -160,9 +160,9 @@ func TestUpgradeDeadlock(t *testing.T) {
 // Update locks prevent this deadlock.
 func TestUpdateDoesNotDeadlock(t *testing.T) {
 	table := newTable(t, Options{Policy: Detect})
-	now(t, table, 1, "k", Update)
-	second := later(t, table, 2, "k", Update)
-	now(t, table, 1, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Update)
+	second := acquireLater(t, table, 2, "k", Update)
+	acquireNow(t, table, 1, "k", Exclusive)
 	table.ReleaseAll(txn(1))
 	require.NoError(t, result(t, second))
 	require.Zero(t, table.Stats().Deadlocks)
@@ -170,9 +170,9 @@ func TestUpdateDoesNotDeadlock(t *testing.T) {
 
 func TestWaitDie(t *testing.T) {
 	table := newTable(t, Options{Policy: WaitDie})
-	now(t, table, 5, "k", Shared)
-	now(t, table, 6, "mine", Exclusive)
-	older := later(t, table, 3, "k", Exclusive)
+	acquireNow(t, table, 5, "k", Shared)
+	acquireNow(t, table, 6, "mine", Exclusive)
+	older := acquireLater(t, table, 3, "k", Exclusive)
 	var dead *DieError
 	require.ErrorAs(t, table.Acquire(t.Context(), txn(6), "k", Exclusive), &dead)
 	require.Equal(t, DieError{Owner: txn(6), By: txn(5), Key: "k"}, *dead)
@@ -181,7 +181,7 @@ func TestWaitDie(t *testing.T) {
 	require.EqualError(t, dead, `lock: transaction 1.1.4@0.000000+104 does not wait at "k" for 1.1.3@0.000000+103, which is older`)
 	require.Equal(t, Exclusive, table.Held(txn(6), "mine"))
 	require.NoError(t, table.Check(txn(6)))
-	oldest := later(t, table, 2, "k", Exclusive)
+	oldest := acquireLater(t, table, 2, "k", Exclusive)
 	require.EqualValues(t, 2, table.Stats().Dies)
 	table.ReleaseAll(txn(5))
 	require.NoError(t, result(t, older))
@@ -190,21 +190,21 @@ func TestWaitDie(t *testing.T) {
 
 	// Transactions without a conflict do not die.
 	table = newTable(t, Options{Policy: WaitDie})
-	now(t, table, 3, "k", Shared)
+	acquireNow(t, table, 3, "k", Shared)
 	require.NoError(t, table.Prepare(txn(3), Exclusive, "prepared"))
-	writer := later(t, table, 5, "k", Exclusive)
-	reader := later(t, table, 4, "k", Shared)
-	now(t, table, 3, "k", Update)
+	writer := acquireLater(t, table, 5, "k", Exclusive)
+	reader := acquireLater(t, table, 4, "k", Shared)
+	acquireNow(t, table, 3, "k", Update)
 	require.ErrorAs(t, result(t, writer), &dead)
 	require.NoError(t, result(t, reader))
 
 	// An upgrade passes a younger waiting request, which would otherwise wait for its own
 	// successor.
 	table = newTable(t, Options{Policy: WaitDie})
-	now(t, table, 3, "k", Shared)
-	now(t, table, 5, "k", Update)
-	younger := later(t, table, 4, "k", Update)
-	upgrade := later(t, table, 3, "k", Exclusive)
+	acquireNow(t, table, 3, "k", Shared)
+	acquireNow(t, table, 5, "k", Update)
+	younger := acquireLater(t, table, 4, "k", Update)
+	upgrade := acquireLater(t, table, 3, "k", Exclusive)
 	require.ErrorAs(t, result(t, younger), &dead)
 	require.Equal(t, DieError{Owner: txn(4), By: txn(3), Key: "k"}, *dead)
 	table.ReleaseAll(txn(5))
@@ -215,11 +215,11 @@ func TestWaitDie(t *testing.T) {
 // A deadlock over several keys is found when the last transaction begins to wait.
 func TestDetect(t *testing.T) {
 	table, called := watched(t, Options{Policy: Detect})
-	now(t, table, 1, "a", Exclusive)
-	now(t, table, 2, "b", Exclusive)
-	now(t, table, 3, "c", Exclusive)
-	first := later(t, table, 1, "b", Shared)
-	third := later(t, table, 3, "a", Shared)
+	acquireNow(t, table, 1, "a", Exclusive)
+	acquireNow(t, table, 2, "b", Exclusive)
+	acquireNow(t, table, 3, "c", Exclusive)
+	first := acquireLater(t, table, 1, "b", Shared)
+	third := acquireLater(t, table, 3, "a", Shared)
 	called.expect(t, "blocked 1 at b for [2]", "blocked 3 at a for [1]")
 	require.NoError(t, table.Acquire(t.Context(), txn(2), "c", Shared), "it goes on when 3 has given way")
 	var deadlock *DeadlockError
@@ -233,11 +233,11 @@ func TestDetect(t *testing.T) {
 // A queued request waits for the conflicting ones before it too.
 func TestDetectThroughQueue(t *testing.T) {
 	table, called := watched(t, Options{Policy: Detect})
-	now(t, table, 1, "a", Shared)
-	now(t, table, 3, "b", Exclusive)
-	writer := later(t, table, 2, "a", Exclusive)
-	also := later(t, table, 4, "a", Exclusive)
-	reader := later(t, table, 3, "a", Shared)
+	acquireNow(t, table, 1, "a", Shared)
+	acquireNow(t, table, 3, "b", Exclusive)
+	writer := acquireLater(t, table, 2, "a", Exclusive)
+	also := acquireLater(t, table, 4, "a", Exclusive)
+	reader := acquireLater(t, table, 3, "a", Shared)
 	called.expect(t, "blocked 2 at a for [1]", "blocked 4 at a for [1 2]", "blocked 3 at a for [2 4]")
 	require.Equal(t, []id.Key{txn(2), txn(4)}, table.WaitsFor(txn(3)))
 	require.NoError(t, table.Acquire(t.Context(), txn(1), "b", Shared))
@@ -256,11 +256,11 @@ func TestDetectThroughQueue(t *testing.T) {
 // The victim of a deadlock over several tables loses its locks here, except prepared ones.
 func TestAbort(t *testing.T) {
 	table := newTable(t, Options{Policy: Detect})
-	now(t, table, 1, "held", Exclusive)
-	now(t, table, 2, "a", Exclusive)
+	acquireNow(t, table, 1, "held", Exclusive)
+	acquireNow(t, table, 2, "a", Exclusive)
 	require.NoError(t, table.Prepare(txn(2), Exclusive, "b"))
-	waiter := later(t, table, 2, "held", Shared)
-	next := later(t, table, 3, "a", Exclusive)
+	waiter := acquireLater(t, table, 2, "held", Shared)
+	next := acquireLater(t, table, 3, "a", Exclusive)
 	deadlock := &DeadlockError{Victim: txn(2), Cycle: []id.Key{txn(2), txn(9)}}
 	require.True(t, table.Abort(txn(2), deadlock))
 	require.Equal(t, &DeadlockError{Victim: txn(2), Cycle: deadlock.Cycle, Key: "held"}, result(t, waiter))
@@ -278,7 +278,7 @@ func TestAbort(t *testing.T) {
 func TestDetectInLongQueue(t *testing.T) {
 	for _, mode := range []Mode{Exclusive, Update} {
 		table := newTable(t, Options{Policy: Detect})
-		now(t, table, 1, "k", Exclusive)
+		acquireNow(t, table, 1, "k", Exclusive)
 		const n = 2000
 		table.mu.Lock()
 		for i := range n {
@@ -301,12 +301,12 @@ func TestDetectInLongQueue(t *testing.T) {
 func TestEndedOwnersAreBounded(t *testing.T) {
 	table := newTable(t, Options{MaxEnded: 2})
 	for i, key := range []string{"a", "b", "c"} {
-		now(t, table, 10+i, key, Shared)
+		acquireNow(t, table, 10+i, key, Shared)
 	}
-	now(t, table, 1, "a", Exclusive)
-	now(t, table, 1, "b", Exclusive)
+	acquireNow(t, table, 1, "a", Exclusive)
+	acquireNow(t, table, 1, "b", Exclusive)
 	require.Error(t, table.Check(txn(10)))
-	now(t, table, 1, "c", Exclusive)
+	acquireNow(t, table, 1, "c", Exclusive)
 	require.Error(t, table.Check(txn(10)))
 	require.NoError(t, table.Check(txn(11)))
 	require.Error(t, table.Check(txn(12)))

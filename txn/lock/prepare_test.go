@@ -13,19 +13,19 @@ import (
 func TestPreparedIsPushed(t *testing.T) {
 	for _, policy := range []Policy{WoundWait, WaitDie, Detect} {
 		table, called := watched(t, Options{Policy: policy})
-		now(t, table, 2, "k", Exclusive)
-		now(t, table, 2, "pending", Exclusive)
+		acquireNow(t, table, 2, "k", Exclusive)
+		acquireNow(t, table, 2, "pending", Exclusive)
 		require.NoError(t, table.Prepare(txn(2), Exclusive, "k"))
 		require.Equal(t, []Holder{{Owner: txn(2), Mode: Exclusive, Prepared: true}}, table.Holders("k"))
-		older := later(t, table, 1, "k", Shared)
-		younger := later(t, table, 3, "k", Shared)
-		other := later(t, table, 0, "pending", Exclusive)
+		older := acquireLater(t, table, 1, "k", Shared)
+		younger := acquireLater(t, table, 3, "k", Shared)
+		other := acquireLater(t, table, 0, "pending", Exclusive)
 		require.NoError(t, table.Check(txn(2)))
 		table.ReleaseAll(txn(2))
 		for _, done := range []chan error{older, younger, other} {
 			require.NoError(t, result(t, done))
 		}
-		pushes := called.take()
+		pushes := called.drain()
 		require.Contains(t, pushes, "push 2 at k by 1")
 		for _, call := range pushes {
 			require.NotRegexp(t, "wounded|by 3|by 0", call)
@@ -33,17 +33,17 @@ func TestPreparedIsPushed(t *testing.T) {
 
 		// After it has prepared again it is pushed again.
 		table.ReleaseAll(txn(0))
-		now(t, table, 2, "stays", Exclusive)
+		acquireNow(t, table, 2, "stays", Exclusive)
 		require.NoError(t, table.Prepare(txn(2), Exclusive, "m"))
-		before := later(t, table, 5, "m", Shared)
+		before := acquireLater(t, table, 5, "m", Shared)
 		table.Release(txn(2), "m")
 		require.NoError(t, result(t, before))
-		require.Contains(t, called.take(), "push 2 at m by 5")
+		require.Contains(t, called.drain(), "push 2 at m by 5")
 		require.NoError(t, table.Prepare(txn(2), Exclusive, "l"))
-		again := later(t, table, 4, "l", Shared)
+		again := acquireLater(t, table, 4, "l", Shared)
 		table.Release(txn(2), "l")
 		require.NoError(t, result(t, again))
-		require.Contains(t, called.take(), "push 2 at l by 4")
+		require.Contains(t, called.drain(), "push 2 at l by 4")
 	}
 }
 
@@ -55,7 +55,7 @@ func TestPreparedIsPushedByOlder(t *testing.T) {
 		require.NoError(t, table.Prepare(txn(4), Exclusive, "k"))
 		var done []chan error
 		for _, who := range []int{6, 5, 3, 2} {
-			done = append(done, later(t, table, who, "k", Shared))
+			done = append(done, acquireLater(t, table, who, "k", Shared))
 		}
 		called.expect(t, "push 4 at k by 6", "push 4 at k by 3")
 		table.ReleaseAll(txn(4))
@@ -73,7 +73,7 @@ func TestPreparedIsPushedUnderNoWait(t *testing.T) {
 	for i := range 2 {
 		var conflict *ConflictError
 		require.ErrorAs(t, table.Acquire(t.Context(), txn(1), "k", Shared), &conflict)
-		require.Len(t, called.take(), 1-i, "once")
+		require.Len(t, called.drain(), 1-i, "once")
 	}
 	require.EqualValues(t, 2, table.Stats().Conflicts)
 	require.NoError(t, table.check())
@@ -94,12 +94,12 @@ func TestPushMayRelease(t *testing.T) {
 // on.
 func TestPreparedWhileOthersWait(t *testing.T) {
 	table, called := watched(t, Options{})
-	now(t, table, 1, "k", Exclusive)
-	waiter := later(t, table, 2, "k", Shared)
+	acquireNow(t, table, 1, "k", Exclusive)
+	waiter := acquireLater(t, table, 2, "k", Shared)
 	require.NoError(t, table.Prepare(txn(1), Exclusive, "k"))
 	called.expect(t, "push 1 at k by 2")
-	now(t, table, 3, "l", Exclusive)
-	reader := later(t, table, 4, "l", Shared)
+	acquireNow(t, table, 3, "l", Exclusive)
+	reader := acquireLater(t, table, 4, "l", Shared)
 	require.NoError(t, table.Restore(txn(3), Exclusive, "l"))
 	called.expect(t, "push 3 at l by 4")
 	table.ReleaseAll(txn(1))
@@ -113,8 +113,8 @@ func TestPreparedWhileOthersWait(t *testing.T) {
 func TestPrepareWhileWaiting(t *testing.T) {
 	table, called := watched(t, Options{})
 	require.NoError(t, table.Prepare(txn(3), Add, "k"))
-	older := later(t, table, 1, "k", Shared)
-	own := later(t, table, 2, "k", Add)
+	older := acquireLater(t, table, 1, "k", Shared)
+	own := acquireLater(t, table, 2, "k", Add)
 	require.NoError(t, table.Prepare(txn(2), Add, "k"))
 	require.NoError(t, result(t, own))
 	called.expect(t, "push 3 at k by 1", "push 2 at k by 1")
@@ -124,17 +124,17 @@ func TestPrepareWhileWaiting(t *testing.T) {
 
 	table, called = watched(t, Options{})
 	require.NoError(t, table.Prepare(txn(3), Add, "k"))
-	own = later(t, table, 2, "k", Shared)
+	own = acquireLater(t, table, 2, "k", Shared)
 	called.expect(t, "push 3 at k by 2")
 	require.NoError(t, table.Prepare(txn(2), Add, "k"))
-	require.Empty(t, called.take(), "it does not push itself")
+	require.Empty(t, called.drain(), "it does not push itself")
 	table.ReleaseAll(txn(3))
 	require.NoError(t, result(t, own))
 
 	table = newTable(t, Options{Policy: Detect})
-	now(t, table, 3, "k", Add)
-	now(t, table, 2, "a", Exclusive)
-	first, second := later(t, table, 1, "a", Shared), later(t, table, 2, "k", Shared)
+	acquireNow(t, table, 3, "k", Add)
+	acquireNow(t, table, 2, "a", Exclusive)
+	first, second := acquireLater(t, table, 1, "a", Shared), acquireLater(t, table, 2, "k", Shared)
 	require.NoError(t, table.Prepare(txn(1), Add, "k"))
 	var deadlock *DeadlockError
 	require.ErrorAs(t, result(t, second), &deadlock)
@@ -145,19 +145,19 @@ func TestPrepareWhileWaiting(t *testing.T) {
 // When an owner has no prepared locks any more, waiting requests can wound it again.
 func TestNoLongerPrepared(t *testing.T) {
 	table, called := watched(t, Options{})
-	now(t, table, 2, "k", Exclusive)
-	now(t, table, 2, "m", Exclusive)
+	acquireNow(t, table, 2, "k", Exclusive)
+	acquireNow(t, table, 2, "m", Exclusive)
 	require.NoError(t, table.Prepare(txn(2), Exclusive, "l"))
-	older := later(t, table, 1, "k", Exclusive)
+	older := acquireLater(t, table, 1, "k", Exclusive)
 	called.expect(t, "push 2 at k by 1")
 	table.Release(txn(2), "l")
 	require.NoError(t, result(t, older))
 	called.expect(t, "wounded 2 by 1")
 
 	table = newTable(t, Options{Policy: WaitDie})
-	now(t, table, 1, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Exclusive)
 	require.NoError(t, table.Prepare(txn(1), Exclusive, "l"))
-	younger := later(t, table, 2, "k", Exclusive)
+	younger := acquireLater(t, table, 2, "k", Exclusive)
 	table.Release(txn(1), "l")
 	var dead *DieError
 	require.ErrorAs(t, result(t, younger), &dead)
@@ -169,13 +169,13 @@ func TestAdd(t *testing.T) {
 	table := newTable(t, Options{})
 	require.NoError(t, table.Prepare(txn(2), Add, "k"))
 	require.NoError(t, table.Restore(txn(3), Add, "k"))
-	now(t, table, 4, "k", Add)
+	acquireNow(t, table, 4, "k", Add)
 	require.Len(t, table.Holders("k"), 3)
-	reader := later(t, table, 1, "k", Shared)
+	reader := acquireLater(t, table, 1, "k", Shared)
 	require.Zero(t, table.Held(txn(4), "k"), "the pending one is wounded")
-	late := later(t, table, 5, "k", Add)
+	late := acquireLater(t, table, 5, "k", Add)
 	table.Release(txn(2), "k")
-	require.Equal(t, []int{1, 5}, line(table, "k"))
+	require.Equal(t, []int{1, 5}, waiters(table, "k"))
 	table.Release(txn(3), "k")
 	require.NoError(t, result(t, reader))
 	table.ReleaseAll(txn(1))
@@ -186,8 +186,8 @@ func TestAdd(t *testing.T) {
 // Prepare acquires free locks, and does not take locks from other holders.
 func TestPrepareConflicts(t *testing.T) {
 	table := newTable(t, Options{})
-	now(t, table, 2, "a", Shared)
-	now(t, table, 3, "a", Shared)
+	acquireNow(t, table, 2, "a", Shared)
+	acquireNow(t, table, 3, "a", Shared)
 	var conflict *ConflictError
 	require.ErrorAs(t, table.Prepare(txn(2), Exclusive, "free", "a"), &conflict)
 	require.Equal(t, ConflictError{Owner: txn(2), Holder: txn(3), Key: "a", Mode: Exclusive, Held: Shared}, *conflict)
@@ -207,20 +207,20 @@ func TestPrepareConflicts(t *testing.T) {
 func TestRestore(t *testing.T) {
 	for policy := WoundWait; policy <= Detect; policy++ {
 		table, called := watched(t, Options{Policy: policy})
-		now(t, table, 1, "k", Shared)
-		now(t, table, 1, "l", Shared)
-		now(t, table, 1, "other", Exclusive)
+		acquireNow(t, table, 1, "k", Shared)
+		acquireNow(t, table, 1, "l", Shared)
+		acquireNow(t, table, 1, "other", Exclusive)
 		var waiter chan error
 		if policy != NoWait {
 			waits := map[Policy]int{WoundWait: 2, WaitDie: 0, Detect: 2}
-			waiter = later(t, table, waits[policy], "other", Exclusive)
+			waiter = acquireLater(t, table, waits[policy], "other", Exclusive)
 		}
 		require.NoError(t, table.Restore(txn(5), Exclusive, "k", "l"))
 		require.Equal(t, &WoundedError{Owner: txn(1), By: txn(5), Key: "k"}, table.Check(txn(1)))
 		if waiter != nil {
 			require.NoError(t, result(t, waiter))
 		}
-		require.Contains(t, called.take(), "wounded 1 by 5")
+		require.Contains(t, called.drain(), "wounded 1 by 5")
 		require.Equal(t, []Holder{{Owner: txn(5), Mode: Exclusive, Prepared: true}}, table.Holders("k"))
 		var conflict *ConflictError
 		require.ErrorAs(t, table.Restore(txn(6), Exclusive, "m", "l"), &conflict, "not both are in the log")
@@ -231,8 +231,8 @@ func TestRestore(t *testing.T) {
 
 func TestRestorePassesQueue(t *testing.T) {
 	table, called := watched(t, Options{})
-	now(t, table, 1, "k", Exclusive)
-	waiter := later(t, table, 2, "k", Exclusive)
+	acquireNow(t, table, 1, "k", Exclusive)
+	waiter := acquireLater(t, table, 2, "k", Exclusive)
 	require.NoError(t, table.Restore(txn(3), Exclusive, "k"))
 	require.NoError(t, table.check())
 	called.expect(t, "wounded 1 by 3", "push 3 at k by 2")
@@ -245,8 +245,8 @@ func TestRestorePassesQueue(t *testing.T) {
 	require.NoError(t, result(t, waiter))
 
 	// An owner that was wounded here, and has an intent in the log, prepared in time.
-	now(t, table, 9, "w", Shared)
-	now(t, table, 8, "w", Exclusive)
+	acquireNow(t, table, 9, "w", Shared)
+	acquireNow(t, table, 8, "w", Exclusive)
 	require.Error(t, table.Check(txn(9)))
 	require.NoError(t, table.Restore(txn(9), Add, "x"))
 	require.NoError(t, table.Check(txn(9)))

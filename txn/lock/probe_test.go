@@ -8,9 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// chase forwards the probes of an initiator through a waits-for graph, and returns the cycle that
+// forwardProbes forwards the probes of an initiator through a waits-for graph, and returns the cycle that
 // they find.
-func chase(graph map[int][]int, initiator int) []id.Key {
+func forwardProbes(graph map[int][]int, initiator int) []id.Key {
 	seen := map[id.Key]bool{}
 	for probes := []Probe{NewProbe(txn(initiator))}; len(probes) > 0; probes = probes[1:] {
 		at := probes[0].At()
@@ -35,14 +35,14 @@ func chase(graph map[int][]int, initiator int) []id.Key {
 func TestProbe(t *testing.T) {
 	graph := map[int][]int{1: {2, 7}, 2: {9}, 9: {4}, 4: {1, 8}, 5: {1}, 7: {8}, 6: {6}}
 	for _, i := range []int{1, 2, 9, 4} {
-		cycle := chase(graph, i)
+		cycle := forwardProbes(graph, i)
 		require.Len(t, cycle, 4)
 		require.Equal(t, txn(i), cycle[0])
 		require.ElementsMatch(t, []id.Key{txn(1), txn(2), txn(9), txn(4)}, cycle)
 		require.Equal(t, txn(9), Victim(cycle))
 	}
 	for _, i := range []int{5, 7, 8} {
-		require.Empty(t, chase(graph, i))
+		require.Empty(t, forwardProbes(graph, i))
 	}
 }
 
@@ -57,7 +57,7 @@ func TestProbesEnd(t *testing.T) {
 	for i := range MaxPath {
 		graph[i] = []int{(i + 1) % MaxPath}
 	}
-	require.Len(t, chase(graph, 0), MaxPath, "the longest that is found")
+	require.Len(t, forwardProbes(graph, 0), MaxPath, "the longest that is found")
 	p = NewProbe(txn(0))
 	for i := range MaxPath - 1 {
 		next, _ := p.Step([]id.Key{txn(i + 1)})
@@ -72,9 +72,9 @@ func TestProbesEnd(t *testing.T) {
 // A deadlock over two tables, each of which has one half of the cycle.
 func TestProbeOverTables(t *testing.T) {
 	a, b := newTable(t, Options{Policy: Detect}), newTable(t, Options{Policy: Detect})
-	now(t, a, 1, "k", Exclusive)
-	now(t, b, 2, "k", Exclusive)
-	first, second := later(t, b, 1, "k", Shared), later(t, a, 2, "k", Shared)
+	acquireNow(t, a, 1, "k", Exclusive)
+	acquireNow(t, b, 2, "k", Exclusive)
+	first, second := acquireLater(t, b, 1, "k", Shared), acquireLater(t, a, 2, "k", Shared)
 	p := NewProbe(txn(2))
 	var cycle []id.Key
 	for cycle == nil {

@@ -91,8 +91,8 @@ func (w *walker) checkEnds(m *model) {
 	}
 }
 
-// same compares a version with the expected one. A tombstone may have been removed.
-func (w *walker) same(want, got *Version, about ...any) {
+// requireSameVersion compares a version with the expected one. A tombstone may have been removed.
+func (w *walker) requireSameVersion(want, got *Version, about ...any) {
 	w.t.Helper()
 	if !want.Exists() {
 		require.False(w.t, got.Exists(), "%v: %+v", about, got)
@@ -107,15 +107,15 @@ func (w *walker) same(want, got *Version, about ...any) {
 	require.Equal(w.t, a, b, "%v", about)
 }
 
-// told describes a version. Below the GC threshold its timestamp does not matter, because the
+// describeVersion describes a version. Below the GC threshold its timestamp does not matter, because the
 // commit table may have forgotten it.
-func (w *walker) told(key string, v *Version) string {
+func (w *walker) describeVersion(key string, v *Version) string {
 	if v.TS > w.m.threshold {
-		return told(key, v)
+		return formatVersion(key, v)
 	}
 	old := *v
 	old.TS = 0
-	return told(key, &old)
+	return formatVersion(key, &old)
 }
 
 // checkReads reads at and above the threshold, where garbage collection makes no difference.
@@ -141,32 +141,32 @@ func (w *walker) checkReads(m *model, rd *Reader) {
 		v, above := m.at(key, at, upTo)
 		got, gotAbove, err := rd.Get(key, at, upTo)
 		require.NoError(t, err)
-		w.same(&v, &got, key, "at", at)
+		w.requireSameVersion(&v, &got, key, "at", at)
 		require.Equal(t, above, gotAbove)
 		w.checkLatest(m, rd, key, except)
 		if !in(key) {
 			continue
 		}
 		if highest = max(highest, above); v.Exists() {
-			list = append(list, w.told(key, &v))
+			list = append(list, w.describeVersion(key, &v))
 		}
 		for _, v := range m.versions(key) {
 			if v.TS > at && v.TS <= upTo {
-				want = append(want, w.told(key, &v))
+				want = append(want, w.describeVersion(key, &v))
 				changed = changed || v.Writer != except || len(v.Others) > 0
 			}
 		}
 	}
 	var scanned, walked []string
 	above, err := rd.Scan(start, end, at, upTo, func(key string, v *Version) bool {
-		scanned = append(scanned, w.told(key, v))
+		scanned = append(scanned, w.describeVersion(key, v))
 		return true
 	})
 	require.NoError(t, err)
 	require.Equal(t, list, scanned, "[%q, %q) at %d", start, end, at)
 	require.Equal(t, highest, above)
 	require.NoError(t, rd.Versions(start, end, at, upTo, func(key string, v *Version) bool {
-		walked = append(walked, w.told(key, v))
+		walked = append(walked, w.describeVersion(key, v))
 		return true
 	}))
 	require.Equal(t, want, walked, "[%q, %q) from %d to %d", start, end, at, upTo)
@@ -179,7 +179,7 @@ func (w *walker) checkLatest(m *model, rd *Reader, key string, txn id.Key) {
 	latest, _ := m.at(key, hlc.Max, 0)
 	got, wrote, err := rd.Latest(key, txn)
 	require.NoError(w.t, err)
-	w.same(&latest, &got, key)
+	w.requireSameVersion(&latest, &got, key)
 	for _, v := range m.versions(key) {
 		if v.By(txn) && txn.Start > m.threshold {
 			require.Equal(w.t, v.TS, wrote, "%v wrote %q", txn, key)
@@ -214,7 +214,7 @@ func (o *mirror) note(key string, v *Version) {
 	if o.versions[key] == nil {
 		o.versions[key] = map[hlc.Timestamp]string{}
 	}
-	o.versions[key][v.TS] = told(key, v)
+	o.versions[key][v.TS] = formatVersion(key, v)
 }
 
 func (o *mirror) Reset(index uint64) {
@@ -234,7 +234,7 @@ func (o *mirror) check(w *walker) {
 	for _, key := range w.m.keys() {
 		want := map[hlc.Timestamp]string{}
 		for _, v := range w.m.versions(key) {
-			want[v.TS] = told(key, &v)
+			want[v.TS] = formatVersion(key, &v)
 		}
 		got := maps.Clone(o.versions[key])
 		for _, list := range []map[hlc.Timestamp]string{want, got} {

@@ -11,14 +11,14 @@ import (
 
 // Uncommitted additions that commit below a later one each add to the version before, in whatever
 // order and batch they are applied. A read between their timestamps sees exactly the earlier ones.
-func TestAdditionsEndBelowALaterOne(t *testing.T) {
+func TestAdditionsCommitBelowALaterOne(t *testing.T) {
 	ends := [][]byte{command(Header{}, resolve(2, "n", 10)), command(Header{}, resolve(4, "n", 20)), command(Header{}, resolve(3, "n", 12))}
 	for cut := range ends {
 		r := newRig(t)
 		r.must(r.header(1, 5), write(Unbounded("n", 1)))
-		r.must(r.header(2, 10), lay(Unbounded("n", 10)))
-		r.must(r.header(3, 12), lay(Unbounded("n", 100)))
-		r.must(r.header(4, 20), lay(Unbounded("n", 1000)))
+		r.must(r.header(2, 10), writeIntent(Unbounded("n", 10)))
+		r.must(r.header(3, 12), writeIntent(Unbounded("n", 100)))
+		r.must(r.header(4, 20), writeIntent(Unbounded("n", 1000)))
 		if cut > 0 {
 			r.apply(ends[:cut]...)
 		}
@@ -46,17 +46,17 @@ func TestAdditionsBelowPut(t *testing.T) {
 			put := r.count("n", 20)
 			r.must(r.header(3, 40), write(Unbounded("n", 1)))
 			for _, ts := range []hlc.Timestamp{5, 10, 20} {
-				require.Equal(t, Answer{TooLow, 20}, r.do(r.header(4, ts), lay(Unbounded("n", 10))))
+				require.Equal(t, Answer{TooLow, 20}, r.do(r.header(4, ts), writeIntent(Unbounded("n", 10))))
 			}
 			h := r.header(4, 20)
 			h.Float = true
-			require.Equal(t, Answer{TS: 21}, r.do(h, lay(Unbounded("n", 10))))
+			require.Equal(t, Answer{TS: 21}, r.do(h, writeIntent(Unbounded("n", 10))))
 			require.Equal(t, hlc.Timestamp(21), r.s.Intents("n")[0].TS)
 			r.must(Header{}, resolve(4, "n", 30))
 			for at, want := range map[hlc.Timestamp]int64{10: 1, 20: put, 29: put, 30: put + 10, 40: put + 11} {
 				require.Equal(t, want, r.count("n", at), "at %d", at)
 			}
-			list := r.apply(command(r.header(5, 50), write(w)), command(r.header(6, 45), lay(Unbounded("n", 1))))
+			list := r.apply(command(r.header(5, 50), write(w)), command(r.header(6, 45), writeIntent(Unbounded("n", 1))))
 			require.Equal(t, []Answer{{}, {TooLow, 50}}, list, "what the same batch puts counts")
 		})
 	}
@@ -70,7 +70,7 @@ func TestEscrow(t *testing.T) {
 	try := func(who uint64, delta, low, high int64) Verdict {
 		t.Helper()
 		ts++
-		return r.do(r.header(who, ts), lay(add("n", delta, low, high))).Verdict
+		return r.do(r.header(who, ts), writeIntent(add("n", delta, low, high))).Verdict
 	}
 	r.must(r.header(1, 5), write(Unbounded("n", 50)))
 	require.Equal(t, Done, try(2, -30, 0, 100))
@@ -109,13 +109,13 @@ func TestBoundsHoldAtEachTimestamp(t *testing.T) {
 	r := newRig(t)
 	r.must(r.header(1, 5), write(Unbounded("n", 10)))
 	r.must(r.header(2, 30), write(Unbounded("n", 20)))
-	require.Equal(t, Answer{TooLow, 30}, r.do(r.header(3, 20), lay(add("n", -15, 0, 100))))
-	r.must(r.header(3, 31), lay(add("n", -15, 0, 100)))
-	r.must(r.header(4, 20), lay(Unbounded("n", 1)))
+	require.Equal(t, Answer{TooLow, 30}, r.do(r.header(3, 20), writeIntent(add("n", -15, 0, 100))))
+	r.must(r.header(3, 31), writeIntent(add("n", -15, 0, 100)))
+	r.must(r.header(4, 20), writeIntent(Unbounded("n", 1)))
 }
 
 // A counter outside of its bounds may return to them, and go no further away.
-func TestBoundsOfACounterBeyondThem(t *testing.T) {
+func TestCounterOutOfBoundsMayOnlyReturn(t *testing.T) {
 	r := newRig(t)
 	r.must(r.header(1, 5), write(Unbounded("n", 500)))
 	require.Equal(t, OutOfRange, r.do(r.header(2, 10), write(add("n", 1, 0, 100))).Verdict)
@@ -130,9 +130,9 @@ func TestCountersDoNotOverflow(t *testing.T) {
 	for sign, end := range map[int64]int64{1: math.MaxInt64, -1: math.MinInt64} {
 		r := newRig(t)
 		r.must(r.header(1, 5), write(Unbounded("n", end-sign*10)))
-		r.must(r.header(2, 10), lay(Unbounded("n", sign*5)))
-		require.Equal(t, OutOfRange, r.do(r.header(3, 11), lay(Unbounded("n", sign*5))).Verdict)
-		r.must(r.header(3, 11), lay(Unbounded("n", sign*4)))
+		r.must(r.header(2, 10), writeIntent(Unbounded("n", sign*5)))
+		require.Equal(t, OutOfRange, r.do(r.header(3, 11), writeIntent(Unbounded("n", sign*5))).Verdict)
+		r.must(r.header(3, 11), writeIntent(Unbounded("n", sign*4)))
 		require.Equal(t, OutOfRange, r.do(r.header(4, 12), write(Unbounded("n", sign*math.MaxInt64))).Verdict)
 		r.must(Header{}, resolve(2, "n", 13), resolve(3, "n", 14))
 		require.Equal(t, end-sign, r.count("n", hlc.Max))
@@ -144,10 +144,10 @@ func TestCountersDoNotOverflow(t *testing.T) {
 }
 
 // Additions with the same timestamp share a version, which names all their writers.
-func TestAdditionsAtOneTime(t *testing.T) {
+func TestAdditionsWithEqualTimestamps(t *testing.T) {
 	r := newRig(t)
 	for who := uint64(1); who <= 3; who++ {
-		r.must(r.header(who, 10), lay(Unbounded("n", int64(who))))
+		r.must(r.header(who, 10), writeIntent(Unbounded("n", int64(who))))
 	}
 	r.must(Header{}, resolve(1, "n", 20))
 	r.apply(command(Header{}, resolve(2, "n", 20)), command(Header{}, resolve(3, "n", 20)))

@@ -86,12 +86,12 @@ func TestBlockAfterClearInTheSameBatchStays(t *testing.T) {
 
 func TestLargeBlockResetsItsObservers(t *testing.T) {
 	r := newRig(t)
-	var inside, outside witness
+	var inside, outside recordingObserver
 	defer r.s.Observe(&inside, "a5", "b", func(uint64) {})()
 	defer r.s.Observe(&outside, "b", "c", func(uint64) {})()
 	r.must(r.header(1, 10), fillWith(largeBlock("a")))
-	require.Equal(t, []string{"1: reset"}, inside.heard)
-	require.Empty(t, outside.heard)
+	require.Equal(t, []string{"1: reset"}, inside.events)
+	require.Empty(t, outside.events)
 }
 
 // A noStageFS cannot create the files of ingestions.

@@ -146,8 +146,8 @@ func (m *model) mayDrop(txn id.Key) bool {
 	return !ended && len(m.provisional[txn]) == 0 || ended && txn.Start <= m.threshold && p.TS <= m.threshold
 }
 
-// taken reports whether an open transaction has written a key.
-func (m *model) taken(key string, but id.Key) bool {
+// hasOpenWrite reports whether an open transaction has written a key.
+func (m *model) hasOpenWrite(key string, but id.Key) bool {
 	for txn, list := range m.provisional {
 		if txn != but && slices.ContainsFunc(list, func(e event) bool { return e.w.Key == key }) {
 			return true
@@ -232,10 +232,10 @@ func (m *model) do(h *Header, o *operation) {
 	case opWrite:
 		m.events[key] = append(m.events[key], event{h.TS, h.Writer, o.write})
 	case opLay:
-		m.lift(h.Writer, key)
+		m.removeIntent(h.Writer, key)
 		m.intents[key] = append(m.intents[key], &Intent{Txn: id.Txn{Key: h.Writer, Anchor: string(o.anchor)}, TS: h.TS, Write: o.write})
 	case opResolve:
-		if i := m.lift(o.txn.Key, key); i != nil && o.ts > 0 {
+		if i := m.removeIntent(o.txn.Key, key); i != nil && o.ts > 0 {
 			m.events[key] = append(m.events[key], event{o.ts, o.txn.Key, i.Write})
 		}
 	case opBar:
@@ -263,14 +263,14 @@ func (m *model) do(h *Header, o *operation) {
 			m.provisional[h.Writer] = append(m.provisional[h.Writer], event{h.TS, h.Writer, w})
 		}
 	case opConclude:
-		m.conclude(o.txn.Key, o.ts)
+		m.resolveProvisional(o.txn.Key, o.ts)
 	case opDrop:
 		delete(m.ended, o.txn.Key)
 	}
 }
 
-// lift removes an intent, or returns nil.
-func (m *model) lift(txn id.Key, key string) (out *Intent) {
+// removeIntent removes an intent, or returns nil.
+func (m *model) removeIntent(txn id.Key, key string) (out *Intent) {
 	m.intents[key] = slices.DeleteFunc(m.intents[key], func(i *Intent) bool {
 		if i.Txn.Key == txn {
 			out = i
@@ -283,8 +283,8 @@ func (m *model) lift(txn id.Key, key string) (out *Intent) {
 	return out
 }
 
-// conclude ends a transaction, and keeps its last write of each key.
-func (m *model) conclude(txn id.Key, ts hlc.Timestamp) {
+// resolveProvisional ends a transaction, and keeps its last write of each key.
+func (m *model) resolveProvisional(txn id.Key, ts hlc.Timestamp) {
 	list := m.provisional[txn]
 	if len(list) == 0 && (ts != 0 || txn.Start <= m.threshold) || m.ended[txn].Status != 0 {
 		return

@@ -10,21 +10,23 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A witness records what an observer receives.
-type witness struct{ heard []string }
+// A recordingObserver records what an observer receives.
+type recordingObserver struct{ events []string }
 
-func (w *witness) Applied(index uint64, changes []Change) {
+func (w *recordingObserver) Applied(index uint64, changes []Change) {
 	s := fmt.Sprint(index, ":")
 	for _, c := range changes {
-		s += " " + told(c.Key, &c.Version)
+		s += " " + formatVersion(c.Key, &c.Version)
 	}
-	w.heard = append(w.heard, s)
+	w.events = append(w.events, s)
 }
 
-func (w *witness) Reset(index uint64) { w.heard = append(w.heard, fmt.Sprint(index, ": reset")) }
+func (w *recordingObserver) Reset(index uint64) {
+	w.events = append(w.events, fmt.Sprint(index, ": reset"))
+}
 
-// told formats a version.
-func told(key string, v *Version) string {
+// formatVersion formats a version.
+func formatVersion(key string, v *Version) string {
 	value := string(v.Value)
 	if n, ok := Counter(v); ok {
 		value = fmt.Sprint(n)
@@ -39,7 +41,7 @@ func told(key string, v *Version) string {
 func versions(t *testing.T, rd *Reader) (list []string) {
 	t.Helper()
 	require.NoError(t, rd.Versions("", "", 0, hlc.Max, func(key string, v *Version) bool {
-		list = append(list, told(key, v))
+		list = append(list, formatVersion(key, v))
 		return true
 	}))
 	return list
@@ -50,8 +52,8 @@ func versions(t *testing.T, rd *Reader) (list []string) {
 func TestObserver(t *testing.T) {
 	r := newRig(t)
 	r.apply(r.put(1, 10, "a", "before"), r.put(1, 10, "b", "x"))
-	r.must(r.header(2, 15), lay(putOf("c", "kept")), lay(putOf("d", "lost")))
-	var w, late witness
+	r.must(r.header(2, 15), writeIntent(putOf("c", "kept")), writeIntent(putOf("d", "lost")))
+	var w, late recordingObserver
 	var rd *Reader
 	var from uint64
 	stop := r.s.Observe(&w, "", "", func(index uint64) {
@@ -73,25 +75,25 @@ func TestObserver(t *testing.T) {
 	r.apply()
 	stop()
 	r.apply(r.put(4, 30, "a", "unheard"))
-	require.Equal(t, []string{"3: a@20=after by 3 b@20=- by 3", "4: c@17=kept by 2"}, w.heard)
-	require.Equal(t, []string{"7: a@30=unheard by 4"}, late.heard)
+	require.Equal(t, []string{"3: a@20=after by 3 b@20=- by 3", "4: c@17=kept by 2"}, w.events)
+	require.Equal(t, []string{"7: a@30=unheard by 4"}, late.events)
 	stopLate()
 }
 
 // After an addition below an existing version, the observer receives that version again.
 func TestObserverOfAdditions(t *testing.T) {
 	r := newRig(t)
-	r.must(r.header(1, 10), lay(Unbounded("n", 1)))
-	r.must(r.header(2, 10), lay(Unbounded("n", 10)))
+	r.must(r.header(1, 10), writeIntent(Unbounded("n", 1)))
+	r.must(r.header(2, 10), writeIntent(Unbounded("n", 10)))
 	r.must(r.header(3, 20), write(Unbounded("n", 100)))
-	var w witness
+	var w recordingObserver
 	defer r.s.Observe(&w, "", "", func(uint64) {})()
 	r.must(Header{}, resolve(1, "n", 12))
 	r.apply(command(Header{}, resolve(2, "n", 12)), command(r.header(4, 30), write(Unbounded("n", 1000))))
 	require.Equal(t, []string{
 		"4: n@12=1 by 1 n@20=101 by 3",
 		"5: n@12=11 by 1 n@20=111 by 3 n@30=1111 by 4",
-	}, w.heard)
+	}, w.events)
 }
 
 // The observer is told when the contents of the store are replaced.
@@ -101,14 +103,14 @@ func TestObserverOfResets(t *testing.T) {
 	other.apply(other.put(1, 10, "a", "theirs"))
 	right := other.shard(8)
 	require.NoError(t, right.Apply(&consensus.Batch{Index: 1, Commands: [][]byte{other.put(1, 10, "z", "right")}}, make([]consensus.Result, 1)))
-	var w witness
+	var w recordingObserver
 	defer r.s.Observe(&w, "", "", func(uint64) {})()
 	install(t, r.s, snapshot(t, other.s))
 	v, err := right.View()
 	require.NoError(t, err)
 	require.NoError(t, r.s.Absorb(&consensus.Batch{Index: 7, Term: 1}, v, "z", ""))
 	require.NoError(t, v.Close())
-	require.Equal(t, []string{"6: reset", "7: reset"}, w.heard)
+	require.Equal(t, []string{"6: reset", "7: reset"}, w.events)
 	require.Equal(t, "theirs", r.get("a", 10))
 	require.Equal(t, "right", r.get("z", 10))
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// A logged is a batch with its results.
-type logged struct {
+// A loggedBatch is a batch with its results.
+type loggedBatch struct {
 	b       consensus.Batch
 	headers []Header
 	ops     [][]operation
@@ -30,7 +30,7 @@ type walker struct {
 	*rig
 	rng  *rand.Rand
 	m    *model
-	log  []logged // from index 1 on
+	log  []loggedBatch // from index 1 on
 	now  hlc.Timestamp
 	seq  uint64
 	txns []id.Key // all writers
@@ -64,7 +64,7 @@ func (w *walker) one(n int) bool { return w.rng.IntN(n) == 0 }
 
 func (w *walker) step() {
 	commands := make([]int, 1+w.rng.IntN(4))
-	l := logged{b: consensus.Batch{Index: w.index + 1, Term: w.m.lease + 1}}
+	l := loggedBatch{b: consensus.Batch{Index: w.index + 1, Term: w.m.lease + 1}}
 	for range commands {
 		h, ops := w.command()
 		l.headers, l.ops = append(l.headers, h), append(l.ops, ops)
@@ -81,7 +81,7 @@ func (w *walker) step() {
 		l.b.Rows = []consensus.Row{{Key: []byte("host"), Value: fmt.Append(nil, l.b.Index)}}
 	}
 	w.log = append(w.log, l)
-	w.play(&w.log[len(w.log)-1])
+	w.applyBatch(&w.log[len(w.log)-1])
 	switch w.rng.IntN(24) {
 	case 0:
 		require.NoError(w.t, w.s.Flush(w.t.Context(), w.index))
@@ -92,7 +92,7 @@ func (w *walker) step() {
 		_, _, err := w.s.Sweep(1+w.rng.IntN(20), all)
 		require.NoError(w.t, err)
 	case 5:
-		w.loseButWhatIsDurable()
+		w.losePower()
 	case 6:
 		w.replace()
 	case 7, 8:
@@ -101,8 +101,8 @@ func (w *walker) step() {
 	}
 }
 
-// play applies a batch. The results must equal those of the model.
-func (w *walker) play(l *logged) {
+// applyBatch applies a batch. The results must equal those of the model.
+func (w *walker) applyBatch(l *loggedBatch) {
 	results := make([]consensus.Result, len(l.b.Commands))
 	require.NoError(w.t, w.s.Apply(&l.b, results))
 	w.index = l.b.Index
@@ -232,7 +232,7 @@ func (w *walker) command() (Header, []operation) {
 			}
 		}
 	case n < 68:
-		if key := w.shared(); !w.m.taken(key, id.Key{}) {
+		if key := w.shared(); !w.m.hasOpenWrite(key, id.Key{}) {
 			if list := w.m.versions(key); len(list) > 0 {
 				h.TS = max(h.TS, list[0].TS+1)
 			}
@@ -244,11 +244,11 @@ func (w *walker) command() (Header, []operation) {
 	case n < 73:
 		h, ops = w.provisional(h)
 	case n < 76:
-		return Header{}, w.concludes()
+		return Header{}, w.resolveProvisional()
 	case n < 87:
 		return Header{}, w.resolves()
 	case n < 90:
-		return Header{Lease: h.Lease, Closed: h.Closed}, w.ends()
+		return Header{Lease: h.Lease, Closed: h.Closed}, w.resolveTransaction()
 	default:
 		return Header{Lease: h.Lease, Closed: h.Closed}, w.states()
 	}
@@ -274,7 +274,7 @@ func (w *walker) provisional(h Header) (Header, []operation) {
 	}
 	var p Packer
 	for _, key := range []string{"p", "q", "r", "s"} {
-		if w.one(2) || w.m.taken(key, h.Writer) {
+		if w.one(2) || w.m.hasOpenWrite(key, h.Writer) {
 			continue
 		}
 		if list := w.m.versions(key); len(list) > 0 {
@@ -297,8 +297,8 @@ func (w *walker) provisional(h Header) (Header, []operation) {
 	return h, []operation{{kind: opProvisional, anchor: []byte("a"), block: block}}
 }
 
-// concludes ends a transaction with provisional versions, or removes the rest of one.
-func (w *walker) concludes() []operation {
+// resolveProvisional ends a transaction with provisional versions, or removes the rest of one.
+func (w *walker) resolveProvisional() []operation {
 	open := slices.SortedFunc(maps.Keys(w.m.provisional), id.Key.Compare)
 	ended := slices.SortedFunc(maps.Keys(w.m.ended), id.Key.Compare)
 	if len(open) > 0 && (len(ended) == 0 || w.one(2)) {
@@ -372,8 +372,8 @@ func (w *walker) resolves() (ops []operation) {
 	return append(ops, operation{kind: opResolve, txn: id.Txn{Key: txn(1)}, write: Write{Key: "none"}, ts: 5})
 }
 
-// ends resolves a transaction.
-func (w *walker) ends() []operation {
+// resolveTransaction resolves a transaction.
+func (w *walker) resolveTransaction() []operation {
 	key := id.Key{Node: 1, Epoch: 1, Seq: uint64(w.rng.IntN(6)), Start: w.below(40)}
 	if len(w.m.records) > 0 && w.one(2) {
 		all := slices.SortedFunc(maps.Keys(w.m.records), func(a, b id.Txn) int { return a.Key.Compare(b.Key) })
@@ -412,9 +412,9 @@ func (w *walker) states() []operation {
 	return []operation{{kind: opThreshold, ts: ts}}
 }
 
-// loseButWhatIsDurable simulates a power loss. The store must be at some index that is at least the
+// losePower simulates a power loss. The store must be at some index that is at least the
 // one reported as durable. The log from there on restores its state.
-func (w *walker) loseButWhatIsDurable() {
+func (w *walker) losePower() {
 	durable, applied := w.s.Durable(), w.index
 	require.LessOrEqual(w.t, durable, applied)
 	lost := w.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: w.rng.IntN(101), RNG: w.rng})
@@ -433,7 +433,7 @@ func (w *walker) loseButWhatIsDurable() {
 	w.check(then)
 	w.observe()
 	for w.index < applied {
-		w.play(&w.log[w.index])
+		w.applyBatch(&w.log[w.index])
 	}
 	w.check(w.m)
 }

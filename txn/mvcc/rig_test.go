@@ -110,14 +110,14 @@ type part func([]byte) []byte
 
 func write(w Write) part { return func(b []byte) []byte { return AppendWrite(b, &w) } }
 
-// lay writes an intent whose key is the anchor.
-func lay(w Write) part { return func(b []byte) []byte { return AppendIntent(b, w.Key, &w) } }
+// writeIntent writes an intent whose key is the anchor.
+func writeIntent(w Write) part { return func(b []byte) []byte { return AppendIntent(b, w.Key, &w) } }
 
 func resolve(who uint64, key string, ts hlc.Timestamp) part {
 	return func(b []byte) []byte { return AppendResolve(b, txn(who), key, ts) }
 }
 
-func bar(who uint64, key string) part {
+func preventIntent(who uint64, key string) part {
 	return func(b []byte) []byte { return AppendPreventIntent(b, txn(who), key) }
 }
 

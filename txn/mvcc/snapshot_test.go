@@ -24,8 +24,8 @@ import (
 )
 
 // A view does not change while the store applies commands and is swept.
-func TestViewWhileTheStoreGoesOn(t *testing.T) {
-	r := judged(t)
+func TestViewIsStableWhileStoreChanges(t *testing.T) {
+	r := newPopulatedRig(t)
 	for i := range 200 {
 		r.apply(r.put(uint64(60+i), hlc.Timestamp(100+i), fmt.Sprintf("k%03d", i), "x"))
 	}
@@ -60,7 +60,7 @@ func TestDamagedSnapshots(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 5))
-	from := judged(t)
+	from := newPopulatedRig(t)
 	whole := snapshot(t, from.s)
 	to := newRig(t)
 	to.apply(to.put(1, 10, "a", "mine"))

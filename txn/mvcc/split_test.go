@@ -17,17 +17,17 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// A fenced is a rig whose store is behind the fence of a shard.
-type fenced struct {
+// A fencedRig is a rig whose store is behind the fence of a shard.
+type fencedRig struct {
 	*rig
 	m          *shard.Machine
 	generation uint64
 	forks      map[meta.ShardID]*consensus.Fork
 }
 
-// begun returns a shard of one voter that covers all keys.
-func begun(t *testing.T) *fenced {
-	f := &fenced{rig: newRig(t)}
+// newFencedRig returns a shard of one voter that covers all keys.
+func newFencedRig(t *testing.T) *fencedRig {
+	f := &fencedRig{rig: newRig(t)}
 	f.open()
 	f.index = 7
 	conf := []byte{2, 1, 1, 0, 0, 0, 0, 1, 0, 7, 1, 1, 1}
@@ -36,7 +36,7 @@ func begun(t *testing.T) *fenced {
 	return f
 }
 
-func (f *fenced) open() {
+func (f *fencedRig) open() {
 	require.NoError(f.t, f.s.Close())
 	f.forks = map[meta.ShardID]*consensus.Fork{}
 	f.m = shard.New(shard.Options{
@@ -47,7 +47,7 @@ func (f *fenced) open() {
 	require.NoError(f.t, err)
 }
 
-func (f *fenced) control(c *shard.Control) {
+func (f *fencedRig) control(c *shard.Control) {
 	f.t.Helper()
 	f.index++
 	results := make([]consensus.Result, 1)
@@ -57,7 +57,7 @@ func (f *fenced) control(c *shard.Control) {
 	f.generation = h.Generation
 }
 
-func (f *fenced) run(commands ...[]byte) {
+func (f *fencedRig) run(commands ...[]byte) {
 	f.t.Helper()
 	for _, c := range commands {
 		f.index++
@@ -73,7 +73,7 @@ func (f *fenced) run(commands ...[]byte) {
 }
 
 // seed returns the initial state of this node's replica of a new shard.
-func (f *fenced) seed(id meta.ShardID) []byte {
+func (f *fencedRig) seed(id meta.ShardID) []byte {
 	f.t.Helper()
 	k := f.forks[id]
 	require.NotNil(f.t, k)
@@ -85,10 +85,10 @@ func (f *fenced) seed(id meta.ShardID) []byte {
 
 // A replica of a new shard that is created after a crash has the same initial state as all others,
 // even if the original shard has applied later commands and was swept.
-func TestSplitThatIsMadeLater(t *testing.T) {
-	f := begun(t)
+func TestReplicaOfSplitCreatedAfterCrash(t *testing.T) {
+	f := newFencedRig(t)
 	f.run(command(Header{Closed: 5}, lead(3), fence(2, 4)), f.put(10, 10, "b", "old"), f.put(10, 10, "x", "old"), f.put(11, 20, "x", "new"), f.put(11, 20, "y", ""))
-	f.run(command(Header{}, protect(1, 6), bar(12, "z"), record(Record{Txn: id.Txn{Key: txn(12), Anchor: "z"}, Status: Aborted})))
+	f.run(command(Header{}, protect(1, 6), preventIntent(12, "z"), record(Record{Txn: id.Txn{Key: txn(12), Anchor: "z"}, Status: Aborted})))
 	f.control(&shard.Control{Kind: shard.Split, Generation: 1, Move: 5, Key: "m", Other: 8})
 	want := f.seed(8)
 
@@ -108,7 +108,7 @@ func TestSplitThatIsMadeLater(t *testing.T) {
 // A shard can be split however many transactions its commit table has. They are kept for as long as an open transaction or
 // a backup protects old versions.
 func TestSplitWithLargeCommitTable(t *testing.T) {
-	f := begun(t)
+	f := newFencedRig(t)
 	const txns = 800 // of 12 KB each
 	for i := range uint64(txns) {
 		key := strings.Repeat("k", MaxKeyBytes-9) + fmt.Sprintf("%08d", i)
@@ -125,7 +125,7 @@ func TestSplitWithLargeCommitTable(t *testing.T) {
 
 // An idle shard does not keep its last commands in memory.
 func TestCommandsAreNotRetained(t *testing.T) {
-	f := &fenced{rig: newRig(t)}
+	f := &fencedRig{rig: newRig(t)}
 	f.open()
 	f.control(&shard.Control{Kind: shard.Begin})
 	apply := func() weak.Pointer[byte] {
@@ -146,7 +146,7 @@ func TestCommandsAreNotRetained(t *testing.T) {
 // The size of a merge is known before it begins. It includes all versions, in files or not, without
 // compression.
 func TestSizeForAMerge(t *testing.T) {
-	f := &fenced{rig: newRig(t)}
+	f := &fencedRig{rig: newRig(t)}
 	f.open()
 	f.control(&shard.Control{Kind: shard.Begin})
 	empty, err := f.m.SizeUpTo(1 << 30)
@@ -155,7 +155,7 @@ func TestSizeForAMerge(t *testing.T) {
 	value := strings.Repeat("x", 1<<20)
 	f.run(f.put(1, 10, "a", value), f.put(2, 20, "a", value))
 	require.NoError(t, f.m.Flush(t.Context(), f.index))
-	f.run(f.put(3, 30, "b", value), command(f.header(4, 40), lay(putOf("c", value))))
+	f.run(f.put(3, 30, "b", value), command(f.header(4, 40), writeIntent(putOf("c", value))))
 	size, err := f.m.SizeUpTo(1 << 30)
 	require.NoError(t, err)
 	require.InDelta(t, 4<<20, size, 1<<10)

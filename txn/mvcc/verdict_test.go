@@ -12,32 +12,32 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// judged returns a store with all kinds of contents, for evaluating commands.
-func judged(t *testing.T) *rig {
+// newPopulatedRig returns a store with all kinds of contents, for evaluating commands.
+func newPopulatedRig(t *testing.T) *rig {
 	r := newRig(t)
 	r.must(Header{}, lead(5))
 	r.lease = 5
-	r.must(r.header(10, 20), write(putOf("text", "abc")), write(Unbounded("n", 50)), lay(putOf("laid", "x")))
+	r.must(r.header(10, 20), write(putOf("text", "abc")), write(Unbounded("n", 50)), writeIntent(putOf("laid", "x")))
 	r.must(r.header(11, 60), write(Unbounded("high", 5)))
-	r.must(r.header(12, 25), lay(Unbounded("n", 7)))
+	r.must(r.header(12, 25), writeIntent(Unbounded("n", 7)))
 	r.must(Header{}, fence(3, 4))
 	r.must(Header{Closed: 40})
 	r.must(Header{}, protect(1, 15))
 	r.must(Header{}, threshold(12))
-	r.must(Header{}, record(Record{Txn: id.Txn{Key: txn(12), Anchor: "n"}, Status: Aborted}), bar(13, "k"))
+	r.must(Header{}, record(Record{Txn: id.Txn{Key: txn(12), Anchor: "n"}, Status: Aborted}), preventIntent(13, "k"))
 	return r
 }
 
-// of returns the header of a transaction with a start timestamp and node.
-func of(lease, node, epoch, start uint64, ts hlc.Timestamp) Header {
+// headerOf returns the header of a transaction with a start timestamp and node.
+func headerOf(lease, node, epoch, start uint64, ts hlc.Timestamp) Header {
 	return Header{Lease: lease, Writer: id.Key{Node: node, Epoch: epoch, Seq: 9, Start: hlc.Timestamp(start)}, TS: ts}
 }
 
 // Each verdict is returned for its reason, at the exact limit. A rejected command has no effect,
 // and the others of its batch are applied.
 func TestVerdicts(t *testing.T) {
-	good, x := of(5, 1, 1, 30, 50), write(putOf("text", "y"))
-	float := of(5, 1, 1, 30, 50)
+	good, x := headerOf(5, 1, 1, 30, 50), write(putOf("text", "y"))
+	float := headerOf(5, 1, 1, 30, 50)
 	float.Float = true
 	staging := func(who uint64) part {
 		return record(Record{Txn: id.Txn{Key: txn(who), Anchor: "z"}, Status: Staging, TS: 60, Promised: []string{"z"}})
@@ -48,41 +48,41 @@ func TestVerdicts(t *testing.T) {
 		want    Answer
 	}{
 		{"good", command(good, x), Answer{}},
-		{"no lease is any", command(of(0, 1, 1, 30, 50), x), Answer{}},
-		{"an older lease", command(of(4, 1, 1, 30, 50), x), Answer{Verdict: Unleased}},
-		{"a later lease", command(of(6, 1, 1, 30, 50), x), Answer{Verdict: Unleased}},
+		{"no lease is any", command(headerOf(0, 1, 1, 30, 50), x), Answer{}},
+		{"an older lease", command(headerOf(4, 1, 1, 30, 50), x), Answer{Verdict: Unleased}},
+		{"a later lease", command(headerOf(6, 1, 1, 30, 50), x), Answer{Verdict: Unleased}},
 		{"nothing but an older lease", command(Header{Lease: 4, Closed: 90}), Answer{Verdict: Unleased}},
 		{"leads again", command(Header{}, lead(5)), Answer{}},
 		{"leads no more", command(Header{}, fence(1, 1), lead(4)), Answer{Verdict: Unleased}},
-		{"closed", command(of(5, 1, 1, 30, 40), x), Answer{TooLow, 40}},
-		{"just above closed", command(of(5, 1, 1, 30, 41), x), Answer{}},
-		{"closed for an intent", command(of(5, 1, 1, 30, 40), lay(putOf("text", "y"))), Answer{TooLow, 40}},
-		{"closed, and writes nothing", command(of(5, 1, 1, 30, 40), bar(1, "b")), Answer{}},
-		{"a fenced epoch", command(of(5, 3, 4, 30, 50), x), Answer{Verdict: Fenced}},
-		{"an epoch before it", command(of(5, 3, 1, 30, 50), lay(putOf("text", "y"))), Answer{Verdict: Fenced}},
-		{"the next epoch", command(of(5, 3, 5, 30, 50), x), Answer{}},
-		{"another node", command(of(5, 2, 4, 30, 50), x), Answer{}},
-		{"a record of a fenced one", command(of(5, 3, 4, 30, 50), record(Record{Txn: id.Txn{Key: of(5, 3, 4, 30, 50).Writer, Anchor: "z"}, Status: Staging})), Answer{Verdict: Fenced}},
-		{"began at the threshold", command(of(5, 1, 1, 12, 50), x), Answer{Verdict: Expired}},
-		{"began behind it", command(of(5, 1, 1, 13, 50), x), Answer{}},
+		{"closed", command(headerOf(5, 1, 1, 30, 40), x), Answer{TooLow, 40}},
+		{"just above closed", command(headerOf(5, 1, 1, 30, 41), x), Answer{}},
+		{"closed for an intent", command(headerOf(5, 1, 1, 30, 40), writeIntent(putOf("text", "y"))), Answer{TooLow, 40}},
+		{"closed, and writes nothing", command(headerOf(5, 1, 1, 30, 40), preventIntent(1, "b")), Answer{}},
+		{"a fenced epoch", command(headerOf(5, 3, 4, 30, 50), x), Answer{Verdict: Fenced}},
+		{"an epoch before it", command(headerOf(5, 3, 1, 30, 50), writeIntent(putOf("text", "y"))), Answer{Verdict: Fenced}},
+		{"the next epoch", command(headerOf(5, 3, 5, 30, 50), x), Answer{}},
+		{"another node", command(headerOf(5, 2, 4, 30, 50), x), Answer{}},
+		{"a record of a fenced one", command(headerOf(5, 3, 4, 30, 50), record(Record{Txn: id.Txn{Key: headerOf(5, 3, 4, 30, 50).Writer, Anchor: "z"}, Status: Staging})), Answer{Verdict: Fenced}},
+		{"began at the threshold", command(headerOf(5, 1, 1, 12, 50), x), Answer{Verdict: Expired}},
+		{"began behind it", command(headerOf(5, 1, 1, 13, 50), x), Answer{}},
 		{"protects what has gone", command(Header{}, fence(1, 1), protect(2, 11)), Answer{Verdict: Expired}},
 		{"protects the first that is left", command(Header{}, protect(2, 12)), Answer{}},
 		{"protected", command(Header{}, fence(1, 1), threshold(16)), Answer{Verdict: Protected}},
 		{"up to what is protected", command(Header{}, threshold(15)), Answer{}},
 		{"and no longer protected", command(Header{}, threshold(15), unprotect(1)), Answer{}},
-		{"above the counter", command(of(5, 1, 1, 30, 61), write(Unbounded("high", 1))), Answer{}},
-		{"at the counter", command(of(5, 1, 1, 30, 60), x, write(Unbounded("high", 1))), Answer{TooLow, 60}},
+		{"above the counter", command(headerOf(5, 1, 1, 30, 61), write(Unbounded("high", 1))), Answer{}},
+		{"at the counter", command(headerOf(5, 1, 1, 30, 60), x, write(Unbounded("high", 1))), Answer{TooLow, 60}},
 		{"below the counter, and floats", command(float, write(Unbounded("high", 1))), Answer{TS: 61}},
-		{"an intent below the counter", command(good, lay(Unbounded("high", 1))), Answer{}},
+		{"an intent below the counter", command(good, writeIntent(Unbounded("high", 1))), Answer{}},
 		{"out of range", command(good, x, write(add("n", 44, 0, 100))), Answer{Verdict: OutOfRange}},
 		{"just in range", command(good, x, write(add("n", 43, 0, 100))), Answer{}},
-		{"no counter", command(good, write(Unbounded("n", 1)), lay(Unbounded("text", 1))), Answer{Verdict: NoCounter}},
+		{"no counter", command(good, write(Unbounded("n", 1)), writeIntent(Unbounded("text", 1))), Answer{Verdict: NoCounter}},
 		{"overflow", command(good, write(add("n", math.MaxInt64, math.MinInt64, math.MaxInt64))), Answer{Verdict: OutOfRange}},
 		{"goes by what is there", command(good, x, after("text", 20, txn(10))), Answer{}},
 		{"goes by another one's", command(good, x, after("text", 20, txn(11))), Answer{Verdict: Missing}},
 		{"goes by what was never there", command(good, x, after("text", 21, txn(10))), Answer{Verdict: Missing}},
 		{"writes for nobody", command(Header{Lease: 5, TS: 50}, x), Answer{Verdict: Malformed}},
-		{"lays for nobody", command(Header{Lease: 5, TS: 50}, lay(putOf("text", "y"))), Answer{Verdict: Malformed}},
+		{"lays for nobody", command(Header{Lease: 5, TS: 50}, writeIntent(putOf("text", "y"))), Answer{Verdict: Malformed}},
 		{"stages another one", command(r30(), staging(29)), Answer{Verdict: Malformed}},
 		{"stages itself", command(r30(), staging(30)), Answer{}},
 		{"empty", nil, Answer{Verdict: Malformed}},
@@ -96,7 +96,7 @@ func TestVerdicts(t *testing.T) {
 		{"adds to what it puts", command(good, write(putOf("new", "text")), write(Unbounded("new", 1))), Answer{Verdict: Malformed}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := judged(t)
+			r := newPopulatedRig(t)
 			before := r.contents()
 			require.Equal(t, c.want, r.apply(c.command)[0])
 			if c.want.Verdict != Done {
@@ -105,8 +105,8 @@ func TestVerdicts(t *testing.T) {
 				require.NotEqual(t, before, r.contents(), "it did nothing")
 			}
 
-			both := judged(t)
-			h := of(5, 1, 1, 30, 70)
+			both := newPopulatedRig(t)
+			h := headerOf(5, 1, 1, 30, 70)
 			list := both.apply(command(h, write(putOf("first", "1"))), c.command, command(h, write(putOf("last", "2"))))
 			require.Equal(t, []Answer{{}, c.want, {}}, list)
 			require.Equal(t, "1", both.get("first", 70))
@@ -120,21 +120,21 @@ func r30() Header { return Header{Lease: 5, Writer: txn(30), TS: 50} }
 // The commands of a batch are evaluated one by one, each on the result of the ones before.
 func TestCommandsOfABatch(t *testing.T) {
 	r := newRig(t)
-	h := of(0, 1, 1, 30, 50)
+	h := headerOf(0, 1, 1, 30, 50)
 	list := r.apply(
 		command(h, write(add("n", 6, 0, 10))),
-		command(of(0, 1, 1, 31, 51), write(add("n", 6, 0, 10))),
-		command(of(0, 1, 1, 31, 51), lay(add("n", 4, 0, 10))),
-		command(of(0, 1, 1, 32, 52), write(add("n", 1, 0, 10))),
+		command(headerOf(0, 1, 1, 31, 51), write(add("n", 6, 0, 10))),
+		command(headerOf(0, 1, 1, 31, 51), writeIntent(add("n", 4, 0, 10))),
+		command(headerOf(0, 1, 1, 32, 52), write(add("n", 1, 0, 10))),
 		command(Header{Closed: 60}, lead(3)),
-		command(of(0, 1, 1, 33, 60), write(putOf("a", "x"))),
-		command(of(2, 1, 1, 33, 61), write(putOf("a", "x"))),
-		command(of(3, 1, 1, 33, 61), write(putOf("a", "y"))),
+		command(headerOf(0, 1, 1, 33, 60), write(putOf("a", "x"))),
+		command(headerOf(2, 1, 1, 33, 61), write(putOf("a", "x"))),
+		command(headerOf(3, 1, 1, 33, 61), write(putOf("a", "y"))),
 		command(Header{}, fence(1, 1)),
-		command(of(3, 1, 1, 34, 62), write(putOf("a", "z"))),
+		command(headerOf(3, 1, 1, 34, 62), write(putOf("a", "z"))),
 		command(Header{}, threshold(51)),
 		command(Header{}, threshold(61)), // above the timestamp that the fifth command closed
-		command(of(3, 1, 2, 51, 62), write(putOf("a", "z"))),
+		command(headerOf(3, 1, 2, 51, 62), write(putOf("a", "z"))),
 	)
 	want := []Verdict{Done, OutOfRange, Done, OutOfRange, Done, TooLow, Unleased, Done, Done, Fenced, Done, Protected, Expired}
 	for i, a := range list {
@@ -163,7 +163,7 @@ func TestAnswers(t *testing.T) {
 
 // A truncated or damaged command is rejected, and has no effect.
 func TestDamagedCommands(t *testing.T) {
-	whole := command(r30(), write(putOf("k", "v")), lay(add("n", 1, -5, 5)), resolve(3, "k", 7), bar(4, "k"),
+	whole := command(r30(), write(putOf("k", "v")), writeIntent(add("n", 1, -5, 5)), resolve(3, "k", 7), preventIntent(4, "k"),
 		record(Record{Txn: id.Txn{Key: txn(30), Anchor: "k"}, Status: Staging, TS: 5, Float: true, Promised: []string{"k", "l"}}),
 		forget(3, "k"), lead(9), fence(8, 1), threshold(0), protect(1, 2), unprotect(1))
 	r := newRig(t)

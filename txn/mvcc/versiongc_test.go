@@ -70,7 +70,7 @@ func TestSweep(t *testing.T) {
 	r.apply(r.put(1, 10, "a", "1"), r.put(2, 20, "a", "2"), r.put(3, 21, "a", "3"), r.put(4, 30, "a", "4"))
 	r.apply(r.put(1, 10, "b", "1"), r.put(2, 20, "b", ""), r.put(4, 30, "b", "4"))
 	r.apply(r.put(1, 10, "c", "1"), r.put(3, 21, "c", ""), r.put(5, 22, "d", ""))
-	r.must(r.header(8, 20), lay(putOf("e", "laid")))
+	r.must(r.header(8, 20), writeIntent(putOf("e", "laid")))
 	r.must(Header{}, abort(19), abort(20), abort(21), abort(22))
 	r.must(Header{Closed: 25}, record(Record{Txn: id.Txn{Key: txn(18), Anchor: "e"}, Status: Committed}))
 	require.Zero(t, r.sweep(), "below the threshold there is nothing")
@@ -111,7 +111,7 @@ func TestSweepInSteps(t *testing.T) {
 
 // After a complete sweep, the next one begins only when the threshold has risen or the contents
 // were replaced. Nearly all shards are idle.
-func TestSweepRests(t *testing.T) {
+func TestSweepWaitsForHigherThreshold(t *testing.T) {
 	r, other := newRig(t), newRig(t)
 	looked := false
 	sweep := func() (removed int) {
@@ -286,7 +286,7 @@ func TestSweepCounts(t *testing.T) {
 
 // Without changes since the last sweep, a higher threshold has nothing to remove, also after a
 // restart. The rows of a bulk load replace none.
-func TestSweepsEnd(t *testing.T) {
+func TestUnchangedStoreIsNotSweptAgain(t *testing.T) {
 	r := newRig(t)
 	const empty = hlc.Timestamp(1 << 50) // above all versions that a store assumes from before it was opened
 	began := func() hlc.Timestamp {

@@ -173,7 +173,7 @@ func (w *bench) verify(b *testing.B, steps, fail, shards int) int {
 		work.Go(func() {
 			for n := c; n < all && errs[c] == nil; n += len(errs) {
 				input := benchInput(n%benchNodes, uint32(firstOwn+n))
-				errs[c] = errors.Join(w.saga(b.Context(), c, fmt.Sprint("verified.", n), input, fail), w.left(b.Context(), input, steps, fail, shards))
+				errs[c] = errors.Join(w.saga(b.Context(), c, fmt.Sprint("verified.", n), input, fail), w.requireRows(b.Context(), input, steps, fail, shards))
 			}
 		})
 	}
@@ -182,8 +182,8 @@ func (w *bench) verify(b *testing.B, steps, fail, shards int) int {
 	return all
 }
 
-// left requires that the rows of an ended saga are right.
-func (w *bench) left(ctx context.Context, input []byte, steps, fail, shards int) error {
+// requireRows requires that the rows of an ended saga are right.
+func (w *bench) requireRows(ctx context.Context, input []byte, steps, fail, shards int) error {
 	return w.clients[0].Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict, ReadOnly: true}, func(tx *txn.Tx) error {
 		for i := range steps {
 			var want []byte
@@ -218,7 +218,7 @@ func BenchmarkSagaResume(b *testing.B) {
 			var held atomic.Bool
 			put := d.Steps[1].Do
 			d.Steps[1].Retry.Initial, d.Steps[1].Retry.Max = time.Hour, time.Hour
-			d.Steps[1].Do = saga.Hold(put, &held)
+			d.Steps[1].Do = saga.FailWhile(put, &held)
 			w := bootBench(b, saga.Options{Definitions: []*saga.Definition{d}, Limit: sagas, Scan: -1})
 			verified := 0
 			harness.Events(b, harness.Spec{Counters: w.counters}, func(i int) (harness.Event, error) {
@@ -238,7 +238,7 @@ func BenchmarkSagaResume(b *testing.B) {
 					err = fmt.Errorf("%d of %d sagas were resumed", n, sagas)
 				}
 				for n := 0; err == nil && n < sagas; n++ {
-					if wrong := w.left(b.Context(), inputOf(i, n, sagas), 3, -1, 3); wrong != nil {
+					if wrong := w.requireRows(b.Context(), inputOf(i, n, sagas), 3, -1, 3); wrong != nil {
 						b.Fatal(wrong)
 					}
 					if i > 0 { // after the warm-up

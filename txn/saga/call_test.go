@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
-// An outside is an external service that counts its calls and remembers their keys.
-type outside struct {
+// An externalService is an external service that counts its calls and remembers their keys.
+type externalService struct {
 	mu     sync.Mutex
 	asked  map[string]int // number of calls by key
 	done   map[string]int // number of executions by key
@@ -24,15 +24,17 @@ type outside struct {
 	known  bool           // can report whether a call was executed
 }
 
-func newOutside() *outside { return &outside{asked: map[string]int{}, done: map[string]int{}} }
+func newExternalService() *externalService {
+	return &externalService{asked: map[string]int{}, done: map[string]int{}}
+}
 
-func (o *outside) set(mood error, silent, known bool) {
+func (o *externalService) set(mood error, silent, known bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.mood, o.silent, o.known = mood, silent, known
 }
 
-func (o *outside) call(_ context.Context, c *saga.Context) ([]byte, error) {
+func (o *externalService) call(_ context.Context, c *saga.Context) ([]byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.asked[c.Key]++
@@ -42,7 +44,7 @@ func (o *outside) call(_ context.Context, c *saga.Context) ([]byte, error) {
 	return []byte("receipt"), o.mood
 }
 
-func (o *outside) check(_ context.Context, c *saga.Context) (saga.Verdict, []byte, error) {
+func (o *externalService) check(_ context.Context, c *saga.Context) (saga.Verdict, []byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
@@ -54,14 +56,14 @@ func (o *outside) check(_ context.Context, c *saga.Context) (saga.Verdict, []byt
 	return saga.NotHappened, nil, nil
 }
 
-func (o *outside) counts(key string) (asked, done int) {
+func (o *externalService) counts(key string) (asked, done int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.asked[key], o.done[key]
 }
 
 // step returns a step that calls the service, and is compensated by another call.
-func (o *outside) step(name string, check saga.CheckFunc, after ...string) saga.Step {
+func (o *externalService) step(name string, check saga.CheckFunc, after ...string) saga.Step {
 	call := saga.Call(o.call, check)
 	return saga.Step{Name: name, After: after, Do: call, Undo: call, Retry: soon, UndoRetry: soon}
 }
@@ -70,7 +72,7 @@ func (o *outside) step(name string, check saga.CheckFunc, after ...string) saga.
 // resolves it.
 func TestCalls(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	o := w.open(1, saga.Options{Name: "o", Scan: 10 * time.Millisecond, Definitions: []*saga.Definition{
 		define("asks", adds("a", "10/a"), out.step("call", nil, "a"), adds("b", "40/b", "call")),
 		define("checks", adds("a", "10/a"), out.step("call", out.check, "a"), adds("b", "40/b", "call")),
@@ -172,7 +174,7 @@ func TestCalls(t *testing.T) {
 // made.
 func TestCrashBeforeCallParksStep(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	entered, leave := make(chan struct{}), make(chan struct{})
 	hangs := out.step("call", nil, "a")
 	hangs.Do = saga.Call(func(ctx context.Context, c *saga.Context) ([]byte, error) {
@@ -201,7 +203,7 @@ func TestCrashBeforeCallParksStep(t *testing.T) {
 // orchestrator, or has moved to another one.
 func TestCallIsNotRepeated(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	list := []*saga.Definition{define("d", adds("a", "10/a"), out.step("call", out.check, "a"), adds("b", "40/b", "call"))}
 	o := w.open(1, saga.Options{Name: "o", Definitions: list, Scan: -1})
 	other := w.open(2, saga.Options{Name: "other", Definitions: list, Scan: -1})
@@ -226,7 +228,7 @@ func TestCallIsNotRepeated(t *testing.T) {
 // to do.
 func TestCallIsAnsweredLate(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	failed := make(chan struct{})
 	slow := func(ctx context.Context, c *saga.Context) ([]byte, error) {
 		<-failed
@@ -249,9 +251,9 @@ func TestCallIsAnsweredLate(t *testing.T) {
 }
 
 // If a saga is aborted during a call, and the orchestrator crashes then, the call is not forgotten.
-func TestCallIsUnderWay(t *testing.T) {
+func TestCallInFlightSurvivesAbortAndCrash(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	out.set(nil, false, true)
 	called, leave := make(chan struct{}), make(chan struct{})
 	tell := sync.OnceFunc(func() { close(called) }) // it may be called again
@@ -291,7 +293,7 @@ func TestCallIsUnderWay(t *testing.T) {
 // The keys of calls are unique for all names of sagas and steps.
 func TestKeysOfCalls(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	o := w.open(1, saga.Options{Name: "o", Definitions: []*saga.Definition{
 		define("undo", out.step("b", nil), out.step("b/undo", nil, "b"), failing("c", "b/undo")), define("long", out.step("x/b", nil)),
 	}})
@@ -306,7 +308,7 @@ func TestResolveMeetsCheck(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	for i := range 4 {
 		attempts, here := i%2, i/2 == 0
-		out, checking, answer := newOutside(), make(chan struct{}), make(chan saga.Verdict)
+		out, checking, answer := newExternalService(), make(chan struct{}), make(chan saga.Verdict)
 		out.set(errors.New("the line went dead"), true, false)
 		var once sync.Once
 		call := out.step("call", func(context.Context, *saga.Context) (v saga.Verdict, _ []byte, _ error) {

@@ -16,13 +16,13 @@ import (
 // Sagas take exactly the number of transactions in the package comment.
 func TestTransactionsOfASaga(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	pivot := adds("b", "40/b", "a")
 	pivot.Undo, pivot.Pivot = saga.Action{}, true
 	forward := adds("c", "80/c", "b")
 	forward.Undo = saga.Action{}
 	var commits atomic.Int64
-	o, err := saga.OpenStill(within(t, time.Minute), func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
+	o, err := saga.OpenIdle(within(t, time.Minute), func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
 		err := w.clients[0].Run(ctx, o, fn)
 		if err == nil && !o.ReadOnly {
 			commits.Add(1)

@@ -19,16 +19,16 @@ import (
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
-// A death stops an orchestrator at one of the points that it passes: before or after a transaction,
+// A crashPoint stops an orchestrator at one of the points that it passes: before or after a transaction,
 // with or without knowing the outcome, and around calls.
-type death struct {
+type crashPoint struct {
 	at     int64 // number of the point, from 1; 0 for never
 	passed atomic.Int64
 	o      *saga.Orchestrator
 }
 
 // die reports whether the orchestrator is dead from the next point on.
-func (d *death) die() bool {
+func (d *crashPoint) die() bool {
 	n := d.passed.Add(1)
 	if d.at == 0 || n < d.at {
 		return false
@@ -40,7 +40,7 @@ func (d *death) die() bool {
 var errDead = errors.New("it died")
 
 // runner returns a client that d can stop.
-func (d *death) runner(c *txn.Client) saga.Runner {
+func (d *crashPoint) runner(c *txn.Client) saga.Runner {
 	return func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
 		if d.o == nil || o.ReadOnly {
 			return c.Run(ctx, o, fn) // the orchestrator is being opened
@@ -59,10 +59,10 @@ func (d *death) runner(c *txn.Client) saga.Runner {
 }
 
 // open opens an orchestrator that stops at a point.
-func (d *death) open(t testing.TB, w *world, node int, o saga.Options) *saga.Orchestrator {
+func (d *crashPoint) open(t testing.TB, w *world, node int, o saga.Options) *saga.Orchestrator {
 	t.Helper()
 	o.Homes = []string{home}
-	orc, err := saga.OpenStill(within(t, time.Minute), d.runner(w.clients[node-1]), o)
+	orc, err := saga.OpenIdle(within(t, time.Minute), d.runner(w.clients[node-1]), o)
 	require.NoError(t, err)
 	d.o = orc
 	t.Cleanup(func() { _ = orc.Close(context.Background()) })
@@ -73,9 +73,9 @@ func (d *death) open(t testing.TB, w *world, node int, o saga.Options) *saga.Orc
 // done once, or done once and compensated once.
 func TestEveryCrash(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	out.set(nil, false, true)
-	var mortal *death
+	var mortal *crashPoint
 	mortalCall := func(ctx context.Context, c *saga.Context) ([]byte, error) {
 		if mortal.die() {
 			return nil, errDead
@@ -103,7 +103,7 @@ func TestEveryCrash(t *testing.T) {
 		t.Run(d.Name, func(t *testing.T) {
 			for at := int64(1); ; at++ {
 				name := fmt.Sprintf("%s %d", d.Name, at)
-				mortal = &death{at: at}
+				mortal = &crashPoint{at: at}
 				o := mortal.open(t, w, 1, saga.Options{Name: "mortal", Definitions: list})
 				s, err := o.Start(within(t, 20*time.Second), id(name), d.Name, 1, []byte("in"))
 				if err == nil {
@@ -115,7 +115,7 @@ func TestEveryCrash(t *testing.T) {
 				}
 				require.NoError(t, o.Close(t.Context()))
 				require.Equal(t, survived, err == nil, "moment %d: %v", at, err)
-				mortal = &death{}
+				mortal = &crashPoint{}
 				err = rescuer.TakeOver(within(t, 20*time.Second), id(name))
 				if !errors.Is(err, saga.ErrNotFound) { // it was not started before the crash
 					require.NoError(t, err)
@@ -134,7 +134,7 @@ func TestEveryCrash(t *testing.T) {
 
 // checkOutcome requires that a finished saga has done every step once, and compensated each one once if it
 // has failed.
-func checkOutcome(t *testing.T, w *world, out *outside, d *saga.Definition, res *saga.Result) {
+func checkOutcome(t *testing.T, w *world, out *externalService, d *saga.Definition, res *saga.Result) {
 	t.Helper()
 	want, state := int64(1), saga.Done
 	for _, s := range d.Steps {
@@ -184,7 +184,7 @@ func TestTakeoverOfRunningSagas(t *testing.T) {
 		mine := rand.New(rand.NewPCG(rng.Uint64(), 2))
 		work.Go(func() {
 			for time.Now().Before(end) {
-				d := &death{at: 1 + mine.Int64N(200)}
+				d := &crashPoint{at: 1 + mine.Int64N(200)}
 				o := d.open(t, w, 1+mine.IntN(3), saga.Options{Name: fmt.Sprint("o", i), Definitions: list})
 				for !d.o.Crashed() && time.Now().Before(end) {
 					n := mine.IntN(sagas)
@@ -251,7 +251,7 @@ func TestFence(t *testing.T) {
 
 // Sagas with the same name in different homes do not confuse their steps, even if these have the
 // same key.
-func TestOneNameAtManyHomes(t *testing.T) {
+func TestSameNameInDifferentHomes(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	var g gate
 	away := g.step("b", "40/b", "a")

@@ -17,9 +17,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
-// A doubt hides the outcome of one writing transaction. It has committed, has not, or commits
+// A unknownOutcome hides the outcome of one writing transaction. It has committed, has not, or commits
 // later.
-type doubt struct {
+type unknownOutcome struct {
 	client *txn.Client
 	kind   string
 	at     int // number of the transaction, from 1
@@ -32,13 +32,13 @@ type doubt struct {
 }
 
 // on starts the doubt with a later transaction.
-func (d *doubt) on(at int) {
+func (d *unknownOutcome) on(at int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.at, d.seen = at, 0
 }
 
-func (d *doubt) run(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
+func (d *unknownOutcome) run(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
 	d.mu.Lock()
 	d.seen++
 	doubtful := d.seen == d.at && !o.ReadOnly
@@ -79,7 +79,7 @@ func TestUnknownOutcomeOfStep(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	away := adds("b", "40/b", "a")
 	away.At = func([]byte) string { return "40/" }
-	out := newOutside()
+	out := newExternalService()
 	call := out.step("b", nil, "a") // the call's result cannot be checked
 	list := []*saga.Definition{
 		define("calls", adds("a", "10/a"), call, adds("c", "80/c", "b")),
@@ -88,8 +88,8 @@ func TestUnknownOutcomeOfStep(t *testing.T) {
 		define("bad", adds("a", "10/a"), away, locks("80/c", adds("c", "80/c", "b")), failing("d", "c")),
 	}
 	for _, kind := range []string{"committed", "lost", "late"} {
-		d := &doubt{client: w.clients[0], kind: kind, release: make(chan struct{})}
-		o, err := saga.OpenStill(within(t, time.Minute), d.run, saga.Options{Name: kind, Homes: []string{home}, Definitions: list})
+		d := &unknownOutcome{client: w.clients[0], kind: kind, release: make(chan struct{})}
+		o, err := saga.OpenIdle(within(t, time.Minute), d.run, saga.Options{Name: kind, Homes: []string{home}, Definitions: list})
 		require.NoError(t, err)
 		names := map[string]*saga.Definition{}
 		results := map[string]*saga.Result{}
@@ -114,8 +114,8 @@ func TestUnknownOutcomeOfStep(t *testing.T) {
 // start was unknown.
 func TestUnknownOutcomeOfStart(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	d := &doubt{client: w.clients[0], kind: "lost"}
-	o, err := saga.OpenStill(within(t, time.Minute), d.run, saga.Options{Name: "o", Homes: []string{home}, Definitions: []*saga.Definition{
+	d := &unknownOutcome{client: w.clients[0], kind: "lost"}
+	o, err := saga.OpenIdle(within(t, time.Minute), d.run, saga.Options{Name: "o", Homes: []string{home}, Definitions: []*saga.Definition{
 		define("long", adds("a", "10/a"), adds("b", "40/b", "a"), adds("c", "80/c", "b")), define("short", adds("a", "10/a")),
 	}})
 	require.NoError(t, err)
@@ -135,7 +135,7 @@ func TestBackoffWhileDatabaseRejectsRequests(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	var asked atomic.Int64
 	var back atomic.Bool
-	o, err := saga.OpenStill(within(t, time.Minute), func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
+	o, err := saga.OpenIdle(within(t, time.Minute), func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
 		if n := asked.Add(1); n == 1 || back.Load() {
 			return w.clients[0].Run(ctx, o, fn)
 		}
@@ -172,10 +172,10 @@ func TestLateHeaderIsRecognized(t *testing.T) {
 		if c.Attempt == 1 {
 			return nil, errors.New("not yet")
 		}
-		return saga.Act(ctx, add, c)
+		return saga.RunAction(ctx, add, c)
 	})
 	second.Retry = saga.Retry{Initial: 5 * time.Millisecond, Max: 5 * time.Millisecond}
-	o, err := saga.OpenStill(within(t, time.Minute), slow, saga.Options{
+	o, err := saga.OpenIdle(within(t, time.Minute), slow, saga.Options{
 		Name: "o", Homes: []string{home}, Definitions: []*saga.Definition{define("late", second)}, Scan: time.Millisecond,
 	})
 	require.NoError(t, err)

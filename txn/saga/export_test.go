@@ -19,9 +19,9 @@ func (r Runner) Run(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error
 	return r(ctx, o, fn)
 }
 
-// OpenStill opens an orchestrator without background work: it neither renews its lease nor looks
+// OpenIdle opens an orchestrator without background work: it neither renews its lease nor looks
 // for sagas.
-func OpenStill(ctx context.Context, client Runner, o Options) (*Orchestrator, error) {
+func OpenIdle(ctx context.Context, client Runner, o Options) (*Orchestrator, error) {
 	return open(ctx, client, o)
 }
 
@@ -35,11 +35,11 @@ func (o *Orchestrator) Crash() {
 // Crashed reports whether Crash was called.
 func (o *Orchestrator) Crashed() bool { return o.ctx.Err() != nil }
 
-// Through replaces the client of an orchestrator.
-func (o *Orchestrator) Through(by func(Runner) Runner) { o.client = by(o.client.Run) }
+// WrapClient replaces the client of an orchestrator.
+func (o *Orchestrator) WrapClient(by func(Runner) Runner) { o.client = by(o.client.Run) }
 
-// Act runs an action on rows.
-func Act(ctx context.Context, a Action, c *Context) ([]byte, error) { return a.data(ctx, c) }
+// RunAction runs an action on rows.
+func RunAction(ctx context.Context, a Action, c *Context) ([]byte, error) { return a.data(ctx, c) }
 
 // CallKey returns the idempotency key of a step's call or of its compensation.
 var CallKey = callKey
@@ -47,8 +47,8 @@ var CallKey = callKey
 // Running returns the number of running sagas.
 func (o *Orchestrator) Running() int { return len(o.slots) }
 
-// Hold returns an action on rows that fails while it is held.
-func Hold(a Action, held *atomic.Bool) Action {
+// FailWhile returns an action on rows that fails while it is held.
+func FailWhile(a Action, held *atomic.Bool) Action {
 	return Data(func(ctx context.Context, c *Context) ([]byte, error) {
 		if held.Load() {
 			return nil, errors.New("held")
@@ -57,16 +57,16 @@ func Hold(a Action, held *atomic.Bool) Action {
 	})
 }
 
-// Turn reports whether an orchestrator may look for finished sagas now.
-func (o *Orchestrator) Turn(ctx context.Context, home string, pause time.Duration) (bool, error) {
+// MaySweep reports whether an orchestrator may look for finished sagas now.
+func (o *Orchestrator) MaySweep(ctx context.Context, home string, pause time.Duration) (bool, error) {
 	return o.claimSweep(ctx, home, pause)
 }
 
 // A Watch decides when to look for sagas without an orchestrator.
 type Watch struct{ w abandonedScanPacer }
 
-// Look makes an orchestrator look for sagas like its background work, and reports whether it did.
-func (w *Watch) Look(ctx context.Context, o *Orchestrator) (bool, error) {
+// ScanOnce makes an orchestrator look for sagas like its background work, and reports whether it did.
+func (w *Watch) ScanOnce(ctx context.Context, o *Orchestrator) (bool, error) {
 	if !w.w.due(ctx, o) {
 		return false, nil
 	}

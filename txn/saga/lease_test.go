@@ -77,7 +77,7 @@ func TestWatch(t *testing.T) {
 	var watch saga.Watch
 	looks := func(want bool) {
 		t.Helper()
-		looked, err := watch.Look(within(t, time.Minute), o)
+		looked, err := watch.ScanOnce(within(t, time.Minute), o)
 		require.NoError(t, err)
 		require.Equal(t, want, looked)
 	}

@@ -37,8 +37,8 @@ const bound = 30 * time.Millisecond
 
 var began = time.Now()
 
-// steady is a wall clock that is never set.
-func steady() time.Time { return began.Add(time.Since(began)) }
+// steadyClock is a wall clock that is never set.
+func steadyClock() time.Time { return began.Add(time.Since(began)) }
 
 // boot boots a cluster with a shard per node. With ten nodes, the shards begin at "", "10" and so
 // on.
@@ -50,7 +50,7 @@ func boot(t testing.TB, nodes int, local cluster.LocalOptions) *world {
 		var o txn.Options
 		o.Store.MemTableBytes = 4 << 20
 		var err error
-		o.Clock, err = hlc.NewClock(steady, bound)
+		o.Clock, err = hlc.NewClock(steadyClock, bound)
 		require.NoError(t, err)
 		p, err := txn.NewParticipant(o)
 		require.NoError(t, err)
@@ -213,13 +213,13 @@ func failing(name string, after ...string) saga.Step {
 	})}
 }
 
-// A diary records actions in order. It counts immediate repetitions once.
-type diary struct {
+// An actionLog records actions in order. It counts immediate repetitions once.
+type actionLog struct {
 	mu   sync.Mutex
 	list []string
 }
 
-func (d *diary) note(format string, args ...any) {
+func (d *actionLog) note(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if line := fmt.Sprintf(format, args...); len(d.list) == 0 || d.list[len(d.list)-1] != line {
@@ -227,11 +227,11 @@ func (d *diary) note(format string, args ...any) {
 	}
 }
 
-func (d *diary) lines() []string {
+func (d *actionLog) lines() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.list)
 }
 
 // at returns the position of an action, or -1.
-func (d *diary) at(line string) int { return slices.Index(d.lines(), line) }
+func (d *actionLog) at(line string) int { return slices.Index(d.lines(), line) }

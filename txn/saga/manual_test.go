@@ -160,7 +160,7 @@ func TestAbort(t *testing.T) {
 // done, or the abort is rejected and the saga continues to its end.
 func TestAbortMeetsPivot(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	pivot, away := adds("b", "40/b", "a"), adds("b", "40/b", "a")
 	pivot.Do = saga.Data(func(_ context.Context, c *saga.Context) ([]byte, error) {
 		time.Sleep(rand.N(4 * time.Millisecond))
@@ -287,10 +287,10 @@ func TestRetention(t *testing.T) {
 }
 
 // After one orchestrator has looked for finished sagas, others do not for a while.
-func TestSweepInTurns(t *testing.T) {
+func TestOneOrchestratorSweepsAtATime(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	turn := func(o *saga.Orchestrator, pause time.Duration) bool {
-		mine, err := o.Turn(within(t, time.Minute), home, pause)
+		mine, err := o.MaySweep(within(t, time.Minute), home, pause)
 		require.NoError(t, err)
 		return mine
 	}
@@ -329,7 +329,7 @@ func TestLimit(t *testing.T) {
 // Waiting sagas do not count towards the limit, up to a certain number.
 func TestWaiting(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	out.set(errors.New("the line went dead"), true, false)
 	later := failing("b", "a")
 	later.Do = saga.Data(func(context.Context, *saga.Context) ([]byte, error) { return nil, errors.New("not yet") })

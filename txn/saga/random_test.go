@@ -22,7 +22,7 @@ var errLost = errors.New("the answer was lost")
 
 // randomDefinition has a random graph of steps on rows, of calls, which take a moment and whose
 // results may be lost, and of steps that fail permanently.
-func randomDefinition(rng *rand.Rand, name string, out *outside, d *death) *saga.Definition {
+func randomDefinition(rng *rand.Rand, name string, out *externalService, d *crashPoint) *saga.Definition {
 	def := &saga.Definition{Name: name, Version: 1}
 	n := 2 + rng.IntN(6)
 	for i := range n {
@@ -66,7 +66,7 @@ func randomDefinition(rng *rand.Rand, name string, out *outside, d *death) *saga
 					if c.Attempt == 1 {
 						return nil, errors.New("not yet")
 					}
-					return saga.Act(ctx, add, c)
+					return saga.RunAction(ctx, add, c)
 				})
 			}
 			if rng.IntN(2) == 0 {
@@ -78,8 +78,8 @@ func randomDefinition(rng *rand.Rand, name string, out *outside, d *death) *saga
 	return def
 }
 
-// A doubtful runner sometimes hides whether a transaction has committed.
-func doubtful(seed uint64, inner saga.Runner) saga.Runner {
+// A unreliableRunner runner sometimes hides whether a transaction has committed.
+func unreliableRunner(seed uint64, inner saga.Runner) saga.Runner {
 	var n atomic.Uint64
 	return func(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error {
 		unknown := fmt.Errorf("it is in doubt: %w", consensus.ErrUnknown)
@@ -102,7 +102,7 @@ func TestRandomGraphs(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	w := boot(t, 3, cluster.LocalOptions{})
-	out := newOutside()
+	out := newExternalService()
 	out.set(nil, false, true)
 	rounds := 100
 	if harness.CurrentMode() == harness.ModeStandard {
@@ -112,12 +112,12 @@ func TestRandomGraphs(t *testing.T) {
 	for round := range rounds {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		name := fmt.Sprint("random ", round)
-		d := &death{at: int64(rng.IntN(40))}
+		d := &crashPoint{at: int64(rng.IntN(40))}
 		list := []*saga.Definition{randomDefinition(rng, name, out, d)}
-		o, err := saga.OpenStill(within(t, time.Minute), d.runner(w.clients[0]), saga.Options{Name: "mortal", Homes: []string{home}, Definitions: list})
+		o, err := saga.OpenIdle(within(t, time.Minute), d.runner(w.clients[0]), saga.Options{Name: "mortal", Homes: []string{home}, Definitions: list})
 		require.NoError(t, err)
 		d.o = o
-		o.Through(func(r saga.Runner) saga.Runner { return doubtful(seed+uint64(round), r) })
+		o.WrapClient(func(r saga.Runner) saga.Runner { return unreliableRunner(seed+uint64(round), r) })
 		s, err := o.Start(within(t, 20*time.Second), id(name), name, 1, nil)
 		if err == nil {
 			_, err = s.Wait(within(t, 20*time.Second))

@@ -71,7 +71,7 @@ func TestSagas(t *testing.T) {
 // depend on it. Independent steps run concurrently: here each of two waits for the other.
 func TestOrder(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
-	var d diary
+	var d actionLog
 	meet := func(mine, other *atomic.Bool) {
 		mine.Store(true)
 		for !other.Load() {
@@ -141,7 +141,7 @@ func TestRetryDoesNotWaitForOtherSteps(t *testing.T) {
 
 // A graph with several last steps is done when all of them are. A saga that fails during a step
 // waits for it before it compensates.
-func TestParallelEnds(t *testing.T) {
+func TestGraphWithSeveralLastSteps(t *testing.T) {
 	w := boot(t, 3, cluster.LocalOptions{})
 	o := w.open(1, saga.Options{Name: "o", Definitions: []*saga.Definition{
 		define("wide", adds("a", "10/a"), adds("b", "40/b"), adds("c", "80/c"), adds("d", "10/d", "a")),

@@ -42,10 +42,10 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	f, dir := launch(t, 3), t.TempDir()
-	c := newCrowd(f)
-	f.ask(1, "create table filler (id int primary key, text text) shard by range")
+	c := newFaultClients(f)
+	f.query(1, "create table filler (id int primary key, text text) shard by range")
 	for i := range 6 {
-		f.ask(1, fmt.Sprintf("insert into filler select g + %d, repeat(md5(g::text), 32) from generate_series(1, 1000) g", i*1000))
+		f.query(1, fmt.Sprintf("insert into filler select g + %d, repeat(md5(g::text), 32) from generate_series(1, 1000) g", i*1000))
 	}
 	require.NoError(t, f.awaitReplicated(t.Context())) // so that one node can go
 	ctx, stop := context.WithCancel(t.Context())
@@ -73,8 +73,8 @@ func TestBackupAndRestoreOutliveNodes(t *testing.T) {
 	require.NoError(t, err)
 	_, err = backup.Restore(t.Context(), into, from, backup.RestoreOptions{Verify: true, Progress: func(backup.Progress) { again.Do(func() { to.kill(3) }) }})
 	require.NoError(t, err)
-	require.Equal(t, fmt.Sprint(accounts*deposit), string(to.ask(1, "select sum(balance) from accounts")[0][0]))
-	require.Equal(t, "6000", string(to.ask(2, "select count(*) from filler")[0][0]))
+	require.Equal(t, fmt.Sprint(accounts*deposit), string(to.query(1, "select sum(balance) from accounts")[0][0]))
+	require.Equal(t, "6000", string(to.query(2, "select count(*) from filler")[0][0]))
 }
 
 // Folders that were copied while all nodes were stopped start at other addresses.
@@ -83,7 +83,7 @@ func TestMovedFolders(t *testing.T) {
 		t.Skip("this test starts processes")
 	}
 	f := launchIn(t, t.TempDir(), nil, 3)
-	f.ask(1, "create table t (id int primary key); insert into t values (1), (2)")
+	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	for i := range 3 {
 		f.kill(i + 1)
 	}
@@ -96,7 +96,7 @@ func TestMovedFolders(t *testing.T) {
 	for i := range 3 {
 		require.True(t, to.awaitServing(i+1))
 	}
-	require.Equal(t, "2", string(to.ask(3, "select count(*) from t")[0][0]))
+	require.Equal(t, "2", string(to.query(3, "select count(*) from t")[0][0]))
 }
 
 // A node that has lost its folder comes back with an empty one in seconds, with the id that it had, and the old folder is refused by
@@ -106,14 +106,14 @@ func TestLostFolder(t *testing.T) {
 		t.Skip("this test starts processes")
 	}
 	f := launchIn(t, t.TempDir(), nil, 3)
-	f.ask(1, "create table t (id int primary key); insert into t values (1), (2)")
+	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	whole := func(but int) { // with any other node stopped the third has what is needed
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		require.NoError(t, f.awaitReplicated(ctx))
 		f.kill(but)
-		require.Equal(t, "2", string(f.ask(3, "select count(*) from t")[0][0]))
+		require.Equal(t, "2", string(f.query(3, "select count(*) from t")[0][0]))
 		f.start(but)
 	}
 	home, old := filepath.Join(f.dir, "node3"), filepath.Join(f.dir, "old")
@@ -152,7 +152,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 		f.flags = []string{"--certs", filepath.Join(certs, fmt.Sprint("node", i+1))} // also of the third when it starts again
 		f.add()
 	}
-	f.ask(1, "create table t (id int primary key); insert into t values (1), (2)")
+	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	require.NoError(t, f.awaitReplicated(t.Context()))
 	f.kill(3)
 	require.NoError(t, os.RemoveAll(filepath.Join(f.dir, "node3")))
@@ -162,13 +162,13 @@ func TestLostFolderWithCertificate(t *testing.T) {
 	require.Contains(t, f.nodes[2].log.String(), "this node was a member and its folder is empty")
 	require.NoError(t, f.awaitReplicated(t.Context()))
 	f.kill(2)
-	require.Equal(t, "2", string(f.ask(3, "select count(*) from t")[0][0]))
+	require.Equal(t, "2", string(f.query(3, "select count(*) from t")[0][0]))
 }
 
 // A backup and a restore that were interrupted are completed by the same command, given again.
 func TestInterruptedCommandsResume(t *testing.T) {
 	from, to, dir := launchIn(t, t.TempDir(), nil, 1), launchIn(t, t.TempDir(), nil, 1), t.TempDir()
-	from.ask(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
+	from.query(1, "create table t (id int primary key, text text); insert into t select g, repeat(md5(g::text), 32) from generate_series(1, 3000) g")
 	const sum = "select count(*), min(id), max(id), sum(length(text)), min(text), max(text) from t"
 	// interrupt has a command end when it has done its first range.
 	interrupt := func(f *testCluster, run func(ctx context.Context, n *backupNode, progress func(backup.Progress)) error) {
@@ -202,11 +202,11 @@ func TestInterruptedCommandsResume(t *testing.T) {
 	})
 	_, errs, status = phantom(t, clitest.NoGo, "restore", dir, to.addresses(), "--verify")
 	require.Zero(t, status, errs)
-	require.Equal(t, from.ask(1, sum), to.ask(1, sum))
+	require.Equal(t, from.query(1, sum), to.query(1, sum))
 }
 
 // A backup of a node that does not answer says why it waits, and an interrupted one what to do.
-func TestBackupSaysWhyItWaits(t *testing.T) {
+func TestBackupReportsWhyItWaits(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -236,7 +236,7 @@ func TestBackupSaysWhyItWaits(t *testing.T) {
 // The commands back up, list, verify, restore one table, and say what is wrong.
 func TestBackupCommands(t *testing.T) {
 	f, dir := launchIn(t, t.TempDir(), nil, 1), t.TempDir()
-	f.ask(1, "create table t (id int primary key); insert into t values (1), (2)")
+	f.query(1, "create table t (id int primary key); insert into t values (1), (2)")
 	at := f.addresses()
 	for range 3 {
 		out, errs, status := phantom(t, clitest.NoGo, "backup", at, dir, "--keep", "2")
@@ -258,7 +258,7 @@ func TestBackupCommands(t *testing.T) {
 	named := strings.Replace(at, "/?", "/test?", 1) // where the clients of f create tables: that of their user
 	_, errs, status = phantom(t, clitest.NoGo, "restore", dir, named, "--table", "t", "--as", "u", "--verify")
 	require.Zero(t, status, errs)
-	require.Equal(t, "2", string(f.ask(1, "select count(*) from u")[0][0]))
+	require.Equal(t, "2", string(f.query(1, "select count(*) from u")[0][0]))
 	_, _, status = phantom(t, clitest.NoGo, "restore", dir)
 	require.Equal(t, cli.StatusBadInput, status)
 }

@@ -30,7 +30,7 @@ func TestProcessesWithWrongClocks(t *testing.T) {
 	for range 3 {
 		f.add()
 	}
-	c := newCrowd(f)
+	c := newFaultClients(f)
 	f.inject(2, "clock 35ms")
 	f.inject(3, "clock -35ms")
 	ctx, stop := context.WithCancel(t.Context())

@@ -25,7 +25,7 @@ func deployed(t *testing.T, name string) string {
 	return string(text)
 }
 
-// flagsOnly is what is wrong with arguments beside the files that they name, which are not here.
+// flagsOnly returns the errors of arguments, except those about the files that they name, which do not exist here.
 func flagsOnly(t *testing.T, args ...string) string {
 	t.Helper()
 	require.Equal(t, "serve", args[0])

@@ -60,8 +60,8 @@ func TestShellIsAskedToEnd(t *testing.T) {
 	require.Equal(t, cli.StatusMiss, cmd.ProcessState.ExitCode())
 }
 
-// A crowd is clients that transfer money and append to lists at any node.
-type crowd struct {
+// faultClients are clients that transfer money and append to lists at any node.
+type faultClients struct {
 	f         *testCluster
 	lists     *listhistory.Recorder
 	committed atomic.Int64
@@ -69,19 +69,19 @@ type crowd struct {
 	errors    map[string]int // how often each came since the last fault; guarded by mu
 }
 
-// newCrowd makes what clients work on.
-func newCrowd(f *testCluster) *crowd {
+// newFaultClients creates the tables of the clients.
+func newFaultClients(f *testCluster) *faultClients {
 	f.t.Helper()
-	f.ask(1, "create table accounts (id int primary key, balance int not null)")
+	f.query(1, "create table accounts (id int primary key, balance int not null)")
 	for i := range accounts {
-		f.ask(2, fmt.Sprintf("insert into accounts values (%d, %d)", i, deposit))
+		f.query(2, fmt.Sprintf("insert into accounts values (%d, %d)", i, deposit))
 	}
 	conn, err := f.connect(f.t.Context(), 3)
 	require.NoError(f.t, err)
 	defer func() { _ = conn.Close(context.WithoutCancel(f.t.Context())) }()
 	lists, err := listhistory.Create(f.t.Context(), conn, "lists")
 	require.NoError(f.t, err)
-	return &crowd{f: f, lists: lists, errors: map[string]int{}}
+	return &faultClients{f: f, lists: lists, errors: map[string]int{}}
 }
 
 // TestProcessesUnderFaults has processes killed, stopped, cut off, restarted and added while clients
@@ -97,7 +97,7 @@ func TestProcessesUnderFaults(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	f := launchFaulty(t, 3)
-	c := newCrowd(f)
+	c := newFaultClients(f)
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	defer work.Wait()
@@ -131,8 +131,8 @@ func TestProcessesUnderFaults(t *testing.T) {
 // faults is how many kinds there are.
 const faults = 8
 
-// fault does something to a node, until the others have gone on without it, and takes it back.
-func (c *crowd) fault(kind, victim int) {
+// fault injects a fault into a node, waits until the others make progress without it, and heals it.
+func (c *faultClients) fault(kind, victim int) {
 	f := c.f
 	switch kind {
 	case 0:
@@ -148,14 +148,14 @@ func (c *crowd) fault(kind, victim int) {
 		c.awaitProgress(fmt.Sprint("without node ", victim, ", which is cut off"))
 		f.isolate(victim, false)
 	case 3:
-		f.leave(victim)
+		f.stopGracefully(victim)
 		c.awaitProgress(fmt.Sprint("without node ", victim, ", which has left"))
 		f.start(victim)
 	case 4:
 		f.outage()
 	case 5:
 		f.inject(victim, "sync "+filepath.Join(f.dir, fmt.Sprint("node", victim), "log"))
-		f.ends(victim)
+		f.awaitFailure(victim)
 		c.awaitProgress(fmt.Sprint("without node ", victim, ", whose log was not synced"))
 		f.start(victim)
 	case 6:
@@ -172,7 +172,7 @@ func (c *crowd) fault(kind, victim int) {
 }
 
 // awaitProgress waits until clients have committed for a while, and returns how long that took.
-func (c *crowd) awaitProgress(what string) {
+func (c *faultClients) awaitProgress(what string) {
 	c.f.t.Helper()
 	c.mu.Lock()
 	clear(c.errors)
@@ -189,8 +189,8 @@ func (c *crowd) awaitProgress(what string) {
 	c.f.t.Logf("50 commits %s: %v", what, time.Since(began).Round(time.Millisecond))
 }
 
-// work does one transaction after the other until ctx ends.
-func (c *crowd) work(ctx context.Context, client int, rng *rand.Rand) {
+// work runs transactions until ctx ends.
+func (c *faultClients) work(ctx context.Context, client int, rng *rand.Rand) {
 	var conn *pgconn.PgConn
 	for ctx.Err() == nil {
 		// As long as a client waits for a node that does not answer.
@@ -224,7 +224,7 @@ func (c *crowd) work(ctx context.Context, client int, rng *rand.Rand) {
 }
 
 // failed counts an error of a client.
-func (c *crowd) failed(err error) {
+func (c *faultClients) failed(err error) {
 	text := err.Error()
 	if told := new(pgconn.PgError); errors.As(err, &told) {
 		text = told.Code + " " + told.Message
@@ -245,9 +245,9 @@ func transfer(ctx context.Context, conn *pgconn.PgConn, rng *rand.Rand) error {
 }
 
 // audit compares the final data with the acknowledged writes.
-func (c *crowd) audit(level isolation.Level) {
+func (c *faultClients) audit(level isolation.Level) {
 	t := c.f.t
-	require.Equal(t, strconv.Itoa(accounts*deposit), string(c.f.ask(1, "select sum(balance) from accounts")[0][0]), "money came or went")
+	require.Equal(t, strconv.Itoa(accounts*deposit), string(c.f.query(1, "select sum(balance) from accounts")[0][0]), "money came or went")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	conn, err := c.f.connect(ctx, 2)

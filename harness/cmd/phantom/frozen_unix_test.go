@@ -19,7 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/nodemetrics"
 )
 
-// statements are of all kinds that ask other nodes for something, of two rows each.
+// statements cover each kind of request to other nodes. Each affects two rows.
 func statements(a, b int) []string {
 	return []string{
 		fmt.Sprintf("select v from t where id = %d", a),
@@ -44,9 +44,9 @@ func TestFrozenNodeHoldsUpNoStatement(t *testing.T) {
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 17))
 	f := launch(t, 3)
-	f.ask(1, "create table t (id int primary key, v int not null); create table u (id int primary key, v int not null)")
+	f.query(1, "create table t (id int primary key, v int not null); create table u (id int primary key, v int not null)")
 	for i := range rows {
-		f.ask(1, fmt.Sprintf("insert into t values (%d, 0); insert into u values (%d, 0)", i, i))
+		f.query(1, fmt.Sprintf("insert into t values (%d, 0); insert into u values (%d, 0)", i, i))
 	}
 	require.NoError(t, f.awaitReplicated(t.Context()), "without a node there must be a majority of each shard")
 	victims := []int{1 + rng.IntN(3)}
@@ -118,7 +118,7 @@ func TestWithoutMajority(t *testing.T) {
 		t.Skip("this test starts processes")
 	}
 	f := launch(t, 3)
-	f.ask(1, "create table t (id int primary key, v int not null); insert into t values (1, 1), (2, 2)")
+	f.query(1, "create table t (id int primary key, v int not null); insert into t values (1, 1), (2, 2)")
 	require.NoError(t, f.awaitReplicated(t.Context()))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

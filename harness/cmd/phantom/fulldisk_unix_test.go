@@ -21,7 +21,7 @@ func TestProcessWithFullDisk(t *testing.T) {
 		t.Skip("this test starts processes")
 	}
 	f := launchFaulty(t, 3)
-	f.ask(1, "create table large (id int primary key, body text not null)")
+	f.query(1, "create table large (id int primary key, body text not null)")
 	body, rows := strings.Repeat("x", 100_000), 0
 	folders := []string{"stores", "log"}
 	if harness.CurrentMode() != harness.ModeStandard {
@@ -41,7 +41,7 @@ func TestProcessWithFullDisk(t *testing.T) {
 		var err error
 		for most := rows + 1000; err == nil; rows++ { // until it needs more space
 			require.Less(t, rows, most, "the node goes on without room for its %s", folder)
-			f.insist(fmt.Sprintf("insert into large values (%d, '%s') on conflict do nothing", rows, body)) // which may try again what was done
+			f.execWithFailover(fmt.Sprintf("insert into large values (%d, '%s') on conflict do nothing", rows, body)) // which may try again what was done
 			select {
 			case err = <-ended:
 			default:
@@ -50,7 +50,7 @@ func TestProcessWithFullDisk(t *testing.T) {
 		require.Regexp(t, "phantom serve: .*"+full+".*: no space left on device", m.log.String())
 		f.start(2)
 		f.kill(3) // so that the others need what it has
-		require.Equal(t, fmt.Sprint(rows), string(f.insist("select count(*) from large")[0][0]))
+		require.Equal(t, fmt.Sprint(rows), string(f.execWithFailover("select count(*) from large")[0][0]))
 		f.start(3)
 	}
 }

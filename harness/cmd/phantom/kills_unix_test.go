@@ -99,7 +99,7 @@ func (l *ledger) check(from int) {
 	acked = slices.DeleteFunc(acked, func(id int) bool { return id < from })
 	there, lost := map[int]bool{}, []int(nil)
 	kept := soon(func() bool {
-		for _, row := range l.f.insist(fmt.Sprintf("select id from ledger where id >= %d", from)) {
+		for _, row := range l.f.execWithFailover(fmt.Sprintf("select id from ledger where id >= %d", from)) {
 			id, err := strconv.Atoi(string(row[0]))
 			require.NoError(t, err)
 			there[id] = true
@@ -130,8 +130,8 @@ func (f *testCluster) outage() {
 	}
 }
 
-// insist runs a statement at one node after the other until one has done it, and returns its rows.
-func (f *testCluster) insist(statement string) [][][]byte {
+// execWithFailover tries a statement at one node after the other until it succeeds, and returns its rows.
+func (f *testCluster) execWithFailover(statement string) [][][]byte {
 	f.t.Helper()
 	var last error
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
@@ -164,7 +164,7 @@ func TestProcessesAreKilled(t *testing.T) {
 	const kills = 100
 	rng := rand.New(rand.NewPCG(harness.Seed(), 2000))
 	f := launchFaulty(t, 3)
-	f.ask(1, "create table ledger (id int primary key); create table probe (id int primary key, n int not null); insert into probe select i, 0 from generate_series(1, 64) i")
+	f.query(1, "create table ledger (id int primary key); create table probe (id int primary key, n int not null); insert into probe select i, 0 from generate_series(1, 64) i")
 	l := &ledger{f: f, said: map[string]int{}}
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
@@ -190,12 +190,12 @@ func TestProcessesAreKilled(t *testing.T) {
 		began := time.Now()
 		if victim := rng.IntN(5); victim < 3 {
 			f.kill(victim + 1)
-			f.insist("update probe set n = n + 1")
+			f.execWithFailover("update probe set n = n + 1")
 			one = append(one, time.Since(began))
 			f.start(victim + 1)
 		} else {
 			f.outage()
-			f.insist("update probe set n = n + 1")
+			f.execWithFailover("update probe set n = n + 1")
 			all = append(all, time.Since(began))
 		}
 		l.check(from)
@@ -203,7 +203,7 @@ func TestProcessesAreKilled(t *testing.T) {
 	stop()
 	work.Wait()
 	l.check(0)
-	require.Equal(t, "1", string(f.insist("select count(distinct n) from probe")[0][0]), "a statement was carried out in part")
+	require.Equal(t, "1", string(f.execWithFailover("select count(distinct n) from probe")[0][0]), "a statement was carried out in part")
 	for name, took := range map[string][]time.Duration{"one node": one, "all nodes": all} {
 		slices.Sort(took)
 		t.Logf("%s killed %d times; all shards answered after %v in the middle, %v at most", name, len(took), took[len(took)/2], took[len(took)-1])

@@ -26,8 +26,8 @@ type updater struct {
 
 func newUpdater(f *testCluster) *updater {
 	f.t.Helper()
-	f.ask(1, "create table numbered (id int primary key, n int) shard by hash (id) buckets 4")
-	f.ask(1, fmt.Sprintf("insert into numbered select i, 0 from generate_series(1, %d) i", updatedRows))
+	f.query(1, "create table numbered (id int primary key, n int) shard by hash (id) buckets 4")
+	f.query(1, fmt.Sprintf("insert into numbered select i, 0 from generate_series(1, %d) i", updatedRows))
 	return &updater{f: f}
 }
 
@@ -84,7 +84,7 @@ func (u *updater) check() {
 	if torn := u.torn.Load(); torn != nil {
 		require.Fail(t, "a read saw a part of an update", "%s", *torn)
 	}
-	row := u.f.insist("select min(n), max(n), count(*) from numbered")[0]
+	row := u.f.execWithFailover("select min(n), max(n), count(*) from numbered")[0]
 	require.Equal(t, string(row[0]), string(row[1]))
 	require.Equal(t, strconv.Itoa(updatedRows), string(row[2]))
 	last, err := strconv.ParseInt(string(row[0]), 10, 64)

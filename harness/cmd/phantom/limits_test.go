@@ -20,7 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// constantOf is the value of a constant of the module, as package.name: one that is written without others.
+// constantOf returns the value of a constant of the module, given as package.name. Its declaration must not refer to other
+// constants.
 func constantOf(t *testing.T, name string) int64 {
 	t.Helper()
 	dir, name, _ := strings.Cut(name, ".")

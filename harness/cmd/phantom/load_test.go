@@ -101,7 +101,7 @@ delete from orders where id in (select max(id) from orders);
 	findLostAppend(t, at["sql"])
 }
 
-// findLostAppend has the clients that are beside a load with faults miss a write.
+// findLostAppend makes the history checker of a load with faults detect a lost write.
 func findLostAppend(t *testing.T, address string) {
 	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 1))
 	conn, err := pgconn.Connect(ctx, "postgres://test@"+address+"/?sslmode=disable")

@@ -91,7 +91,7 @@ func (l *loader) check() {
 	loaded := 0
 	for i, outcome := range l.outcomes {
 		table := fmt.Sprint("load", i)
-		got := string(l.f.insist("select count(*) from " + table + " where c = '" + padding + "'")[0][0])
+		got := string(l.f.execWithFailover("select count(*) from " + table + " where c = '" + padding + "'")[0][0])
 		switch {
 		case outcome == nil:
 			require.Contains(t, []string{"0", strconv.Itoa(loadRows)}, got, "rows of %s, whose load ended in an unknown way", table)
@@ -102,7 +102,7 @@ func (l *loader) check() {
 			require.Equal(t, "0", got, "rows of %s, which were refused", table)
 		}
 		if l.indexed[i] {
-			require.Equal(t, "1", string(l.f.insist("select count(*) from " + table + " where b = 1919")[0][0]), "%s by its index", table)
+			require.Equal(t, "1", string(l.f.execWithFailover("select count(*) from " + table + " where b = 1919")[0][0]), "%s by its index", table)
 		}
 	}
 	t.Logf("%d of %d loads were acknowledged", loaded, len(l.outcomes))

@@ -45,7 +45,7 @@ func dispatch(ctx context.Context, c *cli.Console, args []string) int {
 	return commandLine().Dispatch(ctx, c, args)
 }
 
-func TestHelpTeaches(t *testing.T) {
+func TestHelpIsComplete(t *testing.T) {
 	for _, args := range [][]string{{"-h"}, {"--help"}, {"help"}} {
 		out, errs, status := phantom(t, clitest.NoGo, args...)
 		require.Zero(t, status)
@@ -93,7 +93,7 @@ func TestBadArguments(t *testing.T) {
 	}
 }
 
-func TestFlagsStandBeforeAndBehindArguments(t *testing.T) {
+func TestFlagsBeforeAndAfterArguments(t *testing.T) {
 	out, errs, status := phantom(t, clitest.NoGo, "check", "--json", "gone.txt", "--match", "^consensus-", "gone2.txt")
 	require.Equal(t, 2, status)
 	require.Empty(t, out)

@@ -71,7 +71,7 @@ func servingWithLog(t *testing.T, args ...string) (at map[string]string, log *cl
 	return at, log, stop
 }
 
-// get returns a page, with a host by which it is asked for.
+// get fetches a page with the given Host header.
 func get(t testing.TB, url, host string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
@@ -105,7 +105,7 @@ func sqlWith(t *testing.T, input string, args ...string) (out, errs string, stat
 	return o.String(), e.String(), status
 }
 
-// copyFiles has rows come from files and scripts, and go to them.
+// copyFiles copies rows from and to files and scripts.
 func copyFiles(t *testing.T, address string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "it's.csv")
@@ -303,8 +303,8 @@ func TestStatusBeforeTheNodeIsReady(t *testing.T) {
 	require.Contains(t, w.Body.String(), "The node is starting or stopping.")
 }
 
-// What a page says first is what is worst.
-func TestJudge(t *testing.T) {
+// The status page reports the worst problem first.
+func TestAssess(t *testing.T) {
 	all := func(change func(*cluster.Status)) *cluster.Status {
 		s := &cluster.Status{}
 		for i := range 3 {
@@ -344,7 +344,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestPlaceOf(t *testing.T) {
+func TestDescribeShard(t *testing.T) {
 	at, name := catalog.BucketStart, func(group uint32) string { return fmt.Sprintf("group %d", group) }
 	for _, c := range []struct{ start, end, want string }{
 		{catalog.Home, "", "all tables and their rows"}, {catalog.Home, catalog.Prefix, "the catalog"},

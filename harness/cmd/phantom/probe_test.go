@@ -74,11 +74,11 @@ func TestProbe(t *testing.T) {
 	t.Run("lost", func(t *testing.T) { probeLoses(t, at["sql"]) })
 	t.Run("reconnect", func(t *testing.T) { probeReconnects(t, at["sql"]) })
 	t.Run("alerts", func(t *testing.T) {
-		alertsAreOnWhatIsThere(t, scrape(t, at["http"]), exposed(t, proberOf(t, at["sql"])))
+		requireAlertMetricsExist(t, scrape(t, at["http"]), exposed(t, proberOf(t, at["sql"])))
 	})
 }
 
-// probeLoses takes away what a probe has written.
+// probeLoses deletes the writes of a probe.
 func probeLoses(t *testing.T, at string) {
 	p := proberOf(t, at, at, "--timeout=1m", "--lag=1ns")
 	ask := func(node, turn int) {
@@ -112,7 +112,7 @@ func probeLoses(t *testing.T, at string) {
 	require.Contains(t, f.Missed, "1 read did not see a write to another node that was acknowledged more than 1ns before")
 }
 
-// probeReconnects has a connection become too old.
+// probeReconnects lets a connection exceed its maximum age.
 func probeReconnects(t *testing.T, at string) {
 	p := proberOf(t, at, "--timeout=1m", "--reconnect=1h")
 	defer p.deleteRows(t.Context())
@@ -126,8 +126,8 @@ func probeReconnects(t *testing.T, at string) {
 	}
 }
 
-// alertsAreOnWhatIsThere finds every metric that an alert goes by among those of a node and a probe.
-func alertsAreOnWhatIsThere(t *testing.T, node, probe map[string]*dto.MetricFamily) {
+// requireAlertMetricsExist requires that a node or a probe exports every metric that an alert uses.
+func requireAlertMetricsExist(t *testing.T, node, probe map[string]*dto.MetricFamily) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {

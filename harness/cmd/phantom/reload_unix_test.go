@@ -19,7 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli/clitest"
 )
 
-// hangup sends SIGHUP to the process, and so to the nodes in it, and waits until a node says what it made of it.
+// hangup sends SIGHUP to the process, and so to the nodes in it, and waits until a node logs the result of the reload.
 func hangup(t *testing.T, log *clitest.Buffer, says string) {
 	t.Helper()
 	before := strings.Count(log.String(), says)

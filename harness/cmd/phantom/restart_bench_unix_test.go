@@ -39,13 +39,13 @@ func BenchmarkRestart(b *testing.B) {
 	for _, by := range []string{"term", "kill"} {
 		b.Run(harness.Name("by", by, "disk", harness.DiskLabel("sync")), func(b *testing.B) {
 			f := launchIn(b, harness.DurableDir(b), nil, 3)
-			f.ask(1, fmt.Sprintf(`create table counted (id int primary key, n bigint not null);
+			f.query(1, fmt.Sprintf(`create table counted (id int primary key, n bigint not null);
 				create table probed (id int primary key, n bigint not null);
 				insert into counted select i, 0 from generate_series(0, %d) i; insert into probed select * from counted`, counted-1))
 			c := &incrementClients{f: f}
 			end := f.kill
 			if by == "term" {
-				end = f.leave
+				end = f.stopGracefully
 			}
 			harness.Events(b, harness.Spec{Elsewhere: true, Ready: f.awaitReplicated}, func(i int) (harness.Event, error) { return c.restart(b.Context(), i, end) })
 		})
@@ -154,7 +154,7 @@ func (c *incrementClients) audit() {
 	t.Helper()
 	kept := soon(func() bool {
 		var err error
-		n, err = strconv.ParseInt(string(c.f.ask(1, "select sum(n) from counted")[0][0]), 10, 64)
+		n, err = strconv.ParseInt(string(c.f.query(1, "select sum(n) from counted")[0][0]), 10, 64)
 		require.NoError(t, err)
 		return n >= done
 	})

@@ -15,13 +15,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// A testCluster is a local cluster for tests, with which it ends.
+// A testCluster is a local cluster that is closed when its test ends.
 type testCluster struct {
 	*localCluster
 	t testing.TB
 }
 
-// launch starts a database of so many nodes, with the links between them in the test's hands.
+// launch starts a cluster whose links the test can cut.
 func launch(t testing.TB, nodes int) *testCluster {
 	t.Helper()
 	return launchIn(t, t.TempDir(), newLinkProxy(), nodes)
@@ -33,15 +33,14 @@ func launchIn(t testing.TB, dir string, l *linkProxy, nodes int) *testCluster {
 	f := &testCluster{t: t, localCluster: &localCluster{
 		dir: dir, links: l, env: []string{commandVar + "=" + commandPlain}, sizeFlags: []string{"--buckets", "4", "--memory", "256MiB", "--clock-bound", "100ms"},
 	}}
-	t.Cleanup(f.end)
+	t.Cleanup(f.tearDown)
 	for range nodes {
 		f.add()
 	}
 	return f
 }
 
-// launchFaulty starts a database whose processes lose what was not synced when they are killed, and
-// which inject reaches.
+// launchFaulty starts a cluster with fault injection. Its processes lose unsynced writes when they are killed.
 func launchFaulty(t *testing.T, nodes int) *testCluster {
 	t.Helper()
 	f := launch(t, 0)
@@ -52,8 +51,8 @@ func launchFaulty(t *testing.T, nodes int) *testCluster {
 	return f
 }
 
-// end kills the remaining processes, and prints their logs if the test has failed.
-func (f *testCluster) end() {
+// tearDown kills the remaining processes, and prints their logs if the test has failed.
+func (f *testCluster) tearDown() {
 	for i, m := range f.nodes {
 		if m.process != nil {
 			if f.t.Failed() && harness.CurrentMode() == harness.ModeStandard {
@@ -101,15 +100,15 @@ func (f *testCluster) try(i int) bool {
 	return f.awaitServing(i)
 }
 
-// inject has a node of a faulty cluster fail from now on.
+// inject injects a fault into a node of a cluster from launchFaulty.
 func (f *testCluster) inject(i int, fault string) {
 	f.t.Helper()
 	_, err := f.localCluster.inject(i, fault)
 	require.NoError(f.t, err)
 }
 
-// ends waits until a process ends by itself, with an error.
-func (f *testCluster) ends(i int) {
+// awaitFailure waits until a process exits with an error.
+func (f *testCluster) awaitFailure(i int) {
 	f.t.Helper()
 	m := f.nodes[i-1]
 	patience := time.AfterFunc(time.Minute, func() { _ = m.process.Process.Kill() })
@@ -118,8 +117,8 @@ func (f *testCluster) ends(i int) {
 	require.True(f.t, patience.Stop(), "node %d goes on", i)
 }
 
-// leave asks a node to stop, which it does in good order.
-func (f *testCluster) leave(i int) {
+// stopGracefully stops a node gracefully.
+func (f *testCluster) stopGracefully(i int) {
 	f.t.Helper()
 	require.NoError(f.t, f.localCluster.shutDown(i))
 }
@@ -141,7 +140,7 @@ func (f *testCluster) pause(i int, still bool) {
 	require.False(f.t, status.Exited(), "node %d has ended", i)
 }
 
-// web is where people and their monitoring find a node.
+// web returns the HTTP address of a node.
 func (m *localNode) web() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -157,8 +156,8 @@ func (f *testCluster) connect(ctx context.Context, i int) (*pgconn.PgConn, error
 	return pgconn.Connect(ctx, at)
 }
 
-// ask runs statements at a node and returns the rows of the last one.
-func (f *testCluster) ask(i int, statements string) [][][]byte {
+// query runs statements at a node and returns the rows of the last one.
+func (f *testCluster) query(i int, statements string) [][][]byte {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	defer cancel()

@@ -58,12 +58,12 @@ var mixedQueries = []string{
 	"select id from item order by price desc, id limit 7 offset 3",
 }
 
-// answers are what a node says to the queries.
+// answers returns the results of the queries at a node.
 func (f *testCluster) answers(i int) (all []string) {
 	f.t.Helper()
 	for _, q := range mixedQueries {
 		var b strings.Builder
-		for _, row := range f.ask(i, q) {
+		for _, row := range f.query(i, q) {
 			fmt.Fprintf(&b, "%q\n", row)
 		}
 		all = append(all, b.String())
@@ -71,32 +71,33 @@ func (f *testCluster) answers(i int) (all []string) {
 	return all
 }
 
-// agree wants every node to answer as before, and to analyze tables whose rows other nodes have.
-func (f *testCluster) agree(want []string, when string) {
+// requireSameAnswers requires that every node returns the same results as before, and can analyze tables whose rows are on other
+// nodes.
+func (f *testCluster) requireSameAnswers(want []string, when string) {
 	f.t.Helper()
 	for i := range f.nodes {
-		f.ask(i+1, "analyze")
+		f.query(i+1, "analyze")
 		for k, got := range f.answers(i + 1) {
 			require.Equal(f.t, want[k], got, "%s, node %d: %s", when, i+1, mixedQueries[k])
 		}
 	}
 }
 
-// takes has a node stop in good order, and come back under a program.
-func (f *testCluster) takes(i int, program string) {
+// restartWith stops a node gracefully, and restarts it with another binary.
+func (f *testCluster) restartWith(i int, program string) {
 	f.t.Helper()
-	f.leave(i)
+	f.stopGracefully(i)
 	f.nodes[i-1].program = program
 	f.start(i)
-	f.insist("select count(*) from item") // all shards are served again
+	f.execWithFailover("select count(*) from item") // all shards are served again
 }
 
-// each runs statements one by one, since changes of the schema have transactions of their own.
-func (f *testCluster) each(i int, text string) {
+// execEach runs statements one by one, since changes of the schema have transactions of their own.
+func (f *testCluster) execEach(i int, text string) {
 	f.t.Helper()
 	for sql := range strings.SplitSeq(text, ";") {
 		if strings.TrimSpace(sql) != "" {
-			f.ask(i, sql)
+			f.query(i, sql)
 		}
 	}
 }
@@ -113,8 +114,8 @@ func TestUpgrade(t *testing.T) {
 	for range 3 {
 		f.add()
 	}
-	f.each(1, mixedTables)
-	f.ask(1, "create table ledger (id int primary key)")
+	f.execEach(1, mixedTables)
+	f.query(1, "create table ledger (id int primary key)")
 	require.NoError(t, f.awaitReplicated(t.Context()))
 	want := f.answers(1)
 	l := &ledger{f: f, said: map[string]int{}}
@@ -126,38 +127,38 @@ func TestUpgrade(t *testing.T) {
 		rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 		work.Go(func() { l.write(ctx, rng) })
 	}
-	f.agree(want, "before")
-	f.takes(3, "")
-	f.agree(want, "one node is new")
+	f.requireSameAnswers(want, "before")
+	f.restartWith(3, "")
+	f.requireSameAnswers(want, "one node is new")
 	u, err := askUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
 	require.Nil(t, u)
 	require.ErrorContains(t, err, "knows formats 1 to 1, not 2: upgrade it")
 
-	f.takes(3, released)
-	f.agree(want, "and has gone back")
-	f.takes(3, "")
-	f.takes(2, "")
-	f.agree(want, "two nodes are new")
-	f.takes(1, "")
-	f.agree(want, "all nodes are new")
-	f.takes(2, released)
-	f.agree(want, "one has gone back")
-	f.takes(2, "")
-	f.each(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; drop table late")
+	f.restartWith(3, released)
+	f.requireSameAnswers(want, "and has gone back")
+	f.restartWith(3, "")
+	f.restartWith(2, "")
+	f.requireSameAnswers(want, "two nodes are new")
+	f.restartWith(1, "")
+	f.requireSameAnswers(want, "all nodes are new")
+	f.restartWith(2, released)
+	f.requireSameAnswers(want, "one has gone back")
+	f.restartWith(2, "")
+	f.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; drop table late")
 
 	var last *cluster.Upgrade
 	require.Eventually(t, func() bool {
 		last, err = askUpgrade(t.Context(), http.MethodPost, f.nodes[0].web())
 		return err == nil && last.Done()
 	}, time.Minute, 100*time.Millisecond, "%v", err)
-	f.agree(want, "the format is raised")
-	f.leave(2)
+	f.requireSameAnswers(want, "the format is raised")
+	f.stopGracefully(2)
 	f.nodes[1].program = released
 	require.False(t, f.try(2), "a program of the first format runs in a database of the second")
 	require.Contains(t, f.nodes[1].log.String(), "a newer version has run here")
 	f.nodes[1].program = ""
 	f.start(2)
-	f.agree(want, "after")
+	f.requireSameAnswers(want, "after")
 	stop()
 	work.Wait()
 	l.check(1)

@@ -116,7 +116,7 @@ func noTrees(t *testing.T) {
 }
 
 // A gate may be interrupted, or killed, while git checks a revision out.
-func TestHalfATree(t *testing.T) {
+func TestInterruptedCheckout(t *testing.T) {
 	tinyModule(t)
 	root, err := os.Getwd()
 	require.NoError(t, err)

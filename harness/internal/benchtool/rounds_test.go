@@ -39,7 +39,7 @@ func (f *unevenGo) run(_ context.Context, args, env []string, out io.Writer) (in
 	return 0, nil
 }
 
-func TestRoundsTakeTurns(t *testing.T) {
+func TestRoundsAreInterleaved(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "results.txt")
 	f := &unevenGo{}
 	_, errs, status := phantom(t, f.run, "run", "--rounds", "3", "--out", name, "./a")
@@ -79,8 +79,9 @@ func TestPrecisionStopsSteadyCases(t *testing.T) {
 	}
 }
 
-// Who looks after each round must not stop because of luck. Whatever the noise, hardly a case ends that is off by more.
-func TestPrecisionIsNotLuck(t *testing.T) {
+// Testing the precision after each round must not stop a case by chance. With any noise, few cases end with a larger error than
+// requested.
+func TestPrecisionDoesNotStopByChance(t *testing.T) {
 	const asked, cases = precision(0.02), 500
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, noise := range []float64{0.01, 0.03, 0.05, 0.1} {

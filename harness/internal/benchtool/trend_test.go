@@ -188,7 +188,7 @@ func TestTrendRefuses(t *testing.T) {
 	}
 }
 
-func TestTrendHelpTeaches(t *testing.T) {
+func TestTrendHelpIsComplete(t *testing.T) {
 	for _, cmd := range trendCommands() {
 		out, errs, status := phantom(t, clitest.NoGo, append(strings.Fields(cmd.Name), "-h")...)
 		require.Zero(t, status)

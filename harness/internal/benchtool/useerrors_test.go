@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// What a newcomer types wrong is answered by what is right.
-func TestWrongUseNamesARightValue(t *testing.T) {
+// The error for an invalid argument suggests a valid one.
+func TestUsageErrorsSuggestAValidValue(t *testing.T) {
 	tinyModule(t)
 	require.NoError(t, os.Remove(casesFile))
 	for _, c := range []struct {

@@ -14,7 +14,7 @@ type share struct{}
 func (share) String() string   { return "" }
 func (share) Set(string) error { return errors.New("expected a share such as 2%") }
 
-func TestFlagErrorsNameARightValue(t *testing.T) {
+func TestFlagErrorsSuggestAValidValue(t *testing.T) {
 	fs := flag.NewFlagSet("x", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	fs.Duration("budget", 0, "")

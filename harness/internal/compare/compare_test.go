@@ -132,7 +132,7 @@ func TestFilesWithoutCommonBenchmarks(t *testing.T) {
 }
 
 // Medians, intervals, changes, probabilities and means are those that benchstat prints.
-func TestBenchstatSaysTheSame(t *testing.T) {
+func TestAgreesWithBenchstat(t *testing.T) {
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("no go command to run benchstat with")
 	}

@@ -50,7 +50,7 @@ func read(t *testing.T, paths ...string) (all []string, l *Log) {
 	}
 }
 
-func TestLogAsPeopleSaveIt(t *testing.T) {
+func TestLogEncodings(t *testing.T) {
 	text := line("01:59:59.500 CET", "a.1", "LOG", "statement: select 1", "") +
 		line("01:59:59.750 CET", "a.2", "LOG", "statement: select '{\"\\'", "") +
 		line("03:00:00.000 CEST", "a.1", "ERROR", "no", `,"statement":"select 1"`) +

@@ -71,7 +71,7 @@ func (b tab) next() (e event) {
 }
 
 // A tab receives the full state, then the changes, and then the end of the run.
-func TestTabsAreToldWhatChanges(t *testing.T) {
+func TestTabsReceiveChanges(t *testing.T) {
 	p := livepage.New(about())
 	url, err := p.Serve("127.0.0.1:0")
 	require.NoError(t, err)

@@ -103,8 +103,8 @@ func (f *fakeTarget) Affected() int {
 	return n
 }
 
-// Each kind has its turn, the next fault waits for a while after the last is healed, and what had no effect does not count.
-func TestFaultsInTurns(t *testing.T) {
+// The kinds rotate, each fault waits for a while after the previous one is healed, and a fault without an effect does not count.
+func TestFaultRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeTarget{began: time.Now(), wrong: errors.New("node 2 has ended by itself")}
 		r := &faultRecorder{target: f, customKinds: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}

@@ -89,7 +89,7 @@ func heapOf(kept, cached float64) *profile.Profile {
 }
 
 // A restart in the middle of a run hides no leak, and the functions whose memory has grown are named.
-func TestLeakOfTheLongestLife(t *testing.T) {
+func TestLeakIsFoundDespiteRestart(t *testing.T) {
 	const restart = 1000
 	uptime := func(at float64) float64 {
 		if at >= restart {

@@ -113,7 +113,7 @@ func TestCopiesOfServers(t *testing.T) {
 	}
 }
 
-func TestComparisonTellsWhatIsMissing(t *testing.T) {
+func TestComparisonReportsMissingResults(t *testing.T) {
 	v := compared(t)
 	require.Equal(t, cli.StatusOK, v.status())
 	v.compared[0].capacityRuns = []*loadtest.Result{{}}
@@ -127,7 +127,7 @@ func TestComparisonTellsWhatIsMissing(t *testing.T) {
 }
 
 // Each server is first in some round, and rates are round numbers below the highest capacity.
-func TestTurnsOfServers(t *testing.T) {
+func TestOrderOfServersRotates(t *testing.T) {
 	v := compared(t)
 	var order []string
 	require.NoError(t, v.runRounds(t.Context(), func(_ int, x *comparedServer) error { order = append(order, x.name); return nil }))

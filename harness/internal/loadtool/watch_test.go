@@ -67,7 +67,7 @@ func watchedRun(t *testing.T, levels ...string) *plan {
 }
 
 // An alert appears while the server is still stalled, and ends when the last seconds meet the level again.
-func TestLostLevelIsAnAlertAtOnce(t *testing.T) {
+func TestMissedLevelAlertsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := shown(t, watchedRun(t, "p99 < 20ms", "order max < 1h", "errors < 90%"))
 		require.Equal(t, []string{"order", "read"}, a.Kinds)
