@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// BenchmarkConcurrent asks what kinds of work cost each other that three whole nodes do at once, each
-// kind on a line of its own:
+// BenchmarkConcurrent asks how much different kinds of work slow each other down on three complete nodes. Each kind has its own
+// line:
 //
 //   - oltp: transfer moves money between two of 10,000 accounts in 6 shards, read looks at one.
 //   - htap: beside them, in one of 20 operations, sum adds up all accounts, and report does for each
@@ -30,10 +30,9 @@ import (
 //     accounts, reshape merges two of their shards or splits them again, and table makes a table,
 //     fills, reads and drops it.
 //
-// What a kind has of the rate is how often it is drawn, so look at its latency, here and in the mix
-// without the others. No money may come or go in any answer, and in the end each account must have
-// what the transfers have made of it: else the benchmark fails. verified-ops are the answers that were
-// looked at.
+// A kind's share of the rate only reflects its weight, so compare its latency with that in the mix
+// without the others. The benchmark fails unless every result conserves money, and each account ends
+// with the balance that the transfers imply. verified-ops is the number of checked results.
 //
 //	go test -run='^$' -bench=Concurrent -count=10 .
 func BenchmarkConcurrent(b *testing.B) {
@@ -94,7 +93,7 @@ var deeds = []weightedOperation{
 	{"lead", 4, (*bank).lead}, {"reshape", 2, (*bank).reshape}, {"table", 2, (*bank).table},
 }
 
-// mixes are how many of the deeds each has.
+// mixes has the number of kinds of operation in each mix.
 var mixes = map[string]int{"oltp": 2, "htap": 4, "admin": 7}
 
 // A bank has accounts whose total balance is constant.
@@ -128,7 +127,7 @@ func openBank(b *testing.B, t *trio, accounts int) *bank {
 	return k
 }
 
-// errWrong is of an answer that cannot be.
+// errWrong is the error of a result that violates an invariant.
 var errWrong = errors.New("it is wrong")
 
 // check records the first wrong result. It ignores other errors.

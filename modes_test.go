@@ -36,7 +36,7 @@ const (
 // price of linking each package once.
 const modesVar = "ROOT_TEST_LISTS_MODES"
 
-// fullMatrix stands beside the modes for the quick one with the full matrix.
+// fullMatrix is listed with the modes, and means the quick mode with the full matrix.
 const fullMatrix = "full"
 
 // listModes runs a test binary in every mode and returns the status of the first

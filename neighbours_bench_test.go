@@ -24,14 +24,14 @@ import (
 //   - slowdisk: each sync of its disk takes 20 ms longer.
 //   - compaction: after a table was loaded, its storage merges the new files.
 //
-// Each time there is trouble for about 250 ms, or until all files are merged, and none for 125 ms before
-// and behind it. ops/s are transfers with it and calm-ops/s those without, and dip is the share that is
-// lost, below 0 if there were more with it. ns/op is how long a transfer takes with it, and pause-ns for
-// how long one of them was under way at most.
+// Each disturbance lasts about 250 ms, or until all files are merged, with 125 ms of calm before and
+// after it. ops/s is the rate of transfers during it, calm-ops/s the rate without it, and dip the relative
+// loss, negative for a gain. ns/op is the latency of a transfer during it, and pause-ns the longest time
+// that one was in progress.
 //
-// Nothing of what neighbours do waits for the third node, so slowdisk should cost them nothing: a dip
-// of a few percent is noise, and one below 0 is what the node leaves them of the processors. All nodes have the same processors
-// here, of which hotshard takes a part: a good dip is no larger than a fifth on two cores. Compactions rest while others wait for
+// No transfer waits for the third node, so slowdisk should cost nothing: a dip of a few percent is noise,
+// and a negative one comes from the processor time that the slow node leaves unused. All nodes share the processors
+// here, and hotshard uses a part of them: a good dip is at most a fifth on two cores. Compactions pause while others wait for
 // processors, and should cost less than a tenth.
 //
 //	PHANTOM_MODE=standard go test -run='^$' -bench=Neighbours -count=10 .
@@ -75,7 +75,7 @@ func BenchmarkNeighbours(b *testing.B) {
 	}
 }
 
-// turn is how long a trouble lasts at most.
+// turn is the maximum duration of a disturbance.
 const turn = 250 * time.Millisecond
 
 // An intervalStats has the results of the neighbours in an interval.
@@ -212,9 +212,8 @@ func slowDisk(_ *testing.B, t *trio) disturbance {
 	}}
 }
 
-// compaction has a table loaded until the node wants to merge files of rows, which it may in turns with
-// the trouble alone. The others do that between them. What was loaded before is merged again each time:
-// that makes merges longer, and turns up to their 250 ms.
+// compaction loads a table until the node needs a compaction, which it may run only during the disturbance. The other nodes
+// compact in between. Each compaction also rewrites the earlier loads, so compactions grow longer, up to the 250 ms of a turn.
 func compaction(b *testing.B, t *trio) disturbance {
 	t.run(b, "create table loaded (id bigint primary key, v text not null) shard by hash (id) buckets 1")
 	rows := 0

@@ -48,7 +48,7 @@ func run(t testing.TB, db *sql.DB, statement string) {
 	require.NoError(t, err)
 }
 
-// TestNodes has three nodes on disks and sockets be one database, and come back.
+// Three nodes with real disks and sockets form one database, and restart.
 func TestNodes(t *testing.T) {
 	dir := t.TempDir()
 	folder := func(name string) string { return filepath.Join(dir, name) }
@@ -92,7 +92,7 @@ func TestNodes(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-// A node keeps what it has by the file system that it is given.
+// A node stores its data through the file system in its options.
 func TestFileSystemOfANode(t *testing.T) {
 	d := newDisk()
 	db := start(t, phantomdb.Options{Dir: t.TempDir(), FS: d}).Engine().DB()
@@ -159,7 +159,7 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 	require.ErrorContains(t, err, "whether there is a cluster")
 }
 
-// A node that has just started, and knows nothing of its cluster yet, takes statements.
+// A node accepts statements right after its start, before it knows its cluster.
 func TestFirstStatementComesAtOnce(t *testing.T) {
 	for range 3 {
 		db := start(t, phantomdb.Options{Dir: t.TempDir()}).Engine().DB()

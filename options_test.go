@@ -41,7 +41,7 @@ func TestAllInvalidOptionsAreReported(t *testing.T) {
 	}
 }
 
-// A folder with anything else in it is not touched, and one that is used neither.
+// A node does not touch a folder that has foreign files or is in use.
 func TestForeignFoldersAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "letter"), nil, 0o600))

@@ -62,7 +62,7 @@ func (t *trio) run(b *testing.B, statements ...string) {
 	}
 }
 
-// create makes a table, and returns where the shards begin that it gets for itself.
+// create creates a table, and returns the start keys of its shards.
 func (t *trio) create(b *testing.B, table string) (starts []string) {
 	b.Helper()
 	before := t.shards(b)
@@ -70,7 +70,7 @@ func (t *trio) create(b *testing.B, table string) (starts []string) {
 	return slices.DeleteFunc(t.shards(b), func(start string) bool { return slices.Contains(before, start) })
 }
 
-// shards returns where the shards begin that have rows, in order.
+// shards returns the start keys of the shards that have rows, in order.
 func (t *trio) shards(b *testing.B) (starts []string) {
 	b.Helper()
 	s, err := t.nodes[0].Cluster().Latest(within(b, time.Minute))

@@ -143,7 +143,7 @@ func TestEverySampleIsBoundToItsLine(t *testing.T) {
 	require.Contains(t, stderr, "# skipped BenchmarkArtifactsChild/case=skipped: no such machine")
 }
 
-// checkFolder looks whether the files beside a sample belong to it.
+// checkFolder checks that the files next to a sample belong to it.
 func checkFolder(t *testing.T, f *artifact.Folder) {
 	t.Helper()
 	series, ok, err := f.Series()
@@ -201,7 +201,7 @@ func TestLostArtifactsFailTheRun(t *testing.T) {
 		Run(b, Spec{}, func(*Client) error { return nil })
 		require.NoError(t, os.RemoveAll(b.ArtifactDir())) // what a full disk does, too
 	})
-	require.False(t, failed, "the measurement stands")
+	require.False(t, failed, "the measurement is valid")
 	_, remarks := pendingOutput.drain()
 	require.Len(t, remarks, 1)
 	require.True(t, l.close(), "and the loss is remembered")
@@ -221,7 +221,7 @@ func TestMissingWithoutArtifacts(t *testing.T) {
 	require.False(t, l.close(), "nothing was tried either")
 }
 
-// What a profile turns on, it turns off: the next benchmark must not pay.
+// Profiling is turned off afterwards, so that the next benchmark does not pay for it.
 func TestProfilesEnd(t *testing.T) {
 	keeping(t, &artifactWriter{artifacts: true, profiles: []string{"mutex", "block", "heap"}})
 	_, failed := bench(t, "1x", func(b *testing.B) {
@@ -286,8 +286,7 @@ func allocateFirst() []byte { return make([]byte, 1<<20) }
 //go:noinline
 func allocateSecond() []byte { return make([]byte, 1<<20) }
 
-// Each benchmark has profiles of its own, in which nothing of the one before it
-// stands.
+// Each benchmark has its own profiles, without samples of the previous one.
 func TestProfilesOfEachBenchmark(t *testing.T) {
 	_, stderr, status, tree := artifactsOf(t, "profiles",
 		[]string{"PHANTOM_PROFILE=cpu, heap,mutex,block,trace,cpu"}, "-test.benchtime=100x")

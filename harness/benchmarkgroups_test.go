@@ -173,7 +173,7 @@ func TestListNamesCasesAndBootsNone(t *testing.T) {
 	require.Equal(t, "# case BenchmarkChildSeriesOverTime 1m0s\n", stderr, "1x is for benchmarks that run to be listed")
 }
 
-// The help of the flags and the list of parameters are one.
+// The help of the flags agrees with the list of parameters.
 func TestFlagsNameTheirVariables(t *testing.T) {
 	fs := flag.NewFlagSet("test", flag.ContinueOnError)
 	register(fs, defaults())

@@ -113,8 +113,8 @@ func TestBacklogLimitsTheCapacity(t *testing.T) {
 	require.Contains(t, remarks[0], "is too short: want 3h20m0s, and a -benchtime of 6h40m0s")
 }
 
-// stalling returns a server that does each operation in 100 us, 10,000 a second,
-// and stands still for a while every four seconds, in a phase of a twelfth of them.
+// stalling returns a server that does each operation in 100 us, 10,000 a second, and stalls every four seconds, at an offset of a
+// twelfth of that period.
 func stalling(stall time.Duration, phase int) Op {
 	const period = 4 * time.Second
 	begin := time.Now().Add(time.Duration(phase)*period/12 - period)
@@ -127,8 +127,8 @@ func stalling(stall time.Duration, phase int) Op {
 	}
 }
 
-// A server that stands still for a twentieth of the time is late for one operation
-// of twenty at every rate: there is none to report, however the steps lie.
+// A server that stalls for a twentieth of the time is late for one operation in twenty at every rate. No capacity is reported,
+// wherever the steps fall.
 func TestNoCapacityOfAStallingServer(t *testing.T) {
 	for phase := range 12 {
 		c, res, remarks := capacityOf(t, "10s", Spec{Clients: 512, Seed: 3}, SLO{Latency: 10 * time.Millisecond}, func() Op {
@@ -158,7 +158,7 @@ func TestCapacityOfAServerThatStallsALittle(t *testing.T) {
 	}
 }
 
-// Without stalls the same server is found out in any run.
+// Without stalls, every run finds the capacity of the same server.
 func TestCapacityIsFoundWithEverySeed(t *testing.T) {
 	for seed := range uint64(8) {
 		c, res, remarks := capacityOf(t, "10s", Spec{Clients: 512, Seed: 1 + seed}, SLO{Latency: 10 * time.Millisecond}, func() Op {
@@ -183,8 +183,7 @@ func TestCapacityNeedsLength(t *testing.T) {
 	}
 }
 
-// A generator that cannot keep up must not be taken for a system that cannot:
-// its rate shows nothing.
+// A generator that cannot keep up must not be reported as a saturated system.
 func TestCapacityOfALateGenerator(t *testing.T) {
 	var x *capacitySearch
 	inBubble(t, "500x", func(b *testing.B) {
@@ -240,8 +239,8 @@ func TestCapacityOfOneOperation(t *testing.T) {
 	require.NotContains(t, res.Extra, "ops/s")
 }
 
-// A server that gets slower with all it has done: what held in the search no
-// longer does when it is confirmed, and the answer is lowered until it does.
+// The server slows down with each operation. A rate that passed in the search fails its confirmation, and the result is lowered
+// until it passes.
 func TestCapacityIsConfirmed(t *testing.T) {
 	c, _, _ := capacityOf(t, "100s", Spec{Clients: 512}, SLO{Latency: 20 * time.Millisecond}, func() Op {
 		done := 0

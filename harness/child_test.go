@@ -295,8 +295,7 @@ func results(t *testing.T, text string) []*benchfmt.Result {
 	return rows
 }
 
-// What a test does with another seed must not be answered from the memory of
-// go test, which knows of the variables in this file only.
+// A test with another seed must not be answered from the cache of go test, which tracks only the variables in this file.
 func TestSeedIsSeenByGoTest(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "testlog")
 	_, stderr, status := child(t, "seed", nil, "-test.run=^TestChild$", "-test.testlogfile="+file)

@@ -89,7 +89,7 @@ func TestEnvironmentOfLinux(t *testing.T) {
 		"a vendor alone is a machine of metal")
 }
 
-// What is cut off or nonsense is absent.
+// Truncated and malformed values are omitted.
 func TestEnvironmentOfBrokenFiles(t *testing.T) {
 	require.Equal(t, artifact.Environment{}, describe(t, nil))
 	for _, text := range []string{"", "\x00\x00", "MemTotal:", "MemTotal: -5 kB\n", "MemTotal: 99999999999999999999 kB\n", "MemTotal: 5 MB\n", strings.Repeat("x", 1<<20)} {

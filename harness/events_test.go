@@ -52,7 +52,7 @@ func TestEvents(t *testing.T) {
 	require.InDelta(t, 7, x["msgs/op"], 1e-9)
 }
 
-// The first event of a process is dearer than those after it, and on no line.
+// The first event of a process is slower than later ones, and is not reported.
 func TestEventsWarmUp(t *testing.T) {
 	for _, c := range []struct{ warmup, want int }{{0, 1}, {3, 3}, {-1, 0}} {
 		var seen []int

@@ -71,7 +71,7 @@ func TestEveryWorkerRunsInEveryPhase(t *testing.T) {
 	}
 }
 
-// A batch follows from what was given out and what of it is done.
+// The size of a batch depends on how many operations were issued and how many have completed.
 func TestPhaseCountsCompletedOperations(t *testing.T) {
 	const clients, count = 4, 50_000
 	r := newRuns(clients)
@@ -90,7 +90,7 @@ func TestPhaseCountsCompletedOperations(t *testing.T) {
 	}})
 	_, sum := r.all()
 	require.EqualValues(t, count, sum)
-	require.Greater(t, known, count-clients*200, "nearly all of it was told")
+	require.Greater(t, known, count-clients*200, "nearly all of it was reported")
 }
 
 // A client whose goroutine ends inside its operation ends the phase, and later

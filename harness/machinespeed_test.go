@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Histories are divided by how long this takes: if the answer is another, so is the work.
+// Trends are normalized by the duration of this work. A different result means that the work has changed.
 func TestReferenceNeverChanges(t *testing.T) {
 	table := make([]uint64, referenceWords)
 	require.Equal(t, uint64(0xc48f957fc8a5caea), computeReference(table))

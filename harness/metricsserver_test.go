@@ -151,8 +151,8 @@ func TestMetricsAreAbsentRatherThanZero(t *testing.T) {
 	require.False(t, failed)
 }
 
-// A benchmark closes its system once its run has ended: a scrape asks it nothing
-// from then on, and one that is asking is waited for.
+// A benchmark closes its system after the run. Later scrapes must not query the system, and the run waits for a scrape in
+// progress.
 func TestScrapesLeaveAClosedSystemAlone(t *testing.T) {
 	l := keeping(t, &artifactWriter{})
 	metrics := func() map[string]*dto.MetricFamily {

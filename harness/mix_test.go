@@ -185,7 +185,7 @@ func TestInvalidSample(t *testing.T) {
 	require.Contains(t, stderr, "1 benchmarks skipped, and PHANTOM_STRICT is set")
 }
 
-// The kinds stand in the record of their sample, with the values of their lines.
+// The record of a sample has its kinds, with the values of their lines.
 func TestKindsInTheRecord(t *testing.T) {
 	dir := t.TempDir()
 	stdout, stderr, status := child(t, "mix", nil, append(benchArgs, "-test.benchtime=2000x", "-test.artifacts", "-test.outputdir="+dir)...)

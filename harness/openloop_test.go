@@ -129,7 +129,7 @@ func TestStallShowsInTheOpenLoopOnly(t *testing.T) {
 		open = Run(b, Spec{Clients: 10, Warmup: -1, Schedule: load.Constant(1000)}, server())
 	})
 	require.Empty(t, open.Invalid)
-	require.GreaterOrEqual(t, closed.Latency.Max(), 400*time.Millisecond, "it did stand still")
+	require.GreaterOrEqual(t, closed.Latency.Max(), 400*time.Millisecond, "it did stall")
 	require.InEpsilon(t, time.Millisecond, closed.Latency.Quantile(0.99), 0.001)
 	require.GreaterOrEqual(t, open.Latency.Quantile(0.99), 400*time.Millisecond)
 	require.GreaterOrEqual(t, open.Latency.Quantile(0.95), 200*time.Millisecond)
@@ -250,7 +250,7 @@ func TestOverloadEndsInTime(t *testing.T) {
 	require.Less(t, r.Elapsed, 15*time.Second, "twice the length, a second, and the buffer")
 }
 
-// The law as such, against books that lie.
+// The consistency check rejects falsified accounting.
 func TestContradictions(t *testing.T) {
 	sound := passStats{
 		ops: 1000, clients: 8, elapsed: time.Second, open: true,

@@ -52,7 +52,7 @@ func TestParametersFromEnvironment(t *testing.T) {
 	require.Equal(t, want, p)
 }
 
-// The parameters that DESIGN and the help promise, by mode.
+// Each mode sets the parameters that the help documents.
 func TestModesSetTheirParameters(t *testing.T) {
 	for mode, want := range map[Mode]string{
 		ModeQuick:       "nodes=20 clients=20 transactions=5000 queries=5000 duration=250ms data=1000000",
@@ -198,7 +198,7 @@ func TestDiskLabelShowsUnsafe(t *testing.T) {
 	require.Equal(t, "none", DiskLabel("none"))
 }
 
-// What a run says of its disk is of the one where package testing puts data.
+// A run describes the disk on which package testing puts data.
 func TestFolderOfData(t *testing.T) {
 	p := defaults()
 	t.Setenv("GOTMPDIR", "")

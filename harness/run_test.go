@@ -92,9 +92,8 @@ func TestSlowOperationEndsInTime(t *testing.T) {
 	}
 }
 
-// A millisecond an operation: permits must not grow before the first of them
-// have come back, or b.Loop takes what was handed out for what was done. It asked
-// for a million operations.
+// An operation takes a millisecond. Permits must not grow before the first ones have completed, or b.Loop counts issued operations
+// as done and requests a million.
 func TestPermitsGrowWithCompletedOperations(t *testing.T) {
 	const clients = 64
 	r := runs{perClient: make([]atomic.Int64, clients), work: func() { time.Sleep(time.Millisecond) }}

@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// judged does one pass in virtual time, after which tamper may lie, and returns
-// its books. Before the pass it hands the pool to sabotage.
+// judged runs one pass in virtual time, and returns its accounting. sabotage gets the pool before the pass, and tamper may falsify
+// the results after it.
 func judged(t *testing.T, s Spec, count int, op Op, sabotage func(c *clientPool)) (k passStats) {
 	t.Helper()
 	done := false
@@ -96,8 +96,7 @@ func TestDroppedLatenciesAreSeen(t *testing.T) {
 	}
 }
 
-// What the clients take for the moment at which an operation was due is another
-// than that at which it was.
+// The clients use a wrong due time for their operations.
 func TestShiftedStartsAreSeen(t *testing.T) {
 	for _, shift := range []time.Duration{-time.Millisecond, time.Millisecond, 0} {
 		s := Spec{Clients: 8, Schedule: load.Constant(200)}
@@ -120,8 +119,7 @@ func TestShiftedStartsAreSeen(t *testing.T) {
 	}
 }
 
-// Latencies that begin when an operation does, and not when it was due: what
-// coordinated omission is.
+// Coordinated omission: latencies count from the start of an operation instead of its due time.
 func TestOmittedWaitsAreSeen(t *testing.T) {
 	k := judged(t, twoClients, 500, lasting(20*time.Millisecond), nil)
 	k.latencySum = 500 * 20e6

@@ -70,8 +70,7 @@ func TestWatchdogAllowsForTheLength(t *testing.T) {
 	})
 }
 
-// Operations that come back are signs of life, however many were asked for; one
-// that does not is none.
+// Completed operations count as progress, however many were requested. One that hangs does not.
 func TestWatchdogOverMicro(t *testing.T) {
 	for _, c := range []struct {
 		name, benchtime string

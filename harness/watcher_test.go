@@ -269,7 +269,7 @@ func TestWatchedRunAllocatesNothingPerOperation(t *testing.T) {
 	}
 }
 
-// What JSON has no word for is absent.
+// Values that JSON cannot represent are omitted.
 func TestNumbersAreFinite(t *testing.T) {
 	for _, v := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
 		require.Nil(t, number(v))

@@ -235,5 +235,5 @@ func TestFollowerComputeMessages(t *testing.T) {
 	said, read = txn.EncodeNodeResults([][]byte{large, large, answers[2]})
 	got, err = read(said, 3)
 	require.NoError(t, err)
-	require.Equal(t, [][]byte{large, nil, answers[2]}, got, "there is no room for two")
+	require.Equal(t, [][]byte{large, nil, answers[2]}, got, "two do not fit")
 }

@@ -314,7 +314,7 @@ func TestSavepoints(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, other.RollbackTo(middle), txn.ErrSavepoint)
 	other.Rollback(ctx)
-	require.NoError(t, tx.Put("90/b", make([]byte, 100)), "its room is free again")
+	require.NoError(t, tx.Put("90/b", make([]byte, 100)), "its memory is free again")
 	for range 3 {
 		require.NoError(t, tx.Put("00/c", nil))
 	}

@@ -52,7 +52,7 @@ func TestLockMany(t *testing.T) {
 	require.NoError(t, <-done)
 	value, _, err := second.Get(ctx, "10/a")
 	require.NoError(t, err)
-	require.Equal(t, "first", string(value), "it goes on behind who had the lock")
+	require.Equal(t, "first", string(value), "it continues after the lock holder")
 	second.Rollback(ctx)
 
 	// Keys that were written since are a conflict, or are skipped.

@@ -249,7 +249,7 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 	w.put(c, "00", "old")
 	long, err = c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
-	require.Eventually(t, swept, 20*time.Second, time.Millisecond, "a transaction that is never ended keeps all for ever")
+	require.Eventually(t, swept, 20*time.Second, time.Millisecond, "a transaction that is never ended keeps all versions forever")
 	_, _, err = long.Get(ctx, "00")
 	require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 	long.Rollback(ctx)

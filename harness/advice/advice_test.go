@@ -42,8 +42,7 @@ func meters(totals map[string]float64) *artifact.Meters {
 	return m
 }
 
-// Each rule speaks where its evidence is, and is silent where a part of it is missing or
-// says something else.
+// Each rule fires if its evidence is present, and not if a part of it is missing or contradicts the rule.
 func TestRules(t *testing.T) {
 	none := func(*Case) {}
 	probed := func(c *Case) { c.Machine = machine(2) }
@@ -127,8 +126,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// Every rule has a case above in which it speaks and one in which it does not; so must
-// those to come.
+// Every rule must have a case above in which it fires, and one in which it does not.
 func TestRulesAreComplete(t *testing.T) {
 	text, err := os.ReadFile("advice_test.go")
 	require.NoError(t, err)
@@ -140,7 +138,7 @@ func TestRulesAreComplete(t *testing.T) {
 	}
 }
 
-// What contradicts a rule stands beside it.
+// Evidence against a rule is shown next to it.
 func TestContradictionsAreShown(t *testing.T) {
 	c := read(t, "X/clients=64-2 1 10000 ops/s 6400000 avg-ns", "X/clients=256-2 1 30000 ops/s", "X/clients=16-2 1 9500 ops/s 1700000 avg-ns")
 	c.Machine, c.Meters = machine(2), meters(map[string]float64{"machine-cpu": 2e10, "cpu-user": 3e9, "cpu-system": 2e9})

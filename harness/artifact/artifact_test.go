@@ -156,7 +156,7 @@ func TestUnknownFieldsAndSchemas(t *testing.T) {
 	}
 }
 
-// What the reader refuses, the writer does too.
+// The writer rejects the same records as the reader.
 func TestWriterChecks(t *testing.T) {
 	dir := t.TempDir()
 	require.ErrorContains(t, WriteSample(dir, Sample{Name: "BenchmarkX", Procs: 1, Values: map[string]float64{"ns/op": math.NaN()}}),

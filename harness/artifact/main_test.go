@@ -6,6 +6,5 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// TestMain stands in the external test package, because harness imports
-// artifact.
+// TestMain is in the external test package, because harness imports artifact.
 func TestMain(m *testing.M) { harness.Main(m) }

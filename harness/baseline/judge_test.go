@@ -231,7 +231,7 @@ func TestScalingWithinNoise(t *testing.T) {
 	require.InDelta(t, 100.0/100, f.Summary.High, 1e-9)
 }
 
-// A run that ended early has points, and a law of fewer says nothing.
+// A run that ended early has too few points for a verdict on the scaling law.
 func TestLossOfAPartialRun(t *testing.T) {
 	const loss = "scaling x\nbench: p.q Scale/nodes=*\nunit: ops/s\nlaw: loss\nfrom: 3\nto: 50\npoints: 10, 20\nlimit: < 10%\n"
 	f := judge(t, loss, text("quick", "Scale/nodes=3 300 ops/s", "Scale/nodes=4 380 ops/s"))[0]

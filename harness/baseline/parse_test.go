@@ -66,8 +66,7 @@ func TestParse(t *testing.T) {
 	require.Equal(t, ">= 90%", list[2].Expected())
 }
 
-// Each case replaces a piece of the file; the sentence must name the line of
-// what is wrong.
+// Each case replaces a piece of the file. The message must name the line of the error.
 func TestSyntaxErrors(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{file, "", "1: no entry: expected level, band or scaling and a name"},

@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// Five samples of six are invalid, and the sixth is good: the row is a choice
-// among samples and keeps nothing, whether the remarks stand in the text or not.
+// Five samples of six are invalid. The remaining one is a biased selection, so the row meets no baseline, whether or not the text
+// has the remarks.
 func TestInvalidSamplesAreMissing(t *testing.T) {
 	rows := append(slices.Repeat([]string{"Put/disk=sync 1 invalid"}, 5), "Put/disk=sync 4e6 avg-ns")
 	f := judge(t, latency, text("standard", rows...))[0]
@@ -39,7 +39,7 @@ func TestInvalidSamplesAreMissing(t *testing.T) {
 	require.Equal(t, baseline.Pass, f.Verdict)
 }
 
-// What is reported beside the mark of an invalid sample is in no figure.
+// The values on the line of an invalid sample are in no figure.
 func TestInvalidSamplesHaveNoValues(t *testing.T) {
 	const band = "band x\nbench: p.q Put\nunit: B/op\nvalue: 100\nallow: 2%\nruns: 20\n"
 	f := judge(t, band, text("quick", "Put 1 invalid 636 B/op", "Put 100 B/op"))[0]
@@ -68,7 +68,7 @@ func TestRemainingSamplesCannotPass(t *testing.T) {
 	require.Equal(t, baseline.Missing, judge(t, known, text("quick", "Put 1 invalid", "Put 900 ops/s"))[0].Verdict)
 }
 
-// A remark belongs to the package it stands in.
+// A remark belongs to the package in whose output it appears.
 func TestSkipsOfAnotherPackage(t *testing.T) {
 	set := results.Read("text", strings.NewReader("phantom-mode: standard\npkg: p.other\n# skipped BenchmarkPut/disk=sync: no disk\nPASS\n"+
 		"pkg: p.q\nBenchmarkPut/disk=sync 5000 4e6 avg-ns\nPASS\n"))
@@ -81,7 +81,7 @@ func TestSkipsOfAnotherPackage(t *testing.T) {
 	require.Equal(t, "no such benchmark in the results", judge(t, latency, set)[0].Note)
 }
 
-// Elections that a benchmark is not about are another load beside it.
+// Elections that a benchmark does not intend count as interfering load.
 func TestElectionsMarkARow(t *testing.T) {
 	f := judge(t, latency, text("standard", "Put/disk=sync 4e6 avg-ns 7 elections", "Put/disk=sync 4e6 avg-ns 0 elections"))[0]
 	require.Equal(t, baseline.Noise, f.Verdict)

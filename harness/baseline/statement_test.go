@@ -11,8 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// What is written down has no number that JSON lacks, and no unit that its value
-// has not.
+// A statement has only numbers that JSON can represent, and only the units of its values.
 func TestStatement(t *testing.T) {
 	level := baseline.Finding{
 		Entry:   &baseline.Entry{Kind: baseline.Level, Name: "fast", Package: "p", Unit: "avg-ns", Limit: baseline.Limit{Text: "< 5ms"}, Reason: "r", File: "f", Line: 3},

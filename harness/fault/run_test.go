@@ -11,8 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A ledger is a target that writes down what happens to it, and knows what is
-// broken right now.
+// A ledger is a target that records its faults, and knows which are active.
 type ledger struct {
 	began  time.Time
 	lines  []string
@@ -119,8 +118,8 @@ func TestRunFollowsThePlan(t *testing.T) {
 	})
 }
 
-// Generated plans, whatever the seed, never break what is broken, never heal
-// what is whole, leave the core alone in the liveness phase and heal everything.
+// With any seed, a generated plan never injects an active fault again, never heals an inactive one, spares the core in the
+// liveness phase, and heals all faults.
 func TestGeneratedPlansRun(t *testing.T) {
 	for seed := range uint64(50) {
 		synctest.Test(t, func(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A machine makes runs whose noise has a memory: it drifts, and a neighbour takes
-// it now and then.
+// A machine simulates runs with autocorrelated noise: it drifts, and a neighbour sometimes slows it down.
 type machine struct {
 	random        *rand.Rand
 	drift, spikes float64
@@ -48,7 +47,7 @@ func (m *machine) pairs(p Plan, stage Stage, count int, effect float64, units ..
 	return list
 }
 
-// machines are those of the tests, by what is wrong with them.
+// machines are the simulated machines, by their kind of noise.
 var machines = map[string]machine{
 	"quiet":    {noise: 0.02},
 	"drifting": {noise: 0.02, drift: 0.1},
@@ -234,8 +233,7 @@ func TestOneOutlierIsNotNoise(t *testing.T) {
 	require.InDelta(t, 0.5, float64(one(t, series("msgs/op", base, steps(12, 105, 0))).Floor), 0.01, "two are noise")
 }
 
-// A row that was measured again and is open keeps a change from passing if all of its interval is worse, and
-// only then.
+// A row that is inconclusive after confirmation fails the gate if and only if its entire interval is worse.
 func TestOpenRowsThatMayBeEqualPass(t *testing.T) {
 	for unit, worse := range map[string]float64{"ns/op": 1.3, "ops/s": 1 / 1.3} {
 		s := series(unit, steps(12, 100, 0), steps(12, 100*worse, 0.001))
@@ -271,8 +269,7 @@ func TestHolm(t *testing.T) {
 	require.Equal(t, Regress, rows[0].Verdict, "the last one is held against the whole chance")
 }
 
-// Nine pairs can confirm one row and no more, whatever they show. What slows everything
-// must not pass for that.
+// Nine pairs can confirm at most one row. A change that slows down everything must not pass because of that.
 func TestTooFewPairsDoNotPass(t *testing.T) {
 	slower := func(pairs int, head []float64) Series {
 		s := series("ns/op", steps(12, 100, 0), steps(12, 150, 0.001))
@@ -458,7 +455,7 @@ func TestSteadyAllocations(t *testing.T) {
 	require.Len(t, rows, 2)
 }
 
-// What a benchmark has made up is judged once its direction is known.
+// A custom metric is judged once its direction is known.
 func TestOwnMetrics(t *testing.T) {
 	s := Series{Benchmark: "X", Better: map[string]int{"hit-ratio": 1, "lost/op": -1}}
 	for _, list := range []*[]Pair{&s.Screen, &s.Confirm} {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What benchmarks and commits say cannot hide a verdict, nor call people.
+// Names of benchmarks and commit subjects can neither hide a verdict nor mention users.
 func TestSummaryEscapesMarkdown(t *testing.T) {
 	const evil = "a|b<!--`@all"
 	r := &Record{

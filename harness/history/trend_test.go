@@ -100,7 +100,7 @@ func TestStepOfACounter(t *testing.T) {
 	}
 }
 
-// The results say which way a unit gets better, then its name does. Where neither does, a change is no news.
+// The better direction of a unit comes from the results, or else from its name. Without either, a change is not reported.
 func TestDirectionOfAChange(t *testing.T) {
 	for _, c := range []struct{ unit, declared, up, down string }{
 		{"req/s", "", "improved", "regressed"},
@@ -153,8 +153,8 @@ func TestNoChanges(t *testing.T) {
 	require.Empty(t, describeChanges(history(raise(noisy(r, 40, 0.01, 0, 0), 20, 0.1), "p99-ns")), "tails have a floor of their own")
 }
 
-// Of what is noise alone, fewer series than one in a hundred have a change, also where some points are
-// spikes. Where neighbours resemble each other there are more.
+// Fewer than 1 TestNoiseIsNoChange of the series of pure noise have a change, even with spikes. With autocorrelation there are
+// more.
 func TestNoiseIsNoChange(t *testing.T) {
 	for _, c := range []struct{ resemblance, spikes, most float64 }{{0, 0, 0.01}, {0, 0.05, 0.01}, {0.3, 0.05, 0.03}} {
 		r, found := random(), 0
@@ -166,8 +166,8 @@ func TestNoiseIsNoChange(t *testing.T) {
 	}
 }
 
-// How soon a change of a fifth is found where runs scatter by 4 % and some are spikes, and where they hardly
-// scatter and there are few, and that the range of commits has the one that is to blame.
+// This measures how soon a change of 20 TestNightsToAChange is found: with 4 TestNightsToAChange noise and spikes, and with little
+// noise and few runs. The range of commits must include the culprit.
 func TestNightsToAChange(t *testing.T) {
 	for _, c := range []struct {
 		before, nights    int
@@ -204,7 +204,7 @@ func TestDriftIsNoLevel(t *testing.T) {
 	require.Greater(t, list[0].Effect, 0.2)
 }
 
-// A level that is worse is so also if something drifts later.
+// A worse level is reported even if a drift follows it.
 func TestLevelBeforeADrift(t *testing.T) {
 	xs := raise(noisy(random(), 60, 0.005, 0, 0), 15, 0.5)
 	for i := 25; i < 60; i++ {
@@ -297,7 +297,7 @@ func TestMachinesHaveSeparateSeries(t *testing.T) {
 	require.Len(t, Analyse(runs, nil, Choice{}).Series, 2)
 }
 
-// What is no longer measured is no news for ever.
+// A change in a case that is no longer measured is not reported forever.
 func TestCasesThatAreGone(t *testing.T) {
 	runs := history(raise(noisy(random(), 30+LeastPoints, 0.01, 0, 0), 15, 0.3), "ns/op")
 	for i := 30; i < len(runs); i++ {
@@ -327,7 +327,7 @@ func TestAnnotationsSegmentTheSeries(t *testing.T) {
 	accepted := annotate(40, StateAccepted)
 	require.Equal(t, []string{"accepted +20 24..25"}, describeChanges(history(xs, "ns/op"), accepted))
 	worse := raise(append([]float64(nil), xs...), 60, 0.2)
-	require.Equal(t, []string{"regressed +20 59..60", "accepted +20 24..25"}, describeChanges(history(worse, "ns/op"), accepted), "the next one is told")
+	require.Equal(t, []string{"regressed +20 59..60", "accepted +20 24..25"}, describeChanges(history(worse, "ns/op"), accepted), "the next one is reported")
 	better := raise(append([]float64(nil), xs...), 60, 1/1.2-1)
 	require.Equal(t, []string{"improved -16 59..60", "accepted +20 24..25"}, describeChanges(history(better, "ns/op"), accepted))
 

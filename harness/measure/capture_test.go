@@ -60,8 +60,8 @@ func TestCaptureEqualsHistogram(t *testing.T) {
 	require.Zero(t, c.Histogram().Count())
 }
 
-// An hour's run keeps hundreds of captures: they must be small, also of many
-// values, and those that lie across two blocks of the arena whole.
+// A run of an hour keeps hundreds of captures. They must be small even with many values, and stay intact across two blocks of the
+// arena.
 func TestCapturesAreSmall(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	tally := newIntervalCounts()

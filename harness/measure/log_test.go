@@ -145,7 +145,7 @@ func TestHostileLogs(t *testing.T) {
 	}
 }
 
-// Whatever stands there, reading ends with a log or an error, and a log that
+// With any input, reading ends with a log or an error, and a log that
 // was read can be written.
 func FuzzReadLog(f *testing.F) {
 	var text bytes.Buffer

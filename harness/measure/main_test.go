@@ -8,8 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// TestMain stands in the external test package, because harness imports
-// measure.
+// TestMain is in the external test package, because harness imports measure.
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // BenchmarkRecord asks what it costs to note a latency, the lock and the

@@ -54,7 +54,7 @@ func TestNearestRank(t *testing.T) {
 	require.EqualValues(t, 1_000_000_000, nearestRank(1, 1_000_000_000))
 }
 
-// All at once are what they are one by one, whatever their order.
+// Quantiles that are computed together equal those computed one by one, in any order.
 func TestQuantilesTogether(t *testing.T) {
 	var h Histogram
 	qs := []float64{0.5, 0, 0.9, 0.9, -1, 0.999, 1, 2}
@@ -184,7 +184,7 @@ func TestRecordingAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(1000, func() { r.Record(3 * time.Millisecond) }))
 }
 
-// The meter must see work of this process. How much is the machine's business.
+// The meter must see work of this process. The amount depends on the machine.
 func TestCPUCountsWork(t *testing.T) {
 	user, system, ok := CPU()
 	if !ok {

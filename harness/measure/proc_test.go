@@ -65,7 +65,7 @@ func TestMetersOfLinux(t *testing.T) {
 	}, readTree(t, tree(t, machine)))
 }
 
-// Whatever is cut off or nonsense is absent, never zero and never half a number.
+// A truncated or malformed value is omitted. It is never zero or a partial number.
 func TestMetersOfBrokenFiles(t *testing.T) {
 	with := func(path, text string) map[string]float64 {
 		return readTree(t, tree(t, map[string]string{path: text}))
@@ -103,7 +103,7 @@ func TestHostileControlGroup(t *testing.T) {
 	require.Equal(t, "sys/fs/cgroup", cgroup(root), "a container's own group")
 }
 
-// A pipe in the place of a file would be waited for, for ever.
+// Reading a pipe in the place of a file would block forever.
 func TestPipesAreNotRead(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("pipes are made in another way on this platform")

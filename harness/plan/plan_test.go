@@ -46,7 +46,7 @@ BenchmarkOther-2 1 5000 ops/s 9 p99-ns
 	require.Equal(t, "p99 <= 10ms in a closed loop", found[0].Level)
 }
 
-// With six samples the plan is made with what they vouch for, not with their middle.
+// With six samples the plan uses the lower end of their confidence interval, not their median.
 func TestPlansAreMadeWithTheLowerEnd(t *testing.T) {
 	found := capacities(t, 0, strings.ReplaceAll("BenchmarkC 1 100 X\nBenchmarkC 1 101 X\nBenchmarkC 1 102 X\nBenchmarkC 1 103 X\nBenchmarkC 1 104 X\nBenchmarkC 1 105 X\n", "X", "capacity-ops/s"))
 	require.InDelta(t, 100, found[0].LowerBound(), 0)
@@ -121,7 +121,7 @@ func TestForecastRefuses(t *testing.T) {
 	require.True(t, math.IsNaN(f.Error), "too few to try it on")
 }
 
-// The interval holds a load to come as often as it says.
+// The prediction interval covers a future load as often as its level says.
 func TestIntervalsHold(t *testing.T) {
 	const tries = 4000
 	r, held := rand.New(rand.NewPCG(1, 2)), 0

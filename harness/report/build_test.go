@@ -70,7 +70,7 @@ func TestNoticesNameMissingSamples(t *testing.T) {
 	}, m.Notices)
 }
 
-// What the harness condemned is in no median, no count and no curve.
+// Invalid samples are in no median, count or curve.
 func TestInvalidSamplesAreLeftOut(t *testing.T) {
 	m := build(t, fixture(t))
 	c := caseOf(t, m, "Propose/disk=sync/clients=64")
@@ -209,8 +209,7 @@ func TestShorten(t *testing.T) {
 	require.EqualValues(t, 3e9, short.Interval)
 }
 
-// The page and the Markdown say the same of what holds cases back, and what came of a
-// what-if beside what was expected.
+// The page and the Markdown have the same bottlenecks, and the same measured and expected results of a what-if.
 func TestAdvice(t *testing.T) {
 	m := build(t, fixture(t))
 	require.NotEmpty(t, m.Advice)

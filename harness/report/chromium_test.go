@@ -39,8 +39,7 @@ type looks struct {
 	} `json:"charts"`
 }
 
-// see opens a page in frames of the given widths, as wide as a phone and wider,
-// and returns what is seen in each.
+// see opens a page in frames of the given widths, and returns the measurements of each.
 func see(t *testing.T, chromium, page string, dark bool, widths ...int) []pageCheck {
 	t.Helper()
 	check, err := os.ReadFile(filepath.Join("testdata", "selfcheck.js"))

@@ -283,6 +283,6 @@ func TestParametersThatWereSet(t *testing.T) {
 		"BenchmarkB 1 1 ns/op\nPASS\n# phantom: mode=quick nodes=20\nBenchmarkC 1 1 ns/op\nPASS\n"))
 	require.Empty(t, set.Problems)
 	require.Equal(t, []results.Key{{Name: "clients", Value: "5"}, {Name: "disk", Value: "none"}}, set.Samples[0].Given)
-	require.Empty(t, set.Samples[1].Given, "its process told nothing")
+	require.Empty(t, set.Samples[1].Given, "its process printed no parameters")
 	require.Empty(t, set.Samples[2].Given)
 }

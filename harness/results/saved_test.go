@@ -206,7 +206,7 @@ func TestResultsOfAnIncompleteRun(t *testing.T) {
 	}
 }
 
-// A file without results is refused by what it is.
+// A file without results is rejected with a message that names its format.
 func TestLinesThatAreNotResults(t *testing.T) {
 	const want = ": expected the output of go test -run='^$' -bench=."
 	for _, c := range []struct{ name, text, want string }{
@@ -272,7 +272,7 @@ func TestNumberAtTheEndOfAName(t *testing.T) {
 	}
 }
 
-// The text says which way a unit gets better, wherever it does; else the unit does.
+// The better direction of a unit comes from the text if that declares it, and otherwise from the unit.
 func TestDirections(t *testing.T) {
 	s := read("BenchmarkX 1 1 ns/op 2 hit-ratio 3 score 4 req/s 5 decode_ms/block 6 lag/s\nUnit hit-ratio better=higher\nUnit lag/s better=lower\n")
 	for unit, want := range map[string]int{"hit-ratio": 1, "lag/s": -1, "score": 0, "req/s": 1, "ns/op": -1, "decode_ms/block": -1, "MB/s": 1, "B/op": -1, "p99-us": -1, "allocs/op": -1, "fairness": 1} {

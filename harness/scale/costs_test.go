@@ -29,8 +29,8 @@ const (
 	linkDelay = 100 * time.Microsecond // one way
 )
 
-// kindsOf says what kind of work a processor is at, by the innermost function of a stack that
-// begins so. What of a transaction stands in none of them is its client's.
+// kindsOf maps the innermost matching function prefix of a stack to its kind of work. Work of a transaction that matches none is
+// charged to its client.
 var kindsOf = []struct {
 	function string
 	kind     kind

@@ -31,8 +31,8 @@ type machine struct {
 
 func newMachine(processors int) *machine { return &machine{free: make([]time.Time, processors)} }
 
-// work returns when a processor has done what takes so long. It sleeps without the mutex,
-// whose waiters would stop the time of a bubble.
+// work returns when a processor has done work of the given duration. It sleeps without the mutex, whose waiters would stop the
+// time of a bubble.
 func (m *machine) work(d time.Duration) {
 	m.mu.Lock()
 	now, next := time.Now(), 0
@@ -57,8 +57,7 @@ func (m *machine) used() time.Duration {
 	return m.busy
 }
 
-// A meter counts what a node does, and has it take time on the node's machine. In real time
-// there is none, and work takes the time that it takes.
+// A meter counts the work of a node, and charges its duration to the node's machine. In real time there is no machine.
 type meter struct {
 	machine *machine
 	did     [kinds]atomic.Int64

@@ -105,8 +105,8 @@ func bootTrial(tb testing.TB, s spec) *trial {
 	return t
 }
 
-// loadWindow is what cluster.Options.LoadWindow is where leaders may move. The default, ten times
-// that, would have every trial take as much longer until loads are even.
+// loadWindow is cluster.Options.LoadWindow for trials in which leaders may move. The default is ten times as long, and would delay
+// even loads by that factor.
 const loadWindow = time.Second
 
 // configureNode gives a node its pool, its participant and its meter, and in virtual time a machine
@@ -142,7 +142,7 @@ func (t *trial) configureNode(i int, o *cluster.Options, began time.Time) {
 	n.watch(o)
 }
 
-// createShards has each node ask for as many.
+// createShards makes each node request the same number of shards.
 func (t *trial) createShards(ctx context.Context) {
 	n := shardsPerNode * t.spec.Nodes
 	for i := range n {
@@ -175,9 +175,8 @@ func (t *trial) createShards(ctx context.Context) {
 // load is one that the cluster finds worth moving leaders for.
 const settlePace = 5 * time.Millisecond
 
-// awaitBalance has all nodes write in all shards alike until the cluster has seen to it that all lead
-// equally many, or has had ten seconds for that. What it does later it does while it is
-// measured.
+// awaitBalance makes all nodes write to all shards evenly, until all lead equally many shards or ten seconds have passed. Later
+// rebalancing falls into the measurement.
 func (t *trial) awaitBalance() {
 	for start := time.Now(); !t.even() && time.Since(start) < 10*time.Second; {
 		t.warmRoutes(settlePace)

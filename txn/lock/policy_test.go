@@ -221,7 +221,7 @@ func TestDetect(t *testing.T) {
 	first := acquireLater(t, table, 1, "b", Shared)
 	third := acquireLater(t, table, 3, "a", Shared)
 	called.expect(t, "blocked 1 at b for [2]", "blocked 3 at a for [1]")
-	require.NoError(t, table.Acquire(t.Context(), txn(2), "c", Shared), "it goes on when 3 has given way")
+	require.NoError(t, table.Acquire(t.Context(), txn(2), "c", Shared), "it continues when 3 has released the lock")
 	var deadlock *DeadlockError
 	require.ErrorAs(t, result(t, third), &deadlock)
 	require.Equal(t, DeadlockError{Victim: txn(3), Cycle: []id.Key{txn(2), txn(3), txn(1)}, Key: "a"}, *deadlock)

@@ -83,7 +83,7 @@ func TestEscrow(t *testing.T) {
 	require.Equal(t, OutOfRange, try(6, 1, 0, 100))
 	require.Equal(t, Done, try(6, 0, 0, 100))
 	require.Equal(t, OutOfRange, r.do(r.header(7, 60), write(add("n", -1, 0, 100))).Verdict, "at once is no better")
-	require.Equal(t, Done, try(3, 40, 0, 100), "its own intent does not stand against it")
+	require.Equal(t, Done, try(3, 40, 0, 100), "its own intent does not conflict")
 	require.Len(t, r.s.Intents("n"), 5)
 
 	r.must(Header{}, resolve(2, "n", 0)) // without the -30

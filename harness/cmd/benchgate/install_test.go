@@ -45,7 +45,7 @@ func tracked(t *testing.T) (root string, names []string) {
 	return root, names
 }
 
-// serve makes a folder that the go command takes for a proxy, with the module in it.
+// serve creates a folder that the go command can use as a module proxy for this module.
 func serve(t *testing.T) (dir string) {
 	t.Helper()
 	root, names := tracked(t)
@@ -75,7 +75,7 @@ func serve(t *testing.T) (dir string) {
 	return dir
 }
 
-// publish makes a repository with a tag, and has git take it for that of the module.
+// publish creates a tagged repository, and makes git use it as the module's origin.
 func publish(t *testing.T) {
 	t.Helper()
 	root, names := tracked(t)
@@ -163,7 +163,7 @@ func shop(t *testing.T) {
 	}
 }
 
-// What the documentation says works in a repository that has nothing to do with this one: by a proxy, and straight from git.
+// The documented commands work in an unrelated repository, both through a proxy and directly from git.
 func TestForeignRepository(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test installs benchgate twice")

@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
-// TestProcessesWithWrongClocks has clocks apart by nearly what they may be, which strict transactions
-// do not notice, and then one that is wrong: its node says so, and serves nothing until it is right.
+// Clocks differ by nearly the bound, which does not affect strict transactions. Then one exceeds it: its node reports that, and
+// serves nothing until its clock is correct.
 func TestProcessesWithWrongClocks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes")

@@ -32,7 +32,7 @@ const (
 	deposit  = 100
 )
 
-// TestShellIsAskedToEnd has a statement under way that ends by itself only if its session does.
+// The shell is terminated during a statement that ends only with its session.
 func TestShellIsAskedToEnd(t *testing.T) {
 	at, _ := serving(t)
 	_, errs, status := sqlWith(t, "create table t (k int primary key); insert into t values (1)", at["sql"]+"/shop")
@@ -84,8 +84,8 @@ func newFaultClients(f *testCluster) *faultClients {
 	return &faultClients{f: f, lists: lists, errors: map[string]int{}}
 }
 
-// TestProcessesUnderFaults has processes killed, stopped, cut off, restarted and added while clients
-// work: transactions keep apart, and nothing is lost that was acknowledged.
+// Processes are killed, suspended, partitioned, restarted and added while clients work. Transactions stay isolated, and no
+// acknowledged write is lost.
 func TestProcessesUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes and kills them")
@@ -141,7 +141,7 @@ func (c *faultClients) fault(kind, victim int) {
 		f.start(victim)
 	case 1:
 		f.pause(victim, true)
-		c.awaitProgress(fmt.Sprint("without node ", victim, ", which stands still"))
+		c.awaitProgress(fmt.Sprint("without node ", victim, ", which is suspended"))
 		f.pause(victim, false)
 	case 2:
 		f.isolate(victim, true)

@@ -81,7 +81,7 @@ func TestFrozenNodeHoldsUpNoStatement(t *testing.T) {
 	}
 }
 
-// during repeats a statement at a node until it has been run to its end some times behind a moment.
+// during repeats a statement at a node until it has completed several times after a given moment.
 func (f *testCluster) during(t *testing.T, node int, moment <-chan struct{}, begun *sync.WaitGroup, sql func() string) {
 	first := sync.OnceFunc(begun.Done)
 	defer first()
@@ -111,8 +111,7 @@ func (f *testCluster) during(t *testing.T, node int, moment <-chan struct{}, beg
 	}
 }
 
-// TestWithoutMajority has a node say which others are missing instead of waiting for them. It serves when
-// they are back.
+// A node without a quorum names the missing nodes instead of waiting for them. It serves again when they return.
 func TestWithoutMajority(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes")

@@ -40,7 +40,7 @@ func TestProcessWithFullDisk(t *testing.T) {
 		})
 		var err error
 		for most := rows + 1000; err == nil; rows++ { // until it needs more space
-			require.Less(t, rows, most, "the node goes on without room for its %s", folder)
+			require.Less(t, rows, most, "the node keeps running without space for its %s", folder)
 			f.execWithFailover(fmt.Sprintf("insert into large values (%d, '%s') on conflict do nothing", rows, body)) // which may try again what was done
 			select {
 			case err = <-ended:

@@ -76,8 +76,8 @@ func (l *ledger) insert(ctx context.Context, conn *pgconn.PgConn) {
 	}
 }
 
-// soon looks again and again until what was acknowledged is found, for 100 ms from its first answer on:
-// what is some milliseconds old only strict transactions are sure to see. It reports whether it was found.
+// soon polls for an acknowledged write, for 100 ms from the first response, and reports whether it was found. Only strict
+// transactions are guaranteed to see writes that are a few milliseconds old.
 func soon(look func() bool) bool {
 	for first := (time.Time{}); !look(); {
 		if first.IsZero() {
@@ -155,8 +155,8 @@ func (f *testCluster) execWithFailover(statement string) [][][]byte {
 	return nil
 }
 
-// TestProcessesAreKilled kills nodes over and over while clients write, one at a time or all at once,
-// as a loss of power does: nothing that was acknowledged is lost.
+// Nodes are killed repeatedly while clients write, one at a time or all at once as in a power failure. No acknowledged write is
+// lost.
 func TestProcessesAreKilled(t *testing.T) {
 	if harness.CurrentMode() != harness.ModeStandard {
 		t.Skip("TestProcessesUnderFaults kills some processes; this one kills a hundred with PHANTOM_MODE=standard")

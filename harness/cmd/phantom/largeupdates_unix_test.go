@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// updatedRows is from how many rows in several shards on an UPDATE commits in two phases.
+// updatedRows is the number of rows from which an UPDATE of several shards commits in two phases.
 const updatedRows = 9_000
 
 // An updater sets all rows of one table to the same number, a higher one each time, and reads them meanwhile.

@@ -57,7 +57,7 @@ func constantOf(t *testing.T, name string) int64 {
 	return 0
 }
 
-// The page of limits states those of the code, and no flag that there is not.
+// The page of limits agrees with the code, and names only existing flags.
 func TestLimitsAreAsStated(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/limits.md")
 	require.NoError(t, err)

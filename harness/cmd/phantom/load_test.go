@@ -183,7 +183,8 @@ func TestLoadOfAWorkload(t *testing.T) {
 	require.Contains(t, errs, "does not exist")
 }
 
-// The log is one of PostgreSQL 15, of two clients of pgbench and some statements by hand. Its end state is that of then.
+// The log was written by PostgreSQL 15, for two pgbench clients and some manual statements. The replay must reach the same final
+// state.
 func TestLoadReplaysALog(t *testing.T) {
 	at, _ := serving(t)
 	_, errs, status := sqlWith(t, "create table account (id int primary key, balance int); insert into account select i, 100 from generate_series(1, 3) i;"+
@@ -342,7 +343,7 @@ func TestLoadOutlivesNodes(t *testing.T) {
 	}
 }
 
-// No cent is lost while nodes of three fail in every way. It takes four minutes:
+// Money is conserved while a cluster of three nodes suffers every kind of fault. It takes four minutes:
 //
 //	PHANTOM_MODE=standard go test -run=LoadWithFaults -v ./harness/cmd/phantom
 func TestLoadWithFaults(t *testing.T) {

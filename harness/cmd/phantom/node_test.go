@@ -125,7 +125,7 @@ func copyFiles(t *testing.T, address string) {
 	require.Contains(t, errs, `CONTEXT: COPY t, line 2: "8,x"`)
 }
 
-// TestServe has one node answer people, monitoring and SQL.
+// One node serves its status page, metrics and SQL.
 func TestServe(t *testing.T) {
 	at, stop := serving(t)
 	out, errs, ended := sqlWith(t, "create table t (k int primary key, v text);\ninsert into t\nvalues (1, 'a;b'), (22, null);\n\\timing\n\\timing\n-- a remark\nselect * from t order by k; select 1 as one\n", at["sql"])
@@ -383,7 +383,7 @@ func TestPoints(t *testing.T) {
 	require.InDelta(t, float64(pgwire.Bounds[len(pgwire.Bounds)-1].Milliseconds()), ms, 1e-9)
 }
 
-// What storage does for a while is one mark, and those of before the points are forgotten.
+// Continuous work of the storage engine is one mark. Marks that are older than the points are dropped.
 func TestMarksOfTheStatusPage(t *testing.T) {
 	var a activity
 	at := time.UnixMilli(0)

@@ -102,7 +102,7 @@ func probeLoses(t *testing.T, at string) {
 	ask(0, write)
 	require.EqualValues(t, 1, p.tally.lost)
 	ask(0, write)
-	require.EqualValues(t, 1, p.tally.lost, "it is told once")
+	require.EqualValues(t, 1, p.tally.lost, "it is reported once")
 	take("delete from phantom_probe")
 	p.deleteRows(t.Context())
 	require.EqualValues(t, 4, p.tally.lost)
@@ -157,7 +157,7 @@ func requireAlertMetricsExist(t *testing.T, node, probe map[string]*dto.MetricFa
 	}
 }
 
-// A server that takes connections and says nothing is not asked for all that it has missed.
+// A server accepts connections and never responds. The probe does not send it the missed operations later.
 func TestProbeOfAServerThatStopsAnswering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := proberOf(t, "postgres://me@192.0.2.1/?sslmode=disable", "--rate=10", "--for=1m", "--timeout=5s")
@@ -222,7 +222,7 @@ func TestProbeOfNothing(t *testing.T) {
 	require.Contains(t, out.String(), "no read and no write was timed\n")
 }
 
-// To connect is no service level, nor is it one that all may fail.
+// A probe that only connects, or whose operations all fail, does not pass.
 func TestProbeThatTimesNothing(t *testing.T) {
 	for name, note := range map[string]func(*tally){
 		"connects": func(l *tally) { l.recordSuccess(0, kindConnect, 0) },

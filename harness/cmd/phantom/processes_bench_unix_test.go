@@ -16,7 +16,7 @@ import (
 
 // BenchmarkProcesses asks what statements cost where a database is three processes of phantom serve
 // on this machine, which talk over TCP, have three copies of each row and sync their disks. Clients
-// are divided among the nodes. Processor time is that of all, and of the clients. Questions and transactions are
+// are divided among the nodes. Processor time is that of all, and of the clients. Queries and transactions are
 // those of BenchmarkWire in package pgwire, and with PHANTOM_TARGET the same is asked of other servers.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Processes -count=10 ./harness/cmd/phantom

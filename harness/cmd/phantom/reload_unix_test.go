@@ -43,8 +43,7 @@ func serial(t *testing.T, s tls.ConnectionState) string {
 	return s.PeerCertificates[0].SerialNumber.String()
 }
 
-// A changed password, a renewed certificate and the lines of the configuration count without a restart, and a file with a
-// mistake in it changes nothing.
+// A changed password, a renewed certificate and changed settings take effect without a restart. An invalid file changes nothing.
 func TestHangupReadsFilesAgain(t *testing.T) {
 	dir := t.TempDir()
 	certs, users, config := filepath.Join(dir, "certs"), filepath.Join(dir, "users"), filepath.Join(dir, "phantom.conf")
@@ -96,7 +95,7 @@ func TestHangupReadsFilesAgain(t *testing.T) {
 	write(users, "app nonsense\n")
 	hangup(t, log, "reload failed")
 	_, err = connect("new")
-	require.NoError(t, err, "the node goes on with what it had")
+	require.NoError(t, err, "the node keeps its configuration")
 
 	// A certificate of another node would have others refuse this one.
 	write(users, userLine(t, "app", "newest"))

@@ -113,8 +113,8 @@ func (c *incrementClients) restart(ctx context.Context, round int, end func(node
 	return e, c.f.awaitReplicated(ctx)
 }
 
-// count counts up rows of client i until load ends and it has been answered once more, and returns
-// the longest time from one answer to the next.
+// count increments the rows of client i until load ends and one more statement has succeeded. It returns the longest time between
+// two responses.
 func (c *incrementClients) count(ctx, load context.Context, i int, rng *rand.Rand) (pause time.Duration) {
 	var conn *pgconn.PgConn
 	defer func() {

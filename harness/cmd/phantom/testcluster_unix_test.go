@@ -114,7 +114,7 @@ func (f *testCluster) awaitFailure(i int) {
 	patience := time.AfterFunc(time.Minute, func() { _ = m.process.Process.Kill() })
 	err := m.reap()
 	require.Error(f.t, err)
-	require.True(f.t, patience.Stop(), "node %d goes on", i)
+	require.True(f.t, patience.Stop(), "node %d is still running", i)
 }
 
 // stopGracefully stops a node gracefully.

@@ -102,8 +102,8 @@ func (f *testCluster) execEach(i int, text string) {
 	}
 }
 
-// TestUpgrade takes a database of the release through an upgrade, node by node, while clients write and
-// ask, with a way back for as long as the format is not raised.
+// A database of the latest release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
+// is raised.
 func TestUpgrade(t *testing.T) {
 	released := os.Getenv(releasedVar)
 	if released == "" {

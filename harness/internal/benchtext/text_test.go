@@ -18,7 +18,7 @@ func texts(t *testing.T, file string) (list []string, numbers []int) {
 	return list, numbers
 }
 
-// What looks like a frame, a name or an event, and is none, stays where it is.
+// Lines that only resemble a frame, a name or an event are left unchanged.
 func TestPlainLinesAreUnchanged(t *testing.T) {
 	for _, text := range []string{
 		"pkg: a.b/c\nBenchmarkX 1 1 ns/op\n2026/03/04 10:11:12 pkg: other.org/d\nBenchmarkY 1 1 ns/op\nPASS",
@@ -35,7 +35,7 @@ func TestPlainLinesAreUnchanged(t *testing.T) {
 	}
 }
 
-// A log message without a line end stands in front of a result, or between its name and its figures.
+// A log message without a line end may precede a result, or come between its name and its figures.
 func TestLogsWithinAResult(t *testing.T) {
 	got, _ := texts(t, "a log lineBenchmarkX-2 \t 1\t 5 ns/op\nBenchmarkY-2\na log line\t 1\t 6 ns/op\t 7 B/op\nPASS\n")
 	require.Equal(t, []string{"BenchmarkX-2 \t 1\t 5 ns/op", "BenchmarkY-2\t1\t 6 ns/op\t 7 B/op", "PASS"}, got)
@@ -56,7 +56,7 @@ func TestOldMacLineEndsAreCounted(t *testing.T) {
 	require.Equal(t, []int{1, 1, 1, 2}, numbers)
 }
 
-// No text takes longer than its size explains: one that is made to be slow takes what a usual one does.
+// An adversarial text takes no longer than a normal one of its size.
 func TestTimeGrowsWithTheSize(t *testing.T) {
 	const size = 1 << 20
 	usual := took(t, "BenchmarkX-8 1000 230 ns/op\n", size)

@@ -134,7 +134,7 @@ func TestCheckStatus(t *testing.T) {
 	}
 }
 
-// A benchmark that was renamed must not be missing for ever.
+// A renamed benchmark must not count as missing forever.
 func TestCheckOfMissingResults(t *testing.T) {
 	f := files(t, head+"BenchmarkPut/disk=sync-2 5000 1e6 avg-ns 2000 ops/s 8 msgs/op\nPASS\n", ours)
 	_, errs, status := phantom(t, clitest.NoGo, "check", f[0], "--baselines", f[1])

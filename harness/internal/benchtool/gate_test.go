@@ -391,7 +391,7 @@ func TestGateKeepsItsBudget(t *testing.T) {
 			require.Equal(t, cli.StatusMissing, status, errs)
 			require.Equal(t, runs, s.runs, "there is no time to confirm")
 			require.Contains(t, out, "2 may have regressed\n")
-			require.Contains(t, out, "CPU of tiny.Work: 1µs to 1.5µs an operation\n", "who may have to look for the cause is told")
+			require.Contains(t, out, "CPU of tiny.Work: 1µs to 1.5µs an operation\n", "the cause is reported")
 		}
 
 		summary := func() string {
@@ -465,7 +465,7 @@ func TestGateConfirmsTheWorstFirst(t *testing.T) {
 	})
 }
 
-// What has no benchmark that is asked for is not built.
+// Packages without a selected benchmark are not built.
 func TestGateBuildsOnlyMeasuredPackages(t *testing.T) {
 	s := newScript(t)
 	s.line = func(string, string, int) string { return "1000 ns/op" }

@@ -38,7 +38,7 @@ func TestReportWritesEveryForm(t *testing.T) {
 	require.Len(t, left, 2, "nothing else is left behind")
 }
 
-// A miss is news and no failure of the report.
+// A missed baseline is reported, and does not fail the command.
 func TestReportOfAMissIsWritten(t *testing.T) {
 	f := files(t, head+strings.Replace(put, "2000 ops/s", "20 ops/s", 1), ours)
 	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], "--baselines", f[1], "--markdown", "-")
@@ -100,7 +100,7 @@ func TestReportRefusesBadInput(t *testing.T) {
 			require.True(t, strings.HasPrefix(errs, "phantom report: "), errs)
 			text, err := os.ReadFile("report.html")
 			require.NoError(t, err)
-			require.Equal(t, "of yesterday", string(text), "what stood there stays")
+			require.Equal(t, "of yesterday", string(text), "the old file is unchanged")
 			left, err := os.ReadDir(".")
 			require.NoError(t, err)
 			require.Len(t, left, 1, "no part of a report is left")
@@ -129,7 +129,7 @@ func TestReportOfAnyBenchmark(t *testing.T) {
 	}
 }
 
-// Two files that have the same benchmarks are two versions, whose medians must not melt into one.
+// Two files with the same benchmarks are two versions, whose medians must not be merged.
 func TestReportOfTwoVersions(t *testing.T) {
 	const old = "goos: linux\npkg: example.com/acme/codec\nBenchmarkEncode-8 100 230 ns/op 2 allocs/op\nPASS\n"
 	f := files(t, old, strings.Replace(old, "2 allocs", "5 allocs", 1), old)

@@ -308,7 +308,7 @@ func TestRunNeedsAWritableOutput(t *testing.T) {
 	require.Len(t, f.calls, 1, "found out before anything is measured")
 }
 
-// What dies in the middle of a line leaves sound text, which says that it is cut.
+// A process that dies in the middle of a line leaves valid text, which is marked as truncated.
 func TestTextThatEndsInALine(t *testing.T) {
 	cut := func(_ context.Context, _, env []string, out io.Writer) (int, error) {
 		if slices.Contains(env, "PHANTOM_LIST=1") {

@@ -23,7 +23,7 @@ func verdicts(out string) (list []string) {
 	return list[1:]
 }
 
-// A long table begins with what is worst, and has a line for what is equivalent.
+// A long table begins with the worst rows, and summarizes the equivalent ones in a line.
 func TestLongTableOfGate(t *testing.T) {
 	s := newScript(t)
 	names := []string{}

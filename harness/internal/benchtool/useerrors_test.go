@@ -61,7 +61,7 @@ func TestRunWithoutResults(t *testing.T) {
 	require.Contains(t, errs, "\npanic: no connection\nFAIL\ta\t0.1s\nno results; the text is in r.txt\n")
 }
 
-// What the harness says of a pair that does not count stands beside the verdict.
+// The reason why a pair is invalid is shown next to the verdict.
 func TestInvalidPairsHaveAReason(t *testing.T) {
 	text := "pkg: a\nBenchmarkServer-2 \t 271\t 1 invalid\t 26360 B/op\nPASS\n"
 	for _, c := range [][2]string{

@@ -32,7 +32,7 @@ func dead(t *testing.T, alive *os.File) {
 	t.Helper()
 	require.NoError(t, alive.SetReadDeadline(time.Now().Add(20*time.Second)))
 	_, err := io.Copy(io.Discard, alive)
-	require.NoError(t, err, "somebody still lives")
+	require.NoError(t, err, "a process is still running")
 }
 
 // A test binary must not measure beside the next run, whether it heeds the

@@ -12,7 +12,7 @@ import (
 // span is how many runs a tool has for both versions: what the gate takes at most, 12 pairs and 24 to confirm.
 const span = 2 * (12 + 24)
 
-// A comparison is what is measured of an old version and a new one.
+// A comparison has the measurements of an old version and a new one.
 type comparison struct {
 	runs    []float64 // as they came, span of them
 	earlier []float64 // as many from another part of the measurement

@@ -40,7 +40,7 @@ func readAction(t *testing.T) action {
 	return a
 }
 
-// What a user puts into an input is data and never a part of a script, and actions of others are pinned.
+// Inputs are data and never part of a script, and third-party actions are pinned.
 func TestActionRunsNoInput(t *testing.T) {
 	for _, s := range readAction(t).Runs.Steps {
 		require.NotContains(t, s.Run, "${{")

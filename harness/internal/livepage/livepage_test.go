@@ -121,7 +121,7 @@ func TestTabsThatReadNothing(t *testing.T) {
 	p.Finish(livepage.Status{}, nil)
 }
 
-// A page of many hours has as much as one of some minutes, its peaks among it.
+// A page of many hours has as many points as one of some minutes, and keeps its peaks.
 func TestLongRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := livepage.New(about())

@@ -82,7 +82,7 @@ func TestNoRatioOfUnequalServers(t *testing.T) {
 	}
 }
 
-// Two servers that are silent about a guarantee are not equal in it, until the user says so.
+// Two servers that do not report a guarantee count as unequal, unless the user states it with --assume.
 func TestAssumedGuarantees(t *testing.T) {
 	v := compared(t)
 	for _, x := range v.compared {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each fault is there from its line on, says how often it was met, and ends with the input.
+// Each fault is active from its command until the end of the input, and reports how often it was triggered.
 func TestFaultsByLine(t *testing.T) {
 	dir := t.TempDir()
 	var log bytes.Buffer

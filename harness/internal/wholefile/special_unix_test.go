@@ -33,7 +33,7 @@ func TestPipeIsWrittenTo(t *testing.T) {
 }
 
 // The shell's "> file" and ">> file" open a file that /dev/stdout then names: a rename would leave the shell
-// with the old one, and truncating it would lose what stood there.
+// with the old one, and truncating it would lose its content.
 func TestDescriptorOfAFileIsWrittenTo(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
