@@ -163,16 +163,16 @@ func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.
 	if err := p.observe(f.at); err != nil {
 		return nil, err
 	}
-	if err := s.checkRoom(); err != nil {
+	if err := s.checkFreeSpace(); err != nil {
 		return encodeRefusal(nil, err)
 	}
 	ts, err := s.fill(ctx, &f, keys)
 	return encodeRefusal(appendTS([]byte{answerOK}, ts), err)
 }
 
-// checkRoom refuses a part of a bulk write while the node's disk is nearly full. Otherwise a load that is too large would end all
+// checkFreeSpace refuses a part of a bulk write while the node's disk is nearly full. Otherwise a load that is too large would end all
 // nodes that have its shards at about the same time, because a node stops when it cannot write.
-func (s *leaseholder) checkRoom() error {
+func (s *leaseholder) checkFreeSpace() error {
 	free, enough := s.store.HasFreeSpace()
 	if enough {
 		return nil

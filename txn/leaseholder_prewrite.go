@@ -94,7 +94,7 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 		return nil, err
 	}
 	if block.HasValues() {
-		if err := s.checkRoom(); err != nil {
+		if err := s.checkFreeSpace(); err != nil {
 			return encodeRefusal(nil, err)
 		}
 	}

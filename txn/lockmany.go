@@ -137,7 +137,7 @@ func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 	}
 }
 
-// A lockResult tells whether another transaction has locked a key, or else when the key was last
+// A lockResult reports whether another transaction has locked a key, or else when the key was last
 // written.
 type lockResult struct {
 	busy  bool

@@ -415,7 +415,7 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 	case opProvisional:
 		a.stageProvisional(h, string(o.anchor), o.block)
 	case opConclude:
-		a.concludeProvisional(o.txn.Key, o.ts)
+		a.recordOutcome(o.txn.Key, o.ts)
 	case opDiscard:
 		return a.discardProvisional(o.txn.Key, o.write.Key, o.end)
 	case opDrop:

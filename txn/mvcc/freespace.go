@@ -17,4 +17,6 @@ func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
 }
 
 // HasFreeSpace reports whether the disk of the store has enough free space for bulk writes, and how much is free.
-func (s *Store) HasFreeSpace() (freeBytes uint64, enough bool) { return HasRoom(s.e.opts.FS, s.e.opts.Dir) }
+func (s *Store) HasFreeSpace() (freeBytes uint64, enough bool) {
+	return HasRoom(s.e.opts.FS, s.e.opts.Dir)
+}

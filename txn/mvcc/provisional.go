@@ -241,8 +241,8 @@ func (a *applier) stageProvisional(h *Header, anchor string, b *Block) {
 	a.setProvisional(p)
 }
 
-// concludeProvisional records the outcome of a transaction in the commit table.
-func (a *applier) concludeProvisional(txn id.Key, ts hlc.Timestamp) {
+// recordOutcome records the outcome of a transaction in the commit table.
+func (a *applier) recordOutcome(txn id.Key, ts hlc.Timestamp) {
 	was := a.state.table.get(txn)
 	switch {
 	case was != nil && !was.Open(), was == nil && (ts != 0 || txn.Start <= a.state.Threshold):
