@@ -29,16 +29,7 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	case pgquery.AlterTableType_AT_AlterColumnType:
 		return b.alterType(t, i, c.Def.GetColumnDef())
 	case pgquery.AlterTableType_AT_ColumnDefault:
-		if col.Identity != "" {
-			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", col.Name, t.Name).
-				With("", "Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.")
-		}
-		if col.Generated != "" {
-			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", col.Name, t.Name)
-		}
-		if col.Default = ""; c.Def != nil {
-			col.Default, err = b.checkDefault(col, c.Def)
-		}
+		return b.setDefault(t, col, c.Def)
 	case pgquery.AlterTableType_AT_DropExpression:
 		if col.Generated == "" && !c.MissingOk {
 			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q is not a stored generated column", col.Name, t.Name)
@@ -67,18 +58,40 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	case pgquery.AlterTableType_AT_SetIdentity:
 		return b.setIdentity(a, col, c.Def.GetList().GetItems())
 	case pgquery.AlterTableType_AT_DropIdentity:
-		if col.Identity == "" && c.MissingOk {
-			return nil
-		} else if col.Identity == "" {
-			return errNoIdentity(t, col)
-		}
-		for _, id := range t.OwnedBy(i) {
-			a.Disowned = append(a.Disowned, id)
-			t.Disown(id)
-		}
-		col.Identity, col.Default = "", ""
+		return dropIdentity(a, i, c.MissingOk)
+	}
+	return nil
+}
+
+// setDefault sets the default of a column, or drops it if def is nil.
+func (b *binder) setDefault(t *catalog.Table, col *catalog.Column, def *pgquery.Node) (err error) {
+	if col.Identity != "" {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", col.Name, t.Name).
+			With("", "Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY instead.")
+	}
+	if col.Generated != "" {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", col.Name, t.Name)
+	}
+	if col.Default = ""; def != nil {
+		col.Default, err = b.checkDefault(col, def)
 	}
 	return err
+}
+
+// dropIdentity makes column i an ordinary column, and detaches its sequence.
+func dropIdentity(a *Alteration, i int, missingOK bool) error {
+	t, col := a.Table, &a.Table.Columns[i]
+	if col.Identity == "" && missingOK {
+		return nil
+	} else if col.Identity == "" {
+		return errNoIdentity(t, col)
+	}
+	for _, id := range t.OwnedBy(i) {
+		a.Disowned = append(a.Disowned, id)
+		t.Disown(id)
+	}
+	col.Identity, col.Default = "", ""
+	return nil
 }
 
 func errNoIdentity(t *catalog.Table, c *catalog.Column) error {

@@ -70,20 +70,8 @@ func (b *binder) newRelation(r *pgquery.RangeVar) (namespace, name string, err e
 }
 
 func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
-	for _, part := range []struct {
-		name  string
-		there bool
-	}{
-		{"INHERITS", len(s.InhRelations) > 0 && s.Partbound == nil},
-		{"PARTITION", s.Partbound != nil || s.Partspec != nil},
-		{"CREATE TABLE OF a type", s.OfTypename != nil},
-		{"WITH of anything but how rows are stored", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem().GetDefname()) })},
-		{"TABLESPACE", s.Tablespacename != "" && s.Tablespacename != "pg_default"},
-		{"USING", s.AccessMethod != "" && s.AccessMethod != "heap"},
-	} {
-		if part.there {
-			return nil, b.unsupported(s.Relation, part.name)
-		}
+	if err := b.refuseTableClauses(s); err != nil {
+		return nil, err
 	}
 	namespace, name, err := b.newRelation(s.Relation)
 	if err != nil {
@@ -96,26 +84,9 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if s.Oncommit > pgquery.OnCommitAction_ONCOMMIT_NOOP && !catalog.IsTemporary(namespace) {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "ON COMMIT can only be used on temporary tables")
 	}
-	var keys []*pgquery.Constraint
-	var like []func() error
-	for _, n := range s.TableElts {
-		if c := n.GetConstraint(); c != nil {
-			keys = append(keys, c)
-			continue
-		}
-		if l := n.GetTableLikeClause(); l != nil {
-			rest, err := b.createLike(t, l)
-			if err != nil {
-				return nil, err
-			}
-			like = append(like, rest)
-			continue
-		}
-		more, err := b.createColumn(t, n.GetColumnDef())
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, more...)
+	keys, like, err := b.createColumns(t, s.TableElts)
+	if err != nil {
+		return nil, err
 	}
 	if err := b.bindGenerations(t); err != nil {
 		return nil, err
@@ -145,6 +116,51 @@ func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	}
 	t.MarkAllValid() // there are no rows yet
 	return t, nil
+}
+
+// refuseTableClauses returns an error if CREATE TABLE has an unsupported clause.
+func (b *binder) refuseTableClauses(s *pgquery.CreateStmt) error {
+	for _, part := range []struct {
+		name    string
+		present bool
+	}{
+		{"INHERITS", len(s.InhRelations) > 0 && s.Partbound == nil},
+		{"PARTITION", s.Partbound != nil || s.Partspec != nil},
+		{"CREATE TABLE OF a type", s.OfTypename != nil},
+		{"WITH of anything but how rows are stored", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem().GetDefname()) })},
+		{"TABLESPACE", s.Tablespacename != "" && s.Tablespacename != "pg_default"},
+		{"USING", s.AccessMethod != "" && s.AccessMethod != "heap"},
+	} {
+		if part.present {
+			return b.unsupported(s.Relation, part.name)
+		}
+	}
+	return nil
+}
+
+// createColumns adds the columns of CREATE TABLE. It returns what must be bound after all columns: the constraints, and for each
+// LIKE a function that copies its keys, indexes and constraints.
+func (b *binder) createColumns(t *catalog.Table, elements []*pgquery.Node) (keys []*pgquery.Constraint, like []func() error, err error) {
+	for _, n := range elements {
+		if c := n.GetConstraint(); c != nil {
+			keys = append(keys, c)
+			continue
+		}
+		if l := n.GetTableLikeClause(); l != nil {
+			rest, err := b.createLike(t, l)
+			if err != nil {
+				return nil, nil, err
+			}
+			like = append(like, rest)
+			continue
+		}
+		more, err := b.createColumn(t, n.GetColumnDef())
+		if err != nil {
+			return nil, nil, err
+		}
+		keys = append(keys, more...)
+	}
+	return keys, like, nil
 }
 
 var onCommit = map[pgquery.OnCommitAction]catalog.OnCommit{
@@ -180,48 +196,26 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 			return nil, err
 		}
 	}
-	said := map[pgquery.ConstrType]bool{}
+	given := map[pgquery.ConstrType]bool{}
 	for _, n := range d.Constraints {
 		con := n.GetConstraint()
-		said[con.Contype] = true
-		if said[pgquery.ConstrType_CONSTR_NULL] && said[pgquery.ConstrType_CONSTR_NOTNULL] {
+		given[con.Contype] = true
+		if given[pgquery.ConstrType_CONSTR_NULL] && given[pgquery.ConstrType_CONSTR_NOTNULL] {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL declarations for column %q of table %q", c.Name, t.Name).At(b.positionOf(con.Location))
 		}
-		switch con.Contype {
-		case pgquery.ConstrType_CONSTR_NULL:
-		case pgquery.ConstrType_CONSTR_NOTNULL:
-			c.NotNull = true
-		case pgquery.ConstrType_CONSTR_DEFAULT:
-			if c.Default != "" || isSerial {
-				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple default values specified for column %q of table %q", c.Name, t.Name).At(b.positionOf(con.Location))
-			}
-			if c.Default, err = b.checkDefault(&c, con.RawExpr); err != nil {
-				return nil, err
-			}
-		case pgquery.ConstrType_CONSTR_IDENTITY:
-			if err := b.addIdentity(t, len(t.Columns), &c, con); err != nil {
-				return nil, err
-			}
-		case pgquery.ConstrType_CONSTR_GENERATED:
-			b.generations = append(b.generations, generation{len(t.Columns), con.RawExpr})
-		case pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
-			con.Keys = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: d.Colname}}}}
-			keys = append(keys, con)
-		case pgquery.ConstrType_CONSTR_FOREIGN:
-			con.FkAttrs = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: d.Colname}}}}
-			keys = append(keys, con)
-		default:
-			if con.Contype != pgquery.ConstrType_CONSTR_CHECK && !isAttribute(con) {
-				return nil, b.refuseConstraint(con)
-			}
+		ofTable, err := b.columnConstraint(t, &c, con, isSerial)
+		if err != nil {
+			return nil, err
+		}
+		if ofTable {
 			keys = append(keys, con)
 		}
 	}
-	if said[pgquery.ConstrType_CONSTR_GENERATED] && (isSerial || said[pgquery.ConstrType_CONSTR_DEFAULT] || said[pgquery.ConstrType_CONSTR_IDENTITY]) {
+	if given[pgquery.ConstrType_CONSTR_GENERATED] && (isSerial || given[pgquery.ConstrType_CONSTR_DEFAULT] || given[pgquery.ConstrType_CONSTR_IDENTITY]) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "both default and generation expression specified for column %q of table %q", c.Name, t.Name).At(at)
 	}
 	if isSerial {
-		if said[pgquery.ConstrType_CONSTR_IDENTITY] {
+		if given[pgquery.ConstrType_CONSTR_IDENTITY] {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "both default and identity specified for column %q of table %q", c.Name, t.Name).At(at)
 		}
 		if err := b.columnSequence(t, len(t.Columns), &c, nil); err != nil {
@@ -230,6 +224,41 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 	}
 	t.Columns = append(t.Columns, c)
 	return keys, nil
+}
+
+// columnConstraint applies a constraint to c, the next column of t. It reports whether the constraint belongs to the table instead,
+// and is left to the caller.
+func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgquery.Constraint, isSerial bool) (ofTable bool, err error) {
+	switch con.Contype {
+	case pgquery.ConstrType_CONSTR_NULL:
+	case pgquery.ConstrType_CONSTR_NOTNULL:
+		c.NotNull = true
+	case pgquery.ConstrType_CONSTR_DEFAULT:
+		if c.Default != "" || isSerial {
+			return false, sqlstate.New(sqlstate.SyntaxError, "multiple default values specified for column %q of table %q", c.Name, t.Name).At(b.positionOf(con.Location))
+		}
+		if c.Default, err = b.checkDefault(c, con.RawExpr); err != nil {
+			return false, err
+		}
+	case pgquery.ConstrType_CONSTR_IDENTITY:
+		if err := b.addIdentity(t, len(t.Columns), c, con); err != nil {
+			return false, err
+		}
+	case pgquery.ConstrType_CONSTR_GENERATED:
+		b.generations = append(b.generations, generation{len(t.Columns), con.RawExpr})
+	case pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
+		con.Keys = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: c.Name}}}}
+		return true, nil
+	case pgquery.ConstrType_CONSTR_FOREIGN:
+		con.FkAttrs = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: c.Name}}}}
+		return true, nil
+	default:
+		if con.Contype != pgquery.ConstrType_CONSTR_CHECK && !isAttribute(con) {
+			return false, b.refuseConstraint(con)
+		}
+		return true, nil
+	}
+	return false, nil
 }
 
 // setColumnType gives a column the type or the domain of a name.

@@ -227,6 +227,12 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	return b.scalarCall(name, args, at)
+}
+
+// scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that stand for other expressions, come
+// before the lookup in the table of overloads.
+func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	if e, err := b.typedFunction(name, args, at); e != nil || err != nil {
 		return e, err
 	}
@@ -266,6 +272,11 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	if !callableName.MatchString(name) {
 		return nil, noFunction(name, args, at)
 	}
+	return b.overloadedCall(name, args, at)
+}
+
+// overloadedCall adapts the calls that have no overload of their own, and then chooses the overload.
+func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error) {
 	if name == "length" && len(args) == 1 && args[0].Kind() == value.Bytea {
 		name = "octet_length"
 	}

@@ -168,7 +168,7 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 	rel := Rel(join)
 	switch using := j.UsingClause; {
 	case j.IsNatural || len(using) > 0:
-		if rel, all, err = b.using(join, j, ls, rs); err != nil {
+		if rel, all, err = b.joinUsing(join, j, ls, rs); err != nil {
 			return nil, nil, err
 		}
 	case j.Quals != nil:
@@ -210,9 +210,48 @@ func refuseDuplicates(list []*source) error {
 	return nil
 }
 
-// using binds JOIN USING and NATURAL JOIN. Each pair of equal columns becomes one merged column.
-func (b *binder) using(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (Rel, []*source, error) {
-	var names []string
+// joinUsing binds JOIN USING and NATURAL JOIN. Each pair of equal columns becomes one merged column.
+func (b *binder) joinUsing(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (Rel, []*source, error) {
+	names := usingNames(j, ls, rs)
+	merged := source{name: j.GetJoinUsingAlias().GetAliasname()}
+	var on []*Expr
+	project := &Project{Input: join}
+	for _, name := range names {
+		x, y, err := b.usingOperands(name, ls, rs)
+		if err != nil {
+			return nil, nil, err
+		}
+		on = append(on, &Expr{Op: Compare, Type: boolean, Args: []*Expr{x, y}})
+		e := mergedColumn(j.Jointype, x, y)
+		id := e.ID // keeps the statistics of that side's column
+		if e.Op != Column {
+			id = b.newID()
+			project.Columns = append(project.Columns, Computed{id, e})
+		}
+		merged.columns = append(merged.columns, namedColumn{name: name, id: id, typ: e.Type})
+	}
+	if len(on) > 0 {
+		join.On = conjunction(on)
+	}
+	all, projected := []*source{&merged}, columnSet(nil)
+	for _, src := range slices.Concat(ls, rs) {
+		c := *src
+		c.columns = slices.Clone(src.columns)
+		for i := range c.columns {
+			col := &c.columns[i]
+			col.merged = col.merged || slices.Contains(names, col.name)
+			if !projected.has(col.id) { // an earlier merged column is in two sources
+				projected.add(col.id)
+				project.Columns = append(project.Columns, Computed{col.id, columnRef(col.id, col.typ)})
+			}
+		}
+		all = append(all, &c)
+	}
+	return project, all, nil
+}
+
+// usingNames returns the names in USING, or for NATURAL JOIN the names that both sides have.
+func usingNames(j *pgquery.JoinExpr, ls, rs []*source) (names []string) {
 	for _, n := range j.UsingClause {
 		names = append(names, n.GetString_().GetSval())
 	}
@@ -225,58 +264,34 @@ func (b *binder) using(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (Rel, 
 			}
 		}
 	}
-	merged := source{name: j.GetJoinUsingAlias().GetAliasname()}
-	var on []*Expr
-	project := &Project{Input: join}
-	for _, name := range names {
-		l, err := b.resolveColumn(&scope{sources: ls}, "", name, 0)
-		if err != nil {
-			return nil, nil, usingError(err, name, "left")
-		}
-		r, err := b.resolveColumn(&scope{sources: rs}, "", name, 0)
-		if err != nil {
-			return nil, nil, usingError(err, name, "right")
-		}
-		if _, err := commonKind([]*Expr{l, r}, "JOIN/USING"); err != nil {
-			return nil, nil, err
-		}
-		x, y, err := b.convertOperands(l, r, "=", 0)
-		if err != nil {
-			return nil, nil, err
-		}
-		on = append(on, &Expr{Op: Compare, Type: boolean, Args: []*Expr{x, y}})
-		one := x
-		switch {
-		case j.Jointype == pgquery.JoinType_JOIN_FULL:
-			one = &Expr{Op: Coalesce, Type: x.Type.Bare(), Args: []*Expr{x, y}}
-		case j.Jointype == pgquery.JoinType_JOIN_RIGHT, j.Jointype == pgquery.JoinType_JOIN_INNER && x.Op != Column && y.Op == Column:
-			one = y // PostgreSQL also prefers this side, which shows for 1 and 1.0
-		}
-		id := one.ID // keeps the statistics of that side's column
-		if one.Op != Column {
-			id = b.newID()
-			project.Columns = append(project.Columns, Computed{id, one})
-		}
-		merged.columns = append(merged.columns, namedColumn{name: name, id: id, typ: one.Type})
+	return names
+}
+
+// usingOperands resolves a name of USING on both sides, and converts the two columns for a comparison.
+func (b *binder) usingOperands(name string, ls, rs []*source) (x, y *Expr, err error) {
+	l, err := b.resolveColumn(&scope{sources: ls}, "", name, 0)
+	if err != nil {
+		return nil, nil, usingError(err, name, "left")
 	}
-	if len(on) > 0 {
-		join.On = conjunction(on)
+	r, err := b.resolveColumn(&scope{sources: rs}, "", name, 0)
+	if err != nil {
+		return nil, nil, usingError(err, name, "right")
 	}
-	all, there := []*source{&merged}, columnSet(nil)
-	for _, src := range slices.Concat(ls, rs) {
-		c := *src
-		c.columns = slices.Clone(src.columns)
-		for i := range c.columns {
-			of := &c.columns[i]
-			of.merged = of.merged || slices.Contains(names, of.name)
-			if !there.has(of.id) { // an earlier merged column is in two sources
-				there.add(of.id)
-				project.Columns = append(project.Columns, Computed{of.id, columnRef(of.id, of.typ)})
-			}
-		}
-		all = append(all, &c)
+	if _, err := commonKind([]*Expr{l, r}, "JOIN/USING"); err != nil {
+		return nil, nil, err
 	}
-	return project, all, nil
+	return b.convertOperands(l, r, "=", 0)
+}
+
+// mergedColumn returns the value of the column that USING makes of x on the left and y on the right.
+func mergedColumn(kind pgquery.JoinType, x, y *Expr) *Expr {
+	switch {
+	case kind == pgquery.JoinType_JOIN_FULL:
+		return &Expr{Op: Coalesce, Type: x.Type.Bare(), Args: []*Expr{x, y}}
+	case kind == pgquery.JoinType_JOIN_RIGHT, kind == pgquery.JoinType_JOIN_INNER && x.Op != Column && y.Op == Column:
+		return y // PostgreSQL also prefers this side, which shows for 1 and 1.0
+	}
+	return x
 }
 
 func usingError(err error, name, side string) error {

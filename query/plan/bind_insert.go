@@ -61,8 +61,30 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err := b.refuseGenerated(t, into, s); err != nil {
 		return nil, err
 	}
-	var rel Rel = &Values{Rows: [][]*Expr{{}}}
-	var out []namedColumn
+	rel, out, err := b.insertSource(around, t, into, s)
+	if err != nil {
+		return nil, err
+	}
+	next, err := b.insertedRow(t, into, out, s)
+	if err != nil {
+		return nil, err
+	}
+	var conflict *Conflict
+	if s.OnConflictClause != nil {
+		if conflict, err = b.conflict(t, around, s); err != nil {
+			return nil, err
+		}
+	}
+	c, err := b.buildChange(t, rel, nil, next, around, s.Relation, s.ReturningList)
+	if err == nil {
+		c.Conflict = conflict
+	}
+	return c, err
+}
+
+// insertSource binds the VALUES or the query of an INSERT, whose columns go to the columns into of t.
+func (b *binder) insertSource(around *scope, t *catalog.Table, into []int, s *pgquery.InsertStmt) (rel Rel, out []namedColumn, err error) {
+	rel = &Values{Rows: [][]*Expr{{}}} // DEFAULT VALUES
 	if q := s.SelectStmt.GetSelectStmt(); q != nil {
 		b.expandDefaults(t, into, q)
 		if len(q.ValuesLists) == 1 && callsSeries(q.ValuesLists[0]) {
@@ -76,15 +98,20 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 			rel, out, err = b.query(around, q)
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if len(out) > len(into) {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more expressions than target columns")
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more expressions than target columns")
 	} else if len(out) < len(into) && len(s.Cols) > 0 {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more target columns than expressions")
+		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more target columns than expressions")
 	}
-	next := make([]*Expr, len(t.Columns))
+	return rel, out, nil
+}
+
+// insertedRow returns an expression for each column of t: the column of the source out that is assigned to it, or its default.
+func (b *binder) insertedRow(t *catalog.Table, into []int, out []namedColumn, s *pgquery.InsertStmt) (next []*Expr, err error) {
+	next = make([]*Expr, len(t.Columns))
 	for i, c := range out {
 		b.need(t, catalog.MayInsert, into[i])
 		if q := s.SelectStmt.GetSelectStmt(); t.Columns[into[i]].Generated != "" && len(q.ValuesLists) == 0 { // by a star
@@ -105,17 +132,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 			}
 		}
 	}
-	var conflict *Conflict
-	if s.OnConflictClause != nil {
-		if conflict, err = b.conflict(t, around, s); err != nil {
-			return nil, err
-		}
-	}
-	c, err := b.buildChange(t, rel, nil, next, around, s.Relation, s.ReturningList)
-	if err == nil {
-		c.Conflict = conflict
-	}
-	return c, err
+	return next, nil
 }
 
 // callsSeries reports whether an expression calls a set-returning function outside of its subqueries.
@@ -195,60 +212,20 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 		}
 	}
 	next = completed
-	p := &Project{Input: rel}
-	var all []namedColumn
-	var sets []int // assigned columns
-	for _, o := range old {
-		all = append(all, o)
-		p.Columns = append(p.Columns, Computed{o.id, &Expr{Op: Column, Type: o.typ, ID: o.id}})
-	}
-	now := old
-	if next != nil {
-		now = nil
-		for i, e := range next {
-			col := t.Columns[i]
-			n := namedColumn{name: col.Name, id: b.newID(), typ: col.Type, hidden: col.Hidden, from: system.PlaceOf(t, i)}
-			now = append(now, n)
-			p.Columns = append(p.Columns, Computed{n.id, e})
-			if old != nil && (e.Op != Column || e.ID != old[i].id) {
-				sets = append(sets, i)
-			}
-		}
-		all = append(all, now...)
-	}
+	p, all, sets := b.projectOldAndNew(t, rel, old, next)
 	c.Rows, c.KeepsKeys = &Query{Rel: p}, old != nil && next != nil && !hasKeyColumn(t, sets)
 	if len(returning) > 0 {
-		src, err := b.alias(now, r.Relname, r.Alias, nil, 0)
+		row := old
+		if next != nil {
+			row = all[len(old):]
+		}
+		in, err := b.returningScope(c, p, row, s, r)
 		if err != nil {
 			return nil, err
 		}
-		src.table = t
-		if b.inserts {
-			b.addXmax(p, src, old != nil)
-		}
-		src.setNamespace(t.SchemaName(), r.Alias)
-		in := &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}
-		targets, err := b.targets(in, returning)
-		if err != nil {
+		if all, err = b.bindReturning(c, p, all, in, returning); err != nil {
 			return nil, err
 		}
-		// RETURNING can also refer to the other tables of the statement.
-		for _, other := range s.sources {
-			for _, col := range other.columns {
-				p.Columns = append(p.Columns, Computed{col.id, &Expr{Op: Column, Type: col.typ, ID: col.id}})
-			}
-		}
-		last := &Project{Input: p}
-		for _, n := range all {
-			last.Columns = append(last.Columns, Computed{n.id, &Expr{Op: Column, Type: n.typ, ID: n.id}})
-		}
-		for _, target := range targets {
-			e := b.padChar(b.objectName(b.unknownAsText(target.expr)))
-			n := namedColumn{name: target.name, id: b.newID(), typ: e.Type, from: in.origin(target.expr)}
-			all = append(all, n)
-			last.Columns = append(last.Columns, Computed{n.id, e})
-		}
-		c.Rows.Rel, c.Returns, c.Returned = last, true, len(targets)
 	}
 	for _, n := range all {
 		c.Rows.Columns = append(c.Rows.Columns, Output{n.name, n.id, n.typ, n.from})
@@ -258,6 +235,66 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 	c.Rows.SystemTables = b.systemTables
 	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.allNeeds(), b.procedures || len(t.Triggers) > 0
 	return c, err
+}
+
+// projectOldAndNew returns the projection that computes the existing row and then the new one, and its columns. sets are the
+// columns of t that an UPDATE assigns.
+func (b *binder) projectOldAndNew(t *catalog.Table, rel Rel, old []namedColumn, next []*Expr) (p *Project, all []namedColumn, sets []int) {
+	p = &Project{Input: rel}
+	for _, o := range old {
+		all = append(all, o)
+		p.Columns = append(p.Columns, Computed{o.id, columnRef(o.id, o.typ)})
+	}
+	for i, e := range next {
+		col := t.Columns[i]
+		n := namedColumn{name: col.Name, id: b.newID(), typ: col.Type, hidden: col.Hidden, from: system.PlaceOf(t, i)}
+		all = append(all, n)
+		p.Columns = append(p.Columns, Computed{n.id, e})
+		if old != nil && (e.Op != Column || e.ID != old[i].id) {
+			sets = append(sets, i)
+		}
+	}
+	return p, all, sets
+}
+
+// returningScope returns the scope of RETURNING. Its first source is row, named like the table r; the others are those of s.
+func (b *binder) returningScope(c *Change, p *Project, row []namedColumn, s *scope, r *pgquery.RangeVar) (*scope, error) {
+	src, err := b.alias(row, r.Relname, r.Alias, nil, 0)
+	if err != nil {
+		return nil, err
+	}
+	src.table = c.Table
+	if b.inserts {
+		b.addXmax(p, src, c.Old)
+	}
+	src.setNamespace(c.Table.SchemaName(), r.Alias)
+	return &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}, nil
+}
+
+// bindReturning binds RETURNING above p, whose columns are all. It returns these followed by the returned columns.
+func (b *binder) bindReturning(c *Change, p *Project, all []namedColumn, in *scope, returning []*pgquery.Node) ([]namedColumn, error) {
+	targets, err := b.targets(in, returning)
+	if err != nil {
+		return nil, err
+	}
+	// RETURNING can also refer to the other tables of the statement.
+	for _, other := range in.sources[1:] {
+		for _, col := range other.columns {
+			p.Columns = append(p.Columns, Computed{col.id, columnRef(col.id, col.typ)})
+		}
+	}
+	last := &Project{Input: p}
+	for _, n := range all {
+		last.Columns = append(last.Columns, Computed{n.id, columnRef(n.id, n.typ)})
+	}
+	for _, target := range targets {
+		e := b.padChar(b.objectName(b.unknownAsText(target.expr)))
+		n := namedColumn{name: target.name, id: b.newID(), typ: e.Type, from: in.origin(target.expr)}
+		all = append(all, n)
+		last.Columns = append(last.Columns, Computed{n.id, e})
+	}
+	c.Rows.Rel, c.Returns, c.Returned = last, true, len(targets)
+	return all, nil
 }
 
 // valuesFor binds the VALUES lists of an INSERT. Each value is converted to the type of its column on its own,

@@ -50,37 +50,10 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 		}
 		t.Columns = append(t.Columns, next)
 	}
-	move := func(columns []int) []int {
-		list := make([]int, len(columns))
-		for i, c := range columns {
-			if list[i] = places[c]; c < 0 { // an expression of an index
-				list[i] = c
-			}
-		}
-		return list
-	}
 	return func() error {
 		if copies(likeIndexes) {
-			if !from.Columns[from.Key[0]].Hidden && t.Key == nil {
-				t.Key = move(from.Key)
-			}
-			for _, x := range from.Indexes {
-				if x.Filling {
-					continue
-				}
-				label := "idx"
-				if x.Constraint {
-					label = "key"
-				}
-				next := catalog.Index{
-					Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint,
-					Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: movedForm(x.Form, move),
-				}
-				var err error
-				if next.Name, err = b.indexName(t, next, label, 0); err != nil {
-					return err
-				}
-				t.AddIndex(next)
+			if err := b.copyIndexes(t, from, places); err != nil {
+				return err
 			}
 		}
 		if copies(likeConstraints) {
@@ -92,4 +65,39 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 		t.Dependencies = b.schema.DependenciesOf(t)
 		return nil
 	}, nil
+}
+
+// copyIndexes gives t the primary key and the finished indexes of from. places maps the columns of from to those of t.
+func (b *binder) copyIndexes(t, from *catalog.Table, places map[int]int) error {
+	move := func(columns []int) []int {
+		list := make([]int, len(columns))
+		for i, c := range columns {
+			if list[i] = places[c]; c < 0 { // an expression of an index
+				list[i] = c
+			}
+		}
+		return list
+	}
+	if !from.Columns[from.Key[0]].Hidden && t.Key == nil {
+		t.Key = move(from.Key)
+	}
+	for _, x := range from.Indexes {
+		if x.Filling {
+			continue
+		}
+		label := "idx"
+		if x.Constraint {
+			label = "key"
+		}
+		next := catalog.Index{
+			Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint,
+			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: movedForm(x.Form, move),
+		}
+		var err error
+		if next.Name, err = b.indexName(t, next, label, 0); err != nil {
+			return err
+		}
+		t.AddIndex(next)
+	}
+	return nil
 }

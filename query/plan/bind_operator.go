@@ -110,21 +110,7 @@ func (b *binder) calculate(name string, left, right *Expr, at int) (*Expr, error
 		return b.operatorFunction(name, left, right, at)
 	}
 	if left == nil {
-		switch {
-		case name == "+" && right.Kind().Number():
-			return right, nil
-		case name == "-" && right.Op == Constant && right.Kind().Number():
-			if v, err := value.Negate(right.Value); err == nil {
-				return &Expr{Op: Constant, Type: right.Type, Value: v, At: at}, nil
-			}
-			fallthrough // a null, or an overflow, which is only an error if it is computed
-		case name == "-" && (right.Kind().Number() || right.Kind() == value.Interval):
-			return &Expr{Op: Negate, Type: value.Type{Kind: right.Kind()}, Args: []*Expr{right}, At: at}, nil
-		}
-		if unknown(right) && (name == "-" || name == "+") {
-			return nil, ambiguousOperator(name, nil, right, at)
-		}
-		return nil, noOperator(name, nil, right, at)
+		return unaryOperator(name, right, at)
 	}
 	if isDocument(left) || isDocument(right) && name != "||" || name == "||" && right.Kind() == value.JSONB && left.Kind() != value.Text {
 		return b.documentOperator(name, left, right, at)
@@ -144,6 +130,30 @@ func (b *binder) calculate(name string, left, right *Expr, at int) (*Expr, error
 	if len(name) != 1 || !strings.Contains("+-*/%^", name) {
 		return nil, noOperator(name, left, right, at)
 	}
+	return b.arithmetic(name, left, right, at)
+}
+
+// unaryOperator binds a prefix + or -.
+func unaryOperator(name string, right *Expr, at int) (*Expr, error) {
+	switch {
+	case name == "+" && right.Kind().Number():
+		return right, nil
+	case name == "-" && right.Op == Constant && right.Kind().Number():
+		if v, err := value.Negate(right.Value); err == nil {
+			return &Expr{Op: Constant, Type: right.Type, Value: v, At: at}, nil
+		}
+		fallthrough // a null, or an overflow, which is only an error if it is computed
+	case name == "-" && (right.Kind().Number() || right.Kind() == value.Interval):
+		return &Expr{Op: Negate, Type: value.Type{Kind: right.Kind()}, Args: []*Expr{right}, At: at}, nil
+	}
+	if unknown(right) && (name == "-" || name == "+") {
+		return nil, ambiguousOperator(name, nil, right, at)
+	}
+	return nil, noOperator(name, nil, right, at)
+}
+
+// arithmetic binds one of the binary operators + - * / % ^. An operand of unknown type gets its type from the other one.
+func (b *binder) arithmetic(name string, left, right *Expr, at int) (*Expr, error) {
 	var err error
 	switch {
 	case unknown(left) && unknown(right) && name == "^": // only defined for double precision and numeric

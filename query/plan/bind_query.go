@@ -314,26 +314,14 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (Rel, []namedColumn,
 	case len(s.ValuesLists) > 0:
 		rel, out, err = b.values(around, s.ValuesLists)
 	default:
-		rel, out, err = b.selectStatement(around, s, loose, outermost)
+		rel, out, err = b.bindSelect(around, s, loose, outermost)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if s.Op != pgquery.SetOperation_SETOP_NONE || len(s.ValuesLists) > 0 {
-		if err := refuseLocking(s, false, false, false); err != nil {
+		if rel, err = b.sortResult(outer, rel, out, s); err != nil {
 			return nil, nil, err
-		}
-		sorted := &scope{outer: outer, sources: []*source{{columns: out}}, place: "ORDER BY"}
-		keys, err := b.orderBy(sorted, s.SortClause, out, nil)
-		if err != nil {
-			return nil, nil, err
-		}
-		if s.Op != pgquery.SetOperation_SETOP_NONE && slices.ContainsFunc(keys, func(k Key) bool { return k.Expr.Op != Column }) {
-			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
-				With("Only result column names can be used, not expressions or functions.", "Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
-		}
-		if len(keys) > 0 {
-			rel = &Sort{rel, keys}
 		}
 	}
 	if b.repeated > 0 && (s.LimitCount != nil || s.LimitOffset != nil) {
@@ -344,6 +332,26 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (Rel, []namedColumn,
 		rel, out = b.deferLimit(l, out)
 	}
 	return rel, out, err
+}
+
+// sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result. Neither can lock rows.
+func (b *binder) sortResult(outer *scope, rel Rel, out []namedColumn, s *pgquery.SelectStmt) (Rel, error) {
+	if err := refuseLocking(s, false, false, false); err != nil {
+		return nil, err
+	}
+	sorted := &scope{outer: outer, sources: []*source{{columns: out}}, place: "ORDER BY"}
+	keys, err := b.orderBy(sorted, s.SortClause, out, nil)
+	if err != nil {
+		return nil, err
+	}
+	if s.Op != pgquery.SetOperation_SETOP_NONE && slices.ContainsFunc(keys, func(k Key) bool { return k.Expr.Op != Column }) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
+			With("Only result column names can be used, not expressions or functions.", "Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
+	}
+	if len(keys) > 0 {
+		rel = &Sort{rel, keys}
+	}
+	return rel, nil
 }
 
 // makeDeterministic makes a limit in a CTE select the same rows at each reference. The rows would otherwise

@@ -51,26 +51,34 @@ func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old,
 		t.Rename(to)
 		return old, t, nil
 	}
-	i, err := tableColumn(t, s.Subname, 0)
-	if err != nil {
+	if err := b.renameTableColumn(t, s.Subname, s.Newname); err != nil {
 		return nil, nil, err
 	}
-	if t.Column(s.Newname) >= 0 {
-		return nil, nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", s.Newname, t.Name)
+	return old, t, nil
+}
+
+// renameTableColumn renames a column of a table or a view, also in the stored SQL that refers to it.
+func (b *binder) renameTableColumn(t *catalog.Table, from, to string) error {
+	i, err := tableColumn(t, from, 0)
+	if err != nil {
+		return err
 	}
-	t.Columns[i].Name = s.Newname
+	if t.Column(to) >= 0 {
+		return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", to, t.Name)
+	}
+	t.Columns[i].Name = to
 	if t.View != nil {
 		if err := b.renameResult(t); err != nil {
-			return nil, nil, err
+			return err
 		}
 	}
-	if err := renameInGenerated(t, s.Subname, s.Newname); err != nil {
-		return nil, nil, err
+	if err := renameInGenerated(t, from, to); err != nil {
+		return err
 	}
-	if err := renameInIndexes(t, s.Subname, s.Newname); err != nil {
-		return nil, nil, err
+	if err := renameInIndexes(t, from, to); err != nil {
+		return err
 	}
-	return old, t, renameInChecks(t, s.Subname, s.Newname)
+	return renameInChecks(t, from, to)
 }
 
 // refuseOtherKind returns an error if a relation is not what ALTER VIEW or ALTER MATERIALIZED VIEW calls it. ALTER TABLE means all.

@@ -10,118 +10,187 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// selectStatement binds a SELECT without set operations. Only the outermost one can lock rows.
-func (b *binder) selectStatement(around *scope, s *pgquery.SelectStmt, loose, outermost bool) (Rel, []namedColumn, error) {
-	in := &scope{outer: around.outer, ctes: around.ctes}
-	rel, err := b.fromAll(in, s.FromClause)
-	if err != nil {
+// A selectClauses holds the clauses of a SELECT while they are bound. Its operators are stacked on rel in the order of evaluation.
+type selectClauses struct {
+	in      *scope
+	groups  *groups
+	series  *seriesCollector
+	rel     Rel
+	targets []target
+	having  *Expr
+	// out are the columns of the result, and exprs their expressions.
+	out   []namedColumn
+	exprs []*Expr
+	// keys are those of ORDER BY, followed by the distinctOn keys of DISTINCT ON.
+	keys       []Key
+	distinctOn int
+}
+
+// bindSelect binds a SELECT without set operations. Only the outermost one can lock rows. With keepUnknown, a literal in the
+// result has no type yet, and gets one from the statement around it.
+func (b *binder) bindSelect(around *scope, s *pgquery.SelectStmt, keepUnknown, outermost bool) (Rel, []namedColumn, error) {
+	c := selectClauses{in: &scope{outer: around.outer, ctes: around.ctes}, groups: &groups{binder: b}, series: &seriesCollector{}}
+	if err := b.bindFromAndTargets(&c, s); err != nil {
 		return nil, nil, err
 	}
-	g := &groups{binder: b}
-	in.groups = g
-	if err := b.windowClause(in, s.WindowClause); err != nil {
+	if err := b.bindWhere(&c, s.WhereClause); err != nil {
 		return nil, nil, err
 	}
-	var rows seriesCollector
-	in.series = &rows
-	targets, err := b.targets(in, s.TargetList)
-	in.series = nil
-	if err != nil {
+	if err := b.typeInsertedParams(s, c.targets); err != nil {
 		return nil, nil, err
 	}
-	if s.WhereClause != nil {
-		in.groups, in.place = nil, "WHERE"
-		where, err := b.selectingRows(s.WhereClause)
-		if err != nil {
-			return nil, nil, err
-		}
-		cond, err := b.condition(in, where, "WHERE")
-		if err != nil {
-			return nil, nil, err
-		}
-		rel = &Filter{rel, cond}
-		in.groups, in.place = g, ""
-	}
-	if err := b.typeInsertedParams(s, targets); err != nil {
+	if err := b.bindGroupByAndHaving(&c, s); err != nil {
 		return nil, nil, err
 	}
-	if err := b.groupBy(in, g, s, targets); err != nil {
+	if err := c.addProjectSet(); err != nil {
 		return nil, nil, err
 	}
-	var having *Expr
-	if s.HavingClause != nil {
-		g.used, g.place = true, "HAVING"
-		if having, err = b.condition(in, s.HavingClause, "HAVING"); err != nil {
-			return nil, nil, err
-		}
-		g.place = ""
-	}
-	if rows.series != nil {
-		if g.used {
-			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside groups")
-		}
-		rel = rows.addSeries(rel)
-	}
-	out := make([]namedColumn, len(targets))
-	for i, t := range targets {
-		out[i] = namedColumn{name: t.name, id: b.newID(), typ: t.expr.Type, from: in.origin(t.expr)}
-	}
-	exprs := make([]*Expr, len(targets))
-	for i := range targets {
-		exprs[i] = targets[i].expr
-	}
-	keys, err := b.orderBy(in, s.SortClause, out, exprs)
-	if err != nil {
+	if err := b.bindResultAndOrder(&c, s); err != nil {
 		return nil, nil, err
 	}
-	on, err := b.distinctOn(in, s.DistinctClause, out, exprs, keys)
-	if err != nil {
+	if err := c.addAggregate(); err != nil {
 		return nil, nil, err
 	}
-	keys = append(keys, on...)
-	if g.used {
-		// Window functions are computed after grouping.
-		all := slices.Clip(exprs)
-		g.windows.rewrite(func(e *Expr) *Expr {
-			all = append(all, e)
-			return e
-		})
-		if rel, err = g.aggregate(rel, in, having, all, keys); err != nil {
-			return nil, nil, err
-		}
-		next := copy(exprs, all)
-		g.windows.rewrite(func(*Expr) *Expr {
-			next++
-			return all[next-1]
-		})
-	}
-	if len(g.windows.all) > 0 {
-		if rows.series != nil {
-			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside window functions")
-		}
-		rel = g.windows.addWindows(b, rel)
-	}
-	if err := refuseLocking(s, g.used, rows.series != nil, len(g.windows.all) > 0); err != nil {
+	if err := c.addWindows(b); err != nil {
 		return nil, nil, err
 	}
-	if len(s.LockingClause) > 0 {
-		locks, more, of, err := b.locking(in, s)
-		if err != nil {
-			return nil, nil, err
-		}
-		if outermost {
-			b.locks, out, exprs = locks, append(out, more...), append(exprs, of...)
-		} else {
-			b.within = true
-		}
+	if err := b.bindLockingClause(&c, s, outermost); err != nil {
+		return nil, nil, err
 	}
-	rel, out, err = b.project(rel, out, exprs, keys, distinctness{len(s.DistinctClause) > 0 && len(on) == 0, len(on)})
-	for i := range targets {
-		if loose && unknown(targets[i].expr) && targets[i].expr.Op == Constant {
+	rel, out, err := b.project(c.rel, c.out, c.exprs, c.keys, distinctness{len(s.DistinctClause) > 0 && c.distinctOn == 0, c.distinctOn})
+	for i, t := range c.targets {
+		if keepUnknown && unknown(t.expr) && t.expr.Op == Constant {
 			out[i].typ = value.Type{}
 		}
 	}
 	return rel, out, err
+}
+
+// bindFromAndTargets binds FROM, WINDOW and the SELECT list, which collects aggregates, window functions and set-returning functions.
+func (b *binder) bindFromAndTargets(c *selectClauses, s *pgquery.SelectStmt) (err error) {
+	if c.rel, err = b.fromAll(c.in, s.FromClause); err != nil {
+		return err
+	}
+	c.in.groups = c.groups
+	if err := b.windowClause(c.in, s.WindowClause); err != nil {
+		return err
+	}
+	c.in.series = c.series
+	c.targets, err = b.targets(c.in, s.TargetList)
+	c.in.series = nil
+	return err
+}
+
+// bindWhere adds the filter of WHERE, in which aggregates are not allowed. where may be nil.
+func (b *binder) bindWhere(c *selectClauses, where *pgquery.Node) error {
+	if where == nil {
+		return nil
+	}
+	c.in.groups, c.in.place = nil, "WHERE"
+	where, err := b.selectingRows(where)
+	if err != nil {
+		return err
+	}
+	cond, err := b.condition(c.in, where, "WHERE")
+	if err != nil {
+		return err
+	}
+	c.rel = &Filter{c.rel, cond}
+	c.in.groups, c.in.place = c.groups, ""
+	return nil
+}
+
+// bindGroupByAndHaving binds GROUP BY and HAVING. The operator follows in addAggregate, as ORDER BY can have more aggregates.
+func (b *binder) bindGroupByAndHaving(c *selectClauses, s *pgquery.SelectStmt) (err error) {
+	g := c.groups
+	if err := b.groupBy(c.in, g, s, c.targets); err != nil || s.HavingClause == nil {
+		return err
+	}
+	g.used, g.place = true, "HAVING"
+	c.having, err = b.condition(c.in, s.HavingClause, "HAVING")
+	g.place = ""
+	return err
+}
+
+// addProjectSet adds the operator for the set-returning functions of the SELECT list.
+func (c *selectClauses) addProjectSet() error {
+	if c.series.series == nil {
+		return nil
+	}
+	if c.groups.used {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside groups")
+	}
+	c.rel = c.series.addSeries(c.rel)
+	return nil
+}
+
+// bindResultAndOrder names the columns of the result, and binds ORDER BY and DISTINCT ON, which can refer to them.
+func (b *binder) bindResultAndOrder(c *selectClauses, s *pgquery.SelectStmt) error {
+	c.out, c.exprs = make([]namedColumn, len(c.targets)), make([]*Expr, len(c.targets))
+	for i, t := range c.targets {
+		c.out[i] = namedColumn{name: t.name, id: b.newID(), typ: t.expr.Type, from: c.in.origin(t.expr)}
+		c.exprs[i] = t.expr
+	}
+	keys, err := b.orderBy(c.in, s.SortClause, c.out, c.exprs)
+	if err != nil {
+		return err
+	}
+	on, err := b.distinctOn(c.in, s.DistinctClause, c.out, c.exprs, keys)
+	c.keys, c.distinctOn = append(keys, on...), len(on)
+	return err
+}
+
+// addAggregate adds the aggregation of a grouped query, and rewrites the expressions above it to refer to its columns. These include
+// the arguments of window functions, which are computed after grouping.
+func (c *selectClauses) addAggregate() (err error) {
+	g := c.groups
+	if !g.used {
+		return nil
+	}
+	all := slices.Clip(c.exprs)
+	g.windows.rewrite(func(e *Expr) *Expr {
+		all = append(all, e)
+		return e
+	})
+	if c.rel, err = g.aggregate(c.rel, c.in, c.having, all, c.keys); err != nil {
+		return err
+	}
+	next := copy(c.exprs, all)
+	g.windows.rewrite(func(*Expr) *Expr {
+		next++
+		return all[next-1]
+	})
+	return nil
+}
+
+// addWindows adds the operators for window functions.
+func (c *selectClauses) addWindows(b *binder) error {
+	if len(c.groups.windows.all) == 0 {
+		return nil
+	}
+	if c.series.series != nil {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside window functions")
+	}
+	c.rel = c.groups.windows.addWindows(b, c.rel)
+	return nil
+}
+
+// bindLockingClause binds FOR UPDATE and FOR SHARE. The outermost query returns the keys to lock as hidden columns; a subquery is
+// marked to run before its statement.
+func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, outermost bool) error {
+	if err := refuseLocking(s, c.groups.used, c.series.series != nil, len(c.groups.windows.all) > 0); err != nil || len(s.LockingClause) == 0 {
+		return err
+	}
+	locks, out, exprs, err := b.locking(c.in, s)
+	if err != nil {
+		return err
+	}
+	if outermost {
+		b.locks, c.out, c.exprs = locks, append(c.out, out...), append(c.exprs, exprs...)
+	} else {
+		b.within = true
+	}
+	return nil
 }
 
 // fromAll binds a FROM clause. Without one the result has one row without columns.
@@ -283,26 +352,32 @@ func inferredName(n *pgquery.Node) (name string, weak bool) {
 			return "nullif", false
 		}
 	case *pgquery.Node_SubLink:
-		switch n.SubLink.SubLinkType {
-		case pgquery.SubLinkType_EXISTS_SUBLINK:
-			return "exists", false
-		case pgquery.SubLinkType_ARRAY_SUBLINK:
-			return "array", false
-		case pgquery.SubLinkType_EXPR_SUBLINK:
-			s := n.SubLink.Subselect.GetSelectStmt()
-			for s.GetLarg() != nil {
-				s = s.Larg
-			}
-			if list := s.GetTargetList(); len(list) > 0 {
-				if t := list[0].GetResTarget(); t.Name != "" {
-					return t.Name, false
-				} else if t.Val != nil {
-					return defaultName(t.Val), false
-				}
+		return subqueryName(n.SubLink), false
+	}
+	return "", false
+}
+
+// subqueryName returns the column name that PostgreSQL derives from a subquery, empty if there is none.
+func subqueryName(l *pgquery.SubLink) string {
+	switch l.SubLinkType {
+	case pgquery.SubLinkType_EXISTS_SUBLINK:
+		return "exists"
+	case pgquery.SubLinkType_ARRAY_SUBLINK:
+		return "array"
+	case pgquery.SubLinkType_EXPR_SUBLINK:
+		s := l.Subselect.GetSelectStmt()
+		for s.GetLarg() != nil {
+			s = s.Larg
+		}
+		if list := s.GetTargetList(); len(list) > 0 {
+			if t := list[0].GetResTarget(); t.Name != "" {
+				return t.Name
+			} else if t.Val != nil {
+				return defaultName(t.Val)
 			}
 		}
 	}
-	return "", false
+	return ""
 }
 
 // orderBy binds an ORDER BY clause. A key is a result column, by name or number, or an expression. exprs are the

@@ -70,10 +70,20 @@ func (b *binder) sequence(r *pgquery.RangeVar) (*catalog.Sequence, error) {
 	return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname).At(at)
 }
 
-// sequenceOptions applies the options of a sequence. Without a limit, an ascending sequence goes from 1 to the
-// end of its type, and a descending one from -1 to its beginning.
+// sequenceOptionSet holds the options of CREATE or ALTER SEQUENCE by name.
+type sequenceOptionSet map[string]*pgquery.DefElem
+
+// number stores the argument of an option in to, if there is one.
+func (given sequenceOptionSet) number(name string, to *int64) (err error) {
+	if d := given[name]; d != nil && d.Arg != nil {
+		*to, err = sequenceNumber(d.Arg)
+	}
+	return err
+}
+
+// sequenceOptions applies the options of a sequence. first says that the sequence is new.
 func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, first bool) error {
-	given := map[string]*pgquery.DefElem{}
+	given := sequenceOptionSet{}
 	for _, n := range options {
 		d := n.GetDefElem()
 		if given[d.Defname] != nil {
@@ -81,13 +91,7 @@ func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, fir
 		}
 		given[d.Defname] = d
 	}
-	number := func(name string, to *int64) (err error) {
-		if d := given[name]; d != nil && d.Arg != nil {
-			*to, err = sequenceNumber(d.Arg)
-		}
-		return err
-	}
-	was := c.Type
+	oldType := c.Type
 	if d := given["as"]; d != nil {
 		t, _, err := b.typeName(d.Arg.GetTypeName())
 		if err != nil {
@@ -97,66 +101,85 @@ func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, fir
 			return sqlstate.New(sqlstate.InvalidParameterValue, "sequence type must be smallint, integer, or bigint")
 		}
 	}
-	if err := number("increment", &c.Increment); err != nil {
+	if err := given.applyRange(c, oldType, first); err != nil {
+		return err
+	}
+	if err := given.applyStart(c, first); err != nil {
+		return err
+	}
+	if err := given.applyCache(c); err != nil {
+		return err
+	}
+	low, high := integerRange(c.Type)
+	if err := checkSequence(c, low, high); err != nil {
+		return err
+	}
+	if d := given["owned_by"]; d != nil {
+		return b.sequenceOwner(c, d)
+	}
+	return nil
+}
+
+// applyRange applies INCREMENT, MINVALUE, MAXVALUE and CYCLE. By default an ascending sequence goes from 1 to the maximum of its
+// type, and a descending one from -1 to the minimum.
+func (given sequenceOptionSet) applyRange(c *SequenceChange, oldType value.Kind, first bool) error {
+	if err := given.number("increment", &c.Increment); err != nil {
 		return err
 	}
 	if c.Increment == 0 {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "INCREMENT must not be zero")
 	}
 	low, high := integerRange(c.Type)
-	usualLow, usualHigh := int64(1), high
+	defaultLow, defaultHigh := int64(1), high
 	if c.Increment < 0 {
-		usualLow, usualHigh = low, -1
+		defaultLow, defaultHigh = low, -1
 	}
 	// A new type also replaces limits that were those of the old one.
-	formerLow, formerHigh := integerRange(was)
-	if first || given["minvalue"] != nil || c.Type != was && c.Min == formerLow {
-		c.Min = usualLow
+	oldLow, oldHigh := integerRange(oldType)
+	if first || given["minvalue"] != nil || c.Type != oldType && c.Min == oldLow {
+		c.Min = defaultLow
 	}
-	if first || given["maxvalue"] != nil || c.Type != was && c.Max == formerHigh {
-		c.Max = usualHigh
+	if first || given["maxvalue"] != nil || c.Type != oldType && c.Max == oldHigh {
+		c.Max = defaultHigh
 	}
-	if err := number("minvalue", &c.Min); err != nil {
+	if d := given["cycle"]; d != nil {
+		c.Cycle = d.Arg.GetBoolean().GetBoolval()
+	}
+	if err := given.number("minvalue", &c.Min); err != nil {
 		return err
 	}
-	if err := number("maxvalue", &c.Max); err != nil {
-		return err
-	}
+	return given.number("maxvalue", &c.Max)
+}
+
+// applyStart applies START and RESTART.
+func (given sequenceOptionSet) applyStart(c *SequenceChange, first bool) error {
 	if first {
 		if c.Start = c.Min; c.Increment < 0 {
 			c.Start = c.Max
 		}
 	}
-	if err := number("start", &c.Start); err != nil {
+	if err := given.number("start", &c.Start); err != nil || given["restart"] == nil {
 		return err
 	}
-	if d := given["cycle"]; d != nil {
-		c.Cycle = d.Arg.GetBoolean().GetBoolval()
+	next := c.Start
+	c.Restart = &next
+	return given.number("restart", &next)
+}
+
+// applyCache applies CACHE. Only CACHE 1 has an effect: otherwise nodes choose the size of their blocks.
+func (given sequenceOptionSet) applyCache(c *SequenceChange) error {
+	if given["cache"] == nil {
+		return nil
 	}
-	if d := given["restart"]; d != nil {
-		next := c.Start
-		if err := number("restart", &next); err != nil {
-			return err
-		}
-		c.Restart = &next
-	}
-	if d := given["cache"]; d != nil {
-		cache := int64(0)
-		if err := number("cache", &cache); err != nil {
-			return err
-		}
-		if cache < 1 {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "CACHE (%d) must be greater than zero", cache)
-		}
-		if c.Cache = 0; cache == 1 {
-			c.Cache = 1
-		}
-	}
-	if err := checkSequence(c, low, high); err != nil {
+	cache := int64(0)
+	if err := given.number("cache", &cache); err != nil {
 		return err
 	}
-	if d := given["owned_by"]; d != nil {
-		return b.sequenceOwner(c, d)
+	if cache < 1 {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "CACHE (%d) must be greater than zero", cache)
+	}
+	if c.Cache = 0; cache == 1 {
+		c.Cache = 1
 	}
 	return nil
 }

@@ -57,33 +57,19 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 	out := make([]namedColumn, len(outs[0]))
 	var columns [2][]Computed
 	for i := range out {
-		pair := make([]*Expr, 2)
-		for j := range pair {
-			pair[j] = &Expr{Op: Column, Type: outs[j][i].typ, ID: outs[j][i].id}
-		}
-		kind, err := commonKind(pair, name)
+		pair := []*Expr{columnRef(outs[0][i].id, outs[0][i].typ), columnRef(outs[1][i].id, outs[1][i].typ)}
+		typ, common, err := setColumnTypes(pair, name)
 		if err != nil {
 			return nil, nil, err
-		}
-		if kind == value.Null { // like PostgreSQL, even if the context expects another type
-			kind = value.Text
-		}
-		typ := commonType(pair, kind)
-		if pair[0].Type == pair[1].Type && !unknown(pair[0]) {
-			typ = pair[0].Type
 		}
 		out[i] = namedColumn{name: outs[0][i].name, id: b.newID(), typ: typ}
 		set.Columns = append(set.Columns, out[i].id)
 		for j := range pair {
-			e, err := b.convertToCommon(pair[j], value.Type{Kind: kind, Element: typ.Element, Fixed: typ.Fixed, OID: typ.OID, Enum: typ.Enum}, name)
-			if of := literalOf(sides[j], outs[j][i].id); err == nil && unknown(pair[j]) && of != nil && !of.Value.IsNull() {
-				_, err = value.Parse(of.Value.Text(), typ.Bare()) // an invalid literal is an error even if its row is never read
-				err = atPosition(err, of.At)
+			e, err := b.convertToCommon(pair[j], common, name)
+			if err == nil {
+				err = checkSetLiteral(sides[j], outs[j][i].id, pair[j], typ)
 			}
-			if err != nil {
-				return nil, nil, err
-			}
-			if !q.All {
+			if err == nil && !q.All {
 				err = checkEquality(e)
 			}
 			if err != nil {
@@ -99,9 +85,42 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 	if q.All {
 		return set, out, nil
 	}
-	if kind == Except { // EXCEPT removes duplicates of the left side first
+	return b.distinctSet(set, out), out, nil
+}
+
+// setColumnTypes returns the type of a column of the set operation name, and the type without modifiers to which the pair of its
+// input columns is converted.
+func setColumnTypes(pair []*Expr, name string) (result, common value.Type, err error) {
+	kind, err := commonKind(pair, name)
+	if err != nil {
+		return result, common, err
+	}
+	if kind == value.Null { // like PostgreSQL, even if the context expects another type
+		kind = value.Text
+	}
+	result = commonType(pair, kind)
+	if pair[0].Type == pair[1].Type && !unknown(pair[0]) {
+		result = pair[0].Type
+	}
+	return result, value.Type{Kind: kind, Element: result.Element, Fixed: result.Fixed, OID: result.OID, Enum: result.Enum}, nil
+}
+
+// checkSetLiteral returns an error if the column id of side, to which e refers, is an untyped literal that is invalid for t. That is an
+// error even if its row is never read.
+func checkSetLiteral(side Rel, id ID, e *Expr, t value.Type) error {
+	literal := literalOf(side, id)
+	if !unknown(e) || literal == nil || literal.Value.IsNull() {
+		return nil
+	}
+	_, err := value.Parse(literal.Value.Text(), t.Bare())
+	return atPosition(err, literal.At)
+}
+
+// distinctSet removes the duplicates of a set operation without ALL.
+func (b *binder) distinctSet(set *Set, out []namedColumn) Rel {
+	if set.Kind == Except { // EXCEPT removes duplicates of the left side first
 		set.Left = &Aggregate{Input: set.Left, Group: set.Left.Outputs()}
-		return set, out, nil
+		return set
 	}
 	a := &Aggregate{Input: set, Group: set.Columns[:len(out)]}
 	for i, c := range out {
@@ -110,7 +129,7 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 			a.Aggs, b.paddedColumns[out[i].id] = append(a.Aggs, longest), longest.ID
 		}
 	}
-	return a, out, nil
+	return a
 }
 
 // literalOf returns the literal that a column has in all rows, nil if there is none.

@@ -452,20 +452,30 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 		return t, of, nil
 	}
 	if !ok || n.Setof {
-		hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
-		code, text := sqlstate.UndefinedObject, "type %q does not exist"
-		if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
-			code, text = sqlstate.FeatureNotSupported, "type %q is not supported"
-		}
-		if k, serial := serialTypes[name]; serial {
-			return t, of, sqlstate.New(code, text, name).With("", fmt.Sprintf("Only a new column can be %s. Its type is %v.", name, k)).At(at)
-		}
-		names := slices.AppendSeq(slices.Collect(maps.Keys(typeNames)), maps.Keys(serialTypes))
-		return t, of, sqlstate.New(code, text, name).With("", hint).SuggestName(name, names).At(at)
+		return t, of, errUnknownType(n, name, at)
 	}
+	return withTypeModifiers(kind, name, n.Typmods, at)
+}
+
+// errUnknownType returns the error for a type that does not exist or is not supported.
+func errUnknownType(n *pgquery.TypeName, name string, at int) error {
+	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
+	code, text := sqlstate.UndefinedObject, "type %q does not exist"
+	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
+		code, text = sqlstate.FeatureNotSupported, "type %q is not supported"
+	}
+	if k, serial := serialTypes[name]; serial {
+		return sqlstate.New(code, text, name).With("", fmt.Sprintf("Only a new column can be %s. Its type is %v.", name, k)).At(at)
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(typeNames)), maps.Keys(serialTypes))
+	return sqlstate.New(code, text, name).With("", hint).SuggestName(name, names).At(at)
+}
+
+// withTypeModifiers returns a built-in type with its modifiers: length, precision and scale, or the fields of an interval.
+func withTypeModifiers(kind value.Kind, name string, modifiers []*pgquery.Node, at int) (t value.Type, of value.IntervalFields, err error) {
 	t.Kind = kind
 	var mods []int32
-	for _, m := range n.Typmods {
+	for _, m := range modifiers {
 		c, ok := m.GetAConst().GetVal().(*pgquery.A_Const_Ival)
 		if !ok {
 			return t, of, sqlstate.New(sqlstate.InvalidParameterValue, "type modifiers must be simple constants").At(at)

@@ -1,0 +1,73 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// columnType returns the type of an operator's column.
+func columnType(r Rel, id ID) value.Type {
+	switch r := r.(type) {
+	case *Scan:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return r.Table.Columns[i].Type
+		}
+	case *Project:
+		for i := range r.Columns {
+			if r.Columns[i].ID == id {
+				return r.Columns[i].Expr.Type
+			}
+		}
+	case *Aggregate:
+		for i := range r.Aggs {
+			if a := &r.Aggs[i]; a.ID == id {
+				return a.Type()
+			}
+		}
+		return columnType(r.Input, id)
+	case *Window:
+		for i := range r.Funcs {
+			if f := &r.Funcs[i]; f.ID == id {
+				return f.Type
+			}
+		}
+		return columnType(r.Input, id)
+	case *ProjectSet:
+		for i := range r.Runs {
+			if r.Runs[i].ID == id {
+				return r.Runs[i].Type
+			}
+		}
+		if id == r.Number {
+			return value.Type{Kind: value.Int8}
+		}
+		return columnType(r.Input, id)
+	case *Set:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return columnType(r.Left, r.Left.Outputs()[i])
+		}
+	case *Recursive:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return columnType(r.First, r.First.Outputs()[i])
+		}
+	case *WorkingTable:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return r.Types[i]
+		}
+	case *Values:
+		switch i := slices.Index(r.Columns, id); {
+		case i >= 0 && len(r.Rows) > 0:
+			return r.Rows[0][i].Type
+		case i >= 0 && r.Types != nil:
+			return r.Types[i]
+		}
+	default:
+		for _, in := range r.Inputs() {
+			if t := columnType(in, id); t.Kind != value.Null {
+				return t
+			}
+		}
+	}
+	return value.Type{}
+}
