@@ -176,9 +176,9 @@ func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, tes
 }
 
 // spans returns the key ranges that can have matching rows, in key order and without duplicates. If the
-// run is for one bucket, it returns those of that bucket. room is used as the buffer if it is long
+// run is for one bucket, it returns those of that bucket. It appends to buffer if that is long
 // enough.
-func (a *accessPath) spans(r *run, room []span) (list []span, err error) {
+func (a *accessPath) spans(r *run, buffer []span) (list []span, err error) {
 	if r.input.points != nil {
 		return spansInBucket(r.input.points, r.input.Bucket), nil
 	}
@@ -192,7 +192,7 @@ func (a *accessPath) spans(r *run, room []span) (list []span, err error) {
 	if len(r.values) < len(a.table.Columns) {
 		r.values = make([]value.Value, len(a.table.Columns))
 	}
-	if list, err = a.appendSpans(r, by, 0, room); err != nil {
+	if list, err = a.appendSpans(r, by, 0, buffer); err != nil {
 		return nil, err
 	}
 	if len(list) < 2 {
@@ -285,8 +285,8 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 		}
 		first, last = b, b
 	}
-	var room [96]byte
-	prefix, n := room[:0], 0
+	var buffer [96]byte
+	prefix, n := buffer[:0], 0
 	for n < len(t.Key) && known(t.Key[n]) {
 		prefix = row.AppendKey(prefix, values[t.Key[n]])
 		n++
@@ -294,20 +294,43 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 	if n == len(t.Key) { // the whole key is known: one row at most
 		for b := first; b <= last; b++ {
 			start, _ := t.Span(b)
-			var room [128]byte
-			key := string(append(append(append(room[:0], start...), prefix...), 0))
+			var buffer [128]byte
+			key := string(append(append(append(buffer[:0], start...), prefix...), 0))
 			list = append(list, span{key[:len(key)-1], key, b})
 		}
 		return list, nil
 	}
-	low, high := prefix, after(prefix)
-	for _, b := range a.ranges[t.Key[n]] {
+	low, high, empty, err := a.keyBounds(r, t.Key[n], prefix)
+	if err != nil {
+		return nil, err
+	}
+	if empty {
+		return list, nil
+	}
+	for b := first; b <= last; b++ {
+		start, end := t.Span(b)
+		s := span{start + string(low), end, b}
+		if high != nil {
+			s.end = start + string(high)
+		}
+		if s.start < s.end {
+			list = append(list, s)
+		}
+	}
+	return list, nil
+}
+
+// keyBounds returns the range of the keys with a prefix whose next column satisfies its range conditions. high is nil if there is no
+// upper bound. A comparison with null makes the range empty.
+func (a *accessPath) keyBounds(r *run, column int, prefix []byte) (low, high []byte, empty bool, err error) {
+	low, high = prefix, after(prefix)
+	for _, b := range a.ranges[column] {
 		v, err := b.value.eval(r, &one, batch.All(1))
 		if err != nil {
-			return nil, err
+			return nil, nil, false, err
 		}
 		if v.Null(0) {
-			return list, nil
+			return nil, nil, true, nil
 		}
 		key := row.AppendKey(slices.Clone(prefix), v.Value(0))
 		switch b.test {
@@ -321,17 +344,7 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 			high = earlier(high, after(key))
 		}
 	}
-	for b := first; b <= last; b++ {
-		start, end := t.Span(b)
-		s := span{start + string(low), end, b}
-		if high != nil {
-			s.end = start + string(high)
-		}
-		if s.start < s.end {
-			list = append(list, s)
-		}
-	}
-	return list, nil
+	return low, high, false, nil
 }
 
 // after returns the first key behind all keys with a prefix, nil if there is none.

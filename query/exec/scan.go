@@ -93,7 +93,7 @@ type scanIter struct {
 	zoneFilter
 	skip          func(zones []batch.Zone) bool      // the method value skipGroup, kept to allocate it once
 	nextFunc      cursor                             // likewise next
-	visit         func(key string, data []byte) bool // likewise take
+	visit         func(key string, data []byte) bool // likewise addRow
 	access        *accessPath                        // determines spans; nil afterwards
 	spans         []span
 	onlySpan      span // the key range, if there is only one
@@ -151,6 +151,30 @@ func (s *scanIter) next() (*batch.Batch, error) {
 	if firstRows && s.rows != nil && s.out.Rows > 0 && s.hasFirstRows() {
 		s.rows = nil
 	}
+	if err := s.readRows(); err != nil {
+		return nil, err
+	}
+	if len(s.ends) == 0 {
+		if s.mirrorRows != nil {
+			return s.next()
+		}
+		return nil, nil
+	}
+	if s.size == firstBatch && s.rows != nil && !firstRows {
+		if s.mirrorRows = s.columnsInRange(); s.mirrorRows != nil {
+			return s.next()
+		}
+	}
+	if s.size = batch.Size; firstRows {
+		s.size = min(batch.Size, 2*len(s.ends)) // four times the rows of this batch
+	}
+	s.text, s.done = string(s.bytes), 0 // one allocation, which the texts of all rows share
+	return s.decode()
+}
+
+// readRows reads the key-value pairs of one batch into s.bytes. It stops before a span that is available as columns, and sets
+// s.mirrorRows for it.
+func (s *scanIter) readRows() error {
 	for len(s.ends) < 2*s.size && len(s.bytes) < batchBytes {
 		if s.rows == nil && s.descent != nil {
 			at, more := s.nextRange()
@@ -165,13 +189,10 @@ func (s *scanIter) next() (*batch.Batch, error) {
 				break
 			}
 			at := s.spans[0]
-			if s.mirrorRows = s.columnsOf(at); s.mirrorRows != nil {
-				if s.spans = s.spans[1:]; len(s.ends) > 0 {
-					break // return the rows read so far first
-				}
-				return s.next()
+			s.mirrorRows = s.columnsOf(at)
+			if s.spans = s.spans[1:]; s.mirrorRows != nil {
+				break
 			}
-			s.spans = s.spans[1:]
 			if s.descent = s.scanBackward(at); s.descent != nil {
 				continue
 			}
@@ -180,7 +201,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		had := len(s.ends)
 		more, err := s.rows(s.visit)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if s.descent != nil && len(s.ends) > had {
 			s.descent.found = true
@@ -189,19 +210,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 			s.rows = nil
 		}
 	}
-	if len(s.ends) == 0 {
-		return nil, nil
-	}
-	if s.size == firstBatch && s.rows != nil && !firstRows {
-		if s.mirrorRows = s.columnsInRange(); s.mirrorRows != nil {
-			return s.next()
-		}
-	}
-	if s.size = batch.Size; firstRows {
-		s.size = min(batch.Size, 2*len(s.ends)) // four times the rows of this batch
-	}
-	s.text, s.done = string(s.bytes), 0 // one allocation, which the texts of all rows share
-	return s.decode()
+	return nil
 }
 
 // decode decodes the rows read. With large values it returns them in several batches.

@@ -37,9 +37,21 @@ func formerElements(list string) (all []value.Value, first int64, err error) {
 	if strings.TrimSpace(body) == "" {
 		return nil, 1, nil
 	}
+	all, ok, err := splitFormerElements(body)
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case !ok:
+		return bad()
+	}
+	return all, 1, nil
+}
+
+// splitFormerElements splits the text between the braces of an array. ok is false if a quote is not closed or an element is missing.
+func splitFormerElements(body string) (all []value.Value, ok bool, err error) {
 	var text strings.Builder
 	quoted, inside, missing := false, false, false
-	end := func() {
+	endElement := func() {
 		s := text.String()
 		if !quoted {
 			s = strings.TrimSpace(s)
@@ -66,20 +78,15 @@ func formerElements(list string) (all []value.Value, first int64, err error) {
 		case inside:
 			text.WriteByte(c)
 		case c == ',':
-			end()
+			endElement()
 		case c == '{' || c == '}':
-			return nil, 0, sqlstate.New(sqlstate.FeatureNotSupported, "arrays of more than one dimension are not supported")
+			return nil, false, sqlstate.New(sqlstate.FeatureNotSupported, "arrays of more than one dimension are not supported")
 		case !quoted:
 			text.WriteByte(c)
 		}
 	}
-	if inside {
-		return bad()
-	}
-	if end(); missing {
-		return bad()
-	}
-	return all, 1, nil
+	endElement()
+	return all, !inside && !missing, nil
 }
 
 // quoteElement writes a value as an array element.

@@ -275,18 +275,8 @@ func formatArgument(a args, text string, next *int) (s, rest string, err error) 
 	}
 	v := a[*next]
 	*next++
-	switch text[0] {
-	case 's':
-		s = string(v.Append(nil))
-	case 'L':
-		if s = "NULL"; !v.IsNull() {
-			s = quoteLiteral(v.String())
-		}
-	case 'I':
-		if v.IsNull() {
-			return "", "", sqlstate.New(sqlstate.NullNotAllowed, "null values cannot be formatted as an SQL identifier")
-		}
-		s = QuoteName(v.String())
+	if s, err = formatValue(v, text[0]); err != nil {
+		return "", "", err
 	}
 	if pad := strings.Repeat(" ", max(width-utf8.RuneCountInString(s), 0)); left {
 		s += pad
@@ -294,6 +284,21 @@ func formatArgument(a args, text string, next *int) (s, rest string, err error) 
 		s = pad + s
 	}
 	return s, text[1:], nil
+}
+
+// formatValue formats a value for %s, %L or %I.
+func formatValue(v value.Value, verb byte) (string, error) {
+	switch {
+	case verb == 's':
+		return string(v.Append(nil)), nil
+	case verb == 'L' && v.IsNull():
+		return "NULL", nil
+	case verb == 'L':
+		return quoteLiteral(v.String()), nil
+	case v.IsNull():
+		return "", sqlstate.New(sqlstate.NullNotAllowed, "null values cannot be formatted as an SQL identifier")
+	}
+	return QuoteName(v.String()), nil
 }
 
 // QuoteName quotes an identifier if necessary. It also quotes reserved words.

@@ -186,7 +186,7 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 	}
 	ls, rs := r.Left.Outputs(), r.Right.Outputs()
 	partners := matchCandidates(r, right)
-	used := make([]bool, len(right)) // those of the right side that went with one
+	used := make([]bool, len(right)) // the right rows that have matched
 	for _, l := range left {
 		if err := e.ctx.Err(); err != nil { // the rows may be many
 			return nil, err
@@ -201,27 +201,19 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 			}
 			partners = allCandidates(len(right))
 		}
-		found := false
-		for _, j := range partners(l) {
-			values := right[j]
-			e.set(ls, l)
-			e.set(rs, values)
-			ok, err := e.holds(r.On)
-			if err != nil {
-				return nil, err
-			}
-			if !ok {
-				continue
-			}
-			found = true
+		matches, err := e.matches(r.On, ls, rs, l, right, partners(l))
+		if err != nil {
+			return nil, err
+		}
+		for _, j := range matches {
 			if r.Kind == plan.Full {
 				used[j] = true
 			}
 			if r.Kind != plan.Semi && r.Kind != plan.Anti {
-				out = append(out, slices.Concat(l, values))
+				out = append(out, slices.Concat(l, right[j]))
 			}
 		}
-		switch {
+		switch found := len(matches) > 0; {
 		case found && r.Kind == plan.Semi, !found && r.Kind == plan.Anti:
 			out = append(out, l)
 		case !found && (r.Kind == plan.Left || r.Kind == plan.Full):
@@ -236,6 +228,22 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 		}
 	}
 	return out, nil
+}
+
+// matches returns those candidates, indexes of right, that satisfy on together with the row l. ls and rs are the columns of the sides.
+func (e *evaluator) matches(on *plan.Expr, ls, rs []plan.ID, l []value.Value, right [][]value.Value, candidates []int) (list []int, err error) {
+	for _, j := range candidates {
+		e.set(ls, l)
+		e.set(rs, right[j])
+		ok, err := e.holds(on)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			list = append(list, j)
+		}
+	}
+	return list, nil
 }
 
 // matchCandidates returns a function that finds the rows of the right side that can match a left row: those

@@ -34,59 +34,75 @@ func CutShardClause(sql string) (string, ShardClause, error) {
 	if len(words) < 2 || at < 0 || !strings.EqualFold(words[0].text, "create") || words[at-1].text != ")" {
 		return sql, d, nil
 	}
-	rest := words[at+2:]
-	next := func() string {
-		if len(rest) == 0 {
-			return ""
-		}
-		w := rest[0].text
-		rest = rest[1:]
-		return w
-	}
-	wrong := func(expected string) (string, ShardClause, error) {
+	p := shardParser{words[at+2:]}
+	if expected := p.parse(&d); expected != "" {
 		position, found := len(sql), "end of input"
-		if len(rest) > 0 {
-			position, found = rest[0].start, strconv.Quote(rest[0].text)
+		if len(p.rest) > 0 {
+			position, found = p.rest[0].start, strconv.Quote(p.rest[0].text)
 		}
 		return "", d, sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %s in SHARD BY: expected %s", found, expected).At(Position(sql, position))
 	}
-	if len(rest) == 0 || !slices.Contains([]string{"hash", "range", "reference"}, strings.ToLower(rest[0].text)) {
-		return wrong("HASH, RANGE or REFERENCE")
-	}
-	d.By = strings.ToLower(next())
-	if d.By == "hash" {
-		if len(rest) == 0 || next() != "(" {
-			return wrong("columns in parentheses")
-		}
-		for {
-			if len(rest) == 0 || !isName(rest[0].text) {
-				return wrong("a column")
-			}
-			d.Columns = append(d.Columns, nameOf(next()))
-			if len(rest) == 0 || rest[0].text != "," && rest[0].text != ")" {
-				return wrong("a comma or a closing parenthesis")
-			}
-			if next() == ")" {
-				break
-			}
-		}
-		if len(rest) > 0 && strings.EqualFold(rest[0].text, "buckets") {
-			next()
-			n := 0
-			if len(rest) > 0 {
-				n, _ = strconv.Atoi(rest[0].text)
-			}
-			if n < 1 || n > MaxBuckets {
-				return wrong("1 to " + strconv.Itoa(MaxBuckets) + " buckets")
-			}
-			d.Buckets = n
-			next()
-		}
-	}
-	if len(rest) > 0 && rest[0].text != ";" {
-		return wrong("the end of the statement")
-	}
 	return sql[:words[at].start], d, nil
+}
+
+// A shardParser parses the words after SHARD BY. After a syntax error its methods return what they expected; otherwise "".
+type shardParser struct{ rest []word }
+
+// peek returns the next word, "" at the end.
+func (p *shardParser) peek() string {
+	if len(p.rest) == 0 {
+		return ""
+	}
+	return p.rest[0].text
+}
+
+// next consumes the next word, and returns it like peek.
+func (p *shardParser) next() string {
+	w := p.peek()
+	p.rest = p.rest[min(1, len(p.rest)):]
+	return w
+}
+
+// parse parses the method and its arguments into d.
+func (p *shardParser) parse(d *ShardClause) (expected string) {
+	if !slices.Contains([]string{"hash", "range", "reference"}, strings.ToLower(p.peek())) {
+		return "HASH, RANGE or REFERENCE"
+	}
+	if d.By = strings.ToLower(p.next()); d.By == "hash" {
+		if expected := p.parseHash(d); expected != "" {
+			return expected
+		}
+	}
+	if len(p.rest) > 0 && p.peek() != ";" {
+		return "the end of the statement"
+	}
+	return ""
+}
+
+// parseHash parses "(columns) [BUCKETS n]".
+func (p *shardParser) parseHash(d *ShardClause) (expected string) {
+	if p.next() != "(" {
+		return "columns in parentheses"
+	}
+	for more := true; more; more = p.next() == "," {
+		if len(p.rest) == 0 || !isName(p.peek()) {
+			return "a column"
+		}
+		d.Columns = append(d.Columns, nameOf(p.next()))
+		if p.peek() != "," && p.peek() != ")" {
+			return "a comma or a closing parenthesis"
+		}
+	}
+	if strings.EqualFold(p.peek(), "buckets") {
+		p.next()
+		n, _ := strconv.Atoi(p.peek()) // 0 if it is no number
+		if n < 1 || n > MaxBuckets {
+			return "1 to " + strconv.Itoa(MaxBuckets) + " buckets"
+		}
+		d.Buckets = n
+		p.next()
+	}
+	return ""
 }
 
 // A word is a token of a statement.

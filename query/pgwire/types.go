@@ -263,6 +263,11 @@ func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value
 	case value.TSQuery:
 		return value.Value{}, errBinaryTSQuery()
 	}
+	return decodeFixedSize(data, oid, k)
+}
+
+// decodeFixedSize decodes a binary parameter of a type with a fixed size.
+func decodeFixedSize(data []byte, oid uint32, k value.Kind) (value.Value, error) {
 	size := int(system.TypeSize(value.Type{Kind: k}))
 	if oid == oidOID {
 		size = 4

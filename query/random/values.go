@@ -131,65 +131,7 @@ var functionWords = map[string][]string{
 
 // valueStatement generates a SELECT of one expression without a table.
 func valueStatement(r *rand.Rand) string {
-	quoted := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	constant := func(typ string) string {
-		i := slices.IndexFunc(edgeTypes, func(e edgeType) bool { return e.typ == typ })
-		if r.IntN(15) == 0 {
-			return "null::" + typ
-		}
-		return quoted(pick(r, edgeTypes[i].texts)) + "::" + typ
-	}
-	anyConstant := func() string {
-		switch r.IntN(12) {
-		case 0:
-			return pick(r, []string{"", "", "- ", "-"}) + pick(r, numerals)
-		case 1:
-			return quoted(pick(r, pick(r, edgeTypes).texts))
-		}
-		return constant(pick(r, edgeTypes).typ)
-	}
-	constantOfKind := func(k value.Kind) string {
-		if list := typesOfKind[k]; list != nil && r.IntN(25) > 0 {
-			if k.Number() && r.IntN(10) == 0 {
-				return pick(r, numerals)
-			}
-			return constant(pick(r, list))
-		}
-		return anyConstant()
-	}
-	args := []string{}
-	form := ""
-	switch r.IntN(10) {
-	case 0:
-		args, form = append(args, pick(r, numerals)), pick(r, []string{"@", "-@", "@::float8", "@::numeric", "@::text", "@::real", "@::int", "-@::bigint", "@ + 1", "@ = @", "@::numeric(10,3)"})
-		for strings.Count(form, "@") > len(args) {
-			args = append(args, pick(r, numerals))
-		}
-	case 1, 2, 3: // casts
-		args, form = append(args, anyConstant()), "@::"+pick(r, edgeTypes).typ
-		if r.IntN(2) == 0 {
-			form += "::" + pick(r, edgeTypes).typ
-		}
-	case 4, 5, 6: // operators, half of them between equal types
-		x, y := pick(r, edgeTypes[:len(edgeTypes)-1]).typ, pick(r, edgeTypes[:len(edgeTypes)-1]).typ // without oid, which is a plain number in PhantomDB
-		if r.IntN(2) == 0 {
-			y = x
-		}
-		args, form = append(args, constant(x), constant(y)), "@ "+pick(r, operators)+" @"
-		if r.IntN(10) == 0 {
-			args[r.IntN(2)] = anyConstant()
-		}
-	default:
-		c := pick(r, testedCalls)
-		for i, k := range c.args {
-			if list := functionWords[c.name]; list != nil && k == value.Text && (i == 0) == strings.HasPrefix(c.name, "date") && r.IntN(10) > 0 {
-				args = append(args, quoted(pick(r, list)))
-			} else {
-				args = append(args, constantOfKind(k))
-			}
-		}
-		form = c.name + "(" + strings.TrimSuffix(strings.Repeat("@, ", len(args)), ", ") + ")"
-	}
+	form, args := valueExpression(r)
 	if r.IntN(3) == 0 { // as columns, so that the plan does not fold the expression
 		names := make([]string, len(args))
 		for i := range args {
@@ -201,6 +143,76 @@ func valueStatement(r *rand.Rand) string {
 		return "select " + substitute(form, names) + " from (values (" + strings.Join(args, ", ") + ")) v(" + strings.Join(names, ", ") + ")"
 	}
 	return "select " + substitute(form, args)
+}
+
+// valueExpression generates an expression with an @ for each of its constant arguments.
+func valueExpression(r *rand.Rand) (form string, args []string) {
+	switch r.IntN(10) {
+	case 0:
+		args, form = append(args, pick(r, numerals)), pick(r, []string{"@", "-@", "@::float8", "@::numeric", "@::text", "@::real", "@::int", "-@::bigint", "@ + 1", "@ = @", "@::numeric(10,3)"})
+		for strings.Count(form, "@") > len(args) {
+			args = append(args, pick(r, numerals))
+		}
+	case 1, 2, 3: // casts
+		args, form = append(args, anyConstant(r)), "@::"+pick(r, edgeTypes).typ
+		if r.IntN(2) == 0 {
+			form += "::" + pick(r, edgeTypes).typ
+		}
+	case 4, 5, 6: // operators, half of them between equal types
+		x, y := pick(r, edgeTypes[:len(edgeTypes)-1]).typ, pick(r, edgeTypes[:len(edgeTypes)-1]).typ // without oid, which is a plain number in PhantomDB
+		if r.IntN(2) == 0 {
+			y = x
+		}
+		args, form = append(args, edgeConstant(r, x), edgeConstant(r, y)), "@ "+pick(r, operators)+" @"
+		if r.IntN(10) == 0 {
+			args[r.IntN(2)] = anyConstant(r)
+		}
+	default:
+		c := pick(r, testedCalls)
+		for i, k := range c.args {
+			if list := functionWords[c.name]; list != nil && k == value.Text && (i == 0) == strings.HasPrefix(c.name, "date") && r.IntN(10) > 0 {
+				args = append(args, quoteText(pick(r, list)))
+			} else {
+				args = append(args, constantOfKind(r, k))
+			}
+		}
+		form = c.name + "(" + strings.TrimSuffix(strings.Repeat("@, ", len(args)), ", ") + ")"
+	}
+	return form, args
+}
+
+// quoteText returns a string literal.
+func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// edgeConstant returns an edge case of a type, or rarely a null.
+func edgeConstant(r *rand.Rand, typ string) string {
+	i := slices.IndexFunc(edgeTypes, func(e edgeType) bool { return e.typ == typ })
+	if r.IntN(15) == 0 {
+		return "null::" + typ
+	}
+	return quoteText(pick(r, edgeTypes[i].texts)) + "::" + typ
+}
+
+// anyConstant returns a constant of any type, sometimes without a cast.
+func anyConstant(r *rand.Rand) string {
+	switch r.IntN(12) {
+	case 0:
+		return pick(r, []string{"", "", "- ", "-"}) + pick(r, numerals)
+	case 1:
+		return quoteText(pick(r, pick(r, edgeTypes).texts))
+	}
+	return edgeConstant(r, pick(r, edgeTypes).typ)
+}
+
+// constantOfKind returns a constant that usually has the kind k.
+func constantOfKind(r *rand.Rand, k value.Kind) string {
+	if list := typesOfKind[k]; list != nil && r.IntN(25) > 0 {
+		if k.Number() && r.IntN(10) == 0 {
+			return pick(r, numerals)
+		}
+		return edgeConstant(r, pick(r, list))
+	}
+	return anyConstant(r)
 }
 
 // substitute replaces each @ of a template by an argument. Arguments may contain a @.

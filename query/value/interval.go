@@ -137,38 +137,14 @@ func parseFields(text string, of IntervalFields) (Period, error) {
 			}
 			continue
 		}
-		u := next
-		switch {
-		case strings.Contains(f, ":"):
-			us, err := parseClock(f, of.MinuteToSecond)
-			if err != nil {
-				return Period{}, err
-			}
-			a.add(&a.micros, us, 1)
-			u, next = unit{}, units["day"]
-		default:
-			if next == (unit{}) {
-				u = units[of.Last]
-			}
-			n, part, months, err := parseNumber(f)
-			if err == nil && u.micros < 0 {
-				err = errSyntax
-			}
-			if err != nil {
-				return Period{}, err
-			}
-			if months {
-				u = units["month"]
-			}
-			a.addNumber(n, part, u)
-			if next = u; u == units["hour"] {
-				next = units["day"]
-			}
+		u, before, err := a.addField(f, next, of)
+		if err != nil {
+			return Period{}, err
 		}
 		if seen[u] || u == (unit{}) && (seen[units["hour"]] || seen[units["minute"]] || seen[units["second"]]) || u.micros >= microsPerSecond && seen[unit{}] {
 			return Period{}, errSyntax // the same unit twice
 		}
-		seen[u], some = true, true
+		seen[u], some, next = true, true, before
 	}
 	if !some {
 		return Period{}, errSyntax
@@ -178,6 +154,37 @@ func parseFields(text string, of IntervalFields) (Period, error) {
 		return p.Neg()
 	}
 	return p, err
+}
+
+// addField adds a time of day, or a number whose unit is named; the zero unit if the text names none. It returns the field's unit, zero
+// for a time of day, and the unit of a bare number before the field.
+func (a *accumulator) addField(f string, named unit, of IntervalFields) (u, before unit, err error) {
+	if strings.Contains(f, ":") {
+		us, err := parseClock(f, of.MinuteToSecond)
+		if err != nil {
+			return u, before, err
+		}
+		a.add(&a.micros, us, 1)
+		return unit{}, units["day"], nil
+	}
+	if u = named; u == (unit{}) {
+		u = units[of.Last]
+	}
+	n, part, months, err := parseNumber(f)
+	if err == nil && u.micros < 0 {
+		err = errSyntax
+	}
+	if err != nil {
+		return u, before, err
+	}
+	if months {
+		u = units["month"]
+	}
+	a.addNumber(n, part, u)
+	if u == units["hour"] {
+		return u, units["day"], nil
+	}
+	return u, u, nil
 }
 
 // parseNumber parses a number as an integer and a fraction. If the text has years and months, as in 1-2, it
