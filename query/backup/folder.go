@@ -164,7 +164,9 @@ func (f *Folder) put(digest, data []byte) (int64, error) {
 	return int64(len(data)), writeFileAtomically(name, data)
 }
 
-// writeFileAtomically writes a file atomically.
+// writeFileAtomically writes a file that only its owner can read, under a unique temporary name, and renames it. Unlike
+// folder.ReplaceFile it is safe when two backups write the same block, and it leaves syncing the directory to the caller, which does
+// that once for all blocks.
 func writeFileAtomically(name string, data []byte) error {
 	t, err := os.CreateTemp(filepath.Dir(name), ".new-*")
 	if err != nil {
