@@ -74,19 +74,25 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside of a block, addPrimaryKey adds a key
 		return a, st.rewriteTable(ctx, tx, schema, old, a)
 	}
+	return a, st.alterInPlace(ctx, tx, schema, old, a)
+}
+
+// alterInPlace applies an alteration that needs no rewrite of the table's rows.
+func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *plan.Alteration) error {
 	for _, i := range a.NotNull {
 		if err := st.refuseNulls(ctx, tx, schema, old, i); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for _, i := range a.Added {
 		if err := st.fillColumn(ctx, tx, schema, old, &a.Table.Columns[i]); err != nil {
-			return nil, err
+			return err
 		}
 	}
+	var err error
 	for _, x := range a.Gone {
 		if schema, err = schema.DropIndex(tx, old, x); err != nil {
-			return nil, err
+			return err
 		}
 		old = schema.Tables[old.QualifiedName()]
 	}
@@ -95,19 +101,19 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 	}
 	if a.Build.Name != "" && st.tx == nil {
 		if a.Build, err = st.beginIndexBuild(tx, schema, a.Table, a.Build); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	validates, err := st.preparesValidation(ctx, tx, old, a)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	schema, err = schema.Alter(tx, old, a.Table)
 	if err == nil && validates {
 		err = st.validateRows(ctx, tx, schema, schema.Tables[a.Table.QualifiedName()], a.Validate)
 		a.Validate = nil
 	}
-	return a, err
+	return err
 }
 
 // fillColumn computes the value of a new column in the existing rows.

@@ -72,7 +72,7 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 			Session: st.Session, sql: st.sql, node: plan.ChangingWithQuery(*with, i), args: st.args, types: all.types,
 			scan: st.scan, tries: st.tries, returned: all.returned, later: all.before,
 		}
-		r, err := one.run(ctx, tx, began)
+		r, err := one.planAndRun(ctx, tx, began)
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +80,7 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 		all.returned = append(all.returned[:len(all.returned):len(all.returned)], plan.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
 		*with = plan.ReplaceWithQuery(*with, i, len(all.returned))
 	}
-	r, err := all.run(ctx, tx, began)
+	r, err := all.planAndRun(ctx, tx, began)
 	for i := 0; err == nil && i < len(all.before.list); i++ {
 		err = all.enforceForeignKeys(ctx, all.before.list[i].foreign)
 	}

@@ -121,7 +121,7 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 		}
 	}
 	st.reads = st.node.GetSelectStmt() != nil
-	r, err := st.execute(ctx, st)
+	r, err := st.runInTransaction(ctx, st)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 		q, err := plan.BindDefault(schema, col)
 		if err == nil {
 			q.Rel = st.now.textStyle().apply(q.Rel)
-			u.query, err = prepare(q, st.now.joins(), nil, nil)
+			u.query, err = optimizeQuery(q, st.now.joins(), nil, nil)
 		}
 		if err == nil && !plan.Volatile(q.Rel) { // a volatile one is only computed for rows
 			u.value, err = st.singleValue(ctx, u.query)
@@ -215,7 +215,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 
 // singleValue returns the value of a query that reads no table.
 func (s *Session) singleValue(ctx context.Context, q *plannedQuery) (value.Value, error) {
-	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.answer(ctx, q, s.infoValues(q.Facts), value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
+	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, s.infoValues(q.Facts), value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}

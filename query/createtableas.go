@@ -66,7 +66,7 @@ func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, 
 // fillTable runs the INSERT of a CREATE TABLE AS.
 func (st *statement) fillTable(ctx context.Context, fill *pgquery.InsertStmt) (rows int, err error) {
 	one := &statement{Session: st.Session, sql: st.sql, args: st.args, scan: st.scan, node: &pgquery.Node{Node: &pgquery.Node_InsertStmt{InsertStmt: fill}}}
-	r, err := one.run(ctx, st.tx, st.began)
+	r, err := one.planAndRun(ctx, st.tx, st.began)
 	if err != nil {
 		return 0, err
 	}

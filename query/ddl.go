@@ -60,22 +60,30 @@ func (st *statement) schemaCommand() string {
 		return "DROP " + objectName(n.GetDropStmt().RemoveType)
 	case n.GetCreateSeqStmt() != nil:
 		return "CREATE SEQUENCE"
-	case n.GetAlterSeqStmt() != nil, n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_SEQUENCE,
-		n.GetAlterObjectSchemaStmt().GetObjectType() == pgquery.ObjectType_OBJECT_SEQUENCE:
-		return "ALTER SEQUENCE"
-	case n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_INDEX:
-		return "ALTER INDEX"
-	case n.GetAlterTableStmt().GetObjtype() == pgquery.ObjectType_OBJECT_VIEW, n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_VIEW,
-		n.GetRenameStmt().GetRelationType() == pgquery.ObjectType_OBJECT_VIEW, n.GetAlterObjectSchemaStmt().GetObjectType() == pgquery.ObjectType_OBJECT_VIEW:
-		return "ALTER VIEW"
-	case n.GetAlterTableStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW, n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_MATVIEW,
-		n.GetRenameStmt().GetRelationType() == pgquery.ObjectType_OBJECT_MATVIEW, n.GetAlterObjectSchemaStmt().GetObjectType() == pgquery.ObjectType_OBJECT_MATVIEW:
-		return "ALTER MATERIALIZED VIEW"
 	case n.GetTruncateStmt() != nil:
 		return "TRUNCATE TABLE"
 	case n.GetCreateSchemaStmt() != nil:
 		return "CREATE SCHEMA"
-	case n.GetAlterTableStmt() != nil, n.GetRenameStmt() != nil, n.GetAlterObjectSchemaStmt().GetObjectType() == pgquery.ObjectType_OBJECT_TABLE:
+	}
+	return alterRelationCommand(st.node)
+}
+
+// alterRelationCommand returns the command of a statement that alters, renames or moves a relation, empty for other statements.
+func alterRelationCommand(n *pgquery.Node) string {
+	alter, rename, move := n.GetAlterTableStmt(), n.GetRenameStmt(), n.GetAlterObjectSchemaStmt()
+	is := func(kind pgquery.ObjectType) bool {
+		return alter.GetObjtype() == kind || rename.GetRenameType() == kind || rename.GetRelationType() == kind || move.GetObjectType() == kind
+	}
+	switch {
+	case n.GetAlterSeqStmt() != nil, rename.GetRenameType() == pgquery.ObjectType_OBJECT_SEQUENCE, move.GetObjectType() == pgquery.ObjectType_OBJECT_SEQUENCE:
+		return "ALTER SEQUENCE"
+	case rename.GetRenameType() == pgquery.ObjectType_OBJECT_INDEX:
+		return "ALTER INDEX"
+	case is(pgquery.ObjectType_OBJECT_VIEW):
+		return "ALTER VIEW"
+	case is(pgquery.ObjectType_OBJECT_MATVIEW):
+		return "ALTER MATERIALIZED VIEW"
+	case alter != nil, rename != nil, move.GetObjectType() == pgquery.ObjectType_OBJECT_TABLE:
 		return "ALTER TABLE"
 	}
 	return ""
@@ -105,8 +113,27 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 			return nil, err
 		}
 	}
-	var err error
-	filled := 0
+	filled, err := st.dispatchSchemaChange(ctx, command)
+	if err != nil {
+		return nil, err
+	}
+	st.sendNotices()
+	if st.tx == nil {
+		st.afterSchemaChange(ctx)
+		if st.temporary != 0 {
+			if err := st.forgetSchema(ctx); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if s := createTableAsOf(st.node); s != nil && !s.Into.SkipData && len(st.skipped) == 0 {
+		command = fmt.Sprintf("SELECT %d", filled)
+	}
+	return &Result{Command: command}, nil
+}
+
+// dispatchSchemaChange runs a schema change by the method for its kind. For CREATE TABLE AS it returns the number of rows.
+func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (filled int, err error) {
 	switch n := st.node; {
 	case createTableAsOf(n) != nil:
 		filled, err = st.runCreateTableAs(ctx)
@@ -148,25 +175,10 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 			err = st.changeOwnedDatabases(ctx)
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	st.sendNotices()
-	if st.tx == nil {
-		st.afterSchemaChange(ctx)
-		if st.temporary != 0 {
-			if err := st.forgetSchema(ctx); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if s := createTableAsOf(st.node); s != nil && !s.Into.SkipData && len(st.skipped) == 0 {
-		command = fmt.Sprintf("SELECT %d", filled)
-	}
-	return &Result{Command: command}, nil
+	return filled, err
 }
 
-// afterSchemaChange does what a committed schema change has left.
+// afterSchemaChange cleans up after a committed schema change: it revokes cached sequence numbers, and removes dropped rows.
 func (s *Session) afterSchemaChange(ctx context.Context) {
 	_ = s.e.revokeNumbers(ctx, s.resets...) // only fails if the client has gone or the node stops; blocks then expire by themselves
 	s.resets = nil
@@ -333,7 +345,7 @@ func (st *statement) createTable(ctx context.Context) error {
 	if t == nil || err != nil && !isAmbiguous(err) {
 		return err
 	}
-	return errors.Join(err, st.e.splitIntoBuckets(ctx, t.Group, st.division.Buckets+st.e.o.Buckets > 0))
+	return errors.Join(err, st.e.splitIntoBuckets(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0))
 }
 
 // isAmbiguous reports whether a transaction that ended with an error may have been committed.
@@ -347,7 +359,7 @@ const defaultBuckets = 16
 
 // bucketsOfTable returns the number of buckets of the new table.
 func (st *statement) bucketsOfTable() int {
-	return cmp.Or(st.division.Buckets, st.e.o.Buckets, defaultBuckets)
+	return cmp.Or(st.shardBy.Buckets, st.e.o.Buckets, defaultBuckets)
 }
 
 // createTableIn creates a table. With IF NOT EXISTS it can return the existing one.
@@ -369,14 +381,14 @@ func (st *statement) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog
 		return nil, err
 	}
 	by, buckets, shard := catalog.Hash, st.bucketsOfTable(), t.Key
-	switch st.division.By {
+	switch st.shardBy.By {
 	case "range":
 		by, shard = catalog.Range, nil
 	case "reference":
 		by, shard = catalog.Reference, nil
 	case "hash":
 		shard = nil
-		for _, name := range st.division.Columns {
+		for _, name := range st.shardBy.Columns {
 			i := t.Column(name)
 			if i < 0 {
 				return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q named in SHARD BY does not exist", name)

@@ -82,7 +82,7 @@ func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typ
 	} else if err = one.scanText(); err == nil {
 		one.node, one.bare, one.reads = n, sql, onlySelects(n)
 		if err = s.tx.NextSnapshot(ctx); err == nil {
-			r, err = s.execute(ctx, one)
+			r, err = s.runInTransaction(ctx, one)
 		}
 	}
 	if err == nil {

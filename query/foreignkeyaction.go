@@ -127,7 +127,7 @@ func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	one.key = inner.planCacheKey(one)
 	var r *Result
 	err := f.tx.HoldReads(func() (err error) {
-		r, err = one.run(ctx, f.tx, f.began)
+		r, err = one.planAndRun(ctx, f.tx, f.began)
 		return err
 	})
 	f.st.outbox = inner.outbox

@@ -141,7 +141,7 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 func (st *statement) deleteAll(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error {
 	one := &statement{Session: st.Session, sql: "delete from " + quotedTable(t), scan: st.scan, trusted: true}
 	if len(t.ForeignKeys) == 0 && len(schema.ReferencesTo(t.QualifiedName())) == 0 {
-		_, err := one.run(ctx, st.tx, st.began)
+		_, err := one.planAndRun(ctx, st.tx, st.began)
 		return err
 	}
 	one.foreign = &foreignKeys{st: one, tx: st.tx, schema: &catalog.Schema{}}
@@ -149,7 +149,7 @@ func (st *statement) deleteAll(ctx context.Context, schema *catalog.Schema, t *c
 		return err
 	}
 	return st.tx.HoldReads(func() error {
-		_, err := one.run(ctx, st.tx, st.began)
+		_, err := one.planAndRun(ctx, st.tx, st.began)
 		return err
 	})
 }

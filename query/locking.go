@@ -18,13 +18,13 @@ import (
 func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	switch {
 	case q.Hidden == 0:
-		return st.answer(ctx, tx, q, now)
+		return st.runQuery(ctx, tx, q, now)
 	case st.onlyReads():
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute SELECT FOR UPDATE in a read-only transaction")
 	case plan.HasSkipLocked(q.Locks):
 		rows, err = st.skipLocked(ctx, tx, q, now)
 	case !st.keepsTransaction():
-		rows, err = st.answer(ctx, tx, q, now)
+		rows, err = st.runQuery(ctx, tx, q, now)
 	default:
 		rows, err = st.queryAndLock(ctx, tx, q, now)
 	}
@@ -52,7 +52,7 @@ func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, q *plannedQue
 		}
 	}
 	st.locks = slices.DeleteFunc(slices.Clone(q.Locks), func(l plan.Lock) bool { return l.Wait == plan.NoWait })
-	rows, err := st.answer(ctx, tx, q, now)
+	rows, err := st.runQuery(ctx, tx, q, now)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx) error {
 // rows that were read to find them.
 func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	read := func() (err error) {
-		rows, err = st.answer(ctx, tx, q, now)
+		rows, err = st.runQuery(ctx, tx, q, now)
 		return err
 	}
 	for spare := 0; ; spare = max(4*spare, 16) {

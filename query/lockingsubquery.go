@@ -43,7 +43,7 @@ func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *co
 			Session: st.Session, sql: st.sql, node: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: proto.CloneOf(q)}}, args: st.args, types: all.types,
 			scan: st.scan, reads: st.reads, tries: st.tries, within: true, returned: all.returned,
 		}
-		r, err := one.run(ctx, tx, began)
+		r, err := one.planAndRun(ctx, tx, began)
 		if code := sqlstate.Of(err); code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable { // it refers to the outer query, where the name is known
 			return sqlstate.New(sqlstate.FeatureNotSupported, "a query that locks rows and depends on the one around it is not supported")
 		}

@@ -60,7 +60,7 @@ func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s 
 	st.ownSchema.schema = nil
 	if view.Unfilled = s.SkipData; !s.SkipData {
 		one := &statement{Session: st.Session, sql: "insert into " + quotedTable(t) + " " + view.Query, scan: st.scan}
-		if _, err := one.run(ctx, st.tx, st.began); err != nil {
+		if _, err := one.planAndRun(ctx, st.tx, st.began); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -109,8 +110,7 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 				continue
 			}
 			if mine[key] {
-				return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
-					With("", "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
+				return errAffectedTwice()
 			}
 			if old, row, err = st.resolveConflict(ctx, d, p, key, row[:n], now); err != nil {
 				return err
@@ -118,25 +118,15 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 			if row == nil {
 				continue
 			}
-			if err := completeRow(t, row[:n], false, 0); err != nil {
+			if next, err = prepareUpdatedRow(ctx, tx, t, row[:n]); err != nil {
 				return err
 			}
-			updated, err := prepareRows(ctx, tx, t, [][]value.Value{row[:n]})
-			if err != nil {
-				return err
-			}
-			next = updated[0]
 		}
 		if err := st.e.put(ctx, d, of, next); err != nil {
 			return err
 		}
-		if foreign != nil {
-			if err := foreign.add(ctx, t, old, row[:n]); err != nil {
-				return err
-			}
-		}
-		if len(t.Triggers) > 0 {
-			st.fired = append(st.fired, changedRow{old, slices.Clone(row[:n])})
+		if err := st.recordUpsert(ctx, t, foreign, old, row[:n]); err != nil {
+			return err
 		}
 		mine[t.RowKey(row[:n])] = true
 		r.Changed++
@@ -144,11 +134,47 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 			r.Rows = append(r.Rows, row[n:])
 		}
 	}
+	return st.finishUpsert(ctx, c, d, foreign)
+}
+
+// finishUpsert applies the buffered writes, or leaves that to the statement around a WITH query.
+func (st *statement) finishUpsert(ctx context.Context, c *plan.Change, d *writeBuffer, foreign *foreignKeys) error {
 	if st.later != nil {
 		st.later.list = append(st.later.list, &changeWithin{of: c, upserts: d, foreign: foreign})
 		return nil
 	}
 	return d.finish(ctx)
+}
+
+// errAffectedTwice returns the error for a conflict with a row that the same statement has written.
+func errAffectedTwice() error {
+	return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
+		With("", "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
+}
+
+// prepareUpdatedRow checks the row that DO UPDATE has computed, and returns it with the computed columns of its indexes.
+func prepareUpdatedRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, row []value.Value) ([]value.Value, error) {
+	if err := completeRow(t, row, false, 0); err != nil {
+		return nil, err
+	}
+	updated, err := prepareRows(ctx, tx, t, [][]value.Value{row})
+	if err != nil {
+		return nil, err
+	}
+	return updated[0], nil
+}
+
+// recordUpsert records a written row for the checks of foreign keys and for AFTER triggers. old is nil for an inserted row.
+func (st *statement) recordUpsert(ctx context.Context, t *catalog.Table, foreign *foreignKeys, old, row []value.Value) error {
+	if foreign != nil {
+		if err := foreign.add(ctx, t, old, row); err != nil {
+			return err
+		}
+	}
+	if len(t.Triggers) > 0 {
+		st.fired = append(st.fired, changedRow{old, slices.Clone(row)})
+	}
+	return nil
 }
 
 // conflictingKey returns the key of an existing row with the same values in one of the unique keys, empty if
@@ -190,7 +216,7 @@ func (st *statement) resolveConflict(
 	}
 	one := *st
 	one.args = slices.Concat(st.args, old, values)
-	rows, err := one.answer(ctx, d.tx, p.update, now)
+	rows, err := one.runQuery(ctx, d.tx, p.update, now)
 	if err != nil || len(rows) == 0 {
 		return nil, nil, err
 	}

@@ -189,6 +189,42 @@ func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.
 		}
 	}
 	r := &removal{names: map[string]bool{}, cascade: st.node.GetDropOwnedStmt().Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	schema, err := st.dropOwnedRelations(tx, schema, role, r)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range schema.Functions {
+		if f.Access.OwnerID() == role {
+			if schema, err = st.dropFunction(tx, schema, f, r.cascade); err != nil {
+				return nil, err
+			}
+		}
+	}
+	schema, err = st.dropAllTypes(ctx, tx, schema, slices.DeleteFunc(schema.AllTypes(), func(t *catalog.Type) bool { return t.Access.OwnerID() != role }), r)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range schema.Namespaces {
+		if n.Access.OwnerID() != role {
+			continue
+		}
+		if t, q := relationsOf(schema, n.Name); len(t)+len(q)+len(typesOf(schema, n)) > 0 {
+			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %s because other objects depend on it", n.Name)
+		}
+		if schema, err = schema.DropNamespace(tx, n); err != nil {
+			return nil, err
+		}
+	}
+	return changeAccess(tx, schema, func(a *catalog.Access) *catalog.Access {
+		if !a.RefersTo(role) {
+			return a
+		}
+		return a.WithoutRole(role)
+	})
+}
+
+// dropOwnedRelations drops the tables and views of a role, and those of its sequences that belong to no column.
+func (st *statement) dropOwnedRelations(tx *txn.Tx, schema *catalog.Schema, role uint32, r *removal) (*catalog.Schema, error) {
 	var names []string
 	for name, t := range schema.Tables {
 		if t.Access.OwnerID() == role {
@@ -209,34 +245,5 @@ func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.
 			schema = next
 		}
 	}
-	for _, f := range schema.Functions {
-		if f.Access.OwnerID() == role {
-			var err error
-			if schema, err = st.dropFunction(tx, schema, f, r.cascade); err != nil {
-				return nil, err
-			}
-		}
-	}
-	schema, err := st.dropAllTypes(ctx, tx, schema, slices.DeleteFunc(schema.AllTypes(), func(t *catalog.Type) bool { return t.Access.OwnerID() != role }), r)
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range schema.Namespaces {
-		if n.Access.OwnerID() != role {
-			continue
-		}
-		if t, q := relationsOf(schema, n.Name); len(t)+len(q)+len(typesOf(schema, n)) > 0 {
-			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %s because other objects depend on it", n.Name)
-		}
-		var err error
-		if schema, err = schema.DropNamespace(tx, n); err != nil {
-			return nil, err
-		}
-	}
-	return changeAccess(tx, schema, func(a *catalog.Access) *catalog.Access {
-		if !a.RefersTo(role) {
-			return a
-		}
-		return a.WithoutRole(role)
-	})
+	return schema, nil
 }

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -47,14 +46,17 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	return r, timedOut(ctx, err)
 }
 
-// run takes a statement through the pipeline:
+// run takes a statement from text to rows. The steps are functions of this file:
 //
-//  1. scan: find the constants and parameters. What is left of the text is the key of the plan cache;
-//  2. parse, unless the cache has a plan;
-//  3. run it, if it is of a kind that has no plan: BEGIN, SET, PREPARE, DECLARE, CREATE, COPY, ANALYZE;
-//  4. else execute: in a transaction, find or make a plan (bind, rewrite, choose a join order, distribute), and run it.
+//  1. scanText finds the constants. The text without them is the key of the plan cache.
+//  2. parse builds the syntax tree, unless the cache has a plan. A utility statement (BEGIN, SET, CREATE, COPY) has no plan, and
+//     runs from its tree.
+//  3. runInTransaction provides the transaction, and repeats the next two steps after a conflict. Binding needs the transaction,
+//     because that determines the schema.
+//  4. buildPlan binds and optimizes, unless the cache has a plan for this schema.
+//  5. runPlan executes the plan with the statement's arguments.
 //
-// A panic ends the statement like an error: deferred calls release what it has under way, and the session goes on.
+// A panic ends the statement like an error: deferred calls release its resources, and the session continues.
 func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error) {
 	defer func() {
 		if d := recover(); d != nil {
@@ -68,7 +70,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 	s.text = s.planCacheKey(st)
 	if list := s.plans().find(s.text); !s.failed && list != nil {
 		st.key, st.reads = s.text, list[0].change == nil
-		return s.execute(ctx, st)
+		return s.runInTransaction(ctx, st)
 	}
 	n, err := st.parse()
 	if err != nil {
@@ -83,10 +85,10 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 	if s.failed {
 		return nil, errBlock()
 	}
-	if r, err := st.runWithoutPlan(ctx, n); r != nil || err != nil {
+	if r, err := st.runUtility(ctx, n); r != nil || err != nil {
 		return r, err
 	}
-	return s.execute(ctx, st)
+	return s.runInTransaction(ctx, st)
 }
 
 // scanText finds the constants of the text, and checks the arguments.
@@ -104,74 +106,18 @@ func (st *statement) scanText() error {
 	return nil
 }
 
-// parse returns the tree of the statement, nil for a text without one. The clause that says how a table is divided is not
-// PostgreSQL's, and is cut off before.
+// parse returns the syntax tree, nil for an empty statement. It first removes SHARD BY, which PostgreSQL's grammar lacks.
 func (st *statement) parse() (*pgquery.Node, error) {
-	bare, division, err := parse.CutShardClause(st.sql)
+	bare, shardBy, err := parse.CutShardClause(st.sql)
 	if err != nil {
 		return nil, err
 	}
-	st.bare, st.division = bare, division
+	st.bare, st.shardBy = bare, shardBy
 	return parseCached(bare)
 }
 
-// runWithoutPlan runs a statement of a kind that has no plan. Of others it returns no result and no error, and prepares them
-// for execute.
-func (st *statement) runWithoutPlan(ctx context.Context, n *pgquery.Node) (*Result, error) {
-	s := st.Session
-	if r := parse.CrossDatabaseReference(st.scan.Text(), n, s.databaseName()); r != nil {
-		return nil, s.fail(errOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.bare, int(r.Location))))
-	}
-	for _, run := range []func(context.Context, *statement, *pgquery.Node) (*Result, error){s.settingStatement, s.constraintsStatement, s.preparedStatement, s.cursorStatement, s.extensionStatement, s.roleStatement, s.backup, s.listenStatement, s.doStatement} {
-		if r, err := run(ctx, st, n); r != nil || err != nil {
-			return r, s.fail(err)
-		}
-	}
-	if s.tx != nil {
-		if err := s.tx.NextSnapshot(ctx); err != nil {
-			return nil, s.fail(err)
-		}
-	}
-	st.sql, st.node, st.reads = st.bare, n, onlySelects(cmp.Or(n.GetExplainStmt().GetQuery(), n))
-	switch {
-	case st.schemaCommand() != "":
-		if err := s.writeLoadsInBlock(ctx); err != nil {
-			return nil, err
-		}
-		alone := databaseCommand(n) != "" || n.GetIndexStmt().GetConcurrent() && !s.implicit
-		if err := s.shareSchemaChange(ctx, !alone); err != nil {
-			return nil, err
-		}
-		r, err := st.runSchemaChange(ctx)
-		return r, s.fail(err)
-	case n.GetLockStmt() != nil:
-		r, err := st.lockTable(ctx, n.GetLockStmt())
-		return r, s.fail(err)
-	case n.GetCopyStmt() != nil:
-		r, err := st.copy(ctx, n.GetCopyStmt())
-		return r, s.fail(err)
-	case n.GetVacuumStmt() != nil:
-		r, err := st.analyze(ctx, n.GetVacuumStmt())
-		return r, s.fail(err)
-	case n.GetCheckPointStmt() != nil: // what is committed is on disk
-		return &Result{Command: "CHECKPOINT"}, s.fail(s.permitCheckpoint(ctx))
-	case n.GetReindexStmt() != nil:
-		r, err := st.reindex(ctx, n.GetReindexStmt())
-		return r, s.fail(err)
-	case n.GetExplainStmt() != nil:
-		e, err := explanationOf(n.GetExplainStmt())
-		if err != nil {
-			return nil, s.fail(err)
-		}
-		st.explained = &e
-	case len(s.text) <= maxKey && len(st.scan.Constants) <= maxConstants:
-		st.key = s.text
-	}
-	return nil, nil
-}
-
-// execute runs a statement in the open block, or in a transaction of its own.
-func (s *Session) execute(ctx context.Context, st *statement) (*Result, error) {
+// runInTransaction runs a statement in the open block, or in a transaction of its own.
+func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result, error) {
 	defer func() {
 		s.changed.close()
 		s.changed = nil
@@ -203,7 +149,7 @@ func (s *Session) execute(ctx context.Context, st *statement) (*Result, error) {
 	err := s.e.run(ctx, o, func(tx *txn.Tx) (err error) {
 		st.tries++
 		s.dropOutbox() // of an earlier try
-		if r, err = st.run(ctx, tx, time.Now()); err != nil {
+		if r, err = st.planAndRun(ctx, tx, time.Now()); err != nil {
 			return cmp.Or(tx.AwaitDependencies(ctx), err)
 		}
 		return s.writeNotifications(tx)
@@ -248,8 +194,8 @@ func (st *statement) inBlock(ctx context.Context) (*Result, error) {
 	return r, err
 }
 
-// run runs the statement in a transaction. began is the time that now() returns.
-func (st *statement) run(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
+// planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns.
+func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
 	if err == nil && p.query.bound.Procedures && st.tx == nil && st.runs() {
 		return nil, errNeedsBlock
@@ -268,19 +214,19 @@ func (st *statement) run(ctx context.Context, tx *txn.Tx, began time.Time) (*Res
 	return st.runPlan(ctx, tx, p, began)
 }
 
-// planWithoutTables returns the plan of a statement that reads no table, and so needs no transaction.
-// It returns nil for other statements, without a cached plan, and in a shared transaction.
-func (st *statement) planWithoutTables() *compiled {
-	if st.tx != nil || st.together || st.key == nil || st.now["verify"] == "on" {
-		return nil
+// buildPlan parses, binds and optimizes the statement. With lift, constants become parameters where possible, so that the plan
+// can be cached.
+func (st *statement) buildPlan(schema *catalog.Schema, lift bool) (*compiled, error) {
+	n, err := st.syntaxTree(lift) // lifting changes the tree
+	if err != nil {
+		return nil, err
 	}
-	schema := st.underSearchPath(st.db.schema.Load())
-	for _, c := range st.db.plans.find(st.key) {
-		if c.tableless && c.schema == schema && c.fitsText(st.sql, st.scan.Constants) {
-			return c
-		}
+	c := &compiled{schema: schema, statistics: st.statistics}
+	q, err := st.bind(c, n, lift)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	return c, st.optimize(c, q, lift)
 }
 
 // runPlan runs the statement by a plan. tx is nil if it reads no table.
@@ -309,34 +255,6 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	return all.executePlan(ctx, tx, p, now)
 }
 
-// planCacheKey returns the key of a statement in the plan cache.
-func (s *Session) planCacheKey(st *statement) []byte {
-	key := s.text[:0]
-	if st.as != nil {
-		key = append(key, 0xfd) // a parameter declared as text cannot become another type, as a literal can
-		for _, t := range st.as.declared {
-			if key = append(key, byte(t.Kind)); t != (value.Type{Kind: t.Kind}) {
-				key = fmt.Appendf(key, "%d %t %d %d", t.OID, t.Fixed, t.Scale, t.Element)
-			}
-		}
-	} else {
-		for _, v := range st.args {
-			key = append(key, byte(v.Kind()))
-		}
-	}
-	if j := s.now.joins(); j != (plan.JoinOptions{}) {
-		key = append(key, 0xfe, byte(j.Strategy), map[bool]byte{true: 1}[j.Unsifted])
-	}
-	if style := s.now.textStyle(); style != (textStyle{}) {
-		key = append(append(append(key, 0xfc, byte(style.digits)), style.intervals...), 0)
-		key = append(append(key, style.zone...), 0)
-	}
-	if path, set := s.now[searchPathSetting]; set { // or the plans of many paths would displace each other
-		key = append(append(append(key, 0xfb), path...), 0)
-	}
-	return append(append(key, 0xff), st.scan.Text()...)
-}
-
 // timedOut returns the error of statement_timeout, if that has caused err.
 func timedOut(ctx context.Context, err error) error {
 	code := sqlstate.Of(err)
@@ -345,16 +263,6 @@ func timedOut(ctx context.Context, err error) error {
 		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout")
 	}
 	return err
-}
-
-// run runs fn in a transaction of its own. If there are no shards for the catalog yet, it creates them.
-func (e *Engine) run(ctx context.Context, o txn.TxOptions, fn func(tx *txn.Tx) error) error {
-	if !e.hasCatalogShard.Load() {
-		if err := e.ensureShards(ctx); err != nil {
-			return err
-		}
-	}
-	return e.c.Run(ctx, o, fn)
 }
 
 // errNeedsBlock says that a statement calls functions or triggers, which need a block: see procedureCalls.

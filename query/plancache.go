@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -206,7 +207,7 @@ func (st *statement) findPlan(schema *catalog.Schema) (*compiled, error) {
 		if other != nil && plans == maxPlans {
 			return other, nil // the cache is full of plans for other arguments: planning each time costs more than a worse plan
 		}
-		if c, err := st.bind(schema, true); err == nil {
+		if c, err := st.buildPlan(schema, true); err == nil {
 			if c.cacheable() {
 				st.plans().add(st.key, c)
 			}
@@ -215,117 +216,40 @@ func (st *statement) findPlan(schema *catalog.Schema) (*compiled, error) {
 		// A lifted constant may be in a place where the grammar only allows a constant. Without
 		// lifting, the statement works, or fails with the right error.
 	}
-	return st.bind(schema, false)
+	return st.buildPlan(schema, false)
 }
 
-// bind binds and optimizes the statement. With lift, constants become parameters where possible.
-func (st *statement) bind(schema *catalog.Schema, lift bool) (c *compiled, err error) {
-	n := st.node
-	if n == nil || lift { // parse.Lift changes the tree
-		list, err := parse.Parse(st.sql)
+// liftConstants replaces the constants of the tree n by parameters where possible, and records in c which are lifted and which
+// are fixed. It returns params with the types of the new parameters.
+func (st *statement) liftConstants(c *compiled, n *pgquery.Node, params []value.Type) ([]value.Type, error) {
+	all := st.scan.Constants
+	c.indexed = indexConstants(c.schema)
+	stays := func(at int, where bool) bool {
+		i := slices.IndexFunc(all, func(k parse.Constant) bool { return k.Start == at })
+		return i >= 0 && (where && c.indexed[constantText(st.sql[all[i].Start:all[i].End])] || isClockWord(st.sql, all[i]))
+	}
+	for _, from := range parse.ParameterizeExcept(n, len(params)+1, stays) {
+		i := slices.IndexFunc(all, func(k parse.Constant) bool { return k.Start == from.At || from.Negative && k.Start > from.At })
+		if i < 0 {
+			return nil, sqlstate.New(sqlstate.InternalError, "there is no constant at %d", from.At)
+		}
+		l := liftedConstant{i, from.Negative, from.Where}
+		v, err := l.value(st.sql, all)
 		if err != nil {
 			return nil, err
 		}
-		n = list[0].Stmt
-	}
-	if x := n.GetExplainStmt(); x != nil {
-		n = x.Query
-	}
-	c = &compiled{schema: schema, statistics: st.statistics}
-	params := st.knownTypes()
-	if st.scan.Params > len(params) { // its number would be that of a lifted constant
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", st.scan.Params)
-	}
-	if lift {
-		all := st.scan.Constants
-		c.indexed = indexConstants(schema)
-		stays := func(at int, where bool) bool {
-			i := slices.IndexFunc(all, func(k parse.Constant) bool { return k.Start == at })
-			return i >= 0 && (where && c.indexed[constantText(st.sql[all[i].Start:all[i].End])] || isClockWord(st.sql, all[i]))
+		t := value.Type{Kind: v.Kind()}
+		if all[i].Class == parse.String {
+			t.Kind = value.Null
 		}
-		for _, from := range parse.ParameterizeExcept(n, len(params)+1, stays) {
-			i := slices.IndexFunc(all, func(k parse.Constant) bool { return k.Start == from.At || from.Negative && k.Start > from.At })
-			if i < 0 {
-				return nil, sqlstate.New(sqlstate.InternalError, "there is no constant at %d", from.At)
-			}
-			l := liftedConstant{i, from.Negative, from.Where}
-			v, err := l.value(st.sql, all)
-			if err != nil {
-				return nil, err
-			}
-			t := value.Type{Kind: v.Kind()}
-			if all[i].Class == parse.String {
-				t.Kind = value.Null
-			}
-			c.lifted, params = append(c.lifted, l), append(params, t)
-		}
-		for i, k := range all {
-			if !slices.ContainsFunc(c.lifted, func(l liftedConstant) bool { return l.place == i }) {
-				c.fixed = append(c.fixed, fixedConstant{i, strings.Clone(st.sql[k.Start:k.End])}) // cloned, so that the plan does not keep the whole text
-			}
+		c.lifted, params = append(c.lifted, l), append(params, t)
+	}
+	for i, k := range all {
+		if !slices.ContainsFunc(c.lifted, func(l liftedConstant) bool { return l.place == i }) {
+			c.fixed = append(c.fixed, fixedConstant{i, strings.Clone(st.sql[k.Start:k.End])}) // cloned, so that the plan does not keep the whole text
 		}
 	}
-	var q *plan.Query
-	if st.within {
-		c.command = "SELECT"
-		q, err = plan.BindSubquery(schema, st.sql, n.GetSelectStmt(), params, st.returned...)
-	} else {
-		q, err = c.bindStatement(st.sql, n, params, st.returned...)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if style := st.now.textStyle(); style != (textStyle{}) {
-		q.Rel = style.apply(q.Rel)
-	}
-	c.facts, c.needs = q.Facts, q.Needs
-	c.readsViews = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.View != nil })
-	if c.tables = q.Tables; c.change != nil {
-		related := schema.Related(c.change.Table)
-		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0
-	}
-	args, err := st.params(c)
-	if err == nil {
-		c.query, err = prepare(q, st.now.joins(), st.statistics, args)
-	}
-	c.tableless = c.change == nil && !q.Tells && !q.Procedures && !plan.ReadsTables(q.Rel) && !slices.ContainsFunc(q.Facts, system.Fact.ReadsSecrets)
-	if err == nil && lift {
-		for i := range c.query.choices {
-			c.classes = append(c.classes, c.argumentClass(i, st))
-		}
-	}
-	if err == nil && c.change != nil && c.change.Conflict != nil && c.change.Conflict.Update != nil {
-		c.change.Conflict.Update.Rows.Rel = st.now.textStyle().apply(c.change.Conflict.Update.Rows.Rel)
-		c.update, err = prepare(c.change.Conflict.Update.Rows, st.now.joins(), st.statistics, nil)
-	}
-	return c, err
-}
-
-// bindStatement binds a statement. It returns the query for its result rows, or for the rows to change.
-func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
-	switch {
-	case n.GetSelectStmt() != nil:
-		c.command = "SELECT"
-		return plan.Bind(c.schema, sql, n.GetSelectStmt(), params, returned...)
-	case n.GetInsertStmt() != nil:
-		c.command = "INSERT"
-		c.change, err = plan.BindInsert(c.schema, sql, n.GetInsertStmt(), params, returned...)
-	case n.GetUpdateStmt() != nil:
-		c.command = "UPDATE"
-		c.change, err = plan.BindUpdate(c.schema, sql, n.GetUpdateStmt(), params, returned...)
-	case n.GetDeleteStmt() != nil:
-		c.command = "DELETE"
-		c.change, err = plan.BindDelete(c.schema, sql, n.GetDeleteStmt(), params, returned...)
-	case n.GetMergeStmt() != nil:
-		c.command = "MERGE"
-		c.change, err = plan.BindMerge(c.schema, sql, n.GetMergeStmt(), params, returned...)
-	default:
-		return nil, errUnsupported(n)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.change.Rows, nil
+	return params, nil
 }
 
 // columns returns the columns of the result, nil if the statement returns no rows.
@@ -370,4 +294,47 @@ func (st *statement) params(c *compiled) ([]value.Value, error) {
 		list = append(list, v)
 	}
 	return append(list, st.infoValues(c.facts)...), nil
+}
+
+// planCacheKey returns the key of a statement in the plan cache.
+func (s *Session) planCacheKey(st *statement) []byte {
+	key := s.text[:0]
+	if st.as != nil {
+		key = append(key, 0xfd) // a parameter declared as text cannot become another type, as a literal can
+		for _, t := range st.as.declared {
+			if key = append(key, byte(t.Kind)); t != (value.Type{Kind: t.Kind}) {
+				key = fmt.Appendf(key, "%d %t %d %d", t.OID, t.Fixed, t.Scale, t.Element)
+			}
+		}
+	} else {
+		for _, v := range st.args {
+			key = append(key, byte(v.Kind()))
+		}
+	}
+	if j := s.now.joins(); j != (plan.JoinOptions{}) {
+		key = append(key, 0xfe, byte(j.Strategy), map[bool]byte{true: 1}[j.Unsifted])
+	}
+	if style := s.now.textStyle(); style != (textStyle{}) {
+		key = append(append(append(key, 0xfc, byte(style.digits)), style.intervals...), 0)
+		key = append(append(key, style.zone...), 0)
+	}
+	if path, set := s.now[searchPathSetting]; set { // or the plans of many paths would displace each other
+		key = append(append(append(key, 0xfb), path...), 0)
+	}
+	return append(append(key, 0xff), st.scan.Text()...)
+}
+
+// planWithoutTables returns the plan of a statement that reads no table, and so needs no transaction.
+// It returns nil for other statements, without a cached plan, and in a shared transaction.
+func (st *statement) planWithoutTables() *compiled {
+	if st.tx != nil || st.together || st.key == nil || st.now["verify"] == "on" {
+		return nil
+	}
+	schema := st.underSearchPath(st.db.schema.Load())
+	for _, c := range st.db.plans.find(st.key) {
+		if c.tableless && c.schema == schema && c.fitsText(st.sql, st.scan.Constants) {
+			return c
+		}
+	}
+	return nil
 }

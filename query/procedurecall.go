@@ -225,7 +225,7 @@ func (c callHost) runAndKeep(ctx context.Context, one *statement, key string) (*
 		return nil, err
 	}
 	if p.change != nil || len(p.tables) > 0 || p.query.bound.Procedures || p.query.bound.Changes || p.query.bound.Within {
-		return one.run(ctx, c.tx, c.began)
+		return one.planAndRun(ctx, c.tx, c.began)
 	}
 	c.simple[key] = p
 	return one.runPlan(ctx, c.tx, p, c.began)

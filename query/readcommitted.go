@@ -20,7 +20,7 @@ import (
 // runAtSnapshots runs a statement of a block.
 func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, error) {
 	if !tx.PerStatement() {
-		return st.run(ctx, tx, st.began)
+		return st.planAndRun(ctx, tx, st.began)
 	}
 	mark, sent := tx.MarkStatement(), st.outbox.mark()
 	for {
@@ -28,7 +28,7 @@ func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, e
 			return nil, err
 		}
 		at := tx.At()
-		r, err := st.run(ctx, tx, st.began)
+		r, err := st.planAndRun(ctx, tx, st.began)
 		if err == nil && st.reads && tx.At() != at && st.db.leases.covering(tx) == nil {
 			// It has waited for a lock, and the definition of the table may have changed meanwhile.
 			err = txn.ErrStatementStale

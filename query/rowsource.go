@@ -3,8 +3,6 @@ package query
 import (
 	"context"
 	"errors"
-	"slices"
-	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -242,41 +240,8 @@ func (s txnSource) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
 	return list
 }
 
-// A plannedQuery is a query with its plan and program. It is safe for concurrent use.
-type plannedQuery struct {
-	*plan.Query
-	bound   *plan.Query // before optimization
-	choices []plan.ParameterPredicate
-	program *exec.Program
-	rows    func(plan.Rel) float64 // estimated rows of an operator; may be nil
-}
-
-// prepare optimizes and compiles a query, with the statistics of tables and the first arguments.
-func prepare(q *plan.Query, joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (*plannedQuery, error) {
-	joins.Local = statistics != nil && statistics.Alone
-	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
-	var rows func(plan.Rel) float64
-	if statistics != nil && len(statistics.Tables) > 0 {
-		known.Tables = statistics.Tables
-		rows = plan.NewEstimator(known).Rows
-	}
-	r := &plannedQuery{bound: q}
-	if rows != nil { // an estimator is for one goroutine, a plan for many
-		r.rows = func(of plan.Rel) float64 {
-			e := plan.NewEstimator(known)
-			e.Rows(r.Rel) // computes the estimates for the inputs of fragments first
-			return e.Rows(of)
-		}
-	}
-	best := plan.Optimize(q, known)
-	r.Query, r.choices = joins.Distribute(best, rows), plan.ParameterPredicates(best.Rel, known)
-	var err error
-	r.program, err = exec.Compile(r.Rel, r.Outputs())
-	return r, err
-}
-
-// answer runs a query and returns its rows. report may be nil.
-func (s txnSource) answer(ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report) (rows [][]value.Value, err error) {
+// runQuery runs a query and returns its rows. report may be nil.
+func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report) (rows [][]value.Value, err error) {
 	from := &s
 	in := exec.Input{
 		Params: params, Now: now, Source: from, Remote: from, Format: s.e.format(), Bucket: -1, Local: s.e.isSingleNode(),

@@ -24,7 +24,11 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 	if st.db.root.Load() == nil && a.role != nil && a.role.CreateDB { // the first table makes the database, which is the role's own
 		return nil
 	}
-	p := schemaPermit{a, schema, st.ownDatabase()}
+	return st.permitByKind(schemaPermit{a, schema, st.ownDatabase()})
+}
+
+// permitByKind applies the rule for the statement's kind.
+func (st *statement) permitByKind(p schemaPermit) error {
 	if s := typeStatementOf(st.node); s.command != "" {
 		return p.changeType(s, st.node)
 	}
@@ -34,7 +38,7 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 	case n.GetCreateFunctionStmt() != nil:
 		return p.createFunction(n.GetCreateFunctionStmt())
 	case n.GetAlterOwnerStmt().GetObjectType() == pgquery.ObjectType_OBJECT_FUNCTION:
-		return nil // which checks the function
+		return nil // the statement checks the function
 	case n.GetCreateTrigStmt() != nil:
 		return p.ownRelation(n.GetCreateTrigStmt().Relation)
 	case n.GetRefreshMatViewStmt() != nil:
@@ -52,40 +56,50 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 	case n.GetAlterSeqStmt() != nil:
 		return p.ownRelation(n.GetAlterSeqStmt().Sequence)
 	case n.GetTruncateStmt() != nil:
-		for _, r := range n.GetTruncateStmt().Relations {
-			if err := p.truncate(r.GetRangeVar()); err != nil {
-				return err
-			}
-		}
-		return nil
+		return p.truncateAll(n.GetTruncateStmt())
 	case n.GetDropStmt() != nil:
 		return p.drop(n.GetDropStmt())
 	case n.GetCreateSchemaStmt() != nil:
-		return a.require(databaseObject(st.ownDatabase()), catalog.MayCreate)
+		return p.require(databaseObject(p.database), catalog.MayCreate)
 	case n.GetAlterObjectSchemaStmt() != nil:
 		if err := p.ownRelation(n.GetAlterObjectSchemaStmt().Relation); err != nil {
 			return err
 		}
-		return a.requireCreate(schema, n.GetAlterObjectSchemaStmt().Newschema)
+		return p.requireCreate(p.schema, n.GetAlterObjectSchemaStmt().Newschema)
 	case n.GetCommentStmt() != nil:
 		return p.comment(n.GetCommentStmt())
 	case n.GetGrantStmt() != nil, n.GetAlterDefaultPrivilegesStmt() != nil, n.GetReassignOwnedStmt() != nil, n.GetDropOwnedStmt() != nil:
-		return nil // which check each object
+		return nil // these statements check each object
 	}
 	if name, ok := schemaName(st.node); ok {
-		n := schema.Namespace(name)
-		if n == nil {
-			return nil
-		}
-		if err := a.requireOwner(namespaceObject(n)); err != nil || st.node.GetCommentStmt() != nil {
-			return err
-		}
-		return a.require(databaseObject(p.database), catalog.MayCreate)
+		return p.alterSchema(name)
 	}
 	if n := st.node.GetRenameStmt(); n != nil && n.Relation != nil {
 		return p.rename(n)
 	}
 	return denied("permission denied: must be superuser for %s", st.schemaCommand())
+}
+
+// truncateAll checks TRUNCATE for each of its tables.
+func (p schemaPermit) truncateAll(s *pgquery.TruncateStmt) error {
+	for _, r := range s.Relations {
+		if err := p.truncate(r.GetRangeVar()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// alterSchema checks ALTER SCHEMA.
+func (p schemaPermit) alterSchema(name string) error {
+	n := p.schema.Namespace(name)
+	if n == nil {
+		return nil
+	}
+	if err := p.requireOwner(namespaceObject(n)); err != nil {
+		return err
+	}
+	return p.require(databaseObject(p.database), catalog.MayCreate)
 }
 
 // ownDatabase returns the session's database as the directory has it.

@@ -29,8 +29,8 @@ type statement struct {
 	types      []value.Type   // types of args; nil: inferred
 	scan       *parse.Scanner // the constants of the text
 	as         *Prepared      // the prepared statement; may be nil
-	bare       string         // sql without its clause of division
-	division   parse.ShardClause
+	bare       string         // sql without SHARD BY
+	shardBy    parse.ShardClause
 	key        []byte // key in the plan cache; nil: not cached
 	reads      bool   // it changes nothing
 	statistics *catalog.AllStatistics
@@ -109,41 +109,20 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	return p, err
 }
 
-// executePlan runs a plan with its parameters.
+// executePlan runs the query of a plan with its parameters. It returns the rows, or writes them if the statement is a change.
 func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (*Result, error) {
 	c := p.change
 	if c != nil && (st.onlyReads() || tx.ReadOnly()) {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
 	}
 	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
-	st.setsConfig = false
-	if st.explained == nil {
+	if st.setsConfig = false; st.explained == nil {
 		if err := st.as.returns(r.Columns); err != nil {
 			return nil, err
 		}
 	}
-	// Outside of a block a conflict is rare, and a retry costs less than locks.
-	if c != nil && c.Old && c.Merges == nil && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
-		st.changes = c.Table
-		if err := st.lockChanged(ctx, tx); err != nil {
-			return nil, err
-		}
-	}
-	st.streams = st.Streams && c == nil && !st.within && st.explained == nil && st.cursorRows == nil && st.e.supportsFormat(smallNumerics)
-	if st.spool = nil; c != nil && c.Conflict == nil {
-		st.spool = &changedRows{e: st.e}
-	}
-	if p.query.bound.Changes && st.runs() {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
-	}
-	began := time.UnixMicro(now.Int())
-	if c != nil && len(c.Table.Triggers) > 0 {
-		if st.later != nil {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows of table %q, which has triggers, is not supported", c.Table.Name)
-		}
-		if err := st.fireForStatement(ctx, tx, c.Table, c.Event(), c.Sets, true, began); err != nil {
-			return nil, err
-		}
+	if err := st.beginExecution(ctx, tx, p, now); err != nil {
+		return nil, err
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
 	if err == nil {
@@ -154,89 +133,63 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 		return nil, err
 	}
 	r.Set = st.setsConfig
-	if c == nil {
-		if r.Rows = rows; st.unread != nil {
-			r.by, r.unread = st.Session, st.unread
-			r.More = func() ([][]value.Value, error) {
-				rows, err := r.unread.Take(rowsPerFetch)
-				if len(rows) == 0 { // the next statement removes the file, but it may come hours later
-					r.Close()
-					return nil, cmp.Or(err, r.Detach())
-				}
-				return rows, err
-			}
-		}
-		return r, nil
+	if c != nil {
+		return st.executeChange(ctx, tx, p, rows, now, r)
 	}
-	var foreign *foreignKeys
-	if p.references || st.foreign != nil {
-		foreign = st.newForeignKeys(tx, p.schema, now)
+	if r.Rows = rows; st.unread != nil {
+		st.attachUnread(r)
 	}
-	if c.Conflict != nil {
-		if err = st.upsert(ctx, tx, p, rows, now, r, foreign); err == nil {
-			st.db.counters.addChange(c.Table, p.command, r.Changed)
+	return r, nil
+}
+
+// beginExecution does what precedes the query of a plan. It decides whether rows are locked while they are read and where
+// they go, and fires the BEFORE STATEMENT triggers.
+func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
+	c := p.change
+	// Outside of a block a conflict is rare, and a retry costs less than locks.
+	if c != nil && c.Old && c.Merges == nil && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
+		st.changes = c.Table
+		if err := st.lockChanged(ctx, tx); err != nil {
+			return err
 		}
-		if err == nil && st.later == nil {
-			err = st.enforceForeignKeys(ctx, foreign)
-		}
-		if err == nil && len(c.Table.Triggers) > 0 {
-			err = st.fireAfter(ctx, tx, c, began, func(visit func(changedRow) error) error { return eachRow(st.fired, visit) })
-		}
-		return r, err
 	}
-	all := st.spool
-	all.rows = rows
-	if c.Merges != nil {
-		return r, st.applyMerge(ctx, tx, c, all, r, foreign)
+	st.streams = st.Streams && c == nil && !st.within && st.explained == nil && st.cursorRows == nil && st.e.supportsFormat(smallNumerics)
+	if st.spool = nil; c != nil && c.Conflict == nil {
+		st.spool = &changedRows{e: st.e}
+	}
+	if p.query.bound.Changes && st.runs() {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
+	}
+	if c == nil || len(c.Table.Triggers) == 0 {
+		return nil
 	}
 	if st.later != nil {
-		return r, st.later.add(ctx, tx, &changeWithin{of: c, rows: all, foreign: foreign}, r)
+		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows of table %q, which has triggers, is not supported", c.Table.Name)
 	}
-	if c.Old { // the next try may lock them
-		st.changed, st.of = all, c.Table
-	} else {
-		defer all.close()
-	}
-	if c.Old && (tx.PerStatement() || hasLockTimeout(ctx)) {
-		if err := all.lock(ctx, tx, c.Table, removedKeys(ctx, tx, c)); err != nil {
-			return nil, err
+	return st.fireForStatement(ctx, tx, c.Table, c.Event(), c.Sets, true, time.UnixMicro(now.Int()))
+}
+
+// attachUnread lets the client fetch the rows of a result that are in the session's temporary file.
+func (s *Session) attachUnread(r *Result) {
+	r.by, r.unread = s, s.unread
+	r.More = func() ([][]value.Value, error) {
+		rows, err := r.unread.Take(rowsPerFetch)
+		if len(rows) == 0 { // the next statement removes the file, but it may come hours later
+			r.Close()
+			return nil, cmp.Or(err, r.Detach())
 		}
+		return rows, err
 	}
-	if st.tx == nil && st.before == nil && !c.Old && c.Returned == 0 && !c.Returns && all.exceedsChunk() {
-		if load, err := st.canBulkLoad(ctx, c.Table); load || err != nil {
-			if err == nil {
-				r.Changed, err = st.insertAsLoad(ctx, tx, c.Table, all)
-				st.db.counters.addChange(c.Table, p.command, r.Changed)
-			}
-			return r, err
-		}
-	}
-	err = st.e.applyChange(ctx, tx, c, all, r)
-	if err == nil && st.before != nil {
-		err = st.applyChangesWithin(ctx, tx, st.before.last)
-	}
-	if err == nil {
-		st.db.counters.addChange(c.Table, p.command, r.Changed)
-	}
-	if err == nil && foreign != nil {
-		if err = all.each(c, func(rows [][]value.Value) error { return foreign.addChanges(ctx, c, rows) }); err == nil {
-			err = st.enforceForeignKeys(ctx, foreign)
-		}
-	}
-	if err == nil && len(c.Table.Triggers) > 0 {
-		err = st.fireAfter(ctx, tx, c, began, func(visit func(changedRow) error) error { return all.changesOf(c, visit) })
-	}
-	return r, err
 }
 
 // runUncached runs a query whose plan is not cached.
 func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
 	q.Rel = st.now.textStyle().apply(q.Rel)
-	r, err := prepare(q, st.now.joins(), st.statistics, st.args)
+	r, err := optimizeQuery(q, st.now.joins(), st.statistics, st.args)
 	if err != nil {
 		return nil, err
 	}
-	return st.answer(ctx, tx, r, now)
+	return st.runQuery(ctx, tx, r, now)
 }
 
 // castParameter converts a parameter to its type in a plan.
@@ -247,8 +200,8 @@ func (s *Session) castParameter(v value.Value, t value.Type) (value.Value, error
 	return value.Cast(v, t)
 }
 
-// answer runs a query and returns its rows.
-func (st *statement) answer(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
+// runQuery runs a query and returns its rows.
+func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
 	if len(q.Params) != len(st.args) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.args), len(q.Params))
 	}
@@ -286,7 +239,7 @@ func (st *statement) answer(ctx context.Context, tx *txn.Tx, q *plannedQuery, no
 		from.unread, from.inMemory = &st.spool.more, st.e.changeBytes
 	}
 	from.alone = slices.ContainsFunc(params, isNew) && !st.e.supportsFormat(smallNumerics)
-	rows, err := from.answer(ctx, q, params, now, st.report)
+	rows, err := from.runQuery(ctx, q, params, now, st.report)
 	if err == nil && st.verify {
 		err = st.recheck(ctx, tx, q, params, now, rows)
 	}

@@ -1,0 +1,150 @@
+package query
+
+import (
+	"slices"
+	"time"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// syntaxTree returns the tree to bind, without an EXPLAIN around it. With private, the caller may change the tree.
+func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
+	n := st.node
+	if n == nil || private {
+		list, err := parse.Parse(st.sql)
+		if err != nil {
+			return nil, err
+		}
+		n = list[0].Stmt
+	}
+	if x := n.GetExplainStmt(); x != nil {
+		n = x.Query
+	}
+	return n, nil
+}
+
+// bind resolves the names and types of the tree n, and records in c what the statement reads, changes and needs. With lift,
+// constants become parameters where possible.
+func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Query, err error) {
+	params := st.knownTypes()
+	if st.scan.Params > len(params) { // its number would be that of a lifted constant
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", st.scan.Params)
+	}
+	if lift {
+		if params, err = st.liftConstants(c, n, params); err != nil {
+			return nil, err
+		}
+	}
+	if st.within {
+		c.command = "SELECT"
+		q, err = plan.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
+	} else {
+		q, err = c.bindStatement(st.sql, n, params, st.returned...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if style := st.now.textStyle(); style != (textStyle{}) {
+		q.Rel = style.apply(q.Rel)
+	}
+	c.facts, c.needs = q.Facts, q.Needs
+	c.readsViews = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.View != nil })
+	if c.tables = q.Tables; c.change != nil {
+		related := c.schema.Related(c.change.Table)
+		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0
+	}
+	c.tableless = c.change == nil && !q.Tells && !q.Procedures && !plan.ReadsTables(q.Rel) && !slices.ContainsFunc(q.Facts, system.Fact.ReadsSecrets)
+	return q, nil
+}
+
+// bindStatement binds a statement. It returns the query for its result rows, or for the rows to change.
+func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
+	switch {
+	case n.GetSelectStmt() != nil:
+		c.command = "SELECT"
+		return plan.Bind(c.schema, sql, n.GetSelectStmt(), params, returned...)
+	case n.GetInsertStmt() != nil:
+		c.command = "INSERT"
+		c.change, err = plan.BindInsert(c.schema, sql, n.GetInsertStmt(), params, returned...)
+	case n.GetUpdateStmt() != nil:
+		c.command = "UPDATE"
+		c.change, err = plan.BindUpdate(c.schema, sql, n.GetUpdateStmt(), params, returned...)
+	case n.GetDeleteStmt() != nil:
+		c.command = "DELETE"
+		c.change, err = plan.BindDelete(c.schema, sql, n.GetDeleteStmt(), params, returned...)
+	case n.GetMergeStmt() != nil:
+		c.command = "MERGE"
+		c.change, err = plan.BindMerge(c.schema, sql, n.GetMergeStmt(), params, returned...)
+	default:
+		return nil, errUnsupported(n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.change.Rows, nil
+}
+
+// optimize completes c with the plans of the bound query q and of ON CONFLICT DO UPDATE. With cached, it also records the
+// selectivity classes of the arguments, by which the plan cache chooses among plans.
+func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
+	args, err := st.params(c)
+	if err != nil {
+		return err
+	}
+	if c.query, err = optimizeQuery(q, st.now.joins(), st.statistics, args); err != nil {
+		return err
+	}
+	if cached {
+		for i := range c.query.choices {
+			c.classes = append(c.classes, c.argumentClass(i, st))
+		}
+	}
+	if c.change != nil && c.change.Conflict != nil && c.change.Conflict.Update != nil {
+		update := c.change.Conflict.Update.Rows
+		update.Rel = st.now.textStyle().apply(update.Rel)
+		c.update, err = optimizeQuery(update, st.now.joins(), st.statistics, nil)
+	}
+	return err
+}
+
+// A plannedQuery is a query with its plan and program. It is safe for concurrent use.
+type plannedQuery struct {
+	*plan.Query
+	bound   *plan.Query // before optimization
+	choices []plan.ParameterPredicate
+	program *exec.Program
+	rows    func(plan.Rel) float64 // estimated rows of an operator; may be nil
+}
+
+// optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
+// estimates use the statistics of tables and args, the arguments of the first execution.
+func optimizeQuery(q *plan.Query, joins plan.JoinOptions, statistics *catalog.AllStatistics, args []value.Value) (*plannedQuery, error) {
+	joins.Local = statistics != nil && statistics.Alone
+	known := &plan.OptimizerInput{Params: slices.Clone(args), Now: value.NewTimestamp(time.Now().UTC().UnixMicro()), Local: joins.Local}
+	var rows func(plan.Rel) float64
+	if statistics != nil && len(statistics.Tables) > 0 {
+		known.Tables = statistics.Tables
+		rows = plan.NewEstimator(known).Rows
+	}
+	r := &plannedQuery{bound: q}
+	if rows != nil { // an estimator is for one goroutine, a plan for many
+		r.rows = func(of plan.Rel) float64 {
+			e := plan.NewEstimator(known)
+			e.Rows(r.Rel) // computes the estimates for the inputs of fragments first
+			return e.Rows(of)
+		}
+	}
+	best := plan.Optimize(q, known)
+	r.Query, r.choices = joins.Distribute(best, rows), plan.ParameterPredicates(best.Rel, known)
+	var err error
+	r.program, err = exec.Compile(r.Rel, r.Outputs())
+	return r, err
+}

@@ -1,0 +1,93 @@
+package query
+
+import (
+	"context"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// executeChange writes the rows that the query of an INSERT, UPDATE, DELETE or MERGE has returned, and completes r.
+func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result) (*Result, error) {
+	c := p.change
+	var foreign *foreignKeys
+	if p.references || st.foreign != nil {
+		foreign = st.newForeignKeys(tx, p.schema, now)
+	}
+	if c.Conflict != nil {
+		return r, st.executeUpsert(ctx, tx, p, rows, now, r, foreign)
+	}
+	all := st.spool
+	all.rows = rows
+	if c.Merges != nil {
+		return r, st.applyMerge(ctx, tx, c, all, r, foreign)
+	}
+	if st.later != nil {
+		return r, st.later.add(ctx, tx, &changeWithin{of: c, rows: all, foreign: foreign}, r)
+	}
+	if c.Old { // the next try may lock them
+		st.changed, st.of = all, c.Table
+	} else {
+		defer all.close()
+	}
+	if c.Old && (tx.PerStatement() || hasLockTimeout(ctx)) {
+		if err := all.lock(ctx, tx, c.Table, removedKeys(ctx, tx, c)); err != nil {
+			return nil, err
+		}
+	}
+	if st.tx == nil && st.before == nil && !c.Old && c.Returned == 0 && !c.Returns && all.exceedsChunk() {
+		if load, err := st.canBulkLoad(ctx, c.Table); load || err != nil {
+			if err == nil {
+				r.Changed, err = st.insertAsLoad(ctx, tx, c.Table, all)
+				st.db.counters.addChange(c.Table, p.command, r.Changed)
+			}
+			return r, err
+		}
+	}
+	return r, st.writeChange(ctx, tx, p, all, now, r, foreign)
+}
+
+// writeChange writes rows in the transaction, enforces foreign keys, and fires the AFTER triggers. foreign may be nil.
+func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, all *changedRows, now value.Value, r *Result, foreign *foreignKeys) error {
+	c := p.change
+	if err := st.e.applyChange(ctx, tx, c, all, r); err != nil {
+		return err
+	}
+	if st.before != nil {
+		if err := st.applyChangesWithin(ctx, tx, st.before.last); err != nil {
+			return err
+		}
+	}
+	st.db.counters.addChange(c.Table, p.command, r.Changed)
+	if foreign != nil {
+		if err := all.each(c, func(rows [][]value.Value) error { return foreign.addChanges(ctx, c, rows) }); err != nil {
+			return err
+		}
+		if err := st.enforceForeignKeys(ctx, foreign); err != nil {
+			return err
+		}
+	}
+	if len(c.Table.Triggers) == 0 {
+		return nil
+	}
+	return st.fireAfter(ctx, tx, c, time.UnixMicro(now.Int()), func(visit func(changedRow) error) error { return all.changesOf(c, visit) })
+}
+
+// executeUpsert is writeChange for INSERT ... ON CONFLICT.
+func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
+	c := p.change
+	if err := st.upsert(ctx, tx, p, rows, now, r, foreign); err != nil {
+		return err
+	}
+	st.db.counters.addChange(c.Table, p.command, r.Changed)
+	if st.later == nil {
+		if err := st.enforceForeignKeys(ctx, foreign); err != nil {
+			return err
+		}
+	}
+	if len(c.Table.Triggers) == 0 {
+		return nil
+	}
+	return st.fireAfter(ctx, tx, c, time.UnixMicro(now.Int()), func(visit func(changedRow) error) error { return eachRow(st.fired, visit) })
+}

@@ -1,0 +1,65 @@
+package query
+
+import (
+	"cmp"
+	"context"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/parse"
+)
+
+// runUtility runs a utility statement, which has no plan. For other statements it returns no result and no error, and
+// prepares them for runInTransaction.
+func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, error) {
+	s := st.Session
+	if r := parse.CrossDatabaseReference(st.scan.Text(), n, s.databaseName()); r != nil {
+		return nil, s.fail(errOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.bare, int(r.Location))))
+	}
+	for _, run := range []func(context.Context, *statement, *pgquery.Node) (*Result, error){s.settingStatement, s.constraintsStatement, s.preparedStatement, s.cursorStatement, s.extensionStatement, s.roleStatement, s.backup, s.listenStatement, s.doStatement} {
+		if r, err := run(ctx, st, n); r != nil || err != nil {
+			return r, s.fail(err)
+		}
+	}
+	if s.tx != nil {
+		if err := s.tx.NextSnapshot(ctx); err != nil {
+			return nil, s.fail(err)
+		}
+	}
+	st.sql, st.node, st.reads = st.bare, n, onlySelects(cmp.Or(n.GetExplainStmt().GetQuery(), n))
+	switch {
+	case st.schemaCommand() != "":
+		if err := s.writeLoadsInBlock(ctx); err != nil {
+			return nil, err
+		}
+		alone := databaseCommand(n) != "" || n.GetIndexStmt().GetConcurrent() && !s.implicit
+		if err := s.shareSchemaChange(ctx, !alone); err != nil {
+			return nil, err
+		}
+		r, err := st.runSchemaChange(ctx)
+		return r, s.fail(err)
+	case n.GetLockStmt() != nil:
+		r, err := st.lockTable(ctx, n.GetLockStmt())
+		return r, s.fail(err)
+	case n.GetCopyStmt() != nil:
+		r, err := st.copy(ctx, n.GetCopyStmt())
+		return r, s.fail(err)
+	case n.GetVacuumStmt() != nil:
+		r, err := st.analyze(ctx, n.GetVacuumStmt())
+		return r, s.fail(err)
+	case n.GetCheckPointStmt() != nil: // what is committed is on disk
+		return &Result{Command: "CHECKPOINT"}, s.fail(s.permitCheckpoint(ctx))
+	case n.GetReindexStmt() != nil:
+		r, err := st.reindex(ctx, n.GetReindexStmt())
+		return r, s.fail(err)
+	case n.GetExplainStmt() != nil:
+		e, err := explanationOf(n.GetExplainStmt())
+		if err != nil {
+			return nil, s.fail(err)
+		}
+		st.explained = &e
+	case len(s.text) <= maxKey && len(st.scan.Constants) <= maxConstants:
+		st.key = s.text
+	}
+	return nil, nil
+}
