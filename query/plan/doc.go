@@ -9,6 +9,8 @@
 //   - distribute: [Distribute] splits the plan into fragments that run where the rows are, and the
 //     part that combines their results.
 //
+// The other files define the algebra (rel, expr) and estimate cardinalities (estimate).
+//
 // # Columns
 //
 // Each column of each operator has an [ID] that is unique in the plan. So expressions can be moved
