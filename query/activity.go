@@ -72,7 +72,7 @@ func (a *activities) list() []*activity {
 	return slices.SortedFunc(maps.Keys(a.all), func(x, y *activity) int { return cmp.Compare(x.client.Backend, y.client.Backend) })
 }
 
-// OnCancel has pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.
+// OnCancel makes pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.
 func (s *Session) OnCancel(cancel func()) {
 	if a := s.activity; a != nil {
 		a.mu.Lock()
@@ -94,7 +94,7 @@ func (a *activity) begin(s *Session, sql string, now time.Time) {
 	}
 }
 
-// rest notes that the session waits for its client.
+// rest records that the session waits for its client.
 func (a *activity) rest(s *Session, now time.Time) {
 	if a == nil {
 		return
@@ -117,7 +117,7 @@ func (a *activity) await(lock string) {
 	a.awaits = lock
 }
 
-// moment writes a time for a system relation, which has null for zero.
+// moment converts a time for a system relation. The zero time becomes null.
 func moment(t time.Time) any {
 	if t.IsZero() {
 		return nil
@@ -125,7 +125,7 @@ func moment(t time.Time) any {
 	return t.UTC().Format("2006-01-02 15:04:05.999999+00")
 }
 
-// activityRows returns the rows of pg_stat_activity. What others do is hidden as in PostgreSQL.
+// activityRows returns the rows of pg_stat_activity. The statements of other roles are hidden as in PostgreSQL.
 func (s *Session) activityRows() [][]value.Value {
 	var list []map[string]any
 	for _, a := range s.e.activities.list() {
@@ -156,7 +156,7 @@ func (s *Session) activityRows() [][]value.Value {
 	return system.RowsOf("pg_stat_activity", list)
 }
 
-// shownDatabase returns the name of a session's database; name is that which its client has asked for.
+// shownDatabase returns the name of a session's database; name is the one that its client requested.
 func (s *Session) shownDatabase(name string) string {
 	if name != "" {
 		return name

@@ -30,7 +30,7 @@ func (st *statement) addsPrimaryKey() bool {
 func (st *statement) addPrimaryKey(ctx context.Context) error {
 	var old, to *catalog.Table
 	var build uint64
-	apart := false
+	perBucket := false
 	s := st.node.GetAlterTableStmt()
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		a, err := plan.BindAlter(schema, st.sql, s)
@@ -38,7 +38,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 			return err
 		}
 		old = schema.Tables[a.Table.QualifiedName()]
-		apart = st.e.isSplit(old.Group)
+		perBucket = st.e.isSplit(old.Group)
 		if build, err = st.beginBuild(tx, schema); err == nil {
 			to, err = schema.BeginMove(tx, old, a.Table, build)
 		}
@@ -48,7 +48,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 		return err
 	}
 	// Also after the change was undone: the catalog still refers to the copies there.
-	err = errors.Join(err, st.e.splitIntoBuckets(ctx, to.Group, apart))
+	err = errors.Join(err, st.e.splitIntoBuckets(ctx, to.Group, perBucket))
 	if err == nil {
 		err = st.copyRows(ctx, old, to)
 	}

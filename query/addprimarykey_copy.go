@@ -17,7 +17,7 @@ import (
 const readAtOnce = 4 * rowsPerWrite
 
 // copyRows copies all rows of a table to their new keys. They cannot change meanwhile, since the table is read-only while it moves.
-// Reading, converting and writing run side by side.
+// Reading, converting and writing run concurrently.
 func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error {
 	progress, end := st.showIndexProgress(ctx, old, 0)
 	defer end()

@@ -23,7 +23,7 @@ func TestAddPrimaryKey(t *testing.T) {
 		{"create index on t (c)", nil}, {"alter table t add d int default 7", nil}, {"analyze t", nil},
 		{"alter table t add primary key (b)", []string{"!23502"}}, {"alter table t add primary key (c)", []string{"!23505"}},
 		{"alter table t add primary key (nix)", []string{"!42703"}},
-		{"insert into t values (-1)", nil}, // for it is as it was
+		{"insert into t values (-1)", nil}, // the table is unchanged
 		{"alter table t add primary key (a)", nil},
 		{"select count(*), sum(a), sum(d) from t", []string{"3601|6478199|25207"}}, {"select a, b, c, d from t where a = 61", []string{"61|NULL|1|7"}},
 		{"select count(*) from t where c = 2", []string{"60"}}, {"insert into t values (61)", []string{"!23505"}},
@@ -31,7 +31,7 @@ func TestAddPrimaryKey(t *testing.T) {
 	})
 	require.Eventually(t, func() bool { return w.engines[0].Statistics(t.Context(), "t") != nil }, time.Minute, time.Millisecond, "they go with the rows")
 
-	// Rows that come from everywhere, in several transactions at a time, and two of the same key far from each other.
+	// Rows from all buckets, in several concurrent transactions, with a duplicate key far apart.
 	play(t, s, []step{
 		{"create table m (a int, b int)", nil}, {"insert into m select i * 7919 % 20011, i from generate_series(0, 20010) i", nil},
 		{"insert into m values (5, -1)", nil}, {"alter table m add primary key (a)", []string{"!23505"}}, {"create unique index m_a on m (a)", []string{"!23505"}},
@@ -52,7 +52,7 @@ func TestAddPrimaryKey(t *testing.T) {
 	})
 }
 
-// What the sessions of a dead node have left of new indexes and primary keys goes, so that the tables are as they were.
+// The unfinished index and primary key builds of a dead node are undone.
 func TestAbandonedBuilds(t *testing.T) {
 	w := boot(t, 1, 2)
 	e, s := w.engines[0], w.engines[0].Session()
@@ -76,7 +76,7 @@ func TestCanceledDefinitions(t *testing.T) {
 	play(t, s, []step{{"create table t (a int)", nil}, {"insert into t values (1)", nil}})
 	for _, c := range []struct {
 		sql   string
-		there func(s *catalog.Schema) bool // what it does first
+		there func(s *catalog.Schema) bool // the first step of the statement
 	}{
 		{"create table u (a date primary key, b int)", func(s *catalog.Schema) bool { return s.Tables["u"] != nil }},
 		{"alter table t add primary key (a)", func(s *catalog.Schema) bool {
@@ -128,7 +128,7 @@ func TestPrepare(t *testing.T) {
 		{"explain select a from t where b = $1", nil, []value.Kind{value.Text}, []string{"QUERY PLAN text"}},
 		{"show TimeZone", nil, nil, []string{"TimeZone text"}}, {"begin", nil, nil, nil}, {"create table u (a int) shard by hash (a)", nil, nil, nil}, {";", nil, nil, nil},
 	} {
-		for range 2 { // the second time it is known by its text, perhaps
+		for range 2 { // the second time it may be in the plan cache
 			p, err := s.Prepare(t.Context(), c.sql, c.declared)
 			require.NoError(t, err, c.sql)
 			var params []value.Kind
@@ -157,7 +157,7 @@ func TestPrepare(t *testing.T) {
 	_, err = s.RunPrepared(t.Context(), all, nil)
 	require.ErrorContains(t, err, "cached plan must not change result type")
 
-	// The plan of another text that differs in constants is not for what is a part of a type.
+	// A constant in a type modifier is part of the plan, which texts with other constants cannot share.
 	for _, sql := range []string{"select c::numeric(10, 2) from t", "select c::numeric(12, 4) from t"} {
 		p, err := s.Prepare(t.Context(), sql, nil)
 		require.NoError(t, err, sql)
@@ -171,9 +171,9 @@ func TestStill(t *testing.T) {
 	w := boot(t, 1, 2)
 	s := w.engines[0].Session()
 	play(t, s, []step{{"create table t (a int)", nil}, {"select 1 + 1", []string{"2"}}, {"select (select count(*) from t)", []string{"0"}}})
-	require.True(t, s.Still("select 1 + 2"))
-	require.False(t, s.Still("select (select count(*) from t)"))
+	require.True(t, s.IsTableless("select 1 + 2"))
+	require.False(t, s.IsTableless("select (select count(*) from t)"))
 	play(t, s, []step{{"select 't'::regclass", []string{"t"}}})
-	require.False(t, s.Still("select 't'::regclass"), "another session can drop it")
+	require.False(t, s.IsTableless("select 't'::regclass"), "another session can drop it")
 	play(t, s, []step{{"select 1 + 2", []string{"3"}}, {"select 1 + 'x'", []string{"!22P02"}}, {"select 1 + 0", []string{"1"}}})
 }

@@ -132,7 +132,7 @@ func (s *Session) releaseAdvisory(ctx context.Context, change func(*lockCount)) 
 		if change(n); n.session+n.block == 0 && !n.temporary {
 			delete(s.locked.held, lock)
 			if c := (leftClaim{lock.key, s.claim(lock)}); s.locked.lost.Load() {
-				s.e.advisory.leave(c) // the node reaches too few others now
+				s.e.advisory.leave(c) // the node cannot reach a majority now
 			} else {
 				s.e.removeClaim(ctx, c)
 			}
@@ -148,7 +148,7 @@ func (s *Session) releaseBlockLocks(ctx context.Context) {
 	s.releaseAdvisory(ctx, func(n *lockCount) { n.block = 0 })
 }
 
-// errLocksLost ends a session whose locks others may have.
+// errLocksLost terminates a session whose locks other sessions may have acquired.
 func errLocksLost() error {
 	return sqlstate.New(sqlstate.AdminShutdown, "terminating connection because its advisory locks have expired").
 		With("The node could not reach most others for some seconds, so other sessions may have the locks.", "Connect to another node.")

@@ -19,8 +19,8 @@ import (
 )
 
 // Advisory locks are rows of the catalog, so they survive a change of leader. A row names the sessions that hold the lock, and
-// those that wait for it. Each change is a transaction. The session that releases a lock grants it to the next one, and tells
-// the node of that one.
+// those that wait for it. Each change is a transaction. The session that releases a lock grants it to the next waiter, and
+// notifies the waiter's node.
 //
 // A node with such sessions renews a lease. If it has a new epoch, or it is no longer live and its lease has expired, others
 // remove its sessions from the locks. A node that cannot renew its lease ends these sessions before that.
@@ -28,7 +28,7 @@ import (
 const (
 	// advisoryLease is how long a node keeps its advisory locks without a renewal. It renews five times as often.
 	advisoryLease = 5 * time.Second
-	// advisoryPoll is how often a waiting session looks whether the holder's node has died, and whether it waits for itself.
+	// advisoryPoll is how often a waiting session checks whether the holder's node has died, and for a deadlock.
 	advisoryPoll = time.Second
 	// advisoryWake bounds how long a session that releases a lock waits until the node of the next holder knows.
 	advisoryWake = 250 * time.Millisecond
@@ -36,7 +36,7 @@ const (
 	advisoryRelease = 5 * time.Second
 )
 
-// advisoryLocks has what a node knows of the advisory locks of its sessions.
+// advisoryLocks is a node's state for the advisory locks of its sessions.
 type advisoryLocks struct {
 	mu       sync.Mutex
 	waiting  map[string][]chan struct{} // by key: signals for the sessions that wait
@@ -228,7 +228,7 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func
 	return l, err
 }
 
-// wakeHolders tells the sessions that have got a lock.
+// wakeHolders notifies the sessions that were granted a lock.
 func (e *Engine) wakeHolders(ctx context.Context, key string, at hlc.Timestamp, before, now []advisory.Claim) {
 	here, elsewhere := false, false
 	for _, c := range now {
@@ -243,7 +243,7 @@ func (e *Engine) wakeHolders(ctx context.Context, key string, at hlc.Timestamp, 
 	if elsewhere {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), advisoryWake)
 		defer cancel()
-		_, _ = e.c.AnnounceSubject(ctx, key, at) // otherwise they find out by themselves
+		_, _ = e.c.AnnounceSubject(ctx, key, at) // otherwise they notice when they poll
 	}
 }
 
@@ -321,7 +321,7 @@ func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisor
 	}
 }
 
-// checkAdvisoryDeadlock returns an error if a session waits for itself, over other advisory locks of the database.
+// checkAdvisoryDeadlock returns an error if a session is in a cycle of the wait-for graph of the database's advisory locks.
 func checkAdvisoryDeadlock(ctx context.Context, tx *txn.Tx, all, key string, l *advisory.Lock, who advisory.Owner) error {
 	rows, err := tx.Scan(ctx, all, all+"\xff", 0)
 	if err != nil {
@@ -353,7 +353,7 @@ func (e *Engine) removeClaim(ctx context.Context, c leftClaim) {
 	}
 }
 
-// leave has the node remove a claim later.
+// leave schedules the removal of a claim.
 func (a *advisoryLocks) leave(c leftClaim) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

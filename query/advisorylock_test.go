@@ -95,7 +95,7 @@ func TestAdvisoryLocksOfDeadNode(t *testing.T) {
 	_, err := s.Run(t.Context(), "select pg_advisory_lock(1)")
 	require.NoError(t, err)
 
-	w.Crash(2) // the majority has gone
+	w.Crash(2) // the majority is lost
 	ended := func(s *query.Session) bool {
 		_, err := s.Run(t.Context(), "select 1")
 		return err != nil

@@ -14,15 +14,15 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// BenchmarkAggregate asks what sums of 100,000 rows in 4 shards cost as there are more groups: one,
-// a hundred in each shard, and as many as rows. partial-share is how much of the time the slowest
-// shard takes to sum up its rows, transfer-share how much more until its groups are where they
-// were asked for, and merge-share what puts those of all shards together.
+// BenchmarkAggregate asks how the cost of sums over 100,000 rows in 4 shards grows with the number of groups: one, a
+// hundred in each shard, and one for each row. partial-share is the share of the time that the slowest shard takes for its
+// partial aggregate, transfer-share that of sending the groups to the client's node, and merge-share that of the final
+// aggregate.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Aggregate -count=10 ./query
 func BenchmarkAggregate(parent *testing.B) {
 	const rows = 100_000
-	world := shared(parent, 4, 4, func(b *testing.B, w *world) {
+	testCluster := shared(parent, 4, 4, func(b *testing.B, w *testCluster) {
 		w.load(b, []string{"create table fact (id int primary key, few int not null, many int not null, amount bigint not null)"},
 			func(yield func(string, []string) bool) {
 				for i := 0; i < rows && yield("fact", []string{strconv.Itoa(i), strconv.Itoa(i % 100), strconv.Itoa(i * 7919 % rows), strconv.Itoa(i * 31 % 1000)}); i++ {
@@ -36,15 +36,15 @@ func BenchmarkAggregate(parent *testing.B) {
 	}
 	for _, groups := range harness.Points([]int{rows}, []int{1, 100, rows}) {
 		parent.Run(harness.Name("groups", groups, "rows", rows), func(b *testing.B) {
-			w := world(b)
-			w.measure(b, harness.Spec{Warmup: untilColumns}, &question{sql: sql[groups], args: func(*rand.Rand) []value.Value { return nil }})
+			w := testCluster(b)
+			w.measure(b, harness.Spec{Warmup: untilColumns}, &benchQuery{sql: sql[groups], args: func(*rand.Rand) []value.Value { return nil }})
 			w.stages(b, sql[groups])
 		})
 	}
 }
 
 // stages reports which part of its time each stage of an aggregate takes.
-func (w *world) stages(b *testing.B, sql string) {
+func (w *testCluster) stages(b *testing.B, sql string) {
 	b.Helper()
 	type operator struct {
 		Actual  exec.Counts

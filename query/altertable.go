@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// errRewrite says that all rows of a table must be written anew. The catalog must not be closed for so long.
+// errRewrite says that all rows of a table must be rewritten, which takes too long to hold a lease barrier.
 var errRewrite = errors.New("ALTER TABLE writes all rows anew")
 
 // alterTable runs ALTER TABLE.

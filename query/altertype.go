@@ -69,7 +69,7 @@ func (st *statement) alterLabels(t *catalog.Type, s *pgquery.AlterEnumStmt) erro
 		if place = t.Label(other); place < 0 {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "%q is not an existing enum label", other)
 		}
-	} else if !s.NewValIsAfter { // the syntax tree does not tell an empty label from none
+	} else if !s.NewValIsAfter { // the syntax tree does not distinguish an empty label from none
 		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER TYPE that refers to the empty label is not supported")
 	}
 	if err := checkNewLabel(t, s.NewVal); err != nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// BenchmarkAnalysis asks what questions of a data scientist cost on one node, over 100,000 rows in 16 buckets: a join with
-// ten rows of which a third match, how many different values there are, a join of a tenth of the rows with the
-// next ones, the places of a tenth in partitions, and the first ten rows by two columns: where the first column decides
-// little, where nothing tells in which groups of rows they are, and behind an offset.
+// BenchmarkAnalysis asks what analytical queries cost on one node, over 100,000 rows in 16 buckets: a join with ten rows of
+// which a third match, a count of distinct values, a self-join of a tenth of the rows with their successors, ranks of a
+// tenth within partitions, and top-10 by two columns: with a first column of few distinct values, with zone maps that
+// exclude nothing, and with an offset.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Analysis -count=10 ./query
 func BenchmarkAnalysis(parent *testing.B) {
@@ -20,7 +20,7 @@ func BenchmarkAnalysis(parent *testing.B) {
 		parent.SkipNow()
 	}
 	const rows = 100_000
-	world := shared(parent, 1, 1, func(b *testing.B, w *world) {
+	testCluster := shared(parent, 1, 1, func(b *testing.B, w *testCluster) {
 		w.load(b, []string{
 			"create table fact (id int primary key, few int not null, many int not null) shard by hash (id) buckets 16",
 			"create table dim (id int primary key, name text not null)",
@@ -45,7 +45,7 @@ func BenchmarkAnalysis(parent *testing.B) {
 		{"top-offset", "select sum(id) from (select id from fact order by few desc, id limit 10 offset 1000) s", 301360},
 	} {
 		parent.Run(harness.Name("query", q.name, "rows", rows), func(b *testing.B) {
-			s := world(b).engines[0].Session()
+			s := testCluster(b).engines[0].Session()
 			defer s.Close(b.Context())
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {
 				_, err := s.Run(c.Context, q.sql)

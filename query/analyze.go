@@ -100,7 +100,7 @@ func tablesToAnalyze(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*c
 		if t == nil {
 			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname)
 		}
-		if !t.IsView() { // PostgreSQL warns, and goes on
+		if !t.IsView() { // PostgreSQL warns, and continues
 			tables = append(tables, t)
 		}
 	}

@@ -126,7 +126,7 @@ func countBatches(ctx context.Context, c *catalog.StatisticsCollector, next func
 	return ctx.Err()
 }
 
-// A tableCount is an ANALYZE of a table that is under way.
+// A tableCount is a running ANALYZE of a table.
 type tableCount struct {
 	e     *Engine
 	table *catalog.Table

@@ -104,7 +104,7 @@ func TestAnalyzeWhileWritten(t *testing.T) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer cancel()
-	work.Go(func() { w.unsettle(ctx, t, rand.New(rand.NewPCG(1, 1)), "busy", rows) })
+	work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(1, 1)), "busy", rows) })
 	work.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			for _, sql := range []string{"update busy set n = n + 1 where i = %d", "insert into busy values (-%d, 0, 'y')", "delete from busy where i = -%d"} {

@@ -19,20 +19,20 @@ const (
 	noRole         = "none"
 )
 
-// An authority is the role that a session acts as, with what it may do. It is valid until one of its sources changes.
+// An authority is the role that a session acts as, with its privileges. It is valid until one of its sources changes.
 type authority struct {
 	source authoritySource
 
 	roles   *catalog.Roles // as the session sees them: see catalog.Roles.As
 	user    *catalog.Role  // session_user; nil if it was dropped
-	role    *catalog.Role  // current_user; nil if it was dropped, or may not be taken any more
+	role    *catalog.Role  // current_user; nil if it was dropped, or may no longer be assumed
 	owner   uint32         // of the session's database
 	super   bool
 	has     map[uint32]bool // the roles whose privileges it has
 	encoded value.Value     // the fact system.Roles; null until it is used
 }
 
-// An authoritySource is what an authority follows from.
+// An authoritySource has the inputs from which an authority is computed.
 type authoritySource struct {
 	roles         *catalog.Roles
 	directory     *catalog.Directory
@@ -40,7 +40,7 @@ type authoritySource struct {
 	asked, asking string // the settings
 }
 
-// authority returns what the session may do now.
+// authority returns the session's current authority.
 func (s *Session) authority(ctx context.Context) (*authority, error) {
 	roles := s.ownRoles
 	if roles == nil {
@@ -52,7 +52,7 @@ func (s *Session) authority(ctx context.Context) (*authority, error) {
 	return s.actWith(roles), nil
 }
 
-// actWith returns what the session may do with some roles.
+// actWith returns the session's authority under a version of the roles.
 func (s *Session) actWith(roles *catalog.Roles) *authority {
 	from := authoritySource{roles, s.e.lastDirectory.Load(), s.db.root.Load(), s.now[roleSetting], s.now[sessionSetting]}
 	if s.acts == nil || s.acts.source != from {
@@ -74,7 +74,7 @@ func (s *Session) knownAuthority() *authority {
 }
 
 // newAuthority determines the role that a session acts as. login is the role that has logged in. A role that was dropped,
-// or that the user may not take any more, has no privileges.
+// or that the user may no longer assume, has no privileges.
 func newAuthority(from authoritySource, login uint32, name string) *authority {
 	a := &authority{source: from, roles: from.roles, owner: databaseOwner(from.directory, from.root)}
 	if login == catalog.FirstRole {
@@ -97,7 +97,7 @@ func newAuthority(from authoritySource, login uint32, name string) *authority {
 	return a
 }
 
-// as returns what another role may do.
+// as returns the authority of another role.
 func (a *authority) as(role uint32) *authority {
 	as := *a
 	as.role = a.roles.Get(role)
@@ -115,7 +115,7 @@ func (a *authority) id() uint32 {
 	return a.role.OID
 }
 
-// owns reports whether the role has all rights on what belongs to another one.
+// owns reports whether the role has all rights on the objects of another one.
 func (a *authority) owns(owner uint32) bool { return a.super || a.has[owner] }
 
 // named returns the role that a statement names, or an error.

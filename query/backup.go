@@ -116,7 +116,7 @@ func (t *tables) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	if err := st.changeSchema(ctx, func(tx *txn.Tx, _ *catalog.Schema) error { return fn(tx) }); err != nil {
 		return err
 	}
-	t.e.announceRoles(ctx) // of which a whole restore brings others
+	t.e.announceRoles(ctx) // a restore of the cluster replaces them
 	return nil
 }
 

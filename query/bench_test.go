@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The tables of benchmarks: a shop with 10,000 orders of 1,000 customers for each MB of data that
-// is asked for (PHANTOM_DATA). Orders lie with their customers.
+// The tables of benchmarks: a shop with 10,000 orders of 1,000 customers for each MB of PHANTOM_DATA. Orders are co-located
+// with their customers.
 func orders() int { return max(harness.DataBytes()/100, 1_000) }
 
 func customers() int { return orders() / 10 }
@@ -28,7 +28,7 @@ func customers() int { return orders() / 10 }
 func items() int { return max(orders()/100, 200) }
 
 // tables makes the tables of a shop.
-func (w *world) tables(b *testing.B) {
+func (w *testCluster) tables(b *testing.B) {
 	b.Helper()
 	for _, sql := range []string{
 		"create table customer (c_id int primary key, region text not null, name text not null)",
@@ -41,9 +41,8 @@ func (w *world) tables(b *testing.B) {
 	}
 }
 
-// bootBench boots a cluster with the tables of a shop, divided into a shard for each node or
-// as many as are asked for.
-func bootBench(b *testing.B, nodes, shards int) *world {
+// bootBench boots a cluster with the tables of a shop, with a shard for each node, or with the given number of shards.
+func bootBench(b *testing.B, nodes, shards int) *testCluster {
 	b.Helper()
 	harness.Begin(b)
 	w := boot(b, nodes, shards)
@@ -52,7 +51,7 @@ func bootBench(b *testing.B, nodes, shards int) *world {
 }
 
 // shop makes the tables of a shop, and fills them.
-func (w *world) shop(b *testing.B) {
+func (w *testCluster) shop(b *testing.B) {
 	b.Helper()
 	w.tables(b)
 	w.fill(b, "customer", customers(), func(i int) string { return fmt.Sprintf("(%d, 'R%d', 'customer-%d')", i, i%8, i) })
@@ -63,7 +62,7 @@ func (w *world) shop(b *testing.B) {
 }
 
 // fill inserts n rows into a table, by all nodes at once.
-func (w *world) fill(b *testing.B, table string, n int, row func(i int) string) {
+func (w *testCluster) fill(b *testing.B, table string, n int, row func(i int) string) {
 	b.Helper()
 	const each, sessions = 500, 2
 	errs := make([]error, sessions*len(w.engines))
@@ -86,8 +85,8 @@ func (w *world) fill(b *testing.B, table string, n int, row func(i int) string) 
 	}
 }
 
-// analyze has all nodes know the statistics of all tables.
-func (w *world) analyze(b *testing.B) {
+// analyze runs ANALYZE, and loads the statistics on all nodes.
+func (w *testCluster) analyze(b *testing.B) {
 	b.Helper()
 	_, err := w.engines[0].Session().Run(b.Context(), "analyze")
 	require.NoError(b, err)
@@ -98,8 +97,8 @@ func (w *world) analyze(b *testing.B) {
 	}
 }
 
-// A question is a kind of statement, with arguments that are drawn.
-type question struct {
+// A benchQuery is a kind of statement with random arguments.
+type benchQuery struct {
 	name string
 	sql  string
 	args func(r *rand.Rand) []value.Value
@@ -116,7 +115,7 @@ func half(r *rand.Rand) []value.Value {
 // until is the end of days that about half of all orders are from.
 func until(r *rand.Rand) []value.Value { return []value.Value{integer(150 + r.IntN(65))} }
 
-var questions = []question{
+var benchQueries = []benchQuery{
 	{"point", "select amount from orders where c_id = $1 and o_id = $2", func(r *rand.Rand) []value.Value {
 		i := r.IntN(orders())
 		return []value.Value{integer(i * 7919 % customers()), integer(i)}
@@ -139,13 +138,13 @@ var questions = []question{
 		}},
 }
 
-func ask(name string) *question {
-	return &questions[slices.IndexFunc(questions, func(q question) bool { return q.name == name })]
+func ask(name string) *benchQuery {
+	return &benchQueries[slices.IndexFunc(benchQueries, func(q benchQuery) bool { return q.name == name })]
 }
 
-// measure has clients ask some questions, each at a node of its own. Then some are asked again
-// with answers that are verified: verified-ops is how many were.
-func (w *world) measure(b *testing.B, s harness.Spec, list ...*question) {
+// measure runs a mix of queries from clients, each on a node of its own. It then runs some again with verification, and
+// reports their number as verified-ops.
+func (w *testCluster) measure(b *testing.B, s harness.Spec, list ...*benchQuery) {
 	b.Helper()
 	sessions := make([]*query.Session, max(s.Clients, 1))
 	for i := range sessions {
@@ -176,8 +175,7 @@ func (w *world) measure(b *testing.B, s harness.Spec, list ...*question) {
 
 // BenchmarkExecute asks what kinds of statements cost, over 1.2 MB of orders in as many shards
 // as there are nodes, each with three replicas: one order by its key, the ten of a customer,
-// and over half of all orders a sum, the ten highest, 200 groups, and what is different. Plans
-// are kept.
+// and over half of all orders a sum, the ten highest, 200 groups, and the distinct values. Plans are cached.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Execute -count=10 ./query
 func BenchmarkExecute(b *testing.B) {
@@ -223,10 +221,9 @@ func BenchmarkJoin(b *testing.B) {
 	}
 }
 
-// BenchmarkQueries is the standard case of this floor, which its service level is bound to:
-// 5,000 questions of 20 clients over 1.2 MB in 20 shards of three replicas on 20 nodes, with
-// plans that are kept. Of 100, 40 want one order by its key and 20 those of a customer, and of
-// the rest, over half of all orders, 10 each want a sum, the ten highest, sums of joined
+// BenchmarkQueries is the standard case of this layer, for which its service level is defined: 5,000 queries of 20 clients
+// over 1.2 MB in 20 shards of three replicas on 20 nodes, with cached plans. Of 100 queries, 40 read one order by its key
+// and 20 the orders of a customer. The rest scan half of all orders, 10 each for a sum, the ten highest, sums of joined
 // customers, and sums of joined items. Each kind has a line of its own.
 //
 //	PHANTOM_MODE=standard go test -run='^$' -bench='^BenchmarkQueries$' -count=10 ./query
@@ -234,7 +231,7 @@ func BenchmarkQueries(b *testing.B) {
 	nodes, clients := harness.Nodes(), harness.Clients()
 	b.Run(harness.Name("nodes", nodes, "clients", clients), func(b *testing.B) {
 		var kinds []load.Kind
-		var list []*question
+		var list []*benchQuery
 		for _, k := range []load.Kind{
 			{Name: "point", Weight: 40}, {Name: "range", Weight: 20}, {Name: "scatter", Weight: 10}, {Name: "topn", Weight: 10},
 			{Name: "colocated", Weight: 10}, {Name: "broadcast", Weight: 10},
@@ -256,9 +253,9 @@ var plans = map[string][]string{
 		where a.c_id = o.c_id and b.c_id = p.c_id and o.item_id = i.i_id and p.item_id = i.i_id and a.region = 'R1' and i.price > 10 group by a.region`},
 }
 
-// BenchmarkPlan asks what it costs to come from a text to something that can be run: with the
-// parser and all that follows, or with a plan that was made before. tpch is the mean of the 22
-// questions of testdata/tpch.sql, which are TPC-H-derived, not comparable to TPC results.
+// BenchmarkPlan asks what it costs to get from a text to an executable plan: by parsing, binding and optimizing, or from
+// the plan cache. tpch is the mean of the 22 queries of testdata/tpch.sql, which are TPC-H-derived, not comparable to TPC
+// results.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Plan -count=10 ./query
 func BenchmarkPlan(b *testing.B) {

@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Rows that go with none of the other side of a join stay where they are, and the plan tells
-// how many.
+// Rows without a match in a join are filtered in their shards, and EXPLAIN shows how many.
 func TestBloomFilters(t *testing.T) {
 	w := boot(t, 3, 8)
 	s := w.engines[1].Session()

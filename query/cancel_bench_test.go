@@ -19,10 +19,9 @@ import (
 
 var errEnded = errors.New("the join ended before it was canceled")
 
-// BenchmarkCancel asks how soon a statement ends whose client no longer wants it: a join that
-// would have 10 billion rows, and is under way in all shards. The time is that from the end of
-// its context until the call has returned and no node works on it any more; then all of its
-// memory must have been given back.
+// BenchmarkCancel asks how soon a canceled statement ends: a join that would have 10 billion rows, and is running in all
+// shards. The time is from the cancellation of its context until the call has returned and all fragments have stopped. All
+// of its memory must be released by then.
 //
 //	go test -run='^$' -bench=Cancel -count=10 ./query
 func BenchmarkCancel(b *testing.B) {

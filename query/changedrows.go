@@ -111,7 +111,7 @@ const maxLockedRows = 1 << 20
 
 // lock locks the rows of a table in key order, up to maxLockedRows. Rows from the file are only sorted
 // within each part. entries adds further keys of a row to a list; it may be nil. After txn.ErrStatementStale the other rows
-// are locked too, so that the next try goes on with all.
+// are locked too, so that the next try holds all of them.
 func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.more != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// bootSmall is a cluster and an engine that keeps little in memory of what statements change.
-func bootSmall(t *testing.T) (*world, *query.Engine) {
+// bootSmall is a cluster and an engine that spills the changed rows of a statement early.
+func bootSmall(t *testing.T) (*testCluster, *query.Engine) {
 	t.Helper()
 	w := boot(t, 3, 4)
 	c, err := txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Level: txn.Serializable, MaxBytes: 1 << 20})
@@ -64,7 +64,7 @@ func TestLargeChanges(t *testing.T) {
 	run(string(sqlstate.UniqueViolation), "insert into t select id + 4096, case id when 4000 then 5 else u + 20000 end, 0, pad from t")
 	run(string(sqlstate.UniqueViolation), "update t set u = u / 2")
 	run("4096 4096 2048 1 8390656", all)
-	// Of a row that goes with several others the first counts.
+	// If a row has several matches, the first one counts.
 	run("100", "update t set v = 7 from (select id % 100 + 1 as id from t) s where s.id = t.id")
 	run("100", "select count(*) from t where v = 7")
 
@@ -83,7 +83,7 @@ func TestLargeChanges(t *testing.T) {
 	w.entriesAsWritten(t)
 }
 
-// A large change goes on beside clients that write single rows, and none of their writes is lost.
+// A large change runs concurrently with clients that write single rows, and none of their writes is lost.
 func TestLargeChangeBesideOthers(t *testing.T) {
 	w, e := bootSmall(t)
 	s := e.Session()

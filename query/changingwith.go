@@ -48,7 +48,7 @@ func (st *statement) runs() bool {
 	return st.explained == nil || st.explained.analyze || st.explained.verify
 }
 
-// runChangesWithin runs a statement whose WITH clause changes rows. p is the plan of the whole statement.
+// runChangesWithin runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
 func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*Result, error) {
 	if st.explained != nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN ANALYZE of a WITH query that changes rows is not supported")

@@ -154,7 +154,7 @@ func TestComputedIndexesOfManyRows(t *testing.T) {
 	require.NotContains(t, said(t, s, "explain select id from t where lower(b) > 'a'"), "index t_")
 }
 
-// A constant that decides whether a partial index can be used does not share the plan of others, and those that do not go on to
+// A constant that decides whether a partial index can be used does not share the plan of others, and other constants still
 // share one.
 func TestPlansForConstantsOfIndexes(t *testing.T) {
 	s := boot(t, 1, 2).engines[0].Session()

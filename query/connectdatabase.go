@@ -20,7 +20,7 @@ const formatDatabases = 2
 // manyDatabases reports whether the cluster's format allows more than one database.
 func (e *Engine) manyDatabases(ctx context.Context) bool {
 	s, _ := e.n.View()
-	if s.Format == 0 { // the node has not heard of its cluster yet
+	if s.Format == 0 { // the node has no view of its cluster yet
 		var err error
 		if s, err = e.n.Await(ctx, func(s *meta.State) bool { return s.Format != 0 }); err != nil {
 			return false // the caller's next step fails by the same ctx

@@ -18,7 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Errors of constraints have the texts and fields of PostgreSQL, by which programs tell their users what is wrong.
+// Errors of constraints have the texts and fields of PostgreSQL, from which programs build their messages.
 func TestConstraintErrors(t *testing.T) {
 	w := boot(t, 1, 2)
 	s := w.engines[0].Session()

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// FailAt returns err with the place in the client's data where it was met, such as "line 3, column a".
+// FailAt returns err with its position in the client's data, such as "line 3, column a".
 func (c *Copy) FailAt(place string, err error) error {
 	var known *sqlstate.Error
 	if errors.As(err, &known) && known.Context == "" {

@@ -11,8 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The answers of a cluster are those of PostgreSQL, into however many buckets tables are
-// divided, and on whichever node they are asked for.
+// A cluster returns the same results as PostgreSQL, with any number of buckets and on any node.
 func TestAgainstPostgreSQL(t *testing.T) {
 	server := postgres.Need(t)
 	files := append(corpus.Read(t, "testdata", server.Ask(t)), corpus.Read(t, "testdata/schema", server.Ask(t))...)

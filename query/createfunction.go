@@ -98,8 +98,8 @@ func (st *statement) ownFunction(schema *catalog.Schema, of *pgquery.ObjectWithA
 	return list[0], nil
 }
 
-// giveFunctionIn runs ALTER FUNCTION ... OWNER TO.
-func (st *statement) giveFunctionIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
+// changeFunctionOwnerIn runs ALTER FUNCTION ... OWNER TO.
+func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterOwnerStmt()
 	st.skipped = nil
 	f, err := st.ownFunction(schema, s.Object.GetObjectWithArgs())

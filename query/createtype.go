@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Statements about enums and domains run in a block, if need be in one of their own: some of them read or rewrite the tables that use
-// the type.
+// Statements about enums and domains run in a block, if necessary in one of their own: some of them read or rewrite the
+// tables that use the type.
 
 // A typeStatement is what the statements about one enum or domain have in common.
 type typeStatement struct {

@@ -25,12 +25,12 @@ type database struct {
 	none *catalog.Schema
 
 	// schema is the latest schema, and past the one before, or an older one that a transaction has read
-	// since. seeing guards writes of both.
-	schema atomic.Pointer[catalog.Schema]
-	past   atomic.Pointer[catalog.Schema]
-	seeing sync.Mutex
-	leases leases[*catalog.Schema]
-	plans  planCache
+	// since. schemaMu guards writes of both.
+	schema   atomic.Pointer[catalog.Schema]
+	past     atomic.Pointer[catalog.Schema]
+	schemaMu sync.Mutex
+	leases   leases[*catalog.Schema]
+	plans    planCache
 	// latestStatistics has the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the
 	// wall clock.
 	latestStatistics atomic.Pointer[catalog.AllStatistics]
@@ -69,8 +69,8 @@ func (d *database) schemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 	if k := d.schemaOfVersion(s.Version); k != nil {
 		return k, nil
 	}
-	d.seeing.Lock()
-	defer d.seeing.Unlock()
+	d.schemaMu.Lock()
+	defer d.schemaMu.Unlock()
 	if k := d.schemaOfVersion(s.Version); k != nil { // after a change, many sessions load the schema at once
 		return k, nil
 	}
@@ -198,8 +198,8 @@ func (e *Engine) forgetIdle() {
 	e.databases = kept
 }
 
-// Messages to nodes, beside the subject of a root, before a database is dropped: whether to refuse if
-// there are sessions, or to end them.
+// Messages that are sent with the subject of a root before a database is dropped. They tell a node with sessions in it to
+// refuse, or to terminate them.
 const (
 	dropSubject  = "drop"
 	forceSubject = "force"
@@ -228,7 +228,7 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 		return 0
 	}
 	if catalog.IsNotificationKey(subject) {
-		e.notifications.tell(subject)
+		e.notifications.signalNew(subject)
 		return 0
 	}
 	if catalog.IsAdvisoryKey(subject) {

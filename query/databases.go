@@ -385,7 +385,7 @@ func optionText(n *pgquery.Node) (string, bool) {
 	return "", false
 }
 
-// templateDatabases are PostgreSQL's template databases. Both stand for an empty database.
+// templateDatabases are PostgreSQL's template databases. Both mean an empty database.
 var templateDatabases = []string{"template0", "template1"}
 
 // byteOrderLocales are the locales that order texts by their bytes, which is the only order supported.

@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A guest is a session in a database, with the notices that it was given.
-type guest struct {
+// A databaseSession is a session in a database, with the notices that it has received.
+type databaseSession struct {
 	*query.Session
 	notices []string
 	mu      sync.Mutex
@@ -29,16 +29,16 @@ type guest struct {
 }
 
 // enter connects to a database.
-func enter(t *testing.T, e *query.Engine, name string) *guest {
+func enter(t *testing.T, e *query.Engine, name string) *databaseSession {
 	t.Helper()
 	g, err := tryEnter(t, e, name)
 	require.NoError(t, err)
 	return g
 }
 
-func tryEnter(t *testing.T, e *query.Engine, name string) (*guest, error) {
+func tryEnter(t *testing.T, e *query.Engine, name string) (*databaseSession, error) {
 	t.Helper()
-	g := new(guest)
+	g := new(databaseSession)
 	warn := func(n *sqlstate.Error) { g.notices = append(g.notices, n.Message) }
 	end := func() {
 		g.mu.Lock()
@@ -107,7 +107,7 @@ func TestCreateAndDropDatabase(t *testing.T) {
 	play(t, s.Session, []step{{"drop database shop", []string{"!55006"}}, {"alter database shop rename to store", []string{"!55006"}}})
 	require.False(t, other.ended)
 
-	// By force sessions are ended, and what they had begun is not committed.
+	// FORCE terminates the sessions, and rolls back their transactions.
 	play(t, other.Session, []step{{"begin", nil}, {"insert into t values (0)", nil}})
 	play(t, s.Session, []step{{"drop database shop with (force)", nil}})
 	require.True(t, other.ended)
@@ -117,14 +117,14 @@ func TestCreateAndDropDatabase(t *testing.T) {
 	require.Equal(t, sqlstate.UndefinedDatabase, sqlstate.Of(err), "%v", err)
 	other.Close(t.Context())
 
-	// One of the same name is another one, and nothing of the first is left.
+	// A new database of the same name has nothing of the dropped one.
 	play(t, s.Session, []step{{"create database shop", nil}})
 	play(t, enter(t, w.engines[1], "shop").Session, []step{{"select * from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select * from t", nil}})
 	require.Equal(t, 0, rowsLeft(t, w))
 }
 
 // rowsLeft is how many keys of rows there are in the cluster.
-func rowsLeft(t *testing.T, w *world) (n int) {
+func rowsLeft(t *testing.T, w *testCluster) (n int) {
 	t.Helper()
 	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		rows, err := tx.Scan(t.Context(), catalog.Prefix, "\xff", 0)
@@ -163,7 +163,7 @@ func TestConcurrentCreateDatabase(t *testing.T) {
 	play(t, w.engines[0].Session(), []step{{"select count(*), count(distinct oid) from pg_database where datname like 'd%0'", []string{"8|8"}}, {"select count(*) from pg_database", []string{"10"}}})
 }
 
-// An engine lets go of databases without sessions. A transaction that uses one all the same sees its tables as they are.
+// An engine evicts databases without sessions. A transaction that still uses one sees its current tables.
 func TestIdleDatabases(t *testing.T) {
 	w := boot(t, 2, 0)
 	shop, other := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "shop")
@@ -193,14 +193,14 @@ func TestEndedSessionsAreForgotten(t *testing.T) {
 		play(t, g.Session, []step{{"select 1", []string{"1"}}})
 		g.Close(t.Context())
 	}
-	require.Zero(t, w.engines[0].Guests())
+	require.Zero(t, w.engines[0].SessionCount())
 }
 
-// A transaction that is older than the database of its session finds no tables there, and is not told that
-// the database was dropped.
+// A transaction that is older than the database of its session finds no tables there, and gets no error that the database
+// was dropped.
 func TestTransactionOlderThanItsDatabase(t *testing.T) {
 	w := boot(t, 1, 0)
-	for i := range 4 { // the first time the transaction may begin anew, with the first shard
+	for i := range 4 { // the first time the transaction may restart, when the first shard is created
 		name := fmt.Sprint("shop", i)
 		old, s := enter(t, w.engines[0], name), enter(t, w.engines[0], name)
 		play(t, old.Session, []step{{"begin read only", nil}})
@@ -212,7 +212,7 @@ func TestTransactionOlderThanItsDatabase(t *testing.T) {
 	}
 }
 
-// A node that has yet to hear that the cluster's format was raised does not take one database for another.
+// A node that does not know yet that the cluster's format was raised does not confuse databases.
 func TestConnectBeforeTheFormatIsHeardOf(t *testing.T) {
 	w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
 	play(t, enter(t, w.engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
@@ -246,7 +246,7 @@ func TestAlterDatabase(t *testing.T) {
 	play(t, in.Session, []step{{"select * from t", []string{"!42P01"}}, {"show statement_timeout", []string{"0"}}})
 }
 
-// What a name gets that was never created is decided once for the cluster.
+// The policy for unknown database names is a setting of the cluster.
 func TestUnknownDatabases(t *testing.T) {
 	w := boot(t, 2, 0)
 	s := w.engines[0].Session()
@@ -265,7 +265,7 @@ func TestUnknownDatabases(t *testing.T) {
 	enter(t, w.engines[1], "shpo")
 }
 
-// A cluster that had one database for all names answers with its tables until its operator decides otherwise,
+// A cluster that had one database for all names keeps doing so until its operator decides otherwise,
 // and DROP DATABASE does not touch them.
 func TestClusterOfOneDatabase(t *testing.T) {
 	w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
@@ -298,7 +298,7 @@ func TestClusterOfOneDatabase(t *testing.T) {
 	})
 	play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
 
-	// The operator gives the tables their name, and ends the rest.
+	// The operator renames the database, and refuses other names.
 	play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = created", nil}})
 	s = enter(t, w.engines[1], "production")
 	require.Empty(t, s.notices)
@@ -312,7 +312,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 	w := boot(t, 2, 1)
 	ctx := t.Context()
 	shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
-	for _, s := range []*guest{shop, test} {
+	for _, s := range []*databaseSession{shop, test} {
 		play(t, s.Session, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 1)", nil}})
 	}
 	changes := []string{
@@ -320,7 +320,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 		"alter table t rename to v", "drop table v", "create table t (a int primary key, b int)",
 	}
 	rows := 10
-	commits := func(by *guest) (failed int) {
+	commits := func(by *databaseSession) (failed int) {
 		for _, change := range changes {
 			rows++
 			play(t, shop.Session, []step{{"begin", nil}, {"select b from t where a = 1", nil}, {"insert into t values (" + fmt.Sprint(rows) + ", 0)", nil}})
@@ -352,7 +352,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 	require.False(t, reader.KeepLease())
 }
 
-// Ids of tables are unique in the cluster, however many a database has, and tell whose they are.
+// Ids of tables are unique in the cluster, however many a database has, and identify their database.
 func TestIDsOfTables(t *testing.T) {
 	w := boot(t, 1, 0)
 	a, b := enter(t, w.engines[0], "a"), enter(t, w.engines[0], "b")

@@ -196,7 +196,7 @@ func (st *statement) changeObjects(ctx context.Context) func(tx *txn.Tx, schema 
 	case n.GetCreateFunctionStmt() != nil:
 		return st.createFunctionIn
 	case n.GetAlterOwnerStmt() != nil:
-		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.giveFunctionIn(ctx, tx, schema) }
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeFunctionOwnerIn(ctx, tx, schema) }
 	case n.GetCreateTrigStmt() != nil:
 		return st.createTriggerIn
 	case n.GetViewStmt() != nil:
@@ -215,7 +215,7 @@ func (st *statement) changeObjects(ctx context.Context) func(tx *txn.Tx, schema 
 	case n.GetCommentStmt() != nil:
 		return st.commentIn
 	case ownerCommand(n) != nil:
-		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.giveIn(ctx, tx, schema) }
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeOwnerIn(ctx, tx, schema) }
 	case n.GetGrantStmt() != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.grantIn(ctx, tx, schema) }
 	case n.GetAlterDefaultPrivilegesStmt() != nil:
@@ -256,7 +256,7 @@ func (st *statement) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	return err
 }
 
-// relationName returns the qualified name of the relation that a name stands for.
+// relationName returns the qualified name of the relation that a name refers to.
 func relationName(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	return schema.Lookup(r.GetSchemaname(), r.GetRelname())
 }
@@ -315,8 +315,8 @@ func (st *statement) newTables() int {
 	return 2 + parse.CountSequences(st.node) // with the schema for temporary tables
 }
 
-// errHides says that a new table has the name of one in another schema, for which sessions may take it by their search path. So
-// none of them may go on with the old schema.
+// errHides says that a new table has the name of one in another schema, which it may shadow in a search path. So no session
+// may continue with the old schema.
 var errHides = errors.New("the new table has the name of another one")
 
 // createTable runs CREATE TABLE.

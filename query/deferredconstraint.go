@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A constraintModes is what SET CONSTRAINTS has said in a block: for constraints by name, or with an empty name for all
-// others. It is never changed.
+// A constraintModes has the modes that SET CONSTRAINTS has set in a block: for constraints by name, or with an empty name
+// for all others. It is never changed.
 type constraintModes map[string]bool
 
 // isDeferred reports whether a foreign key is checked at the commit.

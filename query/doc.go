@@ -1,9 +1,9 @@
 // Package query runs SQL on the shards of a cluster.
 //
 // An [Engine] serves a node, and a [Session] runs the statements of one client, each in a
-// transaction of its own or all statements of a block in one. The dialect is PostgreSQL's. What is
-// not supported is refused by name, with its position in the statement. Errors are those of package
-// sqlstate.
+// transaction of its own or all statements of a block in one. The dialect is PostgreSQL's. An
+// unsupported feature fails with an error that has its name and its position in the statement.
+// Errors are those of package sqlstate.
 //
 // # From text to rows
 //
@@ -12,8 +12,8 @@
 //	optimize  package plan rewrites the query, orders joins, and distributes it over shards
 //	execute   package exec runs it: fragments on the nodes that have the rows, the rest here
 //
-// Fragments need [Programs] on all nodes. All parts of a query read at the timestamp of its
-// transaction.
+// Session.run in pipeline.go drives these steps. Fragments need [Programs] on all nodes. All parts
+// of a query read at the timestamp of its transaction.
 //
 // EXPLAIN shows the plan, with ANALYZE also what each operator did, and with DIST what each bucket
 // did. VERIFY compares the result with that of package naive at the same timestamp; SET verify = on
@@ -30,7 +30,7 @@
 // and settings. [Engine.Connect] returns a session in a database by name, [Engine.OpenDB] a pool of
 // sessions for database/sql. [Engine.Session] and [Engine.DB] are for the first database, which is
 // called "phantom" until it is renamed, and cannot be dropped. One setting of the cluster decides
-// what a client gets that asks for a database which was never created:
+// what a client gets that connects to a database which was never created:
 //
 //	ALTER SYSTEM SET unknown_databases = created    an empty one, which its first table creates: the default
 //	ALTER SYSTEM SET unknown_databases = refused    an error, as with PostgreSQL
@@ -79,16 +79,16 @@
 //
 // # Schema changes
 //
-// They run outside of blocks, in transactions of their own, and do not affect other databases. Each
-// commit of rows checks the schema by which they were written, so a table is never written by two
-// schemas. An index on a filled table is first written by all transactions, then backfilled, then
-// read; a unique one refuses duplicates from the beginning. If the session that creates it fails,
-// the index stays unread until the same statement finishes it, or it is dropped. A table that gets
-// a primary key when it has rows is read-only until they have moved. The rows of dropped tables are
-// removed later.
+// In a block they are part of its transaction. Otherwise they run in transactions of their own.
+// They do not affect other databases. Each commit of rows checks the schema by which they were
+// written, so a table is never written by two schemas. An index on a filled table is first written
+// by all transactions, then backfilled, then read; a unique one refuses duplicates from the
+// beginning. If the session that creates it fails, the index stays unread until the same statement
+// finishes it, or it is dropped. A table that gets a primary key when it has rows is read-only
+// until they have moved. The rows of dropped tables are removed later.
 //
 // All nodes learn of a change before the statement returns. If one does not answer, the statement
-// waits until its schema leases have expired: for the greatest difference between clocks, and three
+// waits until its schema leases have expired: for the maximum clock offset, and three
 // times that if the change alters or drops a table. An added column is not written into existing
 // rows, and a dropped one stays in them. In a block TRUNCATE deletes the rows.
 //
@@ -97,10 +97,10 @@
 //	40001, 40P01  The transaction did nothing. Run it again from its beginning.
 //	57P03         Too few nodes answer; the message names the others. Nothing was done.
 //	              Pools replace such a connection, and drivers try the next host.
-//	40003         COMMIT was under way, and no node can tell yet how it ended. Look at the rows.
+//	40003         The outcome of COMMIT is unknown. Read the rows to find out.
 //	57P01         The node stops. Connect to another one.
 //
-// A statement does not wait for a node that has stopped answering: after about a second it asks
+// A statement does not wait for a node that has stopped answering: after about a second it tries
 // others. Messages are the same each time; the detail names the table and the key.
 //
 // # Concurrency

@@ -53,7 +53,7 @@ func (st *statement) dropAllTypes(ctx context.Context, tx *txn.Tx, schema *catal
 	return schema, nil
 }
 
-// A dependent is an object, or a part of a table, that must go before a type does.
+// A dependent is an object, or a part of a table, that must be dropped before a type.
 type dependent struct {
 	description string
 	drop        func() (*catalog.Schema, error)
@@ -76,7 +76,7 @@ func (st *statement) dropType(ctx context.Context, tx *txn.Tx, schema *catalog.S
 		}
 		r.cascaded = append(r.cascaded, list[0].description)
 		var err error
-		if schema, err = list[0].drop(); err != nil { // others can go with it, so the list is made anew
+		if schema, err = list[0].drop(); err != nil { // dropping one can drop others, so the list is computed again
 			return nil, err
 		}
 	}

@@ -39,7 +39,7 @@ func TestResultsWaitForDurableCommit(t *testing.T) {
 			play(t, s, []step{{"begin", nil}, {add, nil}})
 			play(t, other, []step{{"begin", nil}})
 			added := later(t, other, add)
-			for range 10 * tries { // until it stands in line
+			for range 10 * tries { // until it waits for the lock
 				play(t, s, []step{{"select n from hot where id = 2", []string{"0"}}})
 			}
 			disk.Lock()

@@ -28,7 +28,7 @@ type Options struct {
 	// distributed one.
 	Buckets int
 	// MemoryBytes bounds the rows that all statements keep to sort, group or join them. More rows go to
-	// temporary files in TempDir. What cannot be in a file, such as a single value or the input of a
+	// temporary files in TempDir. Data that cannot spill, such as a single value or the input of a
 	// subquery, makes the statement fail. Default: 256 MiB.
 	MemoryBytes int64
 	// StatementBytes is the part of MemoryBytes that one statement can use. Default: a quarter.
@@ -39,7 +39,7 @@ type Options struct {
 	// Tended says that the node calls Maintain every few seconds. DROP TABLE then returns before the
 	// rows are removed.
 	Tended bool
-	// ReadCommitted makes READ COMMITTED the isolation level of sessions that ask for none. Otherwise
+	// ReadCommitted makes READ COMMITTED the isolation level of sessions that set none. Otherwise
 	// it is that of the txn.Client.
 	ReadCommitted bool
 	// Defects receives panics, which end their statement with an error. Default: a new one.
@@ -89,8 +89,8 @@ type Engine struct {
 }
 
 // New returns an engine on a node. c runs its transactions. If the level of c is txn.Strict, a commit
-// is visible on every node when it returns. That has a cost for each commit: it tells all nodes, or
-// waits for the greatest difference between clocks.
+// is visible on every node when it returns. That has a cost for each commit: it notifies all nodes, or waits out the
+// maximum clock offset.
 func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	if n == nil || c == nil {
 		return nil, errors.New("query: expected a node and a client of transactions on it")
@@ -135,7 +135,7 @@ func (e *Engine) Session() *Session { return &Session{e: e, db: e.first} }
 // ensureShards creates shards for the catalog, and for all tables if they share one.
 func (e *Engine) ensureShards(ctx context.Context) error {
 	now, _ := e.n.View()
-	if now.Placed != 0 && e.covered.Load() == now.Placed { // 0: the node has not heard of its cluster yet
+	if now.Placed != 0 && e.covered.Load() == now.Placed { // 0: the node has no view of its cluster yet
 		return nil
 	}
 	span := meta.Span{Start: catalog.Home, End: catalog.Prefix}
@@ -185,14 +185,14 @@ func (e *Engine) uncoveredSpans(span meta.Span) (list []meta.Span) {
 	return list
 }
 
-// splitIntoBuckets creates the shards of a table group: with apart, one for each bucket. It continues
+// splitIntoBuckets creates the shards of a table group: with perBucket, one for each bucket. It continues
 // after ctx has ended, because other statements that write to the group wait for the shards.
-func (e *Engine) splitIntoBuckets(ctx context.Context, g catalog.Group, apart bool) error {
+func (e *Engine) splitIntoBuckets(ctx context.Context, g catalog.Group, perBucket bool) error {
 	span := spanOf(g)
-	if len(e.uncoveredSpans(span)) == 0 && (!apart || e.isSplit(g)) {
+	if len(e.uncoveredSpans(span)) == 0 && (!perBucket || e.isSplit(g)) {
 		return nil
 	}
-	if !apart {
+	if !perBucket {
 		return errors.Join(e.ensureShards(ctx), e.createShards(ctx, span))
 	}
 	err := e.splitAtBuckets(ctx, g)

@@ -35,7 +35,7 @@ func TestExchange(t *testing.T) {
 	}
 	require.Contains(t, said(t, s, "explain (analyze, dist) select count(*) from t join u on t.b = u.b"), "gather 1: 4 of 4 buckets were asked")
 
-	// What there is no room for is joined where it comes together.
+	// Rows that exceed the memory limit are gathered, and joined on the client's node.
 	small, err := query.New(w.Node(1), w.clients[0], query.Options{Buckets: 4, MemoryBytes: 1 << 20})
 	require.NoError(t, err)
 	s = small.Session()
@@ -45,7 +45,7 @@ func TestExchange(t *testing.T) {
 	text := said(t, s, "explain (analyze, dist, verify) select count(t.c) from t join u on t.b = u.b")
 	require.Contains(t, text, "gather 1: 0 of 4 buckets were asked: what is sent was joined here")
 
-	// What each way would cost is known of tables that were analyzed.
+	// For analyzed tables, EXPLAIN shows the cost of each method.
 	s = w.engines[1].Session()
 	defer s.Close(t.Context())
 	require.NotContains(t, said(t, s, "explain select count(*) from t join u on t.b = u.b"), "costs")

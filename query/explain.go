@@ -161,7 +161,7 @@ func (st *statement) text(q *plannedQuery, x explainOptions, took time.Duration)
 	return text
 }
 
-// buckets lists what each bucket did, and how many were not asked.
+// buckets lists what each bucket did, and how many were pruned.
 func (st *statement) buckets(q *plannedQuery) string {
 	var b strings.Builder
 	n := 0
@@ -169,7 +169,7 @@ func (st *statement) buckets(q *plannedQuery) string {
 	visit = func(r plan.Rel) {
 		if g, ok := r.(*plan.Gather); ok {
 			n++
-			buckets := map[int]bool{} // a lookup join can ask a bucket several times
+			buckets := map[int]bool{} // a lookup join can read a bucket several times
 			var lines strings.Builder
 			for _, f := range st.report.Fragments {
 				if f.Gather != g {

@@ -83,7 +83,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// With verify = on, each result is compared with that of a plain evaluation. Tests of statements use
+// With verify = on, each result is compared with that of the reference evaluator. Tests of statements use
 // it.
 func TestVerify(t *testing.T) {
 	w := boot(t, 2, 3)

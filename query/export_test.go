@@ -16,8 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// Statistics looks whether there are new statistics, however little time has gone by, and
-// returns those that there are of a table, nil if there are none.
+// Statistics reloads the statistics now, and returns those of a table, nil if there are none.
 func (e *Engine) Statistics(ctx context.Context, table string) *catalog.Statistics {
 	e.first.statisticsDue.Store(0)
 	c, s := e.first.statistics(ctx), e.first.schema.Load()
@@ -27,7 +26,7 @@ func (e *Engine) Statistics(ctx context.Context, table string) *catalog.Statisti
 	return c.Tables[s.Tables[table].ID]
 }
 
-// Leased reports whether a statement that only reads does without a look at the catalog.
+// Leased reports whether a statement that only reads needs no read of the catalog.
 func (e *Engine) Leased(ctx context.Context) (bool, error) {
 	return e.LeasedBy(ctx, txn.TxOptions{ReadOnly: true})
 }
@@ -58,8 +57,8 @@ func (e *Engine) Opened() int {
 	return len(e.databases)
 }
 
-// Guests is how many sessions of clients the engine knows.
-func (e *Engine) Guests() (n int) {
+// SessionCount returns how many client sessions the engine tracks.
+func (e *Engine) SessionCount() (n int) {
 	e.opening.Lock()
 	defer e.opening.Unlock()
 	n = len(e.first.users)
@@ -72,7 +71,7 @@ func (e *Engine) Guests() (n int) {
 // Unread reports whether rows of the latest result have a file.
 func (s *Session) Unread() bool { return s.unread != nil }
 
-// KeepLease has the lease that there is last for very long.
+// KeepLease extends the current schema lease for a long time.
 func (e *Engine) KeepLease() {
 	keepLease(e.first)
 }
@@ -136,8 +135,8 @@ func (e *Engine) BeginIndex(ctx context.Context, table string, epoch uint64) err
 	})
 }
 
-// Still reports whether a statement would be answered without a transaction.
-func (s *Session) Still(sql string) bool {
+// IsTableless reports whether a statement would run without a transaction.
+func (s *Session) IsTableless(sql string) bool {
 	st := &statement{Session: s, sql: sql, scan: &s.scan}
 	if s.scan.Scan(sql) != nil {
 		return false
@@ -146,7 +145,7 @@ func (s *Session) Still(sql string) bool {
 	return st.planWithoutTables() != nil
 }
 
-// Plans are those that are kept for a statement without arguments, the latest first.
+// Plans returns the cached plans of a statement without arguments, the latest first.
 func (s *Session) Plans(sql string) (trees []string, err error) {
 	if err = s.scan.Scan(sql); err != nil {
 		return nil, err
@@ -157,7 +156,7 @@ func (s *Session) Plans(sql string) (trees []string, err error) {
 	return trees, nil
 }
 
-// ProgramsOf are Programs whose fragments keep what they have under way in a memory.
+// ProgramsOf are Programs whose fragments reserve their memory from a given limit.
 func ProgramsOf(m *exec.Memory) map[string]txn.Program {
 	return programs(m, mirror.New(mirrorBytes), new(sqlstate.Defects))
 }
@@ -171,13 +170,13 @@ func MirrorPrograms(bytes int64) map[string]txn.Program {
 	return programs(exec.NewMemory(fragmentBytes), mirror.New(bytes), new(sqlstate.Defects))
 }
 
-// Memory is where the statements of the engine keep what they have under way.
+// Memory returns the memory limit of the engine's statements.
 func (e *Engine) Memory() *exec.Memory { return e.memory }
 
-// Same is how answers are verified.
+// Same is the comparison by which results are verified.
 var Same = compareRows
 
-// Plan makes a plan for a statement, or finds the one that was made before.
+// Plan builds a plan for a statement, or finds it in the cache.
 func (s *Session) Plan(sql string, args []value.Value, kept bool) error {
 	if err := s.scan.Scan(sql); err != nil {
 		return err
@@ -214,7 +213,7 @@ func (e *Engine) RenewBehind(ctx context.Context, fn func() error) (bool, error)
 	return e.LeasedBy(ctx, o)
 }
 
-// HorizonLeased is up to where a transaction sees that goes by a lease, 0 if there is none.
+// HorizonLeased returns the latest timestamp that a transaction sees under a lease, 0 if there is no lease.
 func (e *Engine) HorizonLeased(ctx context.Context, o txn.TxOptions) (at hlc.Timestamp, err error) {
 	err = e.run(ctx, o, func(tx *txn.Tx) error {
 		if at = 0; e.first.leases.covering(tx) != nil {
@@ -225,13 +224,13 @@ func (e *Engine) HorizonLeased(ctx context.Context, o txn.TxOptions) (at hlc.Tim
 	return at, err
 }
 
-// GiveUp ends leases, and returns up to when there may be transactions that went by one.
+// GiveUp ends leases, and returns the timestamp up to which transactions may have used one.
 func (e *Engine) GiveUp(at hlc.Timestamp) hlc.Timestamp { return e.first.leases.giveUp(at) }
 
 // PiecesFormat is the cluster's format from which on large values are written in pieces.
 const PiecesFormat = piecesFormat
 
-// AsSQL is what clients are told of an error.
+// AsSQL converts an error to the form that clients receive.
 func AsSQL(err error) error { return asSQL(err) }
 
 // KeepChanged sets how much of the rows that a statement changes is in memory.
@@ -258,7 +257,7 @@ func (s *Session) LeaveTemporary(ctx context.Context) {
 // KeepNotifications sets how far back nodes look for notifications.
 func (e *Engine) KeepNotifications(d time.Duration) { e.notifications.window = d }
 
-// NotifyAndDie commits a notification and tells no node of it, as if the session's node had died.
+// NotifyAndDie commits a notification and announces it to no node, as if the session's node had died.
 func (s *Session) NotifyAndDie(ctx context.Context, channel, payload string) error {
 	defer s.dropOutbox()
 	return errors.Join(s.notify(channel, payload), s.e.run(ctx, txn.TxOptions{}, s.writeNotifications))

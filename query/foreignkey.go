@@ -15,10 +15,10 @@ import (
 // Foreign keys are enforced at the end of a statement, from the rows that it has changed, or at the commit if they are
 // deferred. They hold on any isolation level, without locks:
 //
-//   - A transaction that refers to a row reads that the row exists, and holds a key that changes when the row goes: see
+//   - A transaction that refers to a row reads that the row exists, and holds a key that changes when the row is removed: see
 //     catalog.ExistenceKey. Other changes of the row do not conflict with it.
-//   - A transaction that deletes a row, or changes its key, writes that key, and holds what it has read when it looked
-//     for rows that refer to it.
+//   - A transaction that deletes a row, or changes its key, writes that key, and holds the spans that it has read to find
+//     referencing rows.
 //
 // So of two transactions that break a constraint together, the one that commits last fails.
 
@@ -28,7 +28,7 @@ type foreignKeyEvent byte
 const (
 	keyReferenced foreignKeyEvent = iota // rows that refer to the keys were written
 	keyDeleted                           // the rows with the keys were deleted
-	keyUpdated                           // the rows with the keys have got others
+	keyUpdated                           // the keys of the rows were updated
 )
 
 // A foreignKeyCheck has the keys for which one foreign key is to be checked.
@@ -38,7 +38,7 @@ type foreignKeyCheck struct {
 	event foreignKeyEvent
 	keys  []foreignKeyValue
 	known map[string]bool // the keys, as they are stored
-	// lookupAt is at how many keys those that exist are looked up and removed, before the end of the statement.
+	// lookupAt is the number of pending keys at which the existing ones are looked up and removed, before the statement ends.
 	lookupAt int
 }
 
@@ -67,7 +67,7 @@ type foreignKeys struct {
 	scans bool
 }
 
-// newForeignKeys returns what checks the foreign keys of a change of tables.
+// newForeignKeys returns the checker for the foreign keys of a statement.
 func (st *statement) newForeignKeys(tx *txn.Tx, schema *catalog.Schema, now value.Value) *foreignKeys {
 	if st.foreign != nil { // the change is an action of a foreign key
 		return st.foreign
@@ -75,7 +75,8 @@ func (st *statement) newForeignKeys(tx *txn.Tx, schema *catalog.Schema, now valu
 	return &foreignKeys{st: st, tx: tx, schema: schema, began: time.UnixMicro(now.Int())}
 }
 
-// enforceForeignKeys checks what a statement has added. The statement around an action of a foreign key does so later.
+// enforceForeignKeys checks the keys that a statement has collected. For a referential action, the outer statement does so
+// later.
 func (st *statement) enforceForeignKeys(ctx context.Context, f *foreignKeys) error {
 	if f == nil || f == st.foreign {
 		return nil
@@ -145,12 +146,12 @@ func (f *foreignKeys) add(ctx context.Context, t *catalog.Table, old, next []val
 		if err := f.dropPresent(ctx, c); err != nil {
 			return err
 		}
-		c.lookupAt = max(maxPendingKeys, 2*len(c.keys)) // the statement may add those that are missing still
+		c.lookupAt = max(maxPendingKeys, 2*len(c.keys)) // the statement may still insert the missing ones
 	}
 	return nil
 }
 
-// addRemoved adds the key that a row had, if it has gone.
+// addRemoved adds the old key of a row, if the row was deleted or its key has changed.
 func (f *foreignKeys) addRemoved(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	released := false
 	for _, r := range f.schema.ReferencesTo(t.QualifiedName()) {
@@ -351,7 +352,7 @@ func (f *foreignKeys) finish(ctx context.Context) error {
 	return nil
 }
 
-// checkDeferred checks keys at the commit. Rows that refer to missing ones may have gone too.
+// checkDeferred checks keys at the commit. Rows that reference missing ones may have been deleted meanwhile.
 func (f *foreignKeys) checkDeferred(ctx context.Context, list []*foreignKeyCheck) error {
 	for _, c := range list {
 		err := f.dropPresent(ctx, c)

@@ -195,7 +195,7 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 	if err != nil || action != catalog.SetDefault {
 		return err
 	}
-	if err := f.dropPresent(ctx, c); err != nil { // the default may be the key that has gone
+	if err := f.dropPresent(ctx, c); err != nil { // the default may be the removed key
 		return err
 	}
 	return f.refuseReferenced(ctx, c)
@@ -214,7 +214,7 @@ func (f *foreignKeys) cascadeUpdate(ctx context.Context, c *foreignKeyCheck) err
 	})
 }
 
-// inCascadeOrder returns the keys so that each comes behind the one that has its new value as the old one.
+// inCascadeOrder returns the keys so that each comes after the one that has its new value as the old one.
 func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 	place := make(map[string]int, len(c.keys))
 	for i, v := range c.keys {
@@ -236,8 +236,8 @@ func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 }
 
 // statisticsForChecks returns statistics for the statements of foreign keys. They say that tables are large and referencing columns
-// selective, so that rows are looked up by an index if there is one: a scan of the table would conflict with all who
-// write to it. If a scan is better, they say nothing.
+// selective, so that rows are looked up by an index if there is one: a scan of the table would conflict with all its
+// writers. If a scan is better, they are empty.
 func (f *foreignKeys) statisticsForChecks(now *catalog.AllStatistics) *catalog.AllStatistics {
 	alone := now != nil && now.Alone
 	scans := f.scans

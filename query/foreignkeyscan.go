@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// manyKeys is from how many keys on one scan of the referencing table can be faster than a lookup of each.
+	// manyKeys is the number of keys from which one scan of the referencing table can be faster than a lookup of each.
 	manyKeys = 4_000
 	// rowsPerLookup is how many rows a scan reads in about the time of a lookup, which searches all buckets.
 	rowsPerLookup = 100

@@ -136,8 +136,8 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 	return list, nil
 }
 
-// deleteAll deletes all rows of a table in a block, without the checks and actions of foreign keys. So transactions must
-// fail that refer to the rows, or add others.
+// deleteAll deletes all rows of a table in a block, without the checks and actions of foreign keys. So transactions that
+// reference the rows, or insert others, must fail.
 func (st *statement) deleteAll(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error {
 	one := &statement{Session: st.Session, sql: "delete from " + quotedTable(t), scan: st.scan, trusted: true}
 	if len(t.ForeignKeys) == 0 && len(schema.ReferencesTo(t.QualifiedName())) == 0 {

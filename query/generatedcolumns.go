@@ -52,8 +52,8 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 	return nil
 }
 
-// copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which COPY FROM
-// does not take.
+// copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which
+// COPY FROM does not accept.
 func (st *statement) copiedColumns(ctx context.Context, r *pgquery.RangeVar) (list []string, err error) {
 	err = st.inside(ctx, func(tx *txn.Tx) error {
 		schema, err := st.schemaFor(ctx, tx)

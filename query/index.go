@@ -23,7 +23,7 @@ import (
 // undoAfter bounds how long it takes to remove an index that could not be built.
 const undoAfter = 30 * time.Second
 
-// noticeInverted tells the client that an index by gin makes no query faster.
+// noticeInverted tells the client that a GIN index makes no query faster.
 func (st *statement) noticeInverted(x *catalog.Index) {
 	if x.Inverted() {
 		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "index %q has no entries: queries read the table instead of an index by gin", x.Name))

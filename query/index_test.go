@@ -21,10 +21,10 @@ import (
 )
 
 // kept returns the number of keys of all tables. It fails the test unless all indexes match the rows.
-func (w *world) kept(t testing.TB) (keys int) {
+func (w *testCluster) kept(t testing.TB) (keys int) {
 	t.Helper()
 	ctx := t.Context()
-	var wrong map[string]int // how many keys of rows are missing, or of none are there
+	var wrong map[string]int // how many entries are missing, or belong to no row
 	err := w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		wrong = map[string]int{}
 		if err := eachRow(ctx, tx, func(table *catalog.Table, values []value.Value) error {
@@ -189,7 +189,7 @@ func TestFillingIndex(t *testing.T) {
 		{"update t set c = 1 where a = 1", nil}, // which puts it into the index
 		{"insert into t values (3, 7, 0) on conflict (b) do nothing", []string{"!42P10"}},
 		{"insert into t values (3, 7, 0)", []string{"!23505"}},
-		{"select (select a from t x where x.b = t.b) from t", []string{"!21000"}}, // and not one of both, as if they were no twins
+		{"select (select a from t x where x.b = t.b) from t", []string{"!21000"}}, // and not just one of the duplicates
 		{"delete from t where a = 2", nil},
 	})
 	require.Equal(t, 2, w.kept(t))

@@ -12,10 +12,10 @@ import (
 )
 
 // Indexes of expressions and partial indexes need values that are not stored with the row. They are computed for many rows
-// at a time before the index entries are built. The functions below return rows with these values behind their columns,
+// at a time before the index entries are built. The functions below return rows with these values after their columns,
 // for catalog.Table.Computed. Tables without such indexes skip all this.
 
-// A compiledIndexes computes what the indexes of a table need.
+// A compiledIndexes computes the expressions and predicates of a table's indexes.
 type compiledIndexes struct {
 	program *exec.RowExpressions
 	count   int // of values
@@ -43,8 +43,8 @@ func prepareRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]val
 	return full, violation
 }
 
-// withComputed returns new rows of a table with what its indexes compute, for t.Computed(). If that fails for a row, it
-// returns the rows before it, and the error.
+// withComputed returns new rows of a table with the computed columns of its indexes, for t.Computed(). If that fails for a
+// row, it returns the rows before it, and the error.
 func withComputed(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) ([][]value.Value, error) {
 	if !t.Computes() || len(rows) == 0 {
 		return rows, nil
@@ -54,13 +54,13 @@ func withComputed(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]va
 		return nil, c.err
 	}
 	in := exec.Input{Now: value.NewTimestamp(tx.At().Time().UnixMicro()), Bucket: -1}
-	list := rowsWithRoom(t, rows, c.count)
+	list := rowsWithCapacity(t, rows, c.count)
 	err := c.program.Eval(ctx, &in, rows, list)
 	if err == nil {
 		return list, nil
 	}
-	list = rowsWithRoom(t, rows, c.count)
-	for i := range rows { // finds out which row the error is about
+	list = rowsWithCapacity(t, rows, c.count)
+	for i := range rows { // finds the row that causes the error
 		if err := c.program.Eval(ctx, &in, rows[i:i+1], list[i:i+1]); err != nil {
 			return list[:i], err
 		}
@@ -68,14 +68,14 @@ func withComputed(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]va
 	return nil, err
 }
 
-// rowsWithRoom returns copies of rows to which values can be appended.
-func rowsWithRoom(t *catalog.Table, rows [][]value.Value, room int) [][]value.Value {
+// rowsWithCapacity returns copies of rows to which values can be appended.
+func rowsWithCapacity(t *catalog.Table, rows [][]value.Value, spare int) [][]value.Value {
 	n := len(t.Columns)
-	all := make([]value.Value, 0, len(rows)*(n+room))
+	all := make([]value.Value, 0, len(rows)*(n+spare))
 	list := make([][]value.Value, len(rows))
 	for i, values := range rows {
-		start := i * (n + room)
-		list[i] = append(all[start:start:start+n+room], values[:n]...)
+		start := i * (n + spare)
+		list[i] = append(all[start:start:start+n+spare], values[:n]...)
 	}
 	return list
 }

@@ -69,7 +69,7 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 			}
 		})
 	}
-	work.Go(func() { w.unsettle(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
+	work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
 	for i := 1; i <= updates; {
 		_, err := s.Run(ctx, fmt.Sprintf("update t set b = %d where a < %d", i, rows))
 		if err == nil {

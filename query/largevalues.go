@@ -15,7 +15,7 @@ import (
 )
 
 // piecesFormat is the cluster format from which on large values are stored in pieces: see
-// catalog.Large. Older nodes cannot read them.
+// catalog.MaxRowBytes. Older nodes cannot read them.
 const piecesFormat = 2
 
 // inPieces reports whether large values may be stored in pieces.
@@ -27,7 +27,7 @@ func (e *Engine) inPieces() bool {
 // rowEntries returns the entries of a row as catalog.Table.Entries does, and writes the pieces of its
 // large values. The pieces of those in kept exist already.
 func (e *Engine) rowEntries(s rowStore, t *catalog.Table, values []value.Value, kept map[int]row.Large) ([]catalog.Entry, error) {
-	columns := t.Large(values)
+	columns := t.LargeColumns(values)
 	if len(columns) == 0 || !e.inPieces() {
 		return t.Entries(values), nil
 	}
@@ -57,7 +57,7 @@ func (e *Engine) rowEntries(s rowStore, t *catalog.Table, values []value.Value, 
 // releaseLargeValues deletes the pieces of a row's large values. It keeps and returns those of values that the
 // next version of the row has as well. next is nil if there is none.
 func releaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, values, next []value.Value) (kept map[int]row.Large, err error) {
-	if len(t.Large(values)) == 0 && !t.HadLarge() {
+	if len(t.LargeColumns(values)) == 0 && !t.HadLarge() {
 		return nil, nil
 	}
 	key := t.RowKey(values)
@@ -72,7 +72,7 @@ func releaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, value
 	}
 	stay := map[int]bool{}
 	if next != nil && t.Bucket(values) == t.Bucket(next) {
-		for _, c := range t.Large(next) {
+		for _, c := range t.LargeColumns(next) {
 			stay[c] = next[c] == values[c]
 		}
 	}

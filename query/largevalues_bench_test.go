@@ -13,19 +13,19 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// BenchmarkLarge asks what questions cost that go through many rows: a sum, the ten highest, and
+// BenchmarkLarge asks what queries over many rows cost: a sum, the ten highest, and
 // sums of orders joined with customers or items, over half of all orders in 4 shards. Shards read
-// them as columns or, to see what these are worth, as rows. Both have the same answers.
+// them as columns or, for comparison, as rows. Both give the same results.
 //
 //	PHANTOM_DATA=100000000 PHANTOM_MATRIX=full go test -run='^$' -bench=Large ./query
 func BenchmarkLarge(parent *testing.B) {
 	var rowWise atomic.Bool
 	byRows := query.MirrorPrograms(0)
-	world := shared(parent, 4, 4, func(b *testing.B, w *world) {
+	testCluster := shared(parent, 4, 4, func(b *testing.B, w *testCluster) {
 		w.shop(b)
 		w.analyze(b)
 	}, func(o *txn.Options) {
-		o.Store.MemTableBytes = 32 << 20 // so that what is loaded is not written over and over
+		o.Store.MemTableBytes = 32 << 20 // so that the loaded rows are not rewritten repeatedly
 		o.Store.CacheBytes = 128 << 20
 		for name, program := range o.Programs {
 			o.Programs[name] = func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
@@ -39,7 +39,7 @@ func BenchmarkLarge(parent *testing.B) {
 	for _, name := range harness.Points([]string{"scatter"}, []string{"scatter", "topn", "colocated", "broadcast"}) {
 		for _, scan := range harness.Points([]string{"columns"}, []string{"columns", "rows"}) {
 			parent.Run(harness.Name("query", name, "scan", scan, "rows", orders()), func(b *testing.B) {
-				w, q := world(b), ask(name)
+				w, q := testCluster(b), ask(name)
 				rowWise.Store(scan == "rows")
 				sessions := make([]*query.Session, harness.Clients())
 				for i := range sessions {

@@ -15,7 +15,7 @@ import (
 )
 
 // pieces is how many pieces of large values there are in all tables.
-func (w *world) pieces(t *testing.T) (n int) {
+func (w *testCluster) pieces(t *testing.T) (n int) {
 	t.Helper()
 	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		rows, err := tx.Scan(t.Context(), catalog.Prefix, catalog.Prefix+"\xff", 0)
@@ -31,7 +31,7 @@ func (w *world) pieces(t *testing.T) (n int) {
 }
 
 // whole reports whether the cluster keeps large values in pieces. One that was made by an older release does not.
-func (w *world) whole() bool {
+func (w *testCluster) whole() bool {
 	s, _ := w.Node(1).View()
 	return s.Format >= query.PiecesFormat
 }
@@ -111,7 +111,7 @@ func TestLargeValues(t *testing.T) {
 	run("drop table t")
 	want(0)
 
-	// Those of a dropped column go with the next change of a row.
+	// Those of a dropped column are deleted with the next change of a row.
 	run("create table t (a int primary key, b text)")
 	run("insert into t values (1, $1), (2, $1)", value.NewText(long))
 	want(6)

@@ -59,8 +59,8 @@ func (b *inbox) receive(sent *storedNotifications) {
 	}
 }
 
-// OnNotification has the session call arrived when there are new notifications. It must be called before the first statement.
-// Another goroutine calls arrived, which must not block. Without it the session receives no notifications.
+// OnNotification makes the session call arrived when there are new notifications. It must be called before the first
+// statement. Another goroutine calls arrived, which must not block. Without it the session receives no notifications.
 func (s *Session) OnNotification(arrived func()) { s.inbox = &inbox{arrived: arrived, overflow: s.end} }
 
 // Notifications returns the notifications since the last call. PostgreSQL sends none within a transaction.
@@ -85,7 +85,7 @@ func (s *Session) listening() []string {
 	return slices.Clone(s.inbox.channels)
 }
 
-// An outbox has what LISTEN, UNLISTEN and NOTIFY of a transaction do at its commit.
+// An outbox has the pending effects of a transaction's LISTEN, UNLISTEN and NOTIFY, which apply at its commit.
 type outbox struct {
 	list    []channelPayload
 	has     map[channelPayload]bool
@@ -101,7 +101,7 @@ type listenChange struct {
 	begins  bool
 }
 
-// An outboxMark is a moment to which an outbox can go back.
+// An outboxMark is a position to which an outbox can be rolled back.
 type outboxMark struct{ notifications, changes int }
 
 func (o *outbox) mark() outboxMark { return outboxMark{len(o.list), len(o.changes)} }
@@ -143,7 +143,7 @@ func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.
 // maxPayload is the length of a payload in bytes from which on it is refused.
 const maxPayload = 8000
 
-// notify has the commit of the transaction send a notification. The same one is sent once for each transaction.
+// notify queues a notification for the commit. Duplicates within a transaction are sent once.
 func (s *Session) notify(channel, payload string) error {
 	switch {
 	case channel == "":
@@ -218,8 +218,8 @@ func (s *Session) prepareToListen(ctx context.Context) error {
 	return s.e.enterListener(ctx, s)
 }
 
-// flushOutbox is called after a commit: it tells the nodes of the notifications, and changes the channels. Notifications of a
-// transaction that could not write them get one of their own.
+// flushOutbox is called after a commit: it announces the notifications to the nodes, and changes the channels.
+// Notifications of a transaction that could not write them get one of their own.
 func (s *Session) flushOutbox(ctx context.Context) error {
 	o := &s.outbox
 	if len(o.list) > 0 && (o.key == "" || s.e.notifications.isLate(o.began)) {
@@ -238,8 +238,8 @@ func (s *Session) flushOutbox(ctx context.Context) error {
 	return nil
 }
 
-// settleOutbox ends a statement outside of a block. err is its error.
-func (s *Session) settleOutbox(ctx context.Context, err error) error {
+// finishOutbox flushes the outbox after a statement outside of a block, or drops it if the statement has failed with err.
+func (s *Session) finishOutbox(ctx context.Context, err error) error {
 	if len(s.outbox.list)+len(s.outbox.changes) == 0 {
 		return err
 	}
@@ -253,7 +253,7 @@ func (s *Session) settleOutbox(ctx context.Context, err error) error {
 	return s.db.asSQL(err)
 }
 
-// dropOutbox forgets what a transaction that was rolled back has asked for.
+// dropOutbox discards the outbox of a transaction that was rolled back.
 func (s *Session) dropOutbox() {
 	entered := len(s.outbox.changes) > 0
 	if s.outbox = (outbox{}); entered && len(s.listening()) == 0 {
@@ -261,7 +261,7 @@ func (s *Session) dropOutbox() {
 	}
 }
 
-// changeChannels does what LISTEN and UNLISTEN have asked for.
+// changeChannels applies the pending LISTEN and UNLISTEN.
 func (s *Session) changeChannels(changes []listenChange) {
 	b := s.inbox
 	if b == nil || len(changes) == 0 {

@@ -95,7 +95,7 @@ func (w *loadWriter) write(rows [][]value.Value) error {
 			break
 		}
 		w.key, w.value = t.AppendRowKey(w.key[:0], values), t.AppendRow(w.value[:0], values)
-		if len(w.key)+len(w.value) > catalog.MaxRowBytes/2 && len(t.Large(values)) > 0 { // the sizes are cheaper to ask
+		if len(w.key)+len(w.value) > catalog.MaxRowBytes/2 && len(t.LargeColumns(values)) > 0 { // the sizes are cheaper to check
 			large, w.value = append(large, values), nil
 			continue
 		}
@@ -135,7 +135,7 @@ func (w *loadWriter) prepareRows(rows [][]value.Value) (full [][]value.Value, vi
 
 // startRows begins to write a copy of rows one by one, with their index entries and the pieces of large values.
 func (w *loadWriter) startRows(rows [][]value.Value) error {
-	rows = rowsWithRoom(w.table, rows, 0)
+	rows = rowsWithCapacity(w.table, rows, 0)
 	return w.work.start(func(ctx context.Context) error {
 		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) error { return w.e.putAll(ctx, tx, t, rows, false, 0, nil) })
 	})

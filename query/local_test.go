@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// bound is how far clocks can be apart in tests: each commit waits for as long.
+// bound is the maximum clock offset in tests: each commit waits for as long.
 const bound = 30 * time.Millisecond
 
 var began = time.Now()
@@ -25,8 +25,8 @@ var began = time.Now()
 // steady is a wall clock that is never set.
 func steady() time.Time { return began.Add(time.Since(began)) }
 
-// A world is a cluster whose nodes answer SQL.
-type world struct {
+// A testCluster is a cluster with an engine on each node.
+type testCluster struct {
 	*cluster.Local
 	engines []*query.Engine // of node i at i-1
 	clients []*txn.Client
@@ -35,21 +35,20 @@ type world struct {
 	settings []string
 }
 
-// boot boots a cluster of nodes whose tables have so many buckets. What is to be different about
-// their transactions can be said.
-func boot(t testing.TB, nodes, buckets int, but ...func(o *txn.Options)) *world {
+// boot boots a cluster of nodes whose tables have so many buckets. The caller can change the options of their transactions.
+func boot(t testing.TB, nodes, buckets int, but ...func(o *txn.Options)) *testCluster {
 	t.Helper()
 	return bootOn(t, nodes, buckets, func(fs vfs.FS) vfs.FS { return fs }, but...)
 }
 
 // bootOn is boot of nodes that each have another file system than theirs.
-func bootOn(t testing.TB, nodes, buckets int, on func(fs vfs.FS) vfs.FS, but ...func(o *txn.Options)) *world {
+func bootOn(t testing.TB, nodes, buckets int, on func(fs vfs.FS) vfs.FS, but ...func(o *txn.Options)) *testCluster {
 	t.Helper()
 	return bootWith(t, nodes, buckets, func(o *cluster.Options) { o.FS = on(o.FS) }, but...)
 }
 
 // bootWith is boot of nodes with other options.
-func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), but ...func(o *txn.Options)) *world {
+func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), but ...func(o *txn.Options)) *testCluster {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -77,7 +76,7 @@ func bootWith(t testing.TB, nodes, buckets int, with func(o *cluster.Options), b
 			p.Close()
 		}
 	})
-	w := &world{Local: l, parts: parts}
+	w := &testCluster{Local: l, parts: parts}
 	for i, p := range parts {
 		p.Serve(l.Node(i + 1))
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{Level: txn.Strict})

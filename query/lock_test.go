@@ -28,11 +28,11 @@ func TestRowsThatAreChangedAreLocked(t *testing.T) {
 }
 
 // bootWaiting boots nodes on which transactions wait for a locked row instead of aborting.
-func bootWaiting(t *testing.T, nodes, buckets int) *world {
+func bootWaiting(t *testing.T, nodes, buckets int) *testCluster {
 	return boot(t, nodes, buckets, func(o *txn.Options) { o.Policy = lock.Detect })
 }
 
-// later runs a statement while the session's client goes on.
+// later runs a statement in the background.
 func later(t *testing.T, s *query.Session, sql string) <-chan []string {
 	done := make(chan []string, 1)
 	go func() {

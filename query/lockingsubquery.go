@@ -24,7 +24,7 @@ func (st *statement) hasLockingSubqueries() bool {
 }
 
 // runLockingSubqueries runs the subqueries that lock rows, each once, and returns the statement with
-// their results in their place. p is the plan of the whole statement.
+// their results in their place. p is the plan of the entire statement.
 func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*statement, error) {
 	all := *st
 	if all.key = nil; all.node == nil {

@@ -16,8 +16,8 @@ import (
 const shareLock = 5
 
 // lockTable runs LOCK TABLE. Two blocks that lock a table exclude each other by a lock. Writers that do not lock it need
-// no request for it: instead, the rows that the block finds must be the same at its commit, and the commit makes
-// transactions fail that have written to the table since.
+// no request for it: instead, the rows that the block finds must be the same at its commit, and the commit aborts the
+// transactions that have written to the table since.
 func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Result, error) {
 	if st.tx == nil || st.implicit {
 		return nil, sqlstate.New(sqlstate.NoActiveTransaction, "LOCK TABLE can only be used in transaction blocks")

@@ -30,7 +30,7 @@ func (r *roleSessions) enter(role *catalog.Role) bool {
 	return true
 }
 
-// leave ends a session of a role; 0 stands for none.
+// leave ends a session of a role; 0 means none.
 func (r *roleSessions) leave(role uint32) {
 	if role == 0 {
 		return

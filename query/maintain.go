@@ -14,8 +14,8 @@ import (
 
 // Maintain runs background maintenance. The node calls it every few seconds: see Options.Tended. On the
 // leaseholder of the catalog it removes the rows of dropped tables, temporary tables whose session has ended, old notifications, and
-// what dead nodes have left of new indexes. It also splits the shards that this node leads and that are larger than bytes. A bucket of a
-// hash-sharded table is never split, so its shard can become larger.
+// the unfinished index builds of dead nodes. It also splits the shards that this node leads and that are larger than bytes.
+// A bucket of a hash-sharded table is never split, so its shard can become larger.
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	list := e.c.LedShards()
 	if slices.ContainsFunc(list, func(h txn.LedShard) bool { return h.Span.Contains(catalog.Home) }) {
@@ -46,8 +46,8 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	return nil
 }
 
-// maxSeam bounds the length of split keys. Rows that only differ after so many bytes are not split.
-const maxSeam = 32
+// maxSplitKeyBytes bounds the length of split keys. Rows that only differ after so many bytes are not split.
+const maxSplitKeyBytes = 32
 
 // splitKey returns a key that splits a span into halves of about the same size: the start of a bucket,
 // or any key in a table with one bucket. It returns false if no key leaves at least an eighth on each
@@ -61,7 +61,7 @@ func splitKey(span meta.Span, size func(start, end string) int64, whole func(gro
 		return size(span.Start, key)
 	}
 	key := []byte(nil)
-	for len(key) < maxSeam && below(string(key)) < all*7/16 {
+	for len(key) < maxSplitKeyBytes && below(string(key)) < all*7/16 {
 		// The greatest byte for which at most half of the bytes lie below.
 		next := sort.Search(256, func(b int) bool { return below(string(append(key, byte(b)))) > all/2 })
 		key = append(key, byte(max(next-1, 0)))

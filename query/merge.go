@@ -38,7 +38,7 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 	return st.enforceForeignKeys(ctx, foreign)
 }
 
-// splitMerge divides the rows of a MERGE by what happens to them, in memory. Each keeps the versions that a change of its kind has.
+// splitMerge partitions the rows of a MERGE by their action, in memory. Each keeps the versions that a change of its kind has.
 func splitMerge(c *plan.Change, all *changedRows) (map[catalog.Event][][]value.Value, error) {
 	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
 	return byEvent, all.all(func(rows [][]value.Value) error {

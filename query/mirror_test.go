@@ -57,7 +57,7 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 			}
 		})
 	}
-	work.Go(func() { w.unsettle(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
+	work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
 	sessions, columns, left := 0, 0, 0
 	for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < time.Second; sessions++ {
 		s := w.engines[sessions%3].Session()
@@ -148,8 +148,8 @@ func TestMirrorsAfterMerge(t *testing.T) {
 	require.Equal(t, before, columns())
 }
 
-// unsettle cuts the shards of a table and hands them to others.
-func (w *world) unsettle(ctx context.Context, t *testing.T, rng *rand.Rand, name string, rows int) {
+// splitAndTransfer splits the shards of a table, and transfers their leadership.
+func (w *testCluster) splitAndTransfer(ctx context.Context, t *testing.T, rng *rand.Rand, name string, rows int) {
 	var table *catalog.Table
 	if err := w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		schema, err := catalog.Load(ctx, tx, nil)

@@ -78,11 +78,11 @@ func atOffset(err error, sql string, start int) error {
 
 // BeginImplicitBlock makes the following statements share a transaction until EndImplicitBlock is called, unless they begin
 // or end a block themselves. A schema change with nothing written before it commits what came before, and
-// runs in its own transactions, which can build indexes of large tables beside writers.
+// runs in its own transactions, which can build indexes of large tables without blocking writers.
 func (s *Session) BeginImplicitBlock() { s.together = true }
 
-// BeginStatements is BeginImplicitBlock for several statements, of which one is a schema change perhaps: it shares the transaction too,
-// so that it is undone if a later statement fails.
+// BeginStatements is BeginImplicitBlock for several statements, of which one may be a schema change: it shares the
+// transaction too, so that it is undone if a later statement fails.
 func (s *Session) BeginStatements() { s.together, s.several = true, true }
 
 // EndImplicitBlock commits the statements since BeginImplicitBlock, or rolls them back if one has failed. An explicit block

@@ -15,8 +15,9 @@ import (
 )
 
 // Notifications are rows of the catalog, which the transaction of NOTIFY writes. So they exist if it has committed, even if the
-// sender's node dies then. After the commit, the sender tells all nodes the key, and those with listeners read the new rows. A
-// message can be lost, so such a node also reads the rows of the last notificationWindow, 20 times in each window.
+// sender's node dies then. After the commit, the sender announces the key to all nodes, and those with listeners read the
+// new rows. A message can be lost, so such a node also reads the rows of the last notificationWindow, 20 times in each
+// window.
 //
 // A node that could not do so for half of that time ends its sessions that listen: they could miss notifications.
 
@@ -24,7 +25,7 @@ const (
 	notificationWindow = 20 * time.Second
 	// notificationAge is when Maintain removes notifications.
 	notificationAge = time.Minute
-	// notificationWake bounds how long the sender's node waits for a node that does not answer before it tells of later ones.
+	// notificationWake bounds how long the sender's node waits for a node that does not answer before it announces later ones.
 	notificationWake = 250 * time.Millisecond
 )
 
@@ -37,18 +38,18 @@ type storedNotifications struct {
 
 type channelPayload struct{ Channel, Payload string }
 
-// notificationQueue has what a node knows of notifications.
+// notificationQueue is a node's state for notifications.
 type notificationQueue struct {
 	window time.Duration // notificationWindow, or less in a test
 
 	mu        sync.Mutex
 	listeners map[*Session]bool  // sessions that listen, or are about to
-	told      string             // the lowest key of which the node was told since it has read them; may be empty
+	lowestNew string             // the lowest key that was announced to the node since its last read; may be empty
 	stop      context.CancelFunc // ends watchNotifications; nil if it does not run
 	last      hlc.Timestamp      // of the last key that the node has made
-	// untold is the lowest key that not all nodes have been told; may be empty. announced is set while a goroutine tells them, and
-	// more if there are new ones.
-	untold          string
+	// pending is the lowest key whose announcement has not reached all nodes; may be empty. announced is set while a goroutine
+	// announces, and more if there are new ones.
+	pending         string
 	announces, more bool
 
 	wake    chan struct{}
@@ -74,15 +75,15 @@ func (n *notificationQueue) oldest() string {
 // isLate reports whether a commit has taken so long that nodes may have stopped looking for its keys.
 func (n *notificationQueue) isLate(began time.Time) bool { return time.Since(began) > n.window/4 }
 
-// tell notes that there are new notifications from a key on.
-func (n *notificationQueue) tell(key string) {
+// signalNew records that there are new notifications from a key on.
+func (n *notificationQueue) signalNew(key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.listeners) == 0 {
 		return
 	}
-	if n.told == "" || key < n.told {
-		n.told = key
+	if n.lowestNew == "" || key < n.lowestNew {
+		n.lowestNew = key
 	}
 	select {
 	case n.wake <- struct{}{}:
@@ -127,7 +128,7 @@ func (e *Engine) watchNotifications(ctx context.Context) {
 			return
 		case <-n.wake:
 			n.mu.Lock()
-			from, n.told = n.told, ""
+			from, n.lowestNew = n.lowestNew, ""
 			n.mu.Unlock()
 		case <-tick.C:
 		}
@@ -216,18 +217,19 @@ func (e *Engine) nextNotificationKey() string {
 	return catalog.NotificationKey(n.last, uint64(e.n.ID()))
 }
 
-// announceNotifications tells all nodes that there are notifications from a key on. It does not wait for them. A key that did not
-// reach all is told again with the next one, so that no node delivers a later notification of the session before it.
+// announceNotifications announces to all nodes that there are notifications from a key on. It does not wait for them. A key
+// that did not reach all is announced again with the next one, so that no node delivers a later notification of the session
+// before it.
 func (e *Engine) announceNotifications(key string) {
 	n := &e.notifications
 	if e.isSingleNode() || !e.supportsFormat(formatDatabases) {
-		n.tell(key)
+		n.signalNew(key)
 		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.untold == "" || key < n.untold {
-		n.untold = key
+	if n.pending == "" || key < n.pending {
+		n.pending = key
 	}
 	n.more = true
 	if n.announces {
@@ -235,13 +237,13 @@ func (e *Engine) announceNotifications(key string) {
 	}
 	n.announces = true
 	go func() {
-		for e.announceUntold() {
+		for e.announcePending() {
 		}
 	}()
 }
 
-// announceUntold does one round of announceNotifications. It returns false if there is nothing left to do.
-func (e *Engine) announceUntold() bool {
+// announcePending does one round of announceNotifications. It returns false if there is nothing left to do.
+func (e *Engine) announcePending() bool {
 	n := &e.notifications
 	n.mu.Lock()
 	if !n.more {
@@ -249,8 +251,8 @@ func (e *Engine) announceUntold() bool {
 		n.mu.Unlock()
 		return false
 	}
-	key := n.untold
-	n.untold, n.more = "", false
+	key := n.pending
+	n.pending, n.more = "", false
 	n.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), notificationWake)
 	defer cancel()
@@ -258,8 +260,8 @@ func (e *Engine) announceUntold() bool {
 	if err != nil && key >= n.oldest() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if n.untold == "" || key < n.untold {
-			n.untold = key
+		if n.pending == "" || key < n.pending {
+			n.pending = key
 		}
 	}
 	return true

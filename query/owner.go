@@ -29,8 +29,8 @@ func ownerCommand(n *pgquery.Node) *pgquery.RoleSpec {
 	return list[0].GetAlterTableCmd().Newowner
 }
 
-// giveIn runs ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. The sequences of a table's columns go with it.
-func (st *statement) giveIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
+// changeOwnerIn runs ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. The sequences of a table's columns get the same owner.
+func (st *statement) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterTableStmt()
 	st.skipped = nil
 	owner, err := st.newOwner(ctx, ownerCommand(st.node))
@@ -61,7 +61,7 @@ func (st *statement) giveIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 		}
 		return err
 	}
-	_, err = giveTable(tx, schema, t, owner)
+	_, err = changeTableOwner(tx, schema, t, owner)
 	return err
 }
 
@@ -75,8 +75,8 @@ func (st *statement) mayOwnIn(schema *catalog.Schema, owner uint32, relation str
 	return a.as(owner).requireCreate(schema, namespace)
 }
 
-// giveTable gives a table and the sequences of its columns to a role.
-func giveTable(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, owner uint32) (*catalog.Schema, error) {
+// changeTableOwner gives a table and the sequences of its columns to a role.
+func changeTableOwner(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, owner uint32) (*catalog.Schema, error) {
 	schema, err := schema.SetTableAccess(tx, t, t.Access.WithOwner(owner))
 	for _, o := range t.Sequences {
 		if q := schema.SequenceByID(o.Sequence); err == nil && q != nil {

@@ -13,14 +13,14 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// BenchmarkParallel asks what it is worth that shards work at a time: of a question whose work is
-// all in 8 shards (the first of testdata/tpch.sql, over 12,000 lines of orders), so many may
-// work at once in the whole cluster. More workers than there are processors can gain nothing.
+// BenchmarkParallel asks how much a query gains from running in several shards at once. The query (the first of
+// testdata/tpch.sql, over 12,000 line items) does all its work in 8 shards, and the case limits how many of them run at a
+// time in the cluster. Workers beyond the number of processors gain nothing.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Parallel -count=10 ./query
 func BenchmarkParallel(parent *testing.B) {
 	var free atomic.Pointer[chan struct{}]
-	world := shared(parent, 4, 8, func(b *testing.B, w *world) { w.load(b, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH)) },
+	loaded := shared(parent, 4, 8, func(b *testing.B, w *testCluster) { w.load(b, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH)) },
 		around(func(work func() ([]byte, error)) ([]byte, error) {
 			if free := free.Load(); free != nil {
 				*free <- struct{}{}
@@ -30,7 +30,7 @@ func BenchmarkParallel(parent *testing.B) {
 		}))
 	for _, workers := range harness.Points([]int{4}, []int{1, 2, 4, 8}) {
 		parent.Run(harness.Name("workers", workers), func(b *testing.B) {
-			sql, s := corpus.Queries(b, "testdata/tpch.sql")[0], world(b).engines[0].Session()
+			sql, s := corpus.Queries(b, "testdata/tpch.sql")[0], loaded(b).engines[0].Session()
 			slots := make(chan struct{}, workers)
 			free.Store(&slots)
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {
@@ -45,7 +45,7 @@ func BenchmarkParallel(parent *testing.B) {
 	}
 }
 
-// around has what nodes do for fragments done by a function.
+// around wraps the execution of fragments on all nodes in a function.
 func around(fn func(work func() ([]byte, error)) ([]byte, error)) func(o *txn.Options) {
 	return func(o *txn.Options) {
 		for name, program := range o.Programs {

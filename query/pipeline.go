@@ -28,13 +28,13 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	s.activity.begin(s, st.sql, began)
 	r, err := s.run(ctx, st)
 	if s.tx != nil && s.failed && len(s.saved) == 0 {
-		s.tx.Rollback(ctx) // nothing can go on with it, and others wait for its locks
+		s.tx.Rollback(ctx) // it cannot continue, and others wait for its locks
 	}
 	if s.tx == nil || s.failed && len(s.saved) == 0 {
 		s.releaseBlockLocks(ctx)
 	}
 	if s.tx == nil {
-		err = s.settleOutbox(ctx, err)
+		err = s.finishOutbox(ctx, err)
 	}
 	s.countStatement(st, began, r, err)
 	if r == nil || r.More == nil { // otherwise More has the time limit, and reports it

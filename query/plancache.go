@@ -77,7 +77,7 @@ func (c *compiled) fitsText(sql string, list []parse.Constant) bool {
 			return false // a plan with this constant may use an index
 		}
 		if isClockWord(sql, k) {
-			return false // a plan with this constant asks for the time
+			return false // a plan with this constant reads the clock
 		}
 		if l.negative && k.Class != parse.Integer || k.Class == parse.Decimal && !value.IsExact(sql[k.Start:k.End]) {
 			if _, err := l.value(sql, list); err != nil { // out of range, for example

@@ -8,8 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// A permission says who was allowed to run a plan last. As the privileges on tables are part of the schema that the plan is for,
-// only the roles can change. So a cached plan is checked again if another role runs it, or roles have changed.
+// A permission records the last role that was allowed to run a plan. As the privileges on tables are part of the schema
+// that the plan is for, only the roles can change. So a cached plan is checked again if another role runs it, or roles have
+// changed.
 type permission struct {
 	roles *catalog.Roles
 	role  uint32

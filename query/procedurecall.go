@@ -19,9 +19,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Plans call functions that statements have created, and triggers, like functions of the session. Their own statements run in the
-// transaction of the statement around them, while its rows are read: one goroutine does both. As what they leave to the COMMIT belongs
-// to the session, a statement that calls them runs in a block, if need be in one of its own.
+// Plans call user-defined functions and triggers, like functions of the session. Their own statements run in the
+// transaction of the statement around them, while its rows are read: one goroutine does both. The session holds the work
+// that they defer to COMMIT, so a statement that calls them runs in a block, if necessary in one of its own.
 
 // maxCallDepth bounds how deep functions and triggers call each other.
 const maxCallDepth = 64
@@ -37,7 +37,7 @@ type procedureCalls struct {
 	simple map[string]*compiled // plans of queries without tables, by text and types
 }
 
-// newProcedureCalls returns what runs the procedures of a statement.
+// newProcedureCalls returns the state for running the procedures of a statement.
 func (st *statement) newProcedureCalls(ctx context.Context, tx *txn.Tx, began time.Time) (*procedureCalls, error) {
 	schema, err := st.schemaFor(ctx, tx)
 	if err != nil {
@@ -76,7 +76,7 @@ func (c *procedureCalls) call(ctx context.Context, f *function.Scalar, args [][]
 	return list, nil
 }
 
-// callFunction calls a function that a statement has created.
+// callFunction calls a user-defined function.
 func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function, args []value.Value) (value.Value, error) {
 	values := make([]typedValue, len(args))
 	for i, v := range args {

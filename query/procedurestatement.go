@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A jump says how a statement of a procedure ends other than by going on with the next one.
+// A jump says how a statement of a procedure ends other than by continuing with the next one.
 type jump struct {
 	kind  jumpKind
 	label string // of the loop, empty for the innermost
@@ -198,13 +198,13 @@ func (f *frame) runCase(ctx context.Context, s *plpgsql.Statement) (jump, error)
 	return f.runAll(ctx, s.ElseStmts)
 }
 
-// loop runs the body of a loop as long as goesOn returns true.
-func (f *frame) loop(ctx context.Context, s *plpgsql.Statement, goesOn func() (bool, error)) (jump, error) {
+// loop runs the body of a loop as long as continues returns true.
+func (f *frame) loop(ctx context.Context, s *plpgsql.Statement, continues func() (bool, error)) (jump, error) {
 	for {
 		if err := ctx.Err(); err != nil {
 			return jump{}, sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request")
 		}
-		if more, err := goesOn(); err != nil || !more {
+		if more, err := continues(); err != nil || !more {
 			return jump{}, err
 		}
 		j, err := f.runAll(ctx, s.Body)

@@ -34,7 +34,7 @@ func (s *Session) progress(t *catalog.Table, command string) *progress {
 	return &progress{info: system.Progress{Backend: s.Client.Backend, Database: s.databaseName(), Table: t, Command: command}}
 }
 
-// showIndexProgress has pg_stat_progress_create_index list the making of an index until end is called. Index 0 is the primary key.
+// showIndexProgress lists an index build in pg_stat_progress_create_index until end is called. Index 0 is the primary key.
 func (st *statement) showIndexProgress(ctx context.Context, t *catalog.Table, index uint16) (p *progress, end func()) {
 	p = st.progress(t, "CREATE INDEX")
 	p.info.Index = index

@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// What comes to mind is answered by a cluster as by PostgreSQL, and answers go with one
-// another. PHANTOM_MODE=standard has more of it.
+// A cluster returns the same results as PostgreSQL for random statements, and the results are consistent with each other.
+// PHANTOM_MODE=standard runs more of them.
 func TestRandomStatements(t *testing.T) {
 	compared(t, 200, func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		_, err := s.Run(t.Context(), "set join_strategy = "+[]string{"auto", "repartition", "broadcast", "repartition"}[i%4])
@@ -37,7 +37,7 @@ func TestRandomStatements(t *testing.T) {
 			}
 			rows, err := rowsOf(t, s, sql, args...)
 			if stale && !strings.HasPrefix(sql, "select") {
-				time.Sleep(bound) // what comes next is asked of tables as they were so long ago
+				time.Sleep(bound) // the next statements read the tables as of that long ago
 			}
 			return rows, err
 		}
@@ -48,8 +48,8 @@ func TestRandomStatements(t *testing.T) {
 	})
 }
 
-// compared has rounds of what comes to mind be compared with PostgreSQL, in the standard mode so
-// many. Each has a session and a seed of its own.
+// compared compares rounds of random statements with PostgreSQL, the given number in the standard mode. Each has a session
+// and a seed of its own.
 func compared(t *testing.T, standard uint64, round func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts) {
 	t.Helper()
 	rounds := uint64(4)
@@ -81,8 +81,8 @@ func rowsOf(t *testing.T, s *query.Session, sql string, args ...value.Value) ([]
 	return r.Rows, nil
 }
 
-// withArgs returns a statement with parameters in place of its constants, as far as these stand
-// where parameters can. Two of them are two expressions, so what rows are grouped by stays as it is.
+// withArgs returns a statement with parameters in place of its constants, where parameters are allowed. Two parameters are
+// different expressions, so constants in grouping expressions stay.
 func withArgs(text string) (string, []value.Value) {
 	var scan parse.Scanner
 	list, err := parse.Parse(text)
@@ -105,7 +105,7 @@ func withArgs(text string) (string, []value.Value) {
 	return b.String() + text[end:], args
 }
 
-// Sessions are answered as by PostgreSQL whatever they have changed before.
+// Random sessions get the same results as on PostgreSQL, whatever they have changed before.
 func TestRandomSessions(t *testing.T) {
 	compared(t, 100, func(_, seed uint64, s *query.Session, ask random.Ask) random.Counts {
 		return random.Session(t, seed, 60, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })

@@ -15,7 +15,7 @@ import (
 
 // At READ COMMITTED each statement of a block reads what was committed before it began. UPDATE, DELETE, SELECT ... FOR
 // UPDATE and INSERT ... ON CONFLICT lock the rows that they find. If one has changed since the snapshot, the statement runs
-// again at a later one, and keeps its locks: so it goes on with the new row, as EvalPlanQual of PostgreSQL does.
+// again at a later one, and keeps its locks: so it continues with the new row, as EvalPlanQual of PostgreSQL does.
 
 // runAtSnapshots runs a statement of a block.
 func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, error) {
@@ -142,7 +142,7 @@ func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []stri
 // hasHiddenKey reports whether a table was declared without a primary key.
 func hasHiddenKey(t *catalog.Table) bool { return t.Columns[t.Key[0]].Hidden }
 
-// removedKeys returns a function for changedRows.lock that adds the keys which a change takes from unique indexes. Another
+// removedKeys returns a function for changedRows.lock that adds the keys which a change removes from unique indexes. Another
 // transaction that inserts such a key then waits for the outcome. It returns nil if there are none.
 func removedKeys(ctx context.Context, tx *txn.Tx, c *plan.Change) func(list []string, row []value.Value) []string {
 	t, n := c.Table, len(c.Table.Columns)

@@ -9,9 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Each node keeps the cluster's roles in memory, so that a login and a statement need no read. A change tells all nodes
-// to read them again before it returns. A node that cannot be told reads them every rolesAge by itself, and uses none
-// that are older than maxRolesAge. So a change that has not reached a node waits for so long.
+// Each node keeps the cluster's roles in memory, so that a login and a statement need no read. A change notifies all nodes
+// to reload them before it returns. A node also reloads them every rolesAge, and uses none that are older than maxRolesAge.
+// So a change that has not reached a node waits for so long.
 const (
 	rolesAge      = time.Second
 	maxRolesAge   = 3 * time.Second
@@ -21,7 +21,7 @@ const (
 // A roleCache has the latest known roles of an engine.
 type roleCache struct {
 	latest atomic.Pointer[knownRoles]
-	// changes counts the changes that the node was told of.
+	// changes counts the changes that were announced to the node.
 	changes    atomic.Uint64
 	refreshing atomic.Bool
 }
@@ -64,15 +64,15 @@ func (e *Engine) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalog
 	switch {
 	case err != nil:
 		return nil, err
-	case known != nil && next.roles.Version < known.Version && o.Followers: // a follower has not heard of the last change yet
+	case known != nil && next.roles.Version < known.Version && o.Followers: // a follower has not applied the last change yet
 		return known, nil
 	}
 	e.roles.latest.CompareAndSwap(last, next)
 	return next.roles, nil
 }
 
-// announceRoles makes all nodes use the roles that were committed last. It goes on when ctx has ended: a statement must not fail
-// after its commit.
+// announceRoles makes all nodes use the roles that were committed last. It continues after ctx has ended: a statement must
+// not fail after its commit.
 func (e *Engine) announceRoles(ctx context.Context) {
 	e.roles.changes.Add(1)
 	if !e.supportsFormat(formatDatabases) { // there are none

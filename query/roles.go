@@ -97,7 +97,7 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 
 // requireRoles refuses a statement in a cluster whose format has no roles.
 func (e *Engine) requireRoles(ctx context.Context, command string) error {
-	if e.manyDatabases(ctx) { // which the same format has brought
+	if e.manyDatabases(ctx) { // the same format introduced roles
 		return nil
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported before the cluster's upgrade is finished", command).

@@ -75,8 +75,8 @@ func (s shardSource) CachedColumns(t *catalog.Table, bucket int, start, end stri
 	if from, to := s.rows.Span(); s.mirrors == nil || start < from || end > to {
 		return nil // the replica only has a part of the bucket
 	}
-	first, behind := t.Span(bucket)
-	return s.mirrors.OpenKnown(s.rows, t, first, behind, columns, skip)
+	first, bucketEnd := t.Span(bucket)
+	return s.mirrors.OpenKnown(s.rows, t, first, bucketEnd, columns, skip)
 }
 
 // Replica implements exec.ReplicaSource.

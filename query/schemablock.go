@@ -142,7 +142,7 @@ func (s *Session) commitBlock(ctx context.Context) error {
 			err = reopenCatalog(ctx, s.tx, c)
 		}
 		if err != nil {
-			s.tx.Rollback(ctx) // or its lock would keep withClosedCatalog from removing the closing
+			s.tx.Rollback(ctx) // or its lock would keep withClosedCatalog from removing the lease barrier
 			return err
 		}
 		return s.tx.Finish(ctx)

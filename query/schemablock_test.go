@@ -81,7 +81,7 @@ func TestSelectInto(t *testing.T) {
 	play(t, s, []step{{"select count(*) from v", []string{"2"}}})
 }
 
-// If another session takes the COMMIT of a schema change for abandoned, the block is rolled back, and the schema can be
+// If another session considers the COMMIT of a schema change abandoned, the block is rolled back, and the schema can be
 // changed again.
 func TestAbandonedCommitOfSchemaChange(t *testing.T) {
 	w := boot(t, 1, 1)

@@ -17,7 +17,7 @@ import (
 
 // SQL calls a schema what the catalog calls a namespace, as a catalog.Schema is all tables of a database.
 
-// schemaName returns the schema that a statement alters or drops as a whole, and false for other statements.
+// schemaName returns the schema that a statement alters or drops itself, and false for other statements.
 func schemaName(n *pgquery.Node) (name string, ok bool) {
 	const schema = pgquery.ObjectType_OBJECT_SCHEMA
 	switch {
@@ -332,7 +332,7 @@ func (st *statement) dropContents(ctx context.Context, tx *txn.Tx, schema *catal
 		if err != nil {
 			return nil, err
 		}
-		if next != nil { // it may have gone with its table
+		if next != nil { // it may have been dropped with its table
 			schema = next
 		}
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 // Schema leases save statements that only read a read of the catalog: the schema does not change while
-// a lease lasts. A schema change closes the catalog of its database, so that no new lease begins, and
+// a lease lasts. A schema change closes the catalog of its database with a lease barrier, so that no new lease begins, and
 // makes all nodes give up theirs. It then commits at a timestamp above all reads under a lease. If a
 // node does not answer, the change waits until all leases have expired. Safety depends on timestamps
 // alone, not on clocks: a lease begins at a timestamp at which the catalog was open, and the change
-// commits further above its closing than any lease lasts. (The leases of Gray and Cheriton, 1989,
+// commits further above its barrier than any lease lasts. (The leases of Gray and Cheriton, 1989,
 // expire by the clock.)
 //
-// New tables and indexes need no closing. A session that does not know them yet reads the catalog
+// New tables and indexes need no barrier. A session that does not know them yet reads the catalog
 // before it reports an error, or works without the index.
 //
 // Each database has leases of its own, and so does the directory of databases.
@@ -45,8 +45,8 @@ type leases[T comparable] struct {
 const (
 	// leaseSlack is how long a lease lasts beyond txn.Client.Reach.
 	leaseSlack = 25 * time.Millisecond
-	// maxClosingAge is after how long a closing is ignored, because its session has failed.
-	maxClosingAge = time.Minute
+	// maxBarrierAge is the age at which a lease barrier is ignored, because its session has failed.
+	maxBarrierAge = time.Minute
 )
 
 // covering returns the lease if it is valid for all timestamps that a transaction can see, and nil
@@ -90,7 +90,7 @@ func (s *leases[T]) begin(l *lease[T], by *txn.Tx) {
 	}
 }
 
-// renew begins a lease of the catalog below a root, unless a change is under way.
+// renew begins a lease of the catalog below a root, unless a change is in progress.
 func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *catalog.Root, of T) error {
 	from, until := tx.At(), tx.At().Add(e.c.MaxUncertainty()+leaseSlack)
 	if l := s.latest.Load(); l != nil && l.until >= until {
@@ -107,7 +107,7 @@ func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *cata
 		return nil
 	}
 	for _, c := range list {
-		if tx.At().Sub(c.At) < maxClosingAge {
+		if tx.At().Sub(c.At) < maxBarrierAge {
 			continue
 		}
 		short, cancel := context.WithTimeout(ctx, time.Second)
@@ -142,8 +142,8 @@ func (st *statement) changeTables(ctx context.Context, fn func(tx *txn.Tx, schem
 
 // withClosedCatalog runs a change of the catalog below a root while no statement uses a lease of it. It
 // closes the catalog, so that no new lease begins, and waits until all leases have ended. Then it calls
-// change, which must call reopenCatalog in the transaction that makes the change. subject tells the nodes which
-// leases to end. If change fails, withClosedCatalog reopens the catalog.
+// change, which must call reopenCatalog in the transaction that makes the change. subject identifies the leases that the
+// nodes must end. If change fails, withClosedCatalog reopens the catalog.
 func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subject string, change func(c *catalog.LeaseBarrier) error) error {
 	o := txn.TxOptions{Level: txn.Serializable, Set: true}
 	var c catalog.LeaseBarrier
@@ -168,11 +168,11 @@ func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subj
 	}))
 }
 
-// reopenCatalog removes a closing in the transaction that makes the change.
+// reopenCatalog removes a lease barrier in the transaction that makes the change.
 func reopenCatalog(ctx context.Context, tx *txn.Tx, c *catalog.LeaseBarrier) error {
 	there, err := c.Remove(ctx, tx)
 	if err == nil && !there {
-		err = sqlstate.New(sqlstate.ObjectInUse, "the change of the schema has taken longer than %v", maxClosingAge)
+		err = sqlstate.New(sqlstate.ObjectInUse, "the change of the schema has taken longer than %v", maxBarrierAge)
 	}
 	return err
 }
@@ -214,7 +214,7 @@ func (e *Engine) dryRun(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	return err
 }
 
-// endLeases waits until all leases of a subject have ended. It tells the nodes to give them up. If one
+// endLeases waits until all leases of a subject have ended. It asks the nodes to revoke them. If one
 // does not answer, it waits until the lease expires. It fails if a node refuses.
 func (e *Engine) endLeases(ctx context.Context, subject string) error {
 	var due hlc.Timestamp

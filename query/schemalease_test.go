@@ -97,8 +97,7 @@ func TestLeases(t *testing.T) {
 	_, err = other.Run(ctx, "select * from w")
 	require.ErrorContains(t, err, "does not exist")
 
-	// A session has failed in the middle of a schema change. No lease begins until the closing has
-	// expired.
+	// A session has failed in the middle of a schema change. No lease begins until the lease barrier has expired.
 	require.NoError(t, w.engines[0].CloseCatalog(ctx, 0))
 	require.Eventually(t, func() bool { return !leased() }, time.Minute, time.Millisecond)
 	for range 10 {
@@ -107,7 +106,7 @@ func TestLeases(t *testing.T) {
 	}
 }
 
-// A closing whose session has failed is removed.
+// A lease barrier whose session has failed is removed.
 func TestExpiredSchemaChange(t *testing.T) {
 	w := boot(t, 1, 1)
 	s := w.engines[0].Session()

@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// permitChange checks whether the session may run a statement that changes the schema, in the transaction that changes it. What
-// no rule allows is refused. An object that does not exist is left to the statement, which reports it.
+// permitChange checks whether the session may run a statement that changes the schema, in the transaction that changes it.
+// A statement without a rule is refused. An object that does not exist is left to the statement, which reports it.
 func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) error {
 	if st.trusted || st.node == nil { // a part of another statement, or of a restore
 		return nil
@@ -276,7 +276,7 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 	return nil
 }
 
-// drop checks the ownership of what is dropped, or of its schema.
+// drop checks the ownership of the dropped object, or of its schema.
 func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	switch s.RemoveType {
 	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:

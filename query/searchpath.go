@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// searchPathSetting is the setting with the schemas in which tables are looked for, and sessionUser what stands in it for the
+// searchPathSetting is the setting with the schemas in which tables are looked for, and sessionUser its placeholder for the
 // schema that is named like the user.
 const (
 	searchPathSetting = "search_path"

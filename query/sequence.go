@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Nodes take the numbers of a sequence in blocks: a transaction on the sequence's key takes a block, and
+// Nodes reserve the numbers of a sequence in blocks: a transaction on the sequence's key reserves a block, and
 // the sessions of the node then get its numbers without one. The first block has one number, and each
 // one that is soon used up doubles the next, so that a sequence that is rarely used has no gaps, and a
 // busy one costs next to nothing. On one node numbers ascend in the order of the calls.
@@ -21,7 +21,7 @@ import (
 // blockLease after it began to read the sequence's state, and then reads it again.
 
 const (
-	// blockLease is how long a node uses a block without looking whether the sequence was reset.
+	// blockLease is how long a node uses a block without checking whether the sequence was reset.
 	blockLease = 2 * time.Second
 	// maxBlock is the largest number of numbers in a block.
 	maxBlock = 1 << 12
@@ -31,7 +31,7 @@ const (
 
 // A numberBlock has the numbers of a sequence that a node may give out.
 type numberBlock struct {
-	mu sync.Mutex // held while a block is taken
+	mu sync.Mutex // held while a block is reserved
 	numberRange
 	size   int64 // of the last block
 	resets uint64
@@ -139,7 +139,7 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 	root := s.db.root.Load()
 	key := root.SequenceKey(q)
 	if s.tx != nil && s.tx.Wrote(key, key+"\x00") { // the block has created or reset it
-		r, err := takeNumbers(ctx, s.tx, root, q, int64(n))
+		r, err := reserveNumbers(ctx, s.tx, root, q, int64(n))
 		return r.take(nil, n, q.Increment), err
 	}
 	b := s.e.numbers.lock(key)
@@ -183,7 +183,7 @@ func (e *Engine) mayUse(ctx context.Context, root *catalog.Root, q *catalog.Sequ
 	return err == nil && state.Resets == b.resets
 }
 
-// refill takes a block with at least one number, and about as many as are needed.
+// refill reserves a block with at least one number, and about as many as are needed.
 func (e *Engine) refill(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock, needed int64) error {
 	size := int64(1)
 	if time.Since(b.taken) < busyBlock {
@@ -194,7 +194,7 @@ func (e *Engine) refill(ctx context.Context, root *catalog.Root, q *catalog.Sequ
 	}
 	began, resets := time.Now(), uint64(0)
 	err := e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) (err error) {
-		if b.numberRange, err = takeNumbers(ctx, tx, root, q, max(size, needed)); err != nil {
+		if b.numberRange, err = reserveNumbers(ctx, tx, root, q, max(size, needed)); err != nil {
 			return err
 		}
 		state, err := root.SequenceState(ctx, tx, q, false)
@@ -212,8 +212,8 @@ func (e *Engine) refill(ctx context.Context, root *catalog.Root, q *catalog.Sequ
 	return nil
 }
 
-// takeNumbers takes the next numbers of a sequence, up to n, and at least one.
-func takeNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, n int64) (r numberRange, err error) {
+// reserveNumbers reserves the next numbers of a sequence, up to n, and at least one.
+func reserveNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, n int64) (r numberRange, err error) {
 	state, err := root.SequenceState(ctx, tx, q, true)
 	if err != nil {
 		return r, err
@@ -283,7 +283,7 @@ func (s *Session) setSequence(ctx context.Context, q *catalog.Sequence, last int
 	return s.e.revokeNumbers(ctx, key)
 }
 
-// revokeNumbers returns when no node uses a block of a sequence any more that it had taken before.
+// revokeNumbers returns when no node uses a block of a sequence any more that it had reserved before.
 func (e *Engine) revokeNumbers(ctx context.Context, keys ...string) error {
 	due := time.Now().Add(blockLease)
 	for _, key := range keys {
@@ -342,7 +342,7 @@ func (s *Session) lastNumber(ctx context.Context, q *catalog.Sequence) (last int
 	return state.Last, true, nil
 }
 
-// returnNumbers returns the unused numbers of this node's block to the sequence, unless others have taken some since.
+// returnNumbers returns the unused numbers of this node's block to the sequence, unless other nodes have reserved some since.
 func (e *Engine) returnNumbers(ctx context.Context, root *catalog.Root, q *catalog.Sequence) error {
 	b := e.numbers.lock(root.SequenceKey(q))
 	defer b.mu.Unlock()

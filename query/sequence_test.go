@@ -67,7 +67,7 @@ func TestSequenceNumbersAreUnique(t *testing.T) {
 	require.Len(t, seen["strict"], last, "gaps")
 }
 
-// With CACHE 1, numbers ascend in the order of the calls, whichever nodes are asked.
+// With CACHE 1, numbers ascend in the order of the calls, whichever nodes serve them.
 func TestStrictSequence(t *testing.T) {
 	w := boot(t, 2, 1)
 	s := []*query.Session{w.engines[0].Session(), w.engines[1].Session()}
@@ -77,7 +77,7 @@ func TestStrictSequence(t *testing.T) {
 	}
 }
 
-// On one node, a sequence has no gaps, and ALTER SEQUENCE goes on behind the last number that was given out.
+// On one node, a sequence has no gaps, and ALTER SEQUENCE continues after the last number that was given out.
 func TestSequenceOnOneNode(t *testing.T) {
 	e := boot(t, 1, 1).engines[0]
 	s := e.Session()

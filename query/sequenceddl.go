@@ -151,7 +151,7 @@ func (st *statement) returnUnused(ctx context.Context, name *pgquery.RangeVar) e
 	return nil
 }
 
-// resetSequence makes a sequence begin at a number, or go on if it is nil, and makes all nodes give up their blocks
+// resetSequence makes a sequence begin at a number, or continue if it is nil, and makes all nodes give up their blocks
 // after the commit.
 func (st *statement) resetSequence(ctx context.Context, tx *txn.Tx, q *catalog.Sequence, restart *int64) error {
 	root := st.db.root.Load()
@@ -169,7 +169,7 @@ func (st *statement) resetSequence(ctx context.Context, tx *txn.Tx, q *catalog.S
 	return root.SetSequence(tx, q, state)
 }
 
-// restartSequences makes the sequences of a table begin anew, for TRUNCATE ... RESTART IDENTITY.
+// restartSequences restarts the sequences of a table, for TRUNCATE ... RESTART IDENTITY.
 func (st *statement) restartSequences(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) error {
 	for _, o := range t.Sequences {
 		if q := schema.SequenceByID(o.Sequence); q != nil {

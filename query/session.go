@@ -152,7 +152,7 @@ type Session struct {
 	readsTables bool
 	locksTables bool
 
-	// deferred are the foreign keys that COMMIT checks. constraintModes is what SET CONSTRAINTS has said.
+	// deferred are the foreign keys that COMMIT checks. constraintModes are those of SET CONSTRAINTS.
 	deferred        []*foreignKeyCheck
 	constraintModes constraintModes
 
@@ -168,7 +168,7 @@ type Session struct {
 	numbers      map[int64]int64
 	lastSequence int64
 
-	// login is the OID of the role that has logged in, 0 for a user without one, and acts what the session may do: see
+	// login is the OID of the role that has logged in, 0 for a user without one, and acts the session's privileges: see
 	// authority. ownRoles are the roles as the block has changed them, nil if it has not.
 	login    uint32
 	activity *activity // nil if Connect has not made the session

@@ -24,8 +24,7 @@ func rows(r *query.Result) []string {
 	return out
 }
 
-// A step is a statement and what is to come of it: rows, or the code of an error behind a
-// "!".
+// A step is a statement and its expected result: rows, or the code of an error after a "!".
 type step struct {
 	sql  string
 	want []string

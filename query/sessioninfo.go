@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A Client is the user of a session. One who has no role in the cluster acts as its first superuser.
+// A Client is the user of a session. A user without a role in the cluster acts as its first superuser.
 type Client struct {
 	User, Database string
 	// Listed are the users that the node lets in by a list of its own. A role with such a name cannot be dropped. It may

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// The files of package slt come out on a cluster, which says how many rows it has changed.
+// The files of package slt pass on a cluster, including the counts of changed rows.
 func TestRecords(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.slt")
 	require.NoError(t, err)

@@ -13,9 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// BenchmarkSpill asks what it costs that a statement has no room in memory: one that puts 10,000
-// orders in 10,000 groups and these in order, with so many bytes for what it keeps. It takes about
-// 1 MB, and what is more goes to files.
+// BenchmarkSpill asks what spilling costs: a statement groups 10,000 orders into 10,000 groups and sorts these, under the
+// memory limit of the case. It needs about 1 MB, and spills what exceeds the limit.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Spill -count=10 ./query
 func BenchmarkSpill(b *testing.B) {
@@ -26,14 +25,14 @@ func BenchmarkSpill(b *testing.B) {
 			e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: int64(limit), TempDir: b.TempDir()})
 			require.NoError(b, err)
 			w.engines = []*query.Engine{e}
-			w.measure(b, harness.Spec{Clients: 1}, &question{"spill", sql, func(*rand.Rand) []value.Value { return nil }})
+			w.measure(b, harness.Spec{Clients: 1}, &benchQuery{"spill", sql, func(*rand.Rand) []value.Value { return nil }})
 			b.ReportMetric(float64(w.written(b, sql)), "spilled-B/op")
 		})
 	}
 }
 
-// written is how many bytes a statement writes for want of memory.
-func (w *world) written(b *testing.B, sql string) (total int) {
+// written is how many bytes a statement spills to disk.
+func (w *testCluster) written(b *testing.B, sql string) (total int) {
 	b.Helper()
 	s := w.engines[0].Session()
 	defer s.Close(b.Context())

@@ -17,7 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// soon has shards close timestamps soon.
+// soon makes shards close timestamps after a short delay.
 func soon(o *txn.Options) { o.ClosedLag = 40 * time.Millisecond }
 
 // eventually runs a query until it returns something.
@@ -33,8 +33,7 @@ func eventually(t *testing.T, s *query.Session, sql, want string) {
 	}, 30*time.Second, 5*time.Millisecond, "%s", &last)
 }
 
-// A session that may read what is a little old does so, with all that only reads, and writes like
-// any other.
+// With read_staleness all read-only statements read stale rows, and writes work as usual.
 func TestReadStaleness(t *testing.T) {
 	w := boot(t, 3, 4, soon)
 	s, other := w.engines[0].Session(), w.engines[1].Session()
@@ -45,9 +44,9 @@ func TestReadStaleness(t *testing.T) {
 	})
 	eventually(t, s, "select sum(v) from t", "30")
 
-	// Far back there is no table, and long ago nothing is kept.
+	// A read from before the table's creation finds no table, and one beyond the retention fails.
 	play(t, s, []step{{"set read_staleness = '1min'", nil}, {"select sum(v) from t", []string{"!42P01"}}, {"explain select sum(v) from t", []string{"!42P01"}}})
-	// What writes reads what is there, in blocks as well.
+	// Statements that write read the latest rows, also in blocks.
 	play(t, s, []step{
 		{"update t set v = v + 1 where id = (select max(id) from t) returning v", []string{"21"}},
 		{"begin", nil}, {"select sum(v) from t", []string{"31"}}, {"update t set v = v + 1 where id = 2", nil}, {"select sum(v) from t", []string{"32"}}, {"commit", nil},
@@ -59,7 +58,7 @@ func TestReadStaleness(t *testing.T) {
 	})
 	eventually(t, s, "select sum(v) from t", "32")
 
-	// A block reads at one time, whatever comes.
+	// A block reads at one timestamp throughout.
 	play(t, s, []step{{"begin read only", nil}, {"select sum(v) from t", []string{"32"}}})
 	play(t, other, []step{{"update t set v = 0", nil}})
 	for range 3 {
@@ -134,7 +133,7 @@ func TestExplainReplicas(t *testing.T) {
 	if strings.Count(text, here) == 4 { // this node has no follower
 		s, here = w.engines[1].Session(), fmt.Sprintf("on node %d ", w.Node(2).ID())
 	}
-	play(t, s, []step{{"set read_staleness = '500ms'", nil}}) // what one closes is closed for some time
+	play(t, s, []step{{"set read_staleness = '500ms'", nil}}) // a closed timestamp stays valid for some time
 	require.Eventually(t, func() bool {
 		r, err := s.Run(t.Context(), sql)
 		if err != nil {
@@ -171,7 +170,7 @@ func TestStaleSums(t *testing.T) {
 			transfers(ctx, t, w.engines[i].Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved)
 		})
 	}
-	work.Go(func() { w.unsettle(ctx, t, rand.New(rand.NewPCG(seed, 9)), "accounts", accounts) })
+	work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "accounts", accounts) })
 	followers := 0
 	for i := 0; i < 100 || moved.Load() < 100; i++ {
 		s := w.engines[i%5].Session()

@@ -51,7 +51,7 @@ type statementCount struct {
 func (s *Session) countStatement(st *statement, began time.Time, r *Result, err error) {
 	now, rows := time.Now(), 0
 	if r != nil {
-		if rows = max(len(r.Rows), r.Changed); r.Copy == nil { // otherwise the statement goes on
+		if rows = max(len(r.Rows), r.Changed); r.Copy == nil { // otherwise the statement continues
 			s.activity.rest(s, now)
 		}
 	} else {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Of a long result some MiB are in memory and the rest in a file, if the client takes rows some at a time. Programs that
+// Of a long result some MiB are in memory and the rest in a file, if the client fetches rows in parts. Programs that
 // know only Result.Rows find all of them there.
 func TestLongResultWaitsInAFile(t *testing.T) {
 	const sql = "select i, repeat('x', 100) from generate_series(1, 100000) i"
@@ -39,7 +39,7 @@ func TestLongResultWaitsInAFile(t *testing.T) {
 	require.Empty(t, rows)
 }
 
-// The rows of a result that is kept are there when the session has done something else.
+// The rows of a detached result survive later statements of the session.
 func TestKeptResult(t *testing.T) {
 	s := boot(t, 1, 0).engines[0].Session()
 	defer s.Close(t.Context())

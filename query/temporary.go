@@ -17,7 +17,7 @@ import (
 // ends. It also holds an advisory lock of the schema: if its node dies, others find the lock free, and drop the schema. A node that
 // cannot keep the lock ends the session, which would otherwise see a permanent table in the place of a temporary one.
 
-// temporaryLocks stands for a database in the keys of these locks. No database can have the name.
+// temporaryLocks replaces the database name in the keys of these locks. No database can have the name.
 const temporaryLocks = "\x00temporary"
 
 func temporaryLock(token int64) heldLock {
@@ -56,7 +56,8 @@ func newRelation(n *pgquery.Node) *pgquery.RangeVar {
 	return nil
 }
 
-// schemaToChange returns the schema that a statement is about to change, as the session sees it, with room for new tables.
+// schemaToChange returns the schema that a statement is about to change, as the session sees it, with IDs reserved for new
+// tables.
 func (st *statement) schemaToChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
 	schema = st.underSearchPath(schema)
 	if err := st.permitChange(ctx, schema); err != nil {

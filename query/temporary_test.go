@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 )
 
-// Temporary tables are those of their session, and go with it. If it could not drop them, as when its node has died, Maintain does so
-// when no session holds their lock.
+// Temporary tables belong to their session, and are dropped with it. If it could not drop them, as when its node has died,
+// Maintain does so when no session holds their lock.
 func TestTemporaryTables(t *testing.T) {
 	w := boot(t, 2, 0)
 	ctx := t.Context()

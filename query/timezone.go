@@ -29,7 +29,8 @@ func timeZone(text string) (string, bool) {
 	return z.String(), true
 }
 
-// offsetZone returns the name of a time zone by its seconds ahead of UTC. As in POSIX, the number behind the name has the other sign.
+// offsetZone returns the name of a time zone by its seconds ahead of UTC. As in POSIX, the number after the name has the
+// other sign.
 func offsetZone(seconds int) string {
 	if seconds == 0 {
 		return utc

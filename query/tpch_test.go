@@ -20,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// sumsTPCH are checksums of the answers to the 22 questions of testdata/tpch.sql, by the scale
+// sumsTPCH are checksums of the results of the 22 queries of testdata/tpch.sql, by the scale
 // of the tables. They are those of PostgreSQL.
 var sumsTPCH = map[float64][]uint32{
 	smallTPCH: {
@@ -34,7 +34,7 @@ var sumsTPCH = map[float64][]uint32{
 }
 
 const (
-	// seedTPCH makes rows of which each question has some, also at the small scale.
+	// seedTPCH generates rows for which each query has a result, also at the small scale.
 	seedTPCH  = 2
 	smallTPCH = 0.002
 )
@@ -68,8 +68,7 @@ func portions(rows iter.Seq2[string, []string], each int) iter.Seq[portion] {
 	}
 }
 
-// insert inserts rows by a statement with parameters: the plan of the first does for all others
-// of as many.
+// insert inserts rows by a statement with parameters: inserts of as many rows share one plan.
 func (p portion) insert(ctx context.Context, s *query.Session) error {
 	var rows []string
 	var args []value.Value
@@ -94,9 +93,8 @@ func (p portion) text() string {
 	return "insert into " + p.table + " values " + strings.Join(rows, ",")
 }
 
-// load makes tables, has several sessions at each node fill them, and lets all know what is in
-// them.
-func (w *world) load(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
+// load creates tables, fills them from several sessions on each node, and analyzes them.
+func (w *testCluster) load(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
 	t.Helper()
 	s := w.engines[0].Session()
 	for _, sql := range tables {
@@ -129,7 +127,7 @@ func (w *world) load(t testing.TB, tables []string, rows iter.Seq2[string, []str
 	require.NoError(t, err)
 }
 
-// A cluster answers the questions of TPC-H, which are about all that joins and subqueries can be.
+// A cluster returns the right results for the queries of TPC-H, which cover most kinds of joins and subqueries.
 func TestTPCH(t *testing.T) {
 	w := boot(t, 3, 3)
 	w.load(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
@@ -155,12 +153,12 @@ func TestSumsOfTPCH(t *testing.T) {
 		for p := range portions(tpch.Rows(scale, seedTPCH), 1_000) {
 			statements = append(statements, p.text())
 		}
-		questions := corpus.Queries(t, "testdata/tpch.sql")
-		answers := server.Ask(t)(slices.Concat(statements, []string{"analyze"}, questions))
+		queries := corpus.Queries(t, "testdata/tpch.sql")
+		answers := server.Ask(t)(slices.Concat(statements, []string{"analyze"}, queries))
 		for _, a := range answers {
 			require.Empty(t, a.Error)
 		}
-		for i, a := range answers[len(answers)-len(questions):] {
+		for i, a := range answers[len(answers)-len(queries):] {
 			require.NotEmpty(t, a.Rows, "%d has nothing to compare", i+1)
 			sums = append(sums, sumOf(a.Rows))
 		}

@@ -122,7 +122,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a trigger that returns anything but NEW, OLD or NULL is not supported").In("PL/pgSQL function " + of.Name)
 }
 
-// triggerConstants are the variables that tell a function what has fired it.
+// triggerConstants are the variables that describe to a function what has fired it.
 func triggerConstants(t *catalog.Table, g *catalog.Trigger, e catalog.Event) map[string]typedValue {
 	when, level, text := "AFTER", "STATEMENT", value.Type{Kind: value.Text}
 	if g.Before {

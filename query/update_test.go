@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// entriesAsWritten complains unless each row has its entries, with what these are to say.
-func (w *world) entriesAsWritten(t testing.TB) {
+// entriesAsWritten fails the test unless each row has its index entries, with the right values.
+func (w *testCluster) entriesAsWritten(t testing.TB) {
 	t.Helper()
 	ctx := t.Context()
 	require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {

@@ -13,8 +13,8 @@ import (
 )
 
 // A constraint on a filled table is added in steps, like an index. First all writers enforce it. Then the rows are
-// read at a later timestamp, beside writers: those that violate it are older than the constraint. Then it is marked as
-// valid. In a block, and if the statement changes more, all happens in one transaction.
+// read at a later timestamp, without blocking writers: those that violate it are older than the constraint. Then it is
+// marked as valid. In a block, and if the statement changes more, all happens in one transaction.
 
 // requireConstraintFormat refuses constraints, and indexes that compute something, while nodes that would not maintain them
 // can join the cluster.
@@ -92,7 +92,7 @@ func (st *statement) changeConstraints(ctx context.Context, a *plan.Alteration, 
 	return st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		t := schema.Tables[a.Table.QualifiedName()]
 		if t == nil || t.ID != a.Table.ID {
-			return nil // its constraints have gone with it, or its rows
+			return nil // its constraints were dropped with it, or its rows were
 		}
 		c := t.Copy()
 		change(c)

@@ -114,7 +114,7 @@ func TestIncrementalBackupAfterGarbageCollection(t *testing.T) {
 	}
 }
 
-// A single table can be restored with its indexes: beside the existing one, and into a cluster with
+// A single table can be restored with its indexes: next to the existing one, and into a cluster with
 // other tables.
 func TestRestoreTable(t *testing.T) {
 	e := boot(t, 3, 4)
@@ -180,7 +180,7 @@ func TestDamageIsNamed(t *testing.T) {
 	require.ErrorIs(t, err, backup.ErrUnfinished)
 }
 
-// Sequences go on after a restore: of the cluster, of a database under another name, and of a single table, whose
+// Sequences continue after a restore: of the cluster, of a database under another name, and of a single table, whose
 // columns then have sequences of their own.
 func TestRestoreSequences(t *testing.T) {
 	e := boot(t, 1, 1)

@@ -57,7 +57,7 @@ func TestRestoredNumber(t *testing.T) {
 	list, c := bootMaintained(t, 1, 1)
 	e := list[0]
 	ask(t, e, create, "insert into t select g, 1 from generate_series(1, 3500) g")
-	for range 3 { // so that columns are kept
+	for range 3 { // so that the table has a columnar mirror
 		require.Equal(t, "3500", ask(t, e, "select sum(b) from t"))
 	}
 	ask(t, e, "drop table t")

@@ -166,7 +166,7 @@ func (r *restoreRun) prepare(ctx context.Context) error {
 	return nil
 }
 
-// interleave puts ranges of different shards side by side, so that all shards, and the nodes that lead them, write at the same
+// interleave alternates ranges of different shards, so that all shards, and the nodes that lead them, write at the same
 // time. In order of their keys one shard would follow the other. Both lists are in order.
 func interleave(ranges []Range, shards []archive.Span) []Range {
 	lists := make([][]Range, len(shards)+1)

@@ -91,7 +91,7 @@ func flip(t *testing.T, name string, of []byte) {
 	require.NoError(t, err)
 	at := len(b) / 2
 	if of != nil {
-		at = bytes.Index(b, of) + 1_000 // behind the header of 512 bytes
+		at = bytes.Index(b, of) + 1_000 // after the header of 512 bytes
 		require.Greater(t, at, 1_000)
 	}
 	b[at] ^= 1

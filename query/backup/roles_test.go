@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A restored table belongs to the roles with the names that they had, whatever their OIDs are, and never to another role. A whole
-// restore brings the roles too. A cluster that still has the first format refuses roles.
+// A restored table belongs to the roles with the names that they had, whatever their OIDs are, and never to another role. A
+// restore of the cluster includes the roles. A cluster that still has the first format refuses roles.
 func TestRestoreRoles(t *testing.T) {
 	e := boot(t, 1, 1)[0]
 	ask(t, e, "create role ann", "create role bob", "create role carl", "create table t (id int primary key)", "create table u (id int primary key)",

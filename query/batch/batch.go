@@ -50,10 +50,10 @@ func (b *Batch) Len() int {
 
 // AppendValues appends the selected rows, value by value.
 func (b *Batch) AppendValues(rows [][]value.Value) [][]value.Value {
-	room := make([]value.Value, b.Len()*len(b.Columns))
+	buffer := make([]value.Value, b.Len()*len(b.Columns))
 	for _, i := range b.SelectedRows() {
-		row := room[:len(b.Columns):len(b.Columns)]
-		room = room[len(b.Columns):]
+		row := buffer[:len(b.Columns):len(b.Columns)]
+		buffer = buffer[len(b.Columns):]
 		for c, v := range b.Columns {
 			row[c] = v.Value(int(i))
 		}

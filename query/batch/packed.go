@@ -161,33 +161,33 @@ func (p *Packed) packTexts(v *Vector) *Vector {
 // Zone returns the zone map of the vector.
 func (p *Packed) Zone() *Zone { return &p.zone }
 
-// Unpack returns the vector, which the caller must not change. It can use room as its buffer, and is then valid
-// until the next use of that.
-func (p *Packed) Unpack(room *Vector) *Vector {
+// Unpack returns the vector, which the caller must not change. It can use buffer, and is then valid until the next use of
+// that.
+func (p *Packed) Unpack(buffer *Vector) *Vector {
 	if p.plain != nil {
 		return p.plain
 	}
-	room.Reset(p.kind, p.rows)
-	room.Nulls = append(room.Nulls, p.nulls...)
+	buffer.Reset(p.kind, p.rows)
+	buffer.Nulls = append(buffer.Nulls, p.nulls...)
 	switch {
 	case p.kind.Bytes():
 		if len(p.words) > 0 {
 			for i, at := range p.one {
-				room.Texts[i] = p.words[at]
+				buffer.Texts[i] = p.words[at]
 			}
 		}
 	case p.one != nil:
-		unpackOffsets(room.Ints, p.one, p.base)
+		unpackOffsets(buffer.Ints, p.one, p.base)
 	case p.two != nil:
-		unpackOffsets(room.Ints, p.two, p.base)
+		unpackOffsets(buffer.Ints, p.two, p.base)
 	case p.four != nil:
-		unpackOffsets(room.Ints, p.four, p.base)
+		unpackOffsets(buffer.Ints, p.four, p.base)
 	default:
-		for i := range room.Ints {
-			room.Ints[i] = p.base
+		for i := range buffer.Ints {
+			buffer.Ints[i] = p.base
 		}
 	}
-	return room
+	return buffer
 }
 
 // unpackOffsets is the reverse of packOffsets.

@@ -13,17 +13,17 @@ import (
 )
 
 // A packed vector has the values that were packed, and its zone the least and the greatest of
-// them. What was packed may be changed.
+// them. The source vector may change afterwards.
 func TestPacked(t *testing.T) {
 	rng := rand.New(rand.NewPCG(harness.Seed(), 3))
-	var room batch.Vector
+	var buffer batch.Vector
 	for range 2_000 {
 		v, want := draw(rng, kinds[1+rng.IntN(len(kinds)-1)], 1+rng.IntN(20))
 		p := batch.Pack(v)
 		for i := range want {
 			v.Set(i, value.Value{})
 		}
-		require.Equal(t, want, values(p.Unpack(&room)))
+		require.Equal(t, want, values(p.Unpack(&buffer)))
 		zone := batch.Zone{}
 		for _, x := range want {
 			if x.IsNull() {

@@ -93,7 +93,7 @@ func (k ObjectKind) All() Privileges {
 	return MayInsert | MaySelect | MayUpdate | MayDelete | MayTruncate | MayReference | MayTrigger
 }
 
-// Everyone is the OID that stands for all roles in a [Grant]: PUBLIC.
+// Everyone is the OID that represents all roles in a [Grant]: PUBLIC.
 const Everyone = 0
 
 // A Grant has the privileges that one role has given to another one, or to Everyone.
@@ -202,8 +202,8 @@ func (a *Access) Grant(k ObjectKind, g Grant) *Access {
 }
 
 // Revoke returns the access with fewer privileges, or with only the grant options gone if g.May is 0. It reports false if
-// others have got privileges by an option that goes, unless cascade revokes these too. inherited returns the roles whose
-// privileges a role has.
+// other roles were granted privileges through a revoked option, unless cascade revokes these too. inherited returns the
+// roles whose privileges a role has.
 func (a *Access) Revoke(k ObjectKind, g Grant, cascade bool, inherited func(role uint32) map[uint32]bool) (next *Access, ok bool) {
 	next = a.copyForChange(k)
 	return next, next.revoke(k, g, cascade, inherited)
@@ -225,7 +225,7 @@ func (a *Access) revoke(k ObjectKind, g Grant, cascade bool, inherited func(role
 	if a.Grants == nil {
 		a.Grants = []Grant{}
 	}
-	lost &^= a.Options(k, inherited(g.To)) // which others have given too
+	lost &^= a.Options(k, inherited(g.To)) // which other grantors have given too
 	for lost != 0 {
 		i := slices.IndexFunc(a.Grants, func(o Grant) bool { return o.By == g.To && o.May&lost != 0 })
 		if i < 0 {

@@ -96,7 +96,8 @@ func SameDefinition(a, b *Table) bool {
 	return errX == nil && errY == nil && string(x) == string(y)
 }
 
-// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. There is never anything at them: EndLoad deletes.
+// tableVersionKeys begin the keys of which HoldTableVersion holds one for each table. They never have a value: EndLoad
+// writes a tombstone.
 const tableVersionKeys = Home + "form/"
 
 func tableVersionKey(t *Table) string {
@@ -120,7 +121,7 @@ func (r *Root) HoldTablesSince(tx *txn.Tx, tables []*Table, since hlc.Timestamp)
 	return err
 }
 
-// ChangeTableVersion makes transactions fail that have called HoldTableVersion for a table.
+// ChangeTableVersion aborts the transactions that have called HoldTableVersion for a table.
 func ChangeTableVersion(tx *txn.Tx, t *Table) error { return tx.Delete(tableVersionKey(t)) }
 
 // LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock

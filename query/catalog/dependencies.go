@@ -59,7 +59,7 @@ type Part struct {
 	Name string
 }
 
-// rewrite parses the SQL of a part as a query, and returns it anew if change reports that it has changed the tree.
+// rewrite parses the SQL of a part as a query, and deparses it if change reports that it has changed the tree.
 func (p Part) rewrite(sql string, change func(query *pgquery.Node) bool) string {
 	text := sql
 	if p.Kind != ViewPart {

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A Count makes the statistics of a table from its rows.
+// A Count computes the statistics of a table from its rows.
 //
 // Deprecated: Use StatisticsCollector.
 type Count struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Programs that count rows by their values go on working.
+// Programs that count rows by their values still work.
 func TestDeprecatedCount(t *testing.T) {
 	table := &catalog.Table{Key: []int{0}, Columns: make([]catalog.Column, 2)}
 	for i := range table.Columns {

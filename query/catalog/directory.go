@@ -46,10 +46,9 @@ func (d *Database) Ordinal() uint32 {
 // An UnknownPolicy is the policy for clients that connect to a database which does not exist.
 type UnknownPolicy byte
 
-// The answers.
+// The policies.
 const (
-	// UnknownShared is the first database. Clusters that knew one database alone do so until their operator
-	// decides otherwise.
+	// UnknownShared is the first database. It is the default of clusters that were created with a single database.
 	UnknownShared UnknownPolicy = iota
 	// UnknownCreated is an empty database, which its first table creates.
 	UnknownCreated
@@ -130,9 +129,9 @@ func (d *Directory) First() *Database {
 	return &Database{Name: FirstName}
 }
 
-// CreateDirectory creates the Directory of a cluster that has none. In a new cluster it also creates the database "postgres". If
-// the cluster has tables, unknown database names continue to mean the first database. Unless the cluster's format is 1, the
-// caller must call it before it creates the first table.
+// CreateDirectory creates the Directory of a cluster that has none. In a new cluster it also creates the database
+// "postgres". If the cluster has tables, unknown database names continue to mean the first database. Unless the cluster's
+// format is 1, the caller must call it before it creates the first table.
 func CreateDirectory(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil || d.Version > 0 {

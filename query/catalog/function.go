@@ -13,16 +13,16 @@ import (
 
 // A Function is what CREATE FUNCTION makes. It is immutable.
 type Function struct {
-	// Number is which object of its database the function is.
+	// Number identifies the function within its database.
 	Number uint32
 	Name   string
-	// Namespace is the one that has the function, empty for PublicNamespace.
+	// Namespace is the namespace of the function, empty for PublicNamespace.
 	Namespace string     `json:",omitempty"`
 	Args      []Argument `json:",omitempty"`
 	// Result is the type of the result. A function for triggers, or one without a result, Returns something else.
 	Result  value.Type
 	Returns string `json:",omitempty"`
-	// Language is sql or plpgsql, in which Body is.
+	// Language is the language of Body: sql or plpgsql.
 	Language, Body string
 	// Strict says that the function is not called if an argument is null, and returns null.
 	Strict bool `json:",omitempty"`
@@ -32,7 +32,7 @@ type Function struct {
 	Comment    string  `json:",omitempty"`
 }
 
-// What a Function can return but a value.
+// The results of a Function other than a value.
 const (
 	ReturnsTrigger = "trigger"
 	ReturnsVoid    = "void"
@@ -99,7 +99,7 @@ func (s *Schema) addFunction(f *Function) {
 	s.Functions[f.Key()] = f
 }
 
-// FunctionsNamed returns the functions that a name can stand for. The namespace may be empty.
+// FunctionsNamed returns the functions that a name can refer to. The namespace may be empty.
 func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	if len(s.Functions) == 0 {
 		return nil

@@ -13,7 +13,7 @@ import (
 
 // Ids of tables and groups are part of the keys of rows, so they are unique in the cluster. The first database
 // counts up from 1. All others take blocks of ids from one counter, which begins where the first database
-// ends: changes of tables in different databases meet at that counter once in a block.
+// ends: changes of tables in different databases conflict at that counter only once for each block.
 const (
 	idsPerBlock  = 64
 	firstBlockID = 1 << 31

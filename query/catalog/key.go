@@ -29,8 +29,8 @@ func (t *Table) Bucket(values []value.Value) int {
 	if t.Group.Buckets <= 1 {
 		return 0
 	}
-	var room [64]byte
-	b := room[:0]
+	var buffer [64]byte
+	b := buffer[:0]
 	for _, i := range t.Shard {
 		b = row.AppendKey(b, values[i])
 	}
@@ -65,9 +65,9 @@ func (t *Table) Span(bucket int) (start, end string) {
 
 // IndexSpan returns the key range of an index's entries in a bucket.
 func (t *Table) IndexSpan(bucket int, index uint16) (start, end string) {
-	var room [prefixBytes]byte
-	start = string(t.appendIndex(room[:0], bucket, index))
-	return start, string(t.appendIndex(room[:0], bucket, index+1)) // there is none of the highest id
+	var buffer [prefixBytes]byte
+	start = string(t.appendIndex(buffer[:0], bucket, index))
+	return start, string(t.appendIndex(buffer[:0], bucket, index+1)) // there is none of the highest id
 }
 
 // Keys returns the key range of the table in a bucket: its rows and the entries of all indexes.

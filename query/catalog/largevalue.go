@@ -26,8 +26,8 @@ const (
 	largeValueIndex = 1<<16 - 1
 )
 
-// Large returns the columns of a row whose values are too large for the row.
-func (t *Table) Large(values []value.Value) (list []int) {
+// LargeColumns returns the columns of a row whose values are too large for the row.
+func (t *Table) LargeColumns(values []value.Value) (list []int) {
 	values = t.storedValues(values)
 	size := 0
 	for _, v := range values {
@@ -61,8 +61,8 @@ func (t *Table) HadLarge() bool {
 
 // AppendLarge is AppendRow with references in place of some values.
 func (t *Table) AppendLarge(b []byte, values []value.Value, large map[int]row.Large) []byte {
-	var room [32]int // most rows have no more columns, and need no allocation
-	stored := room[:0]
+	var buffer [32]int // most rows have no more columns, and need no allocation
+	stored := buffer[:0]
 	n := len(t.Columns)
 	if t.storedColumns > 0 {
 		n = t.storedColumns
@@ -95,7 +95,7 @@ func EndOfKeyKind(key string) (end string, pieces bool) {
 	if key < end {
 		return end, false
 	}
-	return end + strings.Repeat("\xff", 21), true // behind any ID and number
+	return end + strings.Repeat("\xff", 21), true // after any ID and number
 }
 
 // A LargeError says that a row was decoded except for some large values. Their columns have references for
@@ -123,8 +123,8 @@ func (d *Decoder) largeError(r *row.Reader) error {
 	return &LargeError{places}
 }
 
-// Whole replaces the references at index i of the vectors by the values, which read returns.
-func (e *LargeError) Whole(into []*batch.Vector, i int, read func(row.Large) (string, error)) error {
+// Resolve replaces the references at index i of the vectors by the values, which read returns.
+func (e *LargeError) Resolve(into []*batch.Vector, i int, read func(row.Large) (string, error)) error {
 	for _, p := range e.Places {
 		l, err := row.ParseLarge(into[p].Texts[i])
 		if err == nil {

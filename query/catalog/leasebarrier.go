@@ -25,17 +25,17 @@ func Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) { return First.Cl
 // Close writes a LeaseBarrier to the catalog. at is the timestamp of the transaction that began it. It must remain
 // until all leases of the old schema have ended, and is removed by the transaction that changes the schema.
 func (r *Root) Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) {
-	c := LeaseBarrier{fmt.Sprintf("%s%016x", r.closingsPrefix(), rand.Uint64()), at}
+	c := LeaseBarrier{fmt.Sprintf("%s%016x", r.barriersPrefix(), rand.Uint64()), at}
 	return c, tx.Put(c.key, binary.BigEndian.AppendUint64(nil, uint64(c.At)))
 }
 
-// Lock locks the closing for Remove by a transaction that began before it.
+// Lock locks the barrier for Remove by a transaction that began before it.
 func (c *LeaseBarrier) Lock(ctx context.Context, tx *txn.Tx) error {
 	_, err := tx.Lock(ctx, []string{c.key}, txn.LockOptions{})
 	return err
 }
 
-// Remove removes the closing. It returns false if another session has removed it because it seemed abandoned.
+// Remove removes the barrier. It returns false if another session has removed it because it seemed abandoned.
 func (c *LeaseBarrier) Remove(ctx context.Context, tx *txn.Tx) (bool, error) {
 	_, there, err := tx.Get(ctx, c.key)
 	if err == nil {
@@ -52,9 +52,9 @@ func LeaseBarriers(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, error) {
 	return First.LeaseBarriers(ctx, tx)
 }
 
-// LeaseBarriers returns the closings that a transaction sees, up to a limit.
+// LeaseBarriers returns the barriers that a transaction sees, up to a limit.
 func (r *Root) LeaseBarriers(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, error) {
-	rows, err := tx.Scan(ctx, r.closingsPrefix(), r.closingsPrefix()+"\xff", 16)
+	rows, err := tx.Scan(ctx, r.barriersPrefix(), r.barriersPrefix()+"\xff", 16)
 	if err != nil {
 		return nil, err
 	}

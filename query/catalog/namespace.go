@@ -22,9 +22,9 @@ const FormatNamespaces = 2
 // name.
 type Namespace struct {
 	Name string
-	// Number is which object of its database it is, 0 for the PublicNamespace that a database begins with.
+	// Number identifies it within its database, 0 for the PublicNamespace that a database begins with.
 	Number uint32 `json:",omitempty"`
-	// Access says who owns it, and who may use it.
+	// Access has its owner and its privileges.
 	Access  *Access `json:",omitempty"`
 	Comment string  `json:",omitempty"`
 	// Temporary identifies the session whose temporary tables it has, 0 for others.

@@ -140,7 +140,7 @@ func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 		switch {
 		case strings.HasPrefix(name, advisoryKeys):
 			continue
-		case strings.HasPrefix(name, "closing/") || strings.HasPrefix(r.Key, Cluster.closingsPrefix()):
+		case strings.HasPrefix(name, "closing/") || strings.HasPrefix(r.Key, Cluster.barriersPrefix()):
 			continue // the node that began it is not here
 		case strings.HasPrefix(r.Key, buildKeys):
 			r.Value = clearBuildNode(r.Value)

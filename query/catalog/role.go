@@ -29,7 +29,7 @@ const (
 	FirstRoleName = "phantom"
 )
 
-// DatabaseOwner is the built-in role that stands for the owner of the database in which a session is.
+// DatabaseOwner is the built-in role that represents the owner of the session's database.
 const DatabaseOwner = 6171
 
 // allRoles is the OID under which the settings for the sessions of all roles are stored, which ALTER ROLE ALL SET changes.

@@ -28,7 +28,7 @@ type Root struct {
 // First is the root of the database that each cluster has from its beginning, whatever its name is.
 var First = rootAt(0, Home)
 
-// Cluster is the root of the Directory, which all databases share. Only closings of the Directory are stored below it.
+// Cluster is the root of the Directory, which all databases share. Only lease barriers of the Directory are stored below it.
 var Cluster = rootAt(0, clusterKeys)
 
 func rootAt(id uint32, prefix string) *Root {
@@ -49,7 +49,7 @@ func (r *Root) ID() uint32 { return r.id }
 // Subject returns the subject of announcements of changes below the root.
 func (r *Root) Subject() string {
 	if r == First {
-		return "" // as releases have it that knew no other
+		return "" // as in releases with a single database
 	}
 	return r.prefix
 }
@@ -60,11 +60,11 @@ func (r *Root) Span() meta.Span {
 	if r.id == 0 {
 		return meta.Span{Start: firstKeys, End: Prefix}
 	}
-	return meta.Span{Start: r.prefix, End: r.prefix[:len(r.prefix)-1] + "0"} // the character behind the slash
+	return meta.Span{Start: r.prefix, End: r.prefix[:len(r.prefix)-1] + "0"} // the character after the slash
 }
 
 func (r *Root) tablesPrefix() string         { return r.prefix + "table/" }
 func (r *Root) statisticsPrefix() string     { return r.prefix + "statistics/" }
 func (r *Root) statisticsVersionKey() string { return r.prefix + "census" }
-func (r *Root) closingsPrefix() string       { return r.prefix + "closing/" }
+func (r *Root) barriersPrefix() string       { return r.prefix + "closing/" }
 func (r *Root) idBlocksPrefix() string       { return r.prefix + "ids/" }

@@ -18,7 +18,7 @@ const (
 // tags are kept (bottom-k sampling; Cohen and Kaplan, "Summarizing data using bottom-k sketches", 2007). Unlike
 // reservoirs, samples of parts of a table merge without weights, and the order of the rows does not matter.
 type sample struct {
-	// threshold is the threshold: the sample has all rows whose tag is below it, and no others.
+	// The sample has all rows whose tag is below threshold, and no others.
 	threshold uint64
 	rows      []sampledRow
 	bytes     int

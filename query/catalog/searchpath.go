@@ -81,7 +81,7 @@ func (s *Schema) TemporaryNamespace() string {
 	return ""
 }
 
-// Lookup returns the qualified name of the table, the sequence or the index that a name stands for. The namespace may be empty.
+// Lookup returns the qualified name of the table, the sequence or the index that a name refers to. The namespace may be empty.
 // If there is none, it returns a name that nothing has.
 func (s *Schema) Lookup(namespace, name string) (qualified string) {
 	if own := s.TemporaryNamespace(); namespace == OwnTemporary && own != "" {

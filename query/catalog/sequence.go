@@ -17,7 +17,7 @@ import (
 // A Sequence is the definition of a sequence. It is immutable: see AlterSequence.
 type Sequence struct {
 	ID uint32
-	// Number is which object of its database the sequence is, as in Table.
+	// Number identifies the sequence within its database, as in Table.
 	Number uint32 `json:",omitempty"`
 	Name   string
 	// Namespace is the namespace of the sequence, empty for PublicNamespace.
@@ -30,7 +30,7 @@ type Sequence struct {
 	// Cache is 1 if numbers must ascend in the order of the calls on all nodes, and otherwise 0: nodes
 	// then take blocks of numbers.
 	Cache int64 `json:",omitempty"`
-	// Cycle says that the sequence begins anew after its last number.
+	// Cycle says that the sequence wraps around after its last number.
 	Cycle   bool    `json:",omitempty"`
 	Comment string  `json:",omitempty"`
 	Access  *Access `json:",omitempty"`

@@ -15,7 +15,7 @@ type AllStatistics struct {
 	// Epoch grows with each change of any table's statistics.
 	Epoch  uint64
 	Tables map[uint32]*Statistics
-	// Alone says that the cluster has one node, by which plans differ. It is not stored.
+	// Alone says that the cluster has one node, which affects plans. It is not stored.
 	Alone bool
 }
 
@@ -79,7 +79,7 @@ func (r *Root) moveStatistics(ctx context.Context, tx *txn.Tx, from, to *Table) 
 	if err := errors.Join(tx.Delete(r.statisticsKey(from)), tx.Put(r.statisticsKey(to), b)); err != nil {
 		return err
 	}
-	return r.SaveStatistics(ctx, tx, nil) // which tells others
+	return r.SaveStatistics(ctx, tx, nil) // so that other nodes reload them
 }
 
 // SaveStatistics is Root.SaveStatistics for the first database.

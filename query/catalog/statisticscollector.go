@@ -89,7 +89,7 @@ func (c *StatisticsCollector) flush() error {
 		return nil
 	}
 	b, _, err := c.decoder.Decode(func(e *LargeError, columns []*batch.Vector, row int) error {
-		return e.Whole(columns, row, largeValueHash)
+		return e.Resolve(columns, row, largeValueHash)
 	})
 	if err == nil && b.Rows > 0 {
 		c.AddBatch(b)

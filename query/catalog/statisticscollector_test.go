@@ -27,7 +27,7 @@ func add(t *testing.T, c *catalog.StatisticsCollector, table *catalog.Table, val
 	require.NoError(t, c.Add(table.RowKey(values), table.AppendRow(nil, values)))
 }
 
-// What is kept of a table tells about as much as all of its rows.
+// The statistics of a table give about the same estimates as all of its rows.
 func TestTableStatistics(t *testing.T) {
 	const rows = 50_000
 	table := tableOf(value.Int8, value.Text, value.Numeric, value.Int4, value.Text)
@@ -80,7 +80,7 @@ func TestTableStatistics(t *testing.T) {
 	require.Empty(t, wide.Common)
 }
 
-// Counts of parts of a table say the same as one of all rows, however the table is divided and in whichever order the
+// Merged statistics of parts of a table equal those of all rows, however the table is split and in whichever order the
 // parts are merged, and the number of distinct values is within 3% of the exact one, however the values are distributed.
 func TestStatisticsOfPartsMerge(t *testing.T) {
 	for _, rows := range []int{0, 1, 300, 5_000, 60_000} {
@@ -142,7 +142,7 @@ func TestStatisticsOfPartsMerge(t *testing.T) {
 	}
 }
 
-// The sample does not outgrow what a node may send, and what is malformed is an error.
+// The sample does not outgrow what a node may send, and malformed input is an error.
 func TestCountOfWideRows(t *testing.T) {
 	const rows, columns = 1_000, 80
 	kinds := []value.Kind{value.Int8}

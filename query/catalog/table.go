@@ -25,7 +25,7 @@ type Table struct {
 	// Checks and ForeignKeys are the constraints without an index of their own. They share their IDs with the indexes.
 	Checks      []Check      `json:",omitempty"`
 	ForeignKeys []ForeignKey `json:",omitempty"`
-	// Group has the table's rows, divided by the columns Shard.
+	// Group has the table's rows, sharded by the columns Shard.
 	Group Group
 	Shard []int
 	// Moving says where rows are being copied, nil if they are not. Then the table is not written.

@@ -106,5 +106,5 @@ func (t *Table) successor() *Table {
 	return c
 }
 
-// number returns Number, or the ID for which it stands.
+// number returns Number, or the ID if Number is 0.
 func (t *Table) number() uint32 { return cmp.Or(t.Number, t.ID) }

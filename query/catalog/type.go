@@ -24,10 +24,10 @@ const (
 
 // A Type is an enum or a domain. It is immutable.
 type Type struct {
-	// Number is which object of its database the type is.
+	// Number identifies the type within its database.
 	Number uint32
 	Name   string
-	// Namespace is the one that has the type, empty for PublicNamespace.
+	// Namespace is the namespace of the type, empty for PublicNamespace.
 	Namespace string `json:",omitempty"`
 	// Labels are those of an enum, in order.
 	Labels []Label `json:",omitempty"`
@@ -146,7 +146,7 @@ func (s *Schema) addType(t *Type) {
 	s.Types[t.QualifiedName()] = t
 }
 
-// FindType returns the type that a name stands for, nil if there is none. The namespace may be empty.
+// FindType returns the type that a name refers to, nil if there is none. The namespace may be empty.
 func (s *Schema) FindType(namespace, name string) *Type {
 	if namespace != "" {
 		return s.Types[QualifiedName(namespace, name)]

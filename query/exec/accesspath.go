@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// An accessPath finds the key ranges of a table that can have rows for which a condition is true. It
-// uses what the condition says of the columns of the primary key, and of a unique index.
+// An accessPath finds the key ranges of a table that can have rows for which a condition is true. It uses the predicates on
+// the columns of the primary key, and of a unique index.
 type accessPath struct {
 	table *catalog.Table
 	// equal lists the possible values of columns, by the column's index in the table.
@@ -347,7 +347,7 @@ func (a *accessPath) keyBounds(r *run, column int, prefix []byte) (low, high []b
 	return low, high, false, nil
 }
 
-// after returns the first key behind all keys with a prefix, nil if there is none.
+// after returns the first key after all keys with a prefix, nil if there is none.
 func after(key []byte) []byte {
 	for i := len(key) - 1; i >= 0; i-- {
 		if key[i] != 0xff {

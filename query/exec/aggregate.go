@@ -222,7 +222,7 @@ func (g *groupTable) result(l *layout, parts bool) (*columnStore, error) {
 
 // An aggregateState is the state of one aggregate in all groups.
 type aggregateState interface {
-	// grow makes room for groups up to n.
+	// grow allocates the state of groups up to n.
 	grow(n int)
 	// add adds some rows of a batch. groups has the group of each row, by the row's index.
 	add(r *run, b *batch.Batch, rows, groups []int32) error
@@ -263,7 +263,7 @@ type aggregateInput struct {
 	texts    int64       // bytes of the texts in the state
 	seen     *hashTable  // DISTINCT: the arguments so far, with their groups
 	integers *integerSet // DISTINCT: replaces seen while integers lie close together
-	// spilled receives rows for DISTINCT once memory has no room for more in seen; nil before. deferred are
+	// spilled receives rows for DISTINCT once seen exceeds the memory limit; nil before. deferred are
 	// the rows of the current batch for it, and hashes their hashes.
 	spilled  *hashPartitions
 	deferred []int32

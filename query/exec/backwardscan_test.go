@@ -16,7 +16,7 @@ import (
 // a given key, as with keyset pagination.
 func TestPagesByKey(t *testing.T) {
 	read := 0
-	w := &tight{limit: 1 << 30, memory: exec.NewMemory(1 << 30), fs: vfs.NewMem(), onRow: func() { read++ }}
+	w := &lowMemory{limit: 1 << 30, memory: exec.NewMemory(1 << 30), fs: vfs.NewMem(), onRow: func() { read++ }}
 	d := memory.New(memory.Executed, 1)
 	run := func(sql string) []string {
 		rows, err := d.Run(t.Context(), sql)

@@ -20,7 +20,7 @@ func TestBloom(t *testing.T) {
 		for i := range some {
 			some[i] = r.Uint64()
 		}
-		for range 3 { // the same again take no room
+		for range 3 { // duplicates take no space
 			in.add(some)
 		}
 		f := in.filter()

@@ -28,7 +28,7 @@ func TestAgainstPostgreSQL(t *testing.T) {
 	}
 }
 
-// If memory has no room for the rows to send, the join runs on this node, with the parameters that both
+// If the rows to send exceed the memory limit, the join runs on this node, with the parameters that both
 // Gathers have computed.
 func TestComputedParametersWithoutMemory(t *testing.T) {
 	const sql = `select count(*), sum(t.a), max(x.a) from t join (select * from t where d < (select max(i) * 2 from n)) x on t.c = x.c

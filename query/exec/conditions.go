@@ -43,7 +43,7 @@ func (c *Conditions) FirstFalse(ctx context.Context, in *Input, rows [][]value.V
 	for start := 0; start < len(rows); start += batch.Size {
 		some := rows[start:min(start+batch.Size, len(rows))]
 		row, condition, err = c.firstFalse(ctx, in, some)
-		for i := 0; err != nil && len(some) > 1 && i < len(some); i++ { // finds out which row the error is about
+		for i := 0; err != nil && len(some) > 1 && i < len(some); i++ { // finds the row that causes the error
 			var one error
 			if row, condition, one = c.firstFalse(ctx, in, some[i:i+1]); one != nil || row >= 0 {
 				return start + i, condition, one

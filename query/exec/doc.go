@@ -8,7 +8,7 @@
 // # Expressions
 //
 // An expression is compiled into a function from a batch to a vector. It is computed only for the
-// rows that need it: what follows an AND or stands in a CASE is not computed for the others. Vectors
+// rows that need it: the right side of an AND or a branch of a CASE is skipped for the others. Vectors
 // are reused for the next batch.
 //
 // # Joins on one node
@@ -20,7 +20,7 @@
 //
 // A subquery or LATERAL item that the optimizer has not turned into a join runs for each outer row.
 // Parts of it that do not depend on the outer row run once, and their rows are kept: see spool. ANY
-// and ALL of an uncorrelated subquery are answered from a hash table of its rows.
+// and ALL of an uncorrelated subquery are evaluated with a hash table of its rows.
 //
 // # Top N
 //
@@ -30,9 +30,9 @@
 //
 // # Memory
 //
-// Operators count what they keep, for each statement and for the node. An operator leaves some memory
-// to those after it, and returns its own with its last row. One that gets no more goes on with a
-// temporary file:
+// Operators account for their memory, for each statement and for the node. An operator leaves some
+// memory to those after it, and releases its own after its last row. One that exceeds its share
+// spills to a temporary file:
 //
 //   - A sort writes sorted runs and merges them at the end.
 //   - An aggregation keeps the groups that it has, and partitions the rows of others by the hashes of
@@ -45,7 +45,7 @@
 //     ends.
 //   - Cached results of subqueries are dropped and computed again.
 //
-// A statement fails if it needs more memory for what cannot be partitioned: one long text of
+// A statement fails if it needs more memory for data that cannot be partitioned: one long text of
 // string_agg, or rows that are sent with a fragment. Without a disk, as on nodes that run fragments
 // for others, every operator fails; the node that sent the fragment then reads the rows itself.
 package exec

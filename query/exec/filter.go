@@ -157,10 +157,10 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 
 // vectors returns empty vectors for the columns of a layout.
 func vectors(l *layout) []*batch.Vector {
-	list, room := make([]*batch.Vector, len(l.kinds)), make([]batch.Vector, len(l.kinds))
+	list, buffer := make([]*batch.Vector, len(l.kinds)), make([]batch.Vector, len(l.kinds))
 	for i, k := range l.kinds {
-		room[i].Kind = k
-		list[i] = &room[i]
+		buffer[i].Kind = k
+		list[i] = &buffer[i]
 	}
 	return list
 }

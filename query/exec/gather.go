@@ -20,7 +20,7 @@ type Remote interface {
 	Ask(ctx context.Context, calls []Call) ([][][]byte, error)
 }
 
-// A Call asks for one bucket.
+// A Call is the request for one bucket.
 type Call struct {
 	Start, End string
 	// Whole says that there must be one answer for all rows.
@@ -342,19 +342,19 @@ func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int) (
 	if in.local != nil {
 		q.name, ctx = localName(q.name), context.WithValue(ctx, localKey{}, in.local)
 	}
-	var room []byte // buffer for the arguments of all calls
+	var buffer []byte // buffer for the arguments of all calls
 	arg := func(common []byte, bucket int) []byte {
 		q.bucket, q.keys, q.inputs = bucket, spansInBucket(in.points, bucket), in.receivedFor(bucket)
 		most := len(common) + 32
 		for _, s := range q.inputs {
 			most += len(s) + binary.MaxVarintLen32
 		}
-		if cap(room)-len(room) < most {
-			room = make([]byte, 0, max(most, len(calls)*(len(common)+32)))
+		if cap(buffer)-len(buffer) < most {
+			buffer = make([]byte, 0, max(most, len(calls)*(len(common)+32)))
 		}
-		from := len(room)
-		room = q.appendOwn(append(room, common...))
-		return room[from:len(room):len(room)]
+		from := len(buffer)
+		buffer = q.appendOwn(append(buffer, common...))
+		return buffer[from:len(buffer):len(buffer)]
 	}
 	common := q.appendCommon(nil)
 	for i := range calls {

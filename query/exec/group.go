@@ -161,7 +161,7 @@ type groupTable struct {
 	groups    *hashTable
 	states    []aggregateState
 	rowGroups []int32 // the group of each row in the current batch
-	// full says that memory has no room for new groups. Rows of new groups then go to overflow.
+	// full says that new groups would exceed the memory limit. Rows of new groups then go to overflow.
 	full     bool
 	overflow *hashPartitions
 	depth    int // how many times the rows have been partitioned

@@ -49,7 +49,7 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 	}
 }
 
-// build reads the right side until memory has no room for more.
+// build reads the right side until it reaches the memory limit.
 func (b *hashJoin) build() error {
 	next, err := b.begin()
 	if err != nil {

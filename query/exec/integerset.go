@@ -56,8 +56,8 @@ func (s *integerSet) sparse(some int64) bool {
 	return s.bytes() > some && s.bytes() > int64(32*s.count)
 }
 
-// someBytes is how much memory bitmaps may take even if few of their bits are set.
-func (r *run) someBytes() int64 {
+// alwaysDenseBytes is how much memory bitmaps may take even if few of their bits are set.
+func (r *run) alwaysDenseBytes() int64 {
 	if b := r.input.budget; b != nil {
 		return min(b.limit/64, maxSpareBytes)
 	}
@@ -112,7 +112,7 @@ func (in *aggregateInput) distinctIntegers(r *run, args []*batch.Vector, rows, g
 		in.integers = new(integerSet)
 	}
 	s := in.integers
-	if of == nil || s.sparse(r.someBytes()) {
+	if of == nil || s.sparse(r.alwaysDenseBytes()) {
 		in.seen = in.newSeen(args)
 		if s != nil {
 			s.each(func(list []int64) { in.addSeen(list, v.Kind) })

@@ -396,15 +396,15 @@ func (p *joinProbe) joinInPlace() (*batch.Batch, error) {
 	return out, err
 }
 
-// withNumber returns the rows that have a key number. room is its buffer.
-func withNumber(rows, numbers, room []int32) []int32 {
-	room = slices.Grow(room[:0], len(rows))[:len(rows)]
+// withNumber returns the rows that have a key number. It writes them to buffer.
+func withNumber(rows, numbers, buffer []int32) []int32 {
+	buffer = slices.Grow(buffer[:0], len(rows))[:len(rows)]
 	n := 0
 	for _, i := range rows { // no branch: matches cannot be predicted
-		room[n] = i
+		buffer[n] = i
 		n += int(uint32(^numbers[i]) >> 31)
 	}
-	return room[:n]
+	return buffer[:n]
 }
 
 // fillPairs copies the columns of pairs to out. The index -1 gives nulls.

@@ -45,7 +45,7 @@ func (s *scanIter) readsFirstRows() bool {
 	return m.boundary != nil && m.limit <= maxFirstRows
 }
 
-// hasFirstRows reports whether the rows read so far hold the first N: the last of them comes behind the boundary.
+// hasFirstRows reports whether the rows read so far hold the first N: the last of them comes after the boundary.
 func (s *scanIter) hasFirstRows() bool {
 	last := s.r.minMaxFilters[s.order.filter-1].boundary
 	v := s.out.Columns[s.order.column]

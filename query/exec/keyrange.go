@@ -17,7 +17,7 @@ type PartialColumnar interface {
 // columnsInRange switches from rows to columns after the first batch, where zone maps can skip groups of rows.
 // The columns can have rows outside the key range; the filter above removes them, as the range comes
 // from its condition. That only works for a single range in the bucket, and not in a backward scan.
-// Otherwise columnsInRange returns nil, and the scan goes on with rows.
+// Otherwise columnsInRange returns nil, and the scan continues with rows.
 func (s *scanIter) columnsInRange() cursor {
 	c, ok := s.r.input.Source.(PartialColumnar)
 	if !ok || s.table.Index != 0 || s.descent != nil || s.onlySpan.end == "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A LargeValueSource is a Source that also has large values. These are stored in pieces beside their rows.
+// A LargeValueSource is a Source that also has large values. These are stored out of line, in pieces.
 // Fragments run on a source without them: if a fragment needs one, the node that sent it reads the rows itself.
 type LargeValueSource interface {
 	Source
@@ -33,7 +33,7 @@ func (s *scanIter) attach(key string, i int, err error) (size int, _ error) {
 	if !ok {
 		return 0, errLargeValue
 	}
-	err = large.Whole(s.out.Columns, i, func(l row.Large) (string, error) {
+	err = large.Resolve(s.out.Columns, i, func(l row.Large) (string, error) {
 		size += int(l.Bytes)
 		return from.Large(s.r.ctx, key, l)
 	})

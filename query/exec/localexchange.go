@@ -37,8 +37,8 @@ func (g *gatherIter) exchange() *localExchange {
 		g.local = x
 	}
 	for _, s := range x.builds {
-		if s.room != nil && 8*len(s.room.of) <= maxSpareBytes {
-			x.rankBuffers = append(x.rankBuffers, s.room)
+		if s.buffers != nil && 8*len(s.buffers.of) <= maxSpareBytes {
+			x.rankBuffers = append(x.rankBuffers, s.buffers)
 		}
 	}
 	clear(x.builds)
@@ -131,9 +131,9 @@ func (x *localExchange) encode(in *Input) {
 
 // slices returns a cursor of all rows, without a copy. Several cursors can run at the same time.
 func (s *columnStore) slices() cursor {
-	at, out, room := 0, batch.Batch{}, make([]batch.Vector, len(s.columns))
-	for i := range room {
-		out.Columns = append(out.Columns, &room[i])
+	at, out, buffers := 0, batch.Batch{}, make([]batch.Vector, len(s.columns))
+	for i := range buffers {
+		out.Columns = append(out.Columns, &buffers[i])
 	}
 	return func() (*batch.Batch, error) {
 		if at == s.rows {
@@ -141,7 +141,7 @@ func (s *columnStore) slices() cursor {
 		}
 		end := min(at+batch.Size, s.rows)
 		for i, v := range s.columns {
-			room[i] = v.Slice(at, end)
+			buffers[i] = v.Slice(at, end)
 		}
 		out.Rows, at = end-at, end
 		return &out, nil
@@ -157,7 +157,7 @@ type sharedBuild struct {
 	table *hashTable
 	rowChains
 	filters []minMaxFilter // by key
-	room    *rankIndexBuffers
+	buffers *rankIndexBuffers
 }
 
 // receivedBy returns the index of the received rows that are the build side of a join. It returns -1 if
@@ -263,48 +263,48 @@ type rankIndexBuffers struct {
 // buildRankIndex builds a rankIndex of the build side. It returns false if the keys are too far apart.
 func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *columnStore, keep func(int64) bool) (ready bool, err error) {
 	x.mu.Lock()
-	room := new(rankIndexBuffers)
+	buffers := new(rankIndexBuffers)
 	if n := len(x.rankBuffers); n > 0 {
-		room, x.rankBuffers = x.rankBuffers[n-1], x.rankBuffers[:n-1]
+		buffers, x.rankBuffers = x.rankBuffers[n-1], x.rankBuffers[:n-1]
 	}
 	x.mu.Unlock()
-	s.room, room.of, room.keyed = room, slices.Grow(room.of[:0], sent.rows), slices.Grow(room.keyed[:0], sent.rows)
+	s.buffers, buffers.of, buffers.keyed = buffers, slices.Grow(buffers.of[:0], sent.rows), slices.Grow(buffers.keyed[:0], sent.rows)
 	err = b.sentKeys(sent, func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool {
-		room.of = append(room.of, keys[0].Ints[:len(rows)]...)
+		buffers.of = append(buffers.of, keys[0].Ints[:len(rows)]...)
 		for _, i := range keyed {
-			room.keyed = append(room.keyed, int32(from)+i)
+			buffers.keyed = append(buffers.keyed, int32(from)+i)
 		}
 		return true
 	})
 	if err != nil {
 		return false, err
 	}
-	index, count := newRankIndex(room.of, room.keyed, room.words)
+	index, count := newRankIndex(buffers.of, buffers.keyed, buffers.words)
 	if index == nil || !keep(int64(rankWordBytes*len(index.words))) {
 		return false, nil
 	}
-	room.words = index.words
+	buffers.words = index.words
 	s.table.ranks, s.table.count, s.table.direct = index, count, nil
 	s.filters = []minMaxFilter{{known: true, low: index.low, high: index.high}}
-	if s.ok = true; count == len(room.keyed) && b.unconditional && len(b.rightColumns) == 0 && (b.kind == plan.Inner || b.kind == plan.Semi || b.kind == plan.Anti) {
+	if s.ok = true; count == len(buffers.keyed) && b.unconditional && len(b.rightColumns) == 0 && (b.kind == plan.Inner || b.kind == plan.Semi || b.kind == plan.Anti) {
 		return true, nil // no row of the build side is needed
 	}
-	room.numbers = slices.Grow(room.numbers[:0], sent.rows)[:sent.rows]
-	if len(room.keyed) < sent.rows {
-		for i := range room.numbers {
-			room.numbers[i] = -1
+	buffers.numbers = slices.Grow(buffers.numbers[:0], sent.rows)[:sent.rows]
+	if len(buffers.keyed) < sent.rows {
+		for i := range buffers.numbers {
+			buffers.numbers[i] = -1
 		}
 	}
-	index.find(room.of, room.keyed, room.numbers)
-	if count < len(room.keyed) {
-		s.add(batch.All(sent.rows), room.numbers)
+	index.find(buffers.of, buffers.keyed, buffers.numbers)
+	if count < len(buffers.keyed) {
+		s.add(batch.All(sent.rows), buffers.numbers)
 		return true, nil
 	}
-	room.first = slices.Grow(room.first[:0], count)[:count]
-	for _, i := range room.keyed {
-		room.first[room.numbers[i]] = i
+	buffers.first = slices.Grow(buffers.first[:0], count)[:count]
+	for _, i := range buffers.keyed {
+		buffers.first[buffers.numbers[i]] = i
 	}
-	s.first = room.first
+	s.first = buffers.first
 	return true, nil
 }
 

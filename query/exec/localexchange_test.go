@@ -12,7 +12,7 @@ import (
 )
 
 // A shared build side gives the same results as separate ones: with keys that are dense, sparse, null
-// or duplicate, if some fragments run on another node, and if memory has no room for it.
+// or duplicate, if some fragments run on another node, and if it exceeds the memory limit.
 func TestSharedBuildSide(t *testing.T) {
 	d := memory.New(memory.Executed, 7)
 	run := func(sql string) []string {

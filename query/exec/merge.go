@@ -68,7 +68,7 @@ func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (curso
 }
 
 // sortAnswers sorts the rows of sorted answers again: for many rows, a radix sort is faster than a
-// merge. It returns nil if a key is not integral, or memory has no room for the rows.
+// merge. It returns nil if a key is not integral, or the rows exceed the memory limit.
 func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	for _, at := range by {
 		if !integral(l.kinds[at]) {

@@ -31,7 +31,7 @@ type sizes struct {
 	filters  int // minMaxFilters
 }
 
-// An Input is what a run needs beside the plan.
+// An Input has what a run needs other than the plan.
 type Input struct {
 	// Params are the values of the statement's parameters, of their types.
 	Params []value.Value

@@ -24,8 +24,8 @@ type rankWord struct {
 const rankWordBytes = 16
 
 // newRankIndex returns the index of some rows' integers, and how many distinct ones there are. It is
-// nil if it would have more words than there are rows. room is its buffer.
-func newRankIndex(of []int64, rows []int32, room []rankWord) (x *rankIndex, count int) {
+// nil if it would have more words than there are rows. It reuses buffer.
+func newRankIndex(of []int64, rows []int32, buffer []rankWord) (x *rankIndex, count int) {
 	x = &rankIndex{low: math.MaxInt64, high: math.MinInt64}
 	for _, i := range rows {
 		x.low, x.high = min(x.low, of[i]), max(x.high, of[i])
@@ -37,7 +37,7 @@ func newRankIndex(of []int64, rows []int32, room []rankWord) (x *rankIndex, coun
 	if need > uint64(len(rows)) && need > 64 {
 		return nil, 0
 	}
-	x.words = slices.Grow(room[:0], int(need))[:need]
+	x.words = slices.Grow(buffer[:0], int(need))[:need]
 	clear(x.words)
 	for _, i := range rows {
 		at := uint64(of[i]) - uint64(x.low)

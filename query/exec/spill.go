@@ -133,7 +133,7 @@ func (s *spillStream) finish() error {
 // read returns a cursor of the rows, in the order in which they were added.
 func (s *spillStream) read() cursor {
 	root, blocks := s.spiller.r.root(), s.blocks
-	var room, rest []byte
+	var buffer, rest []byte
 	out, piece := batch.Batch{Columns: vectors(s.layout)}, batch.Batch{}
 	return func() (*batch.Batch, error) {
 		out.Rows = 0
@@ -149,10 +149,10 @@ func (s *spillStream) read() cursor {
 				if err := s.spiller.r.ctx.Err(); err != nil {
 					return nil, err
 				}
-				if room, err = root.spill.Read(blocks[0], room); err != nil {
+				if buffer, err = root.spill.Read(blocks[0], buffer); err != nil {
 					return nil, err
 				}
-				rest, blocks = room, blocks[1:]
+				rest, blocks = buffer, blocks[1:]
 			}
 			if rest, err = batch.Read(rest, &piece); err != nil || len(piece.Columns) != len(out.Columns) {
 				return nil, errMalformed

@@ -20,20 +20,19 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A tight answers queries with little memory.
-type tight struct {
+// A lowMemory runs queries with little memory.
+type lowMemory struct {
 	limit  int64
 	fs     vfs.FS
 	memory *exec.Memory
-	// Of the last plan: how much was written, by the names of operators, and the most that was
-	// kept at a time.
+	// Of the last plan: how much was written, by the names of operators, and the peak memory.
 	spilled map[string]int64
 	most    int64
 	batches int    // that the plan returned
 	onRow   func() // called for each row that is read
 }
 
-func (w *tight) answer(ctx context.Context, q *plan.Query, d *memory.Tables) (out [][]value.Value, err error) {
+func (w *lowMemory) answer(ctx context.Context, q *plan.Query, d *memory.Tables) (out [][]value.Value, err error) {
 	q = plan.Optimize(q, nil)
 	p, err := exec.Compile(q.Rel, q.Outputs())
 	if err != nil {
@@ -70,7 +69,7 @@ func (w *tight) answer(ctx context.Context, q *plan.Query, d *memory.Tables) (ou
 // A watched source checks the reserved memory during its reads.
 type watched struct {
 	exec.Source
-	w *tight
+	w *lowMemory
 }
 
 func (s watched) Open(ctx context.Context, start, end string) exec.Rows {
@@ -131,7 +130,7 @@ func TestSpill(t *testing.T) {
 	const limit = 64 << 10
 	fs := vfs.NewMem()
 	fs.UseWindowsSemantics(true)
-	w := &tight{limit: limit, fs: fs, memory: exec.NewMemory(1 << 30)}
+	w := &lowMemory{limit: limit, fs: fs, memory: exec.NewMemory(1 << 30)}
 	plenty, little := filled(t, memory.Executed), filled(t, func(ctx context.Context, q *plan.Query, d *memory.Tables) ([][]value.Value, error) {
 		return w.answer(ctx, q, d)
 	})
@@ -200,7 +199,7 @@ func TestSpillFails(t *testing.T) {
 	})
 	mem := vfs.NewMem()
 	mem.UseWindowsSemantics(true)
-	w := &tight{limit: 64 << 10, memory: exec.NewMemory(1 << 30)}
+	w := &lowMemory{limit: 64 << 10, memory: exec.NewMemory(1 << 30)}
 	d := filled(t, func(ctx context.Context, q *plan.Query, d *memory.Tables) ([][]value.Value, error) {
 		return w.answer(ctx, q, d)
 	})
@@ -238,7 +237,7 @@ func TestSpillFails(t *testing.T) {
 
 // Batches of long rows are short.
 func TestLongRows(t *testing.T) {
-	w := &tight{limit: 64 << 10, memory: exec.NewMemory(1 << 30)}
+	w := &lowMemory{limit: 64 << 10, memory: exec.NewMemory(1 << 30)}
 	d := filled(t, func(ctx context.Context, q *plan.Query, d *memory.Tables) ([][]value.Value, error) {
 		return w.answer(ctx, q, d)
 	})

@@ -96,7 +96,7 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 				if v, err = ask(r, values); err != nil {
 					return nil, err
 				}
-				if volatile { // each row has an answer of its own
+				if volatile { // each row has a result of its own
 					out.Set(int(i), v)
 					continue
 				}

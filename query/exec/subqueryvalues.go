@@ -51,7 +51,7 @@ func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation)
 	return m, nil
 }
 
-// growNumbers makes room for the key numbers of a batch.
+// growNumbers grows the buffer for the key numbers of a batch.
 func (m *subqueryValues) growNumbers(rows int) {
 	if len(m.numbers) < rows {
 		m.numbers = make([]int32, max(rows, batch.Size))

@@ -16,7 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// next stands for a function of the session that counts its calls, such as nextval.
+// next simulates a function of the session that counts its calls, such as nextval.
 var next = &function.Scalar{Name: "next", Result: value.Float8, Volatile: true, Session: true}
 
 // withNext returns an operator tree with next in the place of random.

@@ -29,7 +29,7 @@ func (a *asked) Err() error {
 // Aggregates over frames reserve the memory that they use, once, and check for cancellation when they
 // add the same rows again and again.
 func TestFrames(t *testing.T) {
-	w := &tight{fs: vfs.NewMem(), memory: exec.NewMemory(1 << 30)}
+	w := &lowMemory{fs: vfs.NewMem(), memory: exec.NewMemory(1 << 30)}
 	d := filled(t, func(ctx context.Context, q *plan.Query, d *memory.Tables) ([][]value.Value, error) {
 		return w.answer(ctx, q, d)
 	})
@@ -61,7 +61,7 @@ func TestFrames(t *testing.T) {
 		require.Zero(t, w.memory.Used())
 	}
 
-	w.limit = 8 << 10 // which rows may exceed that are on their way
+	w.limit = 8 << 10 // rows in flight may exceed it
 	_, err := d.Run(t.Context(), "select count(a) over (partition by a / 50) from t")
 	require.NoError(t, err)
 

@@ -17,7 +17,7 @@ const (
 	// ElementOf returns the element with some subscripts, null if there is none.
 	ElementOf = "element of"
 	// SliceOf returns a part of an array, by the first and the last subscript of each dimension. MinSubscript and MaxSubscript
-	// stand for those that are omitted.
+	// represent omitted ones.
 	SliceOf      = "slice of"
 	MinSubscript = math.MinInt32
 	MaxSubscript = math.MaxInt32

@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// draw makes a numeric up: few digits or many, often near 1.
+// draw returns a random numeric: few digits or many, often near 1.
 func draw(rng *rand.Rand, limit float64) string {
 	digits := fmt.Sprint(rng.Int64N([]int64{10, 1000, 1_000_000, 1 << 60}[rng.IntN(4)]))
 	switch rng.IntN(4) {
@@ -32,7 +32,7 @@ func draw(rng *rand.Rand, limit float64) string {
 	return fmt.Sprint(rng.IntN(int(limit)))
 }
 
-// TestNumericsAgainstPostgreSQL compares what has many digits, digit by digit.
+// TestNumericsAgainstPostgreSQL compares results with many digits, digit by digit.
 func TestNumericsAgainstPostgreSQL(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
@@ -70,7 +70,7 @@ func TestNumericsAgainstPostgreSQL(t *testing.T) {
 				assert.EqualValues(t, want.Error, sqlstate.Of(err), statements[i])
 			case want.Error != "":
 				assert.Fail(t, "expected an error", "%s: %s, not %v", statements[i], want.Error, got)
-			case len(strings.Trim(strings.Replace(want.Rows[0], ".", "", 1), "-0")) > value.MaxDigits || len(want.Rows[0]) > value.MaxDigits+2: // it has no room here
+			case len(strings.Trim(strings.Replace(want.Rows[0], ".", "", 1), "-0")) > value.MaxDigits || len(want.Rows[0]) > value.MaxDigits+2: // it is out of range here
 			default:
 				assert.NoError(t, err, statements[i])
 				assert.Equal(t, want.Rows[0], got.String(), statements[i])
@@ -79,7 +79,7 @@ func TestNumericsAgainstPostgreSQL(t *testing.T) {
 	}
 }
 
-// TestPicturesAgainstPostgreSQL compares to_char of numbers in formats that are made up.
+// TestPicturesAgainstPostgreSQL compares to_char of numbers in random formats.
 func TestPicturesAgainstPostgreSQL(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)

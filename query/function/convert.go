@@ -9,8 +9,7 @@ import (
 
 // Casts to types without a kind of their own are local functions, because nodes of older versions do not have them.
 
-// OID casts an integer or a text to an OID. A text may also be a negative integer of 32 bits, which stands for
-// the unsigned one.
+// OID casts an integer or a text to an OID. A text may also be a negative integer of 32 bits, which means the unsigned one.
 var OID = Local(Scalar{Name: "oid", Args: kind{value.Null}, Result: value.Int8}, func(a args) (value.Value, error) {
 	v, err := value.Cast(a[0], value.Type{Kind: value.Int8})
 	if n := v.Int(); a[0].Kind() == text && n < 0 && n >= math.MinInt32 {

@@ -29,7 +29,7 @@ var fieldWidths = map[string]int{
 // readTime reads a text in a format, and returns the timestamp that the clocks of a zone show.
 func readTime(text, format string) (value.Value, error) {
 	r := &timeReader{text: text, rest: text, format: format, fields: map[string]int{}}
-	for f := format; f != "" && r.rest != ""; { // what is missing at the end has its default
+	for f := format; f != "" && r.rest != ""; { // fields that are missing at the end have their defaults
 		if rest, ok := cutModifier(f, "FX"); ok {
 			f = rest
 			continue
@@ -77,8 +77,8 @@ func beginsWithDigit(f string) bool {
 	return f != "" && f[0] >= '0' && f[0] <= '9'
 }
 
-// literal skips what stands for a character of the format, or a quoted text, and returns the format after it. A blank or separator
-// stands for any of them, or for nothing.
+// literal skips the input that matches a character of the format, or a quoted text, and returns the format after it. A
+// blank or separator matches any of them, or nothing.
 func (r *timeReader) literal(f string) string {
 	if f[0] == '"' {
 		var b strings.Builder
@@ -332,7 +332,7 @@ func toNumber(a args) (value.Value, error) {
 			}
 		}
 	}
-	sign() // one that is written behind
+	sign() // a trailing sign
 	text := digits.String()
 	if negative {
 		text = "-" + text

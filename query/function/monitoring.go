@@ -2,7 +2,7 @@ package function
 
 import "github.com/phantomdb/phantomdb/query/value"
 
-// The functions that tell of the database and its sessions, which the session computes.
+// The functions that report on the database and its sessions, which the session computes.
 const (
 	RelationSize      = "pg_relation_size"
 	TableSize         = "pg_table_size"

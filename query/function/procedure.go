@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Functions that statements have created, and triggers, are computed by the session like nextval. Their names contain a blank, so no
+// User-defined functions and triggers are computed by the session like nextval. Their names contain a blank, so no
 // statement can call them by these.
 const (
 	created = "function "
@@ -17,12 +17,12 @@ const (
 	FiredColumn = "fired column"
 )
 
-// Created returns how plans call a function that a statement has created, by its key in the catalog.
+// Created returns the scalar by which plans call a user-defined function, by its key in the catalog.
 func Created(key string, args []value.Kind, result value.Type, strict bool) *Scalar {
 	return &Scalar{Name: created + key, Args: args, Result: result.Kind, OID: result.OID, Nulls: !strict, Volatile: true, Session: true}
 }
 
-// CreatedKey returns the key of a function that a statement has created, and false for others.
+// CreatedKey returns the key of a user-defined function, and false for others.
 func (f *Scalar) CreatedKey() (key string, ok bool) { return strings.CutPrefix(f.Name, created) }
 
 // The functions by which plans run triggers.

@@ -70,7 +70,7 @@ func (s *search) nth(n int64) ([]int, error) {
 	return all[n-1], err
 }
 
-// group returns a group of a match, from 0 for the whole. It is null if the group took no part.
+// group returns a group of a match, where 0 is the entire match. It is null if the group took no part.
 func (s *search) group(m []int, i int64) value.Value {
 	if m == nil || 2*i+1 >= int64(len(m)) || m[2*i] < 0 {
 		return value.Value{}
@@ -247,8 +247,8 @@ func (s *search) replace(found [][]int, with string) (value.Value, error) {
 	return value.NewText(b.String()), nil
 }
 
-// split returns the parts of the text between matches. An empty match at the beginning, at the end or behind another one divides
-// nothing.
+// split returns the parts of the text between matches. An empty match at the beginning, at the end or right after another
+// match does not split.
 func (s *search) split() (parts []value.Value, err error) {
 	found, err := s.matches(-1)
 	at := 0

@@ -23,7 +23,7 @@ type Scalar struct {
 	// Local says that the function can only be called on this node: it has no encoding.
 	Local bool
 	// Volatile says that calls with the same arguments return different values, or have an effect. The function is
-	// called once for each row for which the statement asks for it.
+	// called once for each row for which the statement evaluates it.
 	Volatile bool
 	// Former says that only fragments of nodes with an older version call the function.
 	Former bool

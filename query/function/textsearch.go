@@ -187,7 +187,7 @@ func rankMatch(a args) (_ value.Value, err error) {
 	return value.NewFloatOf(value.Float4, float64(q.Rank(tsvectorOf(a[0]), weights, normalization))), err
 }
 
-// rankWeights converts the array of ts_rank. A negative weight stands for the default.
+// rankWeights converts the array of ts_rank. A negative weight means the default.
 func rankWeights(array value.Value) (textsearch.Weights, error) {
 	w, items := textsearch.DefaultWeights, array.Elements()
 	switch {

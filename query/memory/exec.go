@@ -178,7 +178,7 @@ func (r *remoteServer) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, 
 			}
 			ctx := ctx
 			if r.local && r.calls%7 == 0 {
-				ctx = context.Background() // as if another node were asked
+				ctx = context.Background() // as if the call went to another node
 			}
 			all.Go(func() (err error) {
 				answers[i][j], err = r.server.Answer(ctx, from, c.Arg)

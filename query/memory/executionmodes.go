@@ -8,7 +8,7 @@ type ExecutionMode struct {
 	Answer Answer
 }
 
-// ExecutionModes returns all modes, so that a test can compare their answers. Each is for one goroutine.
+// ExecutionModes returns all modes, so that a test can compare their results. Each is for one goroutine.
 func ExecutionModes() []ExecutionMode {
 	repartition := plan.JoinOptions{Strategy: plan.Repartition}
 	return []ExecutionMode{

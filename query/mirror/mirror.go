@@ -99,7 +99,7 @@ func (m *mirror) abandonForRebuild() {
 var errFull = errors.New("mirror: there is no room")
 
 // build starts to observe the store and reads the existing rows.
-func (m *mirror) build(s *mvcc.Store, room int64) {
+func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
 	err := errUnread
 	defer func() { m.finishBuild(err) }() // also after a panic: otherwise pending would grow forever
 	var r *mvcc.Reader
@@ -109,14 +109,14 @@ func (m *mirror) build(s *mvcc.Store, room int64) {
 	m.mu.Unlock()
 	if err == nil {
 		err = errUnread
-		err = m.readRows(r, room)
+		err = m.readRows(r, maxBytes)
 	}
 }
 
 var errUnread = errors.New("mirror: the rows were not read to the end")
 
 // readRows reads the existing rows. It needs no lock, because readers wait for ready.
-func (m *mirror) readRows(r *mvcc.Reader, room int64) (err error) {
+func (m *mirror) readRows(r *mvcc.Reader, maxBytes int64) (err error) {
 	defer func() { err = errors.Join(err, r.Close()) }()
 	rows := m.table.BatchDecoder()
 	bad := r.Last(m.start, m.end, func(key string, v *mvcc.Version) bool {
@@ -125,7 +125,7 @@ func (m *mirror) readRows(r *mvcc.Reader, room int64) (err error) {
 		if v.Deleted || rows.Add(key, v.Value) < batch.Size {
 			return true
 		}
-		if err = m.addSealedGroup(rows); err == nil && m.size.Load() > room {
+		if err = m.addSealedGroup(rows); err == nil && m.size.Load() > maxBytes {
 			err = errFull
 		}
 		return err == nil

@@ -125,7 +125,7 @@ func TestMirrorOfThePast(t *testing.T) {
 	}
 }
 
-// Keys are found among others that are kept without what they have in common.
+// Keys are found in a list that is stored without their common prefix.
 func TestKeys(t *testing.T) {
 	seen := map[string]bool{}
 	rng := rand.New(rand.NewPCG(harness.Seed(), 5))

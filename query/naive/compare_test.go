@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// TestAgainstPostgreSQL runs the statements of the corpus here and there, as they are
-// written and optimized, and compares the answers.
+// TestAgainstPostgreSQL runs the statements of the corpus with and without the optimizer, and compares the results with
+// PostgreSQL's.
 func TestAgainstPostgreSQL(t *testing.T) {
 	server := postgres.Need(t)
 	for _, f := range corpus.Read(t, "../testdata", server.Ask(t)) {

@@ -1,6 +1,6 @@
-// Package naive answers plans as they are written: operator by operator, row by row, with
-// nothing clever. Only joins leave out pairs of rows that differ where they must not.
+// Package naive is the reference evaluator of plans: operator by operator and row by row, without
+// optimizations. The one exception is that joins skip pairs of rows whose join keys differ.
 //
-// It is what other ways to answer a statement are held against, and so shares no more with
-// them than the plan and the functions. It keeps all rows of all operators in memory.
+// Other executors are tested against it, so it shares only the plan and the functions with them. It
+// keeps all rows of all operators in memory.
 package naive

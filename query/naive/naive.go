@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// An Input has what a query depends on beside the plan.
+// An Input has what a query depends on other than the plan.
 type Input struct {
 	// Scan calls visit for each row of a table, with a value for each column. The values
 	// may be kept.
@@ -48,13 +48,13 @@ func Answer(ctx context.Context, q *plan.Query, in Input) ([][]value.Value, erro
 type evaluator struct {
 	ctx context.Context //nolint:containedctx // it lives for one call
 	in  Input
-	// frame has the columns of all rows that are being looked at, by ID: also those
+	// frame has the columns of all current rows, by ID: also those
 	// around a subquery.
 	frame []value.Value
 	// once has the rows of volatile subqueries that do not depend on the row around them.
 	once map[*plan.Expr][][]value.Value
 	// working has the last rows of recursive queries, by working table, and enough the number
-	// of rows after which one need not go on.
+	// of rows after which one can stop.
 	working map[plan.ID][][]value.Value
 	enough  map[*plan.Recursive]int64
 }

@@ -82,7 +82,7 @@ func (e *evaluator) setFunction(r *plan.SetFunction) (list []value.Value, err er
 		} else {
 			v, err = value.Calculate(value.Add, v, by)
 		}
-		if err != nil { // behind the last integer
+		if err != nil { // past the last integer
 			break
 		}
 	}

@@ -13,8 +13,7 @@ type state struct {
 	agg  *plan.Aggregation
 	of   function.State
 	seen map[string]bool // with DISTINCT
-	// With an order, what is to be added when all is there: the arguments, and behind
-	// them what they are put in order by.
+	// With ORDER BY, the rows to add at the end: the arguments, followed by the sort keys.
 	later [][]value.Value
 }
 

@@ -1,4 +1,4 @@
 package parse
 
-// Short is how trees are read from JSON.
+// Short decodes a syntax tree from JSON.
 var Short = parseJSON

@@ -27,7 +27,7 @@ type decoder struct {
 	at   int
 	bad  bool // there was an unknown or malformed part; the result is invalid
 
-	room  []pgquery.Node // allocated in advance
+	free  []pgquery.Node // allocated in advance
 	names []stringNode   // likewise
 }
 
@@ -38,8 +38,8 @@ type stringNode struct {
 	text pgquery.String
 }
 
-// roomFor is the number of nodes in one allocation.
-const roomFor = 8
+// nodesPerAllocation is the number of nodes in one allocation.
+const nodesPerAllocation = 8
 
 // accept skips a character if it comes next, and reports whether it did.
 func (d *decoder) accept(c byte) bool {
@@ -167,11 +167,11 @@ func (d *decoder) node() *pgquery.Node {
 	if strings.HasPrefix(d.text[d.at:], aName) {
 		return d.name()
 	}
-	if len(d.room) == 0 {
-		d.room = make([]pgquery.Node, roomFor)
+	if len(d.free) == 0 {
+		d.free = make([]pgquery.Node, nodesPerAllocation)
 	}
-	n := &d.room[0]
-	d.room = d.room[1:]
+	n := &d.free[0]
+	d.free = d.free[1:]
 	d.bad = d.bad || !d.accept('{')
 	for first := true; d.more(&first, '}'); {
 		if name := d.raw(); d.accept(':') {
@@ -189,7 +189,7 @@ const aName = `{"String":{"sval":"`
 // name decodes a String node.
 func (d *decoder) name() *pgquery.Node {
 	if len(d.names) == 0 {
-		d.names = make([]stringNode, roomFor)
+		d.names = make([]stringNode, nodesPerAllocation)
 	}
 	n := &d.names[0]
 	d.names = d.names[1:]

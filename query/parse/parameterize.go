@@ -11,7 +11,7 @@ import (
 // differ only in constants share a plan. It returns the position of each constant.
 //
 // It keeps constants that affect the plan or the result type: positions in ORDER BY, GROUP BY and DISTINCT ON,
-// type modifiers, units of intervals, the field of EXTRACT and its kin, those by which ON CONFLICT infers an index,
+// type modifiers, units of intervals, the field of EXTRACT and similar functions, those by which ON CONFLICT infers an index,
 // and limits of subqueries.
 func Parameterize(n *pgquery.Node, first int) []LiftedConstant {
 	return ParameterizeExcept(n, first, nil)

@@ -103,7 +103,7 @@ func TestScanText(t *testing.T) {
 	require.ErrorContains(t, s.Scan(strings.Repeat("x", parse.MaxBytes+1)), "too long")
 }
 
-// Constants say what the grammar understands by them.
+// Constants have the values that the grammar gives them.
 func TestConstantValues(t *testing.T) {
 	sql := "select 1, 'it''s', E'a\\nb\\x41\\u00e9', $$do'llar$$, 1.50, 10000000000, 'a'\n 'b', $t$x$t$, 007, 0x1F, 1_000, E'\\101'"
 	var s parse.Scanner
@@ -143,7 +143,7 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
-// FuzzScan compares with the grammar's own scanner whatever is thought up.
+// FuzzScan compares the Scanner with the grammar's own on arbitrary input.
 func FuzzScan(f *testing.F) {
 	for _, sql := range samples {
 		f.Add(sql)

@@ -48,7 +48,7 @@ func TestCatalogTypes(t *testing.T) {
 	}
 }
 
-// An array that is cut off anywhere, or goes on, is refused.
+// An array that is truncated anywhere, or has trailing bytes, is refused.
 func TestMalformedLists(t *testing.T) {
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	whole := []byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 23, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0, 7}
@@ -69,6 +69,6 @@ func TestMalformedLists(t *testing.T) {
 	nested := append([]byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 3, 0xef, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, byte(len(whole))}, whole...)
 	require.ErrorContains(t, ask(nested), "22P03")
 	many := append([]byte(nil), whole...)
-	many[10], many[15] = 0x7f, 3 // of a type that there is not, which would be found out later
+	many[10], many[15] = 0x7f, 3 // an unknown type, which is only detected later
 	require.ErrorContains(t, ask(many), "22P03")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// buckets are into how many the tables of benchmarks are divided.
+// buckets is the number of buckets of the benchmarks' tables.
 const buckets = 4
 
 // onlyFull leaves a benchmark out of all but the full matrix: the quick mode has no time for more.
@@ -24,10 +24,10 @@ func onlyFull(b *testing.B) {
 }
 
 // BenchmarkWire asks what statements cost over PostgreSQL's protocol on loopback, with server and
-// clients in one process: by pgx, or by a client that does next to nothing. What is not prepared is a
-// simple query with other constants each time. Then it asks what the transactions of pgbench and sysbench
-// take, and each of their stages; in hotrow all clients update one row. With PHANTOM_TARGET the same is asked
-// of another server, which may be any that knows the protocol.
+// clients in one process: by pgx, or by a client that does next to nothing. An unprepared statement is a simple query with
+// other constants each time. Then it asks what the transactions of pgbench and sysbench take, and each of their stages; in
+// hotrow all clients update one row. With PHANTOM_TARGET it measures another server, which may be any that speaks the
+// protocol.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Wire -count=10 ./query/pgwire
 //	PHANTOM_TARGET=postgres://me@127.0.0.1:5432/db go test -run='^$' -bench=Wire -count=10 ./query/pgwire
@@ -40,9 +40,8 @@ func BenchmarkWire(b *testing.B) {
 	})
 }
 
-// BenchmarkConnections asks what clients cost that are connected and say nothing, after one statement
-// each: how many bytes of memory, the kernel's apart, and what becomes of 20 others that read rows by
-// their keys.
+// BenchmarkConnections asks what idle connections cost, after one statement each: their memory, without the kernel's, and
+// their effect on 20 clients that read rows by key.
 //
 //	PHANTOM_MATRIX=full go test -run='^$' -bench=Connections -count=10 ./query/pgwire
 func BenchmarkConnections(b *testing.B) {

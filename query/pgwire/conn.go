@@ -267,7 +267,7 @@ func (c *conn) readyForQuery() error {
 	return nil
 }
 
-// notify has the connection send the notifications of its session as soon as it is idle.
+// notify makes the connection send the notifications of its session as soon as it is idle.
 func (c *conn) notify() {
 	c.notified.Store(true)
 	c.interruptRead()

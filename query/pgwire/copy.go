@@ -168,7 +168,7 @@ func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style textStyl
 	return setLength(append(b, '\n'), at, 0)
 }
 
-// escapePairs has pairs of a letter that follows a backslash and the character that it stands for.
+// escapePairs has pairs of a letter that follows a backslash and the character that it encodes.
 const escapePairs = "b\bf\fn\nr\rt\tv\v"
 
 // escape escapes the field that begins at from for the text format.

@@ -38,7 +38,7 @@ func TestCopy(t *testing.T) {
 		if x.want != "" {
 			require.Equal(t, x.want, out.String())
 		}
-		// What comes out goes in again, also in pieces that end anywhere.
+		// The output of COPY TO is valid input for COPY FROM, also in messages that end anywhere.
 		_, err = c.Exec(ctx, "create table u (a int primary key, b text, c numeric(6,2), d date, e char(3))")
 		require.NoError(t, err)
 		options := strings.Replace(x.options, ", force_quote (a)", "", 1)
@@ -78,7 +78,7 @@ func TestCopy(t *testing.T) {
 	require.NoError(t, c.QueryRow(ctx, "select count(*) from t").Scan(&n))
 	require.EqualValues(t, 3, n)
 
-	// Rows are only frozen, and so there whatever becomes of the block, where there were none.
+	// FREEZE, whose rows survive a rollback, only applies to an empty table.
 	for _, x := range []struct {
 		before, end string
 		want        int64

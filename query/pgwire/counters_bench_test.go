@@ -27,7 +27,7 @@ import (
 //	go test -run='^$' -bench=Counters ./query/pgwire
 func BenchmarkCounters(b *testing.B) {
 	if len(harness.Targets()) > 0 {
-		b.SkipNow() // other servers do not tell
+		b.SkipNow() // other servers have no such counters
 	}
 	var cases []shop.Case
 	for _, mix := range []string{"tpcb-like", "simple-update", "select-only", "oltp_read_write"} {
@@ -69,8 +69,8 @@ func BenchmarkCounters(b *testing.B) {
 	})
 }
 
-// lead has a node lead all shards that have rows.
-func (w *world) lead(ctx context.Context, node int) error {
+// lead makes a node the leader of all shards that have rows.
+func (w *testCluster) lead(ctx context.Context, node int) error {
 	to := w.Node(node)
 	s, err := to.Latest(ctx)
 	if err != nil {

@@ -258,7 +258,7 @@ func (c *conn) execute(body []byte) error {
 		case 0: // the client may send the Sync by itself
 			c.session.BeginImplicitBlock()
 		default:
-			c.session.BeginStatements() // with what comes up to the next Sync
+			c.session.BeginStatements() // shared with the statements up to the next Sync
 		}
 		began := time.Now()
 		p.result, err = c.session.RunPrepared(c.beginStatement(), p.Prepared, p.args)

@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// FuzzReader holds messages that come in pieces against those that come at once.
+// FuzzReader compares messages that arrive in pieces with those that arrive at once.
 func FuzzReader(f *testing.F) {
 	f.Add([]byte("Q\x00\x00\x00\x08abcdS\x00\x00\x00\x04"))
 	f.Add(append([]byte("d\x00\x00\x20\x04"), make([]byte, 0x2000)...))
@@ -37,7 +37,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// FuzzBinding holds what is read of a Bind against what pgproto3 reads.
+// FuzzBinding compares the decoding of a Bind message with pgproto3's.
 func FuzzBinding(f *testing.F) {
 	b, err := (&pgproto3.Bind{DestinationPortal: "p", PreparedStatement: "s", ParameterFormatCodes: []int16{0, 1}, Parameters: [][]byte{{}, nil, {1, 2}}, ResultFormatCodes: []int16{1}}).Encode(nil)
 	require.NoError(f, err)
@@ -58,7 +58,7 @@ func FuzzBinding(f *testing.F) {
 	})
 }
 
-// FuzzLines holds rows of a COPY that come in pieces against those that come at once.
+// FuzzLines compares rows of a COPY that arrive in pieces with those that arrive at once.
 func FuzzLines(f *testing.F) {
 	formats := []query.CopyFormat{
 		{Delimiter: '\t', Null: `\N`}, {CSV: true, Delimiter: ',', Quote: '"', Escape: '"'}, {CSV: true, Delimiter: ';', Quote: '\'', Escape: '\\', Null: "-", Header: true}, {Binary: true},

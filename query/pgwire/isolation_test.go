@@ -26,8 +26,8 @@ import (
 
 var compared = flag.Bool("postgres", false, "run the scripts of concurrent sessions on PostgreSQL; with -rewrite, write its answers")
 
-// The scripts of concurrent sessions come out as on PostgreSQL 15, whose answers they hold. Each line is a session and its
-// statement. A statement that waits says so, and answers behind the statement that lets it go on.
+// The scripts of concurrent sessions give the results of PostgreSQL 15, which they contain. Each line is a session and its
+// statement. A statement that blocks is marked, and its result follows the statement that unblocks it.
 //
 //	go test ./query/pgwire -run=TestConcurrentSessions -postgres -rewrite
 func TestConcurrentSessions(t *testing.T) {
@@ -57,7 +57,7 @@ func TestConcurrentSessions(t *testing.T) {
 	})
 }
 
-// Random scripts of two sessions come out as a model of PostgreSQL says: -postgres holds the model against PostgreSQL.
+// Random scripts of two sessions give the results of a model of PostgreSQL. -postgres checks the model against PostgreSQL.
 func runRandomScripts(t *testing.T, address string) {
 	rounds := uint64(8)
 	if harness.CurrentMode() == harness.ModeStandard {

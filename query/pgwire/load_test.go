@@ -45,7 +45,7 @@ func pauseCopy(t *testing.T, c *pgx.Conn, sql, lines string) *pausedCopy {
 	return p
 }
 
-// awaitRows waits until the server has taken all lines of the COPY under way.
+// awaitRows waits until the server has read all lines of the running COPY.
 func awaitRows(t *testing.T, c *pgx.Conn, rows int) {
 	t.Helper()
 	require.Eventually(t, func() bool {

@@ -26,8 +26,8 @@ var began = time.Now()
 // steady is a wall clock that is never set.
 func steady() time.Time { return began.Add(time.Since(began)) }
 
-// A world is a cluster whose nodes answer SQL.
-type world struct {
+// A testCluster is a cluster with an engine on each node.
+type testCluster struct {
 	*cluster.Local
 	engines []*query.Engine // of node i at i-1
 }
@@ -39,7 +39,7 @@ func boot(t testing.TB) *query.Engine {
 }
 
 // bootNodes boots a cluster of nodes with other options. Tables have as many buckets, or with 0 share a shard.
-func bootNodes(t testing.TB, nodes, buckets int, with func(*cluster.Options, *txn.Options)) *world {
+func bootNodes(t testing.TB, nodes, buckets int, with func(*cluster.Options, *txn.Options)) *testCluster {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -60,7 +60,7 @@ func bootNodes(t testing.TB, nodes, buckets int, with func(*cluster.Options, *tx
 			p.Close()
 		}
 	})
-	w := &world{Local: l}
+	w := &testCluster{Local: l}
 	for i, p := range parts {
 		p.Serve(l.Node(i + 1))
 		c, err := txn.NewClient(l.Node(i+1), p, txn.ClientOptions{})
@@ -99,7 +99,7 @@ func serve(t testing.TB, e *query.Engine, o pgwire.Options) *server {
 	return &server{s, l.Addr().(*net.TCPAddr).Port}
 }
 
-// address is what drivers are told, with more settings.
+// address returns the connection string, with more settings.
 func (s *server) address(more string) string {
 	return fmt.Sprintf("postgres://ann@127.0.0.1:%d/shop?sslmode=disable%s", s.port, more)
 }

@@ -18,8 +18,8 @@ const (
 
 // appendNumeric appends a numeric in binary.
 func appendNumeric(b []byte, d value.Decimal) []byte {
-	var room [64]byte
-	text := d.Append(room[:0])
+	var buffer [64]byte
+	text := d.Append(buffer[:0])
 	sign := uint16(0)
 	if text[0] == '-' {
 		sign, text = numericNegative, text[1:]

@@ -19,7 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// database/sql takes both drivers, and each takes the same values.
+// Both drivers of database/sql work, and accept the same values.
 func TestDatabaseSQL(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	for _, name := range []string{"pgx", "postgres"} {

@@ -136,7 +136,7 @@ func TestTogether(t *testing.T) {
 	require.Equal(t, "23505", e.Code)
 	require.Equal(t, 4, count())
 
-	// Whatever fails, what came before it is taken back.
+	// A failed statement rolls back those before it.
 	for sql, code := range map[string]string{
 		"savepoint a": "25P01", "release a": "25P01", "rollback to a": "25P01", "deallocate nix": "26000", "begin isolation level repeatable read": "25001",
 	} {

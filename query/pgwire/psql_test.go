@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// program runs a client of PostgreSQL, and returns what it says.
+// program runs a client of PostgreSQL, and returns its output.
 func (s *server) program(t testing.TB, input, name string, args ...string) (out, errs string, err error) {
 	t.Helper()
 	dir, err := postgres.Find()
@@ -94,7 +94,7 @@ LINE 1: select nix;
 `, errs)
 }
 
-// The commands of psql that tell of tables do.
+// The commands of psql that describe tables work.
 func TestPsqlDescribes(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	out, errs, err := s.program(t, `

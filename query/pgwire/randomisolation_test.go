@@ -9,7 +9,7 @@ import (
 )
 
 // A lockModel predicts what two concurrent sessions at READ COMMITTED answer whose statements name a row of test by its key. A row has one
-// writer at a time. A statement that has waited for it goes on with the new row.
+// writer at a time. A statement that has waited for it continues with the new row.
 type lockModel struct {
 	*rand.Rand
 	rows     map[int]int // committed
@@ -91,7 +91,7 @@ func (m *lockModel) step(who int) {
 	st := &modelStatement{[]string{"read", "lock", "add", "add", "change", "delete", "insert", "upsert"}[m.IntN(8)], 1 + m.IntN(4), 1 + m.IntN(9)}
 	other := &m.sessions[1-who]
 	if v, own := s.own[st.key]; own && v == nil {
-		return // PostgreSQL's statements that wait do not find a row that was deleted and inserted anew
+		return // PostgreSQL's statements that wait do not find a row that was deleted and inserted again
 	}
 	_, there := m.rows[st.key]
 	if st.kind != "read" && other.missed[st.key] || !there && other.locked[st.key] && st.kind != "insert" && st.kind != "upsert" {
@@ -108,19 +108,19 @@ func (m *lockModel) step(who int) {
 	m.say(name, st.String(), m.run(s, st))
 	if s.failed { // its locks end at once
 		*s = modelSession{open: true, failed: true}
-		m.goOn(other, 2-who)
+		m.resume(other, 2-who)
 	}
 }
 
-// goOn runs the statement of a session that has waited for the other one.
-func (m *lockModel) goOn(s *modelSession, number int) {
+// resume runs the statement of a session that has waited for the other one.
+func (m *lockModel) resume(s *modelSession, number int) {
 	if st := s.waits; st != nil {
 		s.waits = nil
 		m.lines = append(m.lines, fmt.Sprintf("%d: %s", number, m.run(s, st)))
 	}
 }
 
-// end commits or rolls back a block, after which the other session goes on.
+// end commits or rolls back a block, after which the other session continues.
 func (m *lockModel) end(who int, commit bool) {
 	s, other, name := &m.sessions[who], &m.sessions[1-who], fmt.Sprint(who+1)
 	if commit && !s.failed {
@@ -134,7 +134,7 @@ func (m *lockModel) end(who int, commit bool) {
 		m.say(name, map[bool]string{true: "commit", false: "rollback"}[commit], "ROLLBACK")
 	}
 	*s = modelSession{}
-	m.goOn(other, 2-who)
+	m.resume(other, 2-who)
 }
 
 // run runs a statement whose row no other session has locked, and returns its answer.

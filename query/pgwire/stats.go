@@ -31,7 +31,7 @@ type Stats struct {
 	Latency [len(Bounds) + 1]uint64
 }
 
-// counters has the counters behind Stats.
+// counters are the source of Stats.
 type counters struct {
 	accepted, refused, errors, canceled, in, out atomic.Uint64
 

@@ -56,7 +56,7 @@ func TestLongResults(t *testing.T) {
 	require.Zero(t, want)
 }
 
-// A long result that is fetched one part after the other comes whole, whatever the client does in between.
+// A long result that is fetched in parts arrives complete, whatever the client does in between.
 func TestLongPortal(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	said := s.say(t, hello+message(t, &pgproto3.Query{String: "begin"},

@@ -66,7 +66,7 @@ func TestIntervalStyle(t *testing.T) {
 	}
 }
 
-// With a statement go its own portals, and no others.
+// Closing a statement closes its own portals, and no others.
 func TestClosedStatement(t *testing.T) {
 	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
 	f := c.PgConn().Frontend()

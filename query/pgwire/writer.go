@@ -24,8 +24,7 @@ func (w *messageWriter) startMessage() []byte {
 	return w.buf
 }
 
-// finishMessage takes the buffer back, and flushes it if it is nearly full, so that a long result is never in memory as a
-// whole.
+// finishMessage takes the buffer back, and flushes it if it is nearly full, so that a long result is never entirely in memory.
 func (w *messageWriter) finishMessage(b []byte) {
 	if w.buf = b; len(b) > bufferBytes-bufferBytes/8 {
 		_ = w.flush() // keeps the error

@@ -90,8 +90,7 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 }
 
 // aggregateScope returns the scope of the query that an aggregate belongs to. It is the innermost query with a
-// column in the arguments, FILTER or ORDER BY. An aggregate without columns belongs to the query in which it
-// stands.
+// column in the arguments, FILTER or ORDER BY. An aggregate without columns belongs to the query that contains it.
 func (s *scope) aggregateScope(a *Aggregation, at int) (*scope, error) {
 	call := &Aggregate{Input: &Values{}, Aggs: []Aggregation{*a}}
 	named := outerColumns(call)

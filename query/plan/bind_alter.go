@@ -34,7 +34,7 @@ type Alteration struct {
 	Cascaded []catalog.Referrer
 	// NotNull are the columns in which existing rows must not have nulls.
 	NotNull []int
-	// Rewrites says that all rows must be written anew: see BindRows. NewKey says that Table has a hidden row id that it
+	// Rewrites says that all rows must be rewritten: see BindRows. NewKey says that Table has a hidden row id that it
 	// had not before.
 	Rewrites, NewKey bool
 	values           map[int]func(*binder, *tableRewrite) (*Expr, error)
@@ -43,7 +43,7 @@ type Alteration struct {
 	Sequences  []ColumnSequence
 	Disowned   []uint32
 	Identities []IdentityChange
-	// Skipped says what IF EXISTS has not found, and IF NOT EXISTS has.
+	// Skipped are the notices of IF EXISTS and IF NOT EXISTS.
 	Skipped []string
 }
 
@@ -81,7 +81,8 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 		return nil, refuseWhileMoving(t)
 	}
 	a.Sequences = b.sequences
-	// An index or a key by itself is built beside writers. With other changes, all rows are written anew at once.
+	// An index or a key by itself is built without blocking writers. With other changes, the table is rewritten in one
+	// transaction.
 	if b.rewrite.needed || (a.Build.Name != "" || moves) && len(s.Cmds) > 1 {
 		a.Build, a.Rewrites, a.values = catalog.Index{}, true, b.rewrite.values
 	}
@@ -112,7 +113,7 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
 		pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
 		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids:
-		return nil // these concern what all tables have in common here, or PostgreSQL's storage
+		return nil // these are the same for all tables here, or concern PostgreSQL's storage
 	case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
 		return checkStorageOptions(c)
 	case pgquery.AlterTableType_AT_AddConstraint:
@@ -288,7 +289,7 @@ func (b *binder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
 		return b.unsupported(con, "a primary key by an index to which foreign keys refer")
 	}
 	name := cmp.Or(con.Conname, x.Name)
-	if name != x.Name && b.takenBeside(t)(name) {
+	if name != x.Name && b.nameTakenFor(t)(name) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", name)
 	}
 	if con.Contype != pgquery.ConstrType_CONSTR_PRIMARY {

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// An arbiter is what an ON CONFLICT clause says of the key that it means.
+// An arbiter is the conflict target of an ON CONFLICT clause.
 type arbiter struct {
 	columns     []int
 	expressions []*Expr

@@ -131,8 +131,8 @@ func (b *binder) concatArrays(left, right *Expr, at int) (*Expr, error) {
 // maxListed is up to how many elements the literal of an array becomes a list of comparisons.
 const maxListed = 100
 
-// anyOfArray binds a comparison with ANY or ALL of an array. For a constant array it is a list of comparisons, which an index can
-// answer.
+// anyOfArray binds a comparison with ANY or ALL of an array. For a constant array it is a list of comparisons, which can
+// use an index.
 func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*Expr, error) {
 	at, all := b.positionOf(x.Location), x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
 	left, err := b.expr(s, x.Lexpr)

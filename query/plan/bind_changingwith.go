@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// changingQuery binds the i-th query of a WITH clause, which changes rows. It returns a query that stands for its result,
+// changingQuery binds the i-th query of a WITH clause, which changes rows. It returns a placeholder query for its result,
 // and the clause with that in its place. The result has no rows: the session runs the change before the statement, and
 // then binds the statement with them.
 func (b *binder) changingQuery(w *pgquery.WithClause, i int) (*pgquery.WithClause, *pgquery.SelectStmt, error) {

@@ -25,7 +25,7 @@ func clockLiteral(e *Expr, t value.Type) *Expr {
 	}
 	of, err := value.Parse(clock, value.Type{Kind: value.Time})
 	if err != nil {
-		return nil // value.Parse tells what is wrong
+		return nil // value.Parse reports the error
 	}
 	at := &Expr{Op: Constant, Type: value.Type{Kind: value.Time}, Value: of, At: e.At}
 	moment := &Expr{Op: Calculate, N: int(value.Add), Type: value.Type{Kind: value.Timestamp}, Args: []*Expr{day, at}, At: e.At}

@@ -355,7 +355,7 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 	if t.Key != nil {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "multiple primary keys for table %q are not allowed", t.Name).At(at)
 	}
-	if c.Conname != "" && b.takenBeside(t)(c.Conname) {
+	if c.Conname != "" && b.nameTakenFor(t)(c.Conname) {
 		return nil, sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", c.Conname).At(at)
 	}
 	t.Key, t.Primary = columns, c.Conname

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// functionCall binds a function call. A function that a statement has created is called if its schema is named, or if no built-in one
+// functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
 func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	namespace, name := "", f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
@@ -29,7 +29,7 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	return e, err
 }
 
-// createdCall binds the call of a function that a statement has created.
+// createdCall binds the call of a user-defined function.
 func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) (*Expr, error) {
 	at, name := b.positionOf(f.Location), list[0].Name
 	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {

@@ -14,7 +14,7 @@ import (
 
 // The values of a domain have its base type. The domain is a property of a column or of a cast, where its constraints are checked.
 
-// domainOf returns the domain that a name stands for, nil for other types and for arrays.
+// domainOf returns the domain that a name refers to, nil for other types and for arrays.
 func (b *binder) domainOf(n *pgquery.TypeName) *catalog.Type {
 	if t := b.createdType(n); t != nil && t.Domain != nil && len(n.ArrayBounds)+len(n.Typmods) == 0 {
 		return t

@@ -230,8 +230,8 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	return b.scalarCall(name, args, at)
 }
 
-// scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that stand for other expressions, come
-// before the lookup in the table of overloads.
+// scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that expand to other
+// expressions, come before the lookup in the table of overloads.
 func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	if e, err := b.typedFunction(name, args, at); e != nil || err != nil {
 		return e, err

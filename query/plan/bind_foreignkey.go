@@ -141,7 +141,7 @@ func canReference(from, to value.Kind) bool {
 	return false
 }
 
-// dropReferrers drops foreign keys of other tables, and of the altered one, because the object that they need goes. what
+// dropReferrers drops foreign keys of other tables, and of the altered one, because the object that they need is dropped. what
 // names this object, and needs what the constraints need of it.
 func (a *Alteration) dropReferrers(list []catalog.Referrer, what, needs string, cascade bool) error {
 	if len(list) == 0 {

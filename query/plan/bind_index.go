@@ -95,7 +95,7 @@ func (b *binder) keyColumns(t *catalog.Table, names []string, missing string, at
 // indexName checks that an index name is free. For an index without a name it generates one from the table, the
 // columns and the label.
 func (b *binder) indexName(t *catalog.Table, x catalog.Index, label string, at int) (string, error) {
-	taken := b.takenBeside(t)
+	taken := b.nameTakenFor(t)
 	switch {
 	case t.LastIndex >= maxIndexes:
 		return "", sqlstate.New(sqlstate.ProgramLimit, "table %q has had %d indexes, and can have no more", t.Name, maxIndexes).At(at)

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// IndexExpressions are what the indexes of a table compute from a row, in the order of catalog.Table.Computed. An index
+// IndexExpressions are the expressions and predicates of a table's indexes, in the order of catalog.Table.Computed. An index
 // without a condition has a constant in its place.
 type IndexExpressions struct {
 	List    []*Expr
@@ -19,7 +19,7 @@ type IndexExpressions struct {
 	Types   []value.Type
 }
 
-// BindIndexExpressions binds what the indexes of a table compute.
+// BindIndexExpressions binds the expressions and predicates of a table's indexes.
 func BindIndexExpressions(t *catalog.Table) (*IndexExpressions, error) {
 	b := &binder{schema: t.Scope()}
 	s := b.rowScope(t)

@@ -29,7 +29,8 @@ type Change struct {
 	Returned int
 	// Sets are the columns that an UPDATE assigns.
 	Sets []int
-	// Merges are what the WHEN clauses of a MERGE do, nil for other statements. The last column of Rows is the place of a row's clause.
+	// Merges are the actions of the WHEN clauses of a MERGE, nil for other statements. The last column of Rows is the place of
+	// a row's clause.
 	Merges []catalog.Event
 	// Conflict is the ON CONFLICT clause, nil if a duplicate key is an error.
 	Conflict *Conflict

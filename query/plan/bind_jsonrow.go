@@ -104,7 +104,7 @@ func (b *binder) rowSource(s *scope, n *pgquery.Node) (*source, int) {
 	return nil, 0
 }
 
-// rowDocument returns a row as a json. The row that an outer join adds is null, which the primary key tells.
+// rowDocument returns a row as a json. The row that an outer join adds is null, which a null primary key shows.
 func (b *binder) rowDocument(s *scope, src *source, at int) (*Expr, error) {
 	var pairs []*Expr
 	for i := range src.columns {

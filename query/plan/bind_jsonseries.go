@@ -109,7 +109,7 @@ func (b *binder) documentValues(rows *seriesCollector, document *Expr, name stri
 	return e, nil
 }
 
-// addMembers binds jsonb_each and its kin, which return a key and a value.
+// addMembers binds jsonb_each and its variants, which return a key and a value.
 func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
 	name, at := functionName(f), c.positionOf(f.Location)
 	document, err := c.documentArgument(c.scope, f)

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
-// The bits of the grammar for what LIKE copies beside names, types and NOT NULL.
+// The bits of the grammar for what LIKE copies in addition to names, types and NOT NULL.
 const (
 	likeComments    = 1 << 0
 	likeConstraints = 1 << 2

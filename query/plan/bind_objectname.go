@@ -32,7 +32,7 @@ func generatedName(table, part, label string) string {
 	return strings.Join(words, "_")
 }
 
-// freeName returns a generated name that is not taken, with a number behind the label if necessary.
+// freeName returns a generated name that is not taken, with a number after the label if necessary.
 func freeName(table, part, label string, taken func(name string) bool) string {
 	name := generatedName(table, part, label)
 	for n := 1; taken(name); n++ {
@@ -41,9 +41,9 @@ func freeName(table, part, label string, taken func(name string) bool) string {
 	return name
 }
 
-// takenBeside reports whether a name is taken in the namespace of a table that is being created or changed, or by itself. The names
+// nameTakenFor reports whether a name is taken in the namespace of a table that is being created or changed, or by itself. The names
 // of the indexes that the same ALTER TABLE drops are free.
-func (b *binder) takenBeside(t *catalog.Table) func(name string) bool {
+func (b *binder) nameTakenFor(t *catalog.Table) func(name string) bool {
 	before := b.schema.Tables[t.QualifiedName()]
 	return func(name string) bool {
 		if name == t.Name || isIndexName(t, name) || b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, name)) && (before == nil || !isIndexName(before, name)) {

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// A RequiredPrivilege is what a statement must be allowed to do with a table or a sequence.
+// A RequiredPrivilege is a privilege that a statement needs on a table or a sequence.
 type RequiredPrivilege struct {
 	Table    *catalog.Table
 	Sequence *catalog.Sequence // if Table is nil

@@ -42,7 +42,7 @@ type Query struct {
 	Within bool
 	// Changes says that queries of WITH change rows. The plan has no rows of them: see ChangingWithQuery.
 	Changes bool
-	// Procedures says that the statement calls functions that were created, or triggers. It must run in a block.
+	// Procedures says that the statement calls user-defined functions or triggers. It must run in a block.
 	Procedures bool
 	// Tables are the tables that the statement refers to, each once.
 	Tables []*catalog.Table
@@ -129,7 +129,7 @@ type binder struct {
 	schema *catalog.Schema
 	sql    string
 	params []value.Type
-	// facts are the session facts that the last of params stand for, and ownParams is the number of params
+	// facts are the session facts that the last of params carry, and ownParams is the number of params
 	// before them.
 	facts     []system.Fact
 	ownParams int
@@ -186,7 +186,7 @@ type binder struct {
 	procedures bool // see Query.Procedures
 	// views are the views whose queries are being bound, the innermost last.
 	views []*catalog.Table
-	// names has what the names in the statement stand for. It is nil if that is not needed.
+	// names records how the names in the statement were resolved. It is nil if that is not needed.
 	names *resolvedNames
 }
 

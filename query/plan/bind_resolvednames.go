@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// resolvedNames records what the names in a query stand for, so that it can be stored: with a namespace before each relation, and the
-// columns of each star. Its methods do nothing if it is nil, as in a statement that is only run.
+// resolvedNames records how the names in a query are resolved, so that it can be stored: with a namespace before each
+// relation, and the columns of each star. Its methods do nothing if it is nil, as in a statement that is only run.
 type resolvedNames struct {
 	current *pgquery.ColumnRef // the reference that is being resolved
 	columns map[*pgquery.ColumnRef][]resolvedColumn
@@ -146,7 +146,7 @@ func (n *resolvedNames) writeStars(list []*pgquery.Node) (out []*pgquery.Node) {
 	return out
 }
 
-// writeColumn writes a reference to a column with the names that its table has now. What has an alias keeps it.
+// writeColumn writes a reference to a column with the names that its table has now. A table with an alias keeps it.
 func (n *resolvedNames) writeColumn(r *pgquery.ColumnRef, c resolvedColumn, as func(*catalog.Table) *catalog.Table) {
 	name, table, namespace := c.name, c.of.name, ""
 	if from := n.sources[c.of]; from != nil {

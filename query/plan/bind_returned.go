@@ -19,7 +19,7 @@ func BindSubquery(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, par
 	return bind(schema, sql, s, params, returned, true)
 }
 
-// ResultPlaceholder returns the syntax tree that stands for the n-th result, from 1, that Bind gets. No SQL
+// ResultPlaceholder returns the syntax tree that represents the n-th result, from 1, that Bind gets. No SQL
 // text parses to it.
 func ResultPlaceholder(n int) *pgquery.SelectStmt {
 	return &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE, TargetList: []*pgquery.Node{

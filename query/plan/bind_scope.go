@@ -267,7 +267,7 @@ func (b *binder) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
 	return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", r.Relname).SuggestName(r.Relname, b.schema.Names(false)).At(at)
 }
 
-// relationName returns the qualified name of the relation that a name stands for.
+// relationName returns the qualified name of the relation that a name refers to.
 func relationName(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	return schema.Lookup(r.GetSchemaname(), r.GetRelname())
 }

@@ -5,7 +5,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// A selfReference is a reference of a CTE to itself. place is what it stands in, if it must not stand there.
+// A selfReference is a reference of a CTE to itself. place names the construct around it, if that does not allow it.
 type selfReference struct {
 	place string
 	at    int32
@@ -37,7 +37,7 @@ type selfReferenceFinder struct {
 	found []selfReference
 }
 
-// message searches a part of the tree. place is what the part stands in, if the reference must not stand there.
+// message searches a part of the tree. place names the construct around the part, if that allows no reference.
 func (f *selfReferenceFinder) message(m protoreflect.Message, place string) {
 	within := func(n *pgquery.Node, name string) {
 		if place != "" {

@@ -18,7 +18,7 @@ import (
 // A SequenceChange is a bound CREATE or ALTER SEQUENCE.
 type SequenceChange struct {
 	catalog.Sequence
-	// Restart is the next number, nil if the sequence goes on.
+	// Restart is the next number, nil if the sequence continues.
 	Restart *int64
 	// OwnerTable and OwnerColumn are the column that owns the sequence from now on. Owned says that the
 	// statement names an owner; then a nil table means none.
@@ -206,7 +206,7 @@ func integerRange(k value.Kind) (low, high int64) {
 	return math.MinInt64, math.MaxInt64
 }
 
-// checkSequence checks the limits of a sequence, and what must be within.
+// checkSequence checks the limits of a sequence, and the values that must be within them.
 func checkSequence(c *SequenceChange, low, high int64) error {
 	invalid := func(format string, args ...any) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, format, args...)
@@ -289,7 +289,7 @@ func (b *binder) columnSequence(t *catalog.Table, place int, c *catalog.Column, 
 		return err
 	}
 	if q.Name == "" {
-		q.Name = freeName(t.Name, c.Name, "seq", b.takenBeside(t))
+		q.Name = freeName(t.Name, c.Name, "seq", b.nameTakenFor(t))
 	} else if b.schema.IsNameTaken(q.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", q.Name)
 	}

@@ -51,8 +51,8 @@ func (b *binder) withSystemColumns(rel Rel, sources []*source, table uint32, ofC
 	return p
 }
 
-// addXmax adds the column xmax to the row that an INSERT returns, if the statement names it. Programs tell by it whether ON CONFLICT has
-// updated a row: in PostgreSQL it is then the ID of the transaction, and otherwise 0.
+// addXmax adds the column xmax to the row that an INSERT returns, if the statement names it. Programs use it to find out
+// whether ON CONFLICT has updated a row: in PostgreSQL it is then the ID of the transaction, and otherwise 0.
 func (b *binder) addXmax(p *Project, row *source, updated bool) {
 	if !strings.Contains(strings.ToLower(b.sql), "xmax") || row.table.Column("xmax") >= 0 {
 		return

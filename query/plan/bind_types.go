@@ -415,7 +415,7 @@ func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]v
 	return list, nil
 }
 
-// createdType returns the enum or domain that a name stands for, nil if there is none. Built-in types come first.
+// createdType returns the enum or domain that a name refers to, nil if there is none. Built-in types come first.
 func (b *binder) createdType(n *pgquery.TypeName) *catalog.Type {
 	if len(b.schema.Types) == 0 {
 		return nil

@@ -21,8 +21,8 @@ func (b *binder) bindWith(s *scope, w *pgquery.WithClause) error {
 	return nil
 }
 
-// bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, in which another query
-// stands for one that changes rows.
+// bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, in which a placeholder
+// replaces a query that changes rows.
 func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)

@@ -224,7 +224,7 @@ func (f *bloomPlacement) insert(r Rel, s *BloomProbe) Rel {
 	in, keys := inputWithKeys(r, s.Keys)
 	_, scan := in.(*Scan)
 	_, cond := r.(*Filter)
-	_, received := in.(*Received) // it has few rows, and what it is joined with has more
+	_, received := in.(*Received) // it has few rows, and the other side of its join has more
 	if in == nil || scan && cond || received {
 		s.Input = r
 		return s

@@ -126,7 +126,7 @@ func implies(given, c *Expr) bool {
 	return wanted == NotEqual && order == 0
 }
 
-// comparedConstant returns the parts of a comparison with a constant. A boolean column stands for its comparison with true.
+// comparedConstant returns the parts of a comparison with a constant. A boolean column counts as its comparison with true.
 // of is nil for other conditions.
 func comparedConstant(c *Expr) (of *Expr, test Test, v value.Value) {
 	switch {

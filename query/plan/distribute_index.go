@@ -59,7 +59,7 @@ func (d *distributor) filterInput(f *Filter) (Rel, *fragment) {
 }
 
 // indexPathFor returns the scan of an index, nil if the conditions do not bound it or if a full scan is cheaper. from has
-// the rows that are in the index: with statistics, a partial index can be worth a scan as a whole.
+// the rows that are in the index: with statistics, a partial index can be worth a full scan.
 func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, from Rel) *indexPath {
 	if x.Filling {
 		return nil

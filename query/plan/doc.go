@@ -3,8 +3,9 @@
 //   - bind: the syntax tree of package parse becomes an algebra of operators ([Rel]). Names are
 //     resolved to columns, operators and functions to those of their argument types, and implicit
 //     conversions become explicit. The result could be executed as it is, slowly.
-//   - rewrite: [Optimize] simplifies the algebra: it folds constants, pushes conditions down, removes
-//     what is not needed, and turns subqueries into joins. Calls of volatile functions stay where they are.
+//   - rewrite: [Optimize] simplifies the algebra: it folds constants, pushes conditions down,
+//     removes unused operators and columns, and turns subqueries into joins. Calls of volatile
+//     functions stay where they are.
 //   - joinorder: it then orders inner joins by the estimated cost.
 //   - distribute: [Distribute] splits the plan into fragments that run where the rows are, and the
 //     part that combines their results.

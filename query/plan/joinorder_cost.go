@@ -17,7 +17,7 @@ const (
 // A JoinMethod is how a distributed join brings the matching rows of its two sides together.
 type JoinMethod byte
 
-// The ways. The right side is the build side.
+// The methods. The right side is the build side.
 const (
 	anyWay         JoinMethod = iota
 	Colocated                 // matching rows are in the same bucket already

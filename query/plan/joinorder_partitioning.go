@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxSites is the number of partitionings from which on new ones do not keep their partitioning columns.
-	maxSites = 16
+	// maxPartitionings is the number of partitionings from which on new ones do not keep their partitioning columns.
+	maxPartitionings = 16
 	// maxPairs is the number of pairs of plans that are compared in full. Beyond it only the cheapest plan of
 	// each set of leaves is considered.
 	maxPairs = 10_000
@@ -25,7 +25,7 @@ type partitioning struct {
 
 // partitioningIndex returns the index of a partitioning. It adds the partitioning if it is new.
 func (g *joinGraph) partitioningIndex(group uint32, buckets float64, by []int) int {
-	if len(g.partitionings) >= maxSites {
+	if len(g.partitionings) >= maxPartitionings {
 		by = nil
 	}
 	i := slices.IndexFunc(g.partitionings, func(s partitioning) bool {
@@ -45,7 +45,7 @@ type lookupKey struct {
 	needsRowLookup bool  // an index entry does not have all needed columns
 }
 
-// given stands for a key column that a condition sets to a constant.
+// given marks a key column that a condition sets to a constant.
 const given = -1
 
 // lookupKeys returns the primary key and the indexes of a table whose first column a join or a constant fixes.

@@ -25,7 +25,7 @@ func Optimize(q *Query, k *OptimizerInput) *Query {
 	}
 	simplify()
 	c.Rel = o.unnestAndPush(c.Rel)
-	o.secondPass = true // for what has been made of subqueries
+	o.secondPass = true // for the joins that replace subqueries
 	simplify()
 	c.Rel = o.orderJoins(PushDown(c.Rel))
 	var need columnSet

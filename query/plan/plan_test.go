@@ -53,7 +53,7 @@ func (p *planner) run(t *testing.T, d *datadriven.TestData) string {
 			table, err := plan.BindCreate(p.schema, d.Input, s.Stmt.GetCreateStmt())
 			require.NoError(t, err)
 			table.ID = uint32(len(p.schema.Tables) + 1)
-			if d.HasArg("group") { // divided by the first column of its key
+			if d.HasArg("group") { // sharded by the first column of its key
 				table.Group, table.Shard = catalog.Group{Method: catalog.Hash, Buckets: 16}, table.Key[:1]
 				d.ScanArgs(t, "group", &table.Group.ID)
 			}
@@ -172,7 +172,7 @@ func TestLimits(t *testing.T) {
 	require.Equal(t, sqlstate.TooManyColumns, sqlstate.Of(bind("select 1"+strings.Repeat(", 1", 2000))))
 }
 
-// A condition on what is computed of a column twice, level by level, does not grow without end.
+// A condition does not grow exponentially through nested projections that each use a column twice.
 func TestConditionsDoNotGrow(t *testing.T) {
 	sql := "select 1 as x"
 	for range 60 {
@@ -210,7 +210,7 @@ func TestCopiesEnd(t *testing.T) {
 	}
 }
 
-// What is not supported says so by name and position.
+// The error of an unsupported feature has its name and position.
 func TestNotSupported(t *testing.T) {
 	table := &catalog.Table{ID: 1, Name: "t", Columns: []catalog.Column{{Name: "i", Type: value.Type{Kind: value.Int4}, NotNull: true}}, Key: []int{0}}
 	schema := &catalog.Schema{Tables: map[string]*catalog.Table{"t": table}}

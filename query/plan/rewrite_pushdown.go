@@ -188,15 +188,15 @@ func pullUpConditions(r Rel, conds *[]*Expr) Rel {
 	return r
 }
 
-// impliedConditions returns conditions that follow by transitivity: a = b and b = 1 imply a = 1. The conditions
-// beside also hold, except for rows in which their column is null.
-func impliedConditions(on, beside []*Expr) (list []*Expr) {
+// impliedConditions returns conditions that follow by transitivity: a = b and b = 1 imply a = 1. The conditions in alsoTrue
+// hold too, except for rows in which their column is null.
+func impliedConditions(on, alsoTrue []*Expr) (list []*Expr) {
 	type fact struct {
 		id   ID
 		cond *Expr
 	}
 	var facts []fact
-	for _, conds := range [][]*Expr{on, beside} {
+	for _, conds := range [][]*Expr{on, alsoTrue} {
 		for _, c := range conds {
 			if c.Op == Compare && c.Test == Equal {
 				for i, a := range c.Args {

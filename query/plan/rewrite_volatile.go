@@ -3,7 +3,7 @@ package plan
 import "slices"
 
 // A volatile function returns another value at each call, or has an effect. As in PostgreSQL, it is called once for
-// each row for which the statement asks for it, so no phase may fold or merge calls, copy them, or move them to where
+// each row for which the statement evaluates it, so no phase may fold or merge calls, copy them, or move them to where
 // there are more or fewer rows. Conditions without volatile functions may still be tested before.
 //
 // A subquery that does not depend on the outer row runs once, even if it calls volatile functions. If the groups of an

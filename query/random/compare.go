@@ -21,7 +21,7 @@ type Run func(sql string) ([][]value.Value, error)
 // Ask runs statements on a reference PostgreSQL, one after the other, and returns their answers.
 type Ask func(statements []string) []corpus.Answer
 
-// Like returns an Ask that is answered by another implementation than PostgreSQL. fresh returns an empty
+// Like returns an Ask whose reference is another implementation than PostgreSQL. fresh returns an empty
 // database.
 func Like(fresh func() Run) Ask {
 	return func(statements []string) []corpus.Answer {

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// exprForms are templates of expressions by the kind of their result. Braces stand for a part: the letters of a
+// exprForms are templates of expressions by the kind of their result. Braces mark a placeholder: the letters of a
 // kind for an expression of that kind, = for one of the result's kind, x for one of a kind that is the same in
 // the whole template, l for a quoted literal of that kind, k for a number from 1 to 4, and c for a comparison
 // operator.
@@ -80,9 +80,9 @@ type generator struct {
 	*rand.Rand
 	schema   *Schema
 	lastName int // number of a name
-	// mistakeIn counts down the expressions until one of a wrong kind is generated. A negative number means
+	// typeErrorIn counts down the expressions until one of a wrong kind is generated. A negative number means
 	// never.
-	mistakeIn int
+	typeErrorIn int
 	// queriesLeft is how many subqueries may still be generated.
 	queriesLeft int
 	// paddedColumns has the column with trailing blanks of each table in FROM.
@@ -93,7 +93,7 @@ func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
 // expr generates an expression of kind k with at most depth levels.
 func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
-	if g.mistakeIn--; g.mistakeIn == 0 {
+	if g.typeErrorIn--; g.typeErrorIn == 0 {
 		if g.IntN(3) == 0 {
 			return &node{kind: nodeKind(k), text: "nothing", leaf: true}
 		}

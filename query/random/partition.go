@@ -23,7 +23,7 @@ func Partition(t testing.TB, seed uint64, statements int, run Run) Counts {
 	s := newSchema(r)
 	all := make([]*Statement, statements)
 	for i := range all {
-		g := &generator{Rand: r, schema: s, queriesLeft: 2, mistakeIn: -1}
+		g := &generator{Rand: r, schema: s, queriesLeft: 2, typeErrorIn: -1}
 		tables, in := g.from(&scope{})
 		all[i] = &Statement{root: fragment("select @ from @ where @", g.exprs(in, g.randomKinds(3), 2), tables, g.expr(in, value.Bool, 4))}
 	}
@@ -31,7 +31,7 @@ func Partition(t testing.TB, seed uint64, statements int, run Run) Counts {
 	return c.counts
 }
 
-// checkPartitions returns the first query whose partitions do not add up to the whole, nil if there is none.
+// checkPartitions returns the first query whose partitions do not add up to all rows, nil if there is none.
 func (c *comparison) checkPartitions(s *Schema, list []*Statement) *difference {
 	c.loadSchema(s)
 	for _, st := range list {

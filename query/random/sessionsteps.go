@@ -30,7 +30,7 @@ func (s *Schema) sessionSteps(r *rand.Rand, steps int) []step {
 	for len(w.list) < steps {
 		switch n := r.IntN(22); {
 		case n < 8:
-			g := &generator{Rand: r, schema: w.schema, queriesLeft: 3, mistakeIn: -1}
+			g := &generator{Rand: r, schema: w.schema, queriesLeft: 3, typeErrorIn: -1}
 			st := g.dml()
 			w.list = append(w.list, step{statement: st, schema: w.schema}, step{sql: st.readBack, schema: w.schema})
 		case n < 12:

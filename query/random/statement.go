@@ -25,9 +25,9 @@ func (s *Statement) ordered() bool { return s.root.kind == query && s.root.kids[
 
 // newStatement generates a statement for the schema.
 func (s *Schema) newStatement(r *rand.Rand) *Statement {
-	g := &generator{Rand: r, schema: s, queriesLeft: 4, mistakeIn: -1}
+	g := &generator{Rand: r, schema: s, queriesLeft: 4, typeErrorIn: -1}
 	if r.IntN(15) == 0 {
-		g.mistakeIn = 1 + r.IntN(10)
+		g.typeErrorIn = 1 + r.IntN(10)
 	}
 	if s.edge {
 		t := &s.tables[0]

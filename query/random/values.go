@@ -271,7 +271,7 @@ var typeErrors = []string{
 func isDocumentedDifference(sql string, want []string) bool {
 	foreign := strings.ContainsFunc(sql, func(c rune) bool { return c >= utf8.RuneSelf })
 	if strings.Contains(sql, "||") && strings.Contains(sql, "char(4)") && strings.Contains(sql, "[]") {
-		return true // PostgreSQL keeps the blanks of a char(n) before an array, and not behind it
+		return true // PostgreSQL keeps the blanks of a char(n) before an array, and not after it
 	}
 	return foreign && foldsCase.MatchString(sql) || slices.ContainsFunc(append([]string{sql}, want...), func(row string) bool {
 		return slices.ContainsFunc(manyDigits.FindAllString(row, -1), func(n string) bool {

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/random"
 )
 
-// Values, constants, casts, operators and functions are as those of PostgreSQL. -for=10m goes on for that long.
+// Values, constants, casts, operators and functions are as those of PostgreSQL. -for=10m runs for that long.
 func TestValues(t *testing.T) {
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	ways := append([]memory.ExecutionMode{{Name: "naive", Answer: memory.Naive}}, memory.ExecutionModes()...)

@@ -35,7 +35,7 @@ func decodeArray(b string) (value.Value, string, error) {
 	var items []value.Value
 	for inside != "" && inside[0] != 0 {
 		if of == value.Interval {
-			return value.Value{}, "", ErrMalformed // which a key does not tell
+			return value.Value{}, "", ErrMalformed // which a key does not record
 		}
 		var v value.Value
 		if v, inside, err = DecodeKey(inside, of); err != nil {

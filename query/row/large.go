@@ -36,7 +36,7 @@ func (l *Large) Matches(text string) bool {
 }
 
 func checksum(text string) (sum uint32) {
-	var b [4096]byte // so that the text is not copied as a whole
+	var b [4096]byte // so that the entire text is not copied
 	for len(text) > 0 {
 		n := copy(b[:], text)
 		sum, text = crc32.Update(sum, castagnoli, b[:n]), text[n:]

@@ -205,5 +205,5 @@ func formatField(letter byte, field string) (string, error) {
 	}, unescape.Replace(field)), nil
 }
 
-// unescape takes back what COPY does to characters that have a meaning to it.
+// unescape reverses the escaping of COPY's text format.
 var unescape = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\r`, "\r")

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write the answers of PostgreSQL into th
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// The files of the corpus come out on tables in memory, and with -update on PostgreSQL.
+// The files of the corpus pass on tables in memory, and with -update on PostgreSQL.
 func TestFiles(t *testing.T) {
 	paths, err := filepath.Glob("../testdata/*.slt")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// A fake answers with what stands in the statement itself, behind "return" or "fail".
+// A fake returns the result that the statement itself has after "return" or "fail".
 func fake(sql string) slt.Answer {
 	word, rest, _ := strings.Cut(sql, " ")
 	switch word {
@@ -114,7 +114,7 @@ func TestRunner(t *testing.T) {
 	}
 }
 
-// What is wrong in a file is written as it would be right.
+// Updating a file replaces wrong results by the actual ones.
 func TestRewrite(t *testing.T) {
 	records, err := slt.Parse("# Two.\nquery I rowsort\nreturn 2|1\n----\n5\n\nstatement error\nfail 42601\n")
 	require.NoError(t, err)

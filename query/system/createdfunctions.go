@@ -14,7 +14,7 @@ const (
 	languagePLpgSQL = 13563
 )
 
-// functionOID returns the OID of a function that a statement has created.
+// functionOID returns the OID of a user-defined function.
 func functionOID(f *catalog.Function) uint32 { return firstOID + f.Number*tableOIDs }
 
 // createdFunction returns a created function by its OID, nil if there is none.

@@ -16,7 +16,7 @@ const (
 	partsOffset = 2
 )
 
-// IsCreatedOID reports whether an OID is one of an object that a statement has created.
+// IsCreatedOID reports whether an OID is one of a user-defined object.
 func IsCreatedOID(oid uint32) bool { return oid >= firstOID }
 
 // infoOf returns the row of pg_type for a type. For an enum it has no schema in its names.

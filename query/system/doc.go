@@ -7,7 +7,7 @@
 // # Types
 //
 // Some PostgreSQL types of the catalog have no [value.Kind]. An oid is stored as a bigint; a name and an
-// array are stored as text, in PostgreSQL's notation. The OID of the [value.Type] tells them apart.
+// array are stored as text, in PostgreSQL's notation. The OID of the [value.Type] distinguishes them.
 //
 // # OIDs
 //

@@ -13,7 +13,7 @@ import (
 )
 
 // An expressionWriter writes the condition of a CHECK constraint as PostgreSQL's pg_get_constraintdef does: with a type
-// behind each literal, and with all parentheses, or pretty with only those that are necessary.
+// after each literal, and with all parentheses, or pretty with only those that are necessary.
 type expressionWriter struct {
 	of     *catalog.Table
 	pretty bool
@@ -49,7 +49,7 @@ const (
 	varcharOID = 1043
 	charOID    = 1042
 	booleanOID = 16
-	// opaqueOID stands for the type of an expression that the writer does not know. Nothing is cast to it or from it.
+	// opaqueOID represents the type of an expression that the writer does not know. Nothing is cast to it or from it.
 	opaqueOID = 1
 )
 
@@ -75,7 +75,7 @@ func expressionDefinition(t *catalog.Table, sql string, pretty bool) (text strin
 	return w.write(n).text, columns
 }
 
-// write returns an expression as text. Of what it does not know it returns the SQL.
+// write returns an expression as text. For an unknown construct it returns the original SQL.
 func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 	switch x := n.Node.(type) {
 	case *pgquery.Node_ColumnRef:

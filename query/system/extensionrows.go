@@ -1,7 +1,6 @@
 package system
 
-// The languages of functions, with their OIDs in PostgreSQL. Clients expect PL/pgSQL to be installed; CREATE FUNCTION is
-// not supported in any language.
+// The languages of functions, with their OIDs in PostgreSQL. Clients expect PL/pgSQL to be installed.
 var languages = []struct {
 	oid     int
 	name    string

@@ -122,7 +122,7 @@ func wantsRoles(name string) bool {
 	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && functionNames[name]
 }
 
-// functionNames has the functions about privileges. functions itself cannot be asked while it is initialized.
+// functionNames has the functions about privileges. functions itself cannot be read while it is initialized.
 var functionNames = map[string]bool{
 	"has_table_privilege": true, "has_sequence_privilege": true, "has_any_column_privilege": true, "has_schema_privilege": true, "has_database_privilege": true,
 	"has_column_privilege": true,

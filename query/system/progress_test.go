@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Each of the two relations tells of its statements alone, by PostgreSQL's columns.
+// Each of the two relations lists only its kind of statement, with PostgreSQL's columns.
 func TestProgressRows(t *testing.T) {
 	of := &catalog.Table{ID: 7, Name: "t"}
 	list := []Progress{

@@ -48,8 +48,8 @@ func (f *catalogFunction) orNull(w *pgCatalog, a values) (value.Value, error) {
 	return v, err
 }
 
-// CheckFunction returns an error if there is no function with a name and with the types of its arguments. Nil types stand for a name that
-// only one function has.
+// CheckFunction returns an error if there is no function with a name and with the types of its arguments. Nil types mean a
+// name that only one function has.
 func CheckFunction(s *catalog.Schema, name string, types []string) error {
 	w := pgCatalogOf(s)
 	if types != nil {

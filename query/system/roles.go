@@ -29,7 +29,7 @@ type encodedView struct {
 	Databases   map[string]*catalog.Database
 }
 
-// A decodedView is a fact Roles with what it says.
+// A decodedView is a fact Roles with its decoded form.
 type decodedView struct {
 	text string
 	View
@@ -75,7 +75,7 @@ func (f Fact) Relation() string {
 	return ""
 }
 
-// hiddenSecret stands for each password, also where there is none.
+// hiddenSecret replaces each password, also where there is none.
 const hiddenSecret = "********"
 
 // Rows returns the rows of a relation about roles.

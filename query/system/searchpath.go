@@ -5,7 +5,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 )
 
-// Lookup returns the relation of the system catalog that a name stands for, nil if there is none. The schema may be empty: then
+// Lookup returns the relation of the system catalog that a name refers to, nil if there is none. The schema may be empty: then
 // the search path decides, which has pg_catalog first unless it names it elsewhere.
 func Lookup(s *catalog.Schema, schema, name string) *Relation {
 	if schema != "" {
@@ -27,7 +27,7 @@ func Exists(s *catalog.Schema, schema string) bool {
 	return schema == Catalog || schema == Information || s.Namespace(schema) != nil
 }
 
-// isVisible reports whether the name of a relation stands for it without its schema.
+// isVisible reports whether the unqualified name of a relation resolves to it.
 func isVisible(s *catalog.Schema, schema, name string) bool {
 	if r := Lookup(s, "", name); r != nil || Find(schema, name) != nil {
 		return r != nil && r.Schema == schema

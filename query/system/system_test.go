@@ -22,8 +22,8 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// A question is what a client asks of the catalog.
-type question struct {
+// A clientQuery is a query that a client sends to the catalog.
+type clientQuery struct {
 	client string
 	sql    string
 	// without are the columns that need not be the same, from 1, and first says that only the first
@@ -32,9 +32,9 @@ type question struct {
 	first   bool
 }
 
-// questions reads those of a file: each begins with a comment that names the client's command, and
-// may say "first" and "without 2 4" behind a colon. An object's number is written as {its name}.
-func questions(t *testing.T, path string) (list []question) {
+// clientQueries reads the queries of a file: each begins with a comment that names the client's command, and
+// may say "first" and "without 2 4" after a colon. An object's number is written as {its name}.
+func clientQueries(t *testing.T, path string) (list []clientQuery) {
 	b, err := os.ReadFile(path)
 	require.NoError(t, err)
 	for part := range strings.SplitSeq("\n"+string(b), "\n-- ") {
@@ -42,7 +42,7 @@ func questions(t *testing.T, path string) (list []question) {
 		if head == "" || head[0] == '#' {
 			continue
 		}
-		q := question{sql: strings.TrimRight(sql, ";\n")}
+		q := clientQuery{sql: strings.TrimRight(sql, ";\n")}
 		var options string
 		q.client, options, _ = strings.Cut(head, ": ")
 		for f := range strings.FieldsSeq(options) {
@@ -60,7 +60,7 @@ func questions(t *testing.T, path string) (list []question) {
 }
 
 // left are rows without some columns.
-func (q *question) left(rows []string) (list []string) {
+func (q *clientQuery) left(rows []string) (list []string) {
 	for _, r := range rows {
 		fields := strings.Split(r, "\t")
 		for _, n := range q.without {
@@ -75,7 +75,7 @@ func (q *question) left(rows []string) (list []string) {
 
 var numbers = regexp.MustCompile(`\{([a-z]\w*)\}`)
 
-// What clients ask of the catalog has the answer that it has in PostgreSQL, but for what must differ.
+// The catalog queries of clients return the same as in PostgreSQL, except where they must differ.
 func TestClients(t *testing.T) {
 	ask := postgres.Need(t).Ask(t)
 	setup, err := os.ReadFile("testdata/schema.sql")
@@ -99,7 +99,7 @@ func TestClients(t *testing.T) {
 		objects["{"+name+"}"] = oid
 	}
 	for _, file := range []string{"psql", "drivers"} {
-		list := questions(t, "testdata/"+file+".sql")
+		list := clientQueries(t, "testdata/"+file+".sql")
 		theirs := make([]string, len(list))
 		for i, q := range list {
 			theirs[i] = numbers.ReplaceAllStringFunc(q.sql, func(name string) string { return objects[name] })
@@ -139,7 +139,7 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// What statements on tables of the system come to that clients do not ask.
+// Other statements on system tables return the expected results.
 func TestStatements(t *testing.T) {
 	tables := memory.New(memory.Executed, 2)
 	for _, c := range []struct{ sql, want string }{
@@ -176,7 +176,7 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-// Clients are told the types of what they get.
+// Results have the types that clients expect.
 func TestTypes(t *testing.T) {
 	for _, c := range []struct {
 		typ      value.Type

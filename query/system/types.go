@@ -146,7 +146,7 @@ func Type(name string) (value.Type, bool) {
 
 // ListOf returns the array type of an element type.
 func ListOf(t value.Type) (value.Type, bool) {
-	if t.Kind == value.Array { // of one more dimension, which the type does not tell
+	if t.Kind == value.Array { // of one more dimension, which the type does not record
 		return t, true
 	}
 	if d := infoOf(t); t.Enum == "" && (d == nil || types[d.list] == nil) {

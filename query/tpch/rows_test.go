@@ -23,7 +23,7 @@ func tables(scale float64, seed uint64) map[string][][]string {
 	return all
 }
 
-// There are as many rows as the scale says, and they hang together as questions expect.
+// There are as many rows as the scale says, and they are related as the queries expect.
 func TestRows(t *testing.T) {
 	all := tables(0.002, 1)
 	for table, n := range map[string]int{"region": 5, "nation": 25, "supplier": 20, "part": 400, "partsupp": 1600, "customer": 300, "orders": 3000} {

@@ -9,7 +9,7 @@ var colors = strings.Fields(`amber apricot aqua ash auburn avocado azure bamboo 
 	magenta mahogany maize maroon mauve mint mocha moss mustard navy ochre olive onyx orange orchid peach pearl pink plum purple
 	red rose ruby rust saffron salmon scarlet sepia silver slate tan teal umber violet white yellow`)
 
-// fillers are what comments are made of. None is part of a phrase that a question looks for.
+// fillers are what comments are made of. None is part of a phrase that a query searches for.
 var fillers = strings.Fields(`a about after again all along among any around as at away back before behind below beside between boxes by
 	calm careful carriers carry check close count counters crates deliver depots desks docks down early even every fast final few fresh
 	from full goods great harbors heavy idle in into invoices ironic keep large late leave letters light long lots many more most move

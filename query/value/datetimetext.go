@@ -138,7 +138,7 @@ func (m *momentText) setMonthName(month int) error {
 	if m.namedMonth {
 		return errSyntax
 	}
-	if m.has&monthField != 0 { // what was taken for the month is the day
+	if m.has&monthField != 0 { // the number that was read as the month is the day
 		if m.has&dayField != 0 {
 			return errSyntax
 		}
@@ -154,13 +154,13 @@ func (m *momentText) date(text string) error {
 		return m.setZone(text)
 	}
 	parts := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("-/._", r) })
-	if i := len(parts) - 1; i == 2 { // the day or year may have the time behind it: 2001-02-03t040506
+	if i := len(parts) - 1; i == 2 { // the time may follow the day or year: 2001-02-03t040506
 		if day, clock, found := strings.Cut(parts[i], "t"); found && allDigits(day) && allDigits(clock) && clock != "" {
 			parts[i] = day
 			defer func() { _ = m.concatenatedTime(clock) }()
 		}
 	}
-	for _, p := range parts { // names first, as they tell what the numbers are
+	for _, p := range parts { // names first, as they determine the meaning of the numbers
 		if isMonth(p) {
 			if err := m.setMonthName(monthNames[p]); err != nil {
 				return err
@@ -245,7 +245,7 @@ func (m *momentText) dateNumber(digits string) error {
 		setYear()
 	case m.has == monthField:
 		setDay()
-	case m.has == yearField|monthField && m.namedMonth && long && m.shortYear: // what was taken for the year is the day
+	case m.has == yearField|monthField && m.namedMonth && long && m.shortYear: // the number that was read as the year is the day
 		m.day, m.has = m.year, wholeDate
 		setYear()
 	case m.has == yearField|monthField:

@@ -22,8 +22,8 @@ type token struct {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// tokensOfMoment splits the text of a date or time as PostgreSQL does. Words are in lower case. Other punctuation than separators
-// of dates only divides.
+// tokensOfMoment splits the text of a date or time as PostgreSQL does. Words are in lower case. Punctuation other than the
+// separators of dates only delimits tokens.
 func tokensOfMoment(text string) (all []token, ok bool) {
 	text = strings.ToLower(text)
 	for i := 0; i < len(text); {

@@ -144,9 +144,9 @@ func (d Decimal) Compare(e Decimal) int {
 // Add returns d+e.
 func (d Decimal) Add(e Decimal) (Decimal, error) {
 	scale := max(d.scale, e.scale)
-	a, room := d.withScale(scale)
+	a, fits := d.withScale(scale)
 	b, more := e.withScale(scale)
-	if room && more {
+	if fits && more {
 		lo, carry := bits.Add64(a.lo, b.lo, 0)
 		hi, _ := bits.Add64(uint64(a.hi), uint64(b.hi), carry)
 		sum := Decimal{int64(hi), lo, scale}
@@ -161,7 +161,7 @@ func (d Decimal) Add(e Decimal) (Decimal, error) {
 	return decimalOfCoefficient(x.Add(x, y), int(scale))
 }
 
-// withScale returns d with a scale of at least its own, and false if it has no room for the digits.
+// withScale returns d with a scale of at least its own, and false if the digits do not fit.
 func (d Decimal) withScale(scale uint8) (Decimal, bool) {
 	if scale == d.scale {
 		return d, true
@@ -197,7 +197,7 @@ func (d Decimal) Div(e Decimal) (Decimal, error) {
 	return d.divTo(e, quotientScale(d, e))
 }
 
-// divTo returns d/e with a scale, or with a smaller one if there is no room.
+// divTo returns d/e with a scale, or with a smaller one if the digits do not fit.
 func (d Decimal) divTo(e Decimal, scale int) (Decimal, error) {
 	for {
 		x, y := d.Big(), e.Big()
@@ -353,7 +353,7 @@ func (d Decimal) roundTowards(sign int) Decimal {
 	if d.Sign() != sign || t.Compare(d) == 0 {
 		return t
 	}
-	r, _ := t.Add(DecimalOf(int64(sign), 0)) // d had a fraction, so there is room for another digit
+	r, _ := t.Add(DecimalOf(int64(sign), 0)) // d had a fraction, so another digit fits
 	return r
 }
 
@@ -433,8 +433,7 @@ func divRounded(x, y *big.Int) *big.Int {
 	return q
 }
 
-// DecimalOfBig returns x divided by ten to the power of scale. It rounds if a Decimal has no room for all
-// digits.
+// DecimalOfBig returns x divided by ten to the power of scale. It rounds if the digits do not fit in a Decimal.
 func DecimalOfBig(x *big.Int, scale int) (Decimal, error) {
 	return decimalOfCoefficient(new(big.Int).Set(x), scale)
 }

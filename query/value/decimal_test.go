@@ -59,7 +59,7 @@ func TestDecimalLimits(t *testing.T) {
 	sum, err := most.Neg().Add(most)
 	require.NoError(t, err)
 	require.Zero(t, sum.Sign())
-	// What has no place behind the point is rounded.
+	// Digits beyond the maximum scale are rounded.
 	third := numeric(t, "0."+strings.Repeat("3", 40))
 	require.Equal(t, "0."+strings.Repeat("3", 38), third.String())
 	sum, err = third.Add(value.DecimalOf(1000, 0))
@@ -67,7 +67,7 @@ func TestDecimalLimits(t *testing.T) {
 	require.Equal(t, "1000."+strings.Repeat("3", 34), sum.String())
 }
 
-// What is calculated for each row of a table makes no garbage.
+// Operations that run for each row do not allocate.
 func TestDecimalsAllocateNothing(t *testing.T) {
 	one, rate, price := value.DecimalOf(1, 0), value.DecimalOf(7, 2), value.DecimalOf(-123_456_78, 2)
 	require.Zero(t, testing.AllocsPerRun(100, func() {
@@ -125,7 +125,7 @@ func TestDecimalsAgainstBig(t *testing.T) {
 	}
 }
 
-// What is beyond the integers of a kind is no integer, also if its last bits look like one.
+// A number beyond the range of an integer kind is refused, even if its low bits would fit.
 func TestIntegersOutOfRange(t *testing.T) {
 	for _, c := range []struct {
 		text string
@@ -148,7 +148,7 @@ func TestIntegersOutOfRange(t *testing.T) {
 	}
 }
 
-// Numbers are as small as they are written, and what there is no room for is an error, never zero.
+// Small numbers keep their digits, and an underflow is an error, never zero.
 func TestSmallNumerics(t *testing.T) {
 	least := numeric(t, "1e-127")
 	require.Equal(t, 1, least.Sign())

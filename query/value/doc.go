@@ -5,8 +5,8 @@
 //
 //   - A numeric has at most 38 significant digits, and 127 after the decimal point. A result with more is rounded half
 //     away from zero. It is out of range if it has more than 38 digits before the point, or would be rounded to zero.
-//   - Dates and timestamps have the years 1 to 9999, or are infinite. They are written in ISO 8601, those with a time zone in UTC but by
-//     AppendIn.
+//   - Dates and timestamps have the years 1 to 9999, or are infinite. They are written in ISO 8601,
+//     those with a time zone in UTC except by AppendIn.
 //   - Trailing blanks of a char(n) are not stored. Package plan restores them where the length is known.
 //   - Text is compared by its bytes, as with the collation "C".
 //

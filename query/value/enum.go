@@ -93,7 +93,7 @@ func NewEnumBetween(before, after Value, label string) Value {
 		if i < len(high) {
 			to = high[i]
 		}
-		if from+1 < to { // no key ends with the first digit, so there is always room before one
+		if from+1 < to { // no key ends with the first digit, so another key always fits before one
 			return Value{kind: Enum, s: string(append(key, from+1, ' ')) + label}
 		}
 		if key = append(key, from); from < to {

@@ -78,7 +78,7 @@ func (f intervalParts) iso() string {
 	return b
 }
 
-// standard writes an interval of years and months, or one of days and times, as the SQL standard has it. For others it
+// standard writes an interval of years and months, or one of days and times, as in the SQL standard. For others it
 // writes all parts with their signs.
 func (f intervalParts) standard() string {
 	negative, positive := false, false

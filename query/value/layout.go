@@ -2,8 +2,8 @@ package value
 
 import "math"
 
-// A Layout tells how values of a kind are kept in memory, and which method of [Value] returns them. Packages that move,
-// compare and store values decide by the layout, so a new kind needs code only for what is its own.
+// A Layout determines how values of a kind are kept in memory, and which method of [Value] returns them. Packages that move,
+// compare and store values decide by the layout, so a new kind needs code only for its own behavior.
 type Layout uint8
 
 // The layouts.

@@ -117,7 +117,7 @@ func extractFromTime(name string, us int64) (Value, error) {
 	return Value{}, errUnit(name, Time)
 }
 
-// extractFromInfinity returns null for the fields that go round. Others would be infinite, which a numeric cannot be.
+// extractFromInfinity returns null for the periodic fields. Others would be infinite, which a numeric cannot be.
 func extractFromInfinity(name string, k Kind) (Value, error) {
 	switch fieldName(name) {
 	case "microsecond", "millisecond", "second", "minute", "hour", "day", "month", "quarter", "week", "dow", "isodow", "doy",

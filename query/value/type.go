@@ -25,7 +25,7 @@ const (
 	Date
 	Timestamp
 	Interval
-	// TimestampTZ is a timestamp with time zone, which is written in UTC but by AppendIn.
+	// TimestampTZ is a timestamp with time zone, which is written in UTC except by AppendIn.
 	TimestampTZ
 	UUID
 	// Float4 is a real. Float returns a float64 with its value.
@@ -35,11 +35,11 @@ const (
 	// JSON is a json, whose text is kept as it was written.
 	JSON
 	JSONB
-	// Array is an array of any type. The Element of the [Type] tells which.
+	// Array is an array of any type. The Element of the [Type] identifies it.
 	Array
 	Inet
 	CIDR
-	// Enum is a value of a type that CREATE TYPE ... AS ENUM has made. The [Type] tells which.
+	// Enum is a value of a type that CREATE TYPE ... AS ENUM has made. The [Type] identifies it.
 	Enum
 	Bit
 	VarBit

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Random uuids are of version 4, and all different, from whichever goroutine they are asked for.
+// Random uuids are of version 4, and all different, also across goroutines.
 func TestRandomUUID(t *testing.T) {
 	const each = 5_000
 	lists := make([][]value.Value, 4)

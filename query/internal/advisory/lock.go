@@ -37,7 +37,8 @@ func (l *Lock) Free() bool { return len(l.Holders)+len(l.Waiters) == 0 }
 // Holds reports whether a claim was granted.
 func (l *Lock) Holds(c Claim) bool { return slices.Contains(l.Holders, c) }
 
-// Acquire grants a claim if nothing is in its way. Otherwise the claim waits, if wait is set. Repeating it changes nothing.
+// Acquire grants a claim if it conflicts with no holder or earlier waiter. Otherwise the claim waits, if wait is set.
+// Repeating it changes nothing.
 func (l *Lock) Acquire(c Claim, wait bool) (granted bool) {
 	switch {
 	case l.Holds(c):
@@ -101,8 +102,8 @@ func conflict(a, b Claim) bool {
 	return a.Owner != b.Owner && (a.Mode == Exclusive || b.Mode == Exclusive)
 }
 
-// Deadlocked reports whether a session has to end its wait, because it waits for itself over the locks of others that wait
-// too. Of several sessions that wait for each other, only the greatest has to.
+// Deadlocked reports whether a session is the victim of a deadlock: it is in a cycle of the wait-for graph, and the
+// greatest session of that cycle.
 func Deadlocked(locks []Lock, who Owner) bool {
 	blockers := map[Owner][]Owner{}
 	for i := range locks {
@@ -122,7 +123,7 @@ func Deadlocked(locks []Lock, who Owner) bool {
 	return true
 }
 
-// awaited returns the sessions for which a session waits, also over others that wait.
+// awaited returns the sessions for which a session waits, directly or transitively.
 func awaited(blockers map[Owner][]Owner, who Owner) map[Owner]bool {
 	seen := map[Owner]bool{}
 	for todo := slices.Clone(blockers[who]); len(todo) > 0; {

@@ -266,8 +266,8 @@ func prefixEnd(prefix string) string {
 	return ""
 }
 
-// Rows are written in transactions of up to this many rows and bytes, so that most blocks take one. What a shard commits by one
-// command, which costs one wait for the disk, is 32,768 rows and 7 MiB at most.
+// Rows are written in transactions of up to this many rows and bytes, so that most blocks take one. A shard commits at most
+// 32,768 rows and 7 MiB by one command, which costs one sync of the disk.
 const (
 	writeRows  = 25_000
 	writeBytes = 3 << 19

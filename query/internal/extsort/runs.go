@@ -91,7 +91,7 @@ type runReader struct {
 	key, value  []byte
 }
 
-// next moves to the next pair, and returns false at the end. The checksum of a chunk vouches for its lengths.
+// next moves to the next pair, and returns false at the end. The checksum of a chunk protects its lengths.
 func (r *runReader) next(file *spill.File) (more bool, err error) {
 	if len(r.rest) == 0 {
 		if len(r.chunks) == 0 {

@@ -61,7 +61,7 @@ func (s *Sorter) EndBatch() error {
 		}
 	}
 	s.inBatch = s.inBatch[:0]
-	// Hashed partitions all fill at once. Emitting no more than was added keeps the input and the writers busy side by side.
+	// Hashed partitions all fill at once. Emitting no more than was added keeps the input and the writers busy at the same time.
 	for added > 0 && len(s.full) > 0 {
 		p := s.full[0]
 		if s.full = s.full[1:]; p.inOrder && s.fills(p, 1) {

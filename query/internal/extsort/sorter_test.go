@@ -83,7 +83,7 @@ func TestRandomInput(t *testing.T) {
 	}
 }
 
-// Blocks do not overlap, so that they can be ingested. Those of ordered input are written while it goes on.
+// Blocks do not overlap, so that they can be ingested. Those of ordered input are written before the input ends.
 func TestBlocksDoNotOverlap(t *testing.T) {
 	for name, step := range map[string]int{"ordered": 1, "shuffled": 7919} {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,7 @@ type parsedNumber struct {
 	sign   int // -1, 0 or 1
 	point  int // the place of the decimal point before, or in, digits
 	digits string
-	rest   string // further digits, behind the decimal point
+	rest   string // further digits, after the decimal point
 }
 
 func parseNumber(text string) (n parsedNumber) {

@@ -54,7 +54,7 @@ func (d Doc) Text() string {
 	return string(d[1:])
 }
 
-// number returns the i-th integer behind the first byte.
+// number returns the i-th integer after the first byte.
 func (d Doc) number(i int) int {
 	width := 1 << (d[0] >> widthBits & 3)
 	at := 1 + i*width
@@ -86,7 +86,7 @@ func (d Doc) part(from, to int) Doc {
 	return d[from:to]
 }
 
-// start returns where the bytes behind the first n integers begin.
+// start returns where the bytes after the first n integers begin.
 func (d Doc) start(n int) int { return 1 + n<<(d[0]>>widthBits&3) }
 
 // Value returns the i-th element of an array, or the i-th value of an object. i must be less than Len.

@@ -26,7 +26,8 @@ func (d Doc) Members() []Member {
 	return list
 }
 
-// Concat joins two objects, or two arrays. A scalar, or an object beside an array, counts as an array with one element.
+// Concat joins two objects, or two arrays. A scalar, or an object that is joined with an array, counts as an array with one
+// element.
 func Concat(a, b Doc) (Doc, error) {
 	if a.Type() == Object && b.Type() == Object {
 		n := ObjectOf(append(a.Members(), b.Members()...))
@@ -136,8 +137,8 @@ func (d Doc) Path(path []string) (Doc, bool) {
 // An Edit is what [Doc.Edit] does at the end of a path.
 type Edit byte
 
-// The edits. Set replaces a value or adds it, Replace only replaces it. InsertBefore and InsertAfter add an element beside another
-// one, or a member that the object does not have.
+// The edits. Set replaces a value or adds it, Replace only replaces it. InsertBefore and InsertAfter add an element next to
+// another one, or a member that the object does not have.
 const (
 	Set Edit = iota
 	Replace

@@ -61,7 +61,7 @@ func (p *parser) document() (Node, error) {
 	return n, err
 }
 
-// value parses the value that begins with the token, and reads the token behind it.
+// value parses the value that begins with the token, and reads the token after it.
 func (p *parser) value() (n Node, err error) {
 	switch p.token {
 	case '{':

@@ -80,7 +80,7 @@ func split(text string) (list []token, err error) {
 	return list, nil
 }
 
-// endsValue reports whether a dot behind the tokens begins an accessor, and not a number.
+// endsValue reports whether a dot after the tokens begins an accessor, and not a number.
 func endsValue(list []token) bool {
 	if len(list) == 0 {
 		return false

@@ -18,7 +18,7 @@ type Path struct {
 // Strict reports whether missing members and elements are errors.
 func (p *Path) Strict() bool { return p.strict }
 
-// An expr is an expression with the accessors behind it.
+// An expr is an expression with the accessors after it.
 type expr struct {
 	op          string // see the parser
 	left, right *expr

@@ -124,7 +124,7 @@ func TestExact(t *testing.T) {
 	}
 }
 
-// What has no number, or is at the ends of the range, is what package math has.
+// Results for NaN and at the ends of the range are those of package math.
 func TestEnds(t *testing.T) {
 	special := []float64{0, math.Copysign(0, -1), 1, -1, math.Inf(1), math.Inf(-1), math.NaN(), math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, 1e-310}
 	require.Equal(t, -744.4400719213812, libm.Log(math.SmallestNonzeroFloat64)) // of which math.Log is far off
@@ -146,7 +146,7 @@ func TestEnds(t *testing.T) {
 	}
 	require.Zero(t, libm.Exp(-746))
 	require.Equal(t, math.Inf(1), libm.Exp(710))
-	require.Equal(t, -0.8178819121159085, libm.Sin(1e300)) // which PostgreSQL says too
+	require.Equal(t, -0.8178819121159085, libm.Sin(1e300)) // as in PostgreSQL
 }
 
 // What a function costs, with all matrices of the benchmarks:

@@ -163,7 +163,7 @@ func (t *translator) escape() (p preference, quantifiable bool, err error) {
 	return 0, true, err
 }
 
-// escapedRune reads an escape that stands for a character.
+// escapedRune reads a character escape.
 func (t *translator) escapedRune() (rune, error) {
 	bad := invalid(`invalid escape \ sequence`)
 	if len(t.rest) < 2 {

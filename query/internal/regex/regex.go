@@ -22,7 +22,7 @@ type Regex struct {
 	// fast has the same syntax but for what backtracks. It is nil if slow is needed for all.
 	fast *regexp.Regexp
 	slow func() (*regexp2.Regexp, error)
-	// exact matches a text as a whole. It is nil if the search finds the right end, as it does without quantifiers that are not
+	// exact matches an entire text. It is nil if the search finds the right end, as it does without quantifiers that are not
 	// greedy.
 	exact  *regexp.Regexp
 	prefer preference
@@ -88,9 +88,9 @@ func tooComplex(err error) error {
 }
 
 // All returns up to n matches from left to right, all for a negative n. Each has the offsets of its beginning and end, and of those
-// of its groups, -1 for a group that took no part. After an empty match the search goes on behind the next character.
+// of its groups, -1 for a group that took no part. After an empty match the search continues after the next character.
 func (r *Regex) All(s string, n int) ([][]int, error) {
-	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match behind another one
+	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match right after another one
 		return r.allSlowly(s, n)
 	}
 	if r.exact != nil && r.prefer == shortest && !r.begins {
@@ -179,7 +179,7 @@ func (r *Regex) allSlowly(s string, n int) (all [][]int, err error) {
 	return all, nil
 }
 
-// nextRune returns the offset behind the character at an offset.
+// nextRune returns the offset after the character at an offset.
 func nextRune(s string, at int) int {
 	for at++; at < len(s) && s[at]&0xc0 == 0x80; {
 		at++

@@ -66,7 +66,7 @@ func (t *translator) translate(pattern string) (p preference, err error) {
 	return p, err
 }
 
-// directors reads what can stand at the beginning of a pattern and is about all of it.
+// directors reads the directors and embedded options at the beginning of a pattern.
 func (t *translator) directors() error {
 	if rest, ok := strings.CutPrefix(t.rest, "***="); ok {
 		t.rest, t.flags.Literal = rest, true

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// checkBytes is how much a file grows between two looks at the free disk space.
+// checkBytes is how much a file grows between two checks of the free disk space.
 const checkBytes = 16 << 20
 
 // A File is a temporary file of blocks with checksums. The first Write creates it. It is for one goroutine.

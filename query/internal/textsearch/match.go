@@ -32,7 +32,7 @@ func (q *Query) Matches(v Vector) bool {
 
 func (q *Query) allowsWeight(p Position) bool { return q.weights == 0 || q.weights>>p.weight()&1 == 1 }
 
-// lexemesIn returns the positions of each lexeme that an operand stands for.
+// lexemesIn returns the positions of each lexeme that an operand matches.
 func (q *Query) lexemesIn(v Vector) iter.Seq[encodedPositions] {
 	return func(yield func(encodedPositions) bool) {
 		for w, positions := range v.all() {

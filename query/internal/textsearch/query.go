@@ -18,7 +18,7 @@ const (
 	operand
 )
 
-// A Query is a tsquery. The nil Query is empty, and matches nothing. While a text is parsed it also stands for a stop word.
+// A Query is a tsquery. The nil Query is empty, and matches nothing. While a text is parsed it also represents a stop word.
 type Query struct {
 	op          Operator
 	left, right *Query // Not has only right

@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// A tokenKind tells which dictionary a token goes to. PostgreSQL has 23 kinds; its built-in configurations treat them in three ways.
+// A tokenKind determines which dictionary a token goes to. PostgreSQL has 23 kinds; its built-in configurations treat them
+// in three ways.
 type tokenKind byte
 
 const (
@@ -27,7 +28,7 @@ type tokenizer struct {
 	choices  []choice
 }
 
-// A choice is where the automaton goes on if the transition that it has tried leads to no token.
+// A choice is the backtracking point at which the automaton continues if the transition that it has tried leads to no token.
 type choice struct {
 	state      stateID
 	transition int
@@ -85,8 +86,8 @@ func (t *tokenizer) next() (tokenKind, string) {
 	}
 }
 
-// allows reports whether a transition applies to the next character, whose size is 0 at the end. A lookahead that succeeds moves c
-// behind the text that it has read.
+// allows reports whether a transition applies to the next character, whose size is 0 at the end. A lookahead that succeeds
+// moves c past the text that it has read.
 func (t *tokenizer) allows(x *transition, r rune, size int, c *choice) bool {
 	switch x.lookahead {
 	case inScript:

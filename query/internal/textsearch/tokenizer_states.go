@@ -7,7 +7,7 @@ import (
 )
 
 // The tokenizer is a backtracking automaton, like PostgreSQL's default parser. In each state the first transition that applies is
-// taken. If none does, the automaton goes back to the last try, and on with the transition after that.
+// taken. If none does, the automaton backtracks to the last try, and continues with the transition after that.
 
 type stateID byte
 

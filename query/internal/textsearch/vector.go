@@ -27,7 +27,7 @@ func (p Position) weight() int { return int(p >> 14) }
 
 func newPosition(number, weight int) Position { return Position(weight<<14 | min(number, maxPosition)) }
 
-// weightOf returns the weight that a letter stands for, -1 if there is none.
+// weightOf returns the weight of a letter, -1 if there is none.
 func weightOf(letter byte) int { return strings.IndexByte("dcba", letter|0x20) }
 
 // A Lexeme is a normalized word with its positions, which it need not have.

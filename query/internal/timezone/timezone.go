@@ -45,7 +45,7 @@ var offsets = sync.OnceValue(func() map[string]*time.Location {
 var loaded sync.Map
 
 // Find returns a zone by its name, which is that of a place, an abbreviation or an offset such as UTC+3. Like PostgreSQL
-// it does not distinguish cases. As POSIX has it, a positive offset is west of Greenwich. It returns nil if there is no
+// it does not distinguish cases. As in POSIX, a positive offset is west of Greenwich. It returns nil if there is no
 // such zone.
 func Find(name string) *time.Location {
 	name = strings.ToLower(name)
