@@ -151,5 +151,5 @@ func (s *Session) releaseBlockLocks(ctx context.Context) {
 // errLocksLost terminates a session whose locks other sessions may have acquired.
 func errLocksLost() error {
 	return sqlstate.New(sqlstate.AdminShutdown, "terminating connection because its advisory locks have expired").
-		With("The node could not reach most others for some seconds, so other sessions may have the locks.", "Connect to another node.")
+		With("The node could not reach a majority for some seconds, so other sessions may have the locks.", "Connect to another node.")
 }

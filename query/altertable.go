@@ -14,7 +14,7 @@ import (
 )
 
 // errRewrite says that all rows of a table must be rewritten, which takes too long to hold a lease barrier.
-var errRewrite = errors.New("ALTER TABLE writes all rows anew")
+var errRewrite = errors.New("ALTER TABLE must rewrite the table")
 
 // alterTable runs ALTER TABLE.
 func (st *statement) alterTable(ctx context.Context) error {

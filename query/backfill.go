@@ -35,7 +35,7 @@ type backfill struct {
 }
 
 // errRestart reports that the table has a new ID, or that old versions are gone.
-var errRestart = errors.New("the backfill of an index begins anew")
+var errRestart = errors.New("the backfill of an index must restart")
 
 // backfillIndex backfills an index.
 func (st *statement) backfillIndex(ctx context.Context, namespace string, x catalog.Index) error {

@@ -81,7 +81,7 @@ func (s *Session) beginLoad(ctx context.Context, t *catalog.Table, sql string) (
 	return l, nil
 }
 
-var errStale = errors.New("what the rows of a load are made of has changed")
+var errStale = errors.New("the rows that a load has read have changed")
 
 // tableForLoad returns the current table. It fails if the table has changed so that the rows no longer
 // fit.

@@ -63,7 +63,7 @@ const copyBytes = 1 << 20
 func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, error) {
 	switch {
 	case !st.copies:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY is not supported but by itself, as a simple query of PostgreSQL's protocol")
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY is only supported by itself, as a simple query of PostgreSQL's protocol")
 	case s.IsProgram || s.Filename != "":
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY of files of the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")

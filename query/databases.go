@@ -333,7 +333,7 @@ func (s *Session) changedDefaults(defaults map[string]string, set *pgquery.Varia
 // alterSystem runs ALTER SYSTEM. The only setting of the whole cluster is unknown_databases.
 func (st *statement) alterSystem(ctx context.Context, s *pgquery.VariableSetStmt) error {
 	if strings.ToLower(s.Name) != unknownDatabases {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER SYSTEM is not supported but for %s", unknownDatabases).
+		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER SYSTEM is only supported for %s", unknownDatabases).
 			With("", "Other settings of a node are flags of phantom serve.")
 	}
 	answer := catalog.UnknownCreated
@@ -423,7 +423,7 @@ func (st *statement) setDatabaseOption(dir *catalog.Directory, db *catalog.Datab
 			text = on
 		}
 		if usual := map[string]string{"connection_limit": "-1", "allow_connections": "on", "is_template": "off"}[name]; text != usual {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "%s of a database is not supported but as %s", strings.ReplaceAll(name, "_", " "), usual)
+			return sqlstate.New(sqlstate.FeatureNotSupported, "%s of a database is only supported as %s", strings.ReplaceAll(name, "_", " "), usual)
 		}
 	default:
 		return sqlstate.New(sqlstate.SyntaxError, "option %q not recognized", name)

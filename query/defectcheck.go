@@ -42,7 +42,7 @@ func compareRows(rows, want [][]value.Value, limited bool) error {
 	if len(rows) == len(want) && (limited || maps.Equal(rowCounts(rows), rowCounts(want))) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InternalError, "the answer of %d rows is another one than that of a plain evaluation, which has %d", len(rows), len(want)).
+	return sqlstate.New(sqlstate.InternalError, "the result of %d rows differs from that of the reference evaluator, which has %d", len(rows), len(want)).
 		With("Both read at the same timestamp.", "This is a defect: please report the statement and its EXPLAIN.")
 }
 

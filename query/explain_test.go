@@ -109,7 +109,7 @@ func TestSame(t *testing.T) {
 	}
 	require.NoError(t, query.Same(rows(0.1+0.2, 1, 1), rows(1, 0.3, 1), false))
 	for _, other := range [][][]value.Value{rows(1, 1), rows(1, 0.3, 0.3), rows(1, 0.31, 1), rows(1, 1, 0.3, 0.3)} {
-		require.ErrorContains(t, query.Same(rows(0.3, 1, 1), other, false), "another one than that of a plain evaluation")
+		require.ErrorContains(t, query.Same(rows(0.3, 1, 1), other, false), "differs from that of the reference evaluator")
 	}
 	require.NoError(t, query.Same(rows(1), rows(2), true), "which rows a limit leaves is open")
 	require.Error(t, query.Same(rows(1), nil, true))

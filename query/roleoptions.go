@@ -130,7 +130,7 @@ func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 		return s.String(), nil
 	}
 	if len(password) == 35 && strings.HasPrefix(password, "md5") && strings.Trim(password[3:], "0123456789abcdef") == "" {
-		return "", sqlstate.New(sqlstate.FeatureNotSupported, "MD5 secrets are not supported").With("", "Set the password anew, or give a secret of SCRAM-SHA-256.")
+		return "", sqlstate.New(sqlstate.FeatureNotSupported, "MD5 secrets are not supported").With("", "Set the password again, or give a SCRAM-SHA-256 secret.")
 	}
 	s, err := scram.New(password)
 	if err != nil {

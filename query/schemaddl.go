@@ -51,7 +51,7 @@ func (st *statement) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *cat
 	case len(s.SchemaElts) > 0:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "CREATE SCHEMA with its tables is not supported").With("", "Create them by statements of their own, with the schema before their names.")
 	case !st.e.supportsFormat(catalog.FormatNamespaces):
-		return errBeforeUpgrade("schemas beside public are", "")
+		return errBeforeUpgrade("schemas other than public are", "")
 	}
 	if err := checkNewSchema(schema, name); err != nil {
 		return err

@@ -69,7 +69,7 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 		}
 		return s.savepointStatement(t)
 	}
-	return nil, s.fail(sqlstate.New(sqlstate.FeatureNotSupported, "two-phase commit by hand is not supported").At(int(t.Location)))
+	return nil, s.fail(sqlstate.New(sqlstate.FeatureNotSupported, "prepared transactions (two-phase commit) are not supported").At(int(t.Location)))
 }
 
 // chain begins a block with the same options after COMMIT AND CHAIN or ROLLBACK AND CHAIN.

@@ -47,7 +47,7 @@ func TestRestoreTwice(t *testing.T) {
 
 		ask(t, e[0], "delete from u")
 		_, err = e[2].Backup(t.Context(), "write", n.last)
-		require.ErrorContains(t, err, "is not under way")
+		require.ErrorContains(t, err, "is not running")
 		require.Equal(t, "0", ask(t, e[0], "select count(*) from u"))
 		ask(t, e[0], "drop table u")
 	}

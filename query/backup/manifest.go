@@ -96,7 +96,7 @@ func (m *Manifest) check() error {
 	for i := range m.Ranges {
 		r := &m.Ranges[i]
 		if len(r.End) > 0 && bytes.Compare(r.Start, r.End) >= 0 || i > 0 && (len(m.Ranges[i-1].End) == 0 || bytes.Compare(m.Ranges[i-1].End, r.Start) > 0) {
-			return fmt.Errorf("backup: manifest %s: range %d at %x is not behind the one before it", m.Name, i, r.Start)
+			return fmt.Errorf("backup: manifest %s: range %d at %x does not follow the one before it", m.Name, i, r.Start)
 		}
 	}
 	return nil

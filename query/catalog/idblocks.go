@@ -42,7 +42,7 @@ func (s *Schema) Reserve(ctx context.Context, tx *txn.Tx, n int) (*Schema, error
 	return next, nil
 }
 
-var errNoIDs = fmt.Errorf("catalog: the database has had all of its %d ids of tables: copy it into another one", uint32(firstBlockID))
+var errNoIDs = fmt.Errorf("catalog: the database has used up its %d table IDs: copy it into another one", uint32(firstBlockID))
 
 // idLimit returns the first ID that belongs to another database.
 func (s *Schema) idLimit() uint32 {
@@ -59,7 +59,7 @@ func allocateIDBlocks(ctx context.Context, tx *txn.Tx, owner uint32, blocks int)
 		return 0, err
 	}
 	if uint64(start)+uint64((blocks+1)*idsPerBlock) > 1<<32 {
-		return 0, errors.New("catalog: the cluster has had all ids of tables: restore its databases into a new one")
+		return 0, errors.New("catalog: the cluster has used up its table IDs: restore its databases into a new one")
 	}
 	if owner == 0 {
 		owner = start

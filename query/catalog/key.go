@@ -164,7 +164,7 @@ func BucketOfPrefix(key string) (group uint32, bucket int) {
 func (t *Table) CheckShardKey(columns []int) error {
 	for _, i := range columns {
 		if !slices.Contains(t.Key, i) {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "the primary key of table %q must have column %q, by which it is divided", t.Name, t.Columns[i].Name)
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "the primary key of table %q must have column %q, by which it is sharded", t.Name, t.Columns[i].Name)
 		}
 	}
 	return nil

@@ -61,7 +61,7 @@ func (r *Root) LeaseBarriers(ctx context.Context, tx *txn.Tx) ([]LeaseBarrier, e
 	list := make([]LeaseBarrier, len(rows))
 	for i, r := range rows {
 		if len(r.Value) != 8 {
-			return nil, fmt.Errorf("catalog: closing at %q: %x, expected 8 bytes", r.Key, r.Value)
+			return nil, fmt.Errorf("catalog: lease barrier at %q: %x, expected 8 bytes", r.Key, r.Value)
 		}
 		list[i] = LeaseBarrier{r.Key, hlc.Timestamp(binary.BigEndian.Uint64(r.Value))}
 	}

@@ -62,17 +62,17 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 	if err != nil {
 		return nil, err
 	}
-	const hint = "To restore a database or a table beside what there is, name it."
+	const hint = "To restore a single database or table into this cluster, name it."
 	for _, db := range d.Databases {
 		if db.ID != 0 && db.Name != postgresName && names[db.Name] == nil {
-			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has database %q: a whole backup is restored into an empty cluster", db.Name).With("", hint)
+			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has database %q: a backup of all databases can only be restored into an empty cluster", db.Name).With("", hint)
 		}
 		s, err := db.Root().load(ctx, tx, nil)
 		if err != nil {
 			return nil, err
 		}
 		if names := slices.Sorted(maps.Keys(s.Tables)); len(names) > 0 {
-			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has table %q in database %q: a whole backup is restored into an empty cluster",
+			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has table %q in database %q: a backup of all databases can only be restored into an empty cluster",
 				s.Tables[names[0]].Name, db.Name).With("", hint)
 		}
 	}

@@ -46,7 +46,7 @@ func TestBloom(t *testing.T) {
 		}
 	}
 	add(2 * maxBloomKeys)
-	require.Len(t, in.filter(), maxBloomBytes, "twice as many as there is room for are still worth it")
+	require.Len(t, in.filter(), maxBloomBytes, "a filter with twice its capacity of keys is still useful")
 	require.Empty(t, in.hashes)
 	add(4 * maxBloomKeys)
 	require.Nil(t, in.filter(), "a filter of so many has nearly all")

@@ -18,7 +18,7 @@ type LargeValueSource interface {
 }
 
 // errLargeValue reports that a row has a large value which the source cannot read.
-var errLargeValue = errors.New("exec: a large value is not at hand")
+var errLargeValue = errors.New("exec: the source cannot read large values")
 
 // largeBytes is how many bytes of large values end a batch.
 const largeBytes = 8 << 20

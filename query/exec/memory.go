@@ -81,9 +81,9 @@ func (b *budget) add(more int64) {
 
 // full returns the error of a run that needs more memory and cannot spill.
 func (b *budget) full() error {
-	detail := "The statement would keep more than its limit."
+	detail := "The statement exceeds its memory limit."
 	if b.memory != nil && b.used < b.limit/2 {
-		detail = "The statements under way keep all that there is."
+		detail = "Running statements use all memory that the node has for them."
 	}
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(detail, "")
 }

@@ -96,7 +96,7 @@ func (m *mirror) abandonForRebuild() {
 	}
 }
 
-var errFull = errors.New("mirror: there is no room")
+var errFull = errors.New("mirror: the memory limit is exceeded")
 
 // build starts to observe the store and reads the existing rows.
 func (m *mirror) build(s *mvcc.Store, maxBytes int64) {

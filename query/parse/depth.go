@@ -11,7 +11,7 @@ import (
 const maxDepth = 10_000
 
 func errDepth() error {
-	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("The statement has too many expressions or queries in one another.", "")
+	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("The statement has too many nested expressions or queries.", "")
 }
 
 // A nestingLevel has the depth of the syntax tree within a pair of parentheses: at the current token, and the

@@ -359,7 +359,7 @@ func (c Constant) Value(sql string) (value.Value, error) {
 	case Decimal:
 		text = strings.ReplaceAll(text, "_", "")
 		if !value.IsExact(text) {
-			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "a numeric has no room for all digits of a constant").At(c.Start + 1)
+			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "a constant has more digits than a numeric can hold").At(c.Start + 1)
 		}
 		return value.Parse(text, value.Type{Kind: value.Numeric})
 	case String:

@@ -118,7 +118,7 @@ func TestChannelBinding(t *testing.T) {
 	require.Contains(t, said, "invalid SASL authentication mechanism")
 
 	for _, x := range []struct{ mechanism, header, want string }{
-		{"SCRAM-SHA-256", "y,,", "has not heard"}, {"SCRAM-SHA-256", "p=tls-server-end-point,,", "malformed"}, {"SCRAM-SHA-256-PLUS", "n,,", "malformed"},
+		{"SCRAM-SHA-256", "y,,", "did not receive"}, {"SCRAM-SHA-256", "p=tls-server-end-point,,", "malformed"}, {"SCRAM-SHA-256-PLUS", "n,,", "malformed"},
 		{"SCRAM-SHA-256-PLUS", "p=tls-unique,,", "malformed"}, {"SCRAM-SHA-256", "n,,", ",s="}, {"SCRAM-SHA-256-PLUS", "p=tls-server-end-point,,", ",s="},
 	} {
 		n, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(s.port))

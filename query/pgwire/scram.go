@@ -110,7 +110,7 @@ func (x *scramExchange) respondToFirst(client string) (string, error) {
 		return "", errScram
 	}
 	if parts[0] == "y" && x.bindingOffered {
-		return "", errors.New("the client has not heard that this server binds SCRAM to the channel, which is a sign of a man in the middle")
+		return "", errors.New("the client did not receive this server's offer of SCRAM channel binding, which indicates a man in the middle")
 	}
 	x.gs2Header, x.clientFirstBare = parts[0]+",,", parts[2]
 	fields := strings.Split(x.clientFirstBare, ",")

@@ -109,7 +109,7 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 		pgquery.AlterTableType_AT_AddIdentity, pgquery.AlterTableType_AT_SetIdentity, pgquery.AlterTableType_AT_DropIdentity, pgquery.AlterTableType_AT_DropExpression:
 		return b.alterColumn(a, c)
 	case pgquery.AlterTableType_AT_ChangeOwner:
-		return b.unsupported(r, "OWNER TO beside other changes of ALTER TABLE")
+		return b.unsupported(r, "OWNER TO together with other changes of ALTER TABLE")
 	case pgquery.AlterTableType_AT_SetStatistics, pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression,
 		pgquery.AlterTableType_AT_ClusterOn, pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged,
 		pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_DropOids:

@@ -374,7 +374,7 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields valu
 	}
 	if fields.Last != "" && !isNull(e) {
 		if !unknown(e) || e.Op != Constant {
-			return nil, b.unsupported(c, "a cast to some fields of an interval, but of a text that is written down,")
+			return nil, b.unsupported(c, "a cast to some fields of an interval, except of a string literal,")
 		}
 		p, err := value.ParseInterval(e.Value.Text(), fields)
 		return &Expr{Op: Constant, Type: t, Value: value.NewInterval(p), At: e.At}, atPosition(err, e.At)

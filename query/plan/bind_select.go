@@ -118,7 +118,7 @@ func (c *selectClauses) addProjectSet() error {
 		return nil
 	}
 	if c.groups.used {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside groups")
+		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported in a grouped query")
 	}
 	c.rel = c.series.addSeries(c.rel)
 	return nil
@@ -169,7 +169,7 @@ func (c *selectClauses) addWindows(b *binder) error {
 		return nil
 	}
 	if c.series.series != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "functions that return rows are not supported beside window functions")
+		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported together with window functions")
 	}
 	c.rel = c.groups.windows.addWindows(b, c.rel)
 	return nil

@@ -536,7 +536,7 @@ func errNumeric() error {
 // errUnderflow is the error for a result that would be rounded to zero or lose most of its digits.
 func errUnderflow() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value underflows numeric format").
-		With("A numeric has at most "+strconv.Itoa(MaxScale)+" digits behind the point.", "Cast to double precision if it may be approximate.")
+		With("A numeric has at most "+strconv.Itoa(MaxScale)+" digits after the decimal point.", "Cast to double precision if it may be approximate.")
 }
 
 func errDivision() error { return sqlstate.New(sqlstate.DivisionByZero, "division by zero") }

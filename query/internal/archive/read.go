@@ -44,7 +44,7 @@ func timestamp(at uint64) hlc.Timestamp { return hlc.Timestamp(at) }
 func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 	span := q.keys()
 	if span.End != "" && span.End <= span.Start {
-		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "span %v: expected an end behind its start", span)
+		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "span %v: expected an end after its start", span)
 	}
 	o := txn.TxOptions{At: timestamp(q.At), Followers: true}
 	if q.At == 0 {
@@ -63,7 +63,7 @@ func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 		b, err = scan(ctx, tx, span, q.Known)
 	}
 	if errors.Is(err, txn.ErrSnapshotTooOld) {
-		return nil, sqlstate.New(sqlstate.SnapshotTooOld, "the snapshot was given up, because no one asked to keep it: %w", err)
+		return nil, sqlstate.New(sqlstate.SnapshotTooOld, "the snapshot has expired, because its hold was not renewed: %w", err)
 	}
 	return b, err
 }

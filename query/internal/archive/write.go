@@ -328,7 +328,7 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 func activeRestore(ctx context.Context, tx *txn.Tx, q *Write) (*progress, error) {
 	p, err := loadProgress(ctx, tx, q.ID)
 	if err == nil && (p == nil || p.Finished || p.Attempt != q.Attempt) {
-		err = sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not under way: it was finished, cancelled or begun again", q.ID)
+		err = sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not running: it was finished, cancelled or begun again", q.ID)
 	}
 	return p, err
 }
@@ -389,7 +389,7 @@ func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 		case err != nil:
 			return err
 		case p == nil:
-			return sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not under way", q.ID)
+			return sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not running", q.ID)
 		case p.Finished:
 			return nil
 		}
