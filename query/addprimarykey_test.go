@@ -167,7 +167,7 @@ func TestPrepare(t *testing.T) {
 }
 
 // A cached statement that reads no table needs no transaction.
-func TestStill(t *testing.T) {
+func TestTablelessStatementNeedsNoTransaction(t *testing.T) {
 	w := boot(t, 1, 2)
 	s := w.engines[0].Session()
 	play(t, s, []step{{"create table t (a int)", nil}, {"select 1 + 1", []string{"2"}}, {"select (select count(*) from t)", []string{"0"}}})

@@ -10,7 +10,7 @@ import (
 
 // Two parts of a statement that replace the same version of a row are refused, and change nothing. So are cursors
 // that would change rows.
-func TestOverlappingChangesWithin(t *testing.T) {
+func TestOverlappingWithChanges(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()
 	run := func(sql string) error {
 		_, err := s.Run(t.Context(), sql)

@@ -126,7 +126,7 @@ func TestCopyChecksConstraints(t *testing.T) {
 }
 
 // A constraint that was added while others write holds for all rows, or was refused because of one.
-func TestAddConstraintBesideWriters(t *testing.T) {
+func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 	w := boot(t, 3, 2)
 	s := w.engines[0].Session()
 	defer s.Close(t.Context())

@@ -186,7 +186,7 @@ func TestIdleDatabases(t *testing.T) {
 }
 
 // An engine forgets a session that has ended, in whichever database it was.
-func TestEndedSessionsAreForgotten(t *testing.T) {
+func TestClosedSessionsAreReleased(t *testing.T) {
 	w := boot(t, 1, 0)
 	for _, name := range []string{"phantom", "postgres", "shop"} {
 		g := enter(t, w.engines[0], name)
@@ -213,7 +213,7 @@ func TestTransactionOlderThanItsDatabase(t *testing.T) {
 }
 
 // A node that does not know yet that the cluster's format was raised does not confuse databases.
-func TestConnectBeforeTheFormatIsHeardOf(t *testing.T) {
+func TestConnectBeforeNodeKnowsFormat(t *testing.T) {
 	w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
 	play(t, enter(t, w.engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
 	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -267,7 +267,7 @@ func TestUnknownDatabases(t *testing.T) {
 
 // A cluster that had one database for all names keeps doing so until its operator decides otherwise,
 // and DROP DATABASE does not touch them.
-func TestClusterOfOneDatabase(t *testing.T) {
+func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 	w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
 	s := enter(t, w.engines[0], "production")
 	play(t, s.Session, []step{

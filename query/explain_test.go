@@ -100,7 +100,7 @@ func TestVerify(t *testing.T) {
 
 // Same reports changed, missing and duplicate rows. It ignores the order, and rounding errors of
 // floats.
-func TestSame(t *testing.T) {
+func TestVerifyComparesRows(t *testing.T) {
 	rows := func(floats ...float64) (list [][]value.Value) {
 		for _, f := range floats {
 			list = append(list, []value.Value{value.NewFloat(f), value.NewText("x")})

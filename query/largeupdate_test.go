@@ -89,7 +89,7 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 }
 
 // A large UPDATE succeeds although others keep writing the same rows: its retry locks them.
-func TestLargeUpdateBesideWriters(t *testing.T) {
+func TestLargeUpdateWithConcurrentWriters(t *testing.T) {
 	const rows = 1_000
 	w := boot(t, 1, 1)
 	s := w.engines[0].Session()

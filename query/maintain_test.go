@@ -12,7 +12,7 @@ import (
 )
 
 // A table with a new primary key gets shards of its own, even if its old shards were merged.
-func TestMovedRowsHaveRoom(t *testing.T) {
+func TestNewPrimaryKeyGetsOwnShards(t *testing.T) {
 	w := boot(t, 1, 2)
 	s := w.engines[0].Session()
 	defer s.Close(t.Context())

@@ -123,7 +123,7 @@ func TestPlansWhileTablesChange(t *testing.T) {
 }
 
 // A statement has separate plans for rare and for common values, and only a few in all.
-func TestPlansByValues(t *testing.T) {
+func TestPlansBySelectivity(t *testing.T) {
 	w := boot(t, 1, 4)
 	s := w.engines[0].Session()
 	defer s.Close(t.Context())

@@ -18,7 +18,7 @@ import (
 
 // A transaction that begins after a schema change sees it, on every node, even if the node has a lease
 // of the old schema. Once one transaction has seen the change, no later one sees the old schema.
-func TestChangedTablesAreSeen(t *testing.T) {
+func TestSchemaChangeIsVisible(t *testing.T) {
 	w := boot(t, 3, 2)
 	s := w.engines[0].Session()
 	play(t, s, []step{{"create table t (id int primary key)", nil}, {"insert into t values (1)", nil}})

@@ -19,7 +19,7 @@ import (
 
 // Every query reads a consistent snapshot of all shards: the sum of all accounts never changes during
 // transfers.
-func TestSumsWhileMoneyMoves(t *testing.T) {
+func TestSumIsConstantDuringTransfers(t *testing.T) {
 	const accounts, each = 20, 100
 	w := boot(t, 3, 4)
 	s := w.engines[0].Session()

@@ -8,7 +8,7 @@ import (
 
 // Of a long result some MiB are in memory and the rest in a file, if the client fetches rows in parts. Programs that
 // know only Result.Rows find all of them there.
-func TestLongResultWaitsInAFile(t *testing.T) {
+func TestLongResultSpills(t *testing.T) {
 	const sql = "select i, repeat('x', 100) from generate_series(1, 100000) i"
 	s := boot(t, 1, 0).engines[0].Session()
 	defer s.Close(t.Context())
@@ -40,7 +40,7 @@ func TestLongResultWaitsInAFile(t *testing.T) {
 }
 
 // The rows of a detached result survive later statements of the session.
-func TestKeptResult(t *testing.T) {
+func TestDetachedResult(t *testing.T) {
 	s := boot(t, 1, 0).engines[0].Session()
 	defer s.Close(t.Context())
 	s.Streams = true

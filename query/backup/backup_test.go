@@ -144,7 +144,7 @@ func TestRestoreTable(t *testing.T) {
 }
 
 // Damaged, missing and unfinished backups are refused, with the name of the file.
-func TestDamageIsNamed(t *testing.T) {
+func TestCorruptionNamesFile(t *testing.T) {
 	e := boot(t, 1, 0)
 	ask(t, e[0], "create table t (id int primary key, k int, text text)")
 	insertRows(t, e[0], "t", 1_500)

@@ -99,7 +99,7 @@ func flip(t *testing.T, name string, of []byte) {
 }
 
 // Damage anywhere in a backup is found before the first write to the cluster.
-func TestDamageIsFoundFirst(t *testing.T) {
+func TestCorruptionIsFoundBeforeRestore(t *testing.T) {
 	e := boot(t, 1, 0)
 	ask(t, e[0], "create table t (id int primary key, k int, text text)")
 	insertRows(t, e[0], "t", 3_000)

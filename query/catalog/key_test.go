@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
-func TestBucketOver(t *testing.T) {
+func TestBucketOfPrefix(t *testing.T) {
 	start := catalog.BucketStart(7, 300)
 	for key, want := range map[string][2]int{start: {7, 300}, start + "x": {7, 300}, start[:5]: {7, 0}, start[:6]: {7, 256}, catalog.Prefix: {}} {
 		group, bucket := catalog.BucketOfPrefix(key)

@@ -14,7 +14,7 @@ import (
 
 // The first rows in ascending or descending key order are found without reading the others, also after
 // a given key, as with keyset pagination.
-func TestPagesByKey(t *testing.T) {
+func TestKeysetPagination(t *testing.T) {
 	read := 0
 	w := &lowMemory{limit: 1 << 30, memory: exec.NewMemory(1 << 30), fs: vfs.NewMem(), onRow: func() { read++ }}
 	d := memory.New(memory.Executed, 1)

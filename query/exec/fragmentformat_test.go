@@ -92,7 +92,7 @@ func TestRenamedOperatorKeepsItsWireName(t *testing.T) {
 }
 
 // needs finds everything in a fragment that the first format does not have.
-func TestNeedsOfFragments(t *testing.T) {
+func TestFormatNeededByFragment(t *testing.T) {
 	column := &plan.Expr{Op: plan.Column, ID: 1, Type: value.Type{Kind: value.Int4}}
 	abs := function.Scalars("abs")[0]
 	for name, c := range map[string]struct {

@@ -44,7 +44,7 @@ func TestRangesOfKeysInColumns(t *testing.T) {
 }
 
 // The first rows by the key are those that rows in any order would give, whatever type the key has and however many there are.
-func TestFirstRowsByKey(t *testing.T) {
+func TestTopNByKey(t *testing.T) {
 	for _, buckets := range []int{1, 3} {
 		d := memory.New(memory.Executed, buckets)
 		run := func(sql string) []string {

@@ -77,7 +77,7 @@ func TestNullsAreLast(t *testing.T) {
 }
 
 // If one part of an OR is implied by every other part, the OR is reduced to it.
-func TestPartOfOr(t *testing.T) {
+func TestImpliedDisjunctIsReduced(t *testing.T) {
 	d := memory.New(memory.Executed, 1)
 	for _, sql := range []string{"create table t (a int primary key, b int)", "insert into t values (1, 1), (2, 2), (3, 1)"} {
 		_, err := d.Run(t.Context(), sql)

@@ -13,7 +13,7 @@ import (
 )
 
 // A spool returns its rows in order, for any number of rows and any steps, and leaves no file.
-func TestShelf(t *testing.T) {
+func TestRowSpool(t *testing.T) {
 	for _, n := range []int{0, 1, 1_000, 5_000} {
 		fs := vfs.NewMem()
 		s := exec.NewRowSpool(&exec.Disk{FS: fs})

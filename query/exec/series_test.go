@@ -9,7 +9,7 @@ import (
 )
 
 // A series and a recursive query return rows as they are read, so their length has no limit, and a LIMIT ends them.
-func TestRowsWithoutEnd(t *testing.T) {
+func TestInfiniteRowsEndAtLimit(t *testing.T) {
 	tables := memory.New(memory.Answer(memory.Executed), 1)
 	for sql, want := range map[string]int64{
 		"select sum(g) from generate_series(1, 300000) g":                                                                   300_000 * 300_001 / 2,

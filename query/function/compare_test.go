@@ -79,8 +79,8 @@ func TestNumericsAgainstPostgreSQL(t *testing.T) {
 	}
 }
 
-// TestPicturesAgainstPostgreSQL compares to_char of numbers in random formats.
-func TestPicturesAgainstPostgreSQL(t *testing.T) {
+// TestNumberFormatsAgainstPostgreSQL compares to_char of numbers in random formats.
+func TestNumberFormatsAgainstPostgreSQL(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))

@@ -42,7 +42,7 @@ func (p past) at(ts hlc.Timestamp) (rows []string) {
 
 // A mirror returns the rows as of any timestamp, after any number of writes, and the zone maps of each
 // group cover its rows.
-func TestMirrorOfThePast(t *testing.T) {
+func TestMirrorAtPastTimestamps(t *testing.T) {
 	table := &catalog.Table{Key: []int{0}, Shard: []int{0}, Group: catalog.Group{Buckets: 1, Method: catalog.Hash}, Columns: []catalog.Column{
 		{Name: "a", Type: value.Type{Kind: value.Int8}}, {Name: "b", Type: value.Type{Kind: value.Int4}}, {Name: "c", Type: value.Type{Kind: value.Text}},
 	}}

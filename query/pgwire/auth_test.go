@@ -173,7 +173,7 @@ type far struct{ net.Conn }
 
 func (far) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 2), Port: 1} }
 
-func TestElsewhere(t *testing.T) {
+func TestRemoteClients(t *testing.T) {
 	e := boot(t)
 	listen := func() net.Listener {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -203,7 +203,7 @@ func TestElsewhere(t *testing.T) {
 }
 
 // A panic only ends its own connection.
-func TestDefectiveConnection(t *testing.T) {
+func TestPanicEndsOnlyItsConnection(t *testing.T) {
 	allow := passwords(t)
 	engine := boot(t)
 	engine.Defects().Logger = slog.New(slog.DiscardHandler)

@@ -98,7 +98,7 @@ func TestCopy(t *testing.T) {
 }
 
 // Errors in the rows of a COPY name the place, as PostgreSQL does: the line counts those inside of quotes and the header.
-func TestCopyTellsWhere(t *testing.T) {
+func TestCopyErrorNamesLine(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	_, err := c.Exec(ctx, "create table t (a int primary key check (a > 0), b text unique)")

@@ -46,7 +46,7 @@ func message(t testing.TB, list ...pgproto3.FrontendMessage) string {
 }
 
 // Malformed messages of one client do not affect others.
-func TestHostile(t *testing.T) {
+func TestMalformedMessages(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{MaxMessageBytes: 1 << 20})
 	c := s.connect(t, "")
 	sync := &pgproto3.Sync{}

@@ -125,7 +125,7 @@ func TestLoadsOfOneTable(t *testing.T) {
 
 // A transaction that has read the schema before a load, and continues with a later timestamp, writes to
 // the loaded table or fails.
-func TestLoadBesideBlock(t *testing.T) {
+func TestLoadWithConcurrentBlock(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	loader, other, block, ctx := s.connect(t, ""), s.connect(t, ""), s.connect(t, ""), t.Context()
 	for _, level := range []string{"read committed", "repeatable read", "serializable"} {

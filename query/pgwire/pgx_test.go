@@ -95,7 +95,7 @@ func TestErrors(t *testing.T) {
 }
 
 // Several statements of one text, and those between two Syncs, share a transaction.
-func TestTogether(t *testing.T) {
+func TestImplicitTransaction(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	c, ctx := s.connect(t, ""), t.Context()
 	var n int

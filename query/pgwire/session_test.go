@@ -92,7 +92,7 @@ func TestCursor(t *testing.T) {
 }
 
 // An error is sent at once, as a client may wait for it before it continues.
-func TestErrorAtOnce(t *testing.T) {
+func TestErrorIsSentBeforeSync(t *testing.T) {
 	s := serve(t, boot(t), pgwire.Options{})
 	c := s.connect(t, "").PgConn()
 	require.NoError(t, c.Conn().SetDeadline(time.Now().Add(time.Minute)))

@@ -14,7 +14,7 @@ import (
 )
 
 // A parameter of 32 bits is the float that these say, as text and in binary.
-func TestSingleFloats(t *testing.T) {
+func TestFloat4Parameters(t *testing.T) {
 	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
 	for format, data := range [][]byte{[]byte("0.1"), binary.BigEndian.AppendUint32(nil, math.Float32bits(0.1))} {
 		r := c.PgConn().ExecParams(ctx, "select $1 * 1::float8, $1 = 0.1::float8", [][]byte{data}, []uint32{700}, []int16{int16(format)}, nil).Read()

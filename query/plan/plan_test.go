@@ -187,7 +187,7 @@ func TestConditionsDoNotGrow(t *testing.T) {
 }
 
 // Subqueries that need parts of a plan more than once do not multiply one another.
-func TestCopiesEnd(t *testing.T) {
+func TestSubqueryCopiesAreBounded(t *testing.T) {
 	schema := &catalog.Schema{Tables: map[string]*catalog.Table{}}
 	list, err := parse.Parse("create table t (a int primary key, b int)")
 	require.NoError(t, err)

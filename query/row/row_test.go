@@ -80,7 +80,7 @@ func TestKeysAreInOrder(t *testing.T) {
 	}
 }
 
-func TestRowsComeBack(t *testing.T) {
+func TestRowRoundTrip(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for range 5_000 {
 		of := make([]value.Kind, rng.IntN(20))

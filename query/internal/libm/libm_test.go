@@ -125,7 +125,7 @@ func TestExact(t *testing.T) {
 }
 
 // Results for NaN and at the ends of the range are those of package math.
-func TestEnds(t *testing.T) {
+func TestEdgeCases(t *testing.T) {
 	special := []float64{0, math.Copysign(0, -1), 1, -1, math.Inf(1), math.Inf(-1), math.NaN(), math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, 1e-310}
 	require.Equal(t, -744.4400719213812, libm.Log(math.SmallestNonzeroFloat64)) // of which math.Log is far off
 	same := func(a, b float64) bool { return a == b || a != a && b != b || math.Abs(a-b) <= 1e-15*math.Abs(b) }

@@ -22,7 +22,7 @@ func (d *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: d.free, TotalBytes: 100 << 30}, nil
 }
 
-func TestFileLeavesRoomForTheLog(t *testing.T) {
+func TestSpillLeavesDiskSpaceForLog(t *testing.T) {
 	disk := &smallDisk{vfs.NewMem(), 50 << 30}
 	f, large := File{FS: disk}, make([]byte, checkBytes)
 	defer f.Close()
