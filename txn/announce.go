@@ -32,10 +32,10 @@ const serviceAnnounce = "txn.announce"
 // heartbeat.
 const maxNodeListAge = 200 * time.Millisecond
 
-// An announcer has the state of a participant's announcements.
+// An announcer holds the state of a participant's announcements.
 type announcer struct {
 	token chan struct{} // holds a token while a goroutine announces
-	// Of the token's holder: the latest timestamp announced to all nodes, and to the live ones, and
+	// Guarded by token: the latest timestamp announced to all nodes, and to the live ones, and
 	// the time of the last announcement.
 	announcedToAll, announcedToLive hlc.Timestamp
 	lastSent                        time.Time
@@ -153,7 +153,8 @@ const maxNodesWithoutPause = 8
 // clockRequest returns a request that only advances the receiver's clock.
 func clockRequest(at hlc.Timestamp) []byte { return codec.AppendBool(appendTS(nil, at), false) }
 
-// announce sends a request with a timestamp to nodes, and advances this node's clock to theirs.
+// announce sends req, which announces at, to the nodes in parallel, and advances this node's clock to at and to
+// their clocks. It returns the highest result of their callbacks.
 func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at hlc.Timestamp, req []byte) (until hlc.Timestamp, err error) {
 	if err := p.observe(at); err != nil {
 		return 0, err
@@ -179,6 +180,8 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 	return until, errors.Join(errs...)
 }
 
+// serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks
+// for it. It replies with its own clock and the highest result of the callbacks.
 func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	r := decode(req)
 	at, notify, subject := r.ts(), r.Bool(), ""

@@ -57,7 +57,7 @@ func bootDeafWorld(t *testing.T) *deafWorld {
 // commit commits a strict transaction on the first node, and returns its timestamp.
 func (d *deafWorld) commit() hlc.Timestamp {
 	d.t.Helper()
-	ctx := splitByHome(d.t, 30*time.Second)
+	ctx := contextWithin(d.t, 30*time.Second)
 	c := d.client(1, txn.ClientOptions{Level: txn.Strict})
 	var last id.Txn
 	require.NoError(d.t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -73,7 +73,7 @@ func (d *deafWorld) commit() hlc.Timestamp {
 // passed ts anyway.
 func (d *deafWorld) beginsAbove(node int, ts hlc.Timestamp) bool {
 	d.t.Helper()
-	tx, err := d.client(node, txn.ClientOptions{}).Begin(splitByHome(d.t, 30*time.Second), txn.TxOptions{})
+	tx, err := d.client(node, txn.ClientOptions{}).Begin(contextWithin(d.t, 30*time.Second), txn.TxOptions{})
 	behind := hlc.At(d.parts[node-1].Clock().Wall()) < ts
 	require.NoError(d.t, err)
 	defer tx.Rollback(d.t.Context())
@@ -101,13 +101,13 @@ func TestAnnounce(t *testing.T) {
 	for heard := false; !heard; {
 		ts := d.commit()
 		d.crash(2)
-		require.NoError(t, d.start(splitByHome(t, 20*time.Second), 2))
+		require.NoError(t, d.start(contextWithin(t, 20*time.Second), 2))
 		heard = d.beginsAbove(2, ts)
 	}
 	ts := d.commit()
 	d.crash(2)
 	d.to.Store(1<<1 | 1<<3)
-	require.NoError(t, d.start(splitByHome(t, 20*time.Second), 2))
+	require.NoError(t, d.start(contextWithin(t, 20*time.Second), 2))
 	d.beginsAbove(2, ts)
 }
 
@@ -127,10 +127,10 @@ func TestAnnounceReachesNewNodes(t *testing.T) {
 	}, time.Minute, time.Nanosecond)
 	require.Eventually(t, func() bool { return !told(stranger) }, time.Minute, time.Millisecond, "it has been removed since")
 
-	a, err := w.Node(1).Propose(splitByHome(t, 10*time.Second), &meta.Join{Request: 7, Profile: meta.Profile{Formats: meta.Range{Min: meta.Format, Max: meta.Format}}})
+	a, err := w.Node(1).Propose(contextWithin(t, 10*time.Second), &meta.Join{Request: 7, Profile: meta.Profile{Formats: meta.Range{Min: meta.Format, Max: meta.Format}}})
 	require.NoError(t, err)
 	joined := consensus.NodeID(a.ID)
-	_, err = w.Node(1).Await(splitByHome(t, 10*time.Second), func(s *meta.State) bool {
+	_, err = w.Node(1).Await(contextWithin(t, 10*time.Second), func(s *meta.State) bool {
 		_, there := s.Node(joined)
 		return there
 	})
@@ -145,7 +145,7 @@ func TestAnnounceReachesNewNodes(t *testing.T) {
 // A commit under a new lease is visible on other nodes at once.
 func TestCommitUnderNewLeaseIsVisible(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	for i := range 30 {
 		key := fmt.Sprintf("%02d", i)
 		w.put(w.client(1+i%3, txn.ClientOptions{}), key, "there")

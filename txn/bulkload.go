@@ -90,8 +90,8 @@ func (t *Tx) DependOn(ctx context.Context, other *Tx) error {
 		return err
 	}
 	if t.at < other.at {
-		if err := t.advance(ctx, other.at); err != nil {
-			return t.fail(ctx, err)
+		if err := t.advanceReadTimestamp(ctx, other.at); err != nil {
+			return t.abortIfRefused(ctx, err)
 		}
 	}
 	spans, guards := other.spansToValidate(), other.guardsToValidate()
@@ -100,7 +100,7 @@ func (t *Tx) DependOn(ctx context.Context, other *Tx) error {
 		err = other.refreshGuards(ctx, guards, t.at)
 	}
 	if err != nil {
-		return other.fail(ctx, err)
+		return other.abortIfRefused(ctx, err)
 	}
 	for _, sp := range slices.Concat(spans, guardSpans(guards)) {
 		t.limitReadSet()
@@ -147,6 +147,7 @@ func parseFill(b []byte) (f fillRequest, err error) {
 	return f, r.finish(serviceFill)
 }
 
+// serveFill commits a transaction with Fill, and replies with its commit timestamp or a Refusal.
 func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	f, err := parseFill(q.Body)
 	if err != nil {
@@ -170,8 +171,8 @@ func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.
 	return encodeRefusal(appendTS([]byte{answerOK}, ts), err)
 }
 
-// checkFreeSpace refuses a part of a bulk write while the node's disk is nearly full. Otherwise a load that is too large would end all
-// nodes that have its shards at about the same time, because a node stops when it cannot write.
+// checkFreeSpace refuses a part of a bulk write while the node's disk is nearly full. A node stops when it
+// cannot write, so a load that is too large would otherwise stop all nodes that have its shards at about the same time.
 func (s *leaseholder) checkFreeSpace() error {
 	free, enough := s.store.HasFreeSpace()
 	if enough {

@@ -72,7 +72,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 	m := &listWorkload{w: w, keys: 12, faults: true, began: time.Now(), options: txn.TxOptions{Set: true, Protocol: txn.Protocol(seed % 2)}}
 	f := &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}
 	b := &bank{t: t, accounts: 20, pairs: 5}
-	b.createAccounts(splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
+	b.createAccounts(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}))
 	ctx, stop := context.WithCancel(t.Context())
 	var work sync.WaitGroup
 	for i := range 8 {
@@ -80,7 +80,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
+					m.runOne(contextWithin(t, 20*time.Second), c, i, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -92,7 +92,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					b.runRandom(splitByHome(t, 20*time.Second), c, rng)
+					b.runRandom(contextWithin(t, 20*time.Second), c, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -119,7 +119,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 	m.readAll(t)
 	m.check(isolation.Serializable)
 	w.agree()
-	b.audit(splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{}), latest)
+	b.audit(contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{}), latest)
 	t.Logf("%d movements, %d audits, %d falls", b.moved.Load(), b.audited.Load(), b.fell.Load())
 	require.NotZero(t, b.moved.Load()*b.audited.Load()*b.fell.Load())
 }
@@ -128,7 +128,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 func (m *listWorkload) readAll(t *testing.T) {
 	c := m.w.client(1, txn.ClientOptions{})
 	h := isolation.Txn{Client: 1000, Begin: time.Since(m.began), Outcome: isolation.Committed}
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	err := c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		h.Ops = nil
 		for i := range m.keys {
@@ -179,7 +179,7 @@ func (f *faults) client(rng *rand.Rand) *txn.Client {
 func (f *faults) disturb(t *testing.T) {
 	nodes := len(f.w.Dirs())
 	victim := 1 + f.rng.IntN(nodes)
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	switch f.rng.IntN(5) {
 	case 0:
 		f.mu.Lock()
@@ -250,7 +250,7 @@ func (f *faults) heal(t *testing.T) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := range f.down {
-		require.NoError(t, f.w.start(splitByHome(t, 20*time.Second), i))
+		require.NoError(t, f.w.start(contextWithin(t, 20*time.Second), i))
 	}
 	clear(f.down)
 }
@@ -262,7 +262,7 @@ func (f *faults) restart(t *testing.T) {
 	for i := range f.w.Dirs() {
 		if f.w.Node(i+1).Err() != nil {
 			f.w.crash(i + 1)
-			require.NoError(t, f.w.start(splitByHome(t, 20*time.Second), i+1))
+			require.NoError(t, f.w.start(contextWithin(t, 20*time.Second), i+1))
 		}
 	}
 }

@@ -56,6 +56,7 @@ func (c *Client) AwaitClears(ctx context.Context) error {
 	return c.p.awaitClock(ctx, now.Add(clearWithin+2*c.p.clock.Bound()))
 }
 
+// serveClear replies whether it has removed the span: see clear.
 func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	r := decode(q.Body)
 	dropped, until := r.ts(), r.ts()
@@ -69,8 +70,9 @@ func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster
 	return []byte{0}, err
 }
 
-// clear removes the versions in a dropped span if no transaction can read them any more. Then there
-// are no intents either, because the GC threshold stays below the oldest one.
+// clear removes the versions in a dropped span, and reports whether it did. It does not once the wall clock has
+// reached until, nor while the GC threshold is below dropped; it then closes that timestamp so that the threshold
+// can rise. The span has no intents, because the GC threshold stays below the oldest one.
 func (s *leaseholder) clear(ctx context.Context, span meta.Span, dropped, until hlc.Timestamp) (bool, error) {
 	if s.store.State().Threshold < dropped {
 		s.closeTimestamp(dropped) // without writes the threshold would not rise
@@ -86,7 +88,7 @@ func (s *leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 	}
 	h := s.header()
 	b := mvcc.AppendClear(mvcc.AppendHeader(nil, &h), span.Start, span.End, dropped)
-	a, err := s.proposed(s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b, Format: mvcc.FormatFill}))
+	a, err := s.decodeProposalResult(s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b, Format: mvcc.FormatFill}))
 	switch {
 	case err != nil:
 		return false, err

@@ -277,7 +277,7 @@ func (c *Client) Run(ctx context.Context, o TxOptions, fn func(*Tx) error) error
 		if err != nil {
 			return err
 		}
-		if err = t.run(ctx, fn); err == nil {
+		if err = t.runAndCommit(ctx, fn); err == nil {
 			return nil
 		}
 		var aborted *AbortedError
@@ -305,8 +305,8 @@ func (c *Client) Run(ctx context.Context, o TxOptions, fn func(*Tx) error) error
 // clock has passed its uncertainty interval.
 const strictWaitAfter = 8
 
-// run runs fn in the transaction and commits it.
-func (t *Tx) run(ctx context.Context, fn func(*Tx) error) error {
+// runAndCommit runs fn in the transaction and commits it.
+func (t *Tx) runAndCommit(ctx context.Context, fn func(*Tx) error) error {
 	defer t.Rollback(ctx) // also if fn panics and a caller recovers
 	if err := fn(t); err != nil {
 		return err

@@ -18,20 +18,21 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// fail ends the transaction if err is a shard's Refusal. It returns other errors unchanged.
-func (t *Tx) fail(ctx context.Context, err error) error {
+// abortIfRefused rolls the transaction back and returns an *AbortedError if err is a shard's Refusal. It returns other
+// errors unchanged.
+func (t *Tx) abortIfRefused(ctx context.Context, err error) error {
 	var refusal *Refusal
 	if !errors.As(err, &refusal) {
 		return err
 	}
 	t.Rollback(ctx)
-	return t.aborted(refusal)
+	return t.abortedError(refusal)
 }
 
-// aborted returns the client's error for a Refusal. The client's next transaction begins above the
+// abortedError returns the client's error for a Refusal. The client's next transaction begins above the
 // conflicting timestamp: versions of a new leaseholder can be ahead of all clocks, and would
 // otherwise conflict until the clocks have passed them.
-func (t *Tx) aborted(refusal *Refusal) error {
+func (t *Tx) abortedError(refusal *Refusal) error {
 	t.c.observe(refusal.TS)
 	return &AbortedError{t.id.Key, *refusal}
 }
@@ -44,11 +45,12 @@ func (t *Tx) Rollback(ctx context.Context) {
 	t.close(ctx)
 }
 
-// close ends the transaction for its client and releases its locks.
+// close ends the transaction for its client: it releases its snapshot and its locks, and aborts its streamed
+// writes unless a commit has taken them over.
 func (t *Tx) close(ctx context.Context) {
 	t.ended = ErrEnded
 	if len(t.streamed) > 0 && !t.finishing {
-		t.finishing = true // abandon resets it
+		t.finishing = true // abortStreamed removes it from the registry
 		t.abortStreamed()
 	}
 	t.c.p.snapshots.remove(t)
@@ -71,10 +73,10 @@ func (t *Tx) finalWrites() []mvcc.Write {
 	return list
 }
 
-// Commit commits the transaction. It ends in one of three ways: committed, with a nil error; aborted, with an
-// *AbortedError, or an error that wraps consensus.ErrRejected if ctx ended before it was sent; and with an
-// *UnknownError if ctx ended before the outcome was known, or before all would see what a strict transaction wrote.
-// Then it may be called again, as often as it takes: the transaction is carried out once, or never.
+// Commit commits the transaction. It has three outcomes. Committed: the error is nil. Aborted: the error is an
+// *AbortedError, or wraps consensus.ErrRejected if ctx ended before the commit was sent. Unknown: the error is an
+// *UnknownError, because ctx ended before the outcome was known, or during the commit wait of a strict
+// transaction. Commit may then be called again any number of times; the transaction takes effect at most once.
 func (t *Tx) Commit(ctx context.Context) error {
 	if t.unknown {
 		return t.findOutcome(ctx)
@@ -98,7 +100,7 @@ func (t *Tx) Commit(ctx context.Context) error {
 	var refusal *Refusal
 	switch {
 	case errors.As(err, &refusal):
-		return t.aborted(refusal)
+		return t.abortedError(refusal)
 	case errors.Is(err, consensus.ErrUnknown):
 		t.unknown = true
 		return &UnknownError{t.id, err}
@@ -140,7 +142,8 @@ func (t *Tx) findOutcome(ctx context.Context) error {
 	return t.commitWait(ctx, o.TS)
 }
 
-// commit commits writes and returns the commit timestamp.
+// commit commits writes and returns the commit timestamp. It tries again after a split, and at a later timestamp
+// after a push.
 func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, error) {
 	floor := t.at
 	for try := 1; ; try++ {
@@ -205,7 +208,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 // blocks.
 func (t *Tx) planParts(writes []mvcc.Write) ([]*shardPart, error) {
 	parts, err := t.splitLargeParts(t.splitWrites(writes))
-	if len(t.streamed) == 0 && (err != nil || len(parts) == 1 || len(writes) <= maxPartWrites || !t.streams()) {
+	if len(t.streamed) == 0 && (err != nil || len(parts) == 1 || len(writes) <= maxPartWrites || !t.supportsProvisional()) {
 		return parts, err
 	}
 	blocks, rest := t.splitBlocks(writes)
@@ -218,10 +221,10 @@ func (t *Tx) planParts(writes []mvcc.Write) ([]*shardPart, error) {
 	return parts, nil
 }
 
-// refreshRemoteReads returns the spans to validate in the shard that is written, which validates
-// them with the write. It validates those in other shards now; the commit timestamp is then fixed
-// to at.
-func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at hlc.Timestamp) (spans []meta.Span, rigid bool, err error) {
+// refreshRemoteReads validates the reads outside the shard of key at the timestamp at, and returns the spans
+// inside it, which that shard validates with the write. fixedTimestamp is set if there were reads outside: the
+// commit timestamp must then be at. writes is the number of keys that the request latches besides.
+func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at hlc.Timestamp) (spans []meta.Span, fixedTimestamp bool, err error) {
 	route, _ := t.c.n.Locate(key)
 	spans, away := clip(route.Span, t.spansToValidate())
 	if spans, away = limitSpans(spans, away, writes); len(away) == 0 {
@@ -316,9 +319,9 @@ type shardPart struct {
 	// sent counts the requests for this part, and prepares the prepare requests among them.
 	sent, prepares int
 	failed         int // requests without a response
-	// doubtful is set if an unanswered request may have prepared the part.
-	doubtful    bool
-	prepareSent atomic.Bool // a prepare request was sent
+	// maybePrepared is set if an unanswered request may have prepared the part.
+	maybePrepared bool
+	prepareSent   atomic.Bool // a prepare request was sent
 
 	slots slots // shared by the parts of one shard
 

@@ -29,7 +29,7 @@ const coordinatorIdleTimeout = 3 * time.Second
 func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timestamp) (hlc.Timestamp, error) {
 	c := &committer{t: t, p: t.c.p, parts: parts, firstCommitterWins: t.level == Snapshot && t.points.len()+len(t.spans) > 0}
 	spans := t.spansToValidate()
-	plan := commit.Plan{Txn: t.id, Protocol: t.protocol, TS: ts, Floating: len(spans) == 0 || t.level != Snapshot && !t.readsMore()}
+	plan := commit.Plan{Txn: t.id, Protocol: t.protocol, TS: ts, Floating: len(spans) == 0 || t.level != Snapshot && !t.hasUnprotectedReads()}
 	guards := t.guardsToValidate()
 	if len(guards) > 0 {
 		plan.Floating = false
@@ -40,7 +40,7 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	}
 	if keys, bytes := countKeys(parts); blocks || bytes > maxPromisedBytes || keys > maxPartWrites {
 		plan.Protocol = commit.TwoPhase // its record need not list the keys, and pushes can raise its timestamp
-		c.unlisted = blocks || bytes > maxCommandBytes
+		c.omitPromises = blocks || bytes > maxCommandBytes
 	}
 	if plan.Protocol == commit.TwoPhase {
 		t.c.p.registry.allowPush(t.id.Key)
@@ -50,7 +50,7 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	for _, p := range parts {
 		plan.Parts = append(plan.Parts, p.keys())
 		if p.block != nil {
-			p.slots = bySlots.of(t, p.block)
+			p.slots = bySlots.forBlock(t, p.block)
 			continue
 		}
 		p.spans, spans = clip(p.bounds, spans)
@@ -76,9 +76,9 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	return c.run(ctx)
 }
 
-// readsMore reports whether the transaction has read anything that its intents do not protect: keys
+// hasUnprotectedReads reports whether the transaction has read anything that its intents do not protect: keys
 // that it does not write, and counters that it adds to.
-func (t *Tx) readsMore() bool {
+func (t *Tx) hasUnprotectedReads() bool {
 	if len(t.spans) > 0 {
 		return true
 	}
@@ -98,8 +98,8 @@ type committer struct {
 	plan               commit.Plan
 	firstCommitterWins bool
 	parts              []*shardPart // in the order of the coordinator's parts
-	// unlisted is set if the keys are too many for a record in the log or for a frame.
-	unlisted bool
+	// omitPromises is set if the record does not list the written keys: they exceed a log entry or a frame.
+	omitPromises bool
 
 	cancelRequests    context.CancelFunc // cancels requests that only serve the waiting client
 	replies           chan partReply
@@ -128,7 +128,8 @@ type partReply struct {
 	err     error
 }
 
-// run returns when the outcome is certain, and starts the completion in the background.
+// run drives the commit until the outcome is certain, and returns the commit timestamp. The remaining steps, such
+// as resolving the intents, continue in the background.
 func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	select {
 	case c.p.commits <- struct{}{}:
@@ -242,8 +243,8 @@ func (c *committer) keepRefusal(err error) {
 	}
 }
 
-// send sends a request to a part. Requests before the outcome is certain are cancelled when the
-// client stops waiting.
+// send sends a request to a part in a goroutine, which delivers the result to c.replies. Requests before the
+// outcome is certain are cancelled when the client stops waiting.
 func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 	if c.acked {
 		ctx = c.p.ctx
@@ -257,7 +258,7 @@ func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 	if a.prepare = ok; ok {
 		p.prepares++
 	}
-	if d, ok := m.(commit.Decide); ok && c.unlisted {
+	if d, ok := m.(commit.Decide); ok && c.omitPromises {
 		d.Promises = nil // recovery then searches the shards for intents
 		m = d
 	}
@@ -288,7 +289,7 @@ func (c *committer) send(ctx context.Context, part int, m commit.Request) {
 	}()
 }
 
-// prepare prepares a part.
+// prepare writes the intents or the block of a part to its shard, with the staging record if m has promises.
 func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare) (commit.Reply, error) {
 	if p.block != nil {
 		err := c.t.prewrite(ctx, p.block, m.TS)
@@ -314,7 +315,8 @@ func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare
 	return parsePrepared(b)
 }
 
-// handleReply passes a reply to the coordinator.
+// handleReply passes a reply to the coordinator. After a failed request it repeats the request, divides the part
+// if its shard was split, or reports a refusal.
 func (c *committer) handleReply(ctx context.Context, a partReply) {
 	p := c.parts[a.part]
 	if a.err == nil {
@@ -338,7 +340,7 @@ func (c *committer) handleReply(ctx context.Context, a partReply) {
 		return
 	case !c.acked && errors.As(a.err, new(*cluster.UnavailableError)):
 		c.unavailable = cmp.Or(c.unavailable, a.err)
-		if !a.prepare || p.doubtful {
+		if !a.prepare || p.maybePrepared {
 			if c.anchorUnavailable = slices.Contains(p.keys(), c.plan.Txn.Anchor); !c.anchorUnavailable {
 				c.retryPart(ctx, a) // recovery through the anchor's shard takes over soon
 			}
@@ -347,14 +349,15 @@ func (c *committer) handleReply(ctx context.Context, a partReply) {
 		// The shard has not heard of the transaction, and never will.
 		a.reply = commit.PrepareReply{Answer: commit.Refused, Reason: commit.Deadline, Final: true, Clean: true}
 	default:
-		p.doubtful = p.doubtful || a.prepare && (errors.Is(a.err, consensus.ErrUnknown) || !errors.Is(a.err, consensus.ErrRejected))
+		p.maybePrepared = p.maybePrepared || a.prepare && (errors.Is(a.err, consensus.ErrUnknown) || !errors.Is(a.err, consensus.ErrRejected))
 		c.retryPart(ctx, a)
 		return
 	}
 	c.handleOutputs(ctx, c.machine.Step(commit.Input{Kind: commit.Got, Part: a.part, Reply: a.reply}))
 }
 
-// retryPart repeats an unanswered request.
+// retryPart makes the coordinator repeat an unanswered request. After ClientOptions.Patience it also makes it give
+// up the commit.
 func (c *committer) retryPart(ctx context.Context, a partReply) {
 	if c.p.ctx.Err() != nil {
 		return
@@ -377,7 +380,7 @@ func (c *committer) splitPart(ctx context.Context, i int) {
 	list, spans, guards := c.t.splitWrites(old.writes), old.spans, old.guards
 	var keys [][]string
 	for _, p := range list {
-		p.prepares, p.doubtful = old.prepares, old.doubtful
+		p.prepares, p.maybePrepared = old.prepares, old.maybePrepared
 		p.prepareSent.Store(old.prepareSent.Load())
 		p.spans, spans = clip(p.bounds, spans)
 		p.guards, guards = clipGuards(p.bounds, guards)

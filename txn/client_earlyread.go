@@ -10,9 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// SpeculativeGetForUpdate is GetForUpdate that may return what another transaction is about to commit. The caller
-// must not reveal the value before AwaitDependencies or Commit has returned without an error: if the other commit
-// fails this transaction is aborted. So the next waiter for a key proceeds before the holder's commit is durable.
+// SpeculativeGetForUpdate is GetForUpdate that may return a value that another transaction is about to commit. So
+// the next waiter for a key proceeds before the holder's commit is durable. If the other commit fails, this
+// transaction is aborted: the caller must not reveal the value before AwaitDependencies or Commit has succeeded.
 func (t *Tx) SpeculativeGetForUpdate(ctx context.Context, key string) ([]byte, bool, error) {
 	if t.readOnly {
 		return nil, false, fmt.Errorf("txn: get to write in %v: %w", t.id.Key, ErrReadOnly)
@@ -20,13 +20,13 @@ func (t *Tx) SpeculativeGetForUpdate(ctx context.Context, key string) ([]byte, b
 	return t.get(ctx, key, lock.Exclusive, true)
 }
 
-// AwaitDependencies waits until all that the transaction has read is committed. If some of it never will be the
-// transaction is aborted, with a Conflict. It does nothing for one that has ended.
+// AwaitDependencies waits until every version that the transaction has read is committed. If one never will be,
+// the transaction is aborted with a Conflict. It does nothing if the transaction has ended.
 func (t *Tx) AwaitDependencies(ctx context.Context) error {
 	if t.ended != nil {
 		return nil
 	}
-	return t.fail(ctx, t.confirmEarlyReads(ctx))
+	return t.abortIfRefused(ctx, t.confirmEarlyReads(ctx))
 }
 
 // confirmEarlyReads is AwaitDependencies for a commit, which ends the transaction itself. After an error some reads

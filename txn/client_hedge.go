@@ -11,9 +11,9 @@ import (
 // than the others, other nodes repeat its work; the first result counts, and the other request is
 // cancelled (hedged requests: Dean and Barroso, 2013).
 const (
-	maxHedgeDelay = time.Second           // always too long
-	minHedgeDelay = 10 * time.Millisecond // never too long
-	hedgeFactor   = 4                     // multiple of the median time that is too long
+	maxHedgeDelay = time.Second           // upper bound of the time before a request is hedged
+	minHedgeDelay = 10 * time.Millisecond // lower bound
+	hedgeFactor   = 4                     // between them, the multiple of the median latency
 	// At most one in hedgeRatio requests is hedged, beside the first hedgeBurst ones: if all nodes
 	// are slow, more work does not help.
 	hedgeRatio, hedgeBurst = 20, 8
@@ -41,13 +41,14 @@ type stragglerTimer struct {
 	timer *time.Timer // guarded by mu; closes late
 }
 
-func newStragglerTimer(visits int) *stragglerTimer {
-	p := &stragglerTimer{began: time.Now(), late: make(chan struct{}), left: (visits + 1) / 2}
+func newStragglerTimer(requests int) *stragglerTimer {
+	p := &stragglerTimer{began: time.Now(), late: make(chan struct{}), left: (requests + 1) / 2}
 	p.timer = time.AfterFunc(maxHedgeDelay, func() { close(p.late) })
 	return p
 }
 
-// done records that a request is done.
+// done records that a request is done. When half of them are, it sets the timer to hedgeFactor times their
+// duration.
 func (p *stragglerTimer) done() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

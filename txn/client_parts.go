@@ -84,7 +84,7 @@ func (p *shardPart) split() (list []*shardPart) {
 // does not limit.
 type slots chan struct{}
 
-// acquire waits for a free slot of a concurrency limit. A nil limit has no effect.
+// acquire waits for a free slot. A nil slots never waits.
 func (t slots) acquire(ctx context.Context) error {
 	if t == nil {
 		return nil
@@ -103,8 +103,8 @@ func (t slots) release() {
 	}
 }
 
-// limitSpans moves spans that exceed the number of latches of a request to those that are validated
-// before it.
+// limitSpans keeps as many spans as a request with that many writes can latch. It appends the others to before,
+// the spans that are validated before the request.
 func limitSpans(spans, before []meta.Span, writes int) (with, rest []meta.Span) {
 	if most := maxLatches - writes; len(spans) > most {
 		return spans[:most:most], append(before, spans[most:]...)

@@ -22,7 +22,7 @@ func TestLargeTransactionInOneShard(t *testing.T) {
 		t.Skip("it takes long, by one goroutine")
 	}
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	for _, of := range []struct {
 		protocol    txn.Protocol
 		keys, bytes int
@@ -56,7 +56,7 @@ func TestLargeTransactionInOneShard(t *testing.T) {
 // anything that it has read, in any shard.
 func TestLargeTransactionIsChecked(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	value := make([]byte, 1<<20)
 	for _, read := range []string{"a", "k05x", "z"} {
 		tx, err := c.Begin(ctx, txn.TxOptions{})
@@ -105,7 +105,7 @@ func TestLongKeysAreDecidedAndRecovered(t *testing.T) {
 			return inner(ctx, q)
 		}
 	}})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	const count = 2400
 	tail := strings.Repeat("k", 4000)
 	require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {

@@ -57,8 +57,8 @@ func (k *keySet) all() iter.Seq[string] {
 	}
 }
 
-// mergeSpans covers a non-empty list of spans with at most that many spans. It merges those with
-// the longest common prefixes first, so that few spans cross shards and tables. It modifies list.
+// mergeSpans covers a non-empty list of spans with at most limit spans. It merges those with the longest common
+// prefixes first, so that few spans cross shards and tables. It modifies list.
 func mergeSpans(list []meta.Span, limit int) []meta.Span {
 	slices.SortFunc(list, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
 	disjoint := list[:1]
@@ -74,7 +74,7 @@ func mergeSpans(list []meta.Span, limit int) []meta.Span {
 	}
 	common := make([]int, len(disjoint)) // length of the common prefix with the span before, in bytes
 	for i := 1; i < len(disjoint); i++ {
-		common[i] = commonPrefix(disjoint[i-1].Start, disjoint[i].Start)
+		common[i] = commonPrefixLen(disjoint[i-1].Start, disjoint[i].Start)
 	}
 	// The remaining spans begin where the common prefix is shortest, and at the first of equal
 	// ones.
@@ -96,8 +96,8 @@ func mergeSpans(list []meta.Span, limit int) []meta.Span {
 	return out
 }
 
-// commonPrefix returns the length of the common prefix of two keys.
-func commonPrefix(a, b string) int {
+// commonPrefixLen returns the length of the common prefix of two keys.
+func commonPrefixLen(a, b string) int {
 	n := 0
 	for n < len(a) && n < len(b) && a[n] == b[n] {
 		n++

@@ -47,7 +47,7 @@ func TestMergeSpans(t *testing.T) {
 // The read set can be of any size, and the commit still validates all of it.
 func TestReadSetOfAnySize(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 10})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c := w.client(1, txn.ClientOptions{MaxReads: 4, Level: txn.Serializable})
 	for _, changed := range []string{"", "07/3", "57/9"} {
 		tx, err := c.Begin(ctx, txn.TxOptions{})

@@ -28,7 +28,7 @@ func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, err
 	for {
 		rows, again, err := t.scan(ctx, meta.Span{Start: start, End: end}, limit)
 		if err != nil {
-			return nil, t.fail(ctx, err)
+			return nil, t.abortIfRefused(ctx, err)
 		}
 		if !again {
 			return rows, nil
@@ -36,7 +36,8 @@ func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, err
 	}
 }
 
-// scan scans at the present read timestamp. again is set if that has moved since.
+// scan makes one attempt of Scan, and adds the span to the read set. again is set if the read timestamp has moved,
+// so that the scan must be repeated.
 func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, again bool, err error) {
 	own := t.writesIn(span)
 	want := limit
@@ -56,7 +57,7 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, a
 		if err != nil {
 			return nil, false, err
 		}
-		if next.late {
+		if next.restart {
 			return nil, true, nil
 		}
 		if len(rows) == 0 {
@@ -87,12 +88,13 @@ func (t *Tx) scan(ctx context.Context, span meta.Span, limit int) (rows []Row, a
 
 // A scanPosition is where a scan continues.
 type scanPosition struct {
-	key  string
-	end  bool // the scan is complete
-	late bool // the read timestamp has moved
+	key     string
+	end     bool // the scan is complete
+	restart bool // the read timestamp has moved
 }
 
-// scanShard reads up to one response of one shard.
+// scanShard reads the first rows of a span in one shard, as many as fit into one response, and returns where to
+// continue. If it meets a version in the uncertainty interval, it advances the read timestamp instead.
 func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, scanPosition, error) {
 	service := serviceScan
 	if t.readsFollowers {
@@ -128,7 +130,7 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 		return nil, scanPosition{}, err
 	}
 	if above > t.at {
-		return nil, scanPosition{late: true}, t.advance(ctx, above)
+		return nil, scanPosition{restart: true}, t.advanceReadTimestamp(ctx, above)
 	}
 	return rows, positionAfter(span, next), nil
 }

@@ -39,15 +39,17 @@ type block struct {
 	stored       hlc.Timestamp // timestamp of its versions
 }
 
-// streams reports whether the shards accept provisional versions of the transaction.
-func (t *Tx) streams() bool {
+// supportsProvisional reports whether the shards accept provisional versions of the transaction.
+func (t *Tx) supportsProvisional() bool {
 	v, _ := t.c.n.View()
 	return v.Format >= mvcc.FormatProvisional && t.fill == nil
 }
 
 // mayStream reports whether Stream can send the buffered writes. Sent writes cannot be rolled back
 // to a savepoint.
-func (t *Tx) mayStream() bool { return len(t.openSavepoints) == 0 && !t.readOnly && t.streams() }
+func (t *Tx) mayStream() bool {
+	return len(t.openSavepoints) == 0 && !t.readOnly && t.supportsProvisional()
+}
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it
 // regularly has no size limit; ClientOptions.MaxBytes applies to the writes between two calls.
@@ -66,7 +68,7 @@ func (t *Tx) Stream(ctx context.Context) error {
 // stream sends the buffered writes to their shards as provisional versions.
 func (t *Tx) stream(ctx context.Context) error {
 	if err := t.confirmEarlyReads(ctx); err != nil {
-		return t.fail(ctx, err)
+		return t.abortIfRefused(ctx, err)
 	}
 	at, err := t.c.now(ctx)
 	if err != nil {
@@ -81,7 +83,7 @@ func (t *Tx) stream(ctx context.Context) error {
 	t.c.p.registry.allowPush(t.id.Key) // it will commit in two phases
 	t.streamed = append(t.streamed, blocks...)
 	if err := t.prewriteAll(ctx, blocks, t.aboveStreamed(at)); err != nil {
-		err = t.fail(ctx, err)
+		err = t.abortIfRefused(ctx, err)
 		t.Rollback(ctx) // it is unknown which writes the shards have
 		return err
 	}
@@ -93,7 +95,7 @@ func (t *Tx) stream(ctx context.Context) error {
 		_, wrote := t.writes[key]
 		return wrote
 	})
-	t.forgetGuards(rest)
+	t.dropStreamedGuards(rest)
 	t.list, t.bytes, t.sortedWrites = rest, 0, nil
 	t.writes = make(map[string]int, len(rest))
 	for i := range rest {
@@ -150,7 +152,7 @@ func (t *Tx) prewriteAll(ctx context.Context, list []*block, at hlc.Timestamp) e
 	turns := slotsByShard{}
 	of := make([]slots, len(list))
 	for i, b := range list {
-		of[i] = turns.of(t, b)
+		of[i] = turns.forBlock(t, b)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -251,8 +253,7 @@ func blockPart(b *block) *shardPart {
 	return &shardPart{bounds: b.span, block: b, writes: []mvcc.Write{{Key: b.span.Start, Kind: mvcc.Put}}}
 }
 
-// resolve sends the outcome of the transaction to the shards that have the block. within bounds
-// its time.
+// resolve sends the outcome of the transaction to the shards that have the block. within is its timeout.
 func (b *block) resolve(ctx context.Context, p *Participant, m commit.Resolve, within time.Duration) (commit.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -303,7 +304,8 @@ func (t *Tx) wroteBlock(span meta.Span) bool {
 // slotsByShard limits the concurrent requests for blocks of each shard to two.
 type slotsByShard map[meta.ShardID]slots
 
-func (l slotsByShard) of(t *Tx, b *block) slots {
+// forBlock returns the slots of the shard that contains a block, and creates them on first use.
+func (l slotsByShard) forBlock(t *Tx, b *block) slots {
 	route, _ := t.c.n.Locate(b.span.Start)
 	if l[route.Shard] == nil {
 		l[route.Shard] = make(slots, 2)

@@ -29,7 +29,7 @@ func streamedKeys(n int) []string {
 // transactions see all of them after the commit, and nothing before.
 func TestStreamedTransaction(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 4})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c, other := w.client(1, txn.ClientOptions{MaxBytes: 256 << 10}), w.client(2, txn.ClientOptions{})
 	keys, value := streamedKeys(5000), []byte(strings.Repeat("v", 100))
 	w.put(c, keys[7], "old")
@@ -74,7 +74,7 @@ func TestStreamedTransaction(t *testing.T) {
 // removed.
 func TestStreamedTransactionIsRolledBack(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 4})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c, keys := w.client(1, txn.ClientOptions{}), streamedKeys(1000)
 	w.put(c, keys[3], "old")
 	failed := errors.New("it does not go on")
@@ -121,7 +121,7 @@ func TestStreamedTransactionIsRolledBack(t *testing.T) {
 // NoWait.
 func TestWritersWaitForStreamedKeys(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 4})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	keys := streamedKeys(1000)
 	for name, write := range map[string]func(c *txn.Client) error{
 		"put": func(c *txn.Client) error {
@@ -177,7 +177,7 @@ func TestWritersWaitForStreamedKeys(t *testing.T) {
 // If the coordinator's node dies, recovery resolves the streamed writes.
 func TestStreamedTransactionLosesItsNode(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 4})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	keys := streamedKeys(1000)
 	w.put(w.client(1, txn.ClientOptions{}), keys[5], "old")
 	tx, err := w.client(3, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
@@ -195,7 +195,7 @@ func TestStreamedTransactionLosesItsNode(t *testing.T) {
 // A transaction with savepoints does not stream, so that it can roll back to them.
 func TestSavepointsKeepWritesInMemory(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, value := splitByHome(t, time.Minute), []byte(strings.Repeat("v", 1<<18))
+	ctx, value := contextWithin(t, time.Minute), []byte(strings.Repeat("v", 1<<18))
 	c := w.client(1, txn.ClientOptions{MaxBytes: 1 << 20})
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -224,7 +224,7 @@ func TestSavepointsKeepWritesInMemory(t *testing.T) {
 // the outcome has expired.
 func TestStreamedTransactionBetweenSplitAndMerge(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, 200*time.Millisecond)
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	for i := range 100 {
@@ -247,7 +247,7 @@ func TestStreamedTransactionBetweenSplitAndMerge(t *testing.T) {
 // wait for the outcome forever.
 func TestSplitLeavesNoOpenTransaction(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	tx, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	for i := range 100 {
@@ -264,7 +264,7 @@ func TestSplitLeavesNoOpenTransaction(t *testing.T) {
 // A transaction reads its streamed writes even where PrefetchAbsent had found no value before.
 func TestStreamedKeysAreNotAbsent(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	tx, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	keys := streamedKeys(100)
@@ -283,7 +283,7 @@ func TestStreamedKeysAreNotAbsent(t *testing.T) {
 // keys could be lost.
 func TestStreamThatFailsEndsTheTransaction(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	tx, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	for _, key := range streamedKeys(100) {
@@ -298,7 +298,7 @@ func TestStreamThatFailsEndsTheTransaction(t *testing.T) {
 // A streaming transaction can lock more keys than one commit request can validate.
 func TestStreamedKeysWereLocked(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c := w.client(1, txn.ClientOptions{Level: txn.Snapshot})
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -319,7 +319,7 @@ func TestStreamedKeysWereLocked(t *testing.T) {
 // An intent replaces the streamed version of the same key, even before the intent is resolved.
 func TestIntentReplacesStreamedVersion(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
@@ -346,7 +346,7 @@ func TestIntentReplacesStreamedVersion(t *testing.T) {
 // A transaction that has streamed writes scans its snapshot, whatever others commit in between.
 func TestStreamedTransactionScansItsSnapshot(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{Level: txn.Snapshot})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{Level: txn.Snapshot})
 	w.put(c, "a", "old")
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -368,7 +368,7 @@ func TestStreamedTransactionScansItsSnapshot(t *testing.T) {
 // could repeat forever at a key that others write all the time.
 func TestStreamedWriteFollowsLaterVersion(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	name := w.orphan(1, "00/anchor")
 	w.parts[0].SetOpen(name, true)
 	defer w.parts[0].SetOpen(name, false)
@@ -383,7 +383,7 @@ func TestStreamedWriteFollowsLaterVersion(t *testing.T) {
 // version would stay on the others, and become valid there.
 func TestRemovalOfAbortedVersionsStaysInShard(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
@@ -401,7 +401,7 @@ func TestRemovalOfAbortedVersionsStaysInShard(t *testing.T) {
 // report a missing row, for example, which the client would not try again.
 func TestAbortedTransactionDoesNotMissItsWrites(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	for name, read := range map[string]func(tx *txn.Tx) error{
 		"get":  func(tx *txn.Tx) error { _, _, err := tx.Get(ctx, "a"); return err },
 		"scan": func(tx *txn.Tx) error { _, err := tx.Scan(ctx, "a", "c", 0); return err },
@@ -424,7 +424,7 @@ func TestAbortedTransactionDoesNotMissItsWrites(t *testing.T) {
 // coordinator has not been asked for anything.
 func TestKeysBetweenStreamedOnesCanBeWritten(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	tx, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	for _, key := range streamedKeys(1000) {

@@ -50,7 +50,7 @@ type Tx struct {
 	heldIndex        map[string]bool      // held, if there are many
 	heldSpans        []meta.Span          // spans that Commit validates on any isolation level
 	locked           []string             // keys at which it may have locks
-	// The rest of what Commit validates if the transaction began at ReadCommitted, as guarding says.
+	// guarding is set if the transaction began at ReadCommitted. Commit then also validates the following.
 	guarding     bool
 	guards       map[string]guard
 	guardedReads []guardedSpans
@@ -92,8 +92,8 @@ func (t *Tx) At() hlc.Timestamp { return t.at }
 // without writes never exceeds it.
 func (t *Tx) Horizon() hlc.Timestamp { return max(t.at, t.horizon) }
 
-// RefreshSnapshot moves the read timestamp of a transaction that has read and written nothing yet to the present. So its snapshot is that of
-// its first statement, however long ago it began.
+// RefreshSnapshot moves the read timestamp to the present if the transaction has read and written nothing yet. So
+// its snapshot is that of its first statement, however long ago it began.
 func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	used := t.points.len()+len(t.spans)+len(t.list)+len(t.locked)+len(t.held)+len(t.heldSpans)+len(t.guards) > 0
 	if used || t.ended != nil || t.fixedTimestamp || t.readsFollowers || !t.c.source.isNodeClock() {
@@ -115,9 +115,9 @@ func (t *Tx) ReadOnly() bool { return t.readOnly }
 // ReadsFollowers reports whether followers may answer the transaction's reads. See TxOptions.Followers.
 func (t *Tx) ReadsFollowers() bool { return t.readsFollowers }
 
-// MakeStrict raises the isolation level to Strict. It is for a transaction that turns out to write what all
-// later ones must see. The commit also validates what the transaction has read before, but those reads may
-// have missed commits that had just returned on other nodes.
+// MakeStrict raises the isolation level to Strict, for a transaction whose writes all later ones must see. The
+// commit also validates the earlier reads, but those may have missed commits that had just returned on other
+// nodes.
 func (t *Tx) MakeStrict() { t.level = Strict }
 
 // checkOpen returns an error if the transaction has ended.
@@ -151,7 +151,7 @@ func (t *Tx) Count(ctx context.Context, key string) (int64, error) {
 	}
 	n, ok := mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !there, Value: b})
 	if !ok {
-		return 0, t.fail(ctx, &Refusal{Reason: NoCounter, Key: key})
+		return 0, t.abortIfRefused(ctx, &Refusal{Reason: NoCounter, Key: key})
 	}
 	return n, nil
 }
@@ -165,7 +165,7 @@ func (t *Tx) GetForUpdate(ctx context.Context, key string) ([]byte, bool, error)
 }
 
 // get returns the value at a key as the transaction sees it, including its own writes. mode is the lock that
-// the read takes, 0 for none.
+// the read takes, 0 for none. early permits an uncommitted version: see SpeculativeGetForUpdate.
 func (t *Tx) get(ctx context.Context, key string, mode lock.Mode, early bool) ([]byte, bool, error) {
 	if err := errors.Join(t.checkOpen("get"), checkKey(key)); err != nil {
 		return nil, false, err
@@ -184,19 +184,20 @@ func (t *Tx) get(ctx context.Context, key string, mode lock.Mode, early bool) ([
 	t.limitReadSet()
 	value, there, err := t.fetch(ctx, key, mode, early)
 	if err != nil {
-		return nil, false, t.fail(ctx, err)
+		return nil, false, t.abortIfRefused(ctx, err)
 	}
 	if own == nil {
 		return value, there, nil
 	}
 	n, ok := mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !there, Value: value})
 	if !ok {
-		return nil, false, t.fail(ctx, &Refusal{Reason: NoCounter, Key: key})
+		return nil, false, t.abortIfRefused(ctx, &Refusal{Reason: NoCounter, Key: key})
 	}
 	return mvcc.AppendCounter(nil, n+own.Delta), true, nil
 }
 
-// fetch reads a key from its shard, and locks it if mode is not 0.
+// fetch reads a key from its shard, locks it if mode is not 0, and records the read for validation. It advances
+// the read timestamp if the shard has a newer version that the transaction must see.
 func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) (value []byte, there bool, err error) {
 	for {
 		l := readView{txn: t.id.Key, at: t.at, horizon: t.horizon}
@@ -232,7 +233,7 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 			return nil, false, err
 		}
 		if newTimestamp := max(above, ts); newTimestamp > t.at {
-			if err := t.advance(ctx, newTimestamp); err != nil {
+			if err := t.advanceReadTimestamp(ctx, newTimestamp); err != nil {
 				return nil, false, err
 			}
 			if ts > t.at || above > t.at || mode == 0 {
@@ -272,8 +273,8 @@ func (t *Tx) noteWaiting(key string) (end func()) {
 	return t.c.p.registry.noteWait(t.id.Key, key)
 }
 
-// advance moves the read timestamp forward, if the read set has not changed until then.
-func (t *Tx) advance(ctx context.Context, to hlc.Timestamp) error {
+// advanceReadTimestamp moves the read timestamp forward. It fails if the read set has changed in between.
+func (t *Tx) advanceReadTimestamp(ctx context.Context, to hlc.Timestamp) error {
 	if t.fixedTimestamp {
 		return fmt.Errorf("txn: %v reads at %v: %w", t.id.Key, t.at, ErrReadOnly)
 	}

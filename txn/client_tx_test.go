@@ -15,7 +15,7 @@ import (
 // or none.
 func TestOneShard(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c := w.client(1, txn.ClientOptions{})
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestOneShard(t *testing.T) {
 // After a conflict with a version ahead of the clock, Run reads that version in the next try.
 func TestRunReadsConflictingVersion(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	for _, keys := range [][]string{{"00"}, {"00/a", "90/a"}} {
 		// A new leaseholder writes ahead of all clocks.
 		require.NoError(t, w.client(1, txn.ClientOptions{}).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -106,7 +106,7 @@ func TestRunReadsConflictingVersion(t *testing.T) {
 // value, and never overflows.
 func TestAdditionToOwnWrite(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	number := func(n int64) func(tx *txn.Tx) error {
 		return func(tx *txn.Tx) error { return tx.Put("n", mvcc.AppendCounter(nil, n)) }
 	}

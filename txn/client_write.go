@@ -51,7 +51,7 @@ func (t *Tx) write(w mvcc.Write) error {
 	if ok && w.Kind == mvcc.Add {
 		var err error
 		if w, err = mergeAdd(&t.list[i], &w); err != nil {
-			return t.fail(context.Background(), err)
+			return t.abortIfRefused(context.Background(), err)
 		}
 	}
 	size := len(w.Key) + len(w.Value)
@@ -141,7 +141,7 @@ func (t *Tx) RollbackTo(s Savepoint) error {
 	return nil
 }
 
-// truncateWrites undoes the buffered writes after the first n, which have a size.
+// truncateWrites undoes the buffered writes after the first n. bytes is the size of those that remain.
 func (t *Tx) truncateWrites(n, bytes int) {
 	t.list, t.bytes = t.list[:n], bytes
 	t.writtenSince = t.writtenSince[:min(n, len(t.writtenSince))]

@@ -26,7 +26,7 @@ func TestReadsAheadOfClocksAreRepeatable(t *testing.T) {
 		require.NoError(t, err)
 		o.Clock = c
 	}})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c1, c3 := w.client(1, txn.ClientOptions{}), w.client(3, txn.ClientOptions{})
 	for range 2 {
 		w.awaitLeader(1, "00")
@@ -65,7 +65,7 @@ func TestReadsAheadOfClocksAreLinearizable(t *testing.T) {
 		require.NoError(t, err)
 		o.Clock = c
 	}})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	strict := txn.ClientOptions{Level: txn.Strict}
 	read := func(node int) (value string) {
 		require.NoError(t, w.client(node, strict).Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {

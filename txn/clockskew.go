@@ -23,7 +23,7 @@ const (
 	compareTimeout            = 300 * time.Millisecond
 	membershipTimeout         = time.Second // timeout for the list of nodes at the start
 	maxConcurrentMeasurements = 16
-	maxDriftReadings          = 16 // maximum of attempts in drift
+	maxDriftReadings          = 16 // maximum number of attempts of clockMonitor.drift
 )
 
 // A clockMonitor monitors the node's clock by comparing it with those of others.
@@ -145,8 +145,8 @@ func (p *Participant) watchClock() {
 	}
 }
 
-// awaitMembership waits for the state of the cluster as of this node's start. It gives up after
-// membershipTimeout, because the nodes that have the state may be down.
+// awaitMembership waits until the cluster's state shows this node as live in its present epoch, and reports
+// whether it does. It gives up after membershipTimeout, because the nodes that have the state may be down.
 func (p *Participant) awaitMembership() bool {
 	n := p.node.Load()
 	ctx, cancel := context.WithTimeout(p.ctx, membershipTimeout)
@@ -201,7 +201,7 @@ func (p *Participant) peers() (list []uint64) {
 	return list
 }
 
-// measureOffsets makes a round trip to each peer.
+// measureOffsets reads the clock of each peer, and records its offset and the round-trip time.
 func (p *Participant) measureOffsets(peers []uint64) {
 	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
 	defer cancel()
@@ -265,9 +265,8 @@ func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	}
 }
 
-// giveUpLeases ends all leaseholders and transfers leadership to other replicas. It rotates the
-// targets: one of them may have a wrong clock too, or be down. Clients retry until a transfer has
-// succeeded.
+// giveUpLeases shuts down all leaseholders and transfers leadership to other replicas. It rotates the targets: one
+// of them may have a wrong clock too, or be down. Clients retry until a transfer has succeeded.
 func (p *Participant) giveUpLeases(why *SkewedError) {
 	p.mu.Lock()
 	for _, s := range p.leaseholders {

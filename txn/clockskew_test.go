@@ -78,7 +78,7 @@ func (w *world) awaitFenced(node int, want bool) error {
 
 // putOnNode writes a key with a client on a node.
 func (w *world) putOnNode(node int, key string) error {
-	return w.client(node, txn.ClientOptions{}).Run(splitByHome(w.t, 5*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, []byte(key)) })
+	return w.client(node, txn.ClientOptions{}).Run(contextWithin(w.t, 5*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, []byte(key)) })
 }
 
 // awaitLeader waits until a node leads the shard of a key.
@@ -95,7 +95,7 @@ func (w *world) awaitLeader(node int, key string) *cluster.Replica {
 		}
 		for _, m := range at.Members {
 			if l, _ := w.leader(key); m.Node == n.ID() && l != n {
-				_ = l.Host().Transfer(splitByHome(w.t, time.Second), consensus.GroupID(at.Shard), m.Replica)
+				_ = l.Host().Transfer(contextWithin(w.t, time.Second), consensus.GroupID(at.Shard), m.Replica)
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func (s clockSettingSource) Timestamp(ctx context.Context) (hlc.Timestamp, error
 func TestClockThatWasSetFencesNode(t *testing.T) {
 	var c clocks
 	w := c.boot(t, 3, 0)
-	shard, err := w.Node(1).CreateShard(splitByHome(t, 10*time.Second), cluster.ShardSpec{Want: 1, Require: []string{"rack1"}})
+	shard, err := w.Node(1).CreateShard(contextWithin(t, 10*time.Second), cluster.ShardSpec{Want: 1, Require: []string{"rack1"}})
 	require.NoError(t, err)
 	w.ids = append(w.ids, shard)
 	leader, p := w.leader("00")
@@ -239,7 +239,7 @@ func TestClockThatWasSetFencesNode(t *testing.T) {
 	now := p.Clock().Last()
 	require.ErrorIs(t, p.InheritReads(r), txn.ErrSkewed)
 	left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: now}, Anchor: "01"}
-	require.ErrorIs(t, p.WriteOrphanIntent(splitByHome(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
+	require.ErrorIs(t, p.WriteOrphanIntent(contextWithin(t, 5*time.Second), r, left, "01", now, true), txn.ErrSkewed)
 	require.Eventually(t, func() bool { return p.Waiting() == 0 }, 5*time.Second, time.Millisecond, "it waits yet")
 	cancel()
 	require.Error(t, <-waited)
@@ -285,14 +285,14 @@ func TestClocksJump(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)))
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.runOne(splitByHome(t, 5*time.Second), f.client(rng), i, rng)
+				m.runOne(contextWithin(t, 5*time.Second), f.client(rng), i, rng)
 				time.Sleep(time.Millisecond) // a fenced node fails at once
 			}
 		})
 	}
 	for time.Since(m.began) < 2*time.Second {
 		c.set(1+f.rng.IntN(wrong), time.Duration(f.rng.Int64N(int64(8*skewBound)))-4*skewBound)
-		f.transfer(splitByHome(t, time.Second))
+		f.transfer(contextWithin(t, time.Second))
 		time.Sleep(time.Duration(f.rng.Int64N(int64(200 * time.Millisecond))))
 	}
 	for i := range wrong {
@@ -317,8 +317,8 @@ func TestWrongClockFromTheBeginning(t *testing.T) {
 	for _, i := range []int{2, 3} {
 		w.crash(i)
 		c.set(i, 16*skewBound)
-		require.NoError(t, w.start(splitByHome(t, 20*time.Second), i))
-		_, err := w.client(i, txn.ClientOptions{}).Begin(splitByHome(t, 10*time.Second), txn.TxOptions{})
+		require.NoError(t, w.start(contextWithin(t, 20*time.Second), i))
+		_, err := w.client(i, txn.ClientOptions{}).Begin(contextWithin(t, 10*time.Second), txn.TxOptions{})
 		require.ErrorIs(t, err, txn.ErrSkewed)
 		c.set(i, 0)
 		require.NoError(t, w.awaitFenced(i, false))

@@ -22,7 +22,7 @@ func TestRoundsOfACommit(t *testing.T) {
 				require.NoError(t, tx.Put(key, nil))
 			}
 			before := w.parts[0].Stats()
-			require.NoError(t, tx.Commit(splitByHome(t, 20*time.Second)))
+			require.NoError(t, tx.Commit(contextWithin(t, 20*time.Second)))
 			after := w.parts[0].Stats()
 			require.Equal(t, before.Commits+1, after.Commits)
 			took[after.Rounds-before.Rounds]++

@@ -130,10 +130,10 @@ func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byt
 	for {
 		answers, late, err := t.compute(ctx, program, calls)
 		if err == nil && late != 0 {
-			err = t.advance(ctx, late)
+			err = t.advanceReadTimestamp(ctx, late)
 		}
 		if err != nil {
-			return nil, t.fail(ctx, err)
+			return nil, t.abortIfRefused(ctx, err)
 		}
 		if late == 0 {
 			t.spans = slices.Grow(t.spans, len(calls))
@@ -203,6 +203,7 @@ func (t *Tx) Wrote(start, end string) bool {
 // maxUnsortedWrites is up to how many writes Wrote searches without sorting them. A query calls it for each bucket of a table.
 const maxUnsortedWrites = 256
 
+// serveCompute runs a Program on the rows of the request's span, and replies with its result.
 func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	c, err := parseCompute(q.Body)
 	if err != nil {
@@ -217,13 +218,13 @@ func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *clust
 	}
 	rows, err := s.openRows(ctx, q.Span, &c)
 	if err != nil {
-		return computed(nil, 0, err)
+		return encodeComputed(nil, 0, err)
 	}
 	b, err := rows.run(ctx, program, c.arg)
 	if err == nil {
 		err = s.confirmLease(ctx) // the lease held, so the rows were complete
 	}
-	return computed(b, rows.above, err)
+	return encodeComputed(b, rows.above, err)
 }
 
 // openRows opens a span for a program. Writers do not wait for the program: the timestamp cache

@@ -133,7 +133,7 @@ func (c *coordinatorRegistry) push(txn id.Key, above hlc.Timestamp) txnStatus {
 	return *s
 }
 
-// allowPush lets reads raise the commit timestamp of a transaction until choose is called.
+// allowPush lets reads raise the commit timestamp of a transaction until fixCommitTimestamp is called.
 func (c *coordinatorRegistry) allowPush(txn id.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -155,7 +155,7 @@ func (c *coordinatorRegistry) fixCommitTimestamp(txn id.Key, low hlc.Timestamp) 
 	return s.ts
 }
 
-// serveStatus returns the status of a transaction of this node.
+// serveStatus returns the status of a transaction of this node, and pushes it above the request's timestamp.
 func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	r := decode(req)
 	txn, above, oldFormat := r.txnKey(), hlc.Timestamp(0), len(r.Rest) == 0
@@ -173,7 +173,7 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 }
 
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
-// pushes the transaction, or 0: see coordinators.push.
+// pushes the transaction, or 0: see coordinatorRegistry.push.
 func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (txnStatus, error) {
 	request := txn.Append(nil)
 	if v, _ := p.node.Load().View(); v.Format >= formatPush {

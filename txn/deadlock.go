@@ -28,7 +28,7 @@ const (
 	maxDetectInterval = 100 * time.Millisecond
 )
 
-// detectDeadlocks sends probes until stop is called.
+// detectDeadlocks sends probes for a waiting transaction until stop is called, if the policy is lock.Detect.
 func (s *leaseholder) detectDeadlocks(ctx context.Context, txn id.Key) (stop func()) {
 	if s.p.o.Policy != lock.Detect {
 		return func() {}
@@ -77,7 +77,7 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 	return err != nil || len(b) != 1 || b[0] != 0
 }
 
-// serveWaitsElsewhere tells another node whether a transaction of the list waits for a lock outside of a span.
+// serveWaitsElsewhere replies whether any of the requested transactions may wait for a lock outside of a span.
 func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	r := decode(req)
 	spans, list := r.spans(), r.txnKeys()
@@ -130,6 +130,7 @@ func (p *Participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Ke
 	return list, r.finish(serviceWaits)
 }
 
+// encodeEdges encodes a request for the waits-for edges of txn. A non-empty cycle makes txn its victim.
 func encodeEdges(txn id.Key, cycle []id.Key) []byte { return appendTxnKeys(txn.Append(nil), cycle) }
 
 func appendTxnKeys(b []byte, list []id.Key) []byte {
@@ -147,7 +148,8 @@ func (r *reader) txnKeys() (list []id.Key) {
 	return list
 }
 
-// serveWaits collects the answers of all shards at which a transaction of this node may wait.
+// serveWaits replies with the transactions for which a transaction of this node waits. It forwards the request to
+// serveEdges in every shard at which it may wait.
 func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	r := decode(req)
 	txn, _ := r.txnKey(), r.txnKeys()

@@ -17,7 +17,7 @@ import (
 // A deadlock across shards is resolved by aborting its youngest transaction. The others continue.
 func TestDeadlockAcrossShards(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 5, shards: 5, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	moved := 0
 	for round := 0; round < 6+moved; round++ {
 		n := []int{2, 3, 5}[(round-moved)%3]

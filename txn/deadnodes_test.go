@@ -40,7 +40,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	for part := range 64 {
 		work.Go(func() {
 			for i := part; i < many; i += 64 {
-				if !assert.NoError(t, txn.WriteOrphanIntentVia(splitByHome(t, time.Minute), w.Node(1), left(i), fmt.Sprintf("00/%06d", i))) {
+				if !assert.NoError(t, txn.WriteOrphanIntentVia(contextWithin(t, time.Minute), w.Node(1), left(i), fmt.Sprintf("00/%06d", i))) {
 					return
 				}
 			}
@@ -49,7 +49,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	work.Wait()
 	t.Logf("%d of %d intents are there", w.intents(), many) // on a slow machine, recovery may have resolved many by now
 	w.Crash(number)
-	_, err := w.Node(1).Await(splitByHome(t, 20*time.Second), func(s *meta.State) bool {
+	_, err := w.Node(1).Await(contextWithin(t, 20*time.Second), func(s *meta.State) bool {
 		n, ok := s.Node(dead.ID())
 		return ok && n.Condition == meta.Dead
 	})
@@ -72,7 +72,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 			if len(promised) > 0 {
 				key = name.Anchor
 			}
-			err := txn.Prepare(splitByHome(t, time.Minute), w.Node(1), name, promised, mvcc.Write{Key: key, Kind: mvcc.Put})
+			err := txn.Prepare(contextWithin(t, time.Minute), w.Node(1), name, promised, mvcc.Write{Key: key, Kind: mvcc.Put})
 			var no *txn.Refusal
 			return errors.As(err, &no) && no.Reason == txn.Fenced
 		}
@@ -80,7 +80,7 @@ func TestIntentsOfDeadNodeAreResolved(t *testing.T) {
 	require.Eventually(t, fenced(), 20*time.Second, 10*time.Millisecond)
 	require.Eventually(t, fenced("00/promised"), 20*time.Second, 10*time.Millisecond)
 	require.Eventually(t, func() bool { return w.intents() == 0 }, 20*time.Second, time.Millisecond)
-	o, err := w.client(1, txn.ClientOptions{}).Outcome(splitByHome(t, 10*time.Second), left(0))
+	o, err := w.client(1, txn.ClientOptions{}).Outcome(contextWithin(t, 10*time.Second), left(0))
 	require.NoError(t, err)
 	require.False(t, o.Committed)
 }

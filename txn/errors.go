@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// Errors of package consensus that errors of this one wrap, for packages that do not import it.
+// Errors of package consensus that this package's errors wrap, for packages that do not import it.
 var (
 	// ErrClosed: the node was closed.
 	ErrClosed = consensus.ErrClosed
@@ -86,7 +86,7 @@ type Refusal struct {
 }
 
 func (e *Refusal) Error() string {
-	return fmt.Sprintf("txn: %v", e.Reason) + e.where()
+	return fmt.Sprintf("txn: %v", e.Reason) + e.details()
 }
 
 // Unwrap returns ErrTooLarge if that is the reason.
@@ -104,10 +104,11 @@ type AbortedError struct {
 }
 
 func (e *AbortedError) Error() string {
-	return fmt.Sprintf("txn: %v was aborted: %v", e.Txn, e.Reason) + e.where()
+	return fmt.Sprintf("txn: %v was aborted: %v", e.Txn, e.Reason) + e.details()
 }
 
-func (e *Refusal) where() string {
+// details formats the key, the conflicting transaction and the text, as far as they are set, for an error message.
+func (e *Refusal) details() string {
 	text := ""
 	if e.Key != "" {
 		text = fmt.Sprintf(" at %q", e.Key)

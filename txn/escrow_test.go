@@ -22,7 +22,7 @@ func addTo(key string, delta, low, high int64) mvcc.Write {
 // number returns the counter that a transaction reads.
 func number(t *testing.T, tx *txn.Tx, key string) int64 {
 	t.Helper()
-	value, there, err := tx.Get(splitByHome(t, 20*time.Second), key)
+	value, there, err := tx.Get(contextWithin(t, 20*time.Second), key)
 	require.NoError(t, err)
 	n, ok := mvcc.Counter(&mvcc.Version{TS: 1, Deleted: !there, Value: value})
 	require.True(t, ok)
@@ -33,7 +33,7 @@ func number(t *testing.T, tx *txn.Tx, key string) int64 {
 // released when the transaction is aborted, however that happens.
 func TestReservationsEndWithTheirTransaction(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	add := func(key string, delta, low, high int64) error {
 		return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.AddBounded(key, delta, low, high) })
 	}
@@ -111,7 +111,7 @@ func TestReservationsEndWithTheirTransaction(t *testing.T) {
 // otherwise two transactions could each miss the addition of the other.
 func TestLockWaitsForAdditions(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	for i, read := range []func(tx *txn.Tx) int64{
 		func(tx *txn.Tx) int64 { return number(t, tx, "00/n") },
 		func(tx *txn.Tx) int64 {
@@ -163,7 +163,7 @@ func TestLockWaitsForAdditions(t *testing.T) {
 // Put is visible at once.
 func TestReadWaitsForAdditions(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return errors.Join(tx.Add("00/n", 5), tx.Put("00/k", []byte("old"))) }))
 	r, err := w.Node(1).Replica(w.ids[0])
@@ -251,7 +251,7 @@ func TestIsolationOfAdditions(t *testing.T) {
 func TestConcurrentAdditionsKeepBounds(t *testing.T) {
 	const there, clients, tries = 40, 8, 10
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	for i, keys := range [][2]string{{"00/a", "00/b"}, {"00/c", "90/d"}} {
 		require.NoError(t, w.client(1, txn.ClientOptions{}).Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) error { return tx.Add(keys[0], there) }))
 		var work, readers sync.WaitGroup

@@ -108,13 +108,13 @@ func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key
 		late := hlc.Timestamp(0)
 		for i, err := range errs {
 			if err != nil && !errors.Is(err, cluster.ErrSplit) {
-				return t.fail(ctx, err)
+				return t.abortIfRefused(ctx, err)
 			}
 			late = max(late, found[i].above)
 		}
 		if late > t.at { // all keys must be read at one timestamp
-			if err := t.advance(ctx, late); err != nil {
-				return t.fail(ctx, err)
+			if err := t.advanceReadTimestamp(ctx, late); err != nil {
+				return t.abortIfRefused(ctx, err)
 			}
 			continue
 		}
@@ -184,6 +184,7 @@ func parseExist(b []byte) (q existRequest, err error) {
 	return q, r.finish(serviceExist)
 }
 
+// serveExist replies for each requested key whether it has a value: see exist.
 func (p *Participant) serveExist(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	a, err := parseExist(q.Body)
 	if err != nil {
@@ -195,8 +196,8 @@ func (p *Participant) serveExist(ctx context.Context, s *leaseholder, q *cluster
 	return encodeRefusal(s.exist(ctx, q.Span, &a))
 }
 
-// exist reports for each key whether it has a value. It first tries to prove that none has, from the gaps
-// between stored keys.
+// exist returns the encoded existReply for the keys. It first tries to prove from the gaps between stored keys
+// that none has a value.
 func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest) ([]byte, error) {
 	b := appendTS(append(make([]byte, 0, 9+len(q.keys)), answerOK), 0)
 	for _, key := range q.keys {

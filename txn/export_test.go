@@ -31,7 +31,7 @@ var InParallel = inParallel
 
 // Computed and ParseComputed encode and decode the response to a program call.
 var (
-	Computed      = computed
+	Computed      = encodeComputed
 	ParseComputed = parseComputed
 )
 
@@ -150,7 +150,7 @@ func (p *Participant) DecideFenced(ctx context.Context, r *cluster.Replica, txn 
 		return false, err
 	}
 	keys, fence := []string{txn.Anchor}, error(nil)
-	err = s.update(ctx, txn, keys, func(l commit.Local) commit.Effect {
+	err = s.evaluateAndPropose(ctx, txn, keys, func(l commit.Local) commit.Effect {
 		if !l.Fenced {
 			fence = s.fenceNodes(map[nodeEpoch]bool{{txn.Node, txn.Epoch}: true})
 		}
@@ -190,7 +190,7 @@ func (p *Participant) InjectMalformedResult(ctx context.Context, r *cluster.Repl
 	if err != nil {
 		return false, err
 	}
-	_, err = s.proposed([]byte{0xff}, nil)
+	_, err = s.decodeProposalResult([]byte{0xff}, nil)
 	return s.checkActive() != nil, err
 }
 

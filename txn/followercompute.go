@@ -40,7 +40,7 @@ type callResults struct {
 func (t *Tx) computeOnFollowers(ctx context.Context, program string, calls []Call) ([][]byte, error) {
 	c := t.computeOnReplicas(ctx, program, calls, 0)
 	if c.err != nil {
-		return nil, t.fail(ctx, c.err)
+		return nil, t.abortIfRefused(ctx, c.err)
 	}
 	t.followerReads += c.fromFollowers
 	return c.answers, nil
@@ -49,11 +49,11 @@ func (t *Tx) computeOnFollowers(ctx context.Context, program string, calls []Cal
 // computeOnReplicas runs calls on the nearest replicas. slow is a node to avoid when its calls are
 // hedged, otherwise 0.
 func (t *Tx) computeOnReplicas(ctx context.Context, program string, calls []Call, slow consensus.NodeID) callResults {
-	visits := t.c.assignCalls(calls, slow)
-	list, stragglers := make([]callResults, len(visits)), newStragglerTimer(len(visits))
+	byNode := t.c.assignCalls(calls, slow)
+	list, stragglers := make([]callResults, len(byNode)), newStragglerTimer(len(byNode))
 	defer stragglers.stop()
-	inParallel(len(visits), func(i int) {
-		if v := &visits[i]; v.node == 0 || v.node == t.c.n.ID() || slow != 0 {
+	inParallel(len(byNode), func(i int) {
+		if v := &byNode[i]; v.node == 0 || v.node == t.c.n.ID() || slow != 0 {
 			list[i] = t.callNode(ctx, program, v)
 		} else {
 			list[i] = t.callNodeHedged(ctx, program, v, stragglers)
@@ -67,7 +67,7 @@ func (t *Tx) computeOnReplicas(ctx context.Context, program string, calls []Call
 		}
 		all.fromFollowers += c.fromFollowers
 		for j, b := range c.answers {
-			all.answers[visits[i].indexes[j]] = b
+			all.answers[byNode[i].indexes[j]] = b
 		}
 	}
 	return all
@@ -179,6 +179,7 @@ func (c *Client) computeOnNode(ctx context.Context, to consensus.NodeID, q *node
 	return make([][]byte, len(q.calls))
 }
 
+// serveComputeOnNode runs the requested calls on this node's replicas: see computeLocally.
 func (p *Participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	q, err := parseNodeCompute(req)
 	if err != nil {

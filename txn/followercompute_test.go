@@ -51,7 +51,7 @@ func bootForFollowerCompute(t *testing.T, shards int) (w *world, calls []txn.Cal
 func (w *world) sums(c *txn.Client, at hlc.Timestamp, followers bool, calls []txn.Call) (total int, by []uint64, near int) {
 	w.t.Helper()
 	tx := w.beginAt(c, at, followers)
-	answers, err := tx.Compute(splitByHome(w.t, 20*time.Second), "sum", calls)
+	answers, err := tx.Compute(contextWithin(w.t, 20*time.Second), "sum", calls)
 	require.NoError(w.t, err)
 	for _, b := range answers {
 		var node uint64
@@ -117,7 +117,7 @@ func TestComputeAvoidsPartitionedFollower(t *testing.T) {
 		if uint64(leader.ID()) != follower {
 			return true
 		}
-		_ = leader.Host().Transfer(splitByHome(t, time.Second), consensus.GroupID(w.ids[0]), other.Replica)
+		_ = leader.Host().Transfer(contextWithin(t, time.Second), consensus.GroupID(w.ids[0]), other.Replica)
 		return false
 	}, 20*time.Second, 5*time.Millisecond)
 	for _, m := range shard.Members {

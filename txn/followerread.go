@@ -172,7 +172,8 @@ type closeLimiter struct {
 	last       time.Time  // guarded by mu; time of the latest command
 }
 
-// closeThen returns a handler that closes the request's read timestamp, and then calls h.
+// closeThen returns a handler that starts to close the request's read timestamp in the background, and then calls
+// h.
 func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
 	return func(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 		r := decode(q.Body)

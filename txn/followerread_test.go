@@ -30,7 +30,7 @@ func closing(t *testing.T, nodes, shards int, lag, retention time.Duration) *wor
 
 func (w *world) put(c *txn.Client, key, value string) {
 	w.t.Helper()
-	ctx := splitByHome(w.t, 20*time.Second)
+	ctx := contextWithin(w.t, 20*time.Second)
 	require.NoError(w.t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, []byte(value)) }))
 }
 
@@ -47,7 +47,7 @@ func (w *world) beginAt(c *txn.Client, at hlc.Timestamp, followers bool) *txn.Tx
 func (w *world) get(tx *txn.Tx, key string) (value string, nearby bool) {
 	w.t.Helper()
 	before := tx.FollowerReads()
-	b, there, err := tx.Get(splitByHome(w.t, 20*time.Second), key)
+	b, there, err := tx.Get(contextWithin(w.t, 20*time.Second), key)
 	require.NoError(w.t, err)
 	if !there {
 		return "-", tx.FollowerReads() > before
@@ -107,7 +107,7 @@ func TestFollowerReads(t *testing.T) {
 	w.put(other, "10", "new")
 	at := w.after(other)
 	leads := w.beginAt(other, at, false)
-	rows, err := leads.Scan(splitByHome(t, 10*time.Second), "", "", 0)
+	rows, err := leads.Scan(contextWithin(t, 10*time.Second), "", "", 0)
 	require.NoError(t, err)
 	value, _ := w.get(leads, "10")
 	require.Equal(t, "new", value)
@@ -125,11 +125,11 @@ func TestFollowerReads(t *testing.T) {
 	require.Equal(t, "-", value)
 	value, _ = w.get(w.beginAt(c, old, true), "10")
 	require.Equal(t, "1", value)
-	found, err := tx.Scan(splitByHome(t, 10*time.Second), "", "", 0)
+	found, err := tx.Scan(contextWithin(t, 10*time.Second), "", "", 0)
 	require.NoError(t, err)
 	require.Equal(t, rows, found)
 	for limit := 1; limit <= len(rows); limit++ {
-		found, err = tx.Scan(splitByHome(t, 10*time.Second), "", "", limit)
+		found, err = tx.Scan(contextWithin(t, 10*time.Second), "", "", limit)
 		require.NoError(t, err)
 		require.Equal(t, rows[:limit], found)
 	}
@@ -141,7 +141,7 @@ func TestFollowerReads(t *testing.T) {
 	b, _, err := w.beginAt(c, w.after(other), true).Get(ctx, "10")
 	require.Error(t, err, "it was told %q", b)
 	w.Network().Heal()
-	b, _, err = w.beginAt(c, w.after(other), true).Get(splitByHome(t, 10*time.Second), "10")
+	b, _, err = w.beginAt(c, w.after(other), true).Get(contextWithin(t, 10*time.Second), "10")
 	require.NoError(t, err)
 	require.Equal(t, "newer", string(b))
 }
@@ -187,7 +187,7 @@ func TestFollowerReadOfIntentGoesToLeader(t *testing.T) {
 	require.NoError(t, err)
 	start := max(before.Next(), p.Clock().Now())
 	left := id.Txn{Key: id.Key{Node: uint64(leader.ID()), Epoch: leader.Epoch(), Seq: 1 << 40, Start: start}, Anchor: "00"}
-	require.NoError(t, p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, left.Anchor, start, true))
+	require.NoError(t, p.WriteOrphanIntent(contextWithin(t, 10*time.Second), r, left, left.Anchor, start, true))
 	_, store := w.store(f, w.ids[0])
 	require.Eventually(t, func() bool { return len(store.Intents("00")) > 0 }, 10*time.Second, time.Millisecond)
 	at := store.Intents("00")[0].TS
@@ -246,16 +246,16 @@ func TestFollowerReadIsValidated(t *testing.T) {
 	})
 	require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 	require.False(t, ok)
-	_, _, err = tx.Get(splitByHome(t, 10*time.Second), "01")
+	_, _, err = tx.Get(contextWithin(t, 10*time.Second), "01")
 	require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
-	_, err = tx.Scan(splitByHome(t, 10*time.Second), "00", "40", 0)
+	_, err = tx.Scan(contextWithin(t, 10*time.Second), "00", "40", 0)
 	require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 
 	// The shard's span changes.
 	tx = ready()
 	ok, err = tx.ReadLocal(whole, func() {
 		generation := r.Header().Generation
-		_, err := w.Node(1).Split(splitByHome(t, 10*time.Second), "20")
+		_, err := w.Node(1).Split(contextWithin(t, 10*time.Second), "20")
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return r.Header().Generation > generation }, 10*time.Second, time.Millisecond)
 	})
@@ -276,7 +276,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 	w := closing(t, nodes, 4, 30*time.Millisecond, time.Minute)
 	account := func(i int) string { return fmt.Sprintf("%02d/account", i*100/accounts) }
 	c := w.client(1, txn.ClientOptions{})
-	require.NoError(t, c.Run(splitByHome(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
+	require.NoError(t, c.Run(contextWithin(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
 		for i := range accounts {
 			if err := tx.Put(account(i), mvcc.AppendCounter(nil, each)); err != nil {
 				return err
@@ -295,7 +295,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				from, to, v := rng.IntN(accounts), rng.IntN(accounts), int64(1+rng.IntN(10))
-				err := c.Run(splitByHome(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
+				err := c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
 					if err := tx.Add(account(from), -v); err != nil {
 						return err
 					}
@@ -315,7 +315,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 				}
 				sums := [2]int64{}
 				for j, tx := range []*txn.Tx{tx, w.beginAt(c, tx.At(), false)} {
-					list, err := tx.Scan(splitByHome(t, 20*time.Second), "", "", 0)
+					list, err := tx.Scan(contextWithin(t, 20*time.Second), "", "", 0)
 					if err != nil {
 						t.Errorf("scan at %v: %v", tx.At(), err)
 					}
@@ -323,7 +323,7 @@ func TestFollowerReadsAreAtomic(t *testing.T) {
 						n, _ := mvcc.Counter(&mvcc.Version{TS: 1, Value: list[k].Value})
 						sums[j] += n
 						if j == 1 && k%3 == 0 {
-							value, there, err := tx.Get(splitByHome(t, 20*time.Second), list[k].Key)
+							value, there, err := tx.Get(contextWithin(t, 20*time.Second), list[k].Key)
 							if err != nil || !there || string(value) != string(list[k].Value) {
 								t.Errorf("%q at %v: %x, %v, expected %x", list[k].Key, tx.At(), value, err, list[k].Value)
 							}

@@ -73,7 +73,7 @@ func fillDisk(t *testing.T, only string) {
 		c := w.client(node, txn.ClientOptions{})
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
+				m.runOne(contextWithin(t, 20*time.Second), c, i, rng)
 			}
 		})
 	}
@@ -94,9 +94,9 @@ func fillDisk(t *testing.T, only string) {
 	more(200)
 	t.Logf("node %d: %v", victim, w.Node(victim).Err())
 	w.crash(victim)
-	require.ErrorIs(t, w.start(splitByHome(t, 20*time.Second), victim), syscall.ENOSPC, "it is full yet")
+	require.ErrorIs(t, w.start(contextWithin(t, 20*time.Second), victim), syscall.ENOSPC, "it is full yet")
 	disk.full.Store(false)
-	require.NoError(t, w.start(splitByHome(t, 20*time.Second), victim))
+	require.NoError(t, w.start(contextWithin(t, 20*time.Second), victim))
 	more(200)
 	stop()
 	work.Wait()
@@ -118,11 +118,11 @@ func TestWaitersLeaveLeaderWithFullDisk(t *testing.T) {
 	at, _ := leader.Locate("00")
 	r, err := leader.Replica(at.Shard)
 	require.NoError(t, err)
-	_, waiting, err := p.HoldLatch(splitByHome(t, 20*time.Second), r, "00/key")
+	_, waiting, err := p.HoldLatch(contextWithin(t, 20*time.Second), r, "00/key")
 	require.NoError(t, err)
 	put := func(key string) <-chan error {
 		c, ended := w.client(1+number%3, txn.ClientOptions{}), make(chan error, 1)
-		ctx := splitByHome(t, 20*time.Second)
+		ctx := contextWithin(t, 20*time.Second)
 		go func() {
 			ended <- c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
 		}()

@@ -111,7 +111,7 @@ func (m *listWorkload) run(clients int, d time.Duration) {
 		rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 		work.Go(func() {
 			for ctx.Err() == nil {
-				m.runOne(splitByHome(m.w.t, time.Minute), c, i, rng)
+				m.runOne(contextWithin(m.w.t, time.Minute), c, i, rng)
 			}
 		})
 	}

@@ -28,7 +28,7 @@ func requireErrorWith(t *testing.T, err, kind error, names ...string) {
 // requireFree requires that keys are neither locked nor written.
 func (w *world) requireFree(keys ...string) {
 	w.t.Helper()
-	ctx := splitByHome(w.t, 20*time.Second)
+	ctx := contextWithin(w.t, 20*time.Second)
 	require.NoError(w.t, w.client(2, txn.ClientOptions{MaxTries: 1}).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		for _, key := range keys {
 			if _, there, err := tx.GetForUpdate(ctx, key); there || err != nil {
@@ -44,7 +44,7 @@ func (w *world) requireFree(keys ...string) {
 // affect the transaction, nor others.
 func TestBadInput(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	_, err := txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Level: 7})
 	requireErrorWith(t, err, txn.ErrLevel, "level 7", "expected snapshot, serializable or strict")
 	_, err = txn.NewClient(w.Node(1), w.parts[0], txn.ClientOptions{Protocol: 7})
@@ -124,7 +124,7 @@ func TestBadInput(t *testing.T) {
 // Shards reject timestamps that no correct clock can show, and do not advance their clocks to them.
 func TestShardsRejectFutureTimestamps(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, 10*time.Second)
+	ctx := contextWithin(t, 10*time.Second)
 	clock := w.parts[0].Clock()
 	name := w.orphan(1, "00/k")
 	name.Start = name.Start.Add(clock.Bound() + time.Hour)
@@ -143,7 +143,7 @@ func TestShardsRejectFutureTimestamps(t *testing.T) {
 // All calls on a transaction that has ended return an error.
 func TestUseAfterEnd(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	for _, end := range []func(*txn.Tx){
 		func(tx *txn.Tx) { require.NoError(t, tx.Commit(ctx)) },
 		func(tx *txn.Tx) { tx.Rollback(ctx) },
@@ -205,7 +205,7 @@ func TestWriteExceedsCommandSize(t *testing.T) {
 	o := worldOptions{nodes: 3, shards: 2}
 	o.local.Node = func(_ int, c *cluster.Options) { c.Consensus = func(o *consensus.Options) { o.MaxCommandBytes = most } }
 	w := boot(t, o)
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	for _, keys := range [][]string{{"00/a"}, {"00/a", "00/b"}, {"00/a", "90/b"}, {"90/b", "00/small"}} {
 		for _, protocol := range []txn.Protocol{txn.OneRound, txn.TwoPhase} {
 			err := c.Run(ctx, txn.TxOptions{Set: true, Protocol: protocol}, func(tx *txn.Tx) error {
@@ -240,7 +240,7 @@ func TestIntentsAreResolvedBySeveralCommands(t *testing.T) {
 	o := worldOptions{nodes: 3, shards: 2}
 	o.local.Node = func(_ int, c *cluster.Options) { c.Consensus = func(o *consensus.Options) { o.MaxCommandBytes = most } }
 	w := boot(t, o)
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	for _, v := range []struct {
 		name      string
 		protocol  txn.Protocol
@@ -289,7 +289,7 @@ func TestIntentsAreResolvedBySeveralCommands(t *testing.T) {
 // belongs to one transaction, and is released with earlier ones.
 func TestSavepoints(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{MaxBytes: 200})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{MaxBytes: 200})
 	w.put(c, "00/old", "old")
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)

@@ -34,16 +34,16 @@ func TestIntentsWithoutLocks(t *testing.T) {
 		require.Eventually(t, func() bool { // or the shard has another leader since
 			leader, p := w.leader("00")
 			r, err := leader.Replica(w.ids[0])
-			return err == nil && p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, "00", now, false) == nil
+			return err == nil && p.WriteOrphanIntent(contextWithin(t, 10*time.Second), r, left, "00", now, false) == nil
 		}, 20*time.Second, time.Millisecond)
 		var aborted *txn.AbortedError
-		require.ErrorAs(t, tx.Commit(splitByHome(t, 10*time.Second)), &aborted)
+		require.ErrorAs(t, tx.Commit(contextWithin(t, 10*time.Second)), &aborted)
 		require.Equal(t, txn.Wounded, aborted.Reason)
 		require.Equal(t, left.Key, aborted.By)
 
 		// It has no coordinator, so it is recovered soon.
-		require.NoError(t, c.Run(splitByHome(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put("00", []byte("mine")) }))
-		o, err := c.Outcome(splitByHome(t, 10*time.Second), left)
+		require.NoError(t, c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put("00", []byte("mine")) }))
+		o, err := c.Outcome(contextWithin(t, 10*time.Second), left)
 		require.NoError(t, err)
 		require.False(t, o.Committed)
 	}
@@ -53,7 +53,7 @@ func TestIntentsWithoutLocks(t *testing.T) {
 // below the read timestamp.
 func TestLocksMeetIntents(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -62,7 +62,7 @@ func TestLocksMeetIntents(t *testing.T) {
 	require.Eventually(t, func() bool {
 		leader, p := w.leader("00")
 		r, err := leader.Replica(w.ids[0])
-		return err == nil && p.WriteOrphanIntent(splitByHome(t, 10*time.Second), r, left, "00", left.Start, false) == nil
+		return err == nil && p.WriteOrphanIntent(contextWithin(t, 10*time.Second), r, left, "00", left.Start, false) == nil
 	}, 20*time.Second, time.Millisecond)
 	_, _, err = tx.GetForUpdate(ctx, "00")
 	var aborted *txn.AbortedError
@@ -81,7 +81,7 @@ func TestLocksMeetIntents(t *testing.T) {
 // transaction waits.
 func TestWoundedTransactionFailsAtNextCall(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	w.put(c, "00/k", "old")
 	for _, next := range []func(tx *txn.Tx) error{
 		func(tx *txn.Tx) error { return third(tx.GetForUpdate(ctx, "00/other")) },
@@ -119,7 +119,7 @@ func TestWoundedTransactionFailsAtNextCall(t *testing.T) {
 func (w *world) leader(key string) (*cluster.Node, *txn.Participant) {
 	w.t.Helper()
 	c := w.client(1, txn.ClientOptions{})
-	require.NoError(w.t, c.Run(splitByHome(w.t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key+"/led", nil) }))
+	require.NoError(w.t, c.Run(contextWithin(w.t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key+"/led", nil) }))
 	at, ok := w.Node(1).Locate(key)
 	require.True(w.t, ok)
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -141,7 +141,7 @@ func (w *world) leader(key string) (*cluster.Node, *txn.Participant) {
 // is no conflict. A client therefore never conflicts with its own earlier commits.
 func TestIntentsThatWereReadAreNoConflict(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	for i := range 60 {
 		for _, keys := range [][]string{{"00/k"}, {"00/k", "90/other"}} {
 			next := []byte(strconv.Itoa(i))
@@ -164,7 +164,7 @@ func TestIntentsThatWereReadAreNoConflict(t *testing.T) {
 // behind.
 func TestCommitsAreAboveEarlierTimestamps(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, 20*time.Second), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 20*time.Second), w.client(2, txn.ClientOptions{})
 	for i := range 100 {
 		w.put(c, "k", strconv.Itoa(i))
 		tx, err := c.Begin(ctx, txn.TxOptions{})
@@ -190,7 +190,7 @@ func TestHolderTakesConstantTime(t *testing.T) {
 	for i := range 1000 {
 		writes = append(writes, mvcc.Write{Key: fmt.Sprintf("00/%03d", i), Kind: mvcc.Put})
 	}
-	require.NoError(t, txn.Prepare(splitByHome(t, 10*time.Second), leader, left, nil, writes...))
+	require.NoError(t, txn.Prepare(contextWithin(t, 10*time.Second), leader, left, nil, writes...))
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
 	store := r.Store().(*mvcc.Store)

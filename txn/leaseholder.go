@@ -51,8 +51,8 @@ type leaseholder struct {
 	mu              sync.Mutex
 	pushing         map[id.Key]*push         // guarded by mu
 	pendingVersions map[string]*mvcc.Version // guarded by mu; uncommitted versions of keys whose locks were released early
-	resolved        []id.Txn                 // guarded by mu; resolved transactions whose records can be removed
-	unlisted        []id.Txn                 // guarded by mu; abandoned transactions whose records do not list their keys
+	resolved        []id.Txn                 // guarded by mu; resolved transactions whose records are queued for deletion
+	keylessRecords  []id.Txn                 // guarded by mu; abandoned transactions whose records do not list their keys
 
 	discarded map[id.Key]string // versions of aborted transactions are removed up to this key; only used by the maintenance loop
 }
@@ -71,7 +71,7 @@ func (p *Participant) leaseholder(ctx context.Context, r *cluster.Replica, gener
 	if l.Term == 0 || !ok && isStalled(r) {
 		return nil, fmt.Errorf("txn: shard %d: no lease: %w", r.Shard(), consensus.ErrRejected)
 	}
-	s, err := p.leaseholderIn(ctx, r, l.Term, generation)
+	s, err := p.leaseholderInTerm(ctx, r, l.Term, generation)
 	if err == nil && !ok {
 		err = s.confirmLease(ctx)
 	}
@@ -82,8 +82,8 @@ func (p *Participant) leaseholder(ctx context.Context, r *cluster.Replica, gener
 // cannot confirm its leadership, and may not learn of another leader.
 func isStalled(r *cluster.Replica) bool { return r.Node().Host().Stalled() }
 
-// leaseholderIn is leaseholder for a given term.
-func (p *Participant) leaseholderIn(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
+// leaseholderInTerm is leaseholder for a given term.
+func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
 	if err := p.awaitClockCheck(ctx); err != nil {
 		return nil, err
 	}
@@ -161,7 +161,8 @@ func (s *leaseholder) checkActive() error {
 	return errLeaseEnded
 }
 
-// readToRecord returns the read timestamp that a command must record, or 0: see recordRead.
+// readToRecord returns at if a command must record a read at that timestamp, because it is ahead of the wall clock
+// and of the recorded reads; otherwise 0. See recordRead.
 func (s *leaseholder) readToRecord(at hlc.Timestamp) hlc.Timestamp {
 	if at <= s.store.State().Reads || at <= hlc.At(s.p.clock.Wall()) {
 		return 0
@@ -254,7 +255,8 @@ func (s *leaseholder) confirmLease(ctx context.Context) error {
 	return s.checkGeneration()
 }
 
-// header returns the header of a command.
+// header returns the header of a new command, with the lease number. It advances the closed timestamp to ClosedLag
+// ago.
 func (s *leaseholder) header() mvcc.Header {
 	closed := hlc.At(s.p.clock.Wall()).Add(-s.p.o.ClosedLag)
 	for {
@@ -274,7 +276,7 @@ func (s *leaseholder) header() mvcc.Header {
 // latches must be held until the command is applied. If the outcome is unknown, the lease ends, so
 // that the command cannot be applied later.
 func (s *leaseholder) propose(b []byte) (mvcc.Answer, error) {
-	return s.proposed(s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b}))
+	return s.decodeProposalResult(s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b}))
 }
 
 // proposeFor is propose for a request that waits at most until ctx ends. Its locks and latches are
@@ -284,7 +286,7 @@ func (s *leaseholder) proposeFor(ctx context.Context, c consensus.Command, h *re
 	data, err := s.r.Propose(ctx, s.generation, c)
 	var pending *consensus.PendingError
 	if !errors.As(err, &pending) || s.ctx.Err() != nil {
-		return s.proposed(data, err)
+		return s.decodeProposalResult(data, err)
 	}
 	kept := *h
 	h.detached = true
@@ -297,8 +299,9 @@ func (s *leaseholder) proposeFor(ctx context.Context, c consensus.Command, h *re
 	return mvcc.Answer{}, err
 }
 
-// proposed decodes the result of a proposal.
-func (s *leaseholder) proposed(data []byte, err error) (mvcc.Answer, error) {
+// decodeProposalResult decodes the result of a proposal. It ends the lease if the outcome is unknown or the shard has a later
+// lease.
+func (s *leaseholder) decodeProposalResult(data []byte, err error) (mvcc.Answer, error) {
 	if err != nil {
 		switch {
 		case errors.Is(err, consensus.ErrUnknown):

@@ -65,9 +65,9 @@ func (h *requestLocks) releaseEarly(w *writeRequest, at hlc.Timestamp, keys []st
 	s.locks.Release(h.txn, keys...)
 }
 
-// forgetPending removes the published versions after the outcome of the request is known, and those
+// removePendingVersions removes the published versions after the outcome of the request is known, and those
 // that it depended on.
-func (h *requestLocks) forgetPending() {
+func (h *requestLocks) removePendingVersions() {
 	if len(h.released)+len(h.dependencies) == 0 {
 		return
 	}

@@ -83,7 +83,7 @@ func addToBoth(ctx context.Context, tx *txn.Tx, settle bool) error {
 // Settle.
 func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	n, p := w.leader("00/k")
 	at, ok := n.Locate("00/k")
 	require.True(t, ok)
@@ -118,7 +118,7 @@ func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
 			release()
 			free, _, err := p.HoldLatch(ctx, r, "00/k")
 			require.NoError(t, err)
-			require.ErrorIs(t, tx.AwaitDependencies(splitByHome(t, 10*time.Millisecond)), context.DeadlineExceeded)
+			require.ErrorIs(t, tx.AwaitDependencies(contextWithin(t, 10*time.Millisecond)), context.DeadlineExceeded)
 			free()
 			return cmp.Or(tx.Put("00/k", nil), tx.Commit(ctx))
 		},
@@ -147,7 +147,7 @@ func TestReaderOfAbortedVersionIsAborted(t *testing.T) {
 // A transaction that cannot confirm that its reads are committed leaves no locks or intents.
 func TestUnconfirmedCommitLeavesNothing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	n, p := w.leader("00/k")
 	at, _ := n.Locate("00/k")
 	r, err := n.Replica(at.Shard)
@@ -161,7 +161,7 @@ func TestUnconfirmedCommitLeavesNothing(t *testing.T) {
 	release()
 	free, _, err := p.HoldLatch(ctx, r, "00/k")
 	require.NoError(t, err)
-	require.ErrorIs(t, tx.Commit(splitByHome(t, 10*time.Millisecond)), consensus.ErrRejected)
+	require.ErrorIs(t, tx.Commit(contextWithin(t, 10*time.Millisecond)), consensus.ErrRejected)
 	free()
 	w.requireFree("00/k")
 }

@@ -115,8 +115,9 @@ func (s *leaseholder) latchesFor(txn id.Txn, keys []string) []latch.Want {
 	return list
 }
 
-// update evaluates a transaction and keys, and proposes the effect that fn returns.
-func (s *leaseholder) update(ctx context.Context, txn id.Txn, keys []string, fn func(commit.Local) commit.Effect) error {
+// evaluateAndPropose latches and evaluates a transaction and keys, and proposes the effect that fn returns.
+// It then releases the locks of the resolved intents.
+func (s *leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys []string, fn func(commit.Local) commit.Effect) error {
 	guard, err := s.latches.Acquire(ctx, s.latchesFor(txn, keys))
 	if err != nil {
 		return err
@@ -183,8 +184,8 @@ func (s *leaseholder) lowestTimestamp(w *writeRequest, l *evaluation) hlc.Timest
 	return at
 }
 
-// snapshotConflict returns a Refusal if another transaction has written one of the keys since the
-// read timestamp, and the first committer wins, or since the timestamp for the key.
+// snapshotConflict returns a Refusal if another transaction has written one of the keys too recently: after that
+// key's timestamp in w.since, or else, with firstCommitterWins, after the read timestamp.
 func (w *writeRequest) snapshotConflict(l *evaluation) *Refusal {
 	if !w.firstCommitterWins && w.since == nil {
 		return nil

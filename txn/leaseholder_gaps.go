@@ -21,10 +21,11 @@ const (
 	maxGaps = 32
 )
 
-// gaps returns the gaps that contain the keys, in order, each from its first key to its last. free is false if a key has
-// a version or there is an intent between the first key and the last. If there are too many gaps, free is false too, or the
-// list is one span with all keys if wide allows that: its latch delays other writes between the keys.
-func (s *leaseholder) gaps(keys []string, allowMerged bool) (list []meta.Span, absent bool, err error) {
+// findGaps returns the gaps between stored keys that contain the sorted keys, each from its first key to its last.
+// absent is false if the keys are too few, if one has a version, or if there is an intent between the first and
+// the last. If there are too many gaps, absent is false too, unless allowMerged is set: the list is then one span
+// over all keys, whose latch delays other writes between them.
+func (s *leaseholder) findGaps(keys []string, allowMerged bool) (list []meta.Span, absent bool, err error) {
 	if len(keys) < gapKeys || !slices.IsSorted(keys) || s.hasIntents(keys) {
 		return nil, false, nil
 	}
@@ -59,10 +60,10 @@ func (s *leaseholder) hasIntents(keys []string) (some bool) {
 	return some
 }
 
-// latchGaps latches the gaps that contain the keys, together with others. It returns no gaps, and holds no latch, if gaps
-// reports that the keys are not free.
+// latchGaps latches the gaps that contain the keys, together with others. It returns no gaps, and holds no latch,
+// unless findGaps reports that the keys are absent.
 func (s *leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged bool, mode latch.Mode, others []latch.Want) (latch.Guard, []meta.Span, error) {
-	list, absent, err := s.gaps(keys, allowMerged)
+	list, absent, err := s.findGaps(keys, allowMerged)
 	if !absent || err != nil {
 		return latch.Guard{}, nil, err
 	}
@@ -74,7 +75,7 @@ func (s *leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged 
 		return guard, nil, err
 	}
 	// A writer that held latches before may have filled a gap.
-	again, absent, err := s.gaps(keys, allowMerged)
+	again, absent, err := s.findGaps(keys, allowMerged)
 	if !absent || err != nil || !slices.Equal(again, list) {
 		guard.Release()
 		return latch.Guard{}, nil, err

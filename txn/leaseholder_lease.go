@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/tscache"
 )
 
-// acquireLease begins the lease.
+// acquireLease runs beginLease, shuts the leaseholder down if that fails, and wakes the requests that wait for it.
 func (s *leaseholder) acquireLease(old *leaseholder) {
 	defer close(s.ready)
 	if s.failure = s.beginLease(old); s.failure != nil {
@@ -21,7 +21,7 @@ func (s *leaseholder) acquireLease(old *leaseholder) {
 }
 
 // beginLease writes the lease to the shard's log, and restores the state that reads and writes need: the
-// timestamp cache, running writes and locks. old is this node's previous lease of the shard, nil if it has
+// caches of read and write timestamps, and locks. old is this node's previous lease of the shard, nil if it has
 // none.
 func (s *leaseholder) beginLease(old *leaseholder) error {
 	if old != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
+// serveLock locks a key and replies with its latest version: see lock.
 func (p *Participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseLock(q.Body)
 	if err != nil {
@@ -66,7 +67,7 @@ func (s *leaseholder) latchResolved(ctx context.Context, txn id.Key, key string)
 		if err != nil {
 			return guard, err
 		}
-		p, err := s.openProvisional([]string{key}, txn)
+		p, err := s.findOpenProvisional([]string{key}, txn)
 		if p == nil && err == nil {
 			return guard, nil
 		}

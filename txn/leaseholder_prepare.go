@@ -93,7 +93,7 @@ func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest) (commit
 func (s *leaseholder) proposeIntents(w *writeRequest, e *commit.Effect) (mvcc.Answer, error) {
 	hd := s.header()
 	hd.Writer, hd.TS = w.txn.Key, e.LayTS
-	if w.validates() {
+	if w.hasReadsToValidate() {
 		hd.Reads = s.readToRecord(e.LayTS)
 	}
 	c := mvcc.AppendHeader(make([]byte, 0, 128+sizeOfAll(w.writes)), &hd)

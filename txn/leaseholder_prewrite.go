@@ -72,8 +72,8 @@ func parsePrewrite(b []byte) (q prewriteRequest, err error) {
 	return q, r.finish(servicePrewrite)
 }
 
-// servePrewrite returns the lowest timestamp at which the transaction may commit, and that of the
-// versions.
+// servePrewrite writes a block of provisional versions. It replies with the lowest timestamp at which the
+// transaction may commit, and that of the versions.
 func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	w, err := parsePrewrite(q.Body)
 	if err != nil {
@@ -163,7 +163,7 @@ func (s *leaseholder) acquireSpan(ctx context.Context, w *writeRequest, keys []s
 	if err != nil {
 		return nil, err
 	}
-	in, err := s.openProvisional(keys, w.txn.Key)
+	in, err := s.findOpenProvisional(keys, w.txn.Key)
 	if err == nil && in == nil && s.locks.Unlocked(keys) && s.locks.Check(w.txn.Key) == nil {
 		return &requestLocks{s: s, guard: guard, txn: w.txn.Key}, nil
 	}
@@ -174,9 +174,9 @@ func (s *leaseholder) acquireSpan(ctx context.Context, w *writeRequest, keys []s
 	return s.acquire(ctx, w)
 }
 
-// openProvisional returns the provisional versions of another open transaction at one of the sorted
+// findOpenProvisional returns the provisional versions of another open transaction at one of the sorted
 // keys, or nil.
-func (s *leaseholder) openProvisional(keys []string, but id.Key) (found *mvcc.Provisional, err error) {
+func (s *leaseholder) findOpenProvisional(keys []string, but id.Key) (found *mvcc.Provisional, err error) {
 	some := false
 	s.store.ProvisionalsIn(keys[0], keys[len(keys)-1]+"\x00", func(p *mvcc.Provisional) bool {
 		some = p.Txn.Key != but
@@ -249,9 +249,9 @@ func (s *leaseholder) blockingProvisionalAt(l *readView, key string) (*mvcc.Prov
 // less time than asking the coordinator of their transaction.
 const maxExactReads = 16
 
-// conflictingProvisional returns an open transaction that may have written in a span after one
-// timestamp and up to another, or nil. known is set if its commit timestamp is known. A transaction
-// may have versions only beside the span, which exact excludes for a single key.
+// conflictingProvisional returns an open transaction, not in except, that may have written in a span above after
+// and up to upTo, or nil. known is set if its commit timestamp is known. The result may be a false positive, a
+// transaction with versions only around the span; exact rules that out for a single key.
 func (s *leaseholder) conflictingProvisional(
 	span meta.Span, after, upTo hlc.Timestamp, except []id.Key, exact bool,
 ) (in *mvcc.Provisional, known bool, err error) {
@@ -337,9 +337,9 @@ const (
 	maxDiscardCommands = 16
 )
 
-// discard removes versions of aborted transactions, and transactions from the commit table that no
+// discardProvisionals removes versions of aborted transactions, and transactions from the commit table that no
 // reader needs any more.
-func (s *leaseholder) discard() error {
+func (s *leaseholder) discardProvisionals() error {
 	var list []*mvcc.Provisional
 	s.store.Provisionals(func(p *mvcc.Provisional) bool {
 		if !p.Open() {
@@ -351,7 +351,7 @@ func (s *leaseholder) discard() error {
 	slices.SortFunc(list, func(a, b *mvcc.Provisional) int { return a.Txn.Compare(b.Txn.Key) })
 	for _, p := range list {
 		txn := p.Txn.Key
-		if left, err := s.discardOf(p); left || err != nil {
+		if left, err := s.discardAbortedVersions(p); left || err != nil {
 			if err != nil {
 				return err
 			}
@@ -375,8 +375,8 @@ func (s *leaseholder) discard() error {
 	return nil
 }
 
-// discardOf removes versions of an aborted transaction, and reports whether some may remain.
-func (s *leaseholder) discardOf(p *mvcc.Provisional) (left bool, err error) {
+// discardAbortedVersions removes versions of an aborted transaction, and reports whether some may remain.
+func (s *leaseholder) discardAbortedVersions(p *mvcc.Provisional) (left bool, err error) {
 	for n := 0; p.Status == mvcc.Aborted; n++ {
 		from := max(p.Start, s.span.Start, s.discarded[p.Txn.Key])
 		end, found, err := s.store.Discardable(p.Txn.Key, meta.Span{Start: from, End: s.span.End}, discardBatch)
@@ -396,7 +396,7 @@ func (s *leaseholder) discardOf(p *mvcc.Provisional) (left bool, err error) {
 	return false, nil
 }
 
-// proposeChange proposes a command that does not write for a transaction.
+// proposeChange proposes a command that writes for no transaction. add appends its operations to the header.
 func (s *leaseholder) proposeChange(add func(b []byte) []byte) error {
 	h := s.header()
 	a, err := s.propose(add(mvcc.AppendHeader(nil, &h)))

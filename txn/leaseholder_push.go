@@ -44,12 +44,12 @@ type push struct {
 // A statusQuery asks a transaction's coordinator whether the transaction will commit above the
 // timestamps of waiting reads. Reads that arrive during a query share the next one.
 type statusQuery struct {
-	above    hlc.Timestamp // highest read timestamp
-	horizon  hlc.Timestamp // highest end of an uncertainty interval
-	older    bool          // one of the readers is an older transaction
-	answered chan struct{} // closed after yes and lost are set
-	yes      bool
-	failed   bool // the coordinator did not answer
+	above        hlc.Timestamp // highest read timestamp
+	horizon      hlc.Timestamp // highest end of an uncertainty interval
+	older        bool          // one of the readers is an older transaction
+	answered     chan struct{} // closed after yes and failed are set
+	commitsAbove bool          // the transaction will commit above horizon, if at all
+	failed       bool          // the coordinator did not answer
 }
 
 // knownCommit returns the commit timestamp of a transaction with unresolved intents, if this
@@ -128,14 +128,14 @@ func (s *leaseholder) pushRead(txn id.Txn, l *readView) (*push, *statusQuery) {
 	return p, q
 }
 
-// await waits until an intent is resolved, until the commit timestamp of its transaction is known,
+// awaitIntent waits until an intent is resolved, until the commit timestamp of its transaction is known,
 // or until that will certainly be above the read. In the last case the read skips all intents of
 // the transaction.
-func (s *leaseholder) await(ctx context.Context, in *mvcc.Intent, l *readView) error {
+func (s *leaseholder) awaitIntent(ctx context.Context, in *mvcc.Intent, l *readView) error {
 	return s.awaitTxn(ctx, in.Txn, in.Write.Kind == mvcc.Add, l)
 }
 
-// awaitTxn is await for all writes of a transaction in this shard. If ended is set, knowing the
+// awaitTxn is awaitIntent for all writes of a transaction in this shard. If ended is set, knowing the
 // commit timestamp is not enough.
 func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *readView) error {
 	p, q := s.pushRead(txn, l)
@@ -155,7 +155,7 @@ func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *r
 		select {
 		case <-answered:
 			switch {
-			case q.yes:
+			case q.commitsAbove:
 				l.passed = &passedTxn{txn.Key, l.passed}
 				return nil
 			case q.failed:
@@ -194,9 +194,9 @@ func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err err
 	q.failed = err != nil
 	// A transaction in the state txnDeciding may be committed already, and other reads may have
 	// seen it. A read whose uncertainty interval contains its commit timestamp must wait.
-	q.yes = !q.failed && st.commitsAbove(q.horizon)
+	q.commitsAbove = !q.failed && st.commitsAbove(q.horizon)
 	s.mu.Lock()
-	p.pushable, p.fixed = q.yes, !q.yes && !q.failed
+	p.pushable, p.fixed = q.commitsAbove, !q.commitsAbove && !q.failed
 	s.mu.Unlock()
 	close(q.answered)
 	return q.older && p.fixed && st.state != txnDeciding
@@ -216,7 +216,9 @@ func (s *leaseholder) commitsAbove(txn id.Key, ts hlc.Timestamp) bool {
 	return err == nil && st.commitsAbove(ts)
 }
 
-// runPush runs until the transaction has no intents here.
+// runPush polls the coordinator of a pushed transaction until that has no intents here. It answers the waiting
+// reads, publishes the commit timestamp, and recovers the transaction if its coordinator is silent or
+// shouldRecover says so.
 func (s *leaseholder) runPush(p *push) {
 	defer func() {
 		s.mu.Lock()
@@ -322,7 +324,7 @@ func shouldRecover(older bool, st txnStatus, waited, age time.Duration) bool {
 // recoverTxn recovers a transaction, and returns when its intents and provisional versions in this
 // shard are resolved.
 func (s *leaseholder) recoverTxn(txn id.Txn) {
-	r := s.p.recover(txn, s.hint(txn))
+	r := s.p.recover(txn, s.recoveryHint(txn))
 	select {
 	case <-r.resolved:
 	case <-s.ctx.Done():
@@ -343,8 +345,9 @@ func (s *leaseholder) recoverTxn(txn id.Txn) {
 	}
 }
 
-// hint returns what this leaseholder knows of a transaction to recover.
-func (s *leaseholder) hint(txn id.Txn) commit.Hint {
+// recoveryHint returns the commit.Hint with which to recover an abandoned transaction: the keys of its intents in this
+// shard.
+func (s *leaseholder) recoveryHint(txn id.Txn) commit.Hint {
 	h := commit.Hint{Abort: commit.Abandoned}
 	for _, i := range s.store.IntentsOf(txn.Key) {
 		h.Keys = append(h.Keys, i.Write.Key)

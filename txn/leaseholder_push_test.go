@@ -50,7 +50,7 @@ type largeTxnWorld struct {
 
 func prepareLargeTxn(t *testing.T, o worldOptions, before func(*txn.Tx)) *largeTxnWorld {
 	o.nodes, o.shards = 3, 2
-	w := &largeTxnWorld{world: boot(t, o), ctx: splitByHome(t, 60*time.Second), committed: make(chan error, 1)}
+	w := &largeTxnWorld{world: boot(t, o), ctx: contextWithin(t, 60*time.Second), committed: make(chan error, 1)}
 	c := w.client(2, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	w.awaitLeader(1, "90")
@@ -272,7 +272,7 @@ func TestRetryWaitsForItsFormerIntents(t *testing.T) {
 	for _, locks := range []bool{false, true} {
 		t.Run(fmt.Sprintf("locks=%v", locks), func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1})
-			ctx, c := splitByHome(t, 120*time.Second), w.client(1, txn.ClientOptions{})
+			ctx, c := contextWithin(t, 120*time.Second), w.client(1, txn.ClientOptions{})
 			w.awaitLeader(1, "00")
 			keys := make([]string, 20_000)
 			for i := range keys {
@@ -322,7 +322,7 @@ func TestAbortedTransactionPreparesNoMoreParts(t *testing.T) {
 			return inner(ctx, q)
 		}
 	}})
-	ctx, c := splitByHome(t, 60*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 60*time.Second), w.client(1, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	w.put(c, "00/000000", "old")
 	tx, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.Serializable})

@@ -25,9 +25,9 @@ const (
 	maxScanBytes = 4 << 20 // size of a scan's response
 )
 
-// observe advances the node's clock to the timestamp of a read or write. It rejects a timestamp
-// that no correct clock can show. A new leaseholder whose clock is ahead by the bound writes ahead
-// of that by another bound, so up to twice the bound the client may retry.
+// observe advances the node's clock to the timestamp of a read or write. It rejects a timestamp that no correct
+// clock can show. Up to twice the clock bound the error permits a retry: a new leaseholder whose clock is ahead by
+// the bound writes ahead of that by another bound.
 func (p *Participant) observe(ts hlc.Timestamp) error {
 	err := p.clock.Observe(ts)
 	switch ahead := ts.Sub(hlc.At(p.clock.Wall())); {
@@ -57,6 +57,7 @@ func (c *Client) callRead(ctx context.Context, service string, span meta.Span, b
 	}
 }
 
+// serveGet replies with the version of a key at the read timestamp: see get.
 func (p *Participant) serveGet(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseGet(q)
 	if err != nil {
@@ -85,8 +86,9 @@ func encodeRefusal(b []byte, err error) ([]byte, error) {
 	return b, err
 }
 
-// get reads a key. It returns the version at the read timestamp, and the timestamp of the latest
-// version in the uncertainty interval.
+// get reads a key after waiting for intents that block it, and records the read in the timestamp cache. Its
+// encoded response has the version at the read timestamp, and the timestamp of the latest version in the
+// uncertainty interval.
 func (s *leaseholder) get(ctx context.Context, g *getRequest) ([]byte, error) {
 	want := []latch.Want{latch.Point(g.key, latch.Read)}
 	for {
@@ -104,7 +106,7 @@ func (s *leaseholder) get(ctx context.Context, g *getRequest) ([]byte, error) {
 			switch {
 			case err != nil:
 			case in != nil:
-				err = s.await(ctx, in, &g.readView)
+				err = s.awaitIntent(ctx, in, &g.readView)
 			default:
 				err = s.awaitTxn(ctx, p.Txn, true, &g.readView)
 			}
@@ -203,6 +205,7 @@ func (s *leaseholder) readIntent(l *readView, i *mvcc.Intent) (ts hlc.Timestamp,
 	}
 }
 
+// serveScan replies with the rows of a span at the read timestamp: see scan.
 func (p *Participant) serveScan(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseScan(q.Body)
 	if err != nil {
@@ -261,7 +264,7 @@ func (s *leaseholder) latchSpan(ctx context.Context, l *readView, span meta.Span
 		}
 		guard.Release()
 		if in != nil {
-			err = s.await(ctx, in, l)
+			err = s.awaitIntent(ctx, in, l)
 		} else {
 			err = s.awaitTxn(ctx, p.Txn, true, l)
 		}

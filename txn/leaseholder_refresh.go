@@ -118,10 +118,10 @@ func (s *leaseholder) validateGuards(txn id.Key, guards []guardedSpans, at hlc.T
 	return nil
 }
 
-// validates reports whether the request depends on keys that it does not write.
-func (w *writeRequest) validates() bool { return len(w.spans)+len(w.guards) > 0 }
+// hasReadsToValidate reports whether the request depends on keys that it does not write.
+func (w *writeRequest) hasReadsToValidate() bool { return len(w.spans)+len(w.guards) > 0 }
 
-// validate validates what the request depends on, except for the keys that it writes.
+// validate validates the read set and the guards of a request at a commit timestamp.
 func (s *leaseholder) validate(w *writeRequest, at hlc.Timestamp) error {
 	if err := s.validateReads(w.txn.Key, w.spans, w.read, at); err != nil {
 		return err

@@ -65,7 +65,7 @@ func (s *leaseholder) decideThenResolve(ctx context.Context, m commit.Decide) (c
 	return reply, err
 }
 
-// executeInHalves splits a request by its keys into two.
+// executeInHalves executes a request for each half of its keys, and merges the replies.
 func (s *leaseholder) executeInHalves(ctx context.Context, m commit.Request, keys []string) (commit.Reply, error) {
 	var replies [2]commit.Reply
 	for i, some := range [][]string{keys[:len(keys)/2], keys[len(keys)/2:]} {
@@ -84,25 +84,25 @@ func (s *leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply 
 		if !m.Commit {
 			s.abortWaits(m.Txn, m.Txn.Anchor)
 		}
-		err = s.update(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Decide(m)); return e })
+		err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Decide(m)); return e })
 	case commit.Query:
 		if m.Abort != commit.NoReason {
 			s.abortWaits(m.Txn, m.Txn.Anchor)
 		}
-		err = s.update(ctx, m.Txn, nil, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Query(m)); return e })
+		err = s.evaluateAndPropose(ctx, m.Txn, nil, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Query(m)); return e })
 	case commit.Prevent:
 		s.abortWaits(m.Txn, m.Keys[0])
-		err = s.update(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Prevent(m)); return e })
+		err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Prevent(m)); return e })
 	case commit.Resolve:
 		if !m.Commit {
 			s.abortWaits(m.Txn, m.Keys[0])
-			err = s.update(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Resolve(m)); return e })
+			err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Resolve(m)); return e })
 			break
 		}
 		// Intents that no longer exist cannot come back, so no evaluation is needed.
 		reply, err = commit.ResolveReply{Keys: m.Keys}, s.commitIntents(m)
 	case commit.Forget:
-		reply, err = commit.ForgetReply{}, s.forget(m.Txn)
+		reply, err = commit.ForgetReply{}, s.queueRecordDeletion(m.Txn)
 	}
 	return reply, err
 }
@@ -114,12 +114,12 @@ func (s *leaseholder) abortWaits(txn id.Txn, key string) {
 	s.locks.Abort(txn.Key, &lock.WoundedError{Owner: txn.Key, Key: key})
 }
 
-// commitIntents makes a transaction's intents versions.
+// commitIntents turns a transaction's intents into versions, and releases their locks.
 func (s *leaseholder) commitIntents(m commit.Resolve) error {
 	h := s.header()
 	e := commit.Effect{Commit: m.Keys, CommitTS: m.TS}
 	c := appendEffect(mvcc.AppendHeader(make([]byte, 0, 64+64*len(m.Keys)), &h), m.Txn, &e)
-	c = s.appendForgets(c)
+	c = s.appendRecordDeletions(c)
 	a, err := s.propose(c)
 	if err == nil {
 		err = verdictError(a, nil)
@@ -131,12 +131,12 @@ func (s *leaseholder) commitIntents(m commit.Resolve) error {
 	return nil
 }
 
-// forgetBatch is the number of removable records that justifies a command of their own.
-const forgetBatch = 128
+// recordDeletionBatch is the number of removable records that justifies a command of their own.
+const recordDeletionBatch = 128
 
-// forget removes the record of a resolved transaction with one of the next commands. If the lease
-// ends before, maintenance removes it.
-func (s *leaseholder) forget(txn id.Txn) error {
+// queueRecordDeletion queues the record of a committed and resolved transaction for deletion by one of the next commands. It
+// proposes a command itself when the queue is full. If the lease ends before, maintenance deletes the record.
+func (s *leaseholder) queueRecordDeletion(txn id.Txn) error {
 	rec, err := s.store.Record(txn)
 	if err != nil || rec == nil || rec.Status != mvcc.Committed {
 		return err
@@ -145,14 +145,15 @@ func (s *leaseholder) forget(txn id.Txn) error {
 	s.resolved = append(s.resolved, txn)
 	n := len(s.resolved)
 	s.mu.Unlock()
-	if n < forgetBatch {
+	if n < recordDeletionBatch {
 		return nil
 	}
-	return s.proposeForgets()
+	return s.proposeRecordDeletions()
 }
 
-// appendForgets appends the removal of records to a command that cannot be rejected.
-func (s *leaseholder) appendForgets(b []byte) []byte {
+// appendRecordDeletions appends the queued deletions of records to a command that cannot be rejected, and empties the
+// queue.
+func (s *leaseholder) appendRecordDeletions(b []byte) []byte {
 	s.mu.Lock()
 	list := s.resolved
 	s.resolved = nil
@@ -163,12 +164,12 @@ func (s *leaseholder) appendForgets(b []byte) []byte {
 	return b
 }
 
-// proposeForgets proposes the removal of records.
-func (s *leaseholder) proposeForgets() error {
+// proposeRecordDeletions proposes the queued deletions of records, if there are any.
+func (s *leaseholder) proposeRecordDeletions() error {
 	h := s.header()
 	b := mvcc.AppendHeader(nil, &h)
 	n := len(b)
-	if b = s.appendForgets(b); len(b) == n {
+	if b = s.appendRecordDeletions(b); len(b) == n {
 		return nil
 	}
 	a, err := s.propose(b)

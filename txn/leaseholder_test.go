@@ -49,7 +49,7 @@ func (r *absentReader) again() {
 // the read is repeatable.
 func (r *absentReader) writes(node int) {
 	r.w.t.Helper()
-	ctx := splitByHome(r.w.t, 20*time.Second)
+	ctx := contextWithin(r.w.t, 20*time.Second)
 	c := r.w.client(node, txn.ClientOptions{Source: fixedSource(r.tx.At().Prev())})
 	require.NoError(r.w.t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		for _, key := range r.keys {
@@ -67,7 +67,7 @@ func (r *absentReader) writes(node int) {
 // client's clock shows.
 func TestWritesStayAboveReads(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	w.reads(1, "00/one").writes(2)
 	w.reads(1, "00/two", "90/two").writes(2)
 
@@ -113,7 +113,7 @@ func TestWritesStayAboveReads(t *testing.T) {
 // A write gets a timestamp above earlier versions, whatever its client's clock shows.
 func TestWritesStayAboveWrites(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	for _, keys := range [][]string{{"00/one"}, {"00/two", "90/two"}} {
 		c := w.client(1, txn.ClientOptions{})
 		for _, key := range keys {
@@ -176,7 +176,7 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 	t.Run("split", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
 		left, right := w.reads(1, "10/k"), w.reads(1, "90/k")
-		_, err := w.Node(1).Split(splitByHome(t, 10*time.Second), "50")
+		_, err := w.Node(1).Split(contextWithin(t, 10*time.Second), "50")
 		require.NoError(t, err)
 		left.writes(2)
 		right.writes(2)
@@ -187,17 +187,17 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 		w.awaitLeader(2, "90")
 		left, right := w.reads(1, "10/k"), w.reads(1, "10/l", "90/k")
 		right.keys = right.keys[1:]
-		require.NoError(t, w.Node(1).Merge(splitByHome(t, 10*time.Second), w.ids[0]))
+		require.NoError(t, w.Node(1).Merge(contextWithin(t, 10*time.Second), w.ids[0]))
 		left.writes(2)
 		right.writes(2)
 	})
 	t.Run("split and merge", func(t *testing.T) {
 		w := boot(t, worldOptions{nodes: 3, shards: 1, participant: bounded})
 		w.reads(1, "10/k")
-		_, err := w.Node(1).Split(splitByHome(t, 10*time.Second), "50")
+		_, err := w.Node(1).Split(contextWithin(t, 10*time.Second), "50")
 		require.NoError(t, err)
 		r := w.reads(1, "90/k") // no request goes to the left shard
-		require.NoError(t, w.Node(1).Merge(splitByHome(t, 10*time.Second), w.ids[0]))
+		require.NoError(t, w.Node(1).Merge(contextWithin(t, 10*time.Second), w.ids[0]))
 		r.writes(2)
 	})
 }
@@ -206,7 +206,7 @@ func TestReadsOutliveTheLeaseholder(t *testing.T) {
 // client's request is evaluated again there and succeeds.
 func TestCommandOfFormerLeaseIsRejected(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	for i, keys := range [][]string{{"00/k"}, {"00/k", "90/k"}} {
 		w.awaitLeader(1, "00")
 		r, err := w.Node(1).Replica(w.ids[0])
@@ -260,7 +260,7 @@ func TestLeaseholderEndsWithLeadership(t *testing.T) {
 // No request is evaluated for a key that a command in progress changes: all wait for its latch.
 func TestAllRequestsWaitForLatches(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, time.Minute)
+	ctx := contextWithin(t, time.Minute)
 	c := w.client(1, txn.ClientOptions{})
 	away, reader := id.Txn{}, (*txn.Tx)(nil)
 	writes := func(key string) func(string) error {
@@ -323,7 +323,7 @@ func TestAllRequestsWaitForLatches(t *testing.T) {
 // A new leaseholder restores the locks of intents.
 func TestLeaseholderRestoresLocks(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	for _, key := range []string{"00/k", "90/k"} {
 		w.put(c, key, "old")
@@ -377,7 +377,7 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 	} {
 		t.Run(v.name, func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 1})
-			ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+			ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 			w.put(c, "90/k", "value")
 			w.awaitLeader(2, "00")
 			r, err := w.Node(2).Replica(w.ids[0])
@@ -409,7 +409,7 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 // writes under its own.
 func TestWriteCacheAfterLeaseChange(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	c := w.client(1, txn.ClientOptions{})
 	for i := range 40 {
 		key := fmt.Sprintf("%02d", i)

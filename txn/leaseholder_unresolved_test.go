@@ -38,7 +38,7 @@ func TestScansMergeCommittedIntents(t *testing.T) {
 		return []byte(b.String()), err
 	}
 	w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) { o.Programs = map[string]txn.Program{"text": text} }})
-	ctx, c, rng := splitByHome(t, 60*time.Second), w.client(1, txn.ClientOptions{}), rand.New(rand.NewPCG(harness.Seed(), 1))
+	ctx, c, rng := contextWithin(t, 60*time.Second), w.client(1, txn.ClientOptions{}), rand.New(rand.NewPCG(harness.Seed(), 1))
 	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)

@@ -67,7 +67,7 @@ func (h *requestLocks) release() {
 	if h.detached {
 		return
 	}
-	h.forgetPending()
+	h.removePendingVersions()
 	if h.s.checkActive() != nil {
 		h.guard.Release()
 		return // its lock table is closed, and the store may hang
@@ -138,7 +138,7 @@ func (h *requestLocks) acquireLatches(ctx context.Context, w *writeRequest, want
 		if err := s.checkConflicts(w); err != nil || !s.store.HasOpenProvisional() {
 			return err
 		}
-		p, err := s.openProvisional(w.keys(), w.txn.Key)
+		p, err := s.findOpenProvisional(w.keys(), w.txn.Key)
 		if err != nil || p == nil {
 			return err
 		}
@@ -276,8 +276,8 @@ func (h *requestLocks) raiseTimestamp(w *writeRequest, a mvcc.Answer) error {
 // each write builds on, or nil.
 func (s *leaseholder) commitCommand(w *writeRequest, at hlc.Timestamp, pending []*mvcc.Version) []byte {
 	hd := s.header()
-	hd.Writer, hd.TS, hd.Float = w.txn.Key, at, !w.fixedTimestamp && !w.validates()
-	if w.validates() {
+	hd.Writer, hd.TS, hd.Float = w.txn.Key, at, !w.fixedTimestamp && !w.hasReadsToValidate()
+	if w.hasReadsToValidate() {
 		hd.Reads = s.readToRecord(at)
 	}
 	c := mvcc.AppendHeader(make([]byte, 0, 64+sizeOfAll(w.writes)), &hd)
@@ -400,6 +400,7 @@ func (w *writeRequest) readsVersion(i int) bool {
 
 func (w *writeRequest) keys() []string { return keysOf(w.writes) }
 
+// serveWrite commits a transaction of this shard alone, or prepares the shard's part of a larger one.
 func (p *Participant) serveWrite(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	w, err := parseWrite(q.Body)
 	if err != nil {

@@ -19,7 +19,7 @@ func (h *LedShard) Bytes(start, end string) int64 { return h.store.SizeOf(start,
 
 // LedShards returns the shards that the client's node leads.
 func (c *Client) LedShards() (list []LedShard) {
-	c.p.replicas(func(r *cluster.Replica, store *mvcc.Store) {
+	c.p.forEachReplica(func(r *cluster.Replica, store *mvcc.Store) {
 		if _, leads := r.Holds(); leads {
 			list = append(list, LedShard{r.Shard(), r.Header().Span, store})
 		}

@@ -61,7 +61,7 @@ func forEachIsolation(t *testing.T, fn func(*testing.T, *isolationTest)) {
 			n++
 			t.Run(fmt.Sprintf("isolation=%v/%s", level, c.name), func(t *testing.T) {
 				s := &isolationTest{
-					t: t, w: w, ctx: splitByHome(t, 30*time.Second), wide: c.wide, stale: c.stale,
+					t: t, w: w, ctx: contextWithin(t, 30*time.Second), wide: c.wide, stale: c.stale,
 					o: txn.TxOptions{Set: true, Level: level, Protocol: c.protocol},
 					x: fmt.Sprintf("00/%03d/x", n), y: fmt.Sprintf("%s/%03d/y", c.y, n),
 				}
@@ -296,7 +296,7 @@ func TestStaleRead(t *testing.T) {
 				clocks.set(1, skewBound*7/10) // no node is so far from most others that it is fenced
 				w := clocks.boot(t, 3, 1)
 				w.awaitLeader(2, "00")
-				ctx := splitByHome(t, 30*time.Second)
+				ctx := contextWithin(t, 30*time.Second)
 				found := func(key string) bool {
 					require.NoError(t, w.client(1, txn.ClientOptions{}).Run(ctx, txn.TxOptions{Set: true, Level: c.writer}, func(tx *txn.Tx) error { return tx.Put(key, nil) }))
 					tx, err := w.client(3, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{Set: true, Level: c.reader})

@@ -19,7 +19,8 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-func splitByHome(t testing.TB, d time.Duration) context.Context {
+// contextWithin returns a context of the test with a timeout.
+func contextWithin(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
@@ -70,7 +71,7 @@ func boot(t testing.TB, o worldOptions) *world {
 		}
 		w.parts[i-1] = p
 	}
-	l, err := cluster.NewLocal(splitByHome(t, time.Minute), o.nodes, o.local)
+	l, err := cluster.NewLocal(contextWithin(t, time.Minute), o.nodes, o.local)
 	require.NoError(t, err)
 	w.Local = l
 	t.Cleanup(func() {
@@ -104,12 +105,12 @@ func (w *world) create(n int) {
 		if i < n-1 {
 			s.Span.End = fmt.Sprintf("%02d", 100*(i+1)/n)
 		}
-		id, err := w.Node(1).CreateShard(splitByHome(w.t, time.Minute), s)
+		id, err := w.Node(1).CreateShard(contextWithin(w.t, time.Minute), s)
 		require.NoError(w.t, err)
 		w.ids = append(w.ids, id)
 	}
 	for _, node := range w.Nodes() {
-		_, err := node.Await(splitByHome(w.t, time.Minute), func(s *meta.State) bool {
+		_, err := node.Await(contextWithin(w.t, time.Minute), func(s *meta.State) bool {
 			for _, sh := range s.Shards() {
 				if len(sh.Members) != sh.Want || slices.ContainsFunc(sh.Members, func(m meta.Member) bool { return m.Learner }) ||
 					sh.Version == 0 || sh.ID != meta.MetaShard && sh.Generation == 0 {

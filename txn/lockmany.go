@@ -80,7 +80,7 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 				todo = append(todo, parts[i].spans...)
 				continue
 			case err != nil:
-				return nil, t.fail(ctx, err)
+				return nil, t.abortIfRefused(ctx, err)
 			}
 			for j, f := range found[i] {
 				key := parts[i].spans[j].Start
@@ -105,8 +105,8 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 		return nil, ErrStatementStale
 	}
 	if late > t.at {
-		if err := t.advance(ctx, late); err != nil {
-			return nil, t.fail(ctx, err)
+		if err := t.advanceReadTimestamp(ctx, late); err != nil {
+			return nil, t.abortIfRefused(ctx, err)
 		}
 	}
 	if !t.guarding {
@@ -207,6 +207,7 @@ func parseLockMany(b []byte) (q lockManyRequest, err error) {
 	return q, r.finish(serviceLockMany)
 }
 
+// serveLockMany locks the requested keys, and replies with a lockResult for each.
 func (p *Participant) serveLockMany(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	c, err := parseLockMany(q.Body)
 	if err != nil {
@@ -236,7 +237,8 @@ func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyR
 	return b, nil
 }
 
-// lockKey locks one key, and returns its value.
+// lockKey locks one key, and returns the timestamp of its latest version and whether it has a value. With noWait
+// it reports busy instead of waiting for another transaction.
 func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, noWait bool) (f lockResult, err error) {
 	var one []byte
 	if noWait {
@@ -262,7 +264,7 @@ func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, noWait bool) 
 // hasOpenWriter reports whether another open transaction has a provisional version at the key. If
 // so, it releases the lock.
 func (s *leaseholder) hasOpenWriter(ctx context.Context, g *lockRequest) (bool, error) {
-	p, err := s.openProvisional([]string{g.key}, g.txn)
+	p, err := s.findOpenProvisional([]string{g.key}, g.txn)
 	if p == nil || err != nil {
 		return false, err
 	}
@@ -289,7 +291,7 @@ func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest) (busy bool, e
 			break
 		}
 		if err != nil || holder.state == txnUnknown && n > 0 {
-			// Its coordinator is gone. A waiting request would leave this to releaseAbandonedLocks.
+			// Its coordinator is gone. A waiting request would leave this to abortAbandonedBlockers.
 			s.locks.Abort(conflict.Holder, &lock.WoundedError{Owner: conflict.Holder, By: g.txn, Key: g.key})
 		}
 		sleep(ctx, 100*time.Microsecond<<min(n, 6))

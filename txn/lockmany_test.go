@@ -15,7 +15,7 @@ import (
 // since its read timestamp.
 func TestLockMany(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 3, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	c, others := w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})
 	put := func(keys ...string) {
 		require.NoError(t, others.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -97,7 +97,7 @@ func TestLockMany(t *testing.T) {
 // Reads in ReadUnvalidated may change before the commit, and others may not.
 func TestUnvalidatedReads(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	c, ctx := w.client(1, txn.ClientOptions{}), splitByHome(t, 30*time.Second)
+	c, ctx := w.client(1, txn.ClientOptions{}), contextWithin(t, 30*time.Second)
 	for _, aside := range []bool{true, false} {
 		tx, err := c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestUnvalidatedReads(t *testing.T) {
 // Locks of a transaction whose node is gone do not block requests with NoWait.
 func TestNoWaitIgnoresLocksOfDeadNode(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	c, ctx := w.client(1, txn.ClientOptions{}), splitByHome(t, 30*time.Second)
+	c, ctx := w.client(1, txn.ClientOptions{}), contextWithin(t, 30*time.Second)
 	gone := id.Txn{Key: id.Key{Node: 99, Epoch: 1, Seq: 1, Start: 1}, Anchor: "10/a"}
 	require.NoError(t, txn.LockVia(ctx, w.Node(1), gone, "10/a"))
 	tx, err := c.Begin(ctx, txn.TxOptions{})
@@ -141,7 +141,7 @@ func TestNoWaitIgnoresLocksOfDeadNode(t *testing.T) {
 // A transaction whose function panics releases its locks.
 func TestPanicUnlocks(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	c, ctx := w.client(1, txn.ClientOptions{}), splitByHome(t, 30*time.Second)
+	c, ctx := w.client(1, txn.ClientOptions{}), contextWithin(t, 30*time.Second)
 	lock := func(tx *txn.Tx) error {
 		_, _, err := tx.GetForUpdate(ctx, "key")
 		return err

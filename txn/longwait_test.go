@@ -17,7 +17,7 @@ import (
 func TestCommitAfterLongWait(t *testing.T) {
 	const lag = 50 * time.Millisecond
 	w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) { o.ClosedLag = lag }})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)

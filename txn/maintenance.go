@@ -31,14 +31,14 @@ const (
 // maintain runs garbage collection and recovery for this node's replicas.
 func (p *Participant) maintain() {
 	for p.ctx.Err() == nil {
-		p.replicas(p.maintainReplica)
-		p.releaseAbandonedLocks()
+		p.forEachReplica(p.maintainReplica)
+		p.abortAbandonedBlockers()
 		sleep(p.ctx, maintenanceInterval)
 	}
 }
 
-// replicas calls visit for each replica of a shard on this node.
-func (p *Participant) replicas(visit func(r *cluster.Replica, store *mvcc.Store)) {
+// forEachReplica calls visit for each replica of a shard on this node.
+func (p *Participant) forEachReplica(visit func(r *cluster.Replica, store *mvcc.Store)) {
 	n := p.node.Load()
 	for _, g := range n.Host().Groups() {
 		r, err := n.Replica(meta.ShardID(g))
@@ -51,7 +51,8 @@ func (p *Participant) replicas(visit func(r *cluster.Replica, store *mvcc.Store)
 	}
 }
 
-// maintainReplica maintains one replica.
+// maintainReplica garbage collects a batch of a replica's old versions. If the node leads the shard, it first runs
+// maintainShard.
 func (p *Participant) maintainReplica(r *cluster.Replica, store *mvcc.Store) {
 	if l, ok := r.Holds(); ok || l.Term != 0 && !isStalled(r) {
 		p.maintainShard(r, store, l.Term)
@@ -122,8 +123,9 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 	return overdueWork{unfinished, dead, expired, ended, threshold, raise}
 }
 
-// maintainShard cleans up a shard that this node leads: unfinished transactions, and versions below the
-// threshold. It needs no lease, because all of it goes through the log.
+// maintainShard does the overdueWork of a shard that this node leads: it resolves unfinished transactions, deletes
+// records and expired protections, and raises the GC threshold. It needs no Raft lease, because all of it goes
+// through the log.
 func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term uint64) {
 	now, h := hlc.At(p.clock.Wall()), r.Header()
 	o := p.overdueWorkIn(store, h.Span, now)
@@ -132,7 +134,7 @@ func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term 
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maintenanceInterval)
 	defer cancel()
-	s, err := p.leaseholderIn(ctx, r, term, h.Generation)
+	s, err := p.leaseholderInTerm(ctx, r, term, h.Generation)
 	if err != nil {
 		return // the next round tries again
 	}
@@ -142,17 +144,17 @@ func (p *Participant) maintainShard(r *cluster.Replica, store *mvcc.Store, term 
 		}
 	}
 	if o.ended {
-		if err := s.discard(); err != nil {
+		if err := s.discardProvisionals(); err != nil {
 			p.o.Logger.Debug("txn: cannot remove the versions of aborted transactions", "shard", uint64(s.r.Shard()), "err", err)
 		}
 	}
-	if err := s.proposeForgets(); err != nil {
+	if err := s.proposeRecordDeletions(); err != nil {
 		p.o.Logger.Debug("txn: cannot remove transaction records", "shard", uint64(r.Shard()), "err", err)
 	}
-	s.removeUnlisted()
+	s.deleteResolvedKeylessRecords()
 	for txn, at := range o.unfinished {
 		if s.isAbandonedCheckDue(at, now) {
-			s.checkAbandoned(txn, now.Sub(at))
+			s.recoverIfAbandoned(txn, now.Sub(at))
 		}
 	}
 	s.lastMaintained = now
@@ -172,9 +174,9 @@ func (s *leaseholder) isAbandonedCheckDue(at, now hlc.Timestamp) bool {
 	return ages(now) > ages(s.lastMaintained)
 }
 
-// checkAbandoned recovers a transaction with old intents or an old record, unless its coordinator
+// recoverIfAbandoned recovers a transaction with old intents or an old record, unless its coordinator
 // still works on it. No request waits for it, so the coordinator gets up to maxGrace.
-func (s *leaseholder) checkAbandoned(txn id.Txn, ago time.Duration) {
+func (s *leaseholder) recoverIfAbandoned(txn id.Txn, ago time.Duration) {
 	s.p.background.Go(func() {
 		st, err := s.p.askStatus(s.ctx, txn.Key, 0)
 		switch {
@@ -182,35 +184,35 @@ func (s *leaseholder) checkAbandoned(txn id.Txn, ago time.Duration) {
 		case s.hasWrites(txn.Key):
 			s.pushTxn(txn, id.Key{})
 		case err != nil || st.state == txnUnknown:
-			if rec, err := s.store.Record(txn); isUnlisted(rec) {
-				s.noteUnlisted(txn)
+			if rec, err := s.store.Record(txn); isKeylessCommit(rec) {
+				s.queueKeylessRecord(txn)
 			} else if err != nil || rec != nil {
-				s.p.recover(txn, s.hint(txn))
+				s.p.recover(txn, s.recoveryHint(txn))
 			}
 		}
 	})
 }
 
-// releaseAbandonedLocks releases locks of transactions whose coordinators do not know them or do
-// not answer. Prepared locks are left to the requests that wait for them, which push their holders.
-func (p *Participant) releaseAbandonedLocks() {
+// abortAbandonedBlockers aborts the lock holders that block a waiter, if their coordinators do not answer or do not
+// know them as open. It skips prepared locks: the requests that wait for those push their holders.
+func (p *Participant) abortAbandonedBlockers() {
 	p.mu.Lock()
 	leaseholders := make([]*leaseholder, 0, len(p.leaseholders))
 	for _, s := range p.leaseholders {
 		leaseholders = append(leaseholders, s)
 	}
 	p.mu.Unlock()
-	type place struct {
+	type blockedWait struct {
 		s   *leaseholder
 		key string
 		by  id.Key
 	}
-	holders := map[id.Key][]place{}
+	holders := map[id.Key][]blockedWait{}
 	for _, s := range leaseholders {
 		for _, w := range s.locks.Waits() {
 			for _, h := range s.locks.Holders(w.Key) {
 				if !h.Prepared && h.Owner != w.Owner {
-					holders[h.Owner] = append(holders[h.Owner], place{s, w.Key, w.Owner})
+					holders[h.Owner] = append(holders[h.Owner], blockedWait{s, w.Key, w.Owner})
 				}
 			}
 		}
@@ -250,20 +252,20 @@ func (s *leaseholder) raiseThreshold(threshold hlc.Timestamp) {
 	}
 }
 
-// endStaleLeaseholdersLoop ends stale leaseholders. It runs beside maintain, which may wait for a proposal:
-// without a quorum, a proposal returns only when its leaseholder ends.
-func (p *Participant) endStaleLeaseholdersLoop() {
+// shutDownStaleLeaseholdersLoop calls shutDownStaleLeaseholders periodically. It runs beside maintain, which may wait
+// for a proposal: without a quorum, a proposal returns only when its leaseholder is shut down.
+func (p *Participant) shutDownStaleLeaseholdersLoop() {
 	for p.ctx.Err() == nil {
-		p.endStaleLeaseholders()
+		p.shutDownStaleLeaseholders()
 		sleep(p.ctx, maintenanceInterval)
 	}
 }
 
-// endStaleLeaseholders ends the leaseholders of shards that have another leader or another span,
+// shutDownStaleLeaseholders shuts down the leaseholders of shards that have another leader or another span,
 // and those of a stalled node. Otherwise their requests could wait forever. It removes those of
 // deleted replicas, and keeps the others: a later leaseholder of the same term must not reuse the
 // lease number.
-func (p *Participant) endStaleLeaseholders() {
+func (p *Participant) shutDownStaleLeaseholders() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, s := range p.leaseholders {

@@ -101,12 +101,12 @@ func (p *Participant) protectSnapshots() {
 }
 
 // keepSnapshot sends a protection to all shards, and reports whether all have accepted it. within
-// bounds its time, so that a shard that hangs does not delay the renewal at the others.
+// is its timeout, so that a shard that hangs does not delay the renewal at the others.
 func (p *Participant) keepSnapshot(g *protectRequest, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()
 	c := Client{p: p, n: p.node.Load()}
-	_, errs := c.protect(ctx, meta.Span{}, g)
+	_, errs := c.sendProtection(ctx, meta.Span{}, g)
 	// A shard that is newer than the transaction rejects it, and has nothing to keep for it.
 	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrSnapshotTooOld) })
 	if len(errs) > 0 && p.ctx.Err() == nil {

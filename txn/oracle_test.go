@@ -47,7 +47,7 @@ func TestOracleUnderFaults(t *testing.T) {
 		work.Go(func() {
 			for ctx.Err() == nil {
 				if c := f.client(rng); c != nil {
-					m.runOne(splitByHome(t, 20*time.Second), c, i, rng)
+					m.runOne(contextWithin(t, 20*time.Second), c, i, rng)
 				} else {
 					time.Sleep(time.Millisecond)
 				}
@@ -122,7 +122,7 @@ func requireRealTimeOrder(t *testing.T, all []issuedTimestamp) {
 // passed its timestamp.
 func TestCommitAboveTheOracle(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	for _, level := range []txn.Level{txn.Serializable, txn.Strict} {
 		for _, key := range []string{"00/key", "90/key"} { // one of them is not in the oracle's shard
 			writer := w.client(1, txn.ClientOptions{Source: txn.NewOracle(w.Node(1), "")})
@@ -152,7 +152,7 @@ func TestNextOracleIsAboveReservedWindows(t *testing.T) {
 		require.NoError(t, err)
 		o.Clock = clock
 	}})
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	w.put(w.client(1, txn.ClientOptions{}), "00/key", "")
 	var last hlc.Timestamp
 	for i := range 6 {
@@ -167,7 +167,7 @@ func TestNextOracleIsAboveReservedWindows(t *testing.T) {
 // An oracle that is deposed during a request returns no timestamp.
 func TestDeposedOracleReturnsNothing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	o, err := w.parts[0].Oracle(splitByHome(t, 20*time.Second), w.awaitLeader(1, "key"))
+	o, err := w.parts[0].Oracle(contextWithin(t, 20*time.Second), w.awaitLeader(1, "key"))
 	require.NoError(t, err)
 	_, err = o.Allocate(t.Context(), 1)
 	require.NoError(t, err)
@@ -179,7 +179,7 @@ func TestDeposedOracleReturnsNothing(t *testing.T) {
 func TestOracleRefusesBadRequests(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	for _, q := range [][]byte{nil, {0}, {1, 1}, binary.AppendUvarint(nil, hlc.MaxBatch+1)} {
-		_, err := w.Node(1).Call(splitByHome(t, 20*time.Second), "txn.timestamps", "", q)
+		_, err := w.Node(1).Call(contextWithin(t, 20*time.Second), "txn.timestamps", "", q)
 		require.ErrorContains(t, err, "expected a number of 1 to 65536")
 	}
 }

@@ -21,7 +21,7 @@ import (
 // is rejected.
 func TestDuplicateCommit(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, n, c := splitByHome(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
+	ctx, n, c := contextWithin(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
 	name := w.orphan(1, "00/k")
 	writes := []mvcc.Write{putOf("00/k", "first"), mvcc.Unbounded("00/n", 1)}
 	first, err := txn.CommitOnce(ctx, n, name, writes...)
@@ -56,7 +56,7 @@ func TestDuplicateCommit(t *testing.T) {
 // during and after the commit.
 func TestOutcomeAcceptsIDFromBeforeCommit(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	for _, keys := range [][]string{{"00/b", "00/a"}, {"90/b", "00/a"}, {"00/a", "90/b"}} {
 		for _, protocol := range []txn.Protocol{txn.OneRound, txn.TwoPhase} {
 			for _, asked := range []bool{false, true} {
@@ -95,7 +95,7 @@ func TestOutcomeAcceptsIDFromBeforeCommit(t *testing.T) {
 // it never reports an old commit as aborted. Such a transaction cannot write any more.
 func TestOutcomeExpires(t *testing.T) {
 	w := closing(t, 3, 2, 20*time.Millisecond, 200*time.Millisecond)
-	ctx, n, c := splitByHome(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
+	ctx, n, c := contextWithin(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
 	open, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
 	require.NoError(t, open.Put("00/open", nil))
@@ -147,7 +147,7 @@ func TestOutcomeExpires(t *testing.T) {
 // followers, and never the remaining versions.
 func TestReadBelowThreshold(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, 200*time.Millisecond)
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	w.put(c, "00/k", "old")
 	at := w.after(c)
 	for node := range 3 { // each node checks its own replica
@@ -241,7 +241,7 @@ func TestSnapshotKeepsOutcomes(t *testing.T) {
 func TestOnlyRunRetries(t *testing.T) {
 	for _, y := range []string{"00/y", "90/y"} {
 		w := boot(t, worldOptions{nodes: 3, shards: 2})
-		ctx, c, other := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})
+		ctx, c, other := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})
 		calls := 0
 		copies := func(tx *txn.Tx) error {
 			calls++

@@ -33,7 +33,7 @@ func TestSlowTransactionsCommit(t *testing.T) {
 			_, _ = w.leader(key)
 		}
 		w.slow(late)
-		ctx := splitByHome(t, 10*time.Minute)
+		ctx := contextWithin(t, 10*time.Minute)
 		var work sync.WaitGroup
 		errs := make([]error, clients)
 		for i := range errs {
@@ -108,7 +108,7 @@ func TestSlowResolutionCompletes(t *testing.T) {
 			require.Equal(t, 1, w.parts[0].Committing())
 			time.Sleep(10 * time.Millisecond)
 		}
-		_, err := c.Outcome(splitByHome(t, time.Minute), w.orphan(1, "00/never"))
+		_, err := c.Outcome(contextWithin(t, time.Minute), w.orphan(1, "00/never"))
 		require.NoError(t, err)
 	})
 }

@@ -99,7 +99,7 @@ func (p *Participant) Join(o *cluster.Options) {
 func (p *Participant) Serve(n *cluster.Node) {
 	p.node.Store(n)
 	p.background.Go(p.maintain)
-	p.background.Go(p.endStaleLeaseholdersLoop)
+	p.background.Go(p.shutDownStaleLeaseholdersLoop)
 	p.background.Go(p.protectSnapshots)
 	p.background.Go(p.watchClock)
 	p.background.Go(func() {

@@ -98,11 +98,11 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 		return nil, fmt.Errorf("txn: protect for %v, expected a time", d)
 	}
 	g := protectRequest{name: rand.Uint64(), at: at, until: now.Add(d)}
-	held, errs := c.protect(ctx, meta.Span{Start: start, End: end}, &g)
+	held, errs := c.sendProtection(ctx, meta.Span{Start: start, End: end}, &g)
 	release = func(ctx context.Context) error {
 		var failed []error
 		for _, span := range held {
-			_, errs := c.protect(ctx, span, &protectRequest{name: g.name})
+			_, errs := c.sendProtection(ctx, span, &protectRequest{name: g.name})
 			failed = append(failed, errs...)
 		}
 		return errors.Join(failed...)
@@ -114,10 +114,10 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 	return release, nil
 }
 
-// protect sends a request to all shards of a span. It returns the spans of the shards that may have
+// sendProtection sends a request to all shards of a span. It returns the spans of the shards that may have
 // received it; after a split, both shards have the protection. An error of one shard does not keep
 // the request from others.
-func (c *Client) protect(ctx context.Context, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
+func (c *Client) sendProtection(ctx context.Context, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
 	body := g.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var parts []cluster.Route
@@ -126,7 +126,7 @@ func (c *Client) protect(ctx context.Context, span meta.Span, g *protectRequest)
 		}
 		todo = nil
 		errs := make([]error, len(parts))
-		inParallel(len(parts), func(i int) { errs[i] = c.protectPart(ctx, parts[i].Span, g.at, body) })
+		inParallel(len(parts), func(i int) { errs[i] = c.sendProtectionToShard(ctx, parts[i].Span, g.at, body) })
 		for i, e := range errs {
 			if whole, ok := c.n.Locate(parts[i].Span.Start); ok {
 				held = append(held, whole.Span)
@@ -142,8 +142,9 @@ func (c *Client) protect(ctx context.Context, span meta.Span, g *protectRequest)
 	return held, failed
 }
 
-// protectPart protects a timestamp in one shard from garbage collection.
-func (c *Client) protectPart(ctx context.Context, span meta.Span, at hlc.Timestamp, body []byte) error {
+// sendProtectionToShard sends an encoded protectRequest to one shard, and converts the response to an error. at is only for
+// the error's text.
+func (c *Client) sendProtectionToShard(ctx context.Context, span meta.Span, at hlc.Timestamp, body []byte) error {
 	b, err := c.n.CallSpan(ctx, serviceProtect, span, body)
 	if err != nil {
 		return err

@@ -50,9 +50,9 @@ func TestProtect(t *testing.T) {
 		w.put(c, key, "old")
 	}
 	at := w.after(c)
-	release, err := c.Protect(splitByHome(t, 10*time.Second), "00", "10", at, time.Hour)
+	release, err := c.Protect(contextWithin(t, 10*time.Second), "00", "10", at, time.Hour)
 	require.NoError(t, err)
-	_, err = w.Node(1).Split(splitByHome(t, 10*time.Second), "50")
+	_, err = w.Node(1).Split(contextWithin(t, 10*time.Second), "50")
 	require.NoError(t, err)
 	w.rewrite(c, 700*time.Millisecond, "00", "60")
 	same := func() {
@@ -66,23 +66,23 @@ func TestProtect(t *testing.T) {
 		}
 	}
 	same()
-	require.NoError(t, w.Node(1).Merge(splitByHome(t, 10*time.Second), w.ids[0]))
+	require.NoError(t, w.Node(1).Merge(contextWithin(t, 10*time.Second), w.ids[0]))
 	w.rewrite(c, 300*time.Millisecond, "00", "60")
 	same()
-	_, err = w.Node(1).Split(splitByHome(t, 10*time.Second), "40")
+	_, err = w.Node(1).Split(contextWithin(t, 10*time.Second), "40")
 	require.NoError(t, err)
-	require.NoError(t, release(splitByHome(t, 10*time.Second)))
-	require.NoError(t, release(splitByHome(t, 10*time.Second)), "once more")
+	require.NoError(t, release(contextWithin(t, 10*time.Second)))
+	require.NoError(t, release(contextWithin(t, 10*time.Second)), "once more")
 	for _, key := range []string{"00", "60"} {
 		require.Eventually(t, func() bool {
 			w.rewrite(c, 1, key)
 			return w.versions(key, at) == 0
 		}, 10*time.Second, time.Millisecond)
-		_, _, err = w.beginAt(c, at, true).Get(splitByHome(t, 10*time.Second), key)
+		_, _, err = w.beginAt(c, at, true).Get(contextWithin(t, 10*time.Second), key)
 		require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 	}
 	for i := range 3 {
-		_, err = w.client(i+1, txn.ClientOptions{}).Protect(splitByHome(t, 10*time.Second), "", "", at, time.Hour)
+		_, err = w.client(i+1, txn.ClientOptions{}).Protect(contextWithin(t, 10*time.Second), "", "", at, time.Hour)
 		require.ErrorIs(t, err, txn.ErrSnapshotTooOld)
 	}
 }
@@ -93,7 +93,7 @@ func TestProtectionsEnd(t *testing.T) {
 	c := w.client(2, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	at := w.after(c)
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	_, err := c.Protect(ctx, "", "", at, 400*time.Millisecond)
 	require.NoError(t, err)
 	again, err := c.Protect(ctx, "", "", at, time.Second)
@@ -128,7 +128,7 @@ func TestProtectionsEnd(t *testing.T) {
 // A shard rejects a protection above the maximum, until another one ends.
 func TestProtectionsAreBounded(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, c := splitByHome(t, time.Minute), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(2, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	at := w.after(c)
 	var last func(context.Context) error
@@ -173,7 +173,7 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 	leader, p := w.leader("00")
 	left := w.orphan(1+slices.Index(w.Nodes(), leader), "00/left")
 	p.SetOpen(left, true)
-	require.NoError(t, txn.WriteOrphanIntentVia(splitByHome(t, 10*time.Second), leader, left, "00/left"))
+	require.NoError(t, txn.WriteOrphanIntentVia(contextWithin(t, 10*time.Second), leader, left, "00/left"))
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
 	store := r.Store().(*mvcc.Store)
@@ -200,7 +200,7 @@ func TestIntentsKeepVersionsRead(t *testing.T) {
 // collection has removed the tombstone.
 func TestCollectedTombstoneIsAConflict(t *testing.T) {
 	w := closing(t, 3, 2, 20*time.Millisecond, 400*time.Millisecond)
-	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	w.put(c, "00", "there")
 	tx, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -227,7 +227,7 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag, o.Retention, o.MaxSnapshotAge = 20*time.Millisecond, retention, most
 	}})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	for _, key := range []string{"00", "60"} {
 		w.put(c, key, "old")
 	}
@@ -258,7 +258,7 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 // Expired protections are removed even while an older one keeps the threshold low.
 func TestExpiredProtectionsAreRemoved(t *testing.T) {
 	w := closing(t, 3, 1, 20*time.Millisecond, 200*time.Millisecond)
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	at := w.after(c)
 	_, err := c.Protect(ctx, "", "", at, time.Hour)

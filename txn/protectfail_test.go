@@ -51,7 +51,7 @@ func TestFailedProtectionDoesNotStopOthers(t *testing.T) {
 		}
 		return nil
 	})})
-	ctx, c := splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	at := w.after(c)
 	fails.Store(true)
@@ -86,7 +86,7 @@ func TestProtectionIsRetried(t *testing.T) {
 		}
 		return nil
 	})})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	w.put(c, "00", "old")
 	long, err := c.Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)
@@ -105,7 +105,7 @@ func TestWaitingForOpenTransactionsIsLoggedOnce(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: func(_ int, o *txn.Options) {
 		o.ClosedLag, o.Retention, o.Logger = 20*time.Millisecond, retention, slog.New(slog.NewTextHandler(&log, nil))
 	}})
-	ctx, c := splitByHome(t, time.Minute), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
 	var open []*txn.Tx
 	for range 8 {
 		tx, err := c.Begin(ctx, txn.TxOptions{})

@@ -79,8 +79,8 @@ func (t *Tx) KeepSnapshot() {
 	}
 }
 
-// staleStatement returns the error for reads that have changed before a timestamp. A statement at ReadCommitted can run
-// again above it.
+// staleStatement converts a Conflict of a refresh to the timestamp at into ErrStatementStale at ReadCommitted,
+// where the statement can run again above at. It returns other errors unchanged.
 func (t *Tx) staleStatement(err error, at hlc.Timestamp) error {
 	var refusal *Refusal
 	if !t.PerStatement() || !errors.As(err, &refusal) || refusal.Reason != Conflict {
@@ -101,7 +101,8 @@ func (t *Tx) addGuard(key string, since hlc.Timestamp, mode lock.Mode) {
 	t.guards[key] = guard{since, mode}
 }
 
-// notePoint adds a key to the read set. At ReadCommitted a lock replaces the validation.
+// notePoint adds a key to the read set, unless the transaction began at ReadCommitted and has locked it: its guard
+// is validated instead.
 func (t *Tx) notePoint(key string) {
 	if t.guards[key].mode == 0 {
 		t.points.add(key)
@@ -259,9 +260,9 @@ func (t *Tx) guardWrite(ctx context.Context, w *writeRequest) error {
 	return t.refreshGuards(ctx, away, w.at)
 }
 
-// forgetGuards is called when all buffered writes except for rest were sent to their shards: these keys were validated, and
-// cannot change.
-func (t *Tx) forgetGuards(rest []mvcc.Write) {
+// dropStreamedGuards removes the guards of the written keys after Stream has sent all buffered writes except for rest:
+// these keys were validated, and cannot change.
+func (t *Tx) dropStreamedGuards(rest []mvcc.Write) {
 	if !t.guarding {
 		return
 	}
@@ -272,9 +273,10 @@ func (t *Tx) forgetGuards(rest []mvcc.Write) {
 	t.writtenSince = since
 }
 
-// LockNew locks keys at which a transaction at ReadCommitted is about to insert rows, with one request per shard. It
-// returns for each of them whether it has a value now, which can be later than the snapshot of the statement. That does not
-// move. The result lacks keys that the transaction has written itself. Get returns for the free keys without a request.
+// LockNew locks keys at which a transaction at ReadCommitted is about to insert rows, with one request per shard.
+// It returns for each key whether it has a value now, which can be later than the statement's snapshot; the
+// snapshot does not move. The result omits keys that the transaction has written itself. A later Get of an absent
+// key needs no request.
 func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool, err error) {
 	todo := make([]string, 0, len(keys))
 	for _, key := range keys {
@@ -297,7 +299,7 @@ func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool
 	return exists, err
 }
 
-// Locks returns how many keys a transaction at ReadCommitted has locked or holds.
+// Locks returns how many keys a transaction at ReadCommitted has locked or passed to Hold.
 func (t *Tx) Locks() int { return len(t.guards) }
 
 // A StatementMark is where a statement of a transaction at ReadCommitted began.
@@ -317,7 +319,7 @@ func (t *Tx) RestartStatement(ctx context.Context, m StatementMark) error {
 		return err
 	}
 	if len(t.streamed) != m.blocks || len(t.list) < m.writes {
-		return t.fail(ctx, &Refusal{Reason: Conflict})
+		return t.abortIfRefused(ctx, &Refusal{Reason: Conflict})
 	}
 	t.truncateWrites(m.writes, m.bytes)
 	return nil

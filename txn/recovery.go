@@ -28,7 +28,7 @@ const (
 	maxRequestTimeout  = 16 * time.Second
 )
 
-// recoveryTable are the recoveries that this node runs.
+// A recoveryTable holds the recoveries that this node runs.
 type recoveryTable struct {
 	slots      chan struct{}
 	retrySlots chan struct{} // separate slots for retries, so that unavailable shards do not delay other recoveries
@@ -152,13 +152,13 @@ func (p *Participant) sendToShards(ctx context.Context, m commit.Request, within
 
 // splitKeys groups keys by shard. A group has at most as many keys as one command resolves.
 func (p *Participant) splitKeys(keys []string) (parts [][]string) {
-	n, place := p.node.Load(), map[meta.ShardID]int{}
+	n, indexOf := p.node.Load(), map[meta.ShardID]int{}
 	for _, key := range keys {
 		route, _ := n.Locate(key)
-		i, ok := place[route.Shard]
+		i, ok := indexOf[route.Shard]
 		if !ok || len(parts[i]) == maxPartWrites {
 			i = len(parts)
-			place[route.Shard], parts = i, append(parts, nil)
+			indexOf[route.Shard], parts = i, append(parts, nil)
 		}
 		parts[i] = append(parts[i], key)
 	}

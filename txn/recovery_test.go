@@ -69,7 +69,7 @@ func TestStagingTransactionIsRecovered(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := boot(t, worldOptions{nodes: 3, shards: 2})
-			ctx, n, client := splitByHome(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
+			ctx, n, client := contextWithin(t, 30*time.Second), w.Node(2), w.client(1, txn.ClientOptions{})
 			for _, key := range []string{"00/a", "90/b"} {
 				w.put(client, key, "old")
 			}
@@ -151,7 +151,7 @@ func (w *world) awaitClocksPast(c *txn.Client) {
 // does not return. With TwoPhase a read does not wait: it pushes the commit timestamp.
 func TestCommitIsAtomicWhileIntentIsMissing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(2, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(2, txn.ClientOptions{})
 	w.awaitLeader(1, "00")
 	r, err := w.Node(1).Replica(w.ids[0])
 	require.NoError(t, err)
@@ -214,7 +214,7 @@ func TestCommitIsAtomicWhileIntentIsMissing(t *testing.T) {
 // evaluated.
 func TestFenceIsCheckedAtApply(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	leader, p := w.leader("00")
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
@@ -233,7 +233,7 @@ func TestFenceIsCheckedAtApply(t *testing.T) {
 // the anchor: otherwise one could be committed after its intents were removed elsewhere.
 func TestAbandonedTransactionCannotBegin(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx, n := splitByHome(t, 20*time.Second), w.Node(2)
+	ctx, n := contextWithin(t, 20*time.Second), w.Node(2)
 	name, committed := w.orphan(1, "00/k"), w.orphan(1, "00/c")
 	name.Epoch += 7 // an epoch that no node has
 	committed.Epoch = name.Epoch
@@ -265,12 +265,12 @@ func TestCommitsAreBounded(t *testing.T) {
 		require.NoError(t, tx.Put("90/wide", nil))
 		return tx
 	}
-	require.NoError(t, wide().Commit(splitByHome(t, 10*time.Second)))
+	require.NoError(t, wide().Commit(contextWithin(t, 10*time.Second)))
 	require.Eventually(t, func() bool { return w.intents() == 0 }, 10*time.Second, time.Millisecond)
 	release := w.parts[0].FillCommitSlots()
 	gave, cancel := context.WithCancel(t.Context())
 	patient, impatient := make(chan error, 1), make(chan error, 1)
-	go func() { patient <- wide().Commit(splitByHome(t, 20*time.Second)) }()
+	go func() { patient <- wide().Commit(contextWithin(t, 20*time.Second)) }()
 	go func() { impatient <- wide().Commit(gave) }()
 	for i := range 20 {
 		w.put(c, fmt.Sprintf("00/%d", i), "") // leaves no intents
@@ -288,7 +288,7 @@ func TestCommitsAreBounded(t *testing.T) {
 // Intents and records of ended transactions are removed without further requests.
 func TestEndedTransactionsLeaveNothing(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 3})
-	ctx, c := splitByHome(t, 30*time.Second), w.client(1, txn.ClientOptions{})
+	ctx, c := contextWithin(t, 30*time.Second), w.client(1, txn.ClientOptions{})
 	for _, n := range []int{40, 1} {
 		for i := range n {
 			require.NoError(t, c.Run(ctx, txn.TxOptions{Set: true, Protocol: txn.Protocol(i % 2)}, func(tx *txn.Tx) error {
@@ -313,7 +313,7 @@ func third[A, B any](_ A, _ B, err error) error { return err }
 // when another transaction waits for them.
 func TestAbandonedTransactionsAreCleanedUp(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 2})
-	ctx, n := splitByHome(t, 30*time.Second), w.Node(2)
+	ctx, n := contextWithin(t, 30*time.Second), w.Node(2)
 	aborted, whole := w.orphan(1, "90/gone"), w.orphan(1, "90/whole")
 	require.NoError(t, txn.Prepare(ctx, n, aborted, nil, putOf("00/a", "")))
 	require.NoError(t, txn.Prepare(ctx, n, whole, []string{"90/whole"}, putOf("90/whole", "")))
@@ -331,7 +331,7 @@ func TestAbandonedTransactionsAreCleanedUp(t *testing.T) {
 // is.
 func TestHolderIsPushedOnceItsIntentExists(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	leader, _ := w.leader("00")
 	older, err := w.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
 	require.NoError(t, err)

@@ -28,7 +28,7 @@ func (t *roundTrips) timeout(node uint64) time.Duration {
 	return min(max(statusTimeout, 2*t.byNode[node]), maxStatusTimeout)
 }
 
-// record records the duration of a request.
+// record updates a node's estimate, a decaying maximum, with the duration of a request.
 func (t *roundTrips) record(node uint64, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -29,7 +29,7 @@ func TestClientsLeaveStalledLeader(t *testing.T) {
 	r := w.awaitLeader(number, key)
 	goesOn := make(chan struct{})
 	defer close(goesOn)
-	c, ctx := w.client(number, txn.ClientOptions{}), splitByHome(t, 20*time.Second)
+	c, ctx := w.client(number, txn.ClientOptions{}), contextWithin(t, 20*time.Second)
 	put := func(key string) error {
 		return c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(key, nil) })
 	}

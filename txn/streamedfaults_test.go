@@ -79,12 +79,12 @@ var errRolledBack = errors.New("it was rolled back")
 
 // commit commits a transaction, and finds out its outcome if its node fails.
 func (k *equalKeys) commit(tx *txn.Tx, rng *rand.Rand) error {
-	err := tx.Commit(splitByHome(k.t, 20*time.Second))
+	err := tx.Commit(contextWithin(k.t, 20*time.Second))
 	for errors.Is(err, txn.ErrUnanswered) { // its node may be down
 		time.Sleep(time.Millisecond)
 		if c := k.f.client(rng); c != nil {
 			var o txn.Outcome
-			if o, err = c.Outcome(splitByHome(k.t, 20*time.Second), tx.ID()); err == nil && !o.Committed {
+			if o, err = c.Outcome(contextWithin(k.t, 20*time.Second), tx.ID()); err == nil && !o.Committed {
 				return errRolledBack
 			}
 		}
@@ -151,7 +151,7 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 	w := boot(t, o)
 	k := &equalKeys{t: t, f: &faults{w: w, rng: rand.New(rand.NewPCG(seed, 7)), down: map[int]bool{}}, keys: streamedKeys(200)}
 	c := w.client(1, txn.ClientOptions{})
-	require.NoError(t, c.Run(splitByHome(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+	require.NoError(t, c.Run(contextWithin(t, 20*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 		for _, key := range k.keys {
 			err = errors.Join(err, tx.Put(key, []byte("0")))
 		}
@@ -172,7 +172,7 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 				if c == nil {
 					continue
 				}
-				ctx := splitByHome(t, 20*time.Second)
+				ctx := contextWithin(t, 20*time.Second)
 				tx, err := c.Begin(ctx, txn.TxOptions{ReadOnly: i > 2, Followers: i > 3})
 				if err == nil && i > 2 {
 					_ = k.read(ctx, tx) // it may fail because of a fault

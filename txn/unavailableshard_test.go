@@ -43,7 +43,7 @@ func bootWithFailingResolves(t *testing.T) (w *world, unled *atomic.Bool) {
 // Recoveries that wait for an unavailable shard do not delay others.
 func TestRecoveriesOfManyTransactionsWithUnavailableShard(t *testing.T) {
 	w, unled := bootWithFailingResolves(t)
-	ctx := splitByHome(t, 30*time.Second)
+	ctx := contextWithin(t, 30*time.Second)
 	unled.Store(true)
 	c, known := w.client(1, txn.ClientOptions{}), make(chan error, 600)
 	for range cap(known) {
@@ -74,7 +74,7 @@ func TestCoordinatorLeavesUnavailableShard(t *testing.T) {
 	_, _ = w.leader("90")
 	unled.Store(true)
 	for i := range 20 {
-		require.NoError(t, c.Run(splitByHome(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, c.Run(contextWithin(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) error {
 			require.NoError(t, tx.Put(fmt.Sprintf("00/%d", i), nil))
 			return tx.Put(fmt.Sprintf("90/%d", i), nil)
 		}))

@@ -42,7 +42,7 @@ func TestCommitIsRetried(t *testing.T) {
 			unknown++
 			require.ErrorIs(t, err, consensus.ErrUnknown)
 			require.Less(t, again, 10)
-			err = tx.Commit(splitByHome(t, 10*time.Second))
+			err = tx.Commit(contextWithin(t, 10*time.Second))
 		}
 		switch {
 		case err == nil:
@@ -55,7 +55,7 @@ func TestCommitIsRetried(t *testing.T) {
 	require.NotZero(t, unknown)
 	t.Logf("%d committed, %d with an unknown outcome", want, unknown)
 	var sum int64
-	require.NoError(t, c.Run(splitByHome(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+	require.NoError(t, c.Run(contextWithin(t, 10*time.Second), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 		sum, err = tx.Count(t.Context(), "10/sum")
 		return err
 	}))
@@ -67,7 +67,7 @@ func TestCommitIsRetried(t *testing.T) {
 func TestClientReadsAreMonotonic(t *testing.T) {
 	w := boot(t, worldOptions{nodes: 3, shards: 1})
 	a, b := w.client(1, txn.ClientOptions{}), w.client(2, txn.ClientOptions{})
-	ctx := splitByHome(t, 20*time.Second)
+	ctx := contextWithin(t, 20*time.Second)
 	get := func(o txn.TxOptions) (there bool) {
 		require.NoError(t, b.Run(ctx, o, func(tx *txn.Tx) (err error) {
 			_, there, err = tx.Get(ctx, "k")
@@ -152,11 +152,11 @@ func TestCommitEndsWithContext(t *testing.T) {
 // agrees with it.
 func (w *world) requireOutcome(tx *txn.Tx, key string) {
 	w.t.Helper()
-	err := tx.Commit(splitByHome(w.t, 20*time.Second))
+	err := tx.Commit(contextWithin(w.t, 20*time.Second))
 	if err != nil {
 		require.ErrorAs(w.t, err, new(*txn.AbortedError))
 	}
-	ctx, found := splitByHome(w.t, 20*time.Second), false
+	ctx, found := contextWithin(w.t, 20*time.Second), false
 	require.NoError(w.t, w.client(1, txn.ClientOptions{}).Run(ctx, txn.TxOptions{Set: true, Level: txn.Strict}, func(tx *txn.Tx) (err error) {
 		_, found, err = tx.Get(ctx, key)
 		return err
@@ -169,7 +169,7 @@ func TestClientReadsItsCommits(t *testing.T) {
 	for node := range 3 {
 		for _, keys := range [][]string{{"00/k"}, {"00/k", "90/k"}} {
 			w := boot(t, worldOptions{nodes: 3, shards: 2})
-			c, ctx := w.client(node+1, txn.ClientOptions{}), splitByHome(t, 20*time.Second)
+			c, ctx := w.client(node+1, txn.ClientOptions{}), contextWithin(t, 20*time.Second)
 			require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 				for _, key := range keys {
 					if err := tx.Put(key, nil); err != nil {
@@ -217,7 +217,7 @@ func TestValidationIsRetried(t *testing.T) {
 		}
 		silent.Store(times)
 		defer silent.Store(0)
-		return tx.Commit(splitByHome(t, limit))
+		return tx.Commit(contextWithin(t, limit))
 	}
 	for _, keys := range [][]string{{"00"}, {"00", "50"}} {
 		require.NoError(t, commit(2, 20*time.Second, keys...))
@@ -243,7 +243,7 @@ func TestStrictCommitIsWaitedFor(t *testing.T) {
 		cancel()
 		require.ErrorAs(t, err, new(*txn.UnknownError))
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.NoError(t, tx.Commit(splitByHome(t, 10*time.Second)))
+		require.NoError(t, tx.Commit(contextWithin(t, 10*time.Second)))
 		require.ErrorIs(t, tx.Commit(t.Context()), txn.ErrEnded)
 		require.Equal(t, "mine", w.read(2, keys[len(keys)-1]))
 	}
@@ -264,7 +264,7 @@ func TestMalformedAnswerToCommit(t *testing.T) {
 				return b, err
 			}
 		}})
-		ctx, c := splitByHome(t, 20*time.Second), w.client(1, txn.ClientOptions{})
+		ctx, c := contextWithin(t, 20*time.Second), w.client(1, txn.ClientOptions{})
 		tx, err := c.Begin(ctx, txn.TxOptions{})
 		require.NoError(t, err)
 		require.NoError(t, tx.Put("00", []byte("mine")))
@@ -280,7 +280,7 @@ func TestMalformedAnswerToCommand(t *testing.T) {
 	leader, p := w.leader("00")
 	r, err := leader.Replica(w.ids[0])
 	require.NoError(t, err)
-	left, err := p.InjectMalformedResult(splitByHome(t, 20*time.Second), r)
+	left, err := p.InjectMalformedResult(contextWithin(t, 20*time.Second), r)
 	require.ErrorIs(t, err, consensus.ErrUnknown)
 	require.True(t, left)
 }

@@ -49,7 +49,7 @@ func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.
 		return nil, err
 	}
 	for _, key := range u.keys {
-		if !s.prepared(u.txn, key) {
+		if !s.isLockPrepared(u.txn, key) {
 			s.locks.Release(u.txn, key)
 		}
 	}
@@ -57,8 +57,8 @@ func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.
 	return []byte{answerOK}, nil
 }
 
-// prepared reports whether a transaction's lock at a key protects an intent.
-func (s *leaseholder) prepared(txn id.Key, key string) bool {
+// isLockPrepared reports whether a transaction's lock at a key protects an intent.
+func (s *leaseholder) isLockPrepared(txn id.Key, key string) bool {
 	for _, h := range s.locks.Holders(key) {
 		if h.Owner == txn {
 			return h.Prepared

@@ -61,6 +61,7 @@ func (r *reader) txn() id.Txn {
 	return t
 }
 
+// finish returns an error if the message was malformed or has trailing bytes.
 func (r *reader) finish(service string) error {
 	if err := r.End(); err != nil {
 		return fmt.Errorf("txn: %s: message is %w", service, err)
@@ -153,12 +154,12 @@ func parseCompute(b []byte) (c computeRequest, err error) {
 	return c, r.finish(serviceCompute)
 }
 
-// computed encodes the response to a computeRequest. The program's result comes first, so that it
+// encodeComputed encodes the response to a computeRequest. The program's result comes first, so that it
 // need not be copied:
 //
 //	result | latest timestamp above the read timestamp | answerOK
 //	refusal | answerRefused
-func computed(b []byte, above hlc.Timestamp, err error) ([]byte, error) {
+func encodeComputed(b []byte, above hlc.Timestamp, err error) ([]byte, error) {
 	if err == nil {
 		return append(appendTS(b, above), answerOK), nil
 	}

@@ -346,8 +346,8 @@ func (c *Coordinator) acknowledge(o Outcome) {
 	c.out = append(c.out, Output{Kind: Ack, Outcome: o})
 }
 
-// finishResolving continues when all parts are resolved: it has the anchor remove the record of a committed
-// transaction.
+// finishResolving does nothing until all parts are resolved. Then it asks the anchor to remove the record of a
+// committed transaction, or finishes an aborted one.
 func (c *Coordinator) finishResolving() {
 	switch {
 	case slices.ContainsFunc(c.parts, func(p part) bool { return !p.retired && !p.resolved }):

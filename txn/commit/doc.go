@@ -34,7 +34,7 @@
 // # Recovery
 //
 // A transaction that meets an intent, and may not wait for its owner, asks the anchor. If the anchor
-// has no record it writes one, Aborted, unless the request only looks. A decided record is carried
+// has no record it writes one, Aborted, unless the request is only a query. A decided record is carried
 // out. If the record is Staging, recovery asks for all promised intents, and leaves a tombstone where
 // one is missing. If one is missing for good the transaction is aborted; if none is, the rule above
 // says whether it is committed. The anchor is asked to decide so, and answers with the outcome.

@@ -141,7 +141,7 @@ const (
 // PrepareReply answers a Prepare.
 type PrepareReply struct {
 	Answer Answer
-	// TS is the highest timestamp of the intents, or of Done the commit timestamp.
+	// TS is the highest timestamp of the intents, or with Done the commit timestamp.
 	TS hlc.Timestamp
 	// By is the transaction that blocks this one.
 	By id.Txn

@@ -115,7 +115,7 @@ func (r *Recovery) send() {
 	r.out = append(r.out, Output{Kind: Send, Request: m})
 }
 
-// unanswered returns the keys whose shards have not yet reported the state of the transaction.
+// unanswered returns the keys whose shards have not answered in the present stage.
 func (r *Recovery) unanswered() []string {
 	list := make([]string, 0, len(r.keys))
 	for i, k := range r.keys {
@@ -239,8 +239,8 @@ func (r *Recovery) resolveIntents(o Outcome) {
 	r.finishResolving()
 }
 
-// finishResolving continues when all keys are resolved: it has the anchor remove the record of a committed
-// transaction if all of its keys are known.
+// finishResolving does nothing until all keys are resolved. Then it asks the anchor to remove the record if the
+// transaction has committed and all of its keys are known; otherwise it finishes.
 func (r *Recovery) finishResolving() {
 	switch {
 	case !r.allAnswered():

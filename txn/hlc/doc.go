@@ -1,6 +1,6 @@
 // Package hlc provides timestamps. A [Clock] is a hybrid logical clock (Kulkarni et al., 2014): it
 // follows the node's wall clock, is strictly monotonic, and advances to every timestamp that the
-// node receives. An event that happened before another one, as far as messages can tell, thus has
+// node receives. An event that happened before another one, as far as messages show, thus has
 // the lower timestamp, whatever the wall clocks show.
 //
 // # Clock offset bound

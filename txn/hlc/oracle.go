@@ -62,7 +62,7 @@ func NewOracle(o OracleOptions) (*Oracle, error) {
 	return &Oracle{o: o, last: o.Floor, reserved: o.Floor}, nil
 }
 
-// MaxBatch is the maximum of timestamps per Allocate.
+// MaxBatch is the maximum number of timestamps per Allocate.
 const MaxBatch = 1 << 16
 
 // Allocate hands out count consecutive timestamps and returns the first. If the reserved window does

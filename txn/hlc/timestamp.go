@@ -35,13 +35,13 @@ func (t Timestamp) Time() time.Time { return time.UnixMicro(int64(t >> counterBi
 // Add adds d to the physical time and keeps the counter. The result saturates at 0 and Max.
 func (t Timestamp) Add(d time.Duration) Timestamp {
 	if d < 0 {
-		return t - min(t, span(-d))
+		return t - min(t, durationToDelta(-d))
 	}
-	return t + min(Max-t, span(d))
+	return t + min(Max-t, durationToDelta(d))
 }
 
-// span converts a duration of whole microseconds to a difference of timestamps, at most Max.
-func span(d time.Duration) Timestamp {
+// durationToDelta converts a duration of whole microseconds to a difference of timestamps, at most Max.
+func durationToDelta(d time.Duration) Timestamp {
 	if us := Timestamp(d / time.Microsecond); d >= 0 && us <= Max>>counterBits {
 		return us << counterBits
 	}

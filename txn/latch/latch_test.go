@@ -196,7 +196,7 @@ func TestCancelWhenGranted(t *testing.T) {
 	for range 200 {
 		g := acquire(t, m, Point("k", Write))
 		m.mu.Lock()
-		s := m.enter([]Want{Point("k", Write)})
+		s := m.enqueueSet([]Want{Point("k", Write)})
 		m.park(s)
 		m.mu.Unlock()
 		g.Release()

@@ -65,7 +65,7 @@ type Guard struct {
 // already, the error given to Close, or an error if want is malformed. The request then has no
 // latches, and does not delay later ones.
 func (m *Manager) Acquire(ctx context.Context, want []Want) (Guard, error) {
-	if err := valid(want); err != nil {
+	if err := validateWants(want); err != nil {
 		return Guard{}, err
 	}
 	m.mu.Lock()
@@ -73,7 +73,7 @@ func (m *Manager) Acquire(ctx context.Context, want []Want) (Guard, error) {
 		defer m.mu.Unlock()
 		return Guard{}, m.closed
 	}
-	s := m.enter(want)
+	s := m.enqueueSet(want)
 	if s.count == 0 {
 		g := Guard{set: s, seq: s.seq}
 		m.mu.Unlock()
@@ -89,14 +89,14 @@ func (m *Manager) Acquire(ctx context.Context, want []Want) (Guard, error) {
 	m.mu.Unlock()
 	select {
 	case <-s.ready:
-		return m.woken(s)
+		return m.resultAfterWait(s)
 	case <-ctx.Done():
 		return m.abandon(ctx, s)
 	}
 }
 
-// woken returns the result of a set that has waited.
-func (m *Manager) woken(s *set) (Guard, error) {
+// resultAfterWait returns the guard of a set that was woken, or the error of Close.
+func (m *Manager) resultAfterWait(s *set) (Guard, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := s.err; err != nil { // Close has removed the set
@@ -146,14 +146,14 @@ func (g Guard) AdmitNext(keys []string) {
 	m := g.set.manager
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.handOn(g.set, keys)
+	m.admitNext(g.set, keys)
 }
 
 // Wait waits until all requests have finished that hold or wait for a conflicting latch at the
 // time of the call. Later requests do not wait for it. The caller must not hold any of these
 // latches. Wait returns the errors of Acquire.
 func (m *Manager) Wait(ctx context.Context, want []Want) error {
-	if err := valid(want); err != nil {
+	if err := validateWants(want); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -232,8 +232,8 @@ func (e *OverloadError) Error() string {
 	return fmt.Sprintf("latch: %d requests wait already", e.Waiting)
 }
 
-// valid returns an error if a latch is malformed, or if there are too many.
-func valid(want []Want) error {
+// validateWants returns an error if a latch is malformed, or if there are too many.
+func validateWants(want []Want) error {
 	for _, w := range want {
 		switch {
 		case w.Mode < Read || w.Mode > Chain || w.span && w.Mode == Chain:

@@ -124,16 +124,16 @@ func (ms modelSet) conflicts(o modelSet) bool {
 	return false
 }
 
-// handOn hands on a granted set's point latch on a key.
-func (ms *modelSet) handOn(i int) {
+// admitNext hands on a granted set's point latch on a key.
+func (ms *modelSet) admitNext(i int) {
 	for j := range ms.set.latches {
 		if x := &ms.set.latches[j]; x.span && x.overlaps(Point(string(rune('a'+i)), Read)) {
 			return
 		}
 	}
 	if ms.modes[i] >= Write {
-		ms.modes[i] = handed
-		ms.set.manager.handOn(ms.set, []string{string(rune('a' + i))})
+		ms.modes[i] = passedOn
+		ms.set.manager.admitNext(ms.set, []string{string(rune('a' + i))})
 	}
 }
 
@@ -165,14 +165,14 @@ func TestModel(t *testing.T) {
 					want = append(want, modelWant(r))
 				}
 				ms := modelOf(want)
-				if ms.set = m.enter(want); ms.set.count > 0 {
+				if ms.set = m.enqueueSet(want); ms.set.count > 0 {
 					m.park(ms.set)
 				}
 				live = append(live, ms)
 			}
 			for i := range live {
 				if !live[i].set.waits() && r.IntN(4) == 0 {
-					live[i].handOn(r.IntN(6))
+					live[i].admitNext(r.IntN(6))
 				}
 			}
 			require.NoError(t, m.check(), "round %d", round)

@@ -66,9 +66,9 @@ type drain struct {
 	err   error
 }
 
-// enter appends a set to the queues of its keys. It is granted if its count is 0. The caller
+// enqueueSet appends a set to the queues of its keys. It is granted if its count is 0. The caller
 // holds mu.
-func (m *Manager) enter(want []Want) *set {
+func (m *Manager) enqueueSet(want []Want) *set {
 	s := m.allocateSet()
 	m.seq++
 	s.seq = m.seq
@@ -112,7 +112,7 @@ func (m *Manager) countSpanConflicts(x *latch) (n int) {
 		}
 	}
 	if x.span {
-		m.eachPoint(x.Want, func(o *latch) {
+		m.eachConflictingPoint(x.Want, func(o *latch) {
 			if o.set != x.set {
 				n++
 			}
@@ -121,8 +121,8 @@ func (m *Manager) countSpanConflicts(x *latch) (n int) {
 	return n
 }
 
-// eachPoint visits the point latches that conflict with w.
-func (m *Manager) eachPoint(w Want, visit func(*latch)) {
+// eachConflictingPoint visits the point latches that conflict with w.
+func (m *Manager) eachConflictingPoint(w Want, visit func(*latch)) {
 	m.points.Ascend(w.start, func(key string, q *queue) bool {
 		if !w.reaches(key) {
 			return false
@@ -143,7 +143,7 @@ func (m *Manager) remove(s *set) {
 		x := &s.latches[i]
 		if x.span {
 			m.spans.remove(x)
-			m.eachPoint(x.Want, func(o *latch) {
+			m.eachConflictingPoint(x.Want, func(o *latch) {
 				if o.set.seq > s.seq {
 					m.unblock(o.set)
 				}
@@ -165,11 +165,11 @@ func (m *Manager) remove(s *set) {
 	}
 }
 
-// handOn is Guard.AdmitNext. The caller holds mu.
-func (m *Manager) handOn(s *set, keys []string) {
+// admitNext is Guard.AdmitNext. The caller holds mu.
+func (m *Manager) admitNext(s *set, keys []string) {
 	for i := range s.latches {
 		if x := &s.latches[i]; x.Mode >= Write && !x.span && slices.Contains(keys, x.start) {
-			x.Mode = handed
+			x.Mode = passedOn
 			m.advance(x.queue)
 		}
 	}
@@ -219,7 +219,7 @@ func (m *Manager) watch(d *drain, want []Want) {
 		d.count++
 	}
 	for _, w := range want {
-		m.eachPoint(w, visit)
+		m.eachConflictingPoint(w, visit)
 		for o := m.spans.head; o != nil; o = o.next {
 			if o.conflicts(w) {
 				visit(o)
@@ -246,6 +246,7 @@ func (m *Manager) park(s *set) {
 	m.count++
 }
 
+// unpark removes a set from the waiting ones, without waking it.
 func (m *Manager) unpark(s *set) {
 	s.prev.next, s.next.prev = s.next, s.prev
 	s.prev, s.next = nil, nil
@@ -278,7 +279,7 @@ func (m *Manager) allocateSet() *set {
 	return s
 }
 
-// largeSet is up to how many latches a set is kept for later requests.
+// largeSet is the largest capacity, in latches, of a set that is kept for reuse.
 const largeSet = 64
 
 // recycle keeps a released set for a later request.

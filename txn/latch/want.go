@@ -13,7 +13,7 @@ const (
 	Write
 	Chain
 
-	handed // a Write or Chain latch after Guard.AdmitNext: the next Chain latch no longer waits for it
+	passedOn // a Write or Chain latch after Guard.AdmitNext: the next Chain latch no longer waits for it
 )
 
 func (m Mode) String() string {
@@ -33,7 +33,7 @@ func (m Mode) String() string {
 
 // conflicts reports whether two requests cannot hold latches with these modes at the same time.
 func (m Mode) conflicts(o Mode) bool {
-	if m == handed || o == handed {
+	if m == passedOn || o == passedOn {
 		return m != o && m != Chain && o != Chain
 	}
 	return m != o || m == Write || m == Chain

@@ -70,6 +70,7 @@ func (detect) waiting(t *Table, w *waiter) {
 	}
 }
 
+// review breaks the deadlocks that an owner's changed requests have closed.
 func (detect) review(t *Table, o *owner) { t.breakCycles(o) }
 
 type noWait struct{ firstComeFirstServed }
@@ -105,6 +106,7 @@ func (waitDie) resolve(t *Table, w *waiter) error {
 	return nil
 }
 
+// schedule refuses the requests that w has overtaken, and then grants those without a conflict.
 func (waitDie) schedule(t *Table, w *waiter) {
 	t.refuseOvertaken(w)
 	t.grantWaiters(w.queue)

@@ -70,8 +70,8 @@ func holdOf(o *owner, q *queue) *hold {
 	return nil
 }
 
-// heldAgainst reports whether other owners than that of own, which may be nil, hold locks that conflict with mode.
-func (q *queue) heldAgainst(mode Mode, own *hold) bool {
+// hasConflictingHold reports whether a lock other than own, which may be nil, conflicts with mode.
+func (q *queue) hasConflictingHold(mode Mode, own *hold) bool {
 	for m := Shared; m <= Add; m++ {
 		n := q.held[m]
 		if own != nil && own.mode == m {
@@ -97,7 +97,7 @@ func (w *waiter) conflictingHolds() []*hold {
 
 // blocked reports whether a request has to wait.
 func (w *waiter) blocked() bool {
-	if w.queue.heldAgainst(w.mode, holdOf(w.owner, w.queue)) {
+	if w.queue.hasConflictingHold(w.mode, holdOf(w.owner, w.queue)) {
 		return true
 	}
 	for p := w.prev; p != nil; p = p.prev {
@@ -112,7 +112,7 @@ func (w *waiter) blocked() bool {
 func (q *queue) grantable() *waiter {
 	excluded := uint8(0) // modes that conflict with a request ahead, as bits
 	for w := q.first; w != nil; w = w.next {
-		if excluded&(1<<w.mode) == 0 && !q.heldAgainst(w.mode, holdOf(w.owner, q)) {
+		if excluded&(1<<w.mode) == 0 && !q.hasConflictingHold(w.mode, holdOf(w.owner, q)) {
 			return w
 		}
 		excluded |= conflicts[w.mode]

@@ -24,14 +24,14 @@ func (t *Table) request(who id.Key, key string, mode Mode) (*waiter, error) {
 	} else if t.stats.Locks+t.stats.Waiting >= t.opts.MaxLocks {
 		return nil, t.overloaded(o, q)
 	}
-	if q.first == nil && !q.heldAgainst(mode, own) {
+	if q.first == nil && !q.hasConflictingHold(mode, own) {
 		t.grant(o, q, own, mode)
 		return nil, nil
 	}
 	return t.enqueue(o, q, mode, own != nil)
 }
 
-// enqueue puts a request into the queue of its key and applies the policy.
+// enqueue puts a request into the queue of its key and applies the policy. Its results are those of request.
 func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*waiter, error) {
 	w := &waiter{owner: o, queue: q, mode: mode, upgrade: upgrade, ready: make(chan struct{}, 1), queued: true}
 	o.waits = append(o.waits, w)
@@ -62,7 +62,8 @@ func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*waiter, e
 	return w, nil
 }
 
-// refuseToWait removes a request that would have to wait under NoWait.
+// refuseToWait removes a request that would have to wait under NoWait, pushes its prepared blockers, and returns a
+// *ConflictError.
 func (t *Table) refuseToWait(w *waiter) error {
 	t.pushHolders(w)
 	t.stats.Conflicts++
@@ -170,8 +171,8 @@ func (t *Table) findHold(who id.Key, key string) *hold {
 	return nil
 }
 
-// downgrade weakens a lock to mode, or releases it for mode 0. It has no effect if the lock was prepared in
-// the meantime.
+// downgrade weakens a lock to mode, or releases it for mode 0, and grants the waiters that this unblocks. It has
+// no effect if the lock was prepared in the meantime.
 func (t *Table) downgrade(who id.Key, key string, mode Mode) {
 	h := t.findHold(who, key)
 	if h == nil || h.prepared {

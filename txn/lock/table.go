@@ -132,7 +132,8 @@ func (t *Table) Try(who id.Key, key string, mode Mode) error {
 	return err
 }
 
-// checkConflict returns a *ConflictError if a request would have to wait.
+// checkConflict returns a *ConflictError if a request would have to wait. It pushes a conflicting holder that is
+// prepared.
 func (t *Table) checkConflict(who id.Key, key string, mode Mode) error {
 	q, own := t.keys[key], t.findHold(who, key)
 	if q == nil {

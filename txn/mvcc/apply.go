@@ -98,7 +98,7 @@ type operation struct {
 	kind   byte
 	write  Write
 	anchor []byte
-	txn    id.Txn // without an anchor for opResolve and opBar
+	txn    id.Txn // without an anchor for opResolve and opPreventIntent
 	record *Record
 	block  *Block // of opFill and opProvisional
 	end    string // end of the span of opClear and opDiscard, which starts at write.Key
@@ -259,21 +259,21 @@ func (r *reader) operation() (o operation) {
 	switch o.kind {
 	case opWrite:
 		o.write = r.write()
-	case opLay:
+	case opIntent:
 		o.anchor = r.Bytes(MaxKeyBytes)
 		o.write = r.write()
-	case opResolve, opAfter:
+	case opResolve, opDependency:
 		o.txn.Key = r.txnKey()
 		o.write.Key = string(r.Bytes(MaxKeyBytes))
 		o.ts = r.timestamp()
-	case opBar:
+	case opPreventIntent:
 		o.txn.Key = r.txnKey()
 		o.write.Key = string(r.Bytes(MaxKeyBytes))
 	case opRecord:
 		o.record = r.record()
-	case opForget:
+	case opDeleteRecord:
 		o.txn = r.txn()
-	case opLead, opUnprotect:
+	case opLease, opUnprotect:
 		o.n = r.Uvarint()
 	case opFence:
 		o.n, o.m = r.Uvarint(), r.Uvarint()
@@ -289,11 +289,11 @@ func (r *reader) operation() (o operation) {
 		if o.block, err = ParseBlock(r.Bytes(2 * MaxBlockBytes)); err != nil || o.kind == opFill && o.block.deletes {
 			r.Fail()
 		}
-	case opConclude:
+	case opOutcome:
 		o.txn.Key, o.ts = r.txnKey(), r.timestamp()
 	case opDiscard:
 		o.txn.Key, o.write.Key, o.end = r.txnKey(), string(r.Bytes(MaxKeyBytes)), string(r.Bytes(MaxKeyBytes))
-	case opDrop:
+	case opDeleteProvisional:
 		o.txn.Key = r.txnKey()
 	case opClear:
 		o.write.Key, o.end, o.ts = string(r.Bytes(MaxKeyBytes)), string(r.Bytes(MaxKeyBytes)), r.timestamp()
@@ -319,14 +319,14 @@ func (a *applier) checkCommand(h *Header) (Answer, error) {
 	writes, adds := false, false
 	for i := range a.ops {
 		o := &a.ops[i]
-		if o.kind == opWrite || o.kind == opLay || o.kind == opFill {
+		if o.kind == opWrite || o.kind == opIntent || o.kind == opFill {
 			writes = true
 			adds = adds || o.write.Kind == Add
 		}
 		if v := a.checkOperation(h, o); v != Done {
 			return Answer{Verdict: v}, nil
 		}
-		if o.kind == opAfter {
+		if o.kind == opDependency {
 			if there, err := a.versionExists(o); err != nil || !there {
 				return Answer{Verdict: Missing}, err
 			}
@@ -345,7 +345,7 @@ func (a *applier) checkCommand(h *Header) (Answer, error) {
 func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 	st := &a.state
 	switch o.kind {
-	case opWrite, opLay, opFill:
+	case opWrite, opIntent, opFill:
 		if h.Writer.Zero() {
 			return Malformed
 		}
@@ -360,7 +360,7 @@ func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 		if p := st.table.get(o.txn.Key); p == nil || p.Status != Aborted {
 			return Protected
 		}
-	case opDrop:
+	case opDeleteProvisional:
 		if p := st.table.get(o.txn.Key); p != nil && (p.Open() || p.Txn.Start > st.Threshold || p.TS > st.Threshold) {
 			return Protected
 		}
@@ -368,7 +368,7 @@ func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 		if o.record.Status == Staging && h.Writer != o.record.Txn.Key {
 			return Malformed
 		}
-	case opLead:
+	case opLease:
 		if o.n < st.Lease {
 			return Unleased
 		}
@@ -414,27 +414,27 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 		return a.stageClear(o.write.Key, o.end)
 	case opProvisional:
 		a.stageProvisional(h, string(o.anchor), o.block)
-	case opConclude:
+	case opOutcome:
 		a.recordOutcome(o.txn.Key, o.ts)
 	case opDiscard:
 		return a.discardProvisional(o.txn.Key, o.write.Key, o.end)
-	case opDrop:
+	case opDeleteProvisional:
 		a.dropProvisional(o.txn.Key)
-	case opLay:
+	case opIntent:
 		i := &Intent{Txn: id.Txn{Key: h.Writer, Anchor: string(o.anchor)}, TS: h.TS, Write: o.write}
 		i.Write.Value = append([]byte(nil), o.write.Value...)
 		s.addIntent(i)
 		a.stageSet(appendTxnKey(a.buf[:0], s.shard, tableIntents, i.Write.Key, h.Writer), i.encode())
 	case opResolve:
 		return a.resolveIntent(o)
-	case opBar:
-		s.bars++
-		a.stageSet(appendTxnKey(a.buf[:0], s.shard, tableBars, o.write.Key, o.txn.Key), nil)
+	case opPreventIntent:
+		s.preventedIntents++
+		a.stageSet(appendTxnKey(a.buf[:0], s.shard, tablePreventedIntents, o.write.Key, o.txn.Key), nil)
 	case opRecord:
 		s.addRecord(o.record)
 		a.stageSet(appendTxnKey(a.buf[:0], s.shard, tableRecords, o.record.Txn.Anchor, o.record.Txn.Key), o.record.append(nil))
-	case opAfter: // checked before
-	case opForget:
+	case opDependency: // checked before
+	case opDeleteRecord:
 		delete(s.records, o.txn.Key)
 		a.stageDelete(appendTxnKey(a.buf[:0], s.shard, tableRecords, o.txn.Anchor, o.txn.Key))
 	default:
@@ -443,11 +443,11 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 	return nil
 }
 
-// applyState carries out what changes the state alone.
+// applyState applies an operation that only changes the State: lease, GC threshold, fence or protection.
 func (a *applier) applyState(st *State, o *operation) {
 	a.changed = true
 	switch o.kind {
-	case opLead:
+	case opLease:
 		st.Lease = o.n
 	case opThreshold:
 		st.Threshold = max(st.Threshold, o.ts)

@@ -95,7 +95,7 @@ func (a *applier) stageClear(start, end string) error {
 	return a.batch.DeleteRange(lower, upper, nil)
 }
 
-// OnBulkWrite has fn called for each bulk write, with a span that contains its keys. Note reports all other
+// OnBulkWrite has fn called for each bulk write, with a span that contains its keys. OnVersion reports all other
 // versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends the calls.
 func (s *Store) OnBulkWrite(fn func(start, end string, ts hlc.Timestamp, by id.Key)) (stop func()) {
 	s.onSpan.Store(&fn)

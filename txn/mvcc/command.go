@@ -106,31 +106,31 @@ func Unbounded(key string, delta int64) Write {
 // Operation codes, the first byte of each operation. Their numbers are stored.
 const (
 	opWrite = 1 + iota
-	opLay
+	opIntent
 	opResolve
-	opBar
+	opPreventIntent
 	opRecord
-	opForget
-	opLead
+	opDeleteRecord
+	opLease
 	opFence
 	opThreshold
 	opProtect
 	opUnprotect
-	opAfter
+	opDependency
 	opFill
 	opClear
 	opProvisional
-	opConclude
+	opOutcome
 	opDiscard
-	opDrop
+	opDeleteProvisional
 )
 
 // AppendWrite writes a version of the header's writer at the header's timestamp.
 func AppendWrite(b []byte, w *Write) []byte { return appendWrite(append(b, opWrite), w) }
 
-// AppendIntent lays an intent of the header's writer, whose anchor is given.
+// AppendIntent writes an intent of the header's writer, whose anchor is given.
 func AppendIntent(b []byte, anchor string, w *Write) []byte {
-	return appendWrite(codec.AppendText(append(b, opLay), anchor), w)
+	return appendWrite(codec.AppendText(append(b, opIntent), anchor), w)
 }
 
 // EncodeWrite appends a write in the format that DecodeWrite decodes.
@@ -163,7 +163,7 @@ func appendWrite(b []byte, w *Write) []byte {
 // A leaseholder uses it to evaluate a command before the one that writes the version is applied. The version
 // must be the latest of its key and a Put, because garbage collection could remove any other.
 func AppendDependency(b []byte, key string, ts hlc.Timestamp, writer id.Key) []byte {
-	return binary.BigEndian.AppendUint64(codec.AppendText(writer.Append(append(b, opAfter)), key), uint64(ts))
+	return binary.BigEndian.AppendUint64(codec.AppendText(writer.Append(append(b, opDependency)), key), uint64(ts))
 }
 
 // AppendResolve resolves a transaction's intent at a key. The intent becomes a version at ts, or is removed
@@ -173,20 +173,20 @@ func AppendResolve(b []byte, txn id.Key, key string, ts hlc.Timestamp) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(ts))
 }
 
-// AppendPreventIntent writes a tombstone that keeps a transaction from laying an intent at a key.
+// AppendPreventIntent writes a tombstone that keeps a transaction from writing an intent at a key.
 func AppendPreventIntent(b []byte, txn id.Key, key string) []byte {
-	return codec.AppendText(txn.Append(append(b, opBar)), key)
+	return codec.AppendText(txn.Append(append(b, opPreventIntent)), key)
 }
 
 // AppendRecord creates or replaces the record of a transaction.
 func AppendRecord(b []byte, r *Record) []byte { return r.append(append(b, opRecord)) }
 
 // AppendDeleteRecord removes the record of a transaction.
-func AppendDeleteRecord(b []byte, txn id.Txn) []byte { return txn.Append(append(b, opForget)) }
+func AppendDeleteRecord(b []byte, txn id.Txn) []byte { return txn.Append(append(b, opDeleteRecord)) }
 
 // AppendLease begins a lease. Later commands that were evaluated under other leases are refused.
 func AppendLease(b []byte, term uint64) []byte {
-	return binary.AppendUvarint(append(b, opLead), term)
+	return binary.AppendUvarint(append(b, opLease), term)
 }
 
 // AppendFence refuses all later writes of transactions whose coordinator is the node in this epoch or an

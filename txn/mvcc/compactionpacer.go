@@ -13,8 +13,8 @@ import (
 // down reads.
 const (
 	paceSlice = 2 * time.Millisecond
-	// paceRest is the length of a pause in slices.
-	paceRest = 5
+	// pacePause is the length of a pause in slices.
+	pacePause = 5
 	// paceSample is the interval between two measurements.
 	paceSample = 50 * time.Millisecond
 	// contendedWait defines contention: more than a tenth of the goroutines wait at least this long for a processor.
@@ -37,14 +37,14 @@ type pacer struct {
 
 // newPacer returns a pacer. It does not slow down compactions while db returns nil.
 func newPacer(db func() *pebble.DB) *pacer {
-	return &pacer{contended: contention(), now: time.Now, sleep: time.Sleep, behind: func() bool {
+	return &pacer{contended: newContentionDetector(), now: time.Now, sleep: time.Sleep, behind: func() bool {
 		d := db()
 		return d == nil || d.Metrics().Levels[0].Sublevels >= maxSublevels
 	}}
 }
 
-// restIfDue is called after each write of a compaction. It sleeps if a pause is due.
-func (p *pacer) restIfDue() {
+// pauseIfDue is called after each write of a compaction. It sleeps if a pause is due.
+func (p *pacer) pauseIfDue() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.now()
@@ -60,13 +60,13 @@ func (p *pacer) restIfDue() {
 		p.sampled, p.yields = now, p.contended() && !p.behind()
 	}
 	if p.yields {
-		p.sleep(paceRest * worked)
+		p.sleep(pacePause * worked)
 	}
 	p.began = p.now()
 }
 
-// contention returns a function that reports whether processors were contended since its last call.
-func contention() func() bool {
+// newContentionDetector returns a function that reports whether processors were contended since its last call.
+func newContentionDetector() func() bool {
 	sample := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	var last []uint64
 	return func() bool {

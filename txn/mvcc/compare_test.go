@@ -78,7 +78,7 @@ func (w *walker) checkEnds(m *model) {
 					if want == nil || want.Status != Aborted || o.record.Txn.Key.Start > m.threshold || got != nil {
 						require.Equal(t, want, got)
 					}
-				case opBar:
+				case opPreventIntent:
 					got, err := w.s.IntentPrevented(o.txn.Key, o.write.Key)
 					require.NoError(t, err)
 					want := m.bars[id.Txn{Key: o.txn.Key, Anchor: o.write.Key}]

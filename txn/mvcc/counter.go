@@ -91,10 +91,10 @@ func (a *applier) checkAdditions(h *Header) (Answer, error) {
 	raised := h.TS
 	for i := range a.ops {
 		w := &a.ops[i].write
-		if a.ops[i].kind != opWrite && a.ops[i].kind != opLay || w.Kind != Add {
+		if a.ops[i].kind != opWrite && a.ops[i].kind != opIntent || w.Kind != Add {
 			continue
 		}
-		c, ok, err := a.counter(w.Key)
+		c, ok, err := a.latestCounter(w.Key)
 		if err != nil {
 			return Answer{}, err
 		}
@@ -104,7 +104,7 @@ func (a *applier) checkAdditions(h *Header) (Answer, error) {
 		floor := c.ts
 		// A bounded addition is checked against the latest value. It must be above that version, because the value may
 		// have been different before.
-		if a.ops[i].kind == opLay && c.ts >= h.TS && !w.bounded() {
+		if a.ops[i].kind == opIntent && c.ts >= h.TS && !w.bounded() {
 			if floor, err = a.latestPutFrom(w.Key, h.TS); err != nil {
 				return Answer{}, err
 			}
@@ -151,7 +151,7 @@ func (a *applier) writesKeyTwice() bool {
 	keys := make(map[string]bool, len(a.ops))
 	for i := range a.ops {
 		o := &a.ops[i]
-		if o.kind != opWrite && o.kind != opLay {
+		if o.kind != opWrite && o.kind != opIntent {
 			continue
 		}
 		if keys[o.write.Key] {
@@ -162,8 +162,9 @@ func (a *applier) writesKeyTwice() bool {
 	return false
 }
 
-// counter returns the latest version of a counter, and false if its value is not a counter.
-func (a *applier) counter(key string) (c counter, ok bool, err error) {
+// latestCounter returns the latest version of a counter, and false if its value is not a counter. It caches the
+// result, and records the batch's index as that of the latest addition.
+func (a *applier) latestCounter(key string) (c counter, ok bool, err error) {
 	a.s.lastAddition = a.index
 	if c, ok = a.s.counters[key]; ok {
 		return c, true, nil
@@ -224,7 +225,7 @@ func addSaturating(a, b int64) int64 {
 // side, so there may be later versions already. These grow by delta too. No transaction has read them,
 // because this transaction's intent was still there.
 func (a *applier) addToCounter(key string, ts hlc.Timestamp, writer id.Key, delta int64) error {
-	c, ok, err := a.counter(key)
+	c, ok, err := a.latestCounter(key)
 	switch {
 	case err != nil:
 		return err

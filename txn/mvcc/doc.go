@@ -14,7 +14,7 @@
 //	rows      | key of the shard's host or of the store
 //	intents   | key | transaction      a write of an open transaction
 //	records   | anchor | transaction   a transaction's record: see package commit
-//	bars      | key | transaction      a tombstone: this transaction must not write here
+//	prevented | key | transaction      a tombstone: this transaction must not write here
 //	versions  | key | ~timestamp       value and writer; the latest first
 //
 // So one seek finds the version that is visible at a timestamp, with the help of a Bloom filter over
@@ -39,7 +39,7 @@
 //
 // A version of eight bytes is a counter (big-endian, signed). An addition is evaluated when it is
 // applied, so that many can be in progress; those of transactions with several shards are intents
-// that stand side by side. An addition that could leave the counter's bounds, whichever of the others
+// that coexist. An addition that could leave the counter's bounds, whichever of the others
 // commit, is refused (escrow; O'Neil, 1986). Nothing is added below a version that does not add to
 // the one before it.
 //
@@ -47,7 +47,7 @@
 //
 // Closed is the timestamp at and below which nothing is written any more, except by existing intents.
 // Threshold is the timestamp below which nothing is read: of the versions at or below it each replica
-// keeps the latest, and removes the others in its own time. A transaction that began at or below the
+// keeps the latest, and removes the others at its own pace. A transaction that began at or below the
 // threshold cannot write any more, because its outcome could not be found out.
 //
 // # Concurrency

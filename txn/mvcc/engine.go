@@ -308,7 +308,7 @@ func (e *Engine) trackDurability() {
 
 // refreshDurable reads up to which index each store is durable. The caller keeps the engine open.
 func (e *Engine) refreshDurable() error {
-	list := e.behind()
+	list := e.storesNotDurable()
 	if len(list) == 0 {
 		return nil
 	}
@@ -319,8 +319,8 @@ func (e *Engine) refreshDurable() error {
 	return errors.Join(e.raiseDurable(list, it), it.Close())
 }
 
-// behind returns the stores that have applied more than they know to be durable.
-func (e *Engine) behind() map[*Store]*atomic.Uint64 {
+// storesNotDurable returns the stores that have applied more than they know to be durable, each with its durable index.
+func (e *Engine) storesNotDurable() map[*Store]*atomic.Uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	list := map[*Store]*atomic.Uint64{}

@@ -38,7 +38,7 @@ const (
 // failedCompactionPause delays the error of a compaction, because Pebble retries it at once.
 const failedCompactionPause = 100 * time.Millisecond
 
-// stop discards all further changes, unless err is nil.
+// stop reports err to the engine and discards all further changes. It does nothing if err is nil.
 func (s *failStopFS) stop(err error) {
 	if err != nil {
 		s.fail(err)
@@ -56,7 +56,7 @@ func (s *failStopFS) unlessStopped(do func() error) error {
 
 // Create implements vfs.FS.
 func (s *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	s.beforeMarker(name)
+	s.syncDirBeforeMarker(name)
 	if !s.stopped.Load() {
 		f, err := s.FS.Create(name, c)
 		if err == nil {
@@ -113,7 +113,7 @@ func (s *failStopFS) Link(from, to string) error { return s.FS.Link(from, to) }
 
 // Remove implements vfs.FS.
 func (s *failStopFS) Remove(name string) error {
-	s.beforeMarker(name)
+	s.syncDirBeforeMarker(name)
 	return s.unlessStopped(func() error { return s.FS.Remove(name) })
 }
 
@@ -143,9 +143,9 @@ type failStopFile struct {
 	paced bool // written by a compaction, which the pacer slows down
 }
 
-// change executes a write, unless the file system has stopped. After the stop it reports success, except for
+// writeUnlessStopped executes a write, unless the file system has stopped. After the stop it reports success, except for
 // files of rows: Pebble discards incomplete ones and writes them again.
-func (f *failStopFile) change(do func() error) error {
+func (f *failStopFile) writeUnlessStopped(do func() error) error {
 	if !f.s.stopped.Load() {
 		f.s.stop(do())
 	}
@@ -157,26 +157,26 @@ func (f *failStopFile) change(do func() error) error {
 
 // Write implements vfs.File.
 func (f *failStopFile) Write(b []byte) (int, error) {
-	err := f.change(func() error { _, err := f.File.Write(b); return err })
+	err := f.writeUnlessStopped(func() error { _, err := f.File.Write(b); return err })
 	if f.paced && f.s.pace != nil {
-		f.s.pace.restIfDue()
+		f.s.pace.pauseIfDue()
 	}
 	return len(b), err
 }
 
 // Preallocate implements vfs.File.
 func (f *failStopFile) Preallocate(offset, length int64) error {
-	return f.change(func() error { return f.File.Preallocate(offset, length) })
+	return f.writeUnlessStopped(func() error { return f.File.Preallocate(offset, length) })
 }
 
 // Sync implements vfs.File.
-func (f *failStopFile) Sync() error { return f.change(f.File.Sync) }
+func (f *failStopFile) Sync() error { return f.writeUnlessStopped(f.File.Sync) }
 
 // SyncData implements vfs.File.
-func (f *failStopFile) SyncData() error { return f.change(f.File.SyncData) }
+func (f *failStopFile) SyncData() error { return f.writeUnlessStopped(f.File.SyncData) }
 
 // SyncTo implements vfs.File.
 func (f *failStopFile) SyncTo(length int64) (full bool, err error) {
-	err = f.change(func() error { full, err = f.File.SyncTo(length); return err })
+	err = f.writeUnlessStopped(func() error { full, err = f.File.SyncTo(length); return err })
 	return full, err
 }

@@ -18,7 +18,7 @@ const (
 	tableRows table = 1 + iota
 	tableIntents
 	tableRecords
-	tableBars
+	tablePreventedIntents
 	tableVersions
 	tableEnd
 )
@@ -57,7 +57,7 @@ func bounds(shard uint64, t table, start, end string) (lower, upper []byte) {
 
 // cutKey splits a Pebble key. It returns the suffix without its length byte.
 func cutKey(b []byte) (t table, key string, suffix []byte, err error) {
-	n := split(b)
+	n := suffixOffset(b)
 	if n <= prefixBytes || b[n-1] != 0 {
 		return 0, "", nil, fmt.Errorf("mvcc: key %x is malformed", b)
 	}
@@ -68,14 +68,14 @@ func cutKey(b []byte) (t table, key string, suffix []byte, err error) {
 }
 
 // keyOf returns the user key in a Pebble key.
-func keyOf(b []byte) string { return string(b[prefixBytes : split(b)-1]) }
+func keyOf(b []byte) string { return string(b[prefixBytes : suffixOffset(b)-1]) }
 
 // comparer orders keys by the part before the suffix, and then by suffix.
 var comparer = &pebble.Comparer{
 	Name:  "phantomdb.mvcc.1",
-	Split: split,
+	Split: suffixOffset,
 	Compare: func(a, b []byte) int {
-		n, m := split(a), split(b)
+		n, m := suffixOffset(a), suffixOffset(b)
 		if c := bytes.Compare(a[:n], b[:m]); c != 0 {
 			return c
 		}
@@ -83,7 +83,7 @@ var comparer = &pebble.Comparer{
 	},
 	Equal: bytes.Equal,
 	AbbreviatedKey: func(b []byte) uint64 { // the shard
-		if n := split(b); n < 8 {
+		if n := suffixOffset(b); n < 8 {
 			return binary.BigEndian.Uint64(append(bytes.Clone(b[:n]), make([]byte, 8-n)...))
 		}
 		return binary.BigEndian.Uint64(b)
@@ -96,8 +96,8 @@ var comparer = &pebble.Comparer{
 	FormatKey:            pebble.DefaultComparer.FormatKey,
 }
 
-// split returns the length of a key without its suffix. The last byte of a key is the length of the suffix.
-func split(b []byte) int {
+// suffixOffset returns the length of a Pebble key without its suffix. The last byte of a key is the length of the suffix.
+func suffixOffset(b []byte) int {
 	if len(b) == 0 {
 		return 0
 	}

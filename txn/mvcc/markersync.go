@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
-// beforeMarker syncs the directory before a marker file is created or removed.
+// syncDirBeforeMarker syncs the directory before a marker file is created or removed.
 //
 // A marker's name says which MANIFEST Pebble opens. Pebble 2.1.7 creates the MANIFEST,
 // creates its marker and removes the old marker, and syncs the directory once, after all
@@ -17,7 +17,7 @@ import (
 // Remove the call in Create when go.mod has a Pebble whose atomicfs.Marker syncs the
 // directory before it moves (SyncDir, cockroachdb/pebble#5915), and the call in Remove
 // when Marker.Move also syncs it between the new marker and the removal of the old one.
-func (s *failStopFS) beforeMarker(name string) {
+func (s *failStopFS) syncDirBeforeMarker(name string) {
 	if s.stopped.Load() || !strings.HasPrefix(s.PathBase(name), "marker.") {
 		return
 	}

@@ -105,7 +105,7 @@ func (m *model) run(h Header, ops []operation) Answer {
 	return answer
 }
 
-func writes(o *operation) bool { return o.kind == opWrite || o.kind == opLay }
+func writes(o *operation) bool { return o.kind == opWrite || o.kind == opIntent }
 
 func (m *model) refusal(h *Header, ops []operation) Answer {
 	if h.Lease != 0 && h.Lease != m.lease {
@@ -121,7 +121,7 @@ func (m *model) refusal(h *Header, ops []operation) Answer {
 	}
 	for i := range ops {
 		switch o := &ops[i]; {
-		case o.kind == opLead && o.n < m.lease:
+		case o.kind == opLease && o.n < m.lease:
 			return Answer{Verdict: Unleased}
 		case o.kind == opThreshold && !m.mayGoUp(o.ts):
 			return Answer{Verdict: Protected}
@@ -131,7 +131,7 @@ func (m *model) refusal(h *Header, ops []operation) Answer {
 			return Answer{Verdict: Ended}
 		case o.kind == opDiscard && m.ended[o.txn.Key].Status != Aborted:
 			return Answer{Verdict: Protected}
-		case o.kind == opDrop && !m.mayDrop(o.txn.Key):
+		case o.kind == opDeleteProvisional && !m.mayDrop(o.txn.Key):
 			return Answer{Verdict: Protected}
 		}
 	}
@@ -231,20 +231,20 @@ func (m *model) do(h *Header, o *operation) {
 	switch o.kind {
 	case opWrite:
 		m.events[key] = append(m.events[key], event{h.TS, h.Writer, o.write})
-	case opLay:
+	case opIntent:
 		m.removeIntent(h.Writer, key)
 		m.intents[key] = append(m.intents[key], &Intent{Txn: id.Txn{Key: h.Writer, Anchor: string(o.anchor)}, TS: h.TS, Write: o.write})
 	case opResolve:
 		if i := m.removeIntent(o.txn.Key, key); i != nil && o.ts > 0 {
 			m.events[key] = append(m.events[key], event{o.ts, o.txn.Key, i.Write})
 		}
-	case opBar:
+	case opPreventIntent:
 		m.bars[id.Txn{Key: o.txn.Key, Anchor: key}] = true
 	case opRecord:
 		m.records[o.record.Txn] = o.record
-	case opForget:
+	case opDeleteRecord:
 		delete(m.records, o.txn)
-	case opLead:
+	case opLease:
 		m.lease = o.n
 	case opFence:
 		m.fences[o.n] = max(m.fences[o.n], o.m)
@@ -262,9 +262,9 @@ func (m *model) do(h *Header, o *operation) {
 			}
 			m.provisional[h.Writer] = append(m.provisional[h.Writer], event{h.TS, h.Writer, w})
 		}
-	case opConclude:
+	case opOutcome:
 		m.resolveProvisional(o.txn.Key, o.ts)
-	case opDrop:
+	case opDeleteProvisional:
 		delete(m.ended, o.txn.Key)
 	}
 }

@@ -47,8 +47,8 @@ func (o *observer) overlaps(s meta.Span) bool {
 func (o *observer) reset(index uint64) { o.o.Reset(index) }
 
 // Observe passes each later batch that changes a key in [start, end) to an observer, until stop is called. An
-// empty end means no upper bound. During the call it calls with and passes the applied index; a Reader that
-// with creates sees exactly the state before the first observed change.
+// empty end means no upper bound. Before it returns, Observe calls the function with, passing the applied index. A
+// Reader created there sees exactly the state before the first observed change.
 func (s *Store) Observe(o Observer, start, end string, with func(index uint64)) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

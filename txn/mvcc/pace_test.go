@@ -20,10 +20,10 @@ func TestCompactionsYield(t *testing.T) {
 		const writes, each = 10_000, 100 * time.Microsecond
 		for range writes {
 			now = now.Add(each)
-			p.restIfDue()
+			p.pauseIfDue()
 		}
 		if c.yields {
-			require.InDelta(t, paceRest, rested.Seconds()/(writes*each).Seconds(), 0.1)
+			require.InDelta(t, pacePause, rested.Seconds()/(writes*each).Seconds(), 0.1)
 		} else {
 			require.Zero(t, rested)
 		}

@@ -127,11 +127,11 @@ func (s *Store) ProvisionalAt(key string) (found *Provisional, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.openAt(key)
+	return r.findOpenProvisionalAndClose(key)
 }
 
-// openAt is ProvisionalAt. It closes the reader.
-func (r *Reader) openAt(key string) (found *Provisional, err error) {
+// findOpenProvisionalAndClose is ProvisionalAt. It closes the reader.
+func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, err error) {
 	r.key = appendVersion(r.key[:0], r.s.shard, key, hlc.Max)
 	for ok := r.it.SeekPrefixGE(r.key); ok; ok = r.it.Next() {
 		var v Version
@@ -164,7 +164,7 @@ func AppendProvisional(b []byte, anchor string, packed []byte) []byte {
 // AppendOutcome records the outcome of a transaction with provisional versions: committed at ts, or aborted
 // if ts is zero. Later writes of the transaction are refused.
 func AppendOutcome(b []byte, txn id.Key, ts hlc.Timestamp) []byte {
-	return binary.BigEndian.AppendUint64(txn.Append(append(b, opConclude)), uint64(ts))
+	return binary.BigEndian.AppendUint64(txn.Append(append(b, opOutcome)), uint64(ts))
 }
 
 // AppendDiscard removes the provisional versions of an aborted transaction in [start, end).
@@ -175,10 +175,12 @@ func AppendDiscard(b []byte, txn id.Key, start, end string) []byte {
 // AppendDeleteProvisional removes a transaction from the commit table. It is refused as Protected while the transaction is
 // open or above the GC threshold: a late request could still write for it, or a reader could see its versions
 // at their stored timestamps instead of the commit timestamp.
-func AppendDeleteProvisional(b []byte, txn id.Key) []byte { return txn.Append(append(b, opDrop)) }
+func AppendDeleteProvisional(b []byte, txn id.Key) []byte {
+	return txn.Append(append(b, opDeleteProvisional))
+}
 
-// changeTable returns the commit table for changes.
-func (a *applier) changeTable() *commitTable {
+// mutableTable returns the batch's own copy of the commit table, which the caller may change.
+func (a *applier) mutableTable() *commitTable {
 	if !a.tableCopied {
 		a.state.table, a.tableCopied = a.state.table.clone(), true
 	}
@@ -188,12 +190,12 @@ func (a *applier) changeTable() *commitTable {
 
 // setProvisional sets the commit table's entry of a transaction.
 func (a *applier) setProvisional(p *Provisional) {
-	a.changeTable().put(p)
+	a.mutableTable().put(p)
 	a.stageOwnRow(provisionalRow(p.Txn.Key), p.encode())
 }
 
 func (a *applier) dropProvisional(txn id.Key) {
-	a.changeTable().remove(txn)
+	a.mutableTable().remove(txn)
 	a.dropped = append(a.dropped, txn)
 	a.stageOwnRow(provisionalRow(txn), nil)
 }
@@ -296,18 +298,18 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 // timestamp. Such a version replaces one of txn: two transactions can write at the same timestamp if that follows from
 // the same earlier version.
 func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) bool {
-	type place struct {
+	type versionKey struct {
 		key string
 		ts  hlc.Timestamp
 	}
-	single := map[place]bool{}
+	single := map[versionKey]bool{}
 	for i := range a.staged {
 		if s := &a.staged[i]; s.v.Writer != txn {
-			single[place{s.key, s.v.TS}] = true
+			single[versionKey{s.key, s.v.TS}] = true
 		}
 	}
 	return func(key string, ts hlc.Timestamp) bool {
-		return single[place{key, ts}] || slices.ContainsFunc(a.provisionals, func(b provisionalBlock) bool {
+		return single[versionKey{key, ts}] || slices.ContainsFunc(a.provisionals, func(b provisionalBlock) bool {
 			_, found := slices.BinarySearch(b.keys, key)
 			return found && b.ts == ts && b.writer != txn
 		})

@@ -126,9 +126,9 @@ func (t *commitTable) restrictTo(start, end string) *commitTable {
 	return next
 }
 
-// resolveTimestamp reports whether reader can see a version, and sets the timestamp of a provisional version
-// to the commit timestamp of its transaction. Only an open transaction itself can see its own versions, at
-// its start timestamp.
+// resolveTimestamp reports whether reader can see a version, and sets the timestamp of a provisional version to
+// the commit timestamp of its transaction. The versions of an open transaction are visible only to itself, at its
+// start timestamp.
 func (t *commitTable) resolveTimestamp(key string, v *Version, reader id.Key) bool {
 	if !v.provisional {
 		return true

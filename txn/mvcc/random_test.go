@@ -134,17 +134,17 @@ func encodeOps(h Header, ops []operation) []byte {
 		switch o := &ops[i]; o.kind {
 		case opWrite:
 			b = AppendWrite(b, &o.write)
-		case opLay:
+		case opIntent:
 			b = AppendIntent(b, string(o.anchor), &o.write)
 		case opResolve:
 			b = AppendResolve(b, o.txn.Key, o.write.Key, o.ts)
-		case opBar:
+		case opPreventIntent:
 			b = AppendPreventIntent(b, o.txn.Key, o.write.Key)
 		case opRecord:
 			b = AppendRecord(b, o.record)
-		case opForget:
+		case opDeleteRecord:
 			b = AppendDeleteRecord(b, o.txn)
-		case opLead:
+		case opLease:
 			b = AppendLease(b, o.n)
 		case opFence:
 			b = AppendFence(b, o.n, o.m)
@@ -164,11 +164,11 @@ func encodeOps(h Header, ops []operation) []byte {
 				}
 			}
 			b = AppendProvisional(b, string(o.anchor), p.Pack())
-		case opConclude:
+		case opOutcome:
 			b = AppendOutcome(b, o.txn.Key, o.ts)
 		case opDiscard:
 			b = AppendDiscard(b, o.txn.Key, o.write.Key, o.end)
-		case opDrop:
+		case opDeleteProvisional:
 			b = AppendDeleteProvisional(b, o.txn.Key)
 		}
 	}
@@ -217,11 +217,11 @@ func (w *walker) command() (Header, []operation) {
 	case n < 30:
 		ops = w.writes(opWrite)
 	case n < 42:
-		ops = w.writes(opLay)
+		ops = w.writes(opIntent)
 	case n < 52:
 		ops = []operation{{kind: opWrite, write: w.addition()}}
 	case n < 62:
-		ops = []operation{{kind: opLay, anchor: []byte("a"), write: w.addition()}}
+		ops = []operation{{kind: opIntent, anchor: []byte("a"), write: w.addition()}}
 	case n < 65:
 		key := w.counter()
 		if len(w.m.intents[key]) == 0 && len(w.m.versions(key)) > 0 {
@@ -302,7 +302,7 @@ func (w *walker) resolveProvisional() []operation {
 	open := slices.SortedFunc(maps.Keys(w.m.provisional), id.Key.Compare)
 	ended := slices.SortedFunc(maps.Keys(w.m.ended), id.Key.Compare)
 	if len(open) > 0 && (len(ended) == 0 || w.one(2)) {
-		o := operation{kind: opConclude, txn: id.Txn{Key: open[w.rng.IntN(len(open))]}}
+		o := operation{kind: opOutcome, txn: id.Txn{Key: open[w.rng.IntN(len(open))]}}
 		if !w.one(3) {
 			for _, e := range w.m.provisional[o.txn.Key] {
 				o.ts = max(o.ts, e.ts)
@@ -315,16 +315,16 @@ func (w *walker) resolveProvisional() []operation {
 		return []operation{o}
 	}
 	if len(ended) == 0 {
-		return []operation{{kind: opConclude, txn: id.Txn{Key: txn(2)}, ts: 7}}
+		return []operation{{kind: opOutcome, txn: id.Txn{Key: txn(2)}, ts: 7}}
 	}
 	at := id.Txn{Key: ended[w.rng.IntN(len(ended))]}
 	if w.m.ended[at.Key].Status == Aborted && !w.one(4) {
-		return []operation{{kind: opDiscard, txn: at, write: Write{Key: ""}, end: "z"}, {kind: opDrop, txn: at}}
+		return []operation{{kind: opDiscard, txn: at, write: Write{Key: ""}, end: "z"}, {kind: opDeleteProvisional, txn: at}}
 	}
 	if w.m.ended[at.Key].Status == Aborted {
 		return []operation{{kind: opDiscard, txn: at, write: Write{Key: "p"}, end: "r"}}
 	}
-	return []operation{{kind: opDrop, txn: at}}
+	return []operation{{kind: opDeleteProvisional, txn: at}}
 }
 
 func (w *walker) writes(kind byte) (ops []operation) {
@@ -339,7 +339,7 @@ func (w *walker) writes(kind byte) (ops []operation) {
 				o.write.Value = []byte(strings.Repeat(string(o.write.Value), 5000))
 			}
 		}
-		if kind == opLay {
+		if kind == opIntent {
 			o.anchor = []byte(key)
 		}
 		ops = append(ops, o)
@@ -379,7 +379,7 @@ func (w *walker) resolveTransaction() []operation {
 		all := slices.SortedFunc(maps.Keys(w.m.records), func(a, b id.Txn) int { return a.Key.Compare(b.Key) })
 		at := all[w.rng.IntN(len(all))]
 		if w.one(2) && w.m.records[at].Status != Aborted {
-			return []operation{{kind: opForget, txn: at}}
+			return []operation{{kind: opDeleteRecord, txn: at}}
 		}
 		key = at.Key
 	}
@@ -388,15 +388,15 @@ func (w *walker) resolveTransaction() []operation {
 		rec.Status, rec.Promised = Aborted, nil
 	}
 	if w.one(3) {
-		return []operation{{kind: opBar, txn: id.Txn{Key: key}, write: Write{Key: w.text()}}}
+		return []operation{{kind: opPreventIntent, txn: id.Txn{Key: key}, write: Write{Key: w.text()}}}
 	}
-	return []operation{{kind: opRecord, record: rec}, {kind: opBar, txn: id.Txn{Key: key}, write: Write{Key: "b"}}}
+	return []operation{{kind: opRecord, record: rec}, {kind: opPreventIntent, txn: id.Txn{Key: key}, write: Write{Key: "b"}}}
 }
 
 func (w *walker) states() []operation {
 	switch w.rng.IntN(8) {
 	case 0:
-		return []operation{{kind: opLead, n: max(1, w.m.lease+uint64(w.rng.IntN(4))) - 1}}
+		return []operation{{kind: opLease, n: max(1, w.m.lease+uint64(w.rng.IntN(4))) - 1}}
 	case 1:
 		node := uint64(1 + w.rng.IntN(3))
 		return []operation{{kind: opFence, n: node, m: max(2, w.m.fences[node]+uint64(w.rng.IntN(5))) - 2}}

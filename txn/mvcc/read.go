@@ -22,7 +22,7 @@ func versionAt(it *pebble.Iterator) (v Version, err error) {
 // decodeAt is versionAt into v, which saves scans a copy for each row.
 func (v *Version) decodeAt(it *pebble.Iterator) error {
 	k := it.Key()
-	n := split(k)
+	n := suffixOffset(k)
 	if len(k)-n != hlc.Size+1 {
 		return fmt.Errorf("mvcc: key %x is %w", k, errMalformed)
 	}
@@ -39,7 +39,7 @@ type Reader struct {
 	it       *pebble.Iterator
 	key      []byte
 	table    *commitTable
-	asTxn    id.Key        // the open transaction whose provisional versions are visible; see As
+	asTxn    id.Key        // the open transaction whose provisional versions are visible; see ReadAs
 	storedAt hlc.Timestamp // the stored timestamp of the version that walkVersions visits
 	// withReplaced makes walkVersions also visit provisional versions that a later write of the same transaction
 	// replaces.
@@ -138,7 +138,7 @@ func (r *Reader) LeadingAbsent(keys []string) (int, error) {
 		return len(keys), r.it.Error()
 	}
 	next := r.it.Key()
-	next = next[:split(next)]
+	next = next[:suffixOffset(next)]
 	n, _ := slices.BinarySearchFunc(keys, next, func(key string, next []byte) int {
 		r.key = appendKey(r.key[:0], r.s.shard, tableVersions, key)
 		return bytes.Compare(r.key, next)
@@ -248,7 +248,7 @@ func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Tim
 	ok := it.First()
 	for ok {
 		k := it.Key()
-		n := split(k)
+		n := suffixOffset(k)
 		isNew := !began || string(k[prefixBytes:n-1]) != key
 		if !isNew && leaving {
 			ok = it.NextPrefix()
@@ -409,15 +409,15 @@ func (s *Store) Records(visit func(*Record) bool) {
 	}
 }
 
-// IntentPrevented reports whether a tombstone keeps a transaction from laying an intent at a key.
+// IntentPrevented reports whether a tombstone keeps a transaction from writing an intent at a key.
 func (s *Store) IntentPrevented(txn id.Key, key string) (bool, error) {
 	s.mu.RLock()
-	some := s.bars > 0
+	some := s.preventedIntents > 0
 	s.mu.RUnlock()
 	if !some {
 		return false, nil
 	}
-	b, err := s.get(appendTxnKey(nil, s.shard, tableBars, key, txn))
+	b, err := s.get(appendTxnKey(nil, s.shard, tablePreventedIntents, key, txn))
 	return b != nil, err
 }
 

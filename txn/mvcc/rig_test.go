@@ -227,7 +227,7 @@ func (r *rig) contents() string {
 	}
 	require.NoError(r.t, it.Close())
 	st := r.s.State()
-	fmt.Fprintln(&b, st.Lease, st.Closed, st.Threshold, st.fences, st.protected, r.s.aborted, r.s.bars)
+	fmt.Fprintln(&b, st.Lease, st.Closed, st.Threshold, st.fences, st.protected, r.s.aborted, r.s.preventedIntents)
 	r.s.intents.Scan(func(_ string, list []*Intent) bool {
 		for _, i := range list {
 			fmt.Fprintf(&b, "%+v\n", *i)

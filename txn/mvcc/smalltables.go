@@ -20,7 +20,7 @@ const (
 	maxMergedBytes  = 64 << 20
 )
 
-// mergeSmallTablesAfterIngestion runs until the engine is closed.
+// mergeSmallTablesAfterIngestion calls mergeSmallTables after each ingestion, until the engine is closed.
 func (e *Engine) mergeSmallTablesAfterIngestion() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -55,7 +55,7 @@ func (e *Engine) mergeSmallTables(ctx context.Context, limit int) error {
 	for _, level := range levels[1:] { // files of L0 are compacted soon
 		for _, run := range runsOfSmallTables(level) {
 			first, last := run[0].Smallest.UserKey, run[len(run)-1].Largest.UserKey
-			spans = append(spans, pebble.KeyRange{Start: first[:split(first)], End: comparer.ImmediateSuccessor(nil, last[:split(last)])})
+			spans = append(spans, pebble.KeyRange{Start: first[:suffixOffset(first)], End: comparer.ImmediateSuccessor(nil, last[:suffixOffset(last)])})
 			files += len(run)
 		}
 	}

@@ -159,7 +159,8 @@ func (f *snapshotView) WritePart(w io.Writer, start, end string, at consensus.St
 	return err
 }
 
-// Held implements shard.Holder.
+// Held implements shard.Holder: it encodes the store's own state, such as its lease, timestamps, fences and
+// protections.
 func (f *snapshotView) Held() (held []byte, err error) {
 	for _, r := range f.streamRows(consensus.State{}) {
 		held = codec.AppendText(codec.AppendText(held, string(r.Key)), string(r.Value))
@@ -167,7 +168,7 @@ func (f *snapshotView) Held() (held []byte, err error) {
 	return held, f.readError()
 }
 
-// Hold implements shard.Holder.
+// Hold implements shard.Holder: it replaces the view's copy of the store's own state by one that Held has encoded.
 func (f *snapshotView) Hold(held []byte) error {
 	st := &State{}
 	for r := read(held); len(r.Rest) > 0; {

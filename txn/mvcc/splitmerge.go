@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// Drop implements shard.Store.
+// Drop implements shard.Store: it deletes all rows with keys in [start, end), and writes the Host's rows in the
+// same batch.
 func (s *Store) Drop(start, end string, rows []consensus.Row) error {
 	if err := s.e.enter(); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 		a.state.merge(&theirs)
 		a.changed, a.absorbed = true, true
 		s.generation++
-		s.latestReplacing = max(s.latestReplacing, a.state.Closed.Add(closedAge))
+		s.latestReplacing = max(s.latestReplacing, a.state.Closed.Add(maxVersionAboveClosed))
 		clear(s.counters)
 		a.state.eachRow(a.stageOwnRow)
 		if err := f.withSnapshot(func(snap *pebble.Snapshot) error { return a.absorb(f, snap, start, end) }); err != nil {
@@ -89,7 +90,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 	})
 }
 
-// absorb stages the rows of a view with keys in [start, end).
+// absorb stages the rows of a view with keys in [start, end), and loads their intents and records into memory.
 func (a *applier) absorb(f *snapshotView, snap *pebble.Snapshot, start, end string) error {
 	for t := tableIntents; t < tableEnd; t++ {
 		err := f.eachEntry(snap, t, start, end, func(key string, it *pebble.Iterator) error {

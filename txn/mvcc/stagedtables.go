@@ -68,7 +68,7 @@ func (t *stagedTables) createFile() error {
 
 // add adds an entry. Keys must ascend.
 func (t *stagedTables) add(key, value []byte) error {
-	prefix := key[:split(key)]
+	prefix := key[:suffixOffset(key)]
 	if t.w != nil && t.bytes > tableBytes && !bytes.Equal(prefix, t.last) {
 		if err := t.finishFile(prefix); err != nil {
 			return err

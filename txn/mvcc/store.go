@@ -32,20 +32,20 @@ type Store struct {
 	// See OnBulkWrite.
 	onSpan atomic.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 
-	mu              sync.RWMutex
-	open            bool                         // guarded by mu
-	generation      uint64                       // guarded by mu; rises when the contents change other than by commands
-	term            uint64                       // guarded by mu; term of the entry at applied
-	intents         btree.Map[string, []*Intent] // guarded by mu; all intents by key
-	holders         map[id.Key]*intentHolder     // guarded by mu; transactions with intents
-	records         map[id.Key]*Record           // guarded by mu; records that are not Aborted
-	aborted         int                          // guarded by mu; upper bound of the number of Aborted records
-	bars            int                          // guarded by mu; upper bound of the number of bars
-	counters        map[string]counter           // guarded by mu; cache of latest versions
-	lastAddition    uint64                       // guarded by mu; no entry above this index has read a counter
-	observers       []*observer                  // guarded by mu
-	sweepState      sweep                        // guarded by mu
-	latestReplacing hlc.Timestamp                // guarded by mu; no version above it is a tombstone or replaces another version
+	mu               sync.RWMutex
+	open             bool                         // guarded by mu
+	generation       uint64                       // guarded by mu; rises when the contents change other than by commands
+	term             uint64                       // guarded by mu; term of the entry at applied
+	intents          btree.Map[string, []*Intent] // guarded by mu; all intents by key
+	holders          map[id.Key]*intentHolder     // guarded by mu; transactions with intents
+	records          map[id.Key]*Record           // guarded by mu; records that are not Aborted
+	aborted          int                          // guarded by mu; upper bound of the number of Aborted records
+	preventedIntents int                          // guarded by mu; upper bound of the number of tombstones that prevent intents
+	counters         map[string]counter           // guarded by mu; cache of latest versions
+	lastAddition     uint64                       // guarded by mu; no entry above this index has read a counter
+	observers        []*observer                  // guarded by mu
+	sweepState       sweep                        // guarded by mu
+	latestReplacing  hlc.Timestamp                // guarded by mu; no version above it is a tombstone or replaces another version
 
 	apply applier // scratch of Apply
 }
@@ -62,8 +62,8 @@ type intentHolder struct {
 	keys   map[string]bool // of its intents
 }
 
-// closedAge is an upper bound of how far the versions of a command can be above the closed timestamp.
-const closedAge = time.Hour
+// maxVersionAboveClosed is an upper bound of how far the versions of a command can be above the closed timestamp.
+const maxVersionAboveClosed = time.Hour
 
 func newStore(e *Engine, s meta.ShardID) *Store {
 	st := &Store{e: e, id: s, shard: uint64(s)}
@@ -78,7 +78,7 @@ func (s *Store) resetMemory() {
 	s.open, s.term, s.generation = false, 0, s.generation+1
 	s.intents = btree.Map[string, []*Intent]{}
 	s.holders, s.records, s.counters = map[id.Key]*intentHolder{}, map[id.Key]*Record{}, map[string]counter{}
-	s.aborted, s.bars = 0, 0
+	s.aborted, s.preventedIntents = 0, 0
 	s.applied.Store(0)
 	s.state.Store(&State{})
 	s.table.Store(nil)
@@ -133,7 +133,7 @@ func (s *Store) loadDurable() error {
 // loadMemory loads the state, intents and records from Pebble, and returns the Host's rows.
 func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	lower, _ := bounds(s.shard, tableRows, "", "")
-	_, upper := bounds(s.shard, tableBars, "", "")
+	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
 	it, err := s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 	}
 	s.state.Store(st)
 	s.table.Store(st.table)
-	s.latestReplacing, s.lastAddition = st.Closed.Add(closedAge), s.applied.Load()
+	s.latestReplacing, s.lastAddition = st.Closed.Add(maxVersionAboveClosed), s.applied.Load()
 	return rows, errors.Join(err, it.Error(), it.Close())
 }
 
@@ -184,8 +184,8 @@ func (s *Store) loadRow(st *State, rows []consensus.Row, t table, key string, va
 			s.addRecord(r)
 		}
 		return rows, err
-	case tableBars:
-		s.bars++
+	case tablePreventedIntents:
+		s.preventedIntents++
 	}
 	return rows, nil
 }

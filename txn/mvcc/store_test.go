@@ -169,7 +169,7 @@ func TestDestroyOutlivesAPowerLoss(t *testing.T) {
 func TestDestroyDuringRefresh(t *testing.T) {
 	r := newRig(t)
 	r.apply(r.put(1, 10, "a", "x"))
-	list := r.e.behind()
+	list := r.e.storesNotDurable()
 	require.Contains(t, list, r.s)
 	require.NoError(t, r.s.Flush(t.Context(), r.index))
 	it, err := r.e.db.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})

@@ -24,14 +24,15 @@ type removal struct {
 	generation uint64 // generation of the store when the rows were read
 	batch      *pebble.Batch
 	removed    int
-	// aborted and bars are the store's counts when the rows were read. left has the actual numbers that remain, by table.
-	aborted, bars int
-	left          [tableEnd]int
+	// aborted and preventedIntents are the store's counts when the rows were read. left has the actual numbers that
+	// remain, by table.
+	aborted, preventedIntents int
+	left                      [tableEnd]int
 }
 
 // Sweep garbage-collects up to about limit versions that no reader at or above the GC threshold can see.
-// After the last version it removes Aborted records and bars of transactions that began at or below the
-// threshold. It continues where the last call stopped, and reports whether it has reached the end.
+// After the last version it removes the Aborted records and prevented intents of transactions that began at or
+// below the threshold. It continues where the last call stopped, and reports whether it has reached the end.
 //
 // Each replica sweeps independently. If the store's contents were replaced during a call, the call removes
 // nothing and the next one starts over. A complete pass is repeated only when the threshold has risen and
@@ -48,7 +49,7 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 	open, last := s.open, s.sweepState
 	generation, threshold := s.generation, s.State().Threshold
 	s.sweepState.running = true
-	replaced, others := s.latestReplacing, s.aborted+s.bars
+	replaced, others := s.latestReplacing, s.aborted+s.preventedIntents
 	s.mu.Unlock()
 	if last.running {
 		return 0, false, nil
@@ -120,7 +121,7 @@ func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 		}
 	}
 	s.aborted += r.left[tableRecords] - r.aborted
-	s.bars += r.left[tableBars] - r.bars
+	s.preventedIntents += r.left[tablePreventedIntents] - r.preventedIntents
 	return true, nil
 }
 
@@ -154,15 +155,15 @@ func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc
 	return g, next, errors.Join(err, r.Close())
 }
 
-// collectAbortedRows collects Aborted records and bars of old transactions in a span.
+// collectAbortedRows collects the Aborted records and prevented intents of old transactions in a span.
 func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold hlc.Timestamp) (g *removal, err error) {
 	g = &removal{generation: generation, batch: s.e.db.NewBatch()}
 	lower, _ := bounds(s.shard, tableRecords, "", "")
-	_, upper := bounds(s.shard, tableBars, "", "")
+	_, upper := bounds(s.shard, tablePreventedIntents, "", "")
 	s.mu.Lock()
-	g.aborted, g.bars = s.aborted, s.bars
+	g.aborted, g.preventedIntents = s.aborted, s.preventedIntents
 	var it *pebble.Iterator
-	if g.aborted+g.bars > 0 {
+	if g.aborted+g.preventedIntents > 0 {
 		it, err = s.e.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	}
 	s.mu.Unlock()
@@ -186,8 +187,8 @@ func (s *Store) collectAbortedRows(generation uint64, span meta.Span, threshold 
 	return g, errors.Join(err, it.Error(), it.Close())
 }
 
-// parseAbortedRow returns the start timestamp of the transaction of a record or bar. counted is false for
-// records that are not Aborted.
+// parseAbortedRow returns the start timestamp of the transaction of a record or a prevented intent. counted is
+// false for records that are not Aborted.
 func parseAbortedRow(it *pebble.Iterator) (t table, start hlc.Timestamp, counted bool, err error) {
 	t, _, suffix, err := cutKey(it.Key())
 	if err != nil {

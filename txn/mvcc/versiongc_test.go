@@ -38,14 +38,14 @@ func (r *rig) aborted(who uint64) bool {
 func (r *rig) counted() {
 	r.t.Helper()
 	r.s.mu.RLock()
-	aborted, bars := r.s.aborted, r.s.bars
+	aborted, bars := r.s.aborted, r.s.preventedIntents
 	r.s.mu.RUnlock()
 	g, err := r.s.collectAbortedRows(0, all(), hlc.Max)
 	require.NoError(r.t, err)
 	require.NoError(r.t, g.batch.Close())
 	require.LessOrEqual(r.t, g.removed, aborted+bars)
 	for who := range uint64(100) {
-		b, err := r.s.get(appendTxnKey(nil, r.s.shard, tableBars, anchorOf(who), txn(who)))
+		b, err := r.s.get(appendTxnKey(nil, r.s.shard, tablePreventedIntents, anchorOf(who), txn(who)))
 		require.NoError(r.t, err)
 		require.Equal(r.t, b != nil, r.aborted(who), "transaction %d", who)
 	}
@@ -87,7 +87,7 @@ func TestSweep(t *testing.T) {
 	require.False(t, r.aborted(19) || r.aborted(20))
 	require.True(t, r.aborted(21) && r.aborted(22))
 	require.Len(t, r.s.records, 1)
-	require.Equal(t, []int{2, 2}, []int{r.s.aborted, r.s.bars}, "what is looked for no more")
+	require.Equal(t, []int{2, 2}, []int{r.s.aborted, r.s.preventedIntents}, "what is looked for no more")
 }
 
 // A sweep continues where the last one stopped, and does not divide the versions of a key.
@@ -270,18 +270,18 @@ func TestSweepCounts(t *testing.T) {
 	for range 3 {
 		r.must(Header{}, abort(30), abort(31))
 	}
-	require.Equal(t, []int{6, 6}, []int{r.s.aborted, r.s.bars})
+	require.Equal(t, []int{6, 6}, []int{r.s.aborted, r.s.preventedIntents})
 	g, err := r.s.collectAbortedRows(r.s.generation, all(), 0)
 	require.NoError(t, err)
 	r.must(Header{}, abort(32)) // during the sweep
 	ok, err := r.s.applyRemoval(g, nil)
 	require.NoError(t, err)
 	require.True(t, ok)
-	require.Equal(t, []int{3, 3}, []int{r.s.aborted, r.s.bars})
+	require.Equal(t, []int{3, 3}, []int{r.s.aborted, r.s.preventedIntents})
 	r.counted()
 	r.must(Header{}, forget(30, anchorOf(30)))
 	r.sweep()
-	require.Equal(t, []int{2, 3}, []int{r.s.aborted, r.s.bars})
+	require.Equal(t, []int{2, 3}, []int{r.s.aborted, r.s.preventedIntents})
 }
 
 // Without changes since the last sweep, a higher threshold has nothing to remove, also after a
@@ -314,7 +314,7 @@ func TestUnchangedStoreIsNotSweptAgain(t *testing.T) {
 	r.crash()
 	raise(70)
 	require.EqualValues(t, 70, began(), "what was changed before the restart is not known")
-	late := hlc.Timestamp(70).Add(2 * closedAge)
+	late := hlc.Timestamp(70).Add(2 * maxVersionAboveClosed)
 	raise(late)
 	require.Equal(t, late, began())
 	raise(late + 10)

@@ -71,6 +71,6 @@ func (w *Watch) ScanOnce(ctx context.Context, o *Orchestrator) (bool, error) {
 		return false, nil
 	}
 	_, err := o.Resume(ctx)
-	w.w.scanned(err)
+	w.w.recordScan(err)
 	return true, err
 }

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	errStale = errors.New("saga: its rows have changed")  // since this run read them
-	errTaken = errors.New("saga: it was started already") // by another run, under the same ID
+	errStale          = errors.New("saga: its rows have changed")  // since this run read them
+	errAlreadyStarted = errors.New("saga: it was started already") // by another run, under the same ID
 )
 
 // runJob executes a job and returns its result.
@@ -95,7 +95,7 @@ func (r *run) callExternal(j *job, f Func) jobResult {
 	return jobResult{job: j, outcome: unknown, err: err}
 }
 
-// checkCall asks the step's check for the outcome of a call.
+// checkCall calls the step's CheckFunc to find out the outcome of a call.
 func (r *run) checkCall(j *job, f CheckFunc) jobResult {
 	v, out, err := f(r.o.ctx, r.newContext(j, nil))
 	switch {
@@ -141,7 +141,7 @@ func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
 	var aborted *txn.AbortedError
 	switch {
 	case err == nil: // committed
-	case errors.Is(guarded, errStale) || errors.Is(guarded, errTaken):
+	case errors.Is(guarded, errStale) || errors.Is(guarded, errAlreadyStarted):
 		res.outcome = stale
 	case guarded != nil || errors.As(err, &aborted) && aborted.Retry() || j.step < 0 && own != nil:
 		res.outcome = retryLater
@@ -157,7 +157,7 @@ func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
 }
 
 // checkUnchanged returns errStale unless the stored header has the token and state that the job expects, and
-// errTaken if the job starts a saga that exists. Because it reads the header, the transaction also fails if
+// errAlreadyStarted if the job starts a saga that exists. Because it reads the header, the transaction also fails if
 // the header changes before its commit.
 func (r *run) checkUnchanged(tx *txn.Tx, j *job) error {
 	b, found, err := tx.Get(r.o.ctx, headerKey(r.id))
@@ -165,7 +165,7 @@ func (r *run) checkUnchanged(tx *txn.Tx, j *job) error {
 	case err != nil:
 		return err
 	case j.start && found:
-		return errTaken
+		return errAlreadyStarted
 	case j.start:
 		return nil
 	case !found:
@@ -203,8 +203,8 @@ func loadRecord(ctx context.Context, tx *txn.Tx, id ID, h *header, step int) (re
 	return rec, err
 }
 
-// storeResult writes the step's record: into the header if the job writes the header, otherwise into the
-// step's own row.
+// storeResult writes the step's record: into the header if the job writes the header, otherwise into the step's
+// own row. When the saga starts or ends it also updates the open row; at the end it releases all locks.
 func (r *run) storeResult(tx *txn.Tx, res *jobResult) error {
 	j, now := res.job, tx.At().Time().UnixMicro()
 	if j.step >= 0 {

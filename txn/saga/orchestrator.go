@@ -10,14 +10,14 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A runner runs transactions as a txn.Client does.
-type runner interface {
+// A txRunner runs transactions as a txn.Client does.
+type txRunner interface {
 	Run(ctx context.Context, o txn.TxOptions, fn func(*txn.Tx) error) error
 }
 
 // An Orchestrator runs sagas. It is safe for concurrent use.
 type Orchestrator struct {
-	client      runner
+	client      txRunner
 	opts        Options
 	graphs      map[definitionKey]*graph
 	lease       string // key of its lease
@@ -54,7 +54,7 @@ func Open(ctx context.Context, client *txn.Client, o Options) (*Orchestrator, er
 }
 
 // open opens an orchestrator without background work.
-func open(ctx context.Context, client runner, o Options) (*Orchestrator, error) {
+func open(ctx context.Context, client txRunner, o Options) (*Orchestrator, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err

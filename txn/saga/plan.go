@@ -208,8 +208,8 @@ func (r *run) headerDue(clean []bool) bool {
 	return r.compensationUnsaved || r.unstored && r.storeEarly || r.completeAfter(-1, clean)
 }
 
-// prepareJobs completes the jobs that can start now. It leaves out those that must write the header while
-// another job does.
+// prepareJobs fills in the jobs that can start now, including the header that one of them may have to write, and
+// marks their steps as busy. While a job writes the header, it leaves out further transactions.
 func (r *run) prepareJobs(jobs []*job, busy int, clean []bool) []*job {
 	if r.headerWriting {
 		return nil

@@ -153,7 +153,7 @@ func (o *Orchestrator) pollAbandoned() {
 			return
 		}
 		n, err := o.Resume(ctx)
-		if w.scanned(err); n > 0 || err != nil {
+		if w.recordScan(err); n > 0 || err != nil {
 			o.opts.Logger.Info("saga: took over abandoned sagas", "orchestrator", o.opts.Name, "sagas", n, "error", err)
 		}
 	})
@@ -182,8 +182,8 @@ func (w *abandonedScanPacer) due(ctx context.Context, o *Orchestrator) bool {
 	return true
 }
 
-// scanned records the result of a scan. A failed scan is repeated.
-func (w *abandonedScanPacer) scanned(err error) {
+// recordScan records the result of a scan. A failed scan is repeated.
+func (w *abandonedScanPacer) recordScan(err error) {
 	if w.scannedLeases = w.currentLeases; err != nil {
 		w.scannedLeases = nil
 	}

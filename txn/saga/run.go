@@ -144,7 +144,7 @@ func (r *run) releaseSlot() {
 }
 
 // acquireSlot makes the run count towards Options.Limit again. It returns false if the orchestrator is
-// closing. If there is no free slot, it can swap places with a run that has one but only waits. Without this
+// closing. If there is no free slot, it can swap with a run that has one but only waits. Without this
 // swap, sagas could deadlock: those with slots may wait for a lock that this one holds.
 func (r *run) acquireSlot() bool {
 	if !r.waits {
@@ -204,7 +204,7 @@ func (r *run) refreshInterval() time.Duration {
 	return d << min(r.idleRefreshes, 4)
 }
 
-// An jobOutcome says how a job ended.
+// A jobOutcome says how a job ended.
 type jobOutcome byte
 
 const (

@@ -73,7 +73,7 @@ func (o *Orchestrator) Start(ctx context.Context, id ID, name string, ver uint32
 		return &Saga{o, id, r}, nil
 	default:
 	}
-	if mine && !errors.Is(r.err, errTaken) {
+	if mine && !errors.Is(r.err, errAlreadyStarted) {
 		return nil, fmt.Errorf("saga: start of %v: %w", id, r.err)
 	}
 	return o.joinExisting(ctx, id, h)
@@ -127,7 +127,7 @@ func (o *Orchestrator) admit(ctx context.Context, id ID, wait bool) (r *run, min
 	return r, true, nil
 }
 
-// findRun returns the run of a saga, nil if this orchestrator does not run it.
+// findRun returns the run of a saga, nil if this orchestrator does not run it. The error is that of closeReason.
 func (o *Orchestrator) findRun(id ID) (*run, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

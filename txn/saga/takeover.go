@@ -70,7 +70,7 @@ func (r *run) refresh() {
 	case err != nil:
 		r.err = err
 	case r.unstored:
-		r.err = errTaken
+		r.err = errAlreadyStarted
 	case h.token != r.h.token || h.owner != r.o.lease || h.incarnation != r.o.incarnation:
 		r.err = ErrFenced
 	default:
@@ -83,7 +83,7 @@ func (r *run) refresh() {
 func (r *run) retryUntilKnown(fn func(ctx context.Context) error) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, time.Second) {
 		err := fn(r.o.ctx)
-		if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrFenced) || errors.Is(err, errTaken) {
+		if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrFenced) || errors.Is(err, errAlreadyStarted) {
 			return err
 		}
 		r.o.opts.Logger.Info("saga: attempt failed, will retry", "saga", r.id, "error", err)
@@ -143,10 +143,10 @@ func (r *run) resolveInDoubt(why error) {
 			case err != nil:
 				return err
 			case r.unstored && !h.sameStart(r.h):
-				return errTaken // another saga with the same ID, perhaps of another definition
+				return errAlreadyStarted // another saga with the same ID, perhaps of another definition
 			case h.owner != r.o.lease || h.incarnation != r.o.incarnation:
 				if r.unstored {
-					return errTaken
+					return errAlreadyStarted
 				}
 				return ErrFenced
 			case h.ended != 0:

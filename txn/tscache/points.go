@@ -86,9 +86,9 @@ func (p *points) evict(low hlc.Timestamp) {
 	}
 }
 
-// evict removes a page from its place in the directory if all its reads have timestamps of at most low. A
+// evict removes a page from its slot in the directory if all its reads have timestamps of at most low. A
 // goroutine that loaded the page before finds it evicted and loads again.
-func (pg *page) evict(low hlc.Timestamp, place *atomic.Pointer[page]) {
+func (pg *page) evict(low hlc.Timestamp, slot *atomic.Pointer[page]) {
 	pg.mu.Lock()
 	defer pg.mu.Unlock()
 	for _, r := range pg.records {
@@ -96,9 +96,9 @@ func (pg *page) evict(low hlc.Timestamp, place *atomic.Pointer[page]) {
 			return
 		}
 	}
-	if !pg.evicted { // otherwise place may hold a newer page
+	if !pg.evicted { // otherwise slot may hold a newer page
 		pg.evicted = true
-		place.Store(nil)
+		slot.Store(nil)
 	}
 }
 

@@ -19,43 +19,45 @@ import (
 // serviceUnresolved returns which transactions have unresolved writes in a shard.
 const serviceUnresolved = "txn.unresolved"
 
-// maxUnlisted bounds the transactions of one request.
-const maxUnlisted = 1024
+// maxKeylessRecords bounds the transactions of one request.
+const maxKeylessRecords = 1024
 
-// noteUnlisted has the next maintenance round look whether a record without keys can be removed.
-func (s *leaseholder) noteUnlisted(txn id.Txn) {
+// queueKeylessRecord queues a commit record that does not list its keys. The next maintenance round checks whether it
+// can be deleted.
+func (s *leaseholder) queueKeylessRecord(txn id.Txn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Contains(s.unlisted, txn) && len(s.unlisted) < maxUnlisted {
-		s.unlisted = append(s.unlisted, txn)
+	if !slices.Contains(s.keylessRecords, txn) && len(s.keylessRecords) < maxKeylessRecords {
+		s.keylessRecords = append(s.keylessRecords, txn)
 	}
 }
 
-// removeUnlisted removes the noted records whose transactions are resolved. The others are noted again when they are older.
-func (s *leaseholder) removeUnlisted() {
+// deleteResolvedKeylessRecords deletes, in the background, the queued records whose transactions all shards have resolved.
+// Maintenance queues the others again later.
+func (s *leaseholder) deleteResolvedKeylessRecords() {
 	s.mu.Lock()
-	list := s.unlisted
-	s.unlisted = nil
+	list := s.keylessRecords
+	s.keylessRecords = nil
 	s.mu.Unlock()
 	if len(list) == 0 {
 		return
 	}
 	s.p.background.Go(func() {
-		left, err := s.p.unresolvedIn(s.ctx, list)
+		left, err := s.p.unresolvedInAnyShard(s.ctx, list)
 		if err != nil {
 			s.p.o.Logger.Debug("txn: cannot find out whether transactions are resolved", "shard", uint64(s.r.Shard()), "err", err)
 			return
 		}
 		for i, txn := range list {
 			if !left[i] {
-				_ = s.forget(txn) // maintenance notes the record again
+				_ = s.queueRecordDeletion(txn) // maintenance queues the record again
 			}
 		}
 	})
 }
 
-// unresolvedIn reports for each transaction whether any shard has unresolved writes of it.
-func (p *Participant) unresolvedIn(ctx context.Context, list []id.Txn) ([]bool, error) {
+// unresolvedInAnyShard reports for each transaction whether any shard has unresolved writes of it.
+func (p *Participant) unresolvedInAnyShard(ctx context.Context, list []id.Txn) ([]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxRequestTimeout)
 	defer cancel()
 	n := p.node.Load()
@@ -100,11 +102,11 @@ func askUnresolved(ctx context.Context, n *cluster.Node, span meta.Span, list []
 	return here, r.finish(serviceUnresolved)
 }
 
-// serveUnresolved answers askUnresolved.
+// serveUnresolved replies for each requested transaction whether it has intents or open provisional versions here.
 func (p *Participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	r := decode(q.Body)
 	b := []byte{answerOK}
-	for n := r.Count(maxUnlisted); n > 0 && !r.Bad; n-- {
+	for n := r.Count(maxKeylessRecords); n > 0 && !r.Bad; n-- {
 		b = codec.AppendBool(b, s.hasWrites(r.txn().Key))
 	}
 	if err := r.finish(serviceUnresolved); err != nil {
@@ -113,7 +115,7 @@ func (p *Participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cl
 	return b, s.confirmLease(ctx)
 }
 
-// isUnlisted reports whether a record is that of a commit without its keys.
-func isUnlisted(r *mvcc.Record) bool {
+// isKeylessCommit reports whether a record is that of a commit without its keys.
+func isKeylessCommit(r *mvcc.Record) bool {
 	return r != nil && r.Status == mvcc.Committed && len(r.Promised) == 0
 }
