@@ -377,7 +377,7 @@ func losingRun(b *testing.B) {
 // driftingRun is a run in which a goroutine stays behind every millisecond, seen
 // at intervals of a millisecond.
 func driftingRun(b *testing.B) {
-	evidence.Store(&artifactWriter{
+	activeArtifactWriter.Store(&artifactWriter{
 		drift: true, index: map[string]int{}, open: map[*testing.B]*watcher{}, dirs: map[*testing.B][]string{},
 	})
 	var parked sync.WaitGroup

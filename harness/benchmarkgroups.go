@@ -31,7 +31,7 @@ func (p *params) groupByLength(benchmarks []string, benchtimeGiven bool) []bench
 			if classOf(name) != c {
 				continue
 			}
-			l := p.length(c)
+			l := p.benchtimeOf(c)
 			if members[l] == nil {
 				lengths = append(lengths, l)
 			}
@@ -39,7 +39,7 @@ func (p *params) groupByLength(benchmarks []string, benchtimeGiven bool) []bench
 		}
 	}
 	if len(lengths) == 0 {
-		return []benchmarkGroup{{benchtime: p.length(classOther)}}
+		return []benchmarkGroup{{benchtime: p.benchtimeOf(classOther)}}
 	}
 	var list []benchmarkGroup
 	for _, l := range lengths {
@@ -120,9 +120,9 @@ func appendSkip(pattern string, names []string) string {
 	return pattern + "|" + added
 }
 
-// profiles are the flags whose files package testing writes after its first
+// profileFlags are the names of the flags whose files package testing writes after its first
 // Run, and which a second one would overwrite with nothing.
-var profiles = []string{"cpuprofile", "memprofile", "blockprofile", "mutexprofile", "trace", "coverprofile"}
+var profileFlags = []string{"cpuprofile", "memprofile", "blockprofile", "mutexprofile", "trace", "coverprofile"}
 
 // checkProfiledGroups returns an error if a profile is requested that would cover only the first of several
 // groups.
@@ -130,7 +130,7 @@ func checkProfiledGroups(list []benchmarkGroup) error {
 	if len(list) < 2 {
 		return nil
 	}
-	for _, name := range profiles {
+	for _, name := range profileFlags {
 		if flagText("test."+name) != "" {
 			return fmt.Errorf("harness: -%s would cover the first of %d parts of this run: "+
 				"want a -benchtime, or a -bench that chooses cases of one length (%s)", name, len(list), groupLengths(list))
@@ -200,8 +200,8 @@ func Begin(b *testing.B) {
 		b.SkipNow()
 	}
 	setFirstSampleProcs(b)
-	reportProgress(b)
-	b.Cleanup(func() { reported.add(lineOf(b)) })
+	watchUntilEnd(b)
+	b.Cleanup(func() { reportedUnits.add(benchmarkLineValues(b)) })
 }
 
 // printGroupLengths prints how long cases last, if a mode has several lengths.

@@ -29,7 +29,7 @@ func parametersOf(t *testing.T, vars ...string) *params {
 	for i := 0; i < len(vars); i += 2 {
 		m[vars[i]] = vars[i+1]
 	}
-	p, err := fromEnvironment(environment(m))
+	p, err := paramsFromEnvironment(environment(m))
 	require.NoError(t, err)
 	return p
 }
@@ -176,7 +176,7 @@ func TestListNamesCasesAndBootsNone(t *testing.T) {
 // The help of the flags agrees with the list of parameters.
 func TestFlagsNameTheirVariables(t *testing.T) {
 	fs := flag.NewFlagSet("test", flag.ContinueOnError)
-	register(fs, defaults())
+	registerFlags(fs, defaultParams())
 	for _, k := range parameters() {
 		f := fs.Lookup("phantom." + k.name)
 		require.NotNil(t, f, k.name)

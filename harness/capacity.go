@@ -46,10 +46,10 @@ const (
 	sliceLimits = 10
 )
 
-// ladder has the fractions of the found rate that are tried until one is confirmed. The found rate may be too high,
+// confirmFractions has the fractions of the found rate that are tried until one is confirmed. The found rate may be too high,
 // because the short steps of the search miss rare events. There are few tries, because each one can succeed by
 // chance, with a probability of 1 %.
-var ladder = [...]float64{1, 0.92, 0.7}
+var confirmFractions = [...]float64{1, 0.92, 0.7}
 
 // Capacity searches the highest rate of Poisson arrivals that op can serve within a service level. It reports the
 // rate on the line of b as capacity-ops/s, and the lowest rate that violates the service level as
@@ -98,9 +98,9 @@ type capacitySearch struct {
 	arrivals func(rate float64) load.Schedule
 	began    measure.Clock
 
-	// Invariant: rate < edge <= limit.
+	// Invariant: rate < lowestUnproven <= limit.
 	rate           float64 // the highest rate that met the level; 0 means none yet
-	lowestUnproven float64 // the lowest that did not show that it holds
+	lowestUnproven float64 // the lowest rate that was not shown to meet it
 	limit          float64 // the lowest rate that violated the level
 	violation      string  // why it violated the level
 	contradiction  string  // why the results of the last step are invalid, "" if they are valid
@@ -125,7 +125,7 @@ func (x *capacitySearch) run() {
 		x.confirm()
 		if x.count == 0 {
 			// b.Loop would fill the remaining time with further iterations.
-			pace.New(x.began, reportAnyProgress).Until(x.length)
+			pace.New(x.began, reportProgress).Until(x.length)
 		}
 	}
 	x.b.N = max(x.ops, 1) //nolint:staticcheck // the loop is over: from here on it is the number on the line
@@ -137,7 +137,7 @@ func (x *capacitySearch) warmUpRate() float64 {
 	begin := time.Now()
 	x.clients.warmUp(x.spec.Warmup, x.count, x.length)
 	x.failIfBroken()
-	rate := float64(x.clients.ops()) / max(time.Since(begin).Seconds(), 1e-6)
+	rate := float64(x.clients.totalOps()) / max(time.Since(begin).Seconds(), 1e-6)
 	return min(max(rate/2, 1), maxOffered)
 }
 
@@ -150,7 +150,7 @@ func (x *capacitySearch) bisect(rate float64) {
 	for x.steps < maxSteps && x.hasTime() {
 		enough := x.measureStep(rate)
 		switch {
-		case x.clients.lostWorkers() || !enough && x.rate == 0:
+		case x.clients.hasLostWorker() || !enough && x.rate == 0:
 			return
 		case x.rate == 0:
 			rate = x.lowestUnproven / 2
@@ -180,8 +180,8 @@ func (x *capacitySearch) hasTime() bool {
 func (x *capacitySearch) confirm() {
 	found := x.rate
 	x.rate = 0 // until shown again
-	for _, part := range ladder {
-		if found == 0 || x.clients.lostWorkers() {
+	for _, part := range confirmFractions {
+		if found == 0 || x.clients.hasLostWorker() {
 			return
 		}
 		rate := found * part
@@ -227,15 +227,15 @@ func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 		o = undecided
 	}
 	x.updateBracket(rate, o, why)
-	return o != undecided || l.done() >= x.slo.minOperations()
+	return o != undecided || l.totalOps() >= x.slo.minOperations()
 }
 
-// judgeRate runs arrivals at a rate for a window, and judges the service level. It sets x.doubt if the figures
+// judgeRate runs arrivals at a rate for a window, and judges the service level. It sets x.contradiction if the figures
 // contradict each other.
 func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c confidence) (l *sloCounter, o sloVerdict, why string) {
 	l, overflow := x.measureRate(rate, window)
 	o, why = l.judge(math.MaxInt64, c)
-	if saturation := x.saturation(overflow); saturation != "" {
+	if saturation := x.saturationReason(overflow); saturation != "" {
 		o, why = broken, saturation
 	}
 	k := x.passStats()
@@ -263,12 +263,12 @@ func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *slo
 	for _, m := range x.clients.workers {
 		m.open.slo = l
 	}
-	look := l.slice
+	nextCheck := l.slice
 	x.trial.openPass = x.clients.generateArrivals(x.spec.Schedule, x.spec.Seed+uint64(x.passes), x.count, window, func(now, _ time.Duration) bool {
-		if overflow = x.clients.pending.Load() > queue; overflow || now < look {
+		if overflow = x.clients.pending.Load() > queue; overflow || now < nextCheck {
 			return overflow
 		}
-		look += l.slice
+		nextCheck += l.slice
 		o, _ := l.judge(begin+now, certain)
 		return o == broken
 	})
@@ -279,8 +279,8 @@ func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *slo
 	return l, overflow
 }
 
-// saturation returns why the system did not keep up with the arrivals, or "" if it did.
-func (x *capacitySearch) saturation(overflow bool) string {
+// saturationReason returns why the system did not keep up with the arrivals, or "" if it did.
+func (x *capacitySearch) saturationReason(overflow bool) string {
 	r := &x.trial.openPass
 	if overflow {
 		return fmt.Sprintf("saturated: %d operations waited", r.backlog)
@@ -308,7 +308,7 @@ func (x *capacitySearch) updateBracket(rate float64, o sloVerdict, why string) {
 	}
 }
 
-// report prints the benchmark line.
+// report prints the benchmark line and a remark on the capacity, and returns the result of the search.
 func (x *capacitySearch) report() CapacityResult {
 	r := CapacityResult{Result: x.result(), Rate: x.rate, Limit: x.limit, Broke: x.violation, Steps: x.steps, Confirms: x.confirms}
 	if r.Rate == 0 && x.contradiction != "" {

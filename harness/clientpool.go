@@ -47,30 +47,32 @@ type permit struct {
 // benchmark's goroutine read it.
 type worker struct {
 	Client
-	op        Op
-	mix       load.Mix
-	kindRand  *rand.Rand // selects kinds; separate from the random numbers of the operations
-	kind      int        // of the current operation; operations cannot change it
-	kinds     []kindRecorder
-	recorder  *measure.Recorder
-	open      openLoopStats
-	ops       int64
-	errors    int64
-	failed    float64           // the sum of the latencies of failed operations, in ns
-	first     error             // the first error since the last reset
-	failures  errorkinds.Counts // of errors since the last reset
-	idleSince time.Duration     // when the worker finished its last permit, on the pool's clock
-	idleTime  time.Duration     // closed loop: time between permits and in flushes
-	share     phaseShare        // its part of the current phase
-	exited    bool              // its goroutine ended inside op
+	op              Op
+	mix             load.Mix
+	kindRand        *rand.Rand // selects kinds; separate from the random numbers of the operations
+	kind            int        // of the current operation; operations cannot change it
+	kinds           []kindRecorder
+	recorder        *measure.Recorder
+	open            openLoopStats
+	ops             int64
+	errors          int64
+	failedLatencyNs float64           // the sum of the latencies of failed operations, in ns
+	firstErr        error             // the first error since the last reset
+	failures        errorkinds.Counts // of errors since the last reset
+	idleSince       time.Duration     // when the worker finished its last permit, on the pool's clock
+	idleTime        time.Duration     // closed loop: time between permits and in flushes
+	share           phaseShare        // its part of the current phase
+	exited          bool              // its goroutine ended inside op
 }
 
+// newClientPool creates the workers of a Spec and starts their goroutines, except for a single client in a closed
+// loop, which runs on the benchmark's goroutine.
 func newClientPool(ctx context.Context, s Spec, op Op) *clientPool {
 	c := &clientPool{clock: measure.StartClock(), idle: make(chan struct{}, 1)}
 	for range s.Mix.Len() {
 		c.kinds = append(c.kinds, new(measure.Pool))
 	}
-	if evidence.Load() != nil {
+	if activeArtifactWriter.Load() != nil {
 		for _, t := range c.tracks(s.Mix) {
 			t.pool.Watch()
 		}
@@ -123,7 +125,7 @@ func (c *clientPool) runWorker(m *worker) {
 		c.removePermit()
 		for p := range c.permits {
 			if p.phase != nil {
-				p.phase.awaitLost()
+				p.phase.stopAndAwaitWorkers()
 			}
 			c.removePermit()
 		}
@@ -160,16 +162,16 @@ func (m *worker) runOperations(clock measure.Clock, n int) {
 		err := m.op(&m.Client)
 		end := clock.Now()
 		if m.recordOperation(err, end-start) {
-			end = m.afterFlush(clock, end)
+			end = m.excludeFlushTime(clock, end)
 		}
 		start = end
 	}
 	m.idleSince = start
 }
 
-// afterFlush returns the time after latencies were flushed, which took too long to attribute to the next
-// operation. end is when the last operation ended.
-func (m *worker) afterFlush(clock measure.Clock, end time.Duration) time.Duration {
+// excludeFlushTime counts the time since end, when the last operation ended, as idle time, and returns the present time.
+// A flush of latencies takes too long to be attributed to the next operation.
+func (m *worker) excludeFlushTime(clock measure.Clock, end time.Duration) time.Duration {
 	now := clock.Now()
 	m.idleTime += now - end
 	return now
@@ -208,10 +210,10 @@ func (m *worker) recordOperation(err error, took time.Duration) (slow bool) {
 	}
 	m.errors++
 	m.failures.Add(err)
-	m.failed += float64(took)
+	m.failedLatencyNs += float64(took)
 	m.recorder.Fail()
-	if m.first == nil {
-		m.first = err
+	if m.firstErr == nil {
+		m.firstErr = err
 	}
 	return false
 }
@@ -254,7 +256,7 @@ func (c *clientPool) warmUp(asked, count int, length time.Duration) {
 func (c *clientPool) reset() {
 	for _, m := range c.workers {
 		m.recorder.Discard()
-		m.ops, m.errors, m.failed, m.first, m.failures = 0, 0, 0, nil, nil
+		m.ops, m.errors, m.failedLatencyNs, m.firstErr, m.failures = 0, 0, 0, nil, nil
 		m.resetKinds()
 		m.open.reset()
 	}
@@ -291,14 +293,14 @@ func (c *clientPool) flushLatencies() {
 	}
 }
 
-func (c *clientPool) ops() (n int64) {
+func (c *clientPool) totalOps() (n int64) {
 	for _, m := range c.workers {
 		n += m.ops
 	}
 	return n
 }
 
-func (c *clientPool) errors() (n int64) {
+func (c *clientPool) totalErrors() (n int64) {
 	for _, m := range c.workers {
 		n += m.errors
 	}
@@ -313,20 +315,21 @@ func (c *clientPool) errorKinds() (all errorkinds.Counts) {
 	return all
 }
 
-// failed reports whether there were operations and all of them failed.
-func (c *clientPool) failed() bool { return c.ops() > 0 && c.errors() == c.ops() }
+// allFailed reports whether there were operations and all of them failed.
+func (c *clientPool) allFailed() bool { return c.totalOps() > 0 && c.totalErrors() == c.totalOps() }
 
+// firstError returns the first error of the first worker that has one, or nil.
 func (c *clientPool) firstError() error {
 	for _, m := range c.workers {
-		if m.first != nil {
-			return m.first
+		if m.firstErr != nil {
+			return m.firstErr
 		}
 	}
 	return nil
 }
 
-// lostWorkers reports whether an operation has ended a worker's goroutine.
-func (c *clientPool) lostWorkers() bool {
+// hasLostWorker reports whether an operation has ended a worker's goroutine.
+func (c *clientPool) hasLostWorker() bool {
 	for _, m := range c.workers {
 		if m.exited {
 			return true

@@ -26,13 +26,13 @@ func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (
 		err := m.op(&m.Client)
 		end := c.clock.Now()
 		if m.recordOperation(err, end-start) {
-			end = m.afterFlush(c.clock, end)
+			end = m.excludeFlushTime(c.clock, end)
 		}
 		start = end
 		if end-reported > progressInterval {
 			reported = end
 			late = overdue(count, length, end-begin)
-			reportAnyProgress()
+			reportProgress()
 		}
 	}
 	m.idleSince, c.loopEnd = start, c.clock.Now()

@@ -25,6 +25,7 @@ type deferredOutput struct {
 // maxDeferredLines bounds the deferred lines: 32 kinds of 180 cases in 28 samples.
 const maxDeferredLines = 100_000
 
+// line queues a benchmark line for standard output. Beyond maxDeferredLines it is dropped.
 func (q *deferredOutput) line(text string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -33,6 +34,7 @@ func (q *deferredOutput) line(text string) {
 	}
 }
 
+// remark queues a remark for standard error. Beyond maxDeferredLines it is dropped.
 func (q *deferredOutput) remark(text string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -50,7 +52,7 @@ func (q *deferredOutput) drain() (lines, remarks []string) {
 	return lines, remarks
 }
 
-// print prints the text.
+// print prints the queued lines and remarks, and empties the queue.
 func (q *deferredOutput) print(stdout, stderr io.Writer) {
 	lines, remarks := q.drain()
 	for _, l := range lines {
@@ -74,7 +76,7 @@ func reportKinds(b *testing.B, m *meter, r Result) {
 		units := latencyUnits(k.Latency)
 		units["ops/s"] = float64(int64(k.Ops)-k.Errors) / max(r.Elapsed.Seconds(), 1e-9)
 		units["errors/op"] = float64(k.Errors) / float64(k.Ops)
-		reported.add(units)
+		reportedUnits.add(units)
 		line := testing.BenchmarkResult{N: k.Ops, Extra: units}
 		suffix := ""
 		if procs != 1 {

@@ -22,7 +22,7 @@ func Dir(b *testing.B) string {
 	root := settings().dir
 	if root == "" {
 		dir := b.TempDir()
-		evidence.Load().watchDir(b, dir)
+		activeArtifactWriter.Load().watchDir(b, dir)
 		return dir
 	}
 	dir, err := os.MkdirTemp(root, "phantom-*") //nolint:usetesting // below the root that the user chose
@@ -34,7 +34,7 @@ func Dir(b *testing.B) string {
 			b.Errorf("harness: data directory: %v", err)
 		}
 	})
-	evidence.Load().watchDir(b, dir)
+	activeArtifactWriter.Load().watchDir(b, dir)
 	return dir
 }
 
@@ -74,7 +74,7 @@ func DiskLabel(kind string) string {
 // errNotDurable marks a directory that would lose its data.
 var errNotDurable = errors.New("harness: not durable")
 
-// fastestDisk is the shortest flush believed. Drives with a protected cache
+// fastestDisk is the shortest plausible flush time. Drives with a protected cache
 // answer in 25 us or more; memory in well under 20.
 const fastestDisk = 20 * time.Microsecond
 

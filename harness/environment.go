@@ -125,6 +125,7 @@ func probeLoopback() *artifact.Probe {
 	return medianTime(times)
 }
 
+// echo writes back each byte that it reads, until the connection fails.
 func echo(c net.Conn) {
 	one := make([]byte, 1)
 	for {

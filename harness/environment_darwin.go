@@ -9,6 +9,7 @@ import (
 // hasDataFlush is false: both flush and Sync are F_FULLFSYNC on macOS.
 const hasDataFlush = false
 
+// describeMachine sets the processor, memory, kernel and virtualization from sysctl.
 func describeMachine(e *artifact.Environment) {
 	if s, err := unix.Sysctl("machdep.cpu.brand_string"); err == nil {
 		e.CPU = s

@@ -43,21 +43,21 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	}
 	warm := warmUpEvents(s.Warmup, op)
 	var t eventTotals
-	if evidence.Load() != nil {
+	if activeArtifactWriter.Load() != nil {
 		t.pool.Watch()
 	}
 	t.recorder = t.pool.Recorder()
 	m := startLoopMeter(b, &s, latencyTrack{pool: &t.pool})
 	for i := warm; b.Loop(); i++ {
 		t.add(op(i))
-		reportAnyProgress()
+		reportProgress()
 		m.watcher.readIfDue()
 	}
 	t.recorder.Flush()
 	m.stop()
 	t.latency = t.pool.Histogram()
 	if t.latency.Count() == 0 {
-		b.Fatalf("harness: all %d events failed: %v", t.errors, t.first)
+		b.Fatalf("harness: all %d events failed: %v", t.errors, t.firstErr)
 	}
 	t.report(b)
 	reportCosts(b, b.N, m.from, m.to)
@@ -71,7 +71,7 @@ func warmUpEvents(asked int, op func(i int) (Event, error)) int {
 	}
 	for i := range asked {
 		_, _ = op(i) // a lasting error will also occur in the measured events
-		reportAnyProgress()
+		reportProgress()
 	}
 	return max(asked, 0)
 }
@@ -85,7 +85,7 @@ type eventTotals struct {
 	took           time.Duration // of all events that succeeded
 	values         map[string]*mean
 	errors         int64
-	first          error
+	firstErr       error
 	failures       errorkinds.Counts
 }
 
@@ -100,8 +100,8 @@ func (t *eventTotals) add(e Event, err error) {
 		t.errors++
 		t.failures.Add(err)
 		t.recorder.Fail()
-		if t.first == nil {
-			t.first = err
+		if t.firstErr == nil {
+			t.firstErr = err
 		}
 		return
 	}
@@ -121,6 +121,7 @@ func (t *eventTotals) add(e Event, err error) {
 	}
 }
 
+// report prints the units of all events on the line of b. It fails b if a unit is not declared.
 func (t *eventTotals) report(b *testing.B) {
 	reportErrorKinds(b, t.failures, b.N)
 	b.ReportMetric(t.latency.Mean(), "ns/op")

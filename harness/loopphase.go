@@ -74,8 +74,8 @@ func (s *loopPhase) awaitWorkers() {
 	s.unstarted.Wait()
 }
 
-// awaitLost is awaitWorkers for a worker whose goroutine was ended by an operation. It also ends the phase.
-func (s *loopPhase) awaitLost() {
+// stopAndAwaitWorkers ends the phase and then calls awaitWorkers, for a worker whose goroutine an operation has ended.
+func (s *loopPhase) stopAndAwaitWorkers() {
 	s.stop()
 	s.awaitWorkers()
 }
@@ -146,7 +146,7 @@ func (s *loopPhase) fetchOperations(t *phaseShare) (n int) {
 	}
 	if now-s.lastProgress > progressInterval {
 		s.lastProgress = now
-		reportAnyProgress()
+		reportProgress()
 	}
 	return n
 }

@@ -108,7 +108,7 @@ func TestLostClientEndsThePhase(t *testing.T) {
 	next, asked := upTo(50_000_000)
 	c.runPhase(&loopPhase{clients: clients, next: next})
 	require.Less(t, *asked, 10_000_000)
-	require.True(t, c.lostWorkers())
+	require.True(t, c.hasLostWorker())
 	ops.Store(0)
 	next, _ = upTo(100)
 	c.runPhase(&loopPhase{clients: clients, minPerClient: 1, next: next})
@@ -128,5 +128,5 @@ func TestNextMayEndTheGoroutine(t *testing.T) {
 		return next()
 	}})
 	require.Equal(t, 50, *asked)
-	require.True(t, c.lostWorkers())
+	require.True(t, c.hasLostWorker())
 }

@@ -28,20 +28,19 @@ import (
 //
 // The process ends with status 0; 1 when a test failed, a goroutine leaked, a
 // benchmark was skipped under PHANTOM_STRICT, or artifacts could not be written;
-// 2 for bad parameters or
-// positional arguments; 3 when the watchdog bit.
+// 2 for bad parameters or positional arguments; 3 when the watchdog fired.
 func Main(m *testing.M, ignore ...goleak.Option) {
 	os.Exit(run(m, ignore))
 }
 
 // run is Main without the exit. It returns the exit status.
 func run(m *testing.M, ignore []goleak.Option) int {
-	p, err := fromEnvironment(os.LookupEnv)
+	p, err := paramsFromEnvironment(os.LookupEnv)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "#", err)
 		return 2
 	}
-	register(flag.CommandLine, p)
+	registerFlags(flag.CommandLine, p)
 	flag.Parse()
 	if p.flagErr != nil {
 		fmt.Fprintln(os.Stderr, "#", p.flagErr)
@@ -64,12 +63,12 @@ func run(m *testing.M, ignore []goleak.Option) int {
 		}
 	}
 	code, err := runGroups(m, list)
-	err = firstError(err, reported.declare(os.Stdout))
+	err = firstError(err, reportedUnits.writeDeclarations(os.Stdout))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "#", err)
 	}
 	processWatchdog.Store(nil)
-	if broken := evidence.Swap(nil).close(); broken && code == 0 {
+	if broken := activeArtifactWriter.Swap(nil).close(); broken && code == 0 {
 		code = 1
 	}
 	if code == 0 {
@@ -103,7 +102,8 @@ func Skip(b *testing.B, why string) {
 	b.SkipNow()
 }
 
-// beginBenchmarks prints the configuration lines, groups the benchmarks by length and starts the watchdog.
+// beginBenchmarks prints the configuration lines, groups the benchmarks by length, and starts the artifact writer
+// and the watchdog.
 func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 	for _, name := range unknownVariables(os.Environ()) {
 		fmt.Fprintf(os.Stderr, "# harness: %s is no parameter and changes nothing\n", name)
@@ -122,7 +122,7 @@ func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	evidence.Store(l)
+	activeArtifactWriter.Store(l)
 	// Compared runs may have different parameters, so these are a remark and not a configuration line of the format.
 	fmt.Fprintf(os.Stderr, "# phantom: %v\n", p)
 	printGroupLengths(os.Stderr, list)
@@ -151,6 +151,7 @@ func rejectArguments(out io.Writer, args []string) {
 	fmt.Fprintln(out, "# or put the flag last (go test -bench=. ./... -phantom.nodes=5).")
 }
 
+// flagText returns the value of a command-line flag as text, "" if there is no such flag.
 func flagText(name string) string {
 	if f := flag.Lookup(name); f != nil {
 		return f.Value.String()

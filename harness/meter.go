@@ -20,7 +20,7 @@ type meter struct {
 
 // startMeter starts the measured part of b. tracks are the pools of its latencies.
 func startMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
-	m := &meter{spec: s, watcher: watch(b, s, false, tracks...)}
+	m := &meter{spec: s, watcher: newWatcher(b, s, false, tracks...)}
 	m.begin()
 	return m
 }
@@ -28,7 +28,7 @@ func startMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
 // startLoopMeter is startMeter for a loop that may replace the system during the measurement. The loop must
 // call watcher.readIfDue between operations.
 func startLoopMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
-	m := &meter{spec: s, watcher: watch(b, s, true, tracks...)}
+	m := &meter{spec: s, watcher: newWatcher(b, s, true, tracks...)}
 	m.begin()
 	return m
 }

@@ -53,15 +53,15 @@ func (l *artifactWriter) writeMetrics(out io.Writer) {
 		e.Metric("phantom_running", exposition.Gauge, "Whether a benchmark is in its measured part.", exposition.Of(0))
 		return
 	}
-	w.expose(e)
+	w.writeBenchmarkMetrics(e)
 }
 
 // liveQuantiles are those of the latency summary.
 var liveQuantiles = []float64{0.5, 0.9, 0.99, 0.999, 1}
 
-// expose writes the metrics of one benchmark. They are labelled with its name, so that a chart does not join
+// writeBenchmarkMetrics writes the metrics of one benchmark. They are labelled with its name, so that a chart does not join
 // those of several benchmarks.
-func (w *watcher) expose(e exposition.Writer) {
+func (w *watcher) writeBenchmarkMetrics(e exposition.Writer) {
 	name := []string{"benchmark", w.b.Name()}
 	w.mu.Lock()
 	began, running := w.began, 1.0
@@ -92,7 +92,7 @@ func (w *watcher) expose(e exposition.Writer) {
 		e.Metric("phantom_operation_latency_seconds", exposition.Summary, "Latency of operations that succeeded, since the measured part began.", summary...)
 		e.Metric("phantom_operation_errors_total", exposition.Counter, "Operations that failed.", failed...)
 	}
-	w.exposeMeters(e, name)
+	w.writeMeterMetrics(e, name)
 }
 
 // readCounters returns the counters of the system. During a run they are current. Afterwards, when the system may be
@@ -114,9 +114,9 @@ func (w *watcher) readCounters() (c Counters) {
 	return c
 }
 
-// exposeMeters writes the system's counters and the current values of the meters.
-func (w *watcher) exposeMeters(e exposition.Writer, name []string) {
-	exposeCounters(e, w.readCounters(), name)
+// writeMeterMetrics writes the system's counters and the current values of the meters.
+func (w *watcher) writeMeterMetrics(e exposition.Writer, name []string) {
+	writeCounterMetrics(e, w.readCounters(), name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.stopped {
@@ -135,8 +135,8 @@ func (w *watcher) exposeMeters(e exposition.Writer, name []string) {
 	}
 }
 
-// exposeCounters writes the totals of a system that are not zero.
-func exposeCounters(e exposition.Writer, c Counters, name []string) {
+// writeCounterMetrics writes the totals of a system that are not zero.
+func writeCounterMetrics(e exposition.Writer, c Counters, name []string) {
 	for _, one := range allCounters(&Counters{}) {
 		if v := one.of(&c); v != 0 {
 			e.Metric("phantom_"+exposition.Name(one.name, one.unit, true), exposition.Counter, "Total of the system since it booted.",

@@ -20,7 +20,7 @@ func Micro(b *testing.B, op func() error) {
 		}
 		if done++; done == nextReport {
 			nextReport += min(nextReport, microReportOps)
-			reportAnyProgress()
+			reportProgress()
 		}
 	}
 	m.stop()

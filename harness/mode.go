@@ -114,9 +114,9 @@ func classOf(benchmark string) class {
 	return classOther
 }
 
-// length returns the -benchtime of a class where the user gave none. A count or
+// benchtimeOf returns the -benchtime of a class where the user gave none. A count or
 // duration that the user set overrides the mode's fixed time for its class.
-func (p *params) length(c class) string {
+func (p *params) benchtimeOf(c class) string {
 	by := p.preset().lengths[c].by
 	switch {
 	case c == classTransactions && p.given["transactions"]:

@@ -77,10 +77,10 @@ type openPass struct {
 //
 // The generator runs on the calling goroutine. If all clients are busy and the buffer is full it waits, and
 // falls behind its schedule; latencies still count from when the operations were due.
-func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, length time.Duration, stop func(now, saturation time.Duration) bool) openPass {
+func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, length time.Duration, stop func(now, generatorLag time.Duration) bool) openPass {
 	next := s.Starts(length, seed)
 	r := openPass{begin: c.clock.Now()}
-	w := pace.New(c.clock, reportAnyProgress)
+	w := pace.New(c.clock, reportProgress)
 	reported := r.begin
 	for _, m := range c.workers {
 		m.open.timeline.reset(r.begin)
@@ -95,7 +95,7 @@ func (c *clientPool) generateArrivals(s load.Schedule, seed uint64, count int, l
 		now := w.Until(due)
 		if now-reported > progressInterval {
 			reported = now
-			reportAnyProgress()
+			reportProgress()
 		}
 		if stop != nil && stop(now-r.begin, now-due) {
 			r.truncated = true

@@ -12,9 +12,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
-// ranges bounds the numbers a user may set. The upper ends are where one
-// process stops making sense, not limits of the system.
-var ranges = map[string]struct {
+// numberParameters bounds the numeric parameters. The upper bounds are what one process can handle, not limits of the
+// system.
+var numberParameters = map[string]struct {
 	min, max int
 	usage    string
 	axis     bool // setting it pins the axis of that name
@@ -28,8 +28,8 @@ var ranges = map[string]struct {
 	"queries":      {1, 1_000_000_000, "operations of a case of BenchmarkQueries", false},
 }
 
-// axisWords lists the valid values of each axis that is not numeric.
-var axisWords = map[string]struct {
+// wordParameters lists the valid values of each axis that is not numeric.
+var wordParameters = map[string]struct {
 	words []string
 	usage string
 }{
@@ -37,7 +37,7 @@ var axisWords = map[string]struct {
 	"net":  {[]string{"sim", "tcp"}, "kind of network: simulated links or TCP"},
 }
 
-// maxDuration bounds a typing error: a week.
+// maxDuration is a week. The bound only catches typing errors.
 const maxDuration = 7 * 24 * time.Hour
 
 // A parameter is one setting of a run, with its name, its help text and its parser.
@@ -95,7 +95,7 @@ func parameters() []parameter {
 
 // numberParameter returns a parameter with an integer value.
 func numberParameter(key string) parameter {
-	r := ranges[key]
+	r := numberParameters[key]
 	usage := fmt.Sprintf("%s, %d to %d", r.usage, r.min, r.max)
 	if r.axis {
 		usage += "; pins the axis"
@@ -110,8 +110,8 @@ func numberParameter(key string) parameter {
 	}}
 }
 
-// sizes are the valid suffixes of a size, the longer ones first.
-var sizes = []struct {
+// sizeSuffixes are the valid suffixes of a size, the longer ones first.
+var sizeSuffixes = []struct {
 	ending string
 	bytes  int
 }{
@@ -123,7 +123,7 @@ var sizes = []struct {
 func parseNumber(key, s string) (int, error) {
 	factor := 1
 	if key == "data" || key == "size" {
-		for _, u := range sizes {
+		for _, u := range sizeSuffixes {
 			if text, ok := strings.CutSuffix(s, u.ending); ok {
 				s, factor = text, u.bytes
 				break
@@ -137,8 +137,9 @@ func parseNumber(key, s string) (int, error) {
 	return v * factor, err
 }
 
+// wordParameter returns a parameter whose value is one of a list of words.
 func wordParameter(key string) parameter {
-	v := axisWords[key]
+	v := wordParameters[key]
 	want := strings.Join(v.words[:len(v.words)-1], ", ") + " or " + v.words[len(v.words)-1]
 	return parameter{key, v.usage + " (" + want + "); pins the axis", false, func(p *params, s string) error {
 		if !slices.Contains(v.words, s) {

@@ -42,7 +42,7 @@ func settings() *params {
 	if p := currentParams.Load(); p != nil {
 		return p
 	}
-	p, err := fromEnvironment(os.LookupEnv)
+	p, err := paramsFromEnvironment(os.LookupEnv)
 	if err != nil {
 		panic(err)
 	}
@@ -124,12 +124,12 @@ func Axis[T int | string](key string, values ...T) []T {
 	}
 	switch pinned := any(new(T)).(type) {
 	case *int:
-		if ranges[key].axis {
+		if numberParameters[key].axis {
 			*pinned = p.numbers[key]
 			return []T{any(*pinned).(T)}
 		}
 	case *string:
-		if _, ok := axisWords[key]; ok {
+		if _, ok := wordParameters[key]; ok {
 			*pinned = p.words[key]
 			return []T{any(*pinned).(T)}
 		}
@@ -168,11 +168,11 @@ func (p *params) duration() time.Duration {
 	return p.preset().duration
 }
 
-// fromEnvironment reads the parameters from the environment. An error has the name of the variable, its value
+// paramsFromEnvironment reads the parameters from the environment. An error has the name of the variable, its value
 // unless it is secret, and what is valid. An empty variable counts as unset, because shells and workflows pass
 // unset values in this way.
-func fromEnvironment(lookup func(string) (string, bool)) (*params, error) {
-	p := defaults()
+func paramsFromEnvironment(lookup func(string) (string, bool)) (*params, error) {
+	p := defaultParams()
 	for _, k := range parameters() {
 		text, ok := lookup(k.variable())
 		if !ok || text == "" {
@@ -189,16 +189,16 @@ func fromEnvironment(lookup func(string) (string, bool)) (*params, error) {
 	return p, nil
 }
 
-// defaults returns the default parameters.
-func defaults() *params {
+// defaultParams returns the default parameters.
+func defaultParams() *params {
 	return &params{
 		mode: ModeQuick, seed: 1, watchdog: 2 * time.Minute,
 		numbers: map[string]int{}, words: map[string]string{}, given: map[string]bool{},
 	}
 }
 
-// register declares the flags on fs. Parsing them changes p; errors are in p.refused.
-func register(fs *flag.FlagSet, p *params) {
+// registerFlags declares the flags on fs. Parsing them changes p; the error of a secret flag is in p.flagErr.
+func registerFlags(fs *flag.FlagSet, p *params) {
 	for _, k := range parameters() {
 		name, usage := "phantom."+k.name, k.usage+" ("+k.variable()+")"
 		set := func(text string) error {
@@ -229,9 +229,10 @@ type Setting struct {
 
 // Settings returns every parameter of this run with its value, in the order of the help text.
 // Programs that store results record them.
-func Settings() []Setting { return settings().table() }
+func Settings() []Setting { return settings().settingList() }
 
-func (p *params) table() []Setting {
+// settingList returns every parameter with its value, in the order of the help text.
+func (p *params) settingList() []Setting {
 	values := map[string]string{
 		"mode": string(p.mode), "matrix": "quick", "seed": strconv.FormatUint(p.seed, 10),
 		"duration": p.duration().String(), "watchdog": p.watchdog.String(), "dir": p.dataDir(),
@@ -274,7 +275,7 @@ func orNone(s string) string {
 // that the user gave.
 func (p *params) String() string {
 	var s strings.Builder
-	for i, t := range p.table() {
+	for i, t := range p.settingList() {
 		if i > 0 {
 			s.WriteByte(' ')
 		}

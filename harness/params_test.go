@@ -21,9 +21,9 @@ func environment(vars map[string]string) func(string) (string, bool) {
 }
 
 func TestParametersFromEnvironment(t *testing.T) {
-	p, err := fromEnvironment(environment(nil))
+	p, err := paramsFromEnvironment(environment(nil))
 	require.NoError(t, err)
-	require.Equal(t, defaults(), p)
+	require.Equal(t, defaultParams(), p)
 	require.Equal(t, ModeQuick, p.mode)
 
 	dir := t.TempDir()
@@ -35,7 +35,7 @@ func TestParametersFromEnvironment(t *testing.T) {
 		"PHANTOM_DATA": "2MiB", "PHANTOM_DISK": "shared", "PHANTOM_NET": "tcp",
 		"PHANTOM_GROUPS": "3", "PHANTOM_SIZE": "", // empty is unset
 	}
-	p, err = fromEnvironment(environment(vars))
+	p, err = paramsFromEnvironment(environment(vars))
 	require.NoError(t, err)
 	want := &params{
 		mode: ModeStandard, full: true, dir: dir, diskUnsafe: true, strict: true, seed: 42,
@@ -60,16 +60,16 @@ func TestModesSetTheirParameters(t *testing.T) {
 		ModeStress:      "nodes=20 clients=256 transactions=50000 queries=50000 duration=1m0s data=64000000",
 		ModeLongRunning: "nodes=20 clients=20 transactions=5000 queries=5000 duration=1h0m0s data=1000000",
 	} {
-		p, err := fromEnvironment(environment(map[string]string{"PHANTOM_MODE": string(mode)}))
+		p, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_MODE": string(mode)}))
 		require.NoError(t, err)
 		require.Contains(t, p.String(), "mode!="+string(mode)+" matrix=quick "+want+" seed=1 disk=any net=any groups=any size=any dir=")
 	}
 }
 
 func TestEveryParameterIsPrinted(t *testing.T) {
-	p, err := fromEnvironment(environment(map[string]string{"PHANTOM_DISK": "none", "PHANTOM_SIZE": "4KiB", "PHANTOM_NODES": "3"}))
+	p, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_DISK": "none", "PHANTOM_SIZE": "4KiB", "PHANTOM_NODES": "3"}))
 	require.NoError(t, err)
-	table := p.table()
+	table := p.settingList()
 	require.Len(t, table, len(parameters()))
 	require.Contains(t, table, Setting{Name: "disk", Value: "none", Given: true})
 	require.Contains(t, table, Setting{Name: "size", Value: "4096", Given: true})
@@ -80,14 +80,14 @@ func TestEveryParameterIsPrinted(t *testing.T) {
 }
 
 func TestTargetsAreShownWithoutPasswords(t *testing.T) {
-	p, err := fromEnvironment(environment(map[string]string{"PHANTOM_TARGET": " postgres://me:secret@db:5432/shop?password=secret  postgresql:///shop?host=/run "}))
+	p, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_TARGET": " postgres://me:secret@db:5432/shop?password=secret  postgresql:///shop?host=/run "}))
 	require.NoError(t, err)
 	require.Len(t, p.targets, 2)
 	require.Equal(t, "postgres://me:secret@db:5432/shop?password=secret", p.targets[0].String())
 	require.Contains(t, p.String(), " target!=postgres://me@db:5432/shop,postgresql:///shop ")
-	require.Contains(t, defaults().String(), " target=none ")
+	require.Contains(t, defaultParams().String(), " target=none ")
 	for _, bad := range []string{" ", "localhost:5432", "http://localhost", "postgres://", "postgres://a:b", "postgres://good bad", "postgres://me:secret^@db/shop"} {
-		_, err := fromEnvironment(environment(map[string]string{"PHANTOM_TARGET": bad}))
+		_, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_TARGET": bad}))
 		require.EqualError(t, err, "harness: PHANTOM_TARGET: want "+wantTarget, "without the value")
 	}
 	_, errs, status := child(t, "clean", nil, "-test.run=^TestChild$", "-phantom.target=postgres://me:secret^@db/shop")
@@ -105,11 +105,11 @@ func TestBadParametersNameTheVariable(t *testing.T) {
 		"PHANTOM_QUERIES": "-5", "PHANTOM_DURATION": "60", "PHANTOM_DATA": "9000000000000GB",
 		"PHANTOM_DISK": "fast", "PHANTOM_NET": "udp", "PHANTOM_LIST": "yes",
 	} {
-		_, err := fromEnvironment(environment(map[string]string{name: value}))
+		_, err := paramsFromEnvironment(environment(map[string]string{name: value}))
 		require.ErrorContains(t, err, name+"="+`"`+value+`": want `)
 	}
 	for _, bad := range []string{"1ns", "1000h", "-1s"} {
-		_, err := fromEnvironment(environment(map[string]string{"PHANTOM_DURATION": bad}))
+		_, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_DURATION": bad}))
 		require.ErrorContains(t, err, "want a duration from 1ms to 168h0m0s")
 	}
 }
@@ -131,11 +131,11 @@ func TestSizesHaveUnits(t *testing.T) {
 }
 
 func TestFlagsWinOverEnvironment(t *testing.T) {
-	p, err := fromEnvironment(environment(map[string]string{"PHANTOM_CLIENTS": "8", "PHANTOM_SEED": "4"}))
+	p, err := paramsFromEnvironment(environment(map[string]string{"PHANTOM_CLIENTS": "8", "PHANTOM_SEED": "4"}))
 	require.NoError(t, err)
 	fs := flag.NewFlagSet("test", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
-	register(fs, p)
+	registerFlags(fs, p)
 	require.NoError(t, fs.Parse([]string{"-phantom.clients=16", "-phantom.strict", "-phantom.mode", "standard"}))
 	require.Equal(t, 16, p.number("clients"))
 	require.True(t, p.strict)
@@ -200,12 +200,12 @@ func TestDiskLabelShowsUnsafe(t *testing.T) {
 
 // A run describes the disk on which package testing puts data.
 func TestFolderOfData(t *testing.T) {
-	p := defaults()
+	p := defaultParams()
 	t.Setenv("GOTMPDIR", "")
 	require.Equal(t, os.TempDir(), p.dataDir())
 	t.Setenv("GOTMPDIR", "elsewhere")
 	require.Equal(t, "elsewhere", p.dataDir())
-	require.Contains(t, p.table(), Setting{Name: "dir", Value: "elsewhere"})
+	require.Contains(t, p.settingList(), Setting{Name: "dir", Value: "elsewhere"})
 	p.dir = "asked"
 	require.Equal(t, "asked", p.dataDir())
 }

@@ -102,7 +102,7 @@ func startProfiles(b *testing.B, l *artifactWriter) *profiler {
 	}
 	p := &profiler{dir: b.ArtifactDir(), names: l.profiles, before: map[string]*profile.Profile{}}
 	if err := p.start(); err != nil {
-		l.reportLoss(b, err)
+		l.reportWriteError(b, err)
 	}
 	return p
 }
@@ -158,7 +158,7 @@ func (p *profiler) stop() error {
 	}
 	for name, before := range p.before {
 		if before != nil {
-			errs = append(errs, p.write(name, before))
+			errs = append(errs, p.writeDelta(name, before))
 		}
 	}
 	if p.wants("mutex") {
@@ -170,9 +170,9 @@ func (p *profiler) stop() error {
 	return errors.Join(errs...)
 }
 
-// write writes the difference between a profile now and before. The runtime accumulates these profiles since
+// writeDelta writes the difference between a profile now and before. The runtime accumulates these profiles since
 // the start of the process and cannot reset them.
-func (p *profiler) write(name string, before *profile.Profile) error {
+func (p *profiler) writeDelta(name string, before *profile.Profile) error {
 	after, err := snapshotProfile(name)
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// reported holds the units of all benchmark lines of the process.
-var reported unitSet
+// reportedUnits holds the units of all benchmark lines of the process.
+var reportedUnits unitSet
 
 // A unitSet is a set of unit names.
 type unitSet struct {
@@ -30,9 +30,9 @@ func (s *unitSet) add(values map[string]float64) {
 	}
 }
 
-// declare writes a Unit line for each unit of the harness that was printed. These lines come after the results:
+// writeDeclarations writes a Unit line for each unit of the harness that was printed. These lines come after the results:
 // tools accept them anywhere, and a user sees the first result earlier.
-func (s *unitSet) declare(out io.Writer) error {
+func (s *unitSet) writeDeclarations(out io.Writer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.names) == 0 {

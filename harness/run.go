@@ -70,9 +70,10 @@ type Spec struct {
 	_         struct{}
 }
 
-// maxClients bounds a typing error, not a machine.
+// maxClients only catches typing errors; it is no limit of a machine.
 const maxClients = 100_000
 
+// validate sets the defaults of zero fields, and returns an error if the Spec is invalid.
 func (s *Spec) validate() error {
 	if s.Clients == 0 {
 		s.Clients = 1
@@ -147,6 +148,7 @@ func Run(b *testing.B, s Spec, op Op) Result {
 	return r
 }
 
+// report prints the units of a valid result on the line of b, and queues the lines of its kinds.
 func (r Result) report(b *testing.B, t *trial) {
 	n, m := float64(r.Ops), t.meter
 	b.ReportMetric(float64(r.Elapsed)/n, "ns/op")
@@ -159,7 +161,7 @@ func (r Result) report(b *testing.B, t *trial) {
 		if enoughFor99(r.Lag.Count()) {
 			b.ReportMetric(float64(r.Lag.Quantile(0.99)), "lag-p99-ns")
 		}
-		m.to.hasCPU = false // it would include the load generator: see waiter
+		m.to.hasCPU = false // it would include the load generator: see package pace
 	}
 	reportCosts(b, r.Ops, m.from, m.to)
 	m.reportAllocations(b, r.Ops)
@@ -173,6 +175,7 @@ func reportLatency(b *testing.B, h *measure.Histogram) {
 	}
 }
 
+// latencyUnits returns the mean, minimum, maximum and percentiles of h by unit, in nanoseconds.
 func latencyUnits(h *measure.Histogram) map[string]float64 {
 	units := map[string]float64{}
 	if h.Count() == 0 {

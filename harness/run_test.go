@@ -387,7 +387,7 @@ func TestSecondPassUsesBatches(t *testing.T) {
 		tr.clients = newClientPool(b.Context(), s, func(c *Client) error {
 			m := tr.clients.workers[c.ID]
 			if passes == 1 {
-				m.failed = 1e18
+				m.failedLatencyNs = 1e18
 				return nil
 			}
 			// Either client may do all of it.
@@ -401,7 +401,7 @@ func TestSecondPassUsesBatches(t *testing.T) {
 		defer tr.clients.stop()
 		tr.runClosedLoop()
 		require.Equal(b, 2, passes)
-		require.EqualValues(b, 5000, tr.clients.ops())
+		require.EqualValues(b, 5000, tr.clients.totalOps())
 	})
 	require.False(t, failed)
 	require.Greater(t, most.Load(), int64(1))

@@ -18,12 +18,12 @@ import (
 // unknown is a missing measurement.
 var unknown = math.NaN()
 
-// finish writes the artifacts of the sample. It runs when the benchmark has ended, so that values which the
-// benchmark reports after its run are included.
-func (w *watcher) finish() {
+// writeArtifacts writes the artifacts of the sample, reports drift in the long-running mode, and closes the meters. It
+// runs when the benchmark has ended, so that values which the benchmark reports after its run are included.
+func (w *watcher) writeArtifacts() {
 	defer func() {
 		if err := w.meters.Close(); err != nil {
-			w.artifacts.reportLoss(w.b, err)
+			w.artifacts.reportWriteError(w.b, err)
 		}
 	}()
 	switch {
@@ -54,7 +54,7 @@ func (w *watcher) finish() {
 		artifact.WriteSample(dir, w.sample()),
 	)
 	if err != nil {
-		w.artifacts.reportLoss(w.b, err)
+		w.artifacts.reportWriteError(w.b, err)
 	}
 }
 
@@ -65,12 +65,12 @@ func (w *watcher) sample() artifact.Sample {
 	s := artifact.Sample{
 		Package: w.artifacts.pkg, Name: w.b.Name(), Procs: runtime.GOMAXPROCS(0),
 		Process: w.artifacts.environment.ID, Order: order, Index: index,
-		Iterations: int64(w.b.N), Values: lineOf(w.b), Kinds: w.kinds,
+		Iterations: int64(w.b.N), Values: benchmarkLineValues(w.b), Kinds: w.kinds,
 		Mode: string(p.mode), Parameters: map[string]string{}, Seed: cmp.Or(w.spec.Seed, p.seed),
 		Commit: w.artifacts.environment.Commit, Modified: w.artifacts.environment.Modified,
 		Start: w.began, Elapsed: int64(w.elapsed), Invalid: w.invalid, Findings: w.findings,
 	}
-	for _, t := range p.table() {
+	for _, t := range p.settingList() {
 		if t.Name != "dir" { // a path of one machine
 			s.Parameters[t.Name] = t.Value
 		}
@@ -82,9 +82,9 @@ func (w *watcher) sample() artifact.Sample {
 	return s
 }
 
-// lineOf returns the values of b's benchmark line. It reads unexported fields of package testing, and omits
+// benchmarkLineValues returns the values of b's benchmark line. It reads unexported fields of package testing, and omits
 // values that it cannot find.
-func lineOf(b *testing.B) map[string]float64 {
+func benchmarkLineValues(b *testing.B) map[string]float64 {
 	values := map[string]float64{}
 	v := reflect.ValueOf(b).Elem()
 	n := float64(max(b.N, 1))
@@ -130,7 +130,7 @@ func remark(b *testing.B, f artifact.Finding) {
 	pendingOutput.remark("# " + f.Reason + " " + b.Name() + ": " + f.Text)
 }
 
-// reportErrorKinds remarks which of b's operations failed.
+// reportErrorKinds queues a remark with the number of b's failed operations by kind of error, if any failed.
 func reportErrorKinds(b *testing.B, failed errorkinds.Counts, operations int) {
 	if n := failed.Total(); n > 0 {
 		remark(b, artifact.Finding{Reason: "errors", Text: fmt.Sprintf("%d of %d operations failed: %v", n, operations, failed)})

@@ -64,12 +64,12 @@ type passStats struct {
 func (t *trial) passStats() passStats {
 	latency := t.clients.pool.Histogram()
 	k := passStats{
-		ops: t.clients.ops(), recordedOps: latency.Count() + t.clients.errors(), clients: t.spec.Clients, elapsed: t.elapsed,
+		ops: t.clients.totalOps(), recordedOps: latency.Count() + t.clients.totalErrors(), clients: t.spec.Clients, elapsed: t.elapsed,
 		latencySum: latency.Mean() * float64(latency.Count()), mean: latency.Mean(), p99: latency.Quantile(0.99),
 		overload: t.spec.Overload,
 	}
 	for _, m := range t.clients.workers {
-		k.latencySum += m.failed
+		k.latencySum += m.failedLatencyNs
 	}
 	if t.spec.Schedule == nil {
 		k.idleTime = t.clients.idleTime()
@@ -139,12 +139,14 @@ func (k passStats) checkLittlesLaw() string {
 		pending/t, k.latencySum/t)
 }
 
-// checkGeneratorLag checks that the delay of the load generator is a small part of the latencies.
+// checkGeneratorLag returns a reason if the delay of the load generator is not a small part of the latencies,
+// otherwise "".
 func (k passStats) checkGeneratorLag() string {
 	return pace.Late(pace.Times{Count: k.ops, Mean: k.lagMean, P99: k.lagP99}, pace.Times{Count: k.ops, Mean: k.mean, P99: k.p99}, pace.LagShare)
 }
 
-// checkSaturation checks that the system kept up with the arrivals.
+// checkSaturation returns why the system did not keep up with the arrivals, or "" if it did or overload is
+// permitted.
 func (k passStats) checkSaturation() string {
 	if k.overload {
 		return ""

@@ -133,7 +133,7 @@ func TestClientsAccountForTheirTime(t *testing.T) {
 	k := judged(t, s, 2000, func(c *Client) error {
 		time.Sleep(20 * time.Millisecond)
 		// The end of the last one, moved.
-		members[c.ID].failed -= 19e6
+		members[c.ID].failedLatencyNs -= 19e6
 		return nil
 	}, func(c *clientPool) { members = c.workers })
 	require.Equal(t, k.ops, k.recordedOps)
@@ -153,7 +153,7 @@ func TestTimeBetweenOperationsIsRecorded(t *testing.T) {
 			m.runOperations(c.clock, 2)
 			time.Sleep(2 * ms)
 			m.runOperations(c.clock, 1)
-			m.afterFlush(c.clock, c.clock.Now()-4*ms) // handing over took so long
+			m.excludeFlushTime(c.clock, c.clock.Now()-4*ms) // handing over took so long
 			time.Sleep(8 * ms)
 			c.loopEnd = c.clock.Now()
 			require.Equal(t, 15*ms, c.idleTime())

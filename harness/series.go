@@ -17,34 +17,34 @@ func (w *watcher) series() artifact.Series {
 		s.Columns = append(s.Columns, w.latencyColumns(t)...)
 	}
 	for i, m := range w.meters.List() {
-		s.Columns = append(s.Columns, w.column(column(m), func(r row) float64 { return r.snapshot.Values[i] }))
+		s.Columns = append(s.Columns, w.fillColumn(meterColumn(m), func(r row) float64 { return r.snapshot.Values[i] }))
 	}
 	for i := range w.rows[0].snapshot.Spreads {
-		s.Columns = append(s.Columns, w.spreadColumns(i)...)
+		s.Columns = append(s.Columns, w.runtimeHistogramColumns(i)...)
 	}
 	for _, c := range w.activeCounters() {
-		s.Columns = append(s.Columns, w.column(artifact.Column{
+		s.Columns = append(s.Columns, w.fillColumn(artifact.Column{
 			Name: c.name, Unit: c.unit, Kind: artifact.Counter, Source: systemSource,
 		}, func(r row) float64 { return float64(c.of(&r.counters)) }))
 	}
 	if w.artifacts.drift {
-		s.Columns = append(s.Columns, w.column(artifact.Column{
+		s.Columns = append(s.Columns, w.fillColumn(artifact.Column{
 			Name: "disk-used", Unit: "B", Kind: artifact.Gauge, Source: "files in the data directories",
-		}, func(r row) float64 { return r.disk.bytes }), w.column(artifact.Column{
+		}, func(r row) float64 { return r.disk.bytes }), w.fillColumn(artifact.Column{
 			Name: "disk-entries", Unit: "1", Kind: artifact.Gauge, Source: "files and directories in the data directories",
-		}, func(r row) float64 { return r.disk.entries }), w.column(artifact.Column{
+		}, func(r row) float64 { return r.disk.entries }), w.fillColumn(artifact.Column{
 			Name: drift.HeldColumn, Unit: "B", Kind: artifact.Gauge, Source: "latencies of the intervals so far, part of the heap",
 		}, func(r row) float64 { return float64(r.held) }))
 	}
 	return s
 }
 
-func column(m measure.Meter) artifact.Column {
+func meterColumn(m measure.Meter) artifact.Column {
 	return artifact.Column{Name: m.Name, Unit: m.Unit, Kind: string(m.Kind), Source: m.Source}
 }
 
-// column fills c from the readings: gauges unchanged, counters as the increase within each interval.
-func (w *watcher) column(c artifact.Column, of func(row) float64) artifact.Column {
+// fillColumn fills c from the readings: gauges unchanged, counters as the increase within each interval.
+func (w *watcher) fillColumn(c artifact.Column, of func(row) float64) artifact.Column {
 	c.Values = make(artifact.Floats, 0, len(w.rows)-1)
 	for i := 1; i < len(w.rows); i++ {
 		v := of(w.rows[i])
@@ -66,9 +66,9 @@ func (w *watcher) latencyColumns(t int) []artifact.Column {
 	return latencyseries.Columns(w.tracks[t].tag, latencies, failed)
 }
 
-// spreadColumns returns the columns of a runtime histogram: the number of new values in each interval, and
+// runtimeHistogramColumns returns the columns of a runtime histogram: the number of new values in each interval, and
 // their quantiles.
-func (w *watcher) spreadColumns(i int) []artifact.Column {
+func (w *watcher) runtimeHistogramColumns(i int) []artifact.Column {
 	m := w.rows[0].snapshot.Spreads[i].Meter
 	list := []artifact.Column{
 		{Name: m.Name + "-count", Unit: "1", Kind: artifact.Counter, Source: m.Source},
@@ -104,14 +104,14 @@ func (w *watcher) totals() artifact.Meters {
 					highest = v
 				}
 			}
-			one.Max = number(highest)
+			one.Max = finiteOrNil(highest)
 		}
 		out.Meters = append(out.Meters, one)
 	}
 	for i, s := range last.snapshot.Spreads {
 		one := artifact.Meter{Name: s.Name, Unit: s.Unit, Kind: artifact.Counter, Source: s.Source, Quantiles: map[string]float64{}}
 		count := float64(s.CountSince(first.snapshot.Spreads[i]))
-		one.Delta = number(count)
+		one.Delta = finiteOrNil(count)
 		for name, q := range map[string]float64{"0.5": 0.5, "0.9": 0.9, "0.99": 0.99, "0.999": 0.999, "1": 1} {
 			if v, ok := s.QuantileSince(first.snapshot.Spreads[i], q); ok {
 				one.Quantiles[name] = v
@@ -131,15 +131,15 @@ func (w *watcher) totals() artifact.Meters {
 // setMeterValues sets the first and last reading of a meter, and for a counter also the increase, in total and
 // per operation.
 func (w *watcher) setMeterValues(m *artifact.Meter, start, end float64) {
-	m.Start, m.End = number(start), number(end)
+	m.Start, m.End = finiteOrNil(start), finiteOrNil(end)
 	if m.Kind == artifact.Counter {
-		m.Delta = number(end - start)
-		m.PerOp = number((end - start) / float64(max(w.b.N, 1)))
+		m.Delta = finiteOrNil(end - start)
+		m.PerOp = finiteOrNil((end - start) / float64(max(w.b.N, 1)))
 	}
 }
 
-// number returns nil for values that JSON cannot represent.
-func number(v float64) *float64 {
+// finiteOrNil returns nil for values that JSON cannot represent.
+func finiteOrNil(v float64) *float64 {
 	if v-v != 0 { // NaN or infinite
 		return nil
 	}
@@ -159,7 +159,7 @@ func gcShare(m artifact.Meters) []artifact.Meter {
 		return nil
 	}
 	return []artifact.Meter{{Name: "gc-share", Unit: "1", Kind: artifact.Gauge, Source: "gc-cpu over cpu-user and cpu-system",
-		End: number(*gc.Delta / used)}}
+		End: finiteOrNil(*gc.Delta / used)}}
 }
 
 // systemSource is the source of meters that come from the counters of the system under test.

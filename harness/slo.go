@@ -20,6 +20,7 @@ type SLO struct {
 	_      struct{}
 }
 
+// validate sets the default quantile, and returns an error if the objective is invalid.
 func (s *SLO) validate() error {
 	if s.Quantile == 0 {
 		s.Quantile = 0.99
@@ -60,18 +61,18 @@ var (
 
 // An sloCounter counts the operations that violate a service level objective, by slices of time.
 type sloCounter struct {
-	slo    SLO
-	begin  time.Duration // of the step, on the pool's clock
-	slice  time.Duration // how long a slice lasts
-	each   float64       // operations that a slice is to have
-	counts [levelSlices]sliceCounts
+	slo         SLO
+	begin       time.Duration // of the step, on the pool's clock
+	slice       time.Duration // how long a slice lasts
+	opsPerSlice float64       // operations that a slice is to have
+	counts      [levelSlices]sliceCounts
 }
 
 type sliceCounts struct{ done, late, failed atomic.Int64 }
 
 func newSLOCounter(slo SLO, begin, window time.Duration, rate float64) *sloCounter {
 	slice := max(window/levelSlices, 1)
-	return &sloCounter{slo: slo, begin: begin, slice: slice, each: rate * slice.Seconds()}
+	return &sloCounter{slo: slo, begin: begin, slice: slice, opsPerSlice: rate * slice.Seconds()}
 }
 
 // countOperation counts an operation in the slice in which it was due. A failed one has no latency.
@@ -85,8 +86,8 @@ func (l *sloCounter) countOperation(start, latency time.Duration, err error) {
 	}
 }
 
-// done returns how many operations were counted.
-func (l *sloCounter) done() (n int64) {
+// totalOps returns how many operations were counted.
+func (l *sloCounter) totalOps() (n int64) {
 	for i := range l.counts {
 		n += l.counts[i].done.Load()
 	}
@@ -116,10 +117,10 @@ func (l *sloCounter) judge(now time.Duration, c confidence) (o sloVerdict, why s
 		n := &l.counts[i]
 		late[i], failed[i], done[i] = float64(n.late.Load()), float64(n.failed.Load()), float64(n.done.Load())
 		if l.begin+time.Duration(i+1)*l.slice > now {
-			done[i] = max(done[i], l.each)
+			done[i] = max(done[i], l.opsPerSlice)
 		}
 	}
-	n, bad := total(done), total(failed)
+	n, bad := sumSlices(done), sumSlices(failed)
 	succeeded := done
 	for i := range succeeded {
 		succeeded[i] -= failed[i]
@@ -153,7 +154,7 @@ type estimate struct{ mean, low, high float64 }
 // (Cochran, Sampling Techniques, 1977, 2.11). The lower bound always has the highest confidence, the upper one
 // that of c.
 func shareInterval(of, all [levelSlices]float64, c confidence) estimate {
-	n, x := total(all), total(of)
+	n, x := sumSlices(all), sumSlices(of)
 	if n == 0 {
 		return estimate{high: 1}
 	}
@@ -170,7 +171,7 @@ func shareInterval(of, all [levelSlices]float64, c confidence) estimate {
 	return e
 }
 
-func total(values [levelSlices]float64) (s float64) {
+func sumSlices(values [levelSlices]float64) (s float64) {
 	for _, v := range values {
 		s += v
 	}

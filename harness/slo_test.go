@@ -85,7 +85,7 @@ func TestOperationsBelongToTheSliceOfTheirStart(t *testing.T) {
 	require.EqualValues(t, 3, l.counts[0].late.Load())
 	require.EqualValues(t, 1, l.counts[1].late.Load())
 	require.EqualValues(t, 1, l.counts[levelSlices-1].late.Load())
-	require.EqualValues(t, 5, l.done())
+	require.EqualValues(t, 5, l.totalOps())
 	require.Positive(t, newSLOCounter(SLO{}, 0, 0, 1).slice, "a window of nothing divides by nothing")
 }
 

@@ -55,23 +55,23 @@ func (t *trial) warmUp() {
 		count, length = max(int(s.Rate()*length.Seconds()), 1), 0
 	}
 	c.warmUp(asked, count, length)
-	if c.failed() {
-		t.b.Fatalf("harness: warm-up: all %d operations failed: %v", c.ops(), c.firstError())
+	if c.allFailed() {
+		t.b.Fatalf("harness: warm-up: all %d operations failed: %v", c.totalOps(), c.firstError())
 	}
 }
 
 // failIfBroken fails the benchmark if all operations failed, or if one ended its goroutine.
 func (t *trial) failIfBroken() {
 	t.b.Helper()
-	if t.clients.lostWorkers() {
+	if t.clients.hasLostWorker() {
 		t.b.Fatal("harness: a client's goroutine ended inside its operation: an Op must return")
 	}
-	if t.clients.failed() {
-		t.b.Fatalf("harness: all %d operations failed: %v", t.clients.ops(), t.clients.firstError())
+	if t.clients.allFailed() {
+		t.b.Fatalf("harness: all %d operations failed: %v", t.clients.totalOps(), t.clients.firstError())
 	}
 }
 
-// start starts a pass.
+// start starts a pass: it discards earlier measurements, calls Spec.Start and starts the meter.
 func (t *trial) start() {
 	t.clients.reset()
 	if t.spec.Start != nil {
@@ -86,7 +86,7 @@ func (t *trial) stop() {
 	t.elapsed = t.meter.elapsed
 	t.clients.flushLatencies()
 	t.invalid = ""
-	if !t.clients.failed() && !t.clients.lostWorkers() {
+	if !t.clients.allFailed() && !t.clients.hasLostWorker() {
 		t.invalid = t.passStats().contradiction()
 	}
 }
@@ -126,6 +126,8 @@ func (t *trial) runOpenLoop() {
 	t.b.N = t.ops //nolint:staticcheck // the loop is over: from here on it is the number on the line
 }
 
+// runPass measures one pass of an open loop. With a requested length, it stops offering operations after twice
+// that length and a second.
 func (t *trial) runPass() {
 	length, stop := t.length, func(now, _ time.Duration) bool { return now > 2*t.length+time.Second }
 	if t.count > 0 {
@@ -140,7 +142,7 @@ func (t *trial) runPass() {
 
 func (t *trial) result() Result {
 	r := Result{
-		Ops: t.ops, Errors: t.clients.errors(), Elapsed: t.elapsed, Latency: t.clients.pool.Histogram(),
+		Ops: t.ops, Errors: t.clients.totalErrors(), Elapsed: t.elapsed, Latency: t.clients.pool.Histogram(),
 		Kinds: t.clients.kindResults(), Invalid: t.invalid,
 	}
 	if t.spec.Schedule != nil {

@@ -27,10 +27,10 @@ type watchdog struct {
 	timer *time.Timer // nil until first armed
 }
 
-// reportProgress tells the watchdog that b makes progress. The first call starts the watch over b, which ends
-// with b. It is safe for concurrent use. Until the next call the limit also includes the length of a case,
-// because a plain loop of b.Loop reports no progress before its end.
-func reportProgress(b *testing.B) {
+// watchUntilEnd makes the watchdog watch b until b ends. It is safe for concurrent use. The limit for the first
+// sign of progress is longer by twice the length of a case, because a plain b.Loop reports no progress before its
+// end.
+func watchUntilEnd(b *testing.B) {
 	w := processWatchdog.Load()
 	if w == nil {
 		return
@@ -40,8 +40,8 @@ func reportProgress(b *testing.B) {
 	b.Cleanup(w.unwatchBenchmark)
 }
 
-// reportAnyProgress tells the watchdog that operations complete.
-func reportAnyProgress() {
+// reportProgress restarts the watchdog's time limit, because operations complete.
+func reportProgress() {
 	if w := processWatchdog.Load(); w != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -15,12 +15,12 @@ func TestWatchdogMeasuresSilence(t *testing.T) {
 		w := &watchdog{limit: time.Minute, fire: func() { fired++ }}
 		processWatchdog.Store(w)
 		defer processWatchdog.Store(nil)
-		reportAnyProgress() // no run is watched yet
+		reportProgress() // no run is watched yet
 
 		w.watchBenchmark(0)
 		for range 10 {
 			time.Sleep(59 * time.Second)
-			reportAnyProgress()
+			reportProgress()
 		}
 		w.watchBenchmark(0) // a child of the first one
 		time.Sleep(59 * time.Second)
@@ -57,7 +57,7 @@ func TestWatchdogAllowsForTheLength(t *testing.T) {
 			w.unwatchBenchmark()
 		}
 		w.watchBenchmark(time.Hour)
-		reportAnyProgress()
+		reportProgress()
 		time.Sleep(61 * time.Second)
 		synctest.Wait()
 		require.Equal(t, 1, fired)

@@ -80,10 +80,10 @@ func (r *row) size() (n int) {
 	return n
 }
 
-// watch returns a watcher of b, nil if no artifacts are requested. It must be called before the costs are
-// measured, because it allocates.
-func watch(b *testing.B, s *Spec, perLoop bool, tracks ...latencyTrack) *watcher {
-	l := evidence.Load()
+// newWatcher returns a watcher of b and starts its profiles. It returns nil if no artifacts are requested. It must be
+// called before the costs are measured, because it allocates.
+func newWatcher(b *testing.B, s *Spec, perLoop bool, tracks ...latencyTrack) *watcher {
+	l := activeArtifactWriter.Load()
 	if l == nil {
 		return nil
 	}
@@ -106,7 +106,8 @@ func watch(b *testing.B, s *Spec, perLoop bool, tracks ...latencyTrack) *watcher
 	return w
 }
 
-// setWatcher makes w the watcher of its benchmark. It replaces that of an earlier run in the same benchmark.
+// setWatcher makes w the watcher of its benchmark, whose artifacts it writes when the benchmark ends. It stops and
+// replaces the watcher of an earlier run in the same benchmark.
 func (l *artifactWriter) setWatcher(w *watcher) {
 	l.mu.Lock()
 	before := l.open[w.b]
@@ -124,7 +125,7 @@ func (l *artifactWriter) setWatcher(w *watcher) {
 		delete(l.open, b)
 		l.mu.Unlock()
 		last.stop()
-		last.finish()
+		last.writeArtifacts()
 	})
 }
 
@@ -175,7 +176,8 @@ func (w *watcher) readIfDue() {
 	}
 }
 
-// addRow adds a row. If there is no space it first merges the rows in pairs, and returns the new interval.
+// addRow reads all meters and appends them as a row. If the rows are at their capacity it first merges them in
+// pairs, which doubles the interval; changed is then set.
 func (w *watcher) addRow() (interval time.Duration, changed bool) {
 	var c Counters
 	if w.spec.Counters != nil {
@@ -233,7 +235,7 @@ func (w *watcher) mergeRows() {
 	w.interval *= 2
 }
 
-// stop takes the last reading and ends the goroutine. It may be called twice.
+// stop takes the last reading, ends the goroutine and stops the profiles. It may be called twice.
 func (w *watcher) stop() {
 	if w == nil || w.stopped {
 		return
@@ -250,6 +252,6 @@ func (w *watcher) stop() {
 	w.mu.Unlock()
 	w.activeScrapes.Wait() // the benchmark may close its system now
 	if err := w.profile.stop(); err != nil {
-		w.artifacts.reportLoss(w.b, err)
+		w.artifacts.reportWriteError(w.b, err)
 	}
 }

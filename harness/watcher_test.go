@@ -19,8 +19,8 @@ import (
 // keeping makes this process keep evidence, and restores what was.
 func keeping(t testing.TB, l *artifactWriter) *artifactWriter {
 	l.index, l.open, l.dirs = map[string]int{}, map[*testing.B]*watcher{}, map[*testing.B][]string{}
-	old := evidence.Swap(l)
-	t.Cleanup(func() { evidence.Store(old) })
+	old := activeArtifactWriter.Swap(l)
+	t.Cleanup(func() { activeArtifactWriter.Store(old) })
 	return l
 }
 
@@ -184,7 +184,7 @@ func TestIntervalsAreJoined(t *testing.T) {
 		r := pool.Recorder()
 		total := int64(0)
 		s := Spec{Counters: func() Counters { return Counters{Fsyncs: total} }}
-		w := watch(b, &s, true, latencyTrack{tag: "a", pool: &pool})
+		w := newWatcher(b, &s, true, latencyTrack{tag: "a", pool: &pool})
 		w.start()
 		const readings = 5*maxIntervals + 3
 		longest := time.Duration(0)
@@ -240,9 +240,9 @@ func slicesMax(fs artifact.Floats) float64 {
 
 // Without a watcher, a run does not even read its counters.
 func TestNoWatcherByDefault(t *testing.T) {
-	old := evidence.Swap(nil)
-	defer evidence.Store(old)
-	l, err := newArtifactWriter(defaults())
+	old := activeArtifactWriter.Swap(nil)
+	defer activeArtifactWriter.Store(old)
+	l, err := newArtifactWriter(defaultParams())
 	require.NoError(t, err)
 	require.Nil(t, l)
 	_, failed := bench(t, "1x", func(b *testing.B) {
@@ -251,7 +251,7 @@ func TestNoWatcherByDefault(t *testing.T) {
 		}
 		m.stop()
 		require.Nil(t, m.watcher)
-		require.Nil(t, watch(b, &Spec{}, false))
+		require.Nil(t, newWatcher(b, &Spec{}, false))
 	})
 	require.False(t, failed)
 	var w *watcher
@@ -272,9 +272,9 @@ func TestWatchedRunAllocatesNothingPerOperation(t *testing.T) {
 // Values that JSON cannot represent are omitted.
 func TestNumbersAreFinite(t *testing.T) {
 	for _, v := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
-		require.Nil(t, number(v))
+		require.Nil(t, finiteOrNil(v))
 	}
-	require.InDelta(t, -1.5, *number(-1.5), 0)
+	require.InDelta(t, -1.5, *finiteOrNil(-1.5), 0)
 }
 
 // The directories of a benchmark are looked at in the long-running mode, and

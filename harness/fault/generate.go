@@ -18,7 +18,7 @@ type Options struct {
 	Kinds []Kind
 	// Safety is the length of the phase of faults. Default: 10 s.
 	Safety time.Duration
-	// Liveness is the length of the phase in which a core is whole. Default:
+	// Liveness is the length of the phase in which a core is healthy. Default:
 	// 5 s.
 	Liveness time.Duration
 	// MaxDown bounds how many nodes are crashed, paused or on the smaller side
@@ -41,7 +41,7 @@ type Options struct {
 // maxEvents bounds a plan. With more, a test would mostly measure the fault injection.
 const maxEvents = 10_000
 
-func (o *Options) validate() error {
+func (o *Options) setDefaultsAndValidate() error {
 	if len(o.Nodes) == 0 {
 		return fmt.Errorf("fault: options: no nodes")
 	}
@@ -61,10 +61,10 @@ func (o *Options) validate() error {
 	if o.MaxDown == 0 {
 		o.MaxDown = (len(o.Nodes) - 1) / 2
 	}
-	return o.validateTimes()
+	return o.setDefaultsAndValidateTimes()
 }
 
-func (o *Options) validateTimes() error {
+func (o *Options) setDefaultsAndValidateTimes() error {
 	or := func(d *time.Duration, byDefault time.Duration) {
 		if *d == 0 {
 			*d = byDefault
@@ -99,7 +99,7 @@ func (o *Options) validateTimes() error {
 
 // Generate returns a random plan of faults. Equal options, including the seed, give equal plans.
 func Generate(o Options) (Plan, error) {
-	if err := o.validate(); err != nil {
+	if err := o.setDefaultsAndValidate(); err != nil {
 		return Plan{}, err
 	}
 	g := generator{Options: o, rng: rand.New(rand.NewPCG(o.Seed, 0x6661756c74))} // "fault"
@@ -112,7 +112,7 @@ func Generate(o Options) (Plan, error) {
 	p.Core = g.chooseCore()
 	p.Events = append(p.Events, g.livenessFaults(p)...)
 	if err := p.Validate(); err != nil {
-		// Every draw was checked, so this is a mistake here and not a bad input.
+		// Every draw was checked, so this is a bug here and not a bad input.
 		panic(err)
 	}
 	return p, nil
@@ -136,8 +136,8 @@ func (g *generator) randomDuration(low, high time.Duration) time.Duration {
 	return d
 }
 
-// randomFault returns a random fault that begins at a time. It returns false if the plan has no room for one
-// there.
+// randomFault returns a random fault that begins at a time. It returns false if eight draws all conflict with
+// earlier faults or exceed MaxDown.
 func (g *generator) randomFault(p Plan, at time.Duration) (Event, bool) {
 	for range 8 {
 		if len(g.Kinds) == 0 {
@@ -158,7 +158,7 @@ func (g *generator) randomFault(p Plan, at time.Duration) (Event, bool) {
 	return Event{}, false
 }
 
-// newFault returns a fault of a kind on some of the given nodes.
+// newFault returns a fault of a kind on nodes drawn from the given ones. It returns false if these are too few.
 func (g *generator) newFault(k Kind, at, length time.Duration, nodes []uint64) (Event, bool) {
 	e := Event{Kind: k, At: at, For: length}
 	pick := g.rng.Perm(len(nodes))

@@ -45,7 +45,7 @@ func (e Event) disablesNode() bool {
 
 // String returns e as one line: "+1.2s crash nodes=2 for=800ms".
 func (e Event) String() string {
-	s := fmt.Sprintf("+%v %s nodes=%s for=%v", e.At, e.Kind, joined(e.Nodes), e.For)
+	s := fmt.Sprintf("+%v %s nodes=%s for=%v", e.At, e.Kind, joinNodes(e.Nodes), e.For)
 	if e.Amount != 0 {
 		s += fmt.Sprintf(" amount=%v", e.Amount)
 	}
@@ -69,19 +69,19 @@ type Plan struct {
 func (p Plan) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "seed=%d nodes=%s core=%s safety=%v liveness=%v\n",
-		p.Seed, joined(p.Nodes), joined(p.Core), p.Safety, p.Liveness)
+		p.Seed, joinNodes(p.Nodes), joinNodes(p.Core), p.Safety, p.Liveness)
 	for _, e := range p.Events {
 		s.WriteString("  " + e.String() + "\n")
 	}
 	return s.String()
 }
 
-func joined(nodes []uint64) string {
+func joinNodes(nodes []uint64) string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(nodes), " ", ","), "[]")
 }
 
-// injects reports whether the target injects an event by itself.
-func (p Plan) injects(e Event) bool { return slices.Contains(p.Own, e.Kind) }
+// isInjectedByTarget reports whether the target injects an event by itself.
+func (p Plan) isInjectedByTarget(e Event) bool { return slices.Contains(p.Own, e.Kind) }
 
 // Validate returns an error if the plan cannot run: an event is outside its phase or out of order, a node does
 // not exist, the number of nodes is wrong, the core has a fault in the liveness phase, or a node has two faults
@@ -120,7 +120,7 @@ func (e Event) exclusionKey() string {
 
 func (p Plan) validateEvent(e Event) error {
 	want, kind := 1, e.Kind
-	if p.injects(e) {
+	if p.isInjectedByTarget(e) {
 		kind = ""
 	}
 	switch kind {
@@ -141,7 +141,7 @@ func (p Plan) validateEvent(e Event) error {
 	}
 	for i, n := range e.Nodes {
 		if !slices.Contains(p.Nodes, n) {
-			return fmt.Errorf("node %d: want one of %s", n, joined(p.Nodes))
+			return fmt.Errorf("node %d: want one of %s", n, joinNodes(p.Nodes))
 		}
 		if slices.Contains(e.Nodes[:i], n) {
 			return fmt.Errorf("node %d: named twice", n)

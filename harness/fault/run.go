@@ -63,8 +63,8 @@ type Phase string
 // The phases, in their order.
 const (
 	PhaseSafety   Phase = "safety"
-	PhaseLiveness Phase = "liveness" // the core is whole
-	PhaseHealed   Phase = "healed"   // everything is whole, and Run returns
+	PhaseLiveness Phase = "liveness" // the core is healthy
+	PhaseHealed   Phase = "healed"   // all nodes are healthy, and Run returns
 )
 
 // Supported returns the kinds of fault for which target implements the interface.
@@ -106,7 +106,7 @@ func Run(ctx context.Context, p Plan, target any) error {
 	}
 	for i, e := range p.Events {
 		ok := supports(target, e.Kind)
-		if p.injects(e) {
+		if p.isInjectedByTarget(e) {
 			_, ok = target.(Injector)
 		}
 		if !ok {
@@ -195,12 +195,12 @@ func (r *runner) runStep(ctx context.Context, s step) error {
 	return r.beginFault(ctx, s.event)
 }
 
-// beginFault injects the fault of an event, and tells the observer.
+// beginFault injects the fault of an event, and notifies the observer.
 func (r *runner) beginFault(ctx context.Context, i int) error {
 	e := r.plan.Events[i]
 	// It counts as active even if it fails: it may have half happened.
 	r.active = append(r.active, i)
-	if err := r.apply(ctx, e); err != nil {
+	if err := r.inject(ctx, e); err != nil {
 		return fmt.Errorf("fault: event %d (%v): %w", i, e, err)
 	}
 	if r.observer != nil {
@@ -209,7 +209,7 @@ func (r *runner) beginFault(ctx context.Context, i int) error {
 	return nil
 }
 
-// endFault heals the fault of an event, and tells the observer.
+// endFault heals the fault of an event, and notifies the observer.
 func (r *runner) endFault(i int) error {
 	e := r.plan.Events[i]
 	r.active = slices.DeleteFunc(r.active, func(j int) bool { return j == i })
@@ -238,10 +238,10 @@ func (r *runner) reportPhase(p Phase) {
 	}
 }
 
-// apply injects a fault through the interface of the target that its kind needs. Links that several faults
+// inject injects a fault through the interface of the target that its kind needs. Links that several faults
 // cut are cut once.
-func (r *runner) apply(ctx context.Context, e Event) error {
-	if r.plan.injects(e) {
+func (r *runner) inject(ctx context.Context, e Event) error {
+	if r.plan.isInjectedByTarget(e) {
 		return r.target.(Injector).Begin(ctx, e)
 	}
 	switch e.Kind {
@@ -266,9 +266,9 @@ func (r *runner) apply(ctx context.Context, e Event) error {
 	}
 }
 
-// heal reverses apply. A link is restored when no fault cuts it any more.
+// heal reverses inject. A link is restored when no fault cuts it any more.
 func (r *runner) heal(e Event) error {
-	if r.plan.injects(e) {
+	if r.plan.isInjectedByTarget(e) {
 		return r.target.(Injector).End(e)
 	}
 	switch e.Kind {

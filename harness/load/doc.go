@@ -1,4 +1,4 @@
-// Package load says what a workload asks for and when: arrival schedules, the
+// Package load defines what a workload requests and when: arrival schedules, the
 // distributions of keys and sizes, and mixes of operations.
 //
 // A Schedule returns the moments at which operations are meant to start, regardless of how long

@@ -10,7 +10,7 @@ import (
 // A Keys is a distribution of keys, which are numbers from 0. It is safe for concurrent use if each caller has
 // its own *rand.Rand, and does not allocate.
 type Keys interface {
-	// Key returns a number in [0, n), n as the constructor was told.
+	// Key returns a number in [0, n), with the n of the constructor.
 	Key(r *rand.Rand) uint64
 	// String is the word for a benchmark's name, as in keys=zipfian.
 	String() string

@@ -19,7 +19,7 @@ const (
 // A Recorded schedule replays recorded start times.
 type Recorded struct {
 	starts []time.Duration
-	round  time.Duration // from the first start to that of the repetition
+	period time.Duration // from the first start to that of the repetition
 }
 
 // Replay reads a recorded schedule: one line for each start, as a duration from the beginning of the record
@@ -55,21 +55,22 @@ func Replay(r io.Reader) (Recorded, error) {
 	} else if err != nil {
 		return Recorded{}, fmt.Errorf("load: replay: line %d: %w", n+1, err)
 	}
-	return rec.computeLength()
+	return rec.withPeriod()
 }
 
 // maxRecord bounds the length of a record, so that its repetitions cannot
 // overflow within a run.
 const maxRecord = 30 * 24 * time.Hour
 
-// computeLength sets the length of the record from its starts.
-func (s Recorded) computeLength() (Recorded, error) {
+// withPeriod returns the record with its period set: the time from its first to its last start, plus the mean
+// gap. It returns an error unless there are two different starts.
+func (s Recorded) withPeriod() (Recorded, error) {
 	n := len(s.starts)
 	if n < 2 || s.starts[n-1] == s.starts[0] {
 		return Recorded{}, fmt.Errorf("load: replay: %d starts, all at one moment: want two moments or more", n)
 	}
 	length := s.starts[n-1] - s.starts[0]
-	s.round = length + max(length/time.Duration(n-1), 1)
+	s.period = length + max(length/time.Duration(n-1), 1)
 	return s, nil
 }
 
@@ -77,7 +78,7 @@ func (s Recorded) computeLength() (Recorded, error) {
 func (s Recorded) Len() int { return len(s.starts) }
 
 // Rate returns the mean rate of the record.
-func (s Recorded) Rate() float64 { return float64(len(s.starts)) / s.round.Seconds() }
+func (s Recorded) Rate() float64 { return float64(len(s.starts)) / s.period.Seconds() }
 
 // Check returns an error for a Recorded that is not from Replay.
 func (s Recorded) Check() error {
@@ -95,7 +96,7 @@ func (s Recorded) Starts(time.Duration, uint64) Starts {
 	i, base := 0, time.Duration(0)
 	return func() time.Duration {
 		if i == len(s.starts) {
-			i, base = 0, base+s.round
+			i, base = 0, base+s.period
 		}
 		i++
 		return base + s.starts[i-1]

@@ -10,8 +10,8 @@ import (
 // A Schedule determines when the operations of an open loop start.
 type Schedule interface {
 	// Starts begins the sequence of intended starts for a run of the length
-	// given. Shapes such as a ramp stretch over that length and begin again
-	// behind it, so the sequence has no end. seed decides whatever is random.
+	// given. Shapes such as a ramp stretch over that length and repeat
+	// after it, so the sequence has no end. seed decides whatever is random.
 	Starts(length time.Duration, seed uint64) Starts
 	// Rate is the mean number of starts per second over the shape.
 	Rate() float64
@@ -44,7 +44,7 @@ type Shaped struct {
 type shape interface {
 	// mean is the average rate, per second.
 	mean() float64
-	// when returns by which share of the run a share of its starts is over. It
+	// timeOf returns the share of the run at which a share of its starts is due. It
 	// is the inverse of the rate's integral; both shares are in [0, 1].
 	timeOf(share float64) float64
 	check() error
@@ -136,16 +136,15 @@ func (s Shaped) Starts(length time.Duration, seed uint64) Starts {
 	}
 }
 
-// longest bounds the length that Length returns. It leaves a Duration room for
-// the rounds behind the first.
-const longest = 10 * 365 * 24 * time.Hour
+// maxRunLength bounds the length that Length returns, so that a Duration can hold further rounds after the first.
+const maxRunLength = 10 * 365 * 24 * time.Hour
 
 // Length returns the expected time for count starts of s, which is the length to pass to Starts. It is at most
 // ten years, to avoid an overflow: a billion operations at the lowest rate would take 30,000 years.
 func Length(s Schedule, count int) time.Duration {
 	seconds := float64(count) / s.Rate()
-	if seconds >= longest.Seconds() {
-		return longest
+	if seconds >= maxRunLength.Seconds() {
+		return maxRunLength
 	}
 	return time.Duration(seconds * float64(time.Second))
 }

@@ -145,10 +145,10 @@ func TestShapesRepeat(t *testing.T) {
 func TestLengthsDoNotWrap(t *testing.T) {
 	require.Equal(t, 2*time.Second, Length(Constant(50), 100))
 	require.Equal(t, 500*time.Millisecond, Length(Ramp(0, 400), 100))
-	require.Equal(t, longest, Length(Constant(minRate), 1_000_000_000))
-	require.Equal(t, longest, Length(Ramp(0, 2*minRate), math.MaxInt))
+	require.Equal(t, maxRunLength, Length(Constant(minRate), 1_000_000_000))
+	require.Equal(t, maxRunLength, Length(Ramp(0, 2*minRate), math.MaxInt))
 
-	next := Ramp(0, 2*minRate).Starts(longest, 1)
+	next := Ramp(0, 2*minRate).Starts(maxRunLength, 1)
 	for last, i := time.Duration(0), 0; i < 10_000_000; i++ {
 		now := next()
 		if now < last { // ten million times, which require would take seconds for

@@ -18,15 +18,15 @@ type Sizes struct {
 }
 
 // FixedSize returns a single size, from 0 to 1 GiB.
-func FixedSize(bytes int) (Sizes, error) { return sizes("fixed", bytes, bytes) }
+func FixedSize(bytes int) (Sizes, error) { return newSizes("fixed", bytes, bytes) }
 
 // UniformSize returns sizes from low to high, both included, with the same probability.
-func UniformSize(low, high int) (Sizes, error) { return sizes("uniform", low, high) }
+func UniformSize(low, high int) (Sizes, error) { return newSizes("uniform", low, high) }
 
 // LognormalSize returns a lognormal distribution: many small and few large values, as in object stores. sigma,
 // in (0, 5], is the standard deviation of the natural logarithm. Sizes above most are reduced to most.
 func LognormalSize(median int, sigma float64, most int) (Sizes, error) {
-	s, err := sizes("lognormal", median, most)
+	s, err := newSizes("lognormal", median, most)
 	if err != nil {
 		return Sizes{}, err
 	}
@@ -40,7 +40,8 @@ func LognormalSize(median int, sigma float64, most int) (Sizes, error) {
 	return s, nil
 }
 
-func sizes(name string, low, high int) (Sizes, error) {
+// newSizes returns a distribution from low to high bytes, or an error if that range is invalid.
+func newSizes(name string, low, high int) (Sizes, error) {
 	if low < 0 || high < low || high > maxSize {
 		return Sizes{}, fmt.Errorf("load: %s sizes: %d to %d bytes: want 0 to %d, the smaller one first", name, low, high, maxSize)
 	}

@@ -30,7 +30,7 @@ func NewZipfian(n uint64, theta float64) (Zipfian, error) {
 	return newZetaSums(theta).distribution(n), nil
 }
 
-// distribution returns the distribution over some keys.
+// distribution returns the Zipfian distribution over a number of keys.
 func (s *zetaSums) distribution(keys uint64) Zipfian {
 	n := float64(keys)
 	z := Zipfian{n: n, alpha: 1 / (1 - s.theta), zeta: s.zeta(keys), second: s.head[1]}

@@ -23,7 +23,7 @@ func StartClock() Clock {
 
 // Now returns the time since the start.
 func (c Clock) Now() time.Duration {
-	if c.counter.counts() {
+	if c.counter.isStarted() {
 		return c.counter.since()
 	}
 	return time.Since(c.epoch)

@@ -4,10 +4,10 @@ package measure
 
 import "time"
 
-// A counter has no part in a Clock here: time.Since is exact to the nanosecond
-// and costs no more than reading one.
+// A counter is unused on this platform: time.Since is exact to the nanosecond, and as cheap as reading a hardware
+// counter.
 type counter struct{}
 
 func (counter) start()               {}
-func (counter) counts() bool         { return false }
+func (counter) isStarted() bool      { return false }
 func (counter) since() time.Duration { return 0 }

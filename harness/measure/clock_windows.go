@@ -19,8 +19,8 @@ var (
 	frequency = kernel32.NewProc("QueryPerformanceFrequency")
 )
 
-// start leaves c unstarted where there is no such counter, which Windows rules
-// out since XP.
+// start reads the frequency and the first tick. It leaves c unstarted if there is no performance counter, which
+// cannot happen since Windows XP.
 func (c *counter) start() {
 	var f int64
 	if ok, _, _ := frequency.Call(uintptr(unsafe.Pointer(&f))); ok == 0 || f <= 0 || f > 1e9 {
@@ -29,7 +29,7 @@ func (c *counter) start() {
 	c.frequency, c.first = f, readTicks()
 }
 
-func (c counter) counts() bool         { return c.frequency > 0 }
+func (c counter) isStarted() bool      { return c.frequency > 0 }
 func (c counter) since() time.Duration { return ticksToDuration(readTicks()-c.first, c.frequency) }
 
 // readTicks reads the performance counter. It calls the function by its address, because LazyProc.Call

@@ -16,11 +16,11 @@ func CPU() (user, system time.Duration, ok bool) {
 	if err := syscall.GetProcessTimes(self, &created, &exited, &kernel, &usr); err != nil {
 		return 0, 0, false
 	}
-	return span(usr), span(kernel), true
+	return filetimeToDuration(usr), filetimeToDuration(kernel), true
 }
 
-// span reads a Filetime as a length of time in steps of 100 ns. Its own
+// filetimeToDuration reads a Filetime as a duration in steps of 100 ns. Its own
 // Nanoseconds method reads it as a date and subtracts the epoch.
-func span(f syscall.Filetime) time.Duration {
+func filetimeToDuration(f syscall.Filetime) time.Duration {
 	return time.Duration(int64(f.HighDateTime)<<32|int64(f.LowDateTime)) * 100
 }

@@ -178,12 +178,12 @@ func parseInterval(text string) (Interval, error) {
 	in.From = time.Duration(numbers[0] * 1e9)
 	in.To = in.From + time.Duration(numbers[1]*1e9)
 	var err error
-	in.Latency, err = decode([]byte(fields[3]), time.Duration(numbers[2]*1e6))
+	in.Latency, err = decodeHistogram([]byte(fields[3]), time.Duration(numbers[2]*1e6))
 	return in, err
 }
 
-// decode decodes a histogram. largest is its maximum, which the text states more exactly.
-func decode(payload []byte, largest time.Duration) (*Histogram, error) {
+// decodeHistogram decodes a histogram. largest is its maximum, which the text states more exactly.
+func decodeHistogram(payload []byte, largest time.Duration) (*Histogram, error) {
 	hdr, err := hdrhistogram.Decode(bytes.TrimSpace(payload))
 	if err != nil {
 		return nil, fmt.Errorf("histogram: %w", err)

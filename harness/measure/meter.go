@@ -31,12 +31,12 @@ type Meter struct {
 // not allocate. That is suitable for a few readings per second, not for one per operation. It is for one
 // goroutine, and must be closed.
 type Meters struct {
-	sources []source
-	list    []Meter
-	present []int              // indexes of the meters in list among those of all sources
-	all     []float64          // scratch for one reading of them
-	spreads []RuntimeHistogram // the histograms that Distributions lists, without counts
-	runtime *runtimeSource
+	sources    []source
+	list       []Meter
+	present    []int              // indexes of the meters in list among those of all sources
+	all        []float64          // scratch for one reading of them
+	histograms []RuntimeHistogram // the runtime's histograms, without counts
+	runtime    *runtimeSource
 }
 
 // A source provides several meters with one read: a file, or a system call.
@@ -56,7 +56,7 @@ func OpenMeters() *Meters {
 }
 
 func openMeters(rt *runtimeSource, sources []source) *Meters {
-	m := &Meters{sources: sources, runtime: rt, spreads: rt.spreads()}
+	m := &Meters{sources: sources, runtime: rt, histograms: rt.emptyHistograms()}
 	var every []Meter
 	for _, s := range sources {
 		every = append(every, s.meters()...)
@@ -89,13 +89,13 @@ type Snapshot struct {
 	At time.Time
 	// Values belong to the meters of List. NaN is a reading that failed.
 	Values []float64
-	// Spreads are the distributions, as totals since the process began.
+	// Spreads are the runtime's histograms, as totals since the process began.
 	Spreads []RuntimeHistogram
 }
 
 // NewSnapshot returns a snapshot for Read.
 func (m *Meters) NewSnapshot() *Snapshot {
-	s := &Snapshot{Values: make([]float64, len(m.list)), Spreads: slices.Clone(m.spreads)}
+	s := &Snapshot{Values: make([]float64, len(m.list)), Spreads: slices.Clone(m.histograms)}
 	for i := range s.Spreads {
 		s.Spreads[i].counts = make([]uint64, len(s.Spreads[i].counts))
 	}
@@ -109,7 +109,7 @@ func (m *Meters) Read(s *Snapshot) {
 	for i, at := range m.present {
 		s.Values[i] = m.all[at]
 	}
-	m.runtime.copySpreads(s.Spreads)
+	m.runtime.copyHistograms(s.Spreads)
 }
 
 func (m *Meters) readAll() {

@@ -74,7 +74,7 @@ func procSources(root string) []source {
 	add("proc/stat", statMeters(), parseStat)
 	for _, what := range []string{"cpu", "io", "memory"} {
 		add("proc/pressure/"+what, pressureMeters("psi-"+what), parsePressure)
-		if group := cgroup(root); group != "" {
+		if group := cgroupDir(root); group != "" {
 			add(group+"/"+what+".pressure", pressureMeters("cgroup-psi-"+what), parsePressure)
 		}
 	}
@@ -92,16 +92,17 @@ func statusMeters() []Meter {
 	}
 }
 
+// parseStatus parses /proc/self/status into the values of statusMeters.
 func parseStatus(text []byte, into []float64) {
 	for line := range bytes.Lines(text) {
 		key, rest, _ := bytes.Cut(line, []byte{':'})
 		switch string(key) { // compared, not converted: no allocation
 		case "VmRSS":
-			into[0] = number(rest, " ") * 1024
+			into[0] = parseNumber(rest, " ") * 1024
 		case "VmHWM":
-			into[1] = number(rest, " ") * 1024
+			into[1] = parseNumber(rest, " ") * 1024
 		case "Threads":
-			into[2] = number(rest, "\n")
+			into[2] = parseNumber(rest, "\n")
 		}
 	}
 }
@@ -117,18 +118,19 @@ func ioMeters() []Meter {
 	}
 }
 
+// parseIO parses /proc/self/io into the values of ioMeters.
 func parseIO(text []byte, into []float64) {
 	for line := range bytes.Lines(text) {
 		key, rest, _ := bytes.Cut(line, []byte{':'})
 		switch string(key) {
 		case "read_bytes":
-			into[0] = number(rest, "\n")
+			into[0] = parseNumber(rest, "\n")
 		case "write_bytes":
-			into[1] = number(rest, "\n")
+			into[1] = parseNumber(rest, "\n")
 		case "syscr":
-			into[2] = number(rest, "\n")
+			into[2] = parseNumber(rest, "\n")
 		case "syscw":
-			into[3] = number(rest, "\n")
+			into[3] = parseNumber(rest, "\n")
 		}
 	}
 }
@@ -176,25 +178,26 @@ func parsePressure(text []byte, into []float64) {
 		}
 		switch {
 		case bytes.HasPrefix(line, []byte("some ")):
-			into[0] = number(total, "\n") * 1e3
+			into[0] = parseNumber(total, "\n") * 1e3
 		case bytes.HasPrefix(line, []byte("full ")):
-			into[1] = number(total, "\n") * 1e3
+			into[1] = parseNumber(total, "\n") * 1e3
 		}
 	}
 }
 
+// parseFrequency parses scaling_cur_freq, which is in kHz, into Hz.
 func parseFrequency(text []byte, into []float64) {
-	into[0] = number(text, "\n") * 1e3 // kHz
+	into[0] = parseNumber(text, "\n") * 1e3 // kHz
 }
 
-// number parses an integer after spaces. It returns NaN if there is none, or if it is not followed by one of
+// parseNumber parses an integer after spaces. It returns NaN if there is none, or if it is not followed by one of
 // the bytes in end, as the text may have been truncated within the number.
-func number(text []byte, end string) float64 {
+func parseNumber(text []byte, end string) float64 {
 	v, _ := cutNumber(text, end)
 	return v
 }
 
-// cutNumber is number that also returns the rest of the text.
+// cutNumber is parseNumber that also returns the rest of the text.
 func cutNumber(text []byte, end string) (float64, []byte) {
 	text = bytes.TrimLeft(text, " \t")
 	n, digits := uint64(0), 0
@@ -210,11 +213,11 @@ func cutNumber(text []byte, end string) (float64, []byte) {
 	return float64(n), text[digits:]
 }
 
-// cgroup returns the directory of this process's control group in the unified hierarchy, relative to root. It
+// cgroupDir returns the directory of this process's control group in the unified hierarchy, relative to root. It
 // returns "" if there is none, or if it is the root group of the machine, whose pressure is that of all
 // programs. A container sees its own group as the root of the hierarchy; only the machine's real root group has
 // no cgroup.type.
-func cgroup(root string) string {
+func cgroupDir(root string) string {
 	text, err := readSmall(filepath.Join(root, "proc/self/cgroup"))
 	if err != nil {
 		return ""
@@ -243,7 +246,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// readSmall reads a file of at most 64 KiB.
+// readSmall reads the first 64 KiB of a regular file.
 func readSmall(path string) (string, error) {
 	const limit = 64 << 10
 	info, err := os.Stat(path)

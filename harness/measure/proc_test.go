@@ -95,12 +95,12 @@ func TestHostileControlGroup(t *testing.T) {
 		files := map[string]string{
 			"proc/self/cgroup": line, "etc/cpu.pressure": "some total=1\n", "sys/fs/cgroup/cpu.pressure": "some total=1\n",
 		}
-		require.Empty(t, cgroup(tree(t, files)), "%.40q", line)
+		require.Empty(t, cgroupDir(tree(t, files)), "%.40q", line)
 	}
 	root := tree(t, map[string]string{"proc/self/cgroup": "0::/a\n", "sys/fs/cgroup/unified/a/cpu.pressure": ""})
-	require.Equal(t, "sys/fs/cgroup/unified/a", cgroup(root))
+	require.Equal(t, "sys/fs/cgroup/unified/a", cgroupDir(root))
 	root = tree(t, map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/cpu.pressure": "", "sys/fs/cgroup/cgroup.type": "domain\n"})
-	require.Equal(t, "sys/fs/cgroup", cgroup(root), "a container's own group")
+	require.Equal(t, "sys/fs/cgroup", cgroupDir(root), "a container's own group")
 }
 
 // Reading a pipe in the place of a file would block forever.

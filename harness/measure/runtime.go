@@ -59,7 +59,7 @@ var runtimeMeters = []struct {
 	{Meter{"mutex-wait", "ns", Counter, "/sync/mutex/wait/total:seconds"}, 1e9},
 }
 
-var runtimeSpreads = []Meter{
+var runtimeHistogramMeters = []Meter{
 	{"gc-pause", "ns", Counter, "/sched/pauses/total/gc:seconds"},
 	{"sched-latency", "ns", Counter, "/sched/latencies:seconds"},
 }
@@ -68,7 +68,7 @@ var runtimeSpreads = []Meter{
 // runtime.ReadMemStats.
 type runtimeSource struct {
 	list    []Meter
-	samples []metrics.Sample // runtimeMeters, then runtimeSpreads
+	samples []metrics.Sample // runtimeMeters, then runtimeHistogramMeters
 }
 
 func newRuntimeSource() *runtimeSource {
@@ -77,7 +77,7 @@ func newRuntimeSource() *runtimeSource {
 		r.list = append(r.list, m.Meter)
 		r.samples = append(r.samples, metrics.Sample{Name: m.Source})
 	}
-	for _, m := range runtimeSpreads {
+	for _, m := range runtimeHistogramMeters {
 		r.samples = append(r.samples, metrics.Sample{Name: m.Source})
 	}
 	return r
@@ -100,11 +100,11 @@ func (r *runtimeSource) read(into []float64) {
 	}
 }
 
-// spreads returns the histograms that this Go version has, with empty counts.
-func (r *runtimeSource) spreads() []RuntimeHistogram {
+// emptyHistograms returns the histograms that this Go version has, with empty counts.
+func (r *runtimeSource) emptyHistograms() []RuntimeHistogram {
 	metrics.Read(r.samples)
 	var out []RuntimeHistogram
-	for i, m := range runtimeSpreads {
+	for i, m := range runtimeHistogramMeters {
 		if v := r.samples[len(runtimeMeters)+i].Value; v.Kind() == metrics.KindFloat64Histogram {
 			h := v.Float64Histogram()
 			out = append(out, RuntimeHistogram{Meter: m, edges: h.Buckets, counts: make([]uint64, len(h.Counts))})
@@ -113,10 +113,10 @@ func (r *runtimeSource) spreads() []RuntimeHistogram {
 	return out
 }
 
-// copySpreads copies the histograms of the last read. The runtime reuses their memory.
-func (r *runtimeSource) copySpreads(into []RuntimeHistogram) {
+// copyHistograms copies the histograms of the last read. The runtime reuses their memory.
+func (r *runtimeSource) copyHistograms(into []RuntimeHistogram) {
 	at := 0
-	for i := range runtimeSpreads {
+	for i := range runtimeHistogramMeters {
 		if v := r.samples[len(runtimeMeters)+i].Value; v.Kind() == metrics.KindFloat64Histogram {
 			copy(into[at].counts, v.Float64Histogram().Counts)
 			at++

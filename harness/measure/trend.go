@@ -118,7 +118,7 @@ func autocorrelation(xs, ys []float64, slope float64) float64 {
 	return min(r+(2+4*r)/float64(len(xs)), maxAutocorrelation)
 }
 
-// finitePoints returns the points whose values are numbers, at most maxTrendPoints of them.
+// finitePoints returns the points whose y is finite, thinned evenly to at most maxTrendPoints.
 func finitePoints(xs, ys []float64) (x, y []float64) {
 	for i := range min(len(xs), len(ys)) {
 		if v := ys[i]; !math.IsNaN(v) && !math.IsInf(v, 0) {

@@ -92,7 +92,7 @@ func Curves(set *results.Set, tree *artifact.Tree) []*Curve {
 	rows := slices.DeleteFunc(slices.Clone(all), func(r *results.Row) bool { return otherTimeRow(r, all) != nil })
 	var found []*candidateCurve
 	for _, axis := range axes {
-		found = append(found, groupsAlong(axis, rows)...)
+		found = append(found, candidatesAlong(axis, rows)...)
 	}
 	var curves []*Curve
 	for i, g := range found {
@@ -117,8 +117,8 @@ func (g *candidateCurve) isSubsetOf(o *candidateCurve) bool {
 	return !slices.ContainsFunc(g.rows, func(r *results.Row) bool { return !slices.Contains(o.rows, r) })
 }
 
-// groupsAlong returns the candidates with at least two rows.
-func groupsAlong(axis Axis, rows []*results.Row) []*candidateCurve {
+// candidatesAlong returns the candidate curves along an axis that have at least two rows.
+func candidatesAlong(axis Axis, rows []*results.Row) []*candidateCurve {
 	type id struct {
 		pkg, mode, name string
 		procs           int

@@ -108,7 +108,7 @@ func medianPerSize(points []Point) ([]Point, error) {
 	return list, nil
 }
 
-// bootstrap fits the law again to points with resampled residuals.
+// bootstrap fills f.laws: it fits the law again and again to points with resampled residuals.
 func (f *Fit) bootstrap(points []Point, deviations []float64) {
 	// With three fitted parameters the residuals underestimate the error, and few points estimate it poorly.
 	spare := float64(len(points) - 3)

@@ -17,9 +17,11 @@ type Law struct {
 }
 
 // At returns the throughput of size n.
-func (l Law) At(n float64) float64 { return l.Lambda * n / l.slowdown(n) }
+func (l Law) At(n float64) float64 { return l.Lambda * n / l.denominator(n) }
 
-func (l Law) slowdown(n float64) float64 { return 1 + l.Sigma*(n-1) + l.Kappa*n*(n-1) }
+// denominator returns the denominator of the law: the factor by which the throughput of size n falls short of linear
+// scaling.
+func (l Law) denominator(n float64) float64 { return 1 + l.Sigma*(n-1) + l.Kappa*n*(n-1) }
 
 // Peak returns the size with the highest throughput: infinity if throughput never falls, 1 if it never rises.
 func (l Law) Peak() float64 {

@@ -22,7 +22,7 @@ func solve(points []Point) Law {
 // squaredError returns the sum of squared errors, infinity if the law is undefined between the points.
 func squaredError(points []Point, l Law) (sum float64) {
 	for _, p := range points {
-		if l.slowdown(p.N) <= 0 {
+		if l.denominator(p.N) <= 0 {
 			return math.Inf(1)
 		}
 		d := p.X - l.At(p.N)
@@ -34,7 +34,7 @@ func squaredError(points []Point, l Law) (sum float64) {
 // The Levenberg-Marquardt algorithm ends when a step reduces the sum by less than this share, or after this many steps.
 const (
 	smallGain = 1e-14
-	mostSteps = 200
+	maxSteps  = 200
 )
 
 // leastSquares minimizes the squared error by the Levenberg-Marquardt algorithm. Only the parameters that are
@@ -42,7 +42,7 @@ const (
 func leastSquares(points []Point, free [3]bool) Law {
 	l := initialLaw(points, free)
 	sum, damping := squaredError(points, l), 1e-3
-	for range mostSteps {
+	for range maxSteps {
 		step, ok := marquardtStep(points, l, free, damping)
 		next := Law{l.Lambda + step[0], l.Sigma + step[1], l.Kappa + step[2]}
 		to := squaredError(points, next)
@@ -89,7 +89,7 @@ func initialLaw(points []Point, free [3]bool) Law {
 func marquardtStep(points []Point, l Law, free [3]bool, damping float64) (step [3]float64, ok bool) {
 	var a [3][4]float64
 	for _, p := range points {
-		d := l.slowdown(p.N)
+		d := l.denominator(p.N)
 		j := [3]float64{p.N / d, -l.Lambda * p.N * (p.N - 1) / (d * d), -l.Lambda * p.N * p.N * (p.N - 1) / (d * d)}
 		r := p.X - l.At(p.N)
 		for i := range j {

@@ -29,9 +29,9 @@ const (
 	locks      = "locks of transactions"
 )
 
-// stated lists the resources whose utilization follows from the units of a benchmark line: from one that is a share,
+// utilizationUnits lists the resources whose utilization follows from the units of a benchmark line: from one that is a share,
 // or from the ratio of two times.
-var stated = []struct{ resource, unit, of string }{
+var utilizationUnits = []struct{ resource, unit, of string }{
 	{processors, "cpu-busy", ""},
 	{disk, "disk-busy", ""},
 	{locks, "wait-ns", "avg-ns"},
@@ -52,7 +52,7 @@ func resourceUses(c *Curve, row *results.Row, tree *artifact.Tree) []Use {
 		if cost, ok := s.Get("cpu-ns/op"); ok && !c.Virtual {
 			note(processors, rate*cost/1e9/float64(s.Procs), "cpu-ns/op, ops/s")
 		}
-		for _, u := range stated {
+		for _, u := range utilizationUnits {
 			part, ok := s.Get(u.unit)
 			whole, known := s.Get(u.of)
 			switch {
@@ -76,8 +76,8 @@ func resourceUses(c *Curve, row *results.Row, tree *artifact.Tree) []Use {
 	return list
 }
 
-// noteMeterUses reads the utilization from the meters of a sample. It ignores samples without readable
-// artifacts.
+// noteMeterUses computes the utilization by other programs, of the disk and of mutexes from the meters of a
+// sample, and passes each to note. It ignores samples without readable artifacts.
 func noteMeterUses(s *results.Sample, tree *artifact.Tree, note func(resource string, share float64, from string)) {
 	name, values := "Benchmark"+s.Name, map[string]float64{}
 	if s.Procs != 1 {

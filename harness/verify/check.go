@@ -42,13 +42,15 @@ func (v *Violation) Error() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "verify: key %q is not linearizable: of %d operations %d can be ordered, leaving %s; none of these can follow:\n",
 		v.Key, len(v.Calls), len(v.Explained), v.State)
-	list(&s, v.Stuck, 0)
+	writeLines(&s, v.Stuck, 0)
 	s.WriteString("the order so far, its end:\n")
-	list(&s, v.Explained, max(0, len(v.Explained)-maxShown))
+	writeLines(&s, v.Explained, max(0, len(v.Explained)-maxShown))
 	return s.String()
 }
 
-func list(s *strings.Builder, lines []string, from int) {
+// writeLines writes up to maxShown indented lines, starting at the index from, and then the number of the remaining
+// ones.
+func writeLines(s *strings.Builder, lines []string, from int) {
 	for i, line := range lines[from:] {
 		if i == maxShown {
 			fmt.Fprintf(s, "  and %d more\n", len(lines)-from-maxShown)

@@ -82,26 +82,28 @@ type callAnswer struct {
 
 // Get records that a client reads key.
 func (h *History) Get(client int, key string) *Call {
-	return h.call(&Call{client: client, key: key, action: get})
+	return h.recordInvocation(&Call{client: client, key: key, action: get})
 }
 
 // Put records that a client sets key to value.
 func (h *History) Put(client int, key, value string) *Call {
-	return h.call(&Call{client: client, key: key, action: put, value: value})
+	return h.recordInvocation(&Call{client: client, key: key, action: put, value: value})
 }
 
 // Delete records that a client deletes key.
 func (h *History) Delete(client int, key string) *Call {
-	return h.call(&Call{client: client, key: key, action: remove})
+	return h.recordInvocation(&Call{client: client, key: key, action: remove})
 }
 
 // Add records that a client adds delta to the number at key. An absent key counts as 0, and the sum wraps
 // around at 64 bits.
 func (h *History) Add(client int, key string, delta int64) *Call {
-	return h.call(&Call{client: client, key: key, action: add, delta: delta})
+	return h.recordInvocation(&Call{client: client, key: key, action: add, delta: delta})
 }
 
-func (h *History) call(c *Call) *Call {
+// recordInvocation timestamps a call and appends it to the history. If the history is full, the call is only counted as
+// dropped.
+func (h *History) recordInvocation(c *Call) *Call {
 	c.history = h
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -186,10 +188,10 @@ func (c *Call) String() string {
 	if c.result == answered {
 		until = c.returned.String()
 	}
-	return fmt.Sprintf("client %d: %s -> %s [%v, %s]", c.client, c.request(), c.outcome(), c.called, until)
+	return fmt.Sprintf("client %d: %s -> %s [%v, %s]", c.client, c.requestText(), c.outcomeText(), c.called, until)
 }
 
-func (c *Call) request() string {
+func (c *Call) requestText() string {
 	switch c.action {
 	case get:
 		return "get " + c.key
@@ -201,7 +203,7 @@ func (c *Call) request() string {
 	return fmt.Sprintf("add %s %d", c.key, c.delta)
 }
 
-func (c *Call) outcome() string {
+func (c *Call) outcomeText() string {
 	switch {
 	case c.result == failed:
 		return "failed"

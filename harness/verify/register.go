@@ -30,7 +30,7 @@ var model = porcupine.Model{
 	},
 	DescribeOperation: func(input, _ any) string {
 		c := input.(*Call)
-		return c.request() + " -> " + c.outcome()
+		return c.requestText() + " -> " + c.outcomeText()
 	},
 	DescribeState: func(state any) string { return state.(register).String() },
 }

@@ -33,6 +33,7 @@ func serverAccount() (account, error) {
 
 func (a account) giveOwnership(dir string) error { return os.Chown(dir, a.uid, a.gid) }
 
+// runAs makes a command run under the account, unless that is the current user.
 func (a account) runAs(c *exec.Cmd) {
 	if a.uid >= 0 {
 		c.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid)}}

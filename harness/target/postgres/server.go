@@ -22,8 +22,8 @@ var installDirs = []string{"/usr/lib/postgresql/*/bin", "/opt/homebrew/opt/postg
 // Find returns the folder with the programs of PostgreSQL, or ErrMissing.
 func Find() (string, error) {
 	var found []string
-	for _, place := range installDirs {
-		list, _ := filepath.Glob(place)
+	for _, pattern := range installDirs {
+		list, _ := filepath.Glob(pattern)
 		slices.Sort(list)
 		slices.Reverse(list)
 		found = append(found, list...)
@@ -97,6 +97,7 @@ func Start(ctx context.Context, settings ...string) (s *Server, err error) {
 	return s, s.awaitReady(ctx)
 }
 
+// command returns a command for a program of PostgreSQL, which runs in the server's folder under its account.
 func (s *Server) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, filepath.Join(s.bin, name), args...)
 	c.Dir = s.dir
@@ -150,7 +151,7 @@ type Answer = struct {
 func (s *Server) Run(ctx context.Context, statements []string) ([]Answer, error) {
 	var script strings.Builder
 	script.WriteString("\\set VERBOSITY sqlstate\n")
-	// Statements that COPY does not accept, such as INSERT with RETURNING, are printed in the same format, but
+	// The rows of statements that are not wrapped in COPY, such as SHOW, are printed in the same format, but
 	// without escapes.
 	script.WriteString("\\pset format unaligned\n\\pset tuples_only on\n\\pset fieldsep '\\t'\n\\pset null '\\\\N'\n")
 	const mark = "-- behind --"

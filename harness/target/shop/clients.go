@@ -18,13 +18,13 @@ type client interface {
 	close()
 }
 
-// client connects a client of a case.
-func (s *Shop) client(ctx context.Context, c Case, id int) (client, error) {
+// newClient connects a client of a case.
+func (s *Shop) newClient(ctx context.Context, c Case, id int) (client, error) {
 	conn, err := s.connect(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	sql := s.named.Replace(c.queryTemplate().sql)
+	sql := s.prefixTables.Replace(c.queryTemplate().sql)
 	if c.Client == "pgx" {
 		return &pgxClient{conn, sql, c.Prepared}, nil
 	}

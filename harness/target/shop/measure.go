@@ -125,7 +125,8 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 	}
 }
 
-// RunQueries runs the queries of a case with all its clients. That is the measured part of b.
+// RunQueries runs the queries of a case, or the transactions of its Mix, with all its clients. That is the
+// measured part of b.
 func (s *Shop) RunQueries(b *testing.B, c Case, spec harness.Spec) {
 	b.Helper()
 	spec.Clients = c.Clients
@@ -136,7 +137,7 @@ func (s *Shop) RunQueries(b *testing.B, c Case, spec harness.Spec) {
 	clients := make([]client, c.Clients)
 	for i := range clients {
 		var err error
-		if clients[i], err = s.client(b.Context(), c, i); err != nil {
+		if clients[i], err = s.newClient(b.Context(), c, i); err != nil {
 			b.Fatal(err)
 		}
 		defer clients[i].close()

@@ -16,10 +16,10 @@ const connectTimeout = 10 * time.Second
 
 // A Shop has the tables of a dataset in a database.
 type Shop struct {
-	nodes  []*pgx.ConnConfig
-	data   *dataset
-	prefix string // of the names of tables
-	named  *strings.Replacer
+	nodes        []*pgx.ConnConfig
+	data         *dataset
+	prefix       string // of the names of tables
+	prefixTables *strings.Replacer
 }
 
 // Open creates and fills the tables orders and customer. The addresses are nodes of one database, over which
@@ -37,7 +37,7 @@ func openDataset(ctx context.Context, addresses []string, prefix string, buckets
 	for _, table := range data.tables {
 		names = append(names, table, prefix+table)
 	}
-	s.named = strings.NewReplacer(names...)
+	s.prefixTables = strings.NewReplacer(names...)
 	for _, a := range addresses {
 		c, err := pgx.ParseConfig(a)
 		if err != nil {
@@ -72,14 +72,15 @@ func (s *Shop) connect(ctx context.Context, client int) (*pgx.Conn, error) {
 	return c, nil
 }
 
+// fill creates, fills and analyzes the tables.
 func (s *Shop) fill(ctx context.Context, c *pgconn.PgConn, buckets int) error {
 	statements := s.data.statements(buckets)
 	for _, table := range s.data.tables {
 		statements = append(statements, "analyze "+table)
 	}
 	for _, sql := range statements {
-		if _, err := c.Exec(ctx, s.named.Replace(sql)).ReadAll(); err != nil {
-			return fmt.Errorf("shop: %.60s: %w", s.named.Replace(sql), err)
+		if _, err := c.Exec(ctx, s.prefixTables.Replace(sql)).ReadAll(); err != nil {
+			return fmt.Errorf("shop: %.60s: %w", s.prefixTables.Replace(sql), err)
 		}
 	}
 	return nil

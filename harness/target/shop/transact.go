@@ -27,7 +27,7 @@ func (s *Shop) transact(b *testing.B, m *transactionMix, spec harness.Spec) {
 			b.Fatal(err)
 		}
 		defer func() { _ = c.Close(context.Background()) }()
-		clients[i] = &transactionClient{conn: c.PgConn(), mix: m, named: s.named, clock: clock, prepared: map[string]*pgconn.StatementDescription{}}
+		clients[i] = &transactionClient{conn: c.PgConn(), mix: m, prefixTables: s.prefixTables, clock: clock, prepared: map[string]*pgconn.StatementDescription{}}
 	}
 	start := spec.Start
 	spec.Start = func() {
@@ -51,46 +51,46 @@ func (s *Shop) transact(b *testing.B, m *transactionMix, spec harness.Spec) {
 
 // A transactionClient runs transactions over its connection, one after the other.
 type transactionClient struct {
-	conn     *pgconn.PgConn
-	mix      *transactionMix
-	named    *strings.Replacer
-	clock    measure.Clock
-	prepared map[string]*pgconn.StatementDescription // by the text of a mix
+	conn         *pgconn.PgConn
+	mix          *transactionMix
+	prefixTables *strings.Replacer
+	clock        measure.Clock
+	prepared     map[string]*pgconn.StatementDescription // by the text of a mix
 
-	answered   []time.Duration          // when the transaction began, and when each of its statements was answered
-	stageTimes map[string]time.Duration // total per stage, of successful transactions
-	number     int                      // the value that hotrow last wrote
-	holds      []rowHold                // of hotrow
+	responseTimes []time.Duration          // when the transaction began, and when each of its statements was answered
+	stageTimes    map[string]time.Duration // total per stage, of successful transactions
+	hotRowValue   int                      // the value that hotrow last wrote
+	holds         []rowHold                // of hotrow
 }
 
 // transact runs a transaction. If it fails it is rolled back and not retried, as in pgbench.
 func (t *transactionClient) transact(ctx context.Context, r *rand.Rand) error {
 	list := t.mix.statements(r)
-	t.answered = append(t.answered[:0], t.clock.Now())
+	t.responseTimes = append(t.responseTimes[:0], t.clock.Now())
 	for _, s := range list {
 		if err := t.run(ctx, s); err != nil {
 			_, _ = t.conn.Exec(ctx, "rollback").ReadAll() // fails if the connection is broken
 			return err
 		}
-		t.answered = append(t.answered, t.clock.Now())
+		t.responseTimes = append(t.responseTimes, t.clock.Now())
 	}
 	if t.stageTimes == nil {
 		t.stageTimes = map[string]time.Duration{}
 	}
 	for i, s := range list {
-		t.stageTimes[s.stage] += t.answered[i+1] - t.answered[i]
+		t.stageTimes[s.stage] += t.responseTimes[i+1] - t.responseTimes[i]
 	}
 	if t.mix.name == hotRow {
-		t.holds = append(t.holds, rowHold{t.number, t.answered[2], t.answered[3]})
+		t.holds = append(t.holds, rowHold{t.hotRowValue, t.responseTimes[2], t.responseTimes[3]})
 	}
 	return nil
 }
 
-// run runs a statement, and keeps the number that it returns.
+// run prepares a statement on first use, and runs it. For hotrow it stores the value that the statement returns.
 func (t *transactionClient) run(ctx context.Context, s statement) (err error) {
 	d := t.prepared[s.sql]
 	if d == nil {
-		if d, err = t.conn.Prepare(ctx, fmt.Sprint("s", len(t.prepared)), t.named.Replace(s.sql), nil); err != nil {
+		if d, err = t.conn.Prepare(ctx, fmt.Sprint("s", len(t.prepared)), t.prefixTables.Replace(s.sql), nil); err != nil {
 			return err
 		}
 		t.prepared[s.sql] = d
@@ -98,7 +98,7 @@ func (t *transactionClient) run(ctx context.Context, s statement) (err error) {
 	rows := t.conn.ExecStatement(ctx, d, s.args, nil, nil)
 	for rows.NextRow() {
 		if t.mix.name == hotRow {
-			t.number, _ = strconv.Atoi(string(rows.Values()[0]))
+			t.hotRowValue, _ = strconv.Atoi(string(rows.Values()[0]))
 		}
 	}
 	_, err = rows.Close()
@@ -118,7 +118,7 @@ func stageTimes(clients []*transactionClient) map[string]time.Duration {
 
 // A rowHold is the time during which a transaction had the row lock of hotrow, as seen by its client.
 type rowHold struct {
-	number             int // the value that it wrote, one more than the previous holder's
+	value              int // the value that it wrote, one more than the previous holder's
 	written, committed time.Duration
 }
 
@@ -129,12 +129,12 @@ func handoverTimes(clients []*transactionClient) (took []time.Duration) {
 	committed := map[int]time.Duration{}
 	for _, c := range clients {
 		for _, t := range c.holds {
-			committed[t.number] = t.committed
+			committed[t.value] = t.committed
 		}
 	}
 	for _, c := range clients {
 		for _, t := range c.holds {
-			if before, ok := committed[t.number-1]; ok {
+			if before, ok := committed[t.value-1]; ok {
 				took = append(took, t.written-before)
 			}
 		}

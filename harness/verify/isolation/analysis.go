@@ -28,7 +28,8 @@ func (a *analysis) reportTransaction(name Name, txn int32, why string, args ...a
 	}
 }
 
-// indexWrites records which transaction wrote each value.
+// indexWrites records which transaction wrote each value. It returns ErrMalformed for invalid transactions and
+// operations, and for a value that is written twice.
 func (a *analysis) indexWrites() error {
 	for i := range a.txns {
 		t := &a.txns[i]
@@ -156,7 +157,8 @@ func (a *analysis) collectReads() [][]externalRead {
 	return all
 }
 
-// withoutOwnWrites removes the transaction's own elements from the end of a list that it read.
+// withoutOwnWrites removes the transaction's own elements from the end of a list that it read. If the list does
+// not end with them, it reports an Internal anomaly and returns false.
 func (a *analysis) withoutOwnWrites(own []uint64, o *Op, txn int32) ([]uint64, bool) {
 	cut := len(o.List) - len(own)
 	if cut < 0 || !slices.Equal(o.List[cut:], own) {
@@ -183,8 +185,8 @@ func (a *analysis) checkReadValue(p *keyState, r *externalRead, value uint64, la
 	return ok
 }
 
-// orderList takes the order of a list's elements from the longest read. All other reads must be
-// prefixes of it.
+// orderList takes the order of a list's elements from the longest read. It reports reads that are not prefixes of
+// it, and duplicate elements.
 func (a *analysis) orderList(p *keyState, reads []externalRead) {
 	var longest *externalRead
 	for i := range reads {
@@ -216,8 +218,9 @@ func (a *analysis) orderList(p *keyState, reads []externalRead) {
 	}
 }
 
-// orderRegister takes the order of a register's values from History.Order. Without it, only
-// pairs are known, from transactions that read one value and wrote the next.
+// orderRegister takes the order of a register's values from History.Order, and reports aborted, intermediate and
+// lost writes. Without that order only pairs are known, from transactions that read one value and wrote the next;
+// it then reports lost updates.
 func (a *analysis) orderRegister(p *keyState, givenOrder []uint64, reads []externalRead) error {
 	if givenOrder != nil {
 		p.order, p.position = givenOrder, make(map[uint64]int32, len(givenOrder))

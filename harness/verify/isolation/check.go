@@ -40,7 +40,7 @@ func Check(h *History, level Level) (*Report, error) {
 	return a.report, nil
 }
 
-// orderKey finds the order of the values of one key, and adds its edges.
+// orderKey finds the order of the values of one key, checks the values that were read, and adds the key's edges.
 func (a *analysis) orderKey(k int32, p *keyState, givenOrder []uint64, reads []externalRead) error {
 	if p.isList {
 		a.orderList(p, reads)

@@ -19,12 +19,13 @@ type keyState struct {
 	// successors has the values that directly follow a value, in a register without an order.
 	successors map[uint64][]uint64
 
-	// own are the values that transaction mine has written so far.
+	// ownWrites are the values that the transaction ownTxn has written so far.
 	ownTxn    int32
 	ownWrites []uint64
 }
 
-// writesOf returns the values that a transaction has written to the key so far.
+// writesOf returns the values that a transaction has written to the key so far. Only one transaction is tracked at
+// a time: a call for another one starts an empty list.
 func (p *keyState) writesOf(txn int32) []uint64 {
 	if p.ownTxn != txn {
 		p.ownTxn, p.ownWrites = txn, nil

@@ -16,9 +16,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
-// evidence writes the artifacts and metrics of this process. Main sets it if -artifacts, PHANTOM_METRICS or the
-// long-running mode need it. Otherwise it is nil, and costs a nil check.
-var evidence atomic.Pointer[artifactWriter]
+// activeArtifactWriter writes the artifacts and metrics of this process. Main sets it if -artifacts,
+// PHANTOM_METRICS or the long-running mode need it. Otherwise it is nil, and costs a nil check.
+var activeArtifactWriter atomic.Pointer[artifactWriter]
 
 // An artifactWriter writes the artifacts of one process: samples, series, meters, latencies and profiles.
 type artifactWriter struct {
@@ -38,7 +38,8 @@ type artifactWriter struct {
 	writeErrors int                     // records that could not be written
 }
 
-// newArtifactWriter returns a writer for the artifacts that the run asks for, nil if there are none.
+// newArtifactWriter returns a writer for the artifacts that the run asks for, nil if there are none. It starts the
+// metrics server and writes the environment file, if these are requested.
 func newArtifactWriter(p *params) (*artifactWriter, error) {
 	l := &artifactWriter{
 		artifacts: flagText("test.artifacts") == "true",
@@ -99,9 +100,9 @@ func (l *artifactWriter) close() (broken bool) {
 	return l.writeErrors > 0
 }
 
-// reportLoss queues a remark that artifacts of b could not be written. The measurement remains valid, but the
+// reportWriteError queues a remark that artifacts of b could not be written. The measurement remains valid, but the
 // process ends with a non-zero status.
-func (l *artifactWriter) reportLoss(b *testing.B, err error) {
+func (l *artifactWriter) reportWriteError(b *testing.B, err error) {
 	l.mu.Lock()
 	l.writeErrors++
 	l.mu.Unlock()
@@ -125,8 +126,8 @@ func (l *artifactWriter) watchDir(b *testing.B, dir string) {
 	l.dirs[b] = append(l.dirs[b], dir)
 }
 
-// sampleNumber returns the order of a sample among all of this process, and its index among those of the same
-// name.
+// sampleNumber counts a new sample, and returns its order among all of this process and its index among those of
+// the same name.
 func (l *artifactWriter) sampleNumber(name string) (order, index int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +139,7 @@ func (l *artifactWriter) sampleNumber(name string) (order, index int) {
 
 // writeMissing records that the case of b was requested but not measured.
 func writeMissing(b *testing.B, why string) {
-	l := evidence.Load()
+	l := activeArtifactWriter.Load()
 	if l == nil || !l.artifacts {
 		return
 	}
@@ -147,7 +148,7 @@ func writeMissing(b *testing.B, why string) {
 		Process: l.environment.ID, Why: why, Time: time.Now(),
 	})
 	if err != nil {
-		l.reportLoss(b, err)
+		l.reportWriteError(b, err)
 	}
 }
 
