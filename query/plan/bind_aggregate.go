@@ -31,11 +31,11 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*Expr, e
 	case g.windows.place == filter:
 		return nil, sqlstate.New(sqlstate.GroupingError, "aggregate functions are not allowed in %s", filter).At(at)
 	case g.inAggregate:
-		return nil, nestedAggregate(at)
+		return nil, errNestedAggregate(at)
 	}
 	g.used = true
 	for i := range g.aggs {
-		if o := &g.aggs[i]; o.Func == a.Func && o.Distinct == a.Distinct && slices.EqualFunc(o.Args, a.Args, (*Expr).Same) && o.Filter == nil && a.Filter == nil && o.Order == nil && a.Order == nil && !slices.ContainsFunc(a.Args, volatile) {
+		if o := &g.aggs[i]; o.Func == a.Func && o.Distinct == a.Distinct && slices.EqualFunc(o.Args, a.Args, (*Expr).Same) && o.Filter == nil && a.Filter == nil && o.Order == nil && a.Order == nil && !slices.ContainsFunc(a.Args, isVolatile) {
 			return &Expr{Op: Column, Type: typ, ID: o.ID, At: at}, nil
 		}
 	}
@@ -44,7 +44,7 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*Expr, e
 	return &Expr{Op: Column, Type: typ, ID: a.ID, At: at}, nil
 }
 
-func nestedAggregate(at int) error {
+func errNestedAggregate(at int) error {
 	return sqlstate.New(sqlstate.GroupingError, "aggregate function calls cannot be nested").At(at)
 }
 
@@ -101,7 +101,7 @@ func (s *scope) aggregateScope(a *Aggregation, at int) (*scope, error) {
 			own, nested = own || made || isOwnColumn(of, id), nested || made
 		})
 		if nested {
-			return nil, nestedAggregate(at)
+			return nil, errNestedAggregate(at)
 		}
 		if own {
 			return of, nil
@@ -128,12 +128,12 @@ func (b *binder) resolveAggregate(f *pgquery.FuncCall, name string, args []*Expr
 	for i, a := range list {
 		signatures[i] = func(i int) value.Kind { return a.Args[i] }
 	}
-	i, unique := resolve(args, signatures)
+	i, unique := resolveOverload(args, signatures)
 	switch {
 	case i < 0:
-		return nil, nil, typ, noFunction(name, args, at)
+		return nil, nil, typ, errNoFunction(name, args, at)
 	case !unique:
-		return nil, nil, typ, ambiguousFunction(name, args, at)
+		return nil, nil, typ, errAmbiguousFunction(name, args, at)
 	}
 	of = list[i]
 	if with, err = b.convertArguments(args, func(i int) value.Kind { return of.Args[i] }); err != nil {

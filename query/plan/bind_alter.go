@@ -146,7 +146,7 @@ func (b *binder) alter(a *Alteration, c *pgquery.AlterTableCmd, r *pgquery.Range
 		pgquery.AlterTableType_AT_DisableTrigUser, pgquery.AlterTableType_AT_EnableTrig, pgquery.AlterTableType_AT_DisableTrig:
 		return b.enableTriggers(t, c, r)
 	}
-	return b.unsupported(r, "ALTER TABLE ... "+formOfAlter(c.Subtype))
+	return b.unsupported(r, "ALTER TABLE ... "+alterKeywords(c.Subtype))
 }
 
 // checkStorageOptions checks the options of SET (...) and RESET (...), which have no effect.
@@ -159,7 +159,7 @@ func checkStorageOptions(c *pgquery.AlterTableCmd) error {
 	return nil
 }
 
-// alterIndex checks an ALTER INDEX that changes how PostgreSQL stores an index.
+// alterIndex checks an ALTER INDEX. It accepts only storage options and statistics targets, which have no effect.
 func (b *binder) alterIndex(s *pgquery.AlterTableStmt) error {
 	if b.schema.IndexedTable(b.schema.Lookup(s.Relation.Schemaname, s.Relation.Relname)) == nil && !s.MissingOk {
 		return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname).At(b.positionOf(s.Relation.Location))
@@ -173,14 +173,14 @@ func (b *binder) alterIndex(s *pgquery.AlterTableStmt) error {
 			}
 		case pgquery.AlterTableType_AT_SetStatistics:
 		default:
-			return b.unsupported(s.Relation, "ALTER INDEX ... "+formOfAlter(c.Subtype))
+			return b.unsupported(s.Relation, "ALTER INDEX ... "+alterKeywords(c.Subtype))
 		}
 	}
 	return nil
 }
 
-// formOfAlter returns the words of a form of ALTER TABLE, such as ENABLE ROW SECURITY, by PostgreSQL's name for it.
-func formOfAlter(t pgquery.AlterTableType) string {
+// alterKeywords returns the SQL keywords of an ALTER TABLE command, such as ENABLE ROW SECURITY, for error messages.
+func alterKeywords(t pgquery.AlterTableType) string {
 	switch t {
 	case pgquery.AlterTableType_AT_AddInherit:
 		return "INHERIT"
@@ -224,7 +224,7 @@ func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	}
 	a.Added = append(a.Added, len(t.Columns)-1)
 	if c := t.Columns[len(t.Columns)-1]; c.Generated != "" || c.Domain != "" {
-		b.rewrite.needed = true // which completes the rows
+		b.rewrite.needed = true // the rewrite computes generated columns and checks domains
 	} else if slices.ContainsFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == len(t.Columns)-1 }) {
 		b.rewrite.needed = true // the default cannot be bound yet
 	} else if e, err := b.defaultOrNull(&t.Columns[len(t.Columns)-1]); err != nil {
@@ -252,7 +252,8 @@ func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	return nil
 }
 
-// addKey adds a unique constraint, whose index needs a backfill.
+// addKey adds a PRIMARY KEY or UNIQUE constraint, also with USING INDEX. A new unique index becomes a.Build, which
+// needs a backfill.
 func (b *binder) addKey(a *Alteration, con *pgquery.Constraint) error {
 	if con.Indexname != "" {
 		return b.addKeyByIndex(a, con)
@@ -268,7 +269,8 @@ func (b *binder) addKey(a *Alteration, con *pgquery.Constraint) error {
 	return err
 }
 
-// addKeyByIndex makes a unique index the index of a constraint.
+// addKeyByIndex binds ADD CONSTRAINT ... USING INDEX. The unique index becomes that of a UNIQUE constraint. For a
+// PRIMARY KEY it is dropped, and the table is rewritten with its columns as the key.
 func (b *binder) addKeyByIndex(a *Alteration, con *pgquery.Constraint) error {
 	t := a.Table
 	i := slices.IndexFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == con.Indexname })
@@ -336,8 +338,9 @@ func refuseWhileMoving(t *catalog.Table) error {
 		With("", "If the session that began it has ended, run the same ALTER TABLE again.")
 }
 
-// dropColumn drops a column and the indexes that contain it. The column's position remains, hidden, so that the
-// stored rows stay valid.
+// dropColumn drops column i with the indexes, constraints and primary key that use it. With cascade it also drops the
+// generated columns and foreign keys that depend on it. The column's position remains, hidden, so that the stored rows
+// stay valid.
 func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
 	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {

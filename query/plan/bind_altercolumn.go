@@ -135,7 +135,7 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 	case c.Identity != "" && !typ.Kind.Integer():
 		return sqlstate.New(sqlstate.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
 	case slices.Contains(t.Key, i):
-		if err := checkKeyKind(typ, at); err != nil {
+		if err := checkKeyType(typ, at); err != nil {
 			return err
 		}
 	}
@@ -145,7 +145,7 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 		}
 	}
 	if d.CollClause != nil {
-		if err := b.collation(d.CollClause, typ); err != nil {
+		if err := b.checkCollation(d.CollClause, typ); err != nil {
 			return err
 		}
 	}
@@ -167,15 +167,16 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 	return rebindIndexes(t, func(name string) string { return name })
 }
 
-// convertColumn returns the new value of a column that gets another type. using may be nil.
+// convertColumn returns the new value of column i, whose type changes from was to that of c. using is the USING
+// expression, or nil.
 func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalog.Column, using *pgquery.Node) (*Expr, error) {
-	e := w.column(i, was)
+	e := w.oldValue(i, was)
 	if using != nil {
 		var err error
 		if e, err = b.expr(w.scope, using); err != nil {
 			return nil, err
 		}
-		if !unknown(e) && !isAssignable(e.Type, c.Type) {
+		if !isUntyped(e) && !isAssignable(e.Type, c.Type) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %v", c.Name, c.Type).
 				With("", "You might need to add an explicit cast.")
 		}
@@ -186,7 +187,7 @@ func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalo
 	return b.assign(e, c)
 }
 
-// widens reports whether all values of a type are values of another one as they are stored.
+// widens reports whether the stored values of type from are valid for type to, so that the change needs no rewrite.
 func widens(from, to value.Type) bool {
 	if from.Kind != to.Kind || from.Fixed || to.Fixed {
 		return from == to

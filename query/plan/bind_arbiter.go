@@ -13,15 +13,15 @@ import (
 type arbiter struct {
 	columns     []int
 	expressions []*Expr
-	given       []*Expr // conditions
+	given       []*Expr // the conjuncts of its WHERE clause
 }
 
 // inferredKeys returns the keys that have the columns and expressions of an ON CONFLICT clause, by their position in
 // Table.Entries. Partial indexes are among them if the clause has a condition that implies theirs.
 func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (keys []int, err error) {
-	own, o := &binder{schema: b.schema, sql: b.sql}, new(optimizer) // the parameters are those of the statement
+	own, o := &binder{schema: b.schema, sql: b.sql}, new(optimizer) // a separate binder: b has the statement's parameters
 	s := own.rowScope(t)
-	a, err := own.arbiter(t, s, infer)
+	a, err := own.bindConflictTarget(t, s, infer)
 	if err != nil {
 		return nil, err
 	}
@@ -51,8 +51,8 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 	return keys, nil
 }
 
-// arbiter binds an ON CONFLICT clause without a constraint name.
-func (b *binder) arbiter(t *catalog.Table, s *scope, infer *pgquery.InferClause) (a arbiter, err error) {
+// bindConflictTarget binds the columns, expressions and WHERE clause of a conflict target.
+func (b *binder) bindConflictTarget(t *catalog.Table, s *scope, infer *pgquery.InferClause) (a arbiter, err error) {
 	o := new(optimizer)
 	for _, n := range infer.IndexElems {
 		e := n.GetIndexElem()

@@ -83,7 +83,7 @@ func (b *binder) castArrayItems(s *scope, x *pgquery.A_ArrayExpr, t value.Type) 
 	return b.callTyped(function.ArrayOf, items, t, b.positionOf(x.Location))
 }
 
-// arrayOf returns an array of expressions.
+// arrayOf returns ARRAY[items...], with the items converted to their common type.
 func (b *binder) arrayOf(items []*Expr, at int) (*Expr, error) {
 	of, err := b.unify(items, "ARRAY")
 	if err != nil {
@@ -96,6 +96,7 @@ func (b *binder) arrayOf(items []*Expr, at int) (*Expr, error) {
 	return e, err
 }
 
+// arrayItems binds the items of ARRAY[...], without converting them.
 func (b *binder) arrayItems(s *scope, x *pgquery.A_ArrayExpr) ([]*Expr, error) {
 	items := make([]*Expr, len(x.Elements))
 	for i, n := range x.Elements {
@@ -183,7 +184,7 @@ func mapElements(list *Expr, to value.Type, with func(item *Expr) *Expr) *Expr {
 	return &Expr{Op: Call, Type: value.ArrayOf(to), Func: f, Args: []*Expr{list}, At: list.At}
 }
 
-// applyTo computes an expression for some values of columns. It has the limits of Apply.
+// applyTo evaluates an expression with the given values of columns. It has the limits of Apply.
 func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 	switch e.Op {
 	case Constant:
@@ -201,8 +202,9 @@ func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 	return e.Apply(args)
 }
 
-// arrayElement binds subscripts of an array, or a field of a pair.
-func (b *binder) arrayElement(s *scope, x *pgquery.A_Indirection) (*Expr, error) {
+// bindIndirection binds subscripts or a slice of an array, subscripts of jsonb or of a name, or a field of a
+// system.Pair.
+func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, error) {
 	list, err := b.expr(s, x.Arg)
 	if err != nil {
 		return nil, err
@@ -226,7 +228,7 @@ func (b *binder) arrayElement(s *scope, x *pgquery.A_Indirection) (*Expr, error)
 		if index == nil {
 			return nil, b.unsupported(x.Arg, "a field of this value")
 		}
-		if args, err = b.subscripts(s, args, index, slice); err != nil {
+		if args, err = b.appendSubscripts(s, args, index, slice); err != nil {
 			return nil, err
 		}
 	}
@@ -245,8 +247,9 @@ func (b *binder) arrayElement(s *scope, x *pgquery.A_Indirection) (*Expr, error)
 	return e, err
 }
 
-// subscripts adds the subscript of a dimension to the arguments of a function. In a slice, a single one is the last.
-func (b *binder) subscripts(s *scope, args []*Expr, index *pgquery.A_Indices, slice bool) ([]*Expr, error) {
+// appendSubscripts binds the subscript of one dimension and appends it to args. For a slice it appends the lower and
+// the upper bound; a single subscript n then means 1:n.
+func (b *binder) appendSubscripts(s *scope, args []*Expr, index *pgquery.A_Indices, slice bool) ([]*Expr, error) {
 	add := func(n *pgquery.Node, omitted int64) error {
 		e := &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, omitted)}
 		if n != nil {
@@ -254,10 +257,10 @@ func (b *binder) subscripts(s *scope, args []*Expr, index *pgquery.A_Indices, sl
 			if e, err = b.expr(s, n); err != nil {
 				return err
 			}
-			if !unknown(e) && !isAssignmentCast(e.Kind(), value.Int4) {
+			if !isUntyped(e) && !isAssignmentCast(e.Kind(), value.Int4) {
 				return sqlstate.New(sqlstate.DatatypeMismatch, "array subscript must have type integer").At(e.At)
 			}
-			if unknown(e) {
+			if isUntyped(e) {
 				if e, err = b.setType(e, value.Type{Kind: value.Int4}); err != nil {
 					return err
 				}
@@ -280,7 +283,7 @@ func (b *binder) subscripts(s *scope, args []*Expr, index *pgquery.A_Indices, sl
 	return args, add(index.Uidx, function.MaxSubscript)
 }
 
-// callTyped calls a function whose result has another type than its signature says.
+// callTyped is callFunction with t as the type of the result, in place of the type in the function's signature.
 func (b *binder) callTyped(name string, args []*Expr, t value.Type, at int) (*Expr, error) {
 	e, err := b.callFunction(name, args, at)
 	if err == nil {
@@ -311,7 +314,7 @@ func (b *binder) arraySubquery(rel Rel, of namedColumn, at int) (*Expr, error) {
 	return &Expr{Op: Scalar, Type: typ, Sub: sub, At: at}, nil
 }
 
-// arrayOfOne returns an array of an expression alone, for the aggregate array_agg, and the type of that one's result.
+// arrayOfOne returns ARRAY[e] and its type. array_agg takes its argument in this form.
 func (b *binder) arrayOfOne(e *Expr, at int) (*Expr, value.Type, error) {
 	e = b.unknownAsText(e)
 	typ, err := b.arrayType(e.Type, at)

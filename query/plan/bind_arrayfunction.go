@@ -35,7 +35,7 @@ func (b *binder) arrayFunction(name string, args []*Expr, at int) (*Expr, error)
 	signature := arraySignatures[name][i]
 	args = slices.Clone(args)
 	for i, a := range args {
-		if args[i] = b.vectorAsArray(a); signature[i] == 'A' && !isArray(args[i]) && !unknown(a) {
+		if args[i] = b.vectorAsArray(a); signature[i] == 'A' && !isArray(args[i]) && !isUntyped(a) {
 			return nil, nil
 		}
 	}
@@ -53,7 +53,7 @@ func (b *binder) arrayFunction(name string, args []*Expr, at int) (*Expr, error)
 		}
 		fit, err := b.coerce(args[i], t, "argument")
 		if err != nil {
-			return nil, noFunction(name, args, at)
+			return nil, errNoFunction(name, args, at)
 		}
 		args[i] = fit
 		if signature[i] == 'E' {
@@ -75,7 +75,7 @@ func (b *binder) arrayFunction(name string, args []*Expr, at int) (*Expr, error)
 func (b *binder) elementTypeOf(name, signature string, args []*Expr, at int) (value.Type, error) {
 	var items []*Expr
 	for i, a := range args {
-		if c := signature[i]; !unknown(a) && (c == 'A' || c == 'E') {
+		if c := signature[i]; !isUntyped(a) && (c == 'A' || c == 'E') {
 			item := *a
 			if item.Op = Column; c == 'A' {
 				item.Type = a.Type.ElementType()
@@ -88,7 +88,7 @@ func (b *binder) elementTypeOf(name, signature string, args []*Expr, at int) (va
 	}
 	k, err := commonKind(items, name)
 	if err != nil {
-		return value.Type{}, noFunction(name, args, at)
+		return value.Type{}, errNoFunction(name, args, at)
 	}
 	t := commonType(items, k)
 	if !isChar(t) {
@@ -107,7 +107,7 @@ func (b *binder) arrayOperator(name string, left, right *Expr, at int) (*Expr, e
 	}
 	e, err := b.arrayFunction(name, []*Expr{left, right}, at)
 	if e == nil && (err == nil || sqlstate.Of(err) == sqlstate.UndefinedFunction) {
-		err = noOperator(name, left, right, at)
+		err = errNoOperator(name, left, right, at)
 	}
 	return e, err
 }
@@ -116,19 +116,19 @@ func (b *binder) arrayOperator(name string, left, right *Expr, at int) (*Expr, e
 func (b *binder) concatArrays(left, right *Expr, at int) (*Expr, error) {
 	name := "array_cat"
 	switch {
-	case !isArrayOrVector(left) && !unknown(left):
+	case !isArrayOrVector(left) && !isUntyped(left):
 		name = "array_prepend"
-	case !isArrayOrVector(right) && !unknown(right):
+	case !isArrayOrVector(right) && !isUntyped(right):
 		name = "array_append"
 	}
 	e, err := b.arrayFunction(name, []*Expr{left, right}, at)
 	if sqlstate.Of(err) == sqlstate.UndefinedFunction {
-		err = noOperator("||", left, right, at)
+		err = errNoOperator("||", left, right, at)
 	}
 	return e, err
 }
 
-// maxListed is up to how many elements the literal of an array becomes a list of comparisons.
+// maxListed is the maximum length of an array literal that ANY or ALL expands into a list of comparisons.
 const maxListed = 100
 
 // anyOfArray binds a comparison with ANY or ALL of an array. For a constant array it is a list of comparisons, which can
@@ -153,7 +153,7 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*Expr, er
 	if err != nil {
 		return nil, err
 	}
-	if unknown(right) {
+	if isUntyped(right) {
 		t, err := b.arrayType(value.Type{Kind: b.unknownAsText(left).Kind(), OID: left.Type.OID, Element: left.Type.Element, Enum: left.Type.Enum}, at)
 		if err == nil {
 			right, err = b.setType(right, t)
@@ -168,7 +168,7 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*Expr, er
 	return b.anyOfElements(name, left, right, all, at)
 }
 
-// anyOfItems binds a comparison with some expressions, of which one or all must pass.
+// anyOfItems applies the operator name to left and each item. It returns the OR of the results, or with all their AND.
 func (b *binder) anyOfItems(name string, left *Expr, items []*Expr, all bool, at int) (*Expr, error) {
 	e := &Expr{Op: Or, Type: boolean, At: at}
 	if all {
@@ -190,10 +190,10 @@ func (b *binder) anyOfItems(name string, left *Expr, items []*Expr, all bool, at
 	return e, nil
 }
 
-// anyOfElements binds a comparison with the elements of an array.
+// anyOfElements binds ANY or ALL over the array right, whose elements are known only at run time.
 func (b *binder) anyOfElements(name string, left, right *Expr, all bool, at int) (*Expr, error) {
 	x, item := left, &Expr{Op: Column, Type: right.Type.ElementType(), ID: b.newID(), At: right.At}
-	if unknown(left) {
+	if isUntyped(left) {
 		var err error
 		if x, err = b.setType(left, item.Type); err != nil {
 			return nil, err
@@ -207,7 +207,7 @@ func (b *binder) anyOfElements(name string, left, right *Expr, all bool, at int)
 	if c.Kind() != value.Bool {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean").At(at)
 	}
-	if c.Op == Compare { // by a function that fragments know, on both sides converted as for the operator
+	if c.Op == Compare { // use a registered function, which other nodes can run; convert both sides as for the operator
 		if c.Args[0] != place {
 			x = convert(x, c.Args[0].Type)
 		}
@@ -222,8 +222,8 @@ func (b *binder) anyOfElements(name string, left, right *Expr, all bool, at int)
 	return &Expr{Op: Call, Type: boolean, Func: f, Args: []*Expr{x, right}, At: at}, nil
 }
 
-// arrayElements returns the elements of a constant array: ARRAY[...] or a quoted literal. It returns none for
-// other expressions.
+// arrayElements returns the elements of an ARRAY[...] of one dimension, or of a quoted array literal. It returns none
+// for other expressions.
 func (b *binder) arrayElements(s *scope, n *pgquery.Node) (items []*Expr, err error) {
 	if x := n.GetAArrayExpr(); x != nil && len(x.Elements) > 0 {
 		if items, err = b.arrayItems(s, x); err == nil {

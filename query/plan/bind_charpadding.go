@@ -95,7 +95,7 @@ func (b *binder) literalsAsChar(list []*Expr, compared bool) (err error) {
 		switch {
 		case isChar(e.Type):
 			fixed = e.Type
-		case !unknown(e) && !(compared && e.Type.Varying()):
+		case !isUntyped(e) && !(compared && e.Type.Varying()):
 			return nil
 		}
 	}
@@ -108,7 +108,7 @@ func (b *binder) literalsAsChar(list []*Expr, compared bool) (err error) {
 		case err != nil || isChar(e.Type):
 		case isNull(e):
 			list[i], err = b.setType(e, fixed)
-		case unknown(e):
+		case isUntyped(e):
 			list[i], err = b.setType(e, loose)
 		default:
 			list[i] = convert(e, loose)

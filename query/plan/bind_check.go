@@ -77,7 +77,7 @@ func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*Expr, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case hasSub(e):
+	case containsSubquery(e):
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in check constraint").At(e.At)
 	case len(b.facts) > 0: // nodes evaluate constraints without a session, as in COPY
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function of the session in a CHECK constraint is not supported").At(e.At)
@@ -118,7 +118,7 @@ func (b *binder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, erro
 	return t.LastIndex, nil
 }
 
-// columnsOf returns the columns of a source that an expression refers to.
+// columnsOf returns the positions in a source of the columns that an expression refers to.
 func columnsOf(s *source, e *Expr) (columns []int) {
 	e.ReferencedColumns(func(id ID) {
 		if i := slices.IndexFunc(s.columns, func(c namedColumn) bool { return c.id == id }); i >= 0 && !slices.Contains(columns, i) {
@@ -141,7 +141,8 @@ func CheckColumns(t *catalog.Table, c catalog.Check) ([]int, error) {
 	return columns, nil
 }
 
-// rewriteReferences changes the names of the columns in an expression, and removes table names before them.
+// rewriteReferences applies rename to the column names in the SQL text of an expression, and removes their table
+// qualifiers.
 func rewriteReferences(text string, rename func(name string) string) (string, error) {
 	n, err := parseExpr(text)
 	if err != nil {

@@ -20,15 +20,15 @@ type Conflict struct {
 	Update *Change
 }
 
-// conflict binds an ON CONFLICT clause.
-func (b *binder) conflict(t *catalog.Table, s *scope, stmt *pgquery.InsertStmt) (*Conflict, error) {
+// bindOnConflict binds an ON CONFLICT clause.
+func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.InsertStmt) (*Conflict, error) {
 	clause := stmt.OnConflictClause
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		b.need(t, catalog.MayUpdate)
+		b.requirePrivilege(t, catalog.MayUpdate)
 	}
 	keys, err := b.arbiters(t, clause)
 	if clause.Infer != nil {
-		b.need(t, catalog.MaySelect, columnsOfKeys(t, keys)...)
+		b.requirePrivilege(t, catalog.MaySelect, columnsOfKeys(t, keys)...)
 	}
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		return &Conflict{Keys: keys}, err
@@ -41,7 +41,7 @@ func (b *binder) conflict(t *catalog.Table, s *scope, stmt *pgquery.InsertStmt) 
 		}
 		return list
 	}
-	there, err := b.alias(columns(func(i int) system.Place { return system.PlaceOf(t, i) }), stmt.Relation.Relname, stmt.Relation.Alias, nil, 0)
+	there, err := b.aliasedSource(columns(func(i int) system.Place { return system.PlaceOf(t, i) }), stmt.Relation.Relname, stmt.Relation.Alias, nil, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,8 @@ func columnsOfKeys(t *catalog.Table, keys []int) (list []int) {
 	return list
 }
 
-// arbiters returns the keys that an ON CONFLICT clause names. Without names all keys count.
+// arbiters returns the unique keys that an ON CONFLICT clause checks, by their position in Table.Entries. Without a
+// conflict target it checks all.
 func (b *binder) arbiters(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, err error) {
 	infer := clause.Infer
 	switch {

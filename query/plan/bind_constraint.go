@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// constraintName checks that the name of a constraint is free in its table. For a constraint without a name it
-// generates one from words and a label that no constraint of the schema has.
+// constraintName returns the name for a new constraint. A given name must be unused in the table. Without one, it
+// generates a name from words and label that is unused in the table's schema.
 func (b *binder) constraintName(t *catalog.Table, name string, words []string, label string, at int) (string, error) {
 	if name != "" {
 		if t.HasConstraint(name) {
@@ -58,7 +58,7 @@ func (b *binder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constra
 		return sqlstate.New(sqlstate.SyntaxError, "misplaced %s clause", clause).At(b.positionOf(c.Location))
 	}
 	i := len(before) - 1
-	for i >= 0 && isAttribute(before[i]) {
+	for i >= 0 && isConstraintAttribute(before[i]) {
 		i--
 	}
 	clause := map[pgquery.ConstrType]string{
@@ -82,7 +82,8 @@ func (b *binder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constra
 	return nil
 }
 
-func isAttribute(c *pgquery.Constraint) bool {
+// isConstraintAttribute reports whether c is [NOT] DEFERRABLE or INITIALLY DEFERRED or IMMEDIATE.
+func isConstraintAttribute(c *pgquery.Constraint) bool {
 	return slices.Contains([]pgquery.ConstrType{
 		pgquery.ConstrType_CONSTR_ATTR_DEFERRABLE, pgquery.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE,
 		pgquery.ConstrType_CONSTR_ATTR_DEFERRED, pgquery.ConstrType_CONSTR_ATTR_IMMEDIATE,
@@ -134,7 +135,8 @@ const (
 	foreignKeyConstraint
 )
 
-// findConstraint finds a CHECK or FOREIGN KEY constraint by its name.
+// findConstraint returns the kind of the named CHECK or FOREIGN KEY constraint and its position in t.Checks or
+// t.ForeignKeys, or noConstraint and -1.
 func findConstraint(t *catalog.Table, name string) (kind constraintKind, place int) {
 	if i := slices.IndexFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name }); i >= 0 {
 		return checkConstraint, i
@@ -188,8 +190,8 @@ func alterConstraint(t *catalog.Table, c *pgquery.Constraint) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", c.Conname, t.Name)
 }
 
-// revalidate checks that constraints are still possible after columns have got other types. If the rows get new values,
-// they must satisfy the constraints of these columns again.
+// revalidate checks that the constraints on columns with a new type can still be bound. If the table is rewritten, it
+// adds them to those that a must validate.
 func (b *binder) revalidate(a *Alteration) error {
 	t := a.Table
 	retyped := func(columns []int) bool {
@@ -212,7 +214,7 @@ func (b *binder) revalidate(a *Alteration) error {
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
 		if of := b.schema.Tables[k.References]; retyped(k.Columns) && k.References != t.QualifiedName() {
-			if err := canImplement(k, t, of); err != nil {
+			if err := checkForeignKeyTypes(k, t, of); err != nil {
 				return err
 			}
 			again(k.ID, k.Unvalidated)
@@ -223,14 +225,14 @@ func (b *binder) revalidate(a *Alteration) error {
 		switch {
 		case !retyped(r.Referenced) && (!sameTable(r.From, t) || !retyped(r.Columns)):
 		case !sameTable(r.From, t):
-			if err := canImplement(r.ForeignKey, r.From, t); err != nil {
+			if err := checkForeignKeyTypes(r.ForeignKey, r.From, t); err != nil {
 				return err
 			}
 			if b.rewrite.needed && !r.Unvalidated && !slices.ContainsFunc(a.Cascaded, func(c catalog.Referrer) bool { return c.ID == r.ID && c.From == r.From }) {
 				a.Revalidate = append(a.Revalidate, r)
 			}
 		case place >= 0: // it refers to its own table, and was not dropped
-			if err := canImplement(r.ForeignKey, t, t); err != nil {
+			if err := checkForeignKeyTypes(r.ForeignKey, t, t); err != nil {
 				return err
 			}
 			again(r.ID, r.Unvalidated)

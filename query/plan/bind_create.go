@@ -37,6 +37,8 @@ func IsTemporary(schema *catalog.Schema, r *pgquery.RangeVar) bool {
 	return r.Relpersistence == "t" || in == catalog.OwnTemporary || in != "" && in == schema.TemporaryNamespace()
 }
 
+// creationNamespace returns the schema in which a new relation is created: the session's temporary schema, the named
+// one, or the first one of the search path.
 func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	if IsTemporary(schema, r) {
 		return schema.TemporaryNamespace()
@@ -44,8 +46,8 @@ func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	return cmp.Or(r.Schemaname, schema.CreationNamespace())
 }
 
-// newRelation checks the name of a new table or sequence, and returns its namespace and name.
-func (b *binder) newRelation(r *pgquery.RangeVar) (namespace, name string, err error) {
+// checkNewRelationName checks the name of a new table or sequence, and returns its namespace and name.
+func (b *binder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name string, err error) {
 	at := b.positionOf(r.Location)
 	in := creationNamespace(b.schema, r)
 	switch {
@@ -69,11 +71,12 @@ func (b *binder) newRelation(r *pgquery.RangeVar) (namespace, name string, err e
 	return in, r.Relname, err
 }
 
+// createTable binds a CREATE TABLE to the definition of the table. A table without a primary key gets a hidden row id.
 func (b *binder) createTable(s *pgquery.CreateStmt) (*catalog.Table, error) {
 	if err := b.refuseTableClauses(s); err != nil {
 		return nil, err
 	}
-	namespace, name, err := b.newRelation(s.Relation)
+	namespace, name, err := b.checkNewRelationName(s.Relation)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +195,7 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 		return nil, err
 	}
 	if d.CollClause != nil {
-		if err = b.collation(d.CollClause, c.Type); err != nil {
+		if err = b.checkCollation(d.CollClause, c.Type); err != nil {
 			return nil, err
 		}
 	}
@@ -218,7 +221,7 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 		if given[pgquery.ConstrType_CONSTR_IDENTITY] {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "both default and identity specified for column %q of table %q", c.Name, t.Name).At(at)
 		}
-		if err := b.columnSequence(t, len(t.Columns), &c, nil); err != nil {
+		if err := b.addColumnSequence(t, len(t.Columns), &c, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -253,15 +256,15 @@ func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgqu
 		con.FkAttrs = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: c.Name}}}}
 		return true, nil
 	default:
-		if con.Contype != pgquery.ConstrType_CONSTR_CHECK && !isAttribute(con) {
-			return false, b.refuseConstraint(con)
+		if con.Contype != pgquery.ConstrType_CONSTR_CHECK && !isConstraintAttribute(con) {
+			return false, b.unsupportedConstraint(con)
 		}
 		return true, nil
 	}
 	return false, nil
 }
 
-// setColumnType gives a column the type or the domain of a name.
+// setColumnType sets the type of a column from a type name, which may be that of a domain.
 func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 	if d := b.domainOf(n); d != nil {
 		c.Type, c.Domain = d.Domain.Base, d.QualifiedName()
@@ -280,8 +283,8 @@ func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 	return nil
 }
 
-// collation accepts only collations that order text by bytes, which all texts have.
-func (b *binder) collation(c *pgquery.CollateClause, t value.Type) error {
+// checkCollation returns an error unless t is a text type and the collation orders by bytes, as all texts do here.
+func (b *binder) checkCollation(c *pgquery.CollateClause, t value.Type) error {
 	name := c.Collname[len(c.Collname)-1].GetString_().GetSval()
 	switch {
 	case t.Kind != value.Text:
@@ -295,7 +298,7 @@ func (b *binder) collation(c *pgquery.CollateClause, t value.Type) error {
 // checkDefault checks the default of a column, and returns it as SQL.
 func (b *binder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error) {
 	e, err := b.expr(&scope{place: "DEFAULT expressions"}, n)
-	if err == nil && hasSub(e) {
+	if err == nil && containsSubquery(e) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in DEFAULT expression").At(e.At)
 	}
 	if err == nil {
@@ -316,7 +319,7 @@ func (b *binder) checkDefault(c *catalog.Column, n *pgquery.Node) (string, error
 func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.Index, error) {
 	primary := c.Contype == pgquery.ConstrType_CONSTR_PRIMARY
 	if !primary && c.Contype != pgquery.ConstrType_CONSTR_UNIQUE {
-		return nil, b.refuseConstraint(c)
+		return nil, b.unsupportedConstraint(c)
 	}
 	for _, part := range []struct {
 		name  string
@@ -365,7 +368,8 @@ func (b *binder) createKey(t *catalog.Table, c *pgquery.Constraint) (*catalog.In
 	return nil, nil
 }
 
-func (b *binder) refuseConstraint(c *pgquery.Constraint) error {
+// unsupportedConstraint returns the error for a kind of constraint that is not supported.
+func (b *binder) unsupportedConstraint(c *pgquery.Constraint) error {
 	name := map[pgquery.ConstrType]string{
 		pgquery.ConstrType_CONSTR_CHECK: "CHECK", pgquery.ConstrType_CONSTR_FOREIGN: "FOREIGN KEY", pgquery.ConstrType_CONSTR_IDENTITY: "GENERATED AS IDENTITY",
 		pgquery.ConstrType_CONSTR_EXCLUSION:       "EXCLUDE",

@@ -65,7 +65,7 @@ func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFun
 			return nil, err
 		}
 	}
-	return f, b.functionOptions(f, s.Options)
+	return f, b.applyFunctionOptions(f, s.Options)
 }
 
 // functionType resolves the type of a parameter or a result, which has no modifiers.
@@ -80,7 +80,9 @@ func (b *binder) functionType(n *pgquery.TypeName) (value.Type, error) {
 	return list[0], nil
 }
 
-func (b *binder) functionOptions(f *catalog.Function, list []*pgquery.Node) error {
+// applyFunctionOptions sets the language, body, volatility and strictness of f from the options of CREATE FUNCTION, and
+// checks them.
+func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
 	for _, n := range list {
 		switch d := n.GetDefElem(); d.Defname {
 		case "language":

@@ -35,8 +35,9 @@ func hasKey(list []Key, e *Expr) bool {
 	return slices.ContainsFunc(list, func(k Key) bool { return k.Expr.Same(e) })
 }
 
-// firstOfEach returns the first row in an order of each group of rows with equal values of on. The keys are columns of rel.
-func (b *binder) firstOfEach(rel Rel, on, order []Key) Rel {
+// firstRowPerGroup implements DISTINCT ON. Of each group of rows with equal values of on, it keeps the first in the
+// given order. The keys are columns of rel.
+func (b *binder) firstRowPerGroup(rel Rel, on, order []Key) Rel {
 	w := &Window{Keys: slices.DeleteFunc(slices.Clone(order), func(k Key) bool { return hasKey(on, k.Expr) })}
 	for _, k := range on {
 		w.By = append(w.By, k.Expr)

@@ -16,7 +16,7 @@ import (
 
 // domainOf returns the domain that a name refers to, nil for other types and for arrays.
 func (b *binder) domainOf(n *pgquery.TypeName) *catalog.Type {
-	if t := b.createdType(n); t != nil && t.Domain != nil && len(n.ArrayBounds)+len(n.Typmods) == 0 {
+	if t := b.userDefinedType(n); t != nil && t.Domain != nil && len(n.ArrayBounds)+len(n.Typmods) == 0 {
 		return t
 	}
 	return nil
@@ -28,7 +28,8 @@ func (b *binder) domainScope(d *catalog.Domain) (*scope, ID) {
 	return s, s.sources[0].columns[0].id
 }
 
-// checkDomain returns an expression that fails if a value of the base type violates a constraint of a domain.
+// checkDomain wraps e, a value of the base type, in the checks of the domain t. The result is e, or fails if a
+// constraint is violated.
 func (b *binder) checkDomain(e *Expr, t *catalog.Type) (*Expr, error) {
 	if !t.Domain.NotNull && len(t.Domain.Checks) == 0 {
 		return e, nil
@@ -60,7 +61,7 @@ func (b *binder) checkDomain(e *Expr, t *catalog.Type) (*Expr, error) {
 	})
 }
 
-// BindCreateDomain binds the definition in a CREATE DOMAIN.
+// BindCreateDomain binds the definition in a CREATE DOMAIN, and stores it in t.Domain.
 func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.CreateDomainStmt) error {
 	b := &binder{schema: schema, sql: sql}
 	if b.domainOf(s.TypeName) != nil {
@@ -69,7 +70,7 @@ func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pg
 	var c catalog.Column
 	err := b.setColumnType(&c, s.TypeName)
 	if err == nil && s.CollClause != nil {
-		err = b.collation(s.CollClause, c.Type)
+		err = b.checkCollation(s.CollClause, c.Type)
 	}
 	t.Domain = &catalog.Domain{Base: c.Type}
 	nullable := false
@@ -92,6 +93,7 @@ func BindCreateDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pg
 	return err
 }
 
+// setDomainDefault checks and sets the default of a domain, or drops it if n is nil.
 func (b *binder) setDomainDefault(t *catalog.Type, n *pgquery.Node) (err error) {
 	if t.Domain.Default = ""; n != nil {
 		t.Domain.Default, err = b.checkDefault(&catalog.Column{Name: t.Name, Type: t.Domain.Base}, n)
@@ -132,7 +134,7 @@ func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) e
 	return nil
 }
 
-// BindAlterDomain applies an ALTER DOMAIN to a copy of the domain.
+// BindAlterDomain applies an ALTER DOMAIN to t, which must be a copy of the domain.
 func BindAlterDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgquery.AlterDomainStmt) error {
 	b, d := &binder{schema: schema, sql: sql}, t.Domain
 	switch i := d.Check(s.Name); {

@@ -34,7 +34,7 @@ func (b *binder) enumFunction(name string, args []*Expr, at int) (*Expr, error) 
 	switch {
 	case len(args) == 2:
 		if differentEnums(args[0].Type, args[1].Type) {
-			return nil, noFunction(name, args, at)
+			return nil, errNoFunction(name, args, at)
 		}
 		if _, err := b.unify(args, name); err != nil {
 			return nil, err
@@ -61,7 +61,7 @@ func Relabeling(t *catalog.Table, enum *catalog.Type) *Alteration {
 	for i, c := range t.Columns {
 		if enum.IsTypeOf(c.Type) && !c.Dropped() {
 			a.values[i] = func(_ *binder, w *tableRewrite) (*Expr, error) {
-				return &Expr{Op: Call, Type: c.Type, Func: relabel, Args: []*Expr{w.column(i, c.Type)}}, nil
+				return &Expr{Op: Call, Type: c.Type, Func: relabel, Args: []*Expr{w.oldValue(i, c.Type)}}, nil
 			}
 		}
 	}

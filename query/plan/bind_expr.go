@@ -80,19 +80,20 @@ func (b *binder) expr(s *scope, n *pgquery.Node) (*Expr, error) {
 	case *pgquery.Node_CollateClause:
 		e, err := b.expr(s, n.CollateClause.Arg)
 		if err == nil {
-			err = b.collation(n.CollateClause, b.unknownAsText(e).Type)
+			err = b.checkCollation(n.CollateClause, b.unknownAsText(e).Type)
 		}
 		return e, err
 	case *pgquery.Node_AArrayExpr:
 		return b.arrayExpr(s, n.AArrayExpr)
 	case *pgquery.Node_AIndirection:
-		return b.arrayElement(s, n.AIndirection)
+		return b.bindIndirection(s, n.AIndirection)
 	case *pgquery.Node_SetToDefault:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "DEFAULT is not allowed in this context").At(b.positionOf(n.SetToDefault.Location))
 	}
 	return nil, b.unsupported(n, fmt.Sprintf("this expression (%s)", strings.TrimPrefix(fmt.Sprintf("%T", n.Node), "*pg_query.Node_")))
 }
 
+// constant binds a literal. The type of NULL and of a quoted literal stays unknown.
 func (b *binder) constant(c *pgquery.A_Const) (*Expr, error) {
 	e := &Expr{Op: Constant, At: b.positionOf(c.Location)}
 	if c.Isnull {
@@ -145,7 +146,7 @@ func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*Expr, error) {
 	defer b.names.end()
 	switch len(names) {
 	case 3:
-		return b.resolveColumn(s, schemaPrefix(names[0], names[1]), names[2], at)
+		return b.resolveColumn(s, schemaQualified(names[0], names[1]), names[2], at)
 	case 1:
 		return b.resolveColumn(s, "", names[0], at)
 	case 2:
@@ -242,13 +243,13 @@ func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	if err := b.textSearchArguments(name, args); err != nil {
 		return nil, err
 	}
-	if (name == "to_json" || name == "to_jsonb") && len(args) == 1 && unknown(args[0]) {
+	if (name == "to_json" || name == "to_jsonb") && len(args) == 1 && isUntyped(args[0]) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "could not determine polymorphic type because input has type unknown").At(at)
 	}
 	if ok, err := b.documentArguments(name, args); err != nil {
 		return nil, err
 	} else if !ok {
-		return nil, noFunction(name, args, at)
+		return nil, errNoFunction(name, args, at)
 	}
 	if name == "array_to_json" && len(args) == 1 && isArray(args[0]) {
 		name = "to_json"
@@ -260,17 +261,17 @@ func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 		return b.setting(args, at)
 	}
 	if name == "mod" && len(args) == 2 { // the operator, which also has an overload for smallint
-		return b.calculate("%", args[0], args[1], at)
+		return b.nonComparisonOperator("%", args[0], args[1], at)
 	}
 	if arraySignatures[name] != nil {
 		e, err := b.arrayFunction(name, args, at)
 		if e == nil && err == nil {
-			err = noFunction(name, args, at)
+			err = errNoFunction(name, args, at)
 		}
 		return e, err
 	}
 	if !callableName.MatchString(name) {
-		return nil, noFunction(name, args, at)
+		return nil, errNoFunction(name, args, at)
 	}
 	return b.overloadedCall(name, args, at)
 }
@@ -283,7 +284,7 @@ func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error
 	if name == "date_part" && len(args) == 2 && args[1].Kind() == value.Date { // dates have no time zone
 		args[1] = convert(args[1], value.Type{Kind: value.Timestamp})
 	}
-	if function.TakesClass(name) && len(args) > 0 && (unknown(args[0]) || args[0].Type == value.Type{Kind: value.Text}) {
+	if function.TakesClass(name) && len(args) > 0 && (isUntyped(args[0]) || args[0].Type == value.Type{Kind: value.Text}) {
 		class, _ := system.Type("regclass")
 		var err error
 		if args[0], err = b.castRegType(args[0], class, at); err != nil {
@@ -315,12 +316,12 @@ func (b *binder) callFunction(name string, args []*Expr, at int) (*Expr, error) 
 	for i, f := range list {
 		signatures[i] = f.Kind
 	}
-	i, unique := resolve(args, signatures)
+	i, unique := resolveOverload(args, signatures)
 	switch {
 	case i < 0:
-		return nil, noFunction(name, args, at)
+		return nil, errNoFunction(name, args, at)
 	case !unique:
-		return nil, ambiguousFunction(name, args, at)
+		return nil, errAmbiguousFunction(name, args, at)
 	}
 	best := list[i]
 	if len(args) > 0 && best.Kind(0) == value.Null && (best.Result == value.JSON || best.Result == value.JSONB) && slices.ContainsFunc(args, func(e *Expr) bool { return isArrayOrVector(e) && !isArray(e) }) {
@@ -373,7 +374,7 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields valu
 		return nil, err
 	}
 	if fields.Last != "" && !isNull(e) {
-		if !unknown(e) || e.Op != Constant {
+		if !isUntyped(e) || e.Op != Constant {
 			return nil, b.unsupported(c, "a cast to some fields of an interval, except of a string literal,")
 		}
 		p, err := value.ParseInterval(e.Value.Text(), fields)
@@ -396,7 +397,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 	if t.Kind == value.Int8 && t.OID != 0 && e.Type.OID == 0 && !isNull(e) {
 		return b.castOID(e, t, at)
 	}
-	if unknown(e) {
+	if isUntyped(e) {
 		plain, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element, Enum: t.Enum}) // without the length: a cast truncates, a literal of the type would fail
 		if err != nil || t.Size == 0 && !t.Varying() {
 			return plain, err
@@ -430,7 +431,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 // caseExpr binds both forms of CASE.
 func (b *binder) caseExpr(s *scope, c *pgquery.CaseExpr) (*Expr, error) {
 	if c.Arg == nil {
-		return b.caseOf(s, c, nil)
+		return b.caseBranches(s, c, nil)
 	}
 	of, err := b.expr(s, c.Arg)
 	if err != nil {
@@ -440,11 +441,11 @@ func (b *binder) caseExpr(s *scope, c *pgquery.CaseExpr) (*Expr, error) {
 	if err := b.countCopies(of, len(c.Args)-1); err != nil {
 		return nil, err
 	}
-	return b.computeOnce(of, func(of *Expr) (*Expr, error) { return b.caseOf(s, c, of) })
+	return b.computeOnce(of, func(of *Expr) (*Expr, error) { return b.caseBranches(s, c, of) })
 }
 
-// caseOf binds the branches of a CASE. of is the operand that they are compared with, nil if they have conditions.
-func (b *binder) caseOf(s *scope, c *pgquery.CaseExpr, of *Expr) (*Expr, error) {
+// caseBranches binds the branches of a CASE. of is the operand that they are compared with, nil if they have conditions.
+func (b *binder) caseBranches(s *scope, c *pgquery.CaseExpr, of *Expr) (*Expr, error) {
 	at := b.positionOf(c.Location)
 	var conds, results []*Expr
 	for _, n := range c.Args {

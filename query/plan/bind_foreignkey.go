@@ -35,7 +35,7 @@ func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16,
 	if k.Columns, err = foreignKeyColumns(t, c.FkAttrs); err != nil {
 		return 0, err
 	}
-	if err := b.referencedKey(&k, of, c.PkAttrs); err != nil {
+	if err := b.resolveReferencedKey(&k, of, c.PkAttrs); err != nil {
 		return 0, err
 	}
 	words := []string{t.Name}
@@ -45,7 +45,7 @@ func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16,
 	if k.Name, err = b.constraintName(t, c.Conname, words, "fkey", at); err != nil {
 		return 0, err
 	}
-	if err := canImplement(&k, t, of); err != nil {
+	if err := checkForeignKeyTypes(&k, t, of); err != nil {
 		return 0, err
 	}
 	k.OnDelete, k.OnUpdate = actionOf(c.FkDelAction), actionOf(c.FkUpdAction)
@@ -66,6 +66,7 @@ func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16,
 	return k.ID, nil
 }
 
+// actionOf returns the referential action for the parser's one-letter code.
 func actionOf(code string) catalog.Action {
 	return map[string]catalog.Action{"r": catalog.Restrict, "c": catalog.Cascade, "n": catalog.SetNull, "d": catalog.SetDefault}[code]
 }
@@ -83,8 +84,9 @@ func foreignKeyColumns(t *catalog.Table, names []*pgquery.Node) (columns []int, 
 	return columns, nil
 }
 
-// referencedKey finds the key of a table to which a foreign key refers: the primary key, or that of the named columns.
-func (b *binder) referencedKey(k *catalog.ForeignKey, of *catalog.Table, names []*pgquery.Node) (err error) {
+// resolveReferencedKey sets k.Referenced and k.Index to the key of the table of that k refers to: the primary key, or
+// the unique key of the named columns.
+func (b *binder) resolveReferencedKey(k *catalog.ForeignKey, of *catalog.Table, names []*pgquery.Node) (err error) {
 	if len(names) == 0 {
 		if !of.HasPrimaryKey() {
 			return sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", of.Name)
@@ -114,8 +116,8 @@ func (b *binder) referencedKey(k *catalog.ForeignKey, of *catalog.Table, names [
 	return nil
 }
 
-// canImplement returns an error if the columns of a foreign key cannot be compared with those to which they refer.
-func canImplement(k *catalog.ForeignKey, from, to *catalog.Table) error {
+// checkForeignKeyTypes returns an error if the columns of a foreign key cannot be compared with those to which they refer.
+func checkForeignKeyTypes(k *catalog.ForeignKey, from, to *catalog.Table) error {
 	for i, column := range k.Columns {
 		x, y := from.Columns[column], to.Columns[k.Referenced[i]]
 		if !canReference(x.Type.Kind, y.Type.Kind) || differentEnums(x.Type, y.Type) {
@@ -141,8 +143,8 @@ func canReference(from, to value.Kind) bool {
 	return false
 }
 
-// dropReferrers drops foreign keys of other tables, and of the altered one, because the object that they need is dropped. what
-// names this object, and needs what the constraints need of it.
+// dropReferrers drops the foreign keys in list, which depend on an object that is being dropped. Those of other tables
+// are added to a.Cascaded. Without cascade it returns ErrDependents(list, what, needs).
 func (a *Alteration) dropReferrers(list []catalog.Referrer, what, needs string, cascade bool) error {
 	if len(list) == 0 {
 		return nil
@@ -160,7 +162,8 @@ func (a *Alteration) dropReferrers(list []catalog.Referrer, what, needs string, 
 	return nil
 }
 
-// ErrDependents refuses to drop an object that foreign keys need.
+// ErrDependents returns the error for dropping an object that the foreign keys in list depend on. what names the
+// dropped object in the message, and needs the object that they depend on in the detail.
 func ErrDependents(list []catalog.Referrer, what, needs string) error {
 	detail := ""
 	for i, r := range list {

@@ -27,7 +27,8 @@ func (b *binder) from(s *scope, n *pgquery.Node) (Rel, []*source, error) {
 	return nil, nil, b.unsupported(n, "this in FROM")
 }
 
-// fromTable binds a table name: a CTE, a system relation or a table.
+// fromTable binds a name in FROM: a CTE, a system relation, a sequence, a view or a table. It records the SELECT
+// privilege that reading it needs.
 func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error) {
 	if r.Schemaname == "" {
 		for around := s; around != nil; around = around.outer {
@@ -40,10 +41,10 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error
 				if err != nil {
 					return nil, nil, err
 				}
-				if c.isOtherReference(r) && Volatile(rel) { // each reference would have other rows
+				if c.noteReference(r) && Volatile(rel) { // each reference would have other rows
 					return nil, nil, b.unsupported(r, "a WITH query that calls volatile functions and is used several times")
 				}
-				src, err := b.alias(out, r.Relname, r.Alias, slices.Clone(c.columns), b.positionOf(r.Location))
+				src, err := b.aliasedSource(out, r.Relname, r.Alias, slices.Clone(c.columns), b.positionOf(r.Location))
 				return rel, []*source{src}, err
 			}
 		}
@@ -61,7 +62,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error
 	if err != nil {
 		return nil, nil, err
 	}
-	b.need(t, catalog.MaySelect)
+	b.requirePrivilege(t, catalog.MaySelect)
 	bind := b.scan
 	if t.IsView() {
 		bind = b.fromView
@@ -84,7 +85,7 @@ func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source, er
 		scan.Columns[i] = b.newID()
 		out[i] = namedColumn{name: c.Name, id: scan.Columns[i], typ: c.Type, hidden: c.Hidden, from: system.PlaceOf(t, i)}
 	}
-	src, err := b.alias(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	if err == nil {
 		src.table = t
 		src.setNamespace(t.SchemaName(), r.Alias)
@@ -104,12 +105,13 @@ func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect) (Rel, []*source,
 	if err != nil {
 		return nil, nil, err
 	}
-	src, err := b.alias(out, "", r.Alias, nil, 0)
+	src, err := b.aliasedSource(out, "", r.Alias, nil, 0)
 	return rel, []*source{src}, err
 }
 
-// alias returns a source with an alias for the table and for its columns.
-func (b *binder) alias(out []namedColumn, name string, a *pgquery.Alias, columns []string, at int) (*source, error) {
+// aliasedSource returns a source with the columns out. Its name is that of the alias a, or name without one. The
+// visible columns are renamed, in order, by columns and then by the alias's column list.
+func (b *binder) aliasedSource(out []namedColumn, name string, a *pgquery.Alias, columns []string, at int) (*source, error) {
 	if a != nil {
 		name = a.Aliasname
 		for i, n := range a.Colnames {
@@ -145,7 +147,7 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	join := &Join{Left: left, Right: right, Lateral: lateral(left, right)}
+	join := &Join{Left: left, Right: right, Lateral: isLateral(left, right)}
 	all := slices.Concat(ls, rs)
 	qualifySystemColumns(all)
 	switch j.Jointype {
@@ -183,15 +185,15 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 			out = append(out, src.columns...)
 		}
 		out = slices.DeleteFunc(out, func(c namedColumn) bool { return !c.isVisible("") })
-		src, err := b.alias(out, "", j.Alias, nil, 0)
+		src, err := b.aliasedSource(out, "", j.Alias, nil, 0)
 		return rel, []*source{src}, err
 	}
 	return rel, all, nil
 }
 
-// lateral reports whether the right side refers to columns of the left side. Functions and LATERAL subqueries
+// isLateral reports whether the right side refers to columns of the left side. Functions and LATERAL subqueries
 // can do so.
-func lateral(left, right Rel) bool {
+func isLateral(left, right Rel) bool {
 	_, table := right.(*Scan)
 	return !table && outerColumns(right).intersects(outputs(left))
 }

@@ -29,7 +29,7 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 	s.place = "functions in FROM"
 	c := functionColumns{binder: b, scope: s}
 	for _, item := range r.Functions {
-		if err := c.add(item.GetList().GetItems()[0]); err != nil {
+		if err := c.addFunction(item.GetList().GetItems()[0]); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -39,7 +39,7 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 		c.out[0].name = r.Alias.Aliasname // the alias also names the column
 	}
 	p := c.project(r.Ordinality)
-	src, err := b.alias(c.out, name, r.Alias, nil, b.positionOf(first.GetFuncCall().GetLocation()))
+	src, err := b.aliasedSource(c.out, name, r.Alias, nil, b.positionOf(first.GetFuncCall().GetLocation()))
 	if err == nil {
 		src.single = single
 	}
@@ -57,14 +57,14 @@ type functionColumns struct {
 	scalars []int
 }
 
-// add binds a function.
-func (c *functionColumns) add(n *pgquery.Node) error {
+// addFunction binds one function of FROM, and adds its columns.
+func (c *functionColumns) addFunction(n *pgquery.Node) error {
 	f := n.GetFuncCall()
 	if f == nil || !slices.Contains(seriesNames, functionName(f)) {
 		e, err := c.expr(c.scope, n)
 		if err == nil {
 			c.scalars = append(c.scalars, len(c.out))
-			c.column(defaultName(n), c.unknownAsText(e))
+			c.addColumn(defaultName(n), c.unknownAsText(e))
 		}
 		return err
 	}
@@ -87,16 +87,17 @@ func (c *functionColumns) add(n *pgquery.Node) error {
 		if documentSeries[name].of == function.JSONElements {
 			name = elementName
 		}
-		c.column(name, e)
+		c.addColumn(name, e)
 	}
 	return nil
 }
 
-func (c *functionColumns) column(name string, e *Expr) {
+func (c *functionColumns) addColumn(name string, e *Expr) {
 	c.out, c.exprs = append(c.out, namedColumn{name: name, id: c.newID(), typ: e.Type}), append(c.exprs, e)
 }
 
-// project returns the rows of the functions.
+// project returns the operators that produce the rows of the functions, with a row number as the last column for WITH
+// ORDINALITY.
 func (c *functionColumns) project(ordinality bool) Rel {
 	long := value.Type{Kind: value.Int8}
 	one := &Expr{Op: Constant, Type: long, Value: value.NewInt(value.Int8, 1)}
@@ -117,7 +118,7 @@ func (c *functionColumns) project(ordinality bool) Rel {
 		p.Input = c.rows.addSeries(nil)
 	}
 	if ordinality {
-		c.column("ordinality", number)
+		c.addColumn("ordinality", number)
 	}
 	for i, e := range c.exprs {
 		p.Columns = append(p.Columns, Computed{c.out[i].id, e})

@@ -54,13 +54,14 @@ func (b *binder) setGenerated(t *catalog.Table, c *catalog.Column, n *pgquery.No
 	return err
 }
 
+// generationExpr binds the generation expression of column c and converts it to c's type. It must be immutable.
 func (b *binder) generationExpr(s *scope, n *pgquery.Node, c *catalog.Column) (*Expr, error) {
 	s.place = generatedPlace
 	e, err := b.expr(s, n)
 	switch {
 	case err != nil:
 		return nil, err
-	case hasSub(e):
+	case containsSubquery(e):
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in column generation expression").At(e.At)
 	case len(b.params) > 0 && len(b.facts) == 0:
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(b.params)).At(e.At)
@@ -91,8 +92,9 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*Expr) (*Exp
 	return substitute(withoutPositions(e), by), columnsOf(s.sources[0], e), nil
 }
 
-// completeRow returns a new row with its generated columns and the checks of domains. Columns that have not changed stay as they are,
-// and so do generated ones that only read such. The expressions of the row are copied, so they must not be volatile.
+// completeRow returns a new row with its generated columns computed and the checks of domains applied. It skips columns
+// that have not changed, and generated columns that read only those. The expressions of the row are copied, so they
+// must not be volatile.
 func (b *binder) completeRow(t *catalog.Table, row []*Expr, changed func(column int) bool) ([]*Expr, error) {
 	out := slices.Clone(row)
 	for i, c := range t.Columns {
@@ -116,8 +118,9 @@ func (b *binder) completeRow(t *catalog.Table, row []*Expr, changed func(column 
 	return out, nil
 }
 
-// withCompletedRow completes the new row of an INSERT or an UPDATE, whose old one is nil for the former. others are the further tables
-// of the statement.
+// withCompletedRow applies completeRow to next, the new row of an INSERT or UPDATE. old is nil for an INSERT. It
+// returns a projection over rel that computes the changed columns once and keeps those of others, the statement's other
+// tables, and the completed row.
 func (b *binder) withCompletedRow(t *catalog.Table, rel Rel, old []namedColumn, next []*Expr, others []*source) (Rel, []*Expr, error) {
 	if next == nil || !t.CompletesRows() {
 		return rel, next, nil
@@ -134,7 +137,8 @@ func (b *binder) withCompletedRow(t *catalog.Table, rel Rel, old []namedColumn, 
 	return p, row, err
 }
 
-// A RowCompletion completes the rows of a COPY. List has the new value of each of the columns in Places.
+// A RowCompletion completes the rows of a COPY. Places are the positions of the generated and domain columns, and List
+// has their new values.
 type RowCompletion struct {
 	Places  []int
 	List    []*Expr
@@ -208,7 +212,8 @@ func renameInGenerated(t *catalog.Table, from, to string) error {
 	return nil
 }
 
-// errGenerated refuses a value for a column that is GENERATED ALWAYS. The text has a verb for its name.
+// errGenerated returns the error for assigning a column that is GENERATED ALWAYS. text is the message, with a %q for
+// the column's name.
 func errGenerated(text string, c *catalog.Column) *sqlstate.Error {
 	what := "an identity column defined as GENERATED ALWAYS"
 	if c.Generated != "" {

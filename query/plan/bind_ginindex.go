@@ -12,8 +12,8 @@ import (
 // ginClasses are the operator classes of gin, with the kinds that they accept. All but jsonb_path_ops are defaults.
 var ginClasses = map[string]value.Kind{"array_ops": value.Array, "jsonb_ops": value.JSONB, "jsonb_path_ops": value.JSONB, "tsvector_ops": value.TSVector}
 
-// ginForm is indexForm for a GIN index.
-func ginForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
+// bindGinForm is bindIndexForm for a GIN index.
+func bindGinForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
 	refuse := func(what string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "access method \"gin\" does not support %s", what)
 	}
@@ -37,11 +37,12 @@ func ginForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
 	return err
 }
 
-// checkIndexedType returns an error if an index cannot have a part of some type. class is the operator class that the statement names.
+// checkIndexedType returns an error if the index cannot have a key column or expression of type t. class is the
+// operator class that the statement names, or empty.
 func checkIndexedType(x *catalog.Index, t value.Type, class string, at int) error {
 	switch k, known := ginClasses[class]; {
 	case !x.Inverted():
-		return checkKeyKind(t, at)
+		return checkKeyType(t, at)
 	case class != "" && !known:
 		return sqlstate.New(sqlstate.UndefinedObject, "operator class %q does not exist for access method \"gin\"", class)
 	case class != "" && k != t.Kind:

@@ -73,7 +73,7 @@ func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys 
 	afterGrouping := func(e *Expr) *Expr {
 		return rewriteDeep(e, func(e *Expr) *Expr {
 			for i, by := range g.by {
-				if isRepeated(e, by) {
+				if equalUpToIDs(e, by) {
 					return &Expr{Op: Column, Type: e.Type, ID: ids[i], At: e.At}
 				}
 			}
@@ -106,7 +106,7 @@ func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys 
 		}
 	}
 	if ungrouped != nil {
-		return nil, sqlstate.New(sqlstate.GroupingError, "column %q must appear in the GROUP BY clause or be used in an aggregate function", fullName(s, ungrouped.ID)).At(ungrouped.At)
+		return nil, sqlstate.New(sqlstate.GroupingError, "column %q must appear in the GROUP BY clause or be used in an aggregate function", qualifiedColumnName(s, ungrouped.ID)).At(ungrouped.At)
 	}
 	return out, nil
 }
@@ -116,7 +116,7 @@ func (g *groups) newAggregate(rel Rel, s *scope) (*Aggregate, []ID) {
 	b := g.binder
 	before := &Project{Input: rel}
 	for _, id := range rel.Outputs() {
-		before.Columns = append(before.Columns, Computed{id, &Expr{Op: Column, Type: typeOf(s, id), ID: id}})
+		before.Columns = append(before.Columns, Computed{id, &Expr{Op: Column, Type: columnTypeIn(s, id), ID: id}})
 	}
 	agg := &Aggregate{Aggs: g.aggs, One: len(g.by) == 0}
 	ids := make([]ID, len(g.by))
@@ -160,15 +160,16 @@ func findColumn(s *scope, id ID) *namedColumn {
 	return nil
 }
 
-func typeOf(s *scope, id ID) value.Type {
+// columnTypeIn returns the type of a column of the scope's own sources, or the zero type if it has no such column.
+func columnTypeIn(s *scope, id ID) value.Type {
 	if c := findColumn(s, id); c != nil {
 		return c.typ
 	}
 	return value.Type{}
 }
 
-// fullName returns the name of a column with its table, as in t.a.
-func fullName(s *scope, id ID) string {
+// qualifiedColumnName returns the name of a column with its table, as in t.a.
+func qualifiedColumnName(s *scope, id ID) string {
 	for _, src := range s.sources {
 		for _, c := range src.columns {
 			if c.id == id && src.name != "" {

@@ -18,12 +18,12 @@ const maxGroupingSets = 4096
 // A query with GROUPING SETS, ROLLUP or CUBE is bound as the union of one query for each set. In each the grouping expressions that are
 // not in its set are null. ORDER BY, DISTINCT and LIMIT are those of the union.
 
-// hasGroupingSets reports whether GROUP BY has more than expressions.
+// hasGroupingSets reports whether GROUP BY has GROUPING SETS, ROLLUP, CUBE or ().
 func hasGroupingSets(s *pgquery.SelectStmt) bool {
 	return slices.ContainsFunc(s.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
 }
 
-// expandGroupingSets returns the union, as a query that the binder knows.
+// expandGroupingSets rewrites a query with grouping sets as a query over the UNION ALL of one query for each set.
 func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt, error) {
 	sets := [][]*pgquery.Node{nil}
 	for _, n := range s.GroupClause {
@@ -160,6 +160,7 @@ func itemsOf(n *pgquery.Node) []*pgquery.Node {
 	return []*pgquery.Node{n}
 }
 
+// crossSets returns the cross product of two lists of grouping sets: the union of each pair.
 func crossSets(a, b [][]*pgquery.Node) (all [][]*pgquery.Node) {
 	for _, x := range a {
 		for _, y := range b {
@@ -259,7 +260,7 @@ func (b *binder) bindAbsent(s *scope, g *groups, of *pgquery.SelectStmt, out []n
 
 // nullIfAbsent returns a null for a grouping expression that is not in the set, and nil for others.
 func (g *groups) nullIfAbsent(e *Expr) *Expr {
-	if !slices.ContainsFunc(g.absent, func(a *Expr) bool { return isRepeated(e, a) }) {
+	if !slices.ContainsFunc(g.absent, func(a *Expr) bool { return equalUpToIDs(e, a) }) {
 		return nil
 	}
 	return &Expr{Op: Constant, Type: e.Type, Value: value.Value{}, At: e.At}

@@ -36,7 +36,7 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 	case s.TableSpace != "":
 		return nil, x, b.unsupported(s.Relation, "TABLESPACE")
 	}
-	if err := b.indexForm(t, &x, s); err != nil {
+	if err := b.bindIndexForm(t, &x, s); err != nil {
 		return nil, x, err
 	}
 	for _, n := range s.IndexParams {
@@ -85,7 +85,7 @@ func (b *binder) keyColumns(t *catalog.Table, names []string, missing string, at
 		if columns[i] = t.Column(name); columns[i] < 0 || t.Columns[columns[i]].Hidden {
 			return nil, sqlstate.New(sqlstate.UndefinedColumn, missing, name).At(at)
 		}
-		if err := checkKeyKind(t.Columns[columns[i]].Type, at); err != nil {
+		if err := checkKeyType(t.Columns[columns[i]].Type, at); err != nil {
 			return nil, err
 		}
 	}

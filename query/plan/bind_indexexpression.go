@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// IndexExpressions are the expressions and predicates of a table's indexes, in the order of catalog.Table.Computed. An index
-// without a condition has a constant in its place.
+// IndexExpressions are the expressions and predicates of a table's indexes, in the order of catalog.Table.Computed. An
+// index without a condition has the constant true as its condition, and a GIN index has false.
 type IndexExpressions struct {
 	List    []*Expr
 	Columns []ID // of the table
@@ -55,7 +55,7 @@ func (x *IndexExpressions) Guarded(t *catalog.Table) (list []*Expr) {
 		n := len(t.Indexes[i].Expressions)
 		condition := rest[n]
 		for _, e := range rest[:n] {
-			if !isTruth(condition, true) {
+			if !isBoolConstant(condition, true) {
 				e = &Expr{Op: Case, Type: e.Type, Args: []*Expr{condition, e, {Op: Constant, Type: e.Type}}}
 			}
 			list = append(list, e)
@@ -65,7 +65,7 @@ func (x *IndexExpressions) Guarded(t *catalog.Table) (list []*Expr) {
 	return list
 }
 
-// indexParts binds the expressions of an index, and its condition, which is nil if there is none.
+// indexParts binds the stored expressions of an index, and its condition, which is nil if there is none.
 func (b *binder) indexParts(s *scope, x *catalog.Index) (list []*Expr, condition *Expr, err error) {
 	for _, e := range x.Expressions {
 		n, err := parseExpr(e.Text)
@@ -97,7 +97,7 @@ const indexExpressionPlace, indexConditionPlace = "index expressions", "index pr
 func (b *binder) indexExpression(s *scope, n *pgquery.Node) (*Expr, error) {
 	s.place = indexExpressionPlace
 	e, err := b.expr(s, n)
-	if err == nil && unknown(e) {
+	if err == nil && isUntyped(e) {
 		e, err = b.setType(e, value.Type{Kind: value.Text})
 	}
 	if err != nil {
@@ -116,10 +116,11 @@ func (b *binder) indexCondition(s *scope, n *pgquery.Node) (*Expr, error) {
 	return e, b.refuseInIndex(e, "predicate")
 }
 
-// refuseInIndex returns an error for an expression whose value can change while the row stays the same.
+// refuseInIndex returns an error if e has a subquery or a parameter, or is not immutable. part names it in the error:
+// "expression" or "predicate".
 func (b *binder) refuseInIndex(e *Expr, part string) error {
 	switch {
-	case hasSub(e):
+	case containsSubquery(e):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in index %s", part).At(e.At)
 	case len(b.facts) > 0 || !isImmutable(e):
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part)
@@ -132,7 +133,7 @@ func (b *binder) refuseInIndex(e *Expr, part string) error {
 // isImmutable reports whether an expression only depends on its columns, and not on the settings of a session, such as the
 // time zone.
 func isImmutable(e *Expr) bool {
-	fixed := !volatile(e)
+	fixed := !isVolatile(e)
 	e.Walk(func(e *Expr) bool {
 		switch e.Op {
 		case Now:
@@ -198,6 +199,7 @@ func (b *binder) addIndexCondition(t *catalog.Table, x *catalog.Index, n *pgquer
 	return err
 }
 
+// addMissing appends the elements of more that list does not have.
 func addMissing(list, more []int) []int {
 	for _, i := range more {
 		if !slices.Contains(list, i) {

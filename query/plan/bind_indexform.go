@@ -20,9 +20,9 @@ var operatorClasses = []string{
 	"int8_ops", "float8_ops", "numeric_ops", "bool_ops", "bytea_ops", "date_ops", "timestamp_ops", "timestamptz_ops", "uuid_ops", "enum_ops",
 }
 
-// indexForm binds the clauses of CREATE INDEX that do not change what an index finds: it is sorted in one way, and can be
-// read in both. They are kept to be shown.
-func (b *binder) indexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
+// bindIndexForm checks the clauses of CREATE INDEX that do not affect lookups: access method, sort order, operator
+// classes, INCLUDE and WITH. It stores them in x.Form, so that the definition can be shown.
+func (b *binder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
 	f := new(catalog.IndexForm)
 	switch method := cmp.Or(s.AccessMethod, "btree"); {
 	case method == "hash" && (s.Unique || len(s.IndexParams) > 1 || len(s.IndexIncludingParams) > 0):
@@ -34,7 +34,7 @@ func (b *binder) indexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexS
 	case method == "hash":
 		f.Method = method
 	case method == catalog.Gin:
-		return ginForm(x, s)
+		return bindGinForm(x, s)
 	case method != "btree":
 		return b.unsupported(s.Relation, "an index by "+method)
 	}
@@ -105,7 +105,8 @@ func deparseOption(d *pgquery.DefElem) (string, error) {
 	return "", sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for option %q", d.Defname)
 }
 
-// indexSuffix returns what follows a part of an index's key, as PostgreSQL shows it: without defaults.
+// indexSuffix checks the collation and operator class of an index element. It returns them with the sort order as
+// PostgreSQL shows them after the element, without defaults.
 func (b *binder) indexSuffix(e *pgquery.IndexElem) (suffix string, err error) {
 	last := func(list []*pgquery.Node) string { return list[len(list)-1].GetString_().GetSval() }
 	if len(e.Collation) > 0 {
@@ -139,8 +140,8 @@ func (b *binder) indexSuffix(e *pgquery.IndexElem) (suffix string, err error) {
 	return suffix, nil
 }
 
-// movedForm returns the form of an index for a table whose columns have other places.
-func movedForm(f *catalog.IndexForm, move func([]int) []int) *catalog.IndexForm {
+// remapIndexForm returns a copy of an index form with move applied to the positions of its INCLUDE columns.
+func remapIndexForm(f *catalog.IndexForm, move func([]int) []int) *catalog.IndexForm {
 	if f == nil {
 		return nil
 	}
@@ -149,12 +150,12 @@ func movedForm(f *catalog.IndexForm, move func([]int) []int) *catalog.IndexForm 
 	return &next
 }
 
-// usesColumn reports whether an index is dropped with a column.
+// usesColumn reports whether an index reads or includes a column, and so is dropped with it.
 func usesColumn(x *catalog.Index, column int) bool {
 	return slices.Contains(x.Inputs(), column) || x.Form != nil && slices.Contains(x.Form.Include, column)
 }
 
-// errComputedKey refuses an index that cannot become a constraint.
+// errComputedKey returns the error for USING INDEX with a partial index or one on expressions.
 func errComputedKey(x *catalog.Index) error {
 	err := sqlstate.New(sqlstate.WrongObjectType, "index %q contains expressions", x.Name)
 	if len(x.Expressions) == 0 {

@@ -8,8 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// indexText returns the SQL by which an index keeps an expression. It is written as PostgreSQL shows it, with parentheses
-// and the types of constants, if it is then bound to the same expression. The scope has the columns of the table.
+// indexText returns the SQL text to store for an expression of an index or a generated column. It prefers PostgreSQL's
+// form, with parentheses and the types of constants, if bind binds that to the same expression. The scope has the
+// columns of the table.
 func (b *binder) indexText(t *catalog.Table, s *scope, n *pgquery.Node, bind func(*scope, *pgquery.Node) (*Expr, error)) (string, error) {
 	e, err := bind(s, n)
 	if err != nil {

@@ -13,12 +13,13 @@ import (
 // maxInlineDepth bounds how deep inlined functions call each other.
 const maxInlineDepth = 8
 
-// inline returns the body of an immutable SQL function in the place of its call. So any node computes it, without a session, and
-// constraints and indexes can call it. It returns nil if the body is not one immutable expression, or an argument must be computed once.
-// stored says that the call is part of a table's definition.
+// inline returns the body of an immutable SQL function with args substituted, to replace its call. Any node can then
+// compute it without a session, so constraints and indexes can call it. It returns nil if the body is not one immutable
+// expression, or if an argument is volatile or has a subquery. stored says that the call is part of a table's
+// definition.
 func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	body := b.inlineBody(f)
-	if body == nil || len(b.inlined) == maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, volatile) || slices.ContainsFunc(args, hasSub) {
+	if body == nil || len(b.inlined) == maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
 		return nil
 	}
 	inner := &binder{schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}
@@ -36,7 +37,7 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	if err == nil {
 		e, err = inner.assign(e, &catalog.Column{Type: f.Result})
 	}
-	if err != nil || hasSub(e) || len(inner.facts) > 0 || len(inner.params) > len(args) || !isImmutable(e) || inner.functions != nil {
+	if err != nil || containsSubquery(e) || len(inner.facts) > 0 || len(inner.params) > len(args) || !isImmutable(e) || inner.functions != nil {
 		return nil // the call reports an error of the body
 	}
 	b.last = inner.last

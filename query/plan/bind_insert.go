@@ -20,7 +20,7 @@ type Change struct {
 	// if New is set, and the RETURNING columns.
 	Rows     *Query
 	Old, New bool
-	// Once says that Rows has no row of the table twice.
+	// Once says that Rows returns each row of the table at most once.
 	Once bool
 	// KeepsKeys says that an UPDATE assigns no column of the primary key or of a unique index.
 	KeepsKeys bool
@@ -48,7 +48,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.need(t, catalog.MayInsert)
+	b.requirePrivilege(t, catalog.MayInsert)
 	around := &scope{}
 	if s.WithClause != nil {
 		if err := b.bindWith(around, s.WithClause); err != nil {
@@ -72,7 +72,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	}
 	var conflict *Conflict
 	if s.OnConflictClause != nil {
-		if conflict, err = b.conflict(t, around, s); err != nil {
+		if conflict, err = b.bindOnConflict(t, around, s); err != nil {
 			return nil, err
 		}
 	}
@@ -93,7 +93,7 @@ func (b *binder) insertSource(around *scope, t *catalog.Table, into []int, s *pg
 		}
 		b.keepUnknown = true
 		if len(q.ValuesLists) > 0 && len(q.SortClause) == 0 && q.LimitCount == nil && q.LimitOffset == nil && q.WithClause == nil {
-			rel, out, err = b.valuesFor(around, t, into, len(s.Cols) > 0, q.ValuesLists)
+			rel, out, err = b.insertValues(around, t, into, len(s.Cols) > 0, q.ValuesLists)
 		} else {
 			b.inserted = insertedQuery{q, t, into}
 			rel, out, err = b.query(around, q)
@@ -114,8 +114,8 @@ func (b *binder) insertSource(around *scope, t *catalog.Table, into []int, s *pg
 func (b *binder) insertedRow(t *catalog.Table, into []int, out []namedColumn, s *pgquery.InsertStmt) (next []*Expr, err error) {
 	next = make([]*Expr, len(t.Columns))
 	for i, c := range out {
-		b.need(t, catalog.MayInsert, into[i])
-		if q := s.SelectStmt.GetSelectStmt(); t.Columns[into[i]].Generated != "" && len(q.ValuesLists) == 0 { // by a star
+		b.requirePrivilege(t, catalog.MayInsert, into[i])
+		if q := s.SelectStmt.GetSelectStmt(); t.Columns[into[i]].Generated != "" && len(q.ValuesLists) == 0 { // a column of SELECT *
 			return nil, errInsertGenerated(&t.Columns[into[i]])
 		}
 		if t.Columns[into[i]].Identity != "" && s.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
@@ -165,13 +165,14 @@ type insertedQuery struct {
 	into  []int
 }
 
-// typeInsertedParams gives the parameters without a type that the query of an INSERT selects the types of their columns.
+// typeInsertedParams gives each untyped parameter in the SELECT list the type of its target column, if s is the query
+// of an INSERT.
 func (b *binder) typeInsertedParams(s *pgquery.SelectStmt, targets []target) (err error) {
 	if s != b.inserted.query {
 		return nil
 	}
 	for i := 0; err == nil && i < min(len(targets), len(b.inserted.into)); i++ {
-		if e := targets[i].expr; e.Op == Param && unknown(e) {
+		if e := targets[i].expr; e.Op == Param && isUntyped(e) {
 			targets[i].expr, err = b.setType(e, b.inserted.table.Columns[b.inserted.into[i]].Type.Bare())
 		}
 	}
@@ -234,7 +235,7 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.last, b.facts, b.tables, b.within
 	c.Rows.SystemTables = b.systemTables
-	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.allNeeds(), b.procedures || len(t.Triggers) > 0
+	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.requiredPrivileges(), b.procedures || len(t.Triggers) > 0
 	return c, err
 }
 
@@ -260,7 +261,7 @@ func (b *binder) projectOldAndNew(t *catalog.Table, rel Rel, old []namedColumn, 
 
 // returningScope returns the scope of RETURNING. Its first source is row, named like the table r; the others are those of s.
 func (b *binder) returningScope(c *Change, p *Project, row []namedColumn, s *scope, r *pgquery.RangeVar) (*scope, error) {
-	src, err := b.alias(row, r.Relname, r.Alias, nil, 0)
+	src, err := b.aliasedSource(row, r.Relname, r.Alias, nil, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -298,10 +299,10 @@ func (b *binder) bindReturning(c *Change, p *Project, all []namedColumn, in *sco
 	return all, nil
 }
 
-// valuesFor binds the VALUES lists of an INSERT. Each value is converted to the type of its column on its own,
-// so the rows need no common type.
-func (b *binder) valuesFor(s *scope, t *catalog.Table, into []int, said bool, lists []*pgquery.Node) (Rel, []namedColumn, error) {
-	if n := len(lists[0].GetList().GetItems()); said && n < len(into) {
+// insertValues binds the VALUES lists of an INSERT. Each value is converted to the type of its column on its own, so
+// the rows need no common type. named says that the INSERT has a column list.
+func (b *binder) insertValues(s *scope, t *catalog.Table, into []int, named bool, lists []*pgquery.Node) (Rel, []namedColumn, error) {
+	if n := len(lists[0].GetList().GetItems()); named && n < len(into) {
 		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more target columns than expressions")
 	}
 	v := &Values{Rows: make([][]*Expr, len(lists))}
@@ -394,7 +395,7 @@ func (b *binder) defaultOrNull(c *catalog.Column) (*Expr, error) {
 // than an implicit cast.
 func (b *binder) assign(e *Expr, c *catalog.Column) (*Expr, error) {
 	switch {
-	case unknown(e):
+	case isUntyped(e):
 		return b.setType(e, c.Type)
 	case e.Type == c.Type:
 		return e, nil

@@ -26,14 +26,14 @@ func (b *binder) documentOperator(name string, left, right *Expr, at int) (*Expr
 	default:
 		var ok bool
 		if ok, err = b.documentArguments(name, args); err == nil && !ok {
-			return nil, noOperator(name, left, right, at)
+			return nil, errNoOperator(name, left, right, at)
 		}
 	}
 	if err != nil && sqlstate.Of(err) != sqlstate.DatatypeMismatch {
 		return nil, err
 	}
 	if err != nil || !isDocument(args[0]) {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	if name == "-" {
 		if name = function.Without; isArray(right) {
@@ -42,13 +42,13 @@ func (b *binder) documentOperator(name string, left, right *Expr, at int) (*Expr
 	}
 	e, err := b.callFunction(name, args, at)
 	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
-		return nil, noOperator(written, left, right, at)
+		return nil, errNoOperator(written, left, right, at)
 	}
 	return e, err
 }
 
-// documentLists has the functions of JSON with arguments that are arrays of texts, and documentPaths those whose second argument is
-// a jsonpath, which is kept as a text, but a text is none.
+// documentLists maps JSON functions and operators to the positions of their text[] arguments. documentPaths are those
+// whose second argument is a jsonpath, which is stored as text but has no implicit cast from text.
 var (
 	documentLists = map[string][]int{
 		"jsonb_set": {1}, "jsonb_set_lax": {1}, "jsonb_insert": {1}, "jsonb_exists_any": {1}, "jsonb_exists_all": {1}, "jsonb_delete_path": {1},
@@ -72,7 +72,7 @@ func (b *binder) documentArguments(name string, args []*Expr) (bool, error) {
 		if i >= len(args) {
 			break
 		}
-		if !unknown(args[i]) && args[i].Type != want {
+		if !isUntyped(args[i]) && args[i].Type != want {
 			return false, nil
 		}
 		var err error
@@ -100,8 +100,8 @@ func checkOrder(e *Expr) error {
 	return nil
 }
 
-// checkKeyKind returns an error if a key or an index cannot have values of the type.
-func checkKeyKind(t value.Type, at int) error {
+// checkKeyType returns an error if a key or an index cannot have values of the type.
+func checkKeyType(t value.Type, at int) error {
 	k := t.Kind
 	if k == value.Array {
 		k = t.Element

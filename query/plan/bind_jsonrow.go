@@ -12,13 +12,13 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// rowFunctions are the functions that write rows as JSON. Elsewhere a row is no value.
+// rowFunctions are the functions that write rows as JSON. Elsewhere a row cannot be used as a value.
 var rowFunctions = []string{
 	"to_json", "to_jsonb", "row_to_json", "json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg",
 	"json_build_object", "jsonb_build_object", "json_build_array", "jsonb_build_array",
 }
 
-// argument binds an argument of a function.
+// argument binds an argument of the function name. For one of rowFunctions, a row is converted to a json object.
 func (b *binder) argument(s *scope, name string, n *pgquery.Node) (*Expr, error) {
 	if !slices.Contains(rowFunctions, name) {
 		return b.expr(s, n)
@@ -30,7 +30,7 @@ func (b *binder) argument(s *scope, name string, n *pgquery.Node) (*Expr, error)
 			if err != nil {
 				return nil, err
 			}
-			pairs = append(pairs, literal("f"+strconv.Itoa(i+1)), e)
+			pairs = append(pairs, textConstant("f"+strconv.Itoa(i+1)), e)
 		}
 		return b.callFunction(function.RowAsJSON, pairs, b.positionOf(row.Location))
 	}
@@ -40,8 +40,9 @@ func (b *binder) argument(s *scope, name string, n *pgquery.Node) (*Expr, error)
 	return b.expr(s, n)
 }
 
-// rowsAsDocument binds a conversion to JSON whose argument passes rows on: row_to_json((SELECT t FROM t)), or
-// array_to_json(array_agg(t)). As a row is no value, it is converted where it is named. It returns nil for other calls.
+// rowsAsDocument binds a conversion to JSON of a subquery or an aggregate of rows: row_to_json((SELECT t FROM t)), or
+// array_to_json(array_agg(t)). There is no row type, so it moves the conversion inward, to the reference to t. It
+// returns nil for other calls.
 func (b *binder) rowsAsDocument(s *scope, name string, f *pgquery.FuncCall) (*Expr, error) {
 	if len(f.Args) != 1 || !slices.Contains([]string{"to_json", "to_jsonb", "row_to_json", "array_to_json"}, name) {
 		return nil, nil
@@ -84,7 +85,8 @@ func selectsRow(q *pgquery.SelectStmt) bool {
 	})
 }
 
-// rowSource returns the source whose row an argument means: t or t.*, if there is no column t.
+// rowSource returns the source whose whole row an argument refers to, as t.* or as t if there is no column t, and the
+// position of the reference. It returns nil for other arguments.
 func (b *binder) rowSource(s *scope, n *pgquery.Node) (*source, int) {
 	ref := n.GetColumnRef()
 	if ref == nil || ref.Fields[0].GetString_() == nil || len(ref.Fields) > 2 || len(ref.Fields) == 2 && ref.Fields[1].GetAStar() == nil {
@@ -104,7 +106,8 @@ func (b *binder) rowSource(s *scope, n *pgquery.Node) (*source, int) {
 	return nil, 0
 }
 
-// rowDocument returns a row as a json. The row that an outer join adds is null, which a null primary key shows.
+// rowDocument returns the row of a source as a json object. For a table, it is null if the primary key is, as in a row
+// that an outer join adds.
 func (b *binder) rowDocument(s *scope, src *source, at int) (*Expr, error) {
 	var pairs []*Expr
 	for i := range src.columns {
@@ -116,7 +119,7 @@ func (b *binder) rowDocument(s *scope, src *source, at int) (*Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		pairs = append(pairs, literal(c.name), b.padChar(b.objectName(e)))
+		pairs = append(pairs, textConstant(c.name), b.padChar(b.objectName(e)))
 	}
 	row, err := b.callFunction(function.RowAsJSON, pairs, at)
 	if err != nil || src.table == nil || !src.table.HasPrimaryKey() {
@@ -132,7 +135,8 @@ func isRowDocument(e *Expr) bool {
 	return e.Op == Call && e.Func.Name == function.RowAsJSON || e.Op == Case && isRowDocument(e.Args[len(e.Args)-1])
 }
 
-// documentItems converts the arguments of an aggregate that returns JSON. It returns the name of the aggregate for them.
+// documentItems converts the arguments of json_agg, json_object_agg and their jsonb forms to JSON. It returns them with
+// the name of the aggregate to call, and leaves other aggregates unchanged.
 func (b *binder) documentItems(name string, args []*Expr, at int) ([]*Expr, string, error) {
 	item := function.ItemAsJSON
 	switch name {
@@ -159,7 +163,7 @@ func (b *binder) documentItems(name string, args []*Expr, at int) ([]*Expr, stri
 	return list, name, nil
 }
 
-// documentSubscripts binds doc['a'][1], which is a path.
+// documentSubscripts binds subscripts of a jsonb, such as doc['a'][1], as jsonb_extract_path.
 func (b *binder) documentSubscripts(s *scope, document *Expr, x *pgquery.A_Indirection) (*Expr, error) {
 	args := []*Expr{document}
 	for _, n := range x.Indirection {

@@ -48,8 +48,8 @@ func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) 
 	if strings.HasPrefix(name, "jsonb_") {
 		document.Kind = value.JSONB
 	}
-	if len(args) != 1 || !unknown(args[0]) && args[0].Kind() != document.Kind {
-		return nil, noFunction(name, args, at)
+	if len(args) != 1 || !isUntyped(args[0]) && args[0].Kind() != document.Kind {
+		return nil, errNoFunction(name, args, at)
 	}
 	return b.coerce(args[0], document, "argument")
 }
@@ -68,11 +68,11 @@ func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquer
 		if ok, err := b.documentArguments(of.of, args); err != nil {
 			return nil, err
 		} else if !ok {
-			return nil, noFunction(functionName(f), args, at)
+			return nil, errNoFunction(functionName(f), args, at)
 		}
 		list, err := b.callFunction(of.of, args, at)
 		if sqlstate.Of(err) == sqlstate.UndefinedFunction {
-			err = noFunction(functionName(f), args, at)
+			err = errNoFunction(functionName(f), args, at)
 		}
 		if err != nil {
 			return nil, err
@@ -86,7 +86,8 @@ func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquer
 	return b.documentValues(rows, document, functionName(f), of, at)
 }
 
-// elementsColumn adds a run of the elements of a json or jsonb.
+// elementsColumn adds a set function to rows that returns the elements of list, a json or jsonb array. It returns a
+// reference to the current element.
 func (b *binder) elementsColumn(rows *seriesCollector, list *Expr) *Expr {
 	if rows.series == nil {
 		rows.series = &ProjectSet{Number: b.newID()}
@@ -96,9 +97,10 @@ func (b *binder) elementsColumn(rows *seriesCollector, list *Expr) *Expr {
 	return columnRef(run.ID, run.Type)
 }
 
-// documentValues adds a run of the values that a function finds in a document.
+// documentValues adds a set function to rows that returns the elements, keys or values of a document, as of selects. It
+// returns a reference to the current one. name is the SQL function, for errors.
 func (b *binder) documentValues(rows *seriesCollector, document *Expr, name string, of documentRun, at int) (*Expr, error) {
-	list, err := b.callFunction(of.of, []*Expr{document, literal(name)}, at)
+	list, err := b.callFunction(of.of, []*Expr{document, textConstant(name)}, at)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +111,7 @@ func (b *binder) documentValues(rows *seriesCollector, document *Expr, name stri
 	return e, nil
 }
 
-// addMembers binds jsonb_each and its variants, which return a key and a value.
+// addMembers binds json_each, jsonb_each and their _text forms, and adds the columns key and value.
 func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
 	name, at := functionName(f), c.positionOf(f.Location)
 	document, err := c.documentArgument(c.scope, f)
@@ -120,10 +122,10 @@ func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
 	if err != nil {
 		return err
 	}
-	c.column("key", key)
+	c.addColumn("key", key)
 	of, err := c.documentValues(&c.rows, document, name, documentSeries[name], at)
 	if err == nil {
-		c.column(elementName, of)
+		c.addColumn(elementName, of)
 	}
 	return err
 }
@@ -134,7 +136,7 @@ var documentRecords = map[string]string{
 	"json_to_record": "record", "jsonb_to_record": "record", "json_to_recordset": "recordset", "jsonb_to_recordset": "recordset",
 }
 
-// recordsFromDocument binds one of documentRecords. Each column is the member of its name.
+// recordsFromDocument binds a call of one of documentRecords in FROM. Each column is the JSON member with its name.
 func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of string) (Rel, []*source, error) {
 	f := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
 	at := b.positionOf(f.Location)
@@ -162,7 +164,7 @@ func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of stri
 		if t.Kind == value.JSON || t.Kind == value.JSONB {
 			operator = "->"
 		}
-		e, err := b.callFunction(operator, []*Expr{document, literal(d.Colname)}, at)
+		e, err := b.callFunction(operator, []*Expr{document, textConstant(d.Colname)}, at)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -172,6 +174,6 @@ func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of stri
 		c := namedColumn{name: d.Colname, id: b.newID(), typ: t}
 		out, p.Columns = append(out, c), append(p.Columns, Computed{c.id, convert(e, t)})
 	}
-	src, err := b.alias(out, functionName(f), r.Alias, nil, at)
+	src, err := b.aliasedSource(out, functionName(f), r.Alias, nil, at)
 	return p, []*source{src}, err
 }

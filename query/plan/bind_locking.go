@@ -38,7 +38,7 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []na
 	var order []*source
 	for _, n := range q.LockingClause {
 		c := n.GetLockingClause()
-		tables, err := b.lockable(s, q, c)
+		tables, err := b.lockedSources(s, q, c)
 		if err != nil {
 			return nil, nil, nil, err
 		}
@@ -67,8 +67,8 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []na
 	return list, out, exprs, nil
 }
 
-// lockable returns the tables that a locking clause names, or all tables of the query.
-func (b *binder) lockable(s *scope, q *pgquery.SelectStmt, c *pgquery.LockingClause) (list []*source, err error) {
+// lockedSources returns the tables that a locking clause names, or all tables of the query.
+func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.LockingClause) (list []*source, err error) {
 	clause := lockName(c)
 	if len(c.LockedRels) == 0 {
 		for _, n := range q.FromClause {
@@ -104,6 +104,7 @@ func hasSubquery(n *pgquery.Node) bool {
 	return n.GetRangeSubselect() != nil
 }
 
+// lockName returns the keywords of a locking clause, such as FOR UPDATE.
 func lockName(c *pgquery.LockingClause) string {
 	return map[pgquery.LockClauseStrength]string{
 		pgquery.LockClauseStrength_LCS_FORKEYSHARE: "FOR KEY SHARE", pgquery.LockClauseStrength_LCS_FORSHARE: "FOR SHARE",

@@ -141,21 +141,22 @@ func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []m
 func (b *binder) mergeAction(t *catalog.Table, s *scope, when *pgquery.MergeWhenClause) (event catalog.Event, next []*Expr, err error) {
 	switch when.CommandType {
 	case pgquery.CmdType_CMD_UPDATE:
-		b.need(t, catalog.MayUpdate)
+		b.requirePrivilege(t, catalog.MayUpdate)
 		next, err = b.assignments(t, s, when.TargetList)
 		return catalog.Update, next, err
 	case pgquery.CmdType_CMD_DELETE:
-		b.need(t, catalog.MayDelete)
+		b.requirePrivilege(t, catalog.MayDelete)
 		return catalog.Delete, nil, nil
 	case pgquery.CmdType_CMD_INSERT:
-		b.need(t, catalog.MayInsert)
+		b.requirePrivilege(t, catalog.MayInsert)
 		next, err = b.mergeInsert(t, s, when)
 		return catalog.Insert, next, err
 	}
-	b.need(t, catalog.MaySelect)
+	b.requirePrivilege(t, catalog.MaySelect)
 	return "", nil, nil
 }
 
+// mergeInsert binds the INSERT action of a WHEN clause, and returns an expression for each column of t.
 func (b *binder) mergeInsert(t *catalog.Table, s *scope, when *pgquery.MergeWhenClause) ([]*Expr, error) {
 	into, err := b.insertColumns(t, when.TargetList)
 	switch {
@@ -169,7 +170,7 @@ func (b *binder) mergeInsert(t *catalog.Table, s *scope, when *pgquery.MergeWhen
 	next := make([]*Expr, len(t.Columns))
 	for i, n := range when.Values {
 		c := &t.Columns[into[i]]
-		b.need(t, catalog.MayInsert, into[i])
+		b.requirePrivilege(t, catalog.MayInsert, into[i])
 		switch {
 		case n.GetSetToDefault() != nil, c.Identity != "" && when.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE:
 			continue

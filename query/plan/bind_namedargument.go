@@ -11,7 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// arguments binds the arguments of a function, some of which can be named, as in make_interval(days => 3).
+// arguments binds the arguments of a function, some of which can be named, as in make_interval(days => 3). Omitted ones
+// are 0.
 func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr, error) {
 	args := make([]*Expr, 0, len(list))
 	names := function.ParameterNames(name)
@@ -46,15 +47,15 @@ func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr
 	return args, nil
 }
 
-// typedFunction binds functions whose result is the type of an argument, or a conversion that depends on the time zone. It returns
-// nil for others.
+// typedFunction binds pg_typeof, and the forms of to_timestamp and make_timestamptz that depend on the time zone. It
+// returns nil for other calls.
 func (b *binder) typedFunction(name string, args []*Expr, at int) (*Expr, error) {
 	var e *Expr
 	var err error
 	switch {
 	case name == "pg_typeof" && len(args) == 1:
 		of := "unknown"
-		if !unknown(args[0]) {
+		if !isUntyped(args[0]) {
 			of = system.QualifiedNameOf(args[0].Type)
 		}
 		regtype, _ := system.Type("regtype")

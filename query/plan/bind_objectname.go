@@ -41,8 +41,9 @@ func freeName(table, part, label string, taken func(name string) bool) string {
 	return name
 }
 
-// nameTakenFor reports whether a name is taken in the namespace of a table that is being created or changed, or by itself. The names
-// of the indexes that the same ALTER TABLE drops are free.
+// nameTakenFor returns a function that reports whether a relation name is taken in the schema of t, which is being
+// created or altered. The names of t, of its indexes and of the statement's new sequences are taken. Those of the
+// indexes that the same ALTER TABLE drops are free.
 func (b *binder) nameTakenFor(t *catalog.Table) func(name string) bool {
 	before := b.schema.Tables[t.QualifiedName()]
 	return func(name string) bool {

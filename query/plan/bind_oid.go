@@ -29,7 +29,7 @@ func (b *binder) letterOfName(s *scope, name *Expr, index *pgquery.Node) (*Expr,
 		return nil, err
 	}
 	one := &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, 1), At: name.At}
-	if n, err = b.calculate("+", n, one, name.At); err != nil {
+	if n, err = b.nonComparisonOperator("+", n, one, name.At); err != nil {
 		return nil, err
 	}
 	letter, err := b.callFunction("substr", []*Expr{convert(name, value.Type{Kind: value.Text}), n, one}, name.At)
@@ -42,7 +42,7 @@ func (b *binder) letterOfName(s *scope, name *Expr, index *pgquery.Node) (*Expr,
 // castOID casts an expression to oid, which is an unsigned integer of 32 bits.
 func (b *binder) castOID(e *Expr, t value.Type, at int) (*Expr, error) {
 	switch {
-	case unknown(e), e.Kind() == value.Text:
+	case isUntyped(e), e.Kind() == value.Text:
 		var err error
 		if e, err = b.coerce(b.unknownAsText(e), value.Type{Kind: value.Text}, "argument"); err != nil {
 			return nil, err
@@ -50,13 +50,13 @@ func (b *binder) castOID(e *Expr, t value.Type, at int) (*Expr, error) {
 	case !e.Kind().Integer():
 		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %v to %s", e.Kind(), system.NameOf(t)).At(at)
 	case e.Kind() != value.Int8:
-		return b.unsigned(e, t)
+		return b.castToUnsigned(e, t)
 	}
 	return &Expr{Op: Call, Type: t, Func: function.OID, Args: []*Expr{e}, At: at}, nil
 }
 
-// unsigned converts a signed integer of 32 bits to an unsigned one.
-func (b *binder) unsigned(e *Expr, t value.Type) (*Expr, error) {
+// castToUnsigned reinterprets a signed integer of at most 32 bits as an unsigned one of type t.
+func (b *binder) castToUnsigned(e *Expr, t value.Type) (*Expr, error) {
 	long := value.Type{Kind: value.Int8}
 	all := &Expr{Op: Constant, Type: long, Value: value.NewInt(value.Int8, math.MaxUint32), At: e.At}
 	n, err := b.callFunction("&", []*Expr{convert(e, long), all}, e.At)

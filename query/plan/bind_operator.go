@@ -63,7 +63,7 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*Expr, error) {
 	return b.binaryOperator(name, left, right, at)
 }
 
-// binaryOperator binds an operator with a left operand, or without one, which is nil.
+// binaryOperator binds an operator by its name. left is nil for a prefix operator.
 func (b *binder) binaryOperator(name string, left, right *Expr, at int) (*Expr, error) {
 	if likes[name] != "" && left != nil {
 		return b.like(name, left, right, at)
@@ -71,7 +71,7 @@ func (b *binder) binaryOperator(name string, left, right *Expr, at int) (*Expr, 
 	if t, ok := tests[name]; ok && left != nil {
 		return b.compare(t, left, right, at)
 	}
-	return b.calculate(name, left, right, at)
+	return b.nonComparisonOperator(name, left, right, at)
 }
 
 // nullIf binds NULLIF.
@@ -85,7 +85,7 @@ func (b *binder) nullIf(left, right *Expr, at int) (*Expr, error) {
 	}
 	// PostgreSQL returns the left operand as it was converted for the comparison. It compares integers, and dates
 	// and times, without a conversion.
-	if k := same.Args[0].Kind(); unknown(left) {
+	if k := same.Args[0].Kind(); isUntyped(left) {
 		if left, err = b.setType(left, same.Args[0].Type.Bare()); err != nil {
 			return nil, err
 		}
@@ -104,8 +104,9 @@ func (b *binder) compare(t Test, left, right *Expr, at int) (*Expr, error) {
 	return &Expr{Op: Compare, Type: boolean, Test: t, Args: []*Expr{l, r}, At: at}, nil
 }
 
-// calculate binds an arithmetic operator. left is nil for a unary one.
-func (b *binder) calculate(name string, left, right *Expr, at int) (*Expr, error) {
+// nonComparisonOperator binds an operator that is neither a comparison nor LIKE: arithmetic, concatenation, and those
+// of bits, JSON, arrays and addresses. left is nil for a prefix operator.
+func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (*Expr, error) {
 	if isOperatorFunction(name, left, right) {
 		return b.operatorFunction(name, left, right, at)
 	}
@@ -125,10 +126,10 @@ func (b *binder) calculate(name string, left, right *Expr, at int) (*Expr, error
 		return b.concatenate(left, right, at)
 	}
 	if function.Scalars(name) != nil {
-		return b.bits(name, left, right, at)
+		return b.bitwiseOperator(name, left, right, at)
 	}
 	if len(name) != 1 || !strings.Contains("+-*/%^", name) {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	return b.arithmetic(name, left, right, at)
 }
@@ -146,33 +147,33 @@ func unaryOperator(name string, right *Expr, at int) (*Expr, error) {
 	case name == "-" && (right.Kind().Number() || right.Kind() == value.Interval):
 		return &Expr{Op: Negate, Type: value.Type{Kind: right.Kind()}, Args: []*Expr{right}, At: at}, nil
 	}
-	if unknown(right) && (name == "-" || name == "+") {
-		return nil, ambiguousOperator(name, nil, right, at)
+	if isUntyped(right) && (name == "-" || name == "+") {
+		return nil, errAmbiguousOperator(name, nil, right, at)
 	}
-	return nil, noOperator(name, nil, right, at)
+	return nil, errNoOperator(name, nil, right, at)
 }
 
 // arithmetic binds one of the binary operators + - * / % ^. An operand of unknown type gets its type from the other one.
 func (b *binder) arithmetic(name string, left, right *Expr, at int) (*Expr, error) {
 	var err error
 	switch {
-	case unknown(left) && unknown(right) && name == "^": // only defined for double precision and numeric
+	case isUntyped(left) && isUntyped(right) && name == "^": // only defined for double precision and numeric
 		if left, err = b.setType(left, value.Type{Kind: value.Float8}); err == nil {
 			right, err = b.setType(right, value.Type{Kind: value.Float8})
 		}
-	case unknown(left) && unknown(right):
-		err = ambiguousOperator(name, left, right, at)
-	case unknown(left):
-		left, err = b.inferOperandType(left, right, name, ambiguousOperator(name, left, right, at))
-	case unknown(right):
-		right, err = b.inferOperandType(right, left, name, ambiguousOperator(name, left, right, at))
+	case isUntyped(left) && isUntyped(right):
+		err = errAmbiguousOperator(name, left, right, at)
+	case isUntyped(left):
+		left, err = b.inferOperandType(left, right, name, errAmbiguousOperator(name, left, right, at))
+	case isUntyped(right):
+		right, err = b.inferOperandType(right, left, name, errAmbiguousOperator(name, left, right, at))
 	}
 	if err != nil {
 		return nil, err
 	}
 	l, r, result, ok := value.Result(value.Op(name[0]), left.Kind(), right.Kind())
 	if !ok {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	args := []*Expr{left, right}
 	for i, k := range []value.Kind{l, r} {
@@ -183,18 +184,18 @@ func (b *binder) arithmetic(name string, left, right *Expr, at int) (*Expr, erro
 	return &Expr{Op: Calculate, Type: value.Type{Kind: result}, N: int(name[0]), Args: args, At: at}, nil
 }
 
-// bits binds an operator that is implemented by a function of the same name, such as the bitwise operators. They
+// bitwiseOperator binds an operator that is implemented by a function of the same name, such as the bitwise operators. They
 // exist for integer and bigint. A smallint is widened, and the result truncated to 16 bits.
-func (b *binder) bits(name string, left, right *Expr, at int) (*Expr, error) {
+func (b *binder) bitwiseOperator(name string, left, right *Expr, at int) (*Expr, error) {
 	shift := name == "<<" || name == ">>"
 	small := func(e *Expr) bool { return e.Kind() == value.Int2 }
-	whole := small(left) && (shift || small(right) || unknown(right)) || small(right) && unknown(left) && !shift
+	whole := small(left) && (shift || small(right) || isUntyped(right)) || small(right) && isUntyped(left) && !shift
 	args := []*Expr{left, right}
 	if whole {
 		for i := range args {
 			var err error
 			if args[i], err = b.coerce(args[i], value.Type{Kind: value.Int4}, "operand"); err != nil {
-				return nil, noOperator(name, left, right, at)
+				return nil, errNoOperator(name, left, right, at)
 			}
 		}
 	}
@@ -209,9 +210,9 @@ func (b *binder) bits(name string, left, right *Expr, at int) (*Expr, error) {
 	}
 	switch sqlstate.Of(err) {
 	case sqlstate.UndefinedFunction:
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	case sqlstate.AmbiguousFunction:
-		return nil, ambiguousOperator(name, left, right, at)
+		return nil, errAmbiguousOperator(name, left, right, at)
 	}
 	if err == nil && whole {
 		e = convert(e, value.Type{Kind: value.Int2})
@@ -230,12 +231,12 @@ func (b *binder) addressOperator(name, function string, left, right *Expr, at in
 	}
 	e, err := b.callFunction(function, args, at)
 	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	return e, err
 }
 
-func ambiguousOperator(name string, left, right *Expr, at int) error {
+func errAmbiguousOperator(name string, left, right *Expr, at int) error {
 	text := name + " " + right.Kind().String()
 	if left != nil {
 		text = left.Kind().String() + " " + text
@@ -259,7 +260,7 @@ func (b *binder) inferOperandType(e, known *Expr, name string, open error) (*Exp
 		}
 		if _, _, _, ok := value.Result(value.Op(name[0]), k, known.Kind()); !ok {
 			if _, _, _, ok := value.Result(value.Op(name[0]), known.Kind(), k); !ok {
-				return nil, noOperator(name, e, known, e.At)
+				return nil, errNoOperator(name, e, known, e.At)
 			}
 		}
 	}
@@ -272,8 +273,8 @@ func (b *binder) concatenate(left, right *Expr, at int) (*Expr, error) {
 	args := []*Expr{left, right}
 	bytes := left.Kind() == value.Bytea || right.Kind() == value.Bytea
 	if !bytes {
-		if left.Kind() != value.Text && right.Kind() != value.Text && !unknown(left) && !unknown(right) {
-			return nil, noOperator("||", left, right, at)
+		if left.Kind() != value.Text && right.Kind() != value.Text && !isUntyped(left) && !isUntyped(right) {
+			return nil, errNoOperator("||", left, right, at)
 		}
 		for i, a := range args {
 			if args[i] = b.unknownAsText(b.objectName(a)); args[i].Kind() != value.Text {
@@ -327,7 +328,7 @@ func guardParamCasts(e *Expr, earlier []*Expr) *Expr {
 
 // testsParam reports whether a condition depends on parameter n, and on nothing but parameters.
 func testsParam(condition *Expr, n int) (named bool) {
-	fixed := !volatile(condition) && !hasSub(condition)
+	fixed := !isVolatile(condition) && !containsSubquery(condition)
 	condition.Walk(func(e *Expr) bool {
 		named, fixed = named || e.Op == Param && e.N == n, fixed && e.Op != Column
 		return fixed

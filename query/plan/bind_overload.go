@@ -37,13 +37,14 @@ func categoryOf(k value.Kind) category {
 	return otherTypes
 }
 
-func isPreferred(k value.Kind) bool {
+// isPreferredKind reports whether k is a preferred type of its category.
+func isPreferredKind(k value.Kind) bool {
 	return k == value.Float8 || k == value.Text || k == value.TimestampTZ || k == value.Interval || k == value.Bool || k == value.Inet
 }
 
-// resolve picks the overload for a call by PostgreSQL's rules (manual, 10.3, "Function Type Resolution"). It
+// resolveOverload picks the overload for a call by PostgreSQL's rules (manual, 10.3, "Function Type Resolution"). It
 // returns -1 if no overload accepts the arguments. If several remain, it returns the first one and false.
-func resolve(args []*Expr, list []signature) (best int, unique bool) {
+func resolveOverload(args []*Expr, list []signature) (best int, unique bool) {
 	var left []int
 	for i, kind := range list {
 		if accepts(args, kind) {
@@ -63,12 +64,14 @@ func resolve(args []*Expr, list []signature) (best int, unique bool) {
 		i := -1
 		left = slices.DeleteFunc(left, func(int) bool { i++; return points[i] < top })
 	}
-	most(func(a *Expr, want value.Kind) bool { return !unknown(a) && a.Kind() == want })
+	most(func(a *Expr, want value.Kind) bool { return !isUntyped(a) && a.Kind() == want })
 	if len(left) > 1 {
-		most(func(a *Expr, want value.Kind) bool { return !unknown(a) && (a.Kind() == want || isPreferred(want)) })
+		most(func(a *Expr, want value.Kind) bool {
+			return !isUntyped(a) && (a.Kind() == want || isPreferredKind(want))
+		})
 	}
 	for j, a := range args {
-		if len(left) > 1 && unknown(a) {
+		if len(left) > 1 && isUntyped(a) {
 			left = preferCategory(left, func(i int) value.Kind { return list[i](j) })
 		}
 	}
@@ -84,7 +87,7 @@ func resolve(args []*Expr, list []signature) (best int, unique bool) {
 // accepts reports whether a function accepts arguments after implicit casts.
 func accepts(args []*Expr, kind signature) bool {
 	for i, a := range args {
-		if want := kind(i); want != value.Null && !unknown(a) && !isImplicitCast(a.Kind(), want) {
+		if want := kind(i); want != value.Null && !isUntyped(a) && !isImplicitCast(a.Kind(), want) {
 			return false
 		}
 	}
@@ -109,7 +112,7 @@ func preferCategory(left []int, kind func(i int) value.Kind) []int {
 		}
 	}
 	only(func(k value.Kind) bool { return categoryOf(k) == of })
-	only(isPreferred)
+	only(isPreferredKind)
 	return left
 }
 
@@ -118,9 +121,9 @@ func preferCategory(left []int, kind func(i int) value.Kind) []int {
 func preferKnownKind(args []*Expr, left []int, list []signature) []int {
 	k := value.Null
 	for _, a := range args {
-		if !unknown(a) && k != value.Null && a.Kind() != k {
+		if !isUntyped(a) && k != value.Null && a.Kind() != k {
 			return left
-		} else if !unknown(a) {
+		} else if !isUntyped(a) {
 			k = a.Kind()
 		}
 	}
@@ -141,7 +144,7 @@ func preferKnownKind(args []*Expr, left []int, list []signature) []int {
 	return left
 }
 
-func ambiguousFunction(name string, args []*Expr, at int) error {
+func errAmbiguousFunction(name string, args []*Expr, at int) error {
 	kinds := make([]string, len(args))
 	for i, a := range args {
 		kinds[i] = a.Kind().String()

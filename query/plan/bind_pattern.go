@@ -13,7 +13,7 @@ var likes = map[string]string{"~~": "like", "!~~": "like", "~~*": "ilike", "!~~*
 // like binds LIKE, ILIKE and their negations.
 func (b *binder) like(name string, left, right *Expr, at int) (*Expr, error) {
 	if isArray(left) || isArray(right) {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	args := []*Expr{left, right}
 	if right.Op == Call && right.Func.Name == "like_escape" { // LIKE ... ESCAPE
@@ -38,7 +38,7 @@ func (b *binder) similar(s *scope, x *pgquery.A_Expr, name string) (*Expr, error
 		if err != nil {
 			return nil, err
 		}
-		if e.Op != Constant || i > 1 || !unknown(e) && e.Kind() != value.Text {
+		if e.Op != Constant || i > 1 || !isUntyped(e) && e.Kind() != value.Text {
 			return nil, b.unsupported(x, "SIMILAR TO with a pattern that is no constant")
 		}
 		if e.Value.IsNull() {

@@ -12,16 +12,17 @@ type RequiredPrivilege struct {
 	Table    *catalog.Table
 	Sequence *catalog.Sequence // if Table is nil
 	May      catalog.Privileges
-	// Columns are the columns that the statement reads and writes, by their place in Table.Columns. Privileges on these are as
-	// good as those on the table. Where it names no column, as count(*) does, a privilege on any is.
+	// Columns are the columns that the statement reads and writes, by their position in Table.Columns. Privileges on
+	// these columns suffice. If the statement names no column, as with count(*), a privilege on any column suffices.
 	Columns map[int]catalog.Privileges
-	// View is the view that reads the table, whose owner must have the privilege. Nil: the role that runs the statement must.
+	// View is the view that reads the table, whose owner must have the privilege. If it is nil, the role that runs the
+	// statement must have it.
 	View *catalog.Table
 }
 
-// need notes privileges on a table, and on the columns for which they are needed. The order is that in which the statement names
-// its tables.
-func (b *binder) need(t *catalog.Table, may catalog.Privileges, columns ...int) {
+// requirePrivilege records that the statement needs privileges on a table, or on the given columns of it. Tables stay
+// in the order in which the statement names them.
+func (b *binder) requirePrivilege(t *catalog.Table, may catalog.Privileges, columns ...int) {
 	i := slices.IndexFunc(b.needs, func(n RequiredPrivilege) bool { return n.Table == t && n.View == nil })
 	if i < 0 {
 		i = len(b.needs)
@@ -36,21 +37,21 @@ func (b *binder) need(t *catalog.Table, may catalog.Privileges, columns ...int) 
 	}
 }
 
-// refersTo notes a reference to a column. So a statement that changes a table need only be allowed to read it if it refers to a
-// column.
-func (b *binder) refersTo(c *namedColumn) {
+// requireSelect records that the statement needs SELECT on a column that it refers to. So a statement that changes a
+// table needs SELECT only if it reads a column.
+func (b *binder) requireSelect(c *namedColumn) {
 	for _, n := range b.needs {
 		if n.Table != nil && n.View == nil && c.from.Table == system.PlaceOf(n.Table, 0).Table {
-			b.need(n.Table, catalog.MaySelect, int(c.from.Column)-1)
+			b.requirePrivilege(n.Table, catalog.MaySelect, int(c.from.Column)-1)
 			return
 		}
 	}
 }
 
-// allNeeds returns what the statement needs, with the privilege to lock rows.
-func (b *binder) allNeeds() []RequiredPrivilege {
+// requiredPrivileges adds UPDATE on each table whose rows the statement locks, and returns all required privileges.
+func (b *binder) requiredPrivileges() []RequiredPrivilege {
 	for _, l := range b.locks {
-		b.need(l.Table, catalog.MayUpdate)
+		b.requirePrivilege(l.Table, catalog.MayUpdate)
 	}
 	return b.needs
 }

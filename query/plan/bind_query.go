@@ -40,7 +40,7 @@ type Query struct {
 	Hidden int
 	// Within says that subqueries of the statement lock rows. The plan does not contain these locks.
 	Within bool
-	// Changes says that queries of WITH change rows. The plan has no rows of them: see ChangingWithQuery.
+	// Changes says that WITH has data-modifying queries. The plan does not contain their rows: see ChangingWithQuery.
 	Changes bool
 	// Procedures says that the statement calls user-defined functions or triggers. It must run in a block.
 	Procedures bool
@@ -110,7 +110,7 @@ func bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []va
 	q.Params, err = b.parameterTypes()
 	q.Within, q.Changes = b.within, b.changes
 	q.Last, q.Facts, q.Tables, q.Tells = b.last, b.facts, b.tables, b.readsSystemTables || b.functions != nil
-	q.Needs, q.Procedures, q.SystemTables = b.allNeeds(), b.procedures, b.systemTables
+	q.Needs, q.Procedures, q.SystemTables = b.requiredPrivileges(), b.procedures, b.systemTables
 	return q, err
 }
 
@@ -136,7 +136,7 @@ type binder struct {
 	// tables are the tables that the statement refers to.
 	tables       []*catalog.Table
 	systemTables []*system.Relation
-	// needs are the privileges that it needs.
+	// needs are the privileges that the statement needs.
 	needs []RequiredPrivilege
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
 	// at each reference, and must get the same types each time.
@@ -175,7 +175,7 @@ type binder struct {
 	inserted insertedQuery
 	// generations are those of new generated columns.
 	generations []generation
-	// called are the created functions that the statement calls without their schemas, by name.
+	// called are the user-defined functions that the statement calls without their schemas, by name.
 	called map[string]*catalog.Function
 	// inlined are the keys of the functions whose bodies are being bound.
 	inlined []string
@@ -211,19 +211,20 @@ func (b *binder) positionOf(location int32) int {
 	return b.runes + 1
 }
 
-// enter counts the nesting depth and the number of bound expressions and queries. CTEs count at each reference.
+// enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded. CTEs
+// count at each reference.
 func (b *binder) enter() error {
 	b.depth++
 	b.nodes++
-	return b.check()
+	return b.checkComplexity()
 }
 
 // maxNodes returns how many expressions and queries the statement may have. Those that are written out are fewer
 // than its bytes.
 func (b *binder) maxNodes() int { return maxNodes + len(b.sql) }
 
-// check returns an error if the statement exceeds a limit.
-func (b *binder) check() error {
+// checkComplexity returns an error if the statement exceeds a limit.
+func (b *binder) checkComplexity() error {
 	if b.depth > maxDepth {
 		return sqlstate.New(sqlstate.StatementTooComplex, "statement is too complex").With(fmt.Sprintf("It has more than %d levels.", maxDepth), "")
 	}
@@ -234,9 +235,10 @@ func (b *binder) check() error {
 	return nil
 }
 
-// computeOnce binds an expression in which e occurs several times. A volatile e is computed once for each row.
+// computeOnce calls bind to build an expression in which e occurs several times. If e is volatile, bind gets a
+// reference to it, and the result is a Let that computes e once for each row.
 func (b *binder) computeOnce(e *Expr, bind func(e *Expr) (*Expr, error)) (*Expr, error) {
-	if !volatile(e) {
+	if !isVolatile(e) {
 		return bind(e)
 	}
 	id := b.newID()
@@ -247,11 +249,11 @@ func (b *binder) computeOnce(e *Expr, bind func(e *Expr) (*Expr, error)) (*Expr,
 	return &Expr{Op: Let, Type: all.Type, ID: id, Args: []*Expr{e, all}, At: all.At}, nil
 }
 
-// countCopies counts an expression that occurs more often in the plan than in the statement. Nested expressions
-// of this kind would otherwise grow exponentially.
+// countCopies counts times copies of e against the statement's size limit, and fails if it is exceeded. Nested
+// expressions that the plan repeats would otherwise grow exponentially.
 func (b *binder) countCopies(e *Expr, times int) error {
 	b.nodes += times * exprSize(e, b.maxNodes())
-	return b.check()
+	return b.checkComplexity()
 }
 
 // exprSize returns the number of parts of an expression with its subqueries. It stops counting beyond limit.
@@ -278,6 +280,7 @@ func exprSize(e *Expr, limit int) int {
 	return n
 }
 
+// leave ends the level of nesting that enter began.
 func (b *binder) leave() { b.depth-- }
 
 // query binds a query and returns the columns of its result.

@@ -25,7 +25,8 @@ func (b *binder) cteRows(c *cte) (Rel, []namedColumn, error) {
 	return b.query(c.scope, c.query)
 }
 
-// workingTable returns the rows of the last step under new column IDs.
+// workingTable returns a scan of the working table of a recursive CTE, the rows of the last iteration, with new column
+// IDs.
 func (b *binder) workingTable(c *cte) (Rel, []namedColumn) {
 	w := &WorkingTable{Table: c.working.Table}
 	out := slices.Clone(c.working.columns)
@@ -92,7 +93,7 @@ func (b *binder) recursiveTerm(c *cte, next Rel, out, columns []namedColumn) (Re
 			return nil, err
 		}
 		all := commonType(pair, kind)
-		if unknown(pair[1]) || pair[0].Type == pair[1].Type {
+		if isUntyped(pair[1]) || pair[0].Type == pair[1].Type {
 			all = pair[0].Type
 		}
 		if all != out[i].typ {

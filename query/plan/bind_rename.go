@@ -68,7 +68,7 @@ func (b *binder) renameTableColumn(t *catalog.Table, from, to string) error {
 	}
 	t.Columns[i].Name = to
 	if t.View != nil {
-		if err := b.renameResult(t); err != nil {
+		if err := b.renameViewResults(t); err != nil {
 			return err
 		}
 	}
@@ -81,7 +81,8 @@ func (b *binder) renameTableColumn(t *catalog.Table, from, to string) error {
 	return renameInChecks(t, from, to)
 }
 
-// refuseOtherKind returns an error if a relation is not what ALTER VIEW or ALTER MATERIALIZED VIEW calls it. ALTER TABLE means all.
+// refuseOtherKind returns an error if ALTER VIEW or ALTER MATERIALIZED VIEW names a relation of another kind. ALTER
+// TABLE accepts all kinds.
 func refuseOtherKind(t *catalog.Table, named pgquery.ObjectType) error {
 	if named == pgquery.ObjectType_OBJECT_VIEW && !t.IsView() {
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a view", t.Name)
@@ -114,6 +115,7 @@ func (b *binder) renameIndex(s *pgquery.RenameStmt, t *catalog.Table, x catalog.
 	return t, next, b.renameIndexIn(next, name, s.Newname)
 }
 
+// renameIndexIn renames an index of t. It fails if the new name is taken.
 func (b *binder) renameIndexIn(t *catalog.Table, name, to string) error {
 	if b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, to)) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", to)

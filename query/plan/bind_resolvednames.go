@@ -39,7 +39,7 @@ func newResolvedNames() *resolvedNames {
 	}
 }
 
-// begin notes that a reference is about to be resolved. A query of WITH is bound several times.
+// begin starts recording the columns that r resolves to. It discards earlier ones, as a CTE is bound several times.
 func (n *resolvedNames) begin(r *pgquery.ColumnRef) {
 	if n != nil {
 		n.current = r
@@ -47,14 +47,15 @@ func (n *resolvedNames) begin(r *pgquery.ColumnRef) {
 	}
 }
 
+// end stops recording for the current reference.
 func (n *resolvedNames) end() {
 	if n != nil {
 		n.current = nil
 	}
 }
 
-// resolve notes what the current reference in a scope refers to. around is the scope that has the column.
-func (n *resolvedNames) resolve(s, around *scope, of *source, c *namedColumn) {
+// addColumn records that the current reference, in scope s, resolves to column c of the source of, in scope around.
+func (n *resolvedNames) addColumn(s, around *scope, of *source, c *namedColumn) {
 	if n == nil || n.current == nil {
 		return
 	}
@@ -83,9 +84,9 @@ func (n *resolvedNames) addSystem(r *pgquery.RangeVar, of *system.Relation) {
 	}
 }
 
-// write changes a query so that it means the same under each search path, and after columns have been added to its tables. as returns
-// the definition whose names a table gets.
-func (n *resolvedNames) write(q *pgquery.SelectStmt, as func(*catalog.Table) *catalog.Table) {
+// qualify rewrites a query so that it means the same under each search path, and after columns have been added to its
+// tables: it qualifies names and expands stars. as maps each table to the definition whose names are written.
+func (n *resolvedNames) qualify(q *pgquery.SelectStmt, as func(*catalog.Table) *catalog.Table) {
 	type named struct {
 		target *pgquery.ResTarget
 		before string
@@ -93,7 +94,7 @@ func (n *resolvedNames) write(q *pgquery.SelectStmt, as func(*catalog.Table) *ca
 	var unnamed []named
 	parse.Walk(q.ProtoReflect(), func(m any) bool { // before anything changes: the names that columns of results have
 		if s, ok := m.(*pgquery.SelectStmt); ok {
-			s.TargetList = n.writeStars(s.TargetList)
+			s.TargetList = n.expandStars(s.TargetList)
 			for _, t := range s.TargetList {
 				if t := t.GetResTarget(); t.Name == "" {
 					unnamed = append(unnamed, named{t, defaultName(t.Val)})
@@ -104,7 +105,7 @@ func (n *resolvedNames) write(q *pgquery.SelectStmt, as func(*catalog.Table) *ca
 	})
 	parse.Walk(q.ProtoReflect(), func(m any) bool {
 		if r, ok := m.(*pgquery.ColumnRef); ok && len(n.columns[r]) == 1 {
-			n.writeColumn(r, n.columns[r][0], as)
+			n.qualifyColumn(r, n.columns[r][0], as)
 		}
 		return true
 	})
@@ -128,11 +129,11 @@ func (n *resolvedNames) write(q *pgquery.SelectStmt, as func(*catalog.Table) *ca
 	}
 }
 
-// writeStars replaces each star of a list by its columns.
-func (n *resolvedNames) writeStars(list []*pgquery.Node) (out []*pgquery.Node) {
+// expandStars replaces each star of a list by its columns.
+func (n *resolvedNames) expandStars(list []*pgquery.Node) (out []*pgquery.Node) {
 	for _, item := range list {
 		r := item.GetResTarget().GetVal().GetColumnRef()
-		if _, ok := star(item.GetResTarget().GetVal()); !ok {
+		if _, ok := parseStar(item.GetResTarget().GetVal()); !ok {
 			out = append(out, item)
 			continue
 		}
@@ -146,8 +147,8 @@ func (n *resolvedNames) writeStars(list []*pgquery.Node) (out []*pgquery.Node) {
 	return out
 }
 
-// writeColumn writes a reference to a column with the names that its table has now. A table with an alias keeps it.
-func (n *resolvedNames) writeColumn(r *pgquery.ColumnRef, c resolvedColumn, as func(*catalog.Table) *catalog.Table) {
+// qualifyColumn rewrites a column reference with the names of the table that as returns. Aliases stay.
+func (n *resolvedNames) qualifyColumn(r *pgquery.ColumnRef, c resolvedColumn, as func(*catalog.Table) *catalog.Table) {
 	name, table, namespace := c.name, c.of.name, ""
 	if from := n.sources[c.of]; from != nil {
 		t := n.tables[from]
@@ -169,7 +170,8 @@ func (n *resolvedNames) writeColumn(r *pgquery.ColumnRef, c resolvedColumn, as f
 	r.Fields = fields
 }
 
-// nameResults gives the columns of a query other names, and returns the query. Its other clauses can refer to them.
+// nameResults renames the result columns of a query, and returns the query. ORDER BY, GROUP BY and DISTINCT ON then
+// refer to a renamed column by position. VALUES is wrapped in a SELECT.
 func (n *resolvedNames) nameResults(q *pgquery.SelectStmt, names []string) *pgquery.SelectStmt {
 	first := q
 	for first.Larg != nil {

@@ -10,7 +10,7 @@ import (
 
 // Comparisons of rows, such as (a, b) < (1, 2), are bound as those of their columns.
 
-// rowsOf returns the columns of two rows, and false if neither operand is a row.
+// rowsOf returns the columns of two row constructors. is reports whether both operands are rows.
 func (b *binder) rowsOf(x, y *pgquery.Node, location int32) (left, right []*pgquery.Node, is bool, err error) {
 	l, r := x.GetRowExpr(), y.GetRowExpr()
 	if l == nil || r == nil {
@@ -25,7 +25,7 @@ func (b *binder) rowsOf(x, y *pgquery.Node, location int32) (left, right []*pgqu
 	return l.Args, r.Args, true, nil
 }
 
-// compareRows writes a comparison of two rows as one of their columns. nil means that no row is compared.
+// compareRows rewrites a comparison of rows as comparisons of their columns. It returns nil if x does not compare rows.
 func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, error) {
 	if x.Kind == pgquery.A_Expr_Kind_AEXPR_IN {
 		return b.rowInList(x, name)
@@ -99,8 +99,8 @@ func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error
 	return one, nil
 }
 
-// rowInSubquery writes (a, b) IN (SELECT ...) as EXISTS. Only where a condition selects rows is it the same: elsewhere it has to be
-// null if there is no such row, but one that could be equal but for a null.
+// rowInSubquery rewrites (a, b) IN (SELECT ...) with EXISTS. selects says that the condition filters rows, so that null
+// and false are alike. Otherwise the result is a CASE that is null if no row is equal and a comparison is null.
 func (b *binder) rowInSubquery(l *pgquery.SubLink, selects bool) (*pgquery.Node, error) {
 	row := l.Testexpr.GetRowExpr()
 	query := l.Subselect.GetSelectStmt()
@@ -144,13 +144,13 @@ func (b *binder) rowInSubquery(l *pgquery.SubLink, selects bool) (*pgquery.Node,
 	}}}, nil
 }
 
-// selectingRows replaces the conditions (a, b) IN (SELECT ...) that a WHERE clause joins by AND.
-func (b *binder) selectingRows(n *pgquery.Node) (*pgquery.Node, error) {
+// rewriteRowInConjuncts rewrites each conjunct (a, b) IN (SELECT ...) of a WHERE clause as EXISTS.
+func (b *binder) rewriteRowInConjuncts(n *pgquery.Node) (*pgquery.Node, error) {
 	if and := n.GetBoolExpr(); and != nil && and.Boolop == pgquery.BoolExprType_AND_EXPR {
 		parts := make([]*pgquery.Node, len(and.Args))
 		for i, a := range and.Args {
 			var err error
-			if parts[i], err = b.selectingRows(a); err != nil {
+			if parts[i], err = b.rewriteRowInConjuncts(a); err != nil {
 				return nil, err
 			}
 		}
@@ -166,6 +166,7 @@ func comparisonNode(k pgquery.A_Expr_Kind, name string, left, right *pgquery.Nod
 	return pgquery.MakeAExprNode(k, []*pgquery.Node{pgquery.MakeStrNode(name)}, left, right, at)
 }
 
+// logicNode returns the syntax tree of AND, OR or NOT of parts. AND or OR of one part is that part.
 func logicNode(logic pgquery.BoolExprType, at int32, parts ...*pgquery.Node) *pgquery.Node {
 	if len(parts) == 1 && logic != pgquery.BoolExprType_NOT_EXPR {
 		return parts[0]

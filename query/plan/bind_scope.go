@@ -35,16 +35,17 @@ type source struct {
 	namespace string // of a table without an alias, empty for other sources
 	columns   []namedColumn
 	table     *catalog.Table // nil for other sources
-	single    bool           // a function that returns one value in each row, which its name means too
+	single    bool           // a function with one column, to which the source's name also refers
 }
 
-// schemaPrefix returns a table name as a reference with a schema has it, such as other.t.c.
-func schemaPrefix(schema, table string) string { return schema + "\x00" + table }
+// schemaQualified returns the source name for a reference with a schema, such as other.t.c: both names, separated by a
+// NUL.
+func schemaQualified(schema, table string) string { return schema + "\x00" + table }
 
 // isNamed reports whether a reference with the given table name means the source. The name may have a schema.
 func (s *source) isNamed(name string) bool {
-	return s.name == name || s.namespace != "" && schemaPrefix(s.namespace, s.name) == name ||
-		catalog.IsTemporary(s.namespace) && schemaPrefix(catalog.OwnTemporary, s.name) == name
+	return s.name == name || s.namespace != "" && schemaQualified(s.namespace, s.name) == name ||
+		catalog.IsTemporary(s.namespace) && schemaQualified(catalog.OwnTemporary, s.name) == name
 }
 
 // setNamespace notes the schema of a table, by which references can name it if it has no alias.
@@ -101,8 +102,9 @@ type cte struct {
 	first *pgquery.RangeVar
 }
 
-// isOtherReference reports whether another reference than r has been bound before.
-func (c *cte) isOtherReference(r *pgquery.RangeVar) bool {
+// noteReference records r if it is the first reference to the CTE that is bound. It reports whether another reference
+// was the first.
+func (c *cte) noteReference(r *pgquery.RangeVar) bool {
 	if c.first == nil {
 		c.first = r
 	}
@@ -114,7 +116,7 @@ func (c *cte) isOtherReference(r *pgquery.RangeVar) bool {
 func (b *binder) resolveColumn(s *scope, source, name string, at int) (*Expr, error) {
 	for around := s; around != nil; around = around.outer {
 		var found *namedColumn
-		in := 0 // the place of its source
+		in := 0 // the index of its source
 		known := source == ""
 		if err := refuseAmbiguous(around.sources, source, at); err != nil {
 			return nil, err
@@ -137,18 +139,18 @@ func (b *binder) resolveColumn(s *scope, source, name string, at int) (*Expr, er
 		}
 		switch {
 		case found != nil:
-			b.names.resolve(s, around, around.sources[in], found)
+			b.names.addColumn(s, around, around.sources[in], found)
 			for ; s != around; s = s.outer {
 				s.correlated = true
 			}
-			b.refersTo(found)
+			b.requireSelect(found)
 			return &Expr{Op: Column, Type: found.typ, ID: found.id, At: at}, nil
 		case known && source != "":
-			return nil, b.unknownColumn(s, source, name, at)
+			return nil, b.errUnknownColumn(s, source, name, at)
 		}
 	}
 	if source != "" {
-		return nil, noSource(s, source, at)
+		return nil, errNoSource(s, source, at)
 	}
 	for around := s; around != nil; around = around.outer {
 		for _, from := range around.sources {
@@ -160,7 +162,7 @@ func (b *binder) resolveColumn(s *scope, source, name string, at int) (*Expr, er
 			}
 		}
 	}
-	return nil, b.unknownColumn(s, "", name, at)
+	return nil, b.errUnknownColumn(s, "", name, at)
 }
 
 // refuseAmbiguous returns an error if a reference can mean tables of several schemas.
@@ -178,8 +180,8 @@ func refuseAmbiguous(list []*source, name string, at int) error {
 	return nil
 }
 
-// unknownColumn returns the error for a column that does not exist, with a similar name as a hint.
-func (b *binder) unknownColumn(s *scope, source, name string, at int) error {
+// errUnknownColumn returns the error for a column that does not exist, with a similar name as a hint.
+func (b *binder) errUnknownColumn(s *scope, source, name string, at int) error {
 	if err := refuseSystemColumn(s, source, name, at); err != nil {
 		return err
 	}
@@ -200,8 +202,8 @@ func (b *binder) unknownColumn(s *scope, source, name string, at int) error {
 	return sqlstate.New(sqlstate.UndefinedColumn, "column %s does not exist", quoted).SuggestName(name, all).At(at)
 }
 
-// noSource returns the error for a table name that no scope has.
-func noSource(s *scope, name string, at int) error {
+// errNoSource returns the error for a table name that no scope has.
+func errNoSource(s *scope, name string, at int) error {
 	name = name[strings.IndexByte(name, 0)+1:]
 	var all []string
 	for ; s != nil; s = s.outer {
@@ -233,7 +235,7 @@ func Table(schema *catalog.Schema, sql string, r *pgquery.RangeVar) (*catalog.Ta
 	return (&binder{schema: schema, sql: sql}).table(r)
 }
 
-// table finds a table by its name. A view is none.
+// table finds a table by its name, like relation. It returns an error for a view.
 func (b *binder) table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	t, err := b.relation(r)
 	if err == nil && t.View != nil {
@@ -242,7 +244,8 @@ func (b *binder) table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	return t, err
 }
 
-// relation finds a table or a view by its name.
+// relation finds a table or a view by its name, and adds it to the statement's tables. It returns an error for a system
+// relation.
 func (b *binder) relation(r *pgquery.RangeVar) (*catalog.Table, error) {
 	at := b.positionOf(r.Location)
 	if of := b.systemTable(r); of != nil {

@@ -59,7 +59,7 @@ func (b *binder) bindSelect(around *scope, s *pgquery.SelectStmt, keepUnknown, o
 	}
 	rel, out, err := b.project(c.rel, c.out, c.exprs, c.keys, distinctness{len(s.DistinctClause) > 0 && c.distinctOn == 0, c.distinctOn})
 	for i, t := range c.targets {
-		if keepUnknown && unknown(t.expr) && t.expr.Op == Constant {
+		if keepUnknown && isUntyped(t.expr) && t.expr.Op == Constant {
 			out[i].typ = value.Type{}
 		}
 	}
@@ -87,7 +87,7 @@ func (b *binder) bindWhere(c *selectClauses, where *pgquery.Node) error {
 		return nil
 	}
 	c.in.groups, c.in.place = nil, "WHERE"
-	where, err := b.selectingRows(where)
+	where, err := b.rewriteRowInConjuncts(where)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func (b *binder) fromAll(s *scope, list []*pgquery.Node) (Rel, error) {
 		if err := refuseDuplicates(s.sources); err != nil {
 			return nil, err
 		}
-		rel = &Join{Left: rel, Right: next, Lateral: lateral(rel, next)}
+		rel = &Join{Left: rel, Right: next, Lateral: isLateral(rel, next)}
 	}
 	return rel, nil
 }
@@ -226,7 +226,7 @@ type target struct {
 func (b *binder) targets(s *scope, list []*pgquery.Node) (out []target, err error) {
 	for _, n := range list {
 		t := n.GetResTarget()
-		if source, ok := star(t.Val); ok {
+		if source, ok := parseStar(t.Val); ok {
 			b.names.begin(t.Val.GetColumnRef())
 			more, err := b.expandStar(s, source, b.positionOf(t.Location))
 			b.names.end()
@@ -252,8 +252,8 @@ func (b *binder) targets(s *scope, list []*pgquery.Node) (out []target, err erro
 	return out, nil
 }
 
-// star reports whether an item is * or t.*, and returns the table name.
-func star(n *pgquery.Node) (source string, ok bool) {
+// parseStar reports whether an item is * or t.*, and returns the table name.
+func parseStar(n *pgquery.Node) (source string, ok bool) {
 	fields := n.GetColumnRef().GetFields()
 	if len(fields) == 0 || fields[len(fields)-1].GetAStar() == nil {
 		return "", false
@@ -262,7 +262,7 @@ func star(n *pgquery.Node) (source string, ok bool) {
 		source = fields[len(fields)-2].GetString_().GetSval()
 	}
 	if len(fields) > 2 {
-		source = schemaPrefix(fields[len(fields)-3].GetString_().GetSval(), source)
+		source = schemaQualified(fields[len(fields)-3].GetString_().GetSval(), source)
 	}
 	return source, true
 }
@@ -283,15 +283,15 @@ func (b *binder) expandStar(s *scope, source string, at int) (out []target, err 
 		known = true
 		for _, c := range from.columns {
 			if c.isVisible(source) {
-				b.refersTo(&c)
-				b.names.resolve(s, around, from, &c)
+				b.requireSelect(&c)
+				b.names.addColumn(s, around, from, &c)
 				out = append(out, target{c.name, &Expr{Op: Column, Type: c.typ, ID: c.id, At: at}})
 			}
 		}
 	}
 	switch {
 	case !known && source != "":
-		return nil, noSource(s, source, at)
+		return nil, errNoSource(s, source, at)
 	case !known:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "SELECT * with no tables specified is not valid").At(at)
 	}
@@ -464,8 +464,8 @@ func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, expr
 	return b.expr(s, n)
 }
 
-// A distinctness says which rows count as duplicates: those with equal results, or with equal values of the last sort keys, which are
-// for DISTINCT ON alone.
+// A distinctness says which rows are duplicates. results is set for DISTINCT. keys is the number of DISTINCT ON keys,
+// which follow the sort keys.
 type distinctness struct {
 	results bool
 	keys    int
@@ -503,7 +503,7 @@ func (b *binder) project(rel Rel, out []namedColumn, exprs []*Expr, keys []Key, 
 		rel = &Aggregate{Input: rel, Group: p.Outputs()}
 	}
 	if n := len(keys) - distinct.keys; distinct.keys > 0 {
-		rel, keys, more = b.firstOfEach(rel, keys[n:], keys[:n]), keys[:n], true
+		rel, keys, more = b.firstRowPerGroup(rel, keys[n:], keys[:n]), keys[:n], true
 	}
 	if len(keys) > 0 {
 		rel = &Sort{rel, keys}

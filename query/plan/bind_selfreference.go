@@ -15,17 +15,17 @@ type selfReference struct {
 func selfReferences(e *pgquery.CommonTableExpr) []selfReference {
 	f, q := selfReferenceFinder{name: e.Ctename}, e.Ctequery.GetSelectStmt()
 	if q.WithClause != nil {
-		f.message(q.WithClause.ProtoReflect(), "a subquery")
+		f.search(q.WithClause.ProtoReflect(), "a subquery")
 	}
 	if q.Op != pgquery.SetOperation_SETOP_UNION {
-		f.message(q.ProtoReflect(), "")
+		f.search(q.ProtoReflect(), "")
 		return f.found
 	}
-	f.message(q.Larg.ProtoReflect(), "its non-recursive term")
-	f.message(q.Rarg.ProtoReflect(), "")
+	f.search(q.Larg.ProtoReflect(), "its non-recursive term")
+	f.search(q.Rarg.ProtoReflect(), "")
 	for _, n := range append(q.SortClause, q.LimitCount, q.LimitOffset) {
 		if n != nil {
-			f.message(n.ProtoReflect(), "a subquery")
+			f.search(n.ProtoReflect(), "a subquery")
 		}
 	}
 	return f.found
@@ -37,14 +37,14 @@ type selfReferenceFinder struct {
 	found []selfReference
 }
 
-// message searches a part of the tree. place names the construct around the part, if that allows no reference.
-func (f *selfReferenceFinder) message(m protoreflect.Message, place string) {
+// search collects the references in a subtree. place names the enclosing construct if that forbids a reference.
+func (f *selfReferenceFinder) search(m protoreflect.Message, place string) {
 	within := func(n *pgquery.Node, name string) {
 		if place != "" {
 			name = place
 		}
 		if n != nil {
-			f.message(n.ProtoReflect(), name)
+			f.search(n.ProtoReflect(), name)
 		}
 	}
 	switch n := m.Interface().(type) {
@@ -84,26 +84,26 @@ func (f *selfReferenceFinder) message(m protoreflect.Message, place string) {
 			left, right = "INTERSECT", "INTERSECT"
 		}
 		if n.Op != pgquery.SetOperation_SETOP_NONE {
-			f.message(n.Larg.ProtoReflect(), left)
-			f.message(n.Rarg.ProtoReflect(), right)
+			f.search(n.Larg.ProtoReflect(), left)
+			f.search(n.Rarg.ProtoReflect(), right)
 		}
-		f.fields(m, place, func(name protoreflect.Name) bool { return name != "larg" && name != "rarg" })
+		f.searchFields(m, place, func(name protoreflect.Name) bool { return name != "larg" && name != "rarg" })
 		return
 	}
-	f.fields(m, place, func(protoreflect.Name) bool { return true })
+	f.searchFields(m, place, func(protoreflect.Name) bool { return true })
 }
 
-// fields searches the fields of a message for which want returns true.
-func (f *selfReferenceFinder) fields(m protoreflect.Message, place string, want func(name protoreflect.Name) bool) {
+// searchFields searches the fields of a message for which want returns true.
+func (f *selfReferenceFinder) searchFields(m protoreflect.Message, place string, want func(name protoreflect.Name) bool) {
 	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case d.Message() == nil || d.IsMap() || !want(d.Name()):
 		case d.IsList():
 			for i := range v.List().Len() {
-				f.message(v.List().Get(i).Message(), place)
+				f.search(v.List().Get(i).Message(), place)
 			}
 		default:
-			f.message(v.Message(), place)
+			f.search(v.Message(), place)
 		}
 		return true
 	})

@@ -30,7 +30,7 @@ type SequenceChange struct {
 // BindCreateSequence binds a CREATE SEQUENCE. The sequence has no IDs yet.
 func BindCreateSequence(schema *catalog.Schema, sql string, s *pgquery.CreateSeqStmt) (*SequenceChange, error) {
 	b := &binder{schema: schema, sql: sql}
-	namespace, name, err := b.newRelation(s.Sequence)
+	namespace, name, err := b.checkNewRelationName(s.Sequence)
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +73,9 @@ func (b *binder) sequence(r *pgquery.RangeVar) (*catalog.Sequence, error) {
 // sequenceOptionSet holds the options of CREATE or ALTER SEQUENCE by name.
 type sequenceOptionSet map[string]*pgquery.DefElem
 
-// number stores the argument of an option in to, if there is one.
-func (given sequenceOptionSet) number(name string, to *int64) (err error) {
+// readNumber stores the integer argument of the named option in to. It leaves to unchanged if the option or its
+// argument is missing.
+func (given sequenceOptionSet) readNumber(name string, to *int64) (err error) {
 	if d := given[name]; d != nil && d.Arg != nil {
 		*to, err = sequenceNumber(d.Arg)
 	}
@@ -123,7 +124,7 @@ func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, fir
 // applyRange applies INCREMENT, MINVALUE, MAXVALUE and CYCLE. By default an ascending sequence goes from 1 to the maximum of its
 // type, and a descending one from -1 to the minimum.
 func (given sequenceOptionSet) applyRange(c *SequenceChange, oldType value.Kind, first bool) error {
-	if err := given.number("increment", &c.Increment); err != nil {
+	if err := given.readNumber("increment", &c.Increment); err != nil {
 		return err
 	}
 	if c.Increment == 0 {
@@ -145,10 +146,10 @@ func (given sequenceOptionSet) applyRange(c *SequenceChange, oldType value.Kind,
 	if d := given["cycle"]; d != nil {
 		c.Cycle = d.Arg.GetBoolean().GetBoolval()
 	}
-	if err := given.number("minvalue", &c.Min); err != nil {
+	if err := given.readNumber("minvalue", &c.Min); err != nil {
 		return err
 	}
-	return given.number("maxvalue", &c.Max)
+	return given.readNumber("maxvalue", &c.Max)
 }
 
 // applyStart applies START and RESTART.
@@ -158,12 +159,12 @@ func (given sequenceOptionSet) applyStart(c *SequenceChange, first bool) error {
 			c.Start = c.Max
 		}
 	}
-	if err := given.number("start", &c.Start); err != nil || given["restart"] == nil {
+	if err := given.readNumber("start", &c.Start); err != nil || given["restart"] == nil {
 		return err
 	}
 	next := c.Start
 	c.Restart = &next
-	return given.number("restart", &next)
+	return given.readNumber("restart", &next)
 }
 
 // applyCache applies CACHE. Only CACHE 1 has an effect: otherwise nodes choose the size of their blocks.
@@ -172,7 +173,7 @@ func (given sequenceOptionSet) applyCache(c *SequenceChange) error {
 		return nil
 	}
 	cache := int64(0)
-	if err := given.number("cache", &cache); err != nil {
+	if err := given.readNumber("cache", &cache); err != nil {
 		return err
 	}
 	if cache < 1 {
@@ -184,7 +185,7 @@ func (given sequenceOptionSet) applyCache(c *SequenceChange) error {
 	return nil
 }
 
-// sequenceNumber returns a number of the grammar, which has those beyond 32 bits as text.
+// sequenceNumber returns the value of an integer in the syntax tree, where those beyond 32 bits are text.
 func sequenceNumber(n *pgquery.Node) (int64, error) {
 	if f := n.GetFloat(); f != nil {
 		v, err := strconv.ParseInt(f.Fval, 10, 64)
@@ -206,7 +207,8 @@ func integerRange(k value.Kind) (low, high int64) {
 	return math.MinInt64, math.MaxInt64
 }
 
-// checkSequence checks the limits of a sequence, and the values that must be within them.
+// checkSequence checks that MINVALUE and MAXVALUE are ordered and within low and high, the range of the type, and that
+// START and RESTART are between them.
 func checkSequence(c *SequenceChange, low, high int64) error {
 	invalid := func(format string, args ...any) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, format, args...)
@@ -273,8 +275,9 @@ type ColumnSequence struct {
 	Column int
 }
 
-// columnSequence gives a new column a sequence, from which its default is.
-func (b *binder) columnSequence(t *catalog.Table, place int, c *catalog.Column, options []*pgquery.Node) error {
+// addColumnSequence adds a sequence for the serial or identity column c, at position place of t, to the statement's new
+// sequences. It makes c NOT NULL with nextval as its default.
+func (b *binder) addColumnSequence(t *catalog.Table, place int, c *catalog.Column, options []*pgquery.Node) error {
 	q := SequenceChange{Sequence: catalog.Sequence{Namespace: t.Namespace, Type: c.Type.Kind, Increment: 1}}
 	var rest []*pgquery.Node
 	for _, n := range options {
@@ -298,11 +301,11 @@ func (b *binder) columnSequence(t *catalog.Table, place int, c *catalog.Column, 
 	return nil
 }
 
-// nextvalCall matches a call of nextval for a sequence that is written down.
+// nextvalCall matches a call of nextval whose argument is a literal.
 var nextvalCall = regexp.MustCompile(`nextval\('((?:[^']|'')+)'(?:::(?:text|regclass|varchar))*\)`)
 
-// canonicalNextval writes calls of nextval in a default like catalog.NextvalDefault. The sequence must exist, unless its name is a
-// text, for which it is looked up at each call.
+// canonicalNextval rewrites the calls of nextval in the SQL of a default to the form of catalog.NextvalDefault. The
+// sequence must exist, unless its name is cast to text: then each call looks it up.
 func (b *binder) canonicalNextval(expr string) (text string, err error) {
 	text = nextvalCall.ReplaceAllStringFunc(expr, func(call string) string {
 		name := strings.ReplaceAll(nextvalCall.FindStringSubmatch(call)[1], "''", "'")
@@ -329,7 +332,7 @@ func (b *binder) addIdentity(t *catalog.Table, place int, c *catalog.Column, con
 		return sqlstate.New(sqlstate.SyntaxError, "both default and identity specified for column %q of table %q", c.Name, t.Name).At(at)
 	}
 	c.Identity = catalog.Identity(con.GeneratedWhen)
-	return b.columnSequence(t, place, c, con.Options)
+	return b.addColumnSequence(t, place, c, con.Options)
 }
 
 // fromSequence binds a sequence in FROM: one row with its state.
@@ -356,11 +359,12 @@ func (b *binder) fromSequence(q *catalog.Sequence, r *pgquery.RangeVar) (Rel, []
 	p := &Project{Input: &Values{Rows: [][]*Expr{{}}}, Columns: []Computed{
 		{out[0].id, last}, {out[1].id, zero}, {out[2].id, &Expr{Op: Compare, Type: boolean, Test: Greater, Args: []*Expr{called, zero}}},
 	}}
-	src, err := b.alias(out, r.Relname, r.Alias, nil, at)
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, at)
 	return p, []*source{src}, err
 }
 
-// refuseGenerated refuses an INSERT that gives a value to a column GENERATED ALWAYS AS IDENTITY.
+// refuseGenerated returns an error if an INSERT gives a value other than DEFAULT to a generated column, or to a column
+// GENERATED ALWAYS AS IDENTITY without OVERRIDING.
 func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.InsertStmt) error {
 	overrides := s.Override != pgquery.OverridingKind_OVERRIDING_NOT_SET
 	q := s.SelectStmt.GetSelectStmt()

@@ -53,7 +53,7 @@ func functionName(f *pgquery.FuncCall) string {
 	return f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
 }
 
-// seriesColumn binds a set-returning function, and returns a reference to its current value.
+// seriesColumn binds a call of a set-returning function, adds it to rows, and returns a reference to its current value.
 func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)
 	if of, ok := documentSeries[name]; ok {
@@ -72,7 +72,7 @@ func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 	if rows.series == nil {
 		rows.series = &ProjectSet{Number: b.newID()}
 	}
-	run, typ, err := b.seriesRun(name, args, at)
+	run, typ, err := b.setFunctionFor(name, args, at)
 	if err != nil {
 		return nil, err
 	}
@@ -93,8 +93,9 @@ func (r *seriesCollector) number() *Expr {
 	return columnRef(r.series.Number, value.Type{Kind: value.Int8})
 }
 
-// seriesRun binds the arguments of a set-returning function, and returns the type of its values.
-func (b *binder) seriesRun(name string, args []*Expr, at int) (r SetFunction, typ value.Type, err error) {
+// setFunctionFor returns the SetFunction for a call of a set-returning function, without an ID, and the SQL type of its
+// values.
+func (b *binder) setFunctionFor(name string, args []*Expr, at int) (r SetFunction, typ value.Type, err error) {
 	switch {
 	case name == "generate_series" && (len(args) == 2 || len(args) == 3):
 		return b.generateSeries(args, at)
@@ -115,7 +116,7 @@ func (b *binder) seriesRun(name string, args []*Expr, at int) (r SetFunction, ty
 		of := map[string]string{splitToTable: "regexp_split_to_array", regexpMatches: function.RegexpMatches}[name]
 		r.Type, typ = value.Type{Kind: value.Text}, value.Type{Kind: value.Text}
 		if r.List, err = b.arrayFunction(of, args, at); err == nil && r.List == nil {
-			err = noFunction(name, args, at)
+			err = errNoFunction(name, args, at)
 		}
 		if name == regexpMatches {
 			typ = value.ArrayOf(typ)
@@ -124,7 +125,7 @@ func (b *binder) seriesRun(name string, args []*Expr, at int) (r SetFunction, ty
 	case name == expandArray && len(args) == 1 && args[0].Type != vector:
 		return r, typ, sqlstate.New(sqlstate.FeatureNotSupported, "%s is supported for the keys of an index alone", name).At(at)
 	case name != "unnest" && name != expandArray || len(args) != 1 || !isArrayOrVector(args[0]):
-		return r, typ, noFunction(name, args, at)
+		return r, typ, errNoFunction(name, args, at)
 	}
 	r.List = b.vectorAsArray(args[0])
 	typ = r.List.Type.ElementType()
@@ -134,18 +135,19 @@ func (b *binder) seriesRun(name string, args []*Expr, at int) (r SetFunction, ty
 	return r, typ, nil
 }
 
-// generateSeries binds the arguments of generate_series.
+// generateSeries returns the SetFunction for generate_series, with its bounds and step converted, and the type of its
+// values.
 func (b *binder) generateSeries(args []*Expr, at int) (r SetFunction, typ value.Type, err error) {
 	of := args
 	if args[0].Kind().Day() || args[1].Kind().Day() {
 		of = args[:2]
 	}
 	k, err := commonKind(of, "generate_series")
-	if len(args) == 3 && unknown(args[0]) && unknown(args[1]) && args[2].Kind() == value.Interval {
+	if len(args) == 3 && isUntyped(args[0]) && isUntyped(args[1]) && args[2].Kind() == value.Interval {
 		k = value.TimestampTZ
 	}
 	if err != nil || !k.Integer() && k != value.Numeric && !(k.Day() && len(args) == 3) {
-		return r, typ, noFunction("generate_series", args, at)
+		return r, typ, errNoFunction("generate_series", args, at)
 	}
 	switch r.Type.Kind = k; k {
 	case value.Int2:
@@ -166,9 +168,9 @@ func (b *binder) generateSeries(args []*Expr, at int) (r SetFunction, typ value.
 	return r, r.Type, err
 }
 
-// pairText returns the text of a row of two numbers.
+// pairText returns the row (x, n) as a system.Pair, which is stored as text.
 func (b *binder) pairText(x, n *Expr, at int) (*Expr, error) {
-	e, err := b.callFunction("concat", []*Expr{literal("("), x, literal(","), n, literal(")")}, at)
+	e, err := b.callFunction("concat", []*Expr{textConstant("("), x, textConstant(","), n, textConstant(")")}, at)
 	if err != nil {
 		return nil, err
 	}
@@ -177,11 +179,11 @@ func (b *binder) pairText(x, n *Expr, at int) (*Expr, error) {
 	return &c, nil
 }
 
-func literal(s string) *Expr {
+func textConstant(s string) *Expr {
 	return &Expr{Op: Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(s)}
 }
 
-// pairField extracts a field from the text of a pair.
+// pairField extracts the field x or n from a system.Pair.
 func (b *binder) pairField(of *Expr, name string) (*Expr, error) {
 	place, typ := int64(1), value.Type{Kind: value.Int2}
 	switch name {
@@ -191,12 +193,12 @@ func (b *binder) pairField(of *Expr, name string) (*Expr, error) {
 	default:
 		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q not found in data type record", name).At(of.At)
 	}
-	bare, err := b.callFunction("translate", []*Expr{of, literal("()"), literal("")}, of.At)
+	bare, err := b.callFunction("translate", []*Expr{of, textConstant("()"), textConstant("")}, of.At)
 	if err != nil {
 		return nil, err
 	}
 	number := &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, place)}
-	e, err := b.callFunction("split_part", []*Expr{bare, literal(","), number}, of.At)
+	e, err := b.callFunction("split_part", []*Expr{bare, textConstant(","), number}, of.At)
 	if err != nil {
 		return nil, err
 	}

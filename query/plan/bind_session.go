@@ -47,13 +47,13 @@ func (b *binder) fromSession(of *system.Relation, r *pgquery.RangeVar) (Rel, []*
 		out[i] = namedColumn{name: c.Name, id: b.newID(), typ: c.Type}
 		p.Columns = append(p.Columns, Computed{out[i].id, convert(cell, c.Type)})
 	}
-	src, err := b.alias(out, r.Relname, r.Alias, nil, at)
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, at)
 	src.setNamespace(of.Schema, r.Alias)
 	return p, []*source{src}, err
 }
 
-// overrideFromSession replaces columns of a system relation that depend on the session, such as the current
-// user.
+// overrideFromSession returns v with the columns of a system relation that depend on the session computed at run time:
+// session facts, names of roles and last values of sequences. It updates their IDs in out.
 func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []namedColumn, at int) Rel {
 	p := &Project{Input: v}
 	for i := range of.Columns {

@@ -99,7 +99,7 @@ func setColumnTypes(pair []*Expr, name string) (result, common value.Type, err e
 		kind = value.Text
 	}
 	result = commonType(pair, kind)
-	if pair[0].Type == pair[1].Type && !unknown(pair[0]) {
+	if pair[0].Type == pair[1].Type && !isUntyped(pair[0]) {
 		result = pair[0].Type
 	}
 	return result, value.Type{Kind: kind, Element: result.Element, Fixed: result.Fixed, OID: result.OID, Enum: result.Enum}, nil
@@ -109,7 +109,7 @@ func setColumnTypes(pair []*Expr, name string) (result, common value.Type, err e
 // error even if its row is never read.
 func checkSetLiteral(side Rel, id ID, e *Expr, t value.Type) error {
 	literal := literalOf(side, id)
-	if !unknown(e) || literal == nil || literal.Value.IsNull() {
+	if !isUntyped(e) || literal == nil || literal.Value.IsNull() {
 		return nil
 	}
 	_, err := value.Parse(literal.Value.Text(), t.Bare())

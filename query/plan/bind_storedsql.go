@@ -33,7 +33,7 @@ func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
 func (b *binder) qualifyTypes(n *pgquery.Node) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		if name, ok := n.(*pgquery.TypeName); ok {
-			if t := b.createdType(name); t != nil {
+			if t := b.userDefinedType(name); t != nil {
 				name.Names = []*pgquery.Node{pgquery.MakeStrNode(t.SchemaName()), pgquery.MakeStrNode(t.Name)}
 			}
 		}

@@ -34,7 +34,7 @@ func (b *binder) fromSystem(of *system.Relation, r *pgquery.RangeVar) (Rel, []*s
 	}
 	v.Rows = derive(of.Schema+"."+of.Name, func() any { return constantRows(of.Rows(b.schema), v.Types) }).([][]*Expr) // cached in the schema and shared by plans
 	rel := b.overrideFromSession(of, v, out, b.positionOf(r.Location))
-	src, err := b.alias(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	src.setNamespace(of.Schema, r.Alias)
 	return rel, []*source{src}, err
 }
@@ -73,8 +73,8 @@ var sessionNames = map[pgquery.SQLValueFunctionOp]string{
 // isRegType reports whether a type is an OID that is displayed as a name, such as regclass.
 func isRegType(t value.Type) bool { return t.Kind == value.Int8 && system.Casts[t.OID][0] != "" }
 
-// objectName converts a value of a type such as regclass to the object's name. It returns other expressions
-// unchanged.
+// objectName converts a value of a type such as regclass, or an array of them, to the object's name. It returns other
+// expressions unchanged.
 func (b *binder) objectName(e *Expr) *Expr {
 	if isArray(e) && isRegType(e.Type.ElementType()) {
 		return mapElements(e, value.Type{Kind: value.Text}, b.objectName)
@@ -94,7 +94,7 @@ func (b *binder) castRegType(e *Expr, t value.Type, at int) (*Expr, error) {
 	switch {
 	case !isRegType(t):
 		return convert(b.objectName(e), t), nil
-	case unknown(e), e.Kind() == value.Text:
+	case isUntyped(e), e.Kind() == value.Text:
 		n, err := b.callFunction(system.Casts[t.OID][0], []*Expr{e}, at)
 		if err != nil {
 			return nil, err

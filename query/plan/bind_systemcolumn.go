@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A systemColumn is a column that each table has, and that * leaves out. Rows of the system catalog have the versions of
-// rows that PostgreSQL creates with a cluster. The versions of other rows are not visible.
+// A systemColumn is a column that each table has, and that * leaves out. version is its constant value in system
+// relations, as in the rows that PostgreSQL's initdb creates. Other tables have only tableoid.
 type systemColumn struct {
 	name, typ string
 	version   int64
@@ -21,7 +21,8 @@ const tableOID = "tableoid"
 // systemColumns are the system columns. All tables have the first.
 var systemColumns = []systemColumn{{tableOID, "oid", 0}, {"xmin", "xid", 1}, {"xmax", "xid", 0}, {"cmin", "cid", 0}, {"cmax", "cid", 0}}
 
-// withSystemColumns adds the system columns that the statement may refer to. Few statements do.
+// withSystemColumns adds the system columns whose names occur in the statement's text to rel and to the first source,
+// as constants. table is the OID for tableoid. Only a system relation (ofCatalog) gets the others.
 func (b *binder) withSystemColumns(rel Rel, sources []*source, table uint32, ofCatalog bool) Rel {
 	if b.systemColumns == nil {
 		text := strings.ToLower(b.sql)
@@ -62,7 +63,7 @@ func (b *binder) addXmax(p *Project, row *source, updated bool) {
 	p.Columns, row.columns = append(p.Columns, Computed{c.id, &Expr{Op: Constant, Type: c.typ, Value: v}}), append(slices.Clip(row.columns), c)
 }
 
-// qualifySystemColumns makes the system columns of joined tables known by the names of their tables only.
+// qualifySystemColumns makes the system columns of joined tables accessible only with a table name.
 func qualifySystemColumns(list []*source) {
 	for _, src := range list {
 		for i := range src.columns {

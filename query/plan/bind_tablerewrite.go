@@ -12,7 +12,7 @@ type tableRewrite struct {
 	old    *catalog.Table
 	rel    Rel
 	scope  *scope // in which expressions find the old columns
-	needed bool   // the old rows cannot stay as they are
+	needed bool   // the stored rows must be rewritten
 	// values bind the new values of columns, by position. Others stay, and new columns have their default.
 	values map[int]func(b *binder, w *tableRewrite) (*Expr, error)
 }
@@ -26,9 +26,10 @@ func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*Query, error
 		return nil, err
 	}
 	w.values = a.values
-	return w.finish(b, a.Table)
+	return w.newRowsQuery(b, a.Table)
 }
 
+// newTableRewrite returns a rewrite that scans t and changes no column yet.
 func (b *binder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
 	rel, sources, err := b.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name})
 	if err != nil {
@@ -37,8 +38,8 @@ func (b *binder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
 	return &tableRewrite{old: t, rel: rel, scope: &scope{sources: sources, place: "transform expressions"}, values: map[int]func(*binder, *tableRewrite) (*Expr, error){}}, nil
 }
 
-// column returns the old value of a column, which is null if the column is new.
-func (w *tableRewrite) column(i int, t value.Type) *Expr {
+// oldValue returns the old value of a column, which is null if the column is new.
+func (w *tableRewrite) oldValue(i int, t value.Type) *Expr {
 	if i >= len(w.old.Columns) {
 		return &Expr{Op: Constant, Type: t}
 	}
@@ -46,12 +47,12 @@ func (w *tableRewrite) column(i int, t value.Type) *Expr {
 	return columnRef(c.id, c.typ)
 }
 
-// finish returns a query for the new rows of the table, with a value for each column.
-func (w *tableRewrite) finish(b *binder, t *catalog.Table) (*Query, error) {
+// newRowsQuery returns a query for the new rows of the table, with a value for each column.
+func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*Query, error) {
 	p, row := &Project{Input: w.rel}, make([]*Expr, len(t.Columns))
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		e := w.column(i, c.Type)
+		e := w.oldValue(i, c.Type)
 		var err error
 		switch {
 		case c.Dropped():

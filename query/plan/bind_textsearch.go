@@ -13,7 +13,7 @@ var regconfigType = mustType("regconfig")
 
 // castToConfiguration binds a cast to regconfig.
 func (b *binder) castToConfiguration(e *Expr, at int) (*Expr, error) {
-	if !unknown(e) && e.Kind() != value.Text {
+	if !isUntyped(e) && e.Kind() != value.Text {
 		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to regconfig", typeText(e.Type)).At(at)
 	}
 	call, err := b.callTyped(function.SearchConfiguration, []*Expr{e}, regconfigType, at)
@@ -24,11 +24,11 @@ func (b *binder) castToConfiguration(e *Expr, at int) (*Expr, error) {
 	return &Expr{Op: Constant, Type: regconfigType, Value: v, At: e.At}, atPosition(err, e.At)
 }
 
-// textSearchArguments gives the arguments of a text search function the types by which its overloads are found. A constant means the
-// same with its cast to regconfig or "char", which pg_dump writes, as without.
+// textSearchArguments sets the types of literal arguments of text search functions, in place, so that an overload is
+// found. A constant may have the cast to regconfig or "char" that pg_dump writes.
 func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
 	switch {
-	case name == "ts_rank" && len(args) > 2 && unknown(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
+	case name == "ts_rank" && len(args) > 2 && isUntyped(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
 		args[0], err = b.setType(args[0], value.ArrayOf(value.Type{Kind: value.Float4}))
 	case len(args) == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery")) && args[0].Op == Constant:
 		if args[0], err = b.castToConfiguration(args[0], args[0].At); err == nil {
@@ -40,7 +40,7 @@ func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
 	return err
 }
 
-// hasOperatorFunctions reports whether all operators of a kind are functions of their names.
+// hasOperatorFunctions reports whether the operators of a kind are implemented as functions named like the operator.
 func hasOperatorFunctions(k value.Kind) bool {
 	return k == value.TSVector || k == value.TSQuery || k.BitString()
 }
@@ -66,7 +66,7 @@ func (b *binder) operatorFunction(name string, left, right *Expr, at int) (*Expr
 	}
 	e, err := b.callFunction(name, args, at)
 	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
-		return nil, noOperator(name, left, right, at)
+		return nil, errNoOperator(name, left, right, at)
 	}
 	return e, err
 }

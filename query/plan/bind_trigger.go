@@ -22,8 +22,8 @@ func (c *Change) Event() catalog.Event {
 	return catalog.Update
 }
 
-// withTriggers runs the triggers before the change of each row. They can change the new row, or leave the row out. So what follows,
-// such as RETURNING, sees the row that they return.
+// withTriggers adds a call of the BEFORE row triggers for event e above rel. It returns the rows that they do not skip,
+// and the new row as they return it, which RETURNING then sees. Without such triggers it returns rel and next.
 func (b *binder) withTriggers(t *catalog.Table, rel Rel, e catalog.Event, sets []int, old []namedColumn, next []*Expr, others []*source) (Rel, []*Expr) {
 	list := t.TriggersFor(e, true, true, sets)
 	if len(list) == 0 {
@@ -120,7 +120,7 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 	return t, g, err
 }
 
-// The bits of a trigger's moment and events, as pg_trigger.tgtype has them.
+// The bits of a trigger's timing and events, as pg_trigger.tgtype has them.
 const (
 	triggerBefore   = 1 << 1
 	triggerInsert   = 1 << 2
@@ -130,7 +130,7 @@ const (
 	triggerInstead  = 1 << 6
 )
 
-// triggerFunction returns the key of a trigger's function.
+// triggerFunction resolves the function of a trigger, and returns its catalog key.
 func (b *binder) triggerFunction(names []*pgquery.Node) (string, error) {
 	namespace, name := "", names[len(names)-1].GetString_().GetSval()
 	if len(names) > 1 {
@@ -163,7 +163,7 @@ func (b *binder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgque
 	if err != nil {
 		return "", err
 	}
-	if hasSub(e) {
+	if containsSubquery(e) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in trigger WHEN condition").At(e.At)
 	}
 	return b.storedSQL(n)

@@ -16,14 +16,14 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// unknown reports whether an expression has no type yet: a quoted literal, a null or a parameter.
-func unknown(e *Expr) bool { return e.Kind() == value.Null }
+// isUntyped reports whether an expression has no type yet: a quoted literal, a null or a parameter.
+func isUntyped(e *Expr) bool { return e.Kind() == value.Null }
 
 // coerce converts an expression by an implicit cast. purpose describes the expression in errors. An unknown
 // expression gets the type t.
 func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	switch {
-	case unknown(e):
+	case isUntyped(e):
 		return b.setType(e, t)
 	case differentEnums(e.Type, t):
 	case e.Kind() == t.Kind && (t.Size == 0 || e.Type == t) && (t.Kind != value.Array || t.Element == value.Null || e.Type.Element == t.Element):
@@ -34,7 +34,7 @@ func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s must be type %s, not type %s", purpose, typeText(t), typeText(e.Type)).At(e.At)
 }
 
-// setType gives an unknown expression a type.
+// setType returns an untyped expression with the type t. It parses a literal, and records the type of a parameter.
 func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 	c := *e
 	c.Type = t
@@ -106,7 +106,7 @@ func convert(e *Expr, t value.Type) *Expr {
 	if t.Kind.Layout() == value.LayoutFloats {
 		e = literalText(e)
 	}
-	inZone := isMoment(e.Type) != isMoment(t)
+	inZone := isTimestampTZ(e.Type) != isTimestampTZ(t)
 	float := e.Kind().Layout() == value.LayoutFloats || e.Type.Element.Layout() == value.LayoutFloats
 	if e.Op == Constant && e.N != localTime && !inZone && (!float || t.Kind != value.Text) {
 		if v, err := value.Cast(e.Value, t); err == nil {
@@ -116,8 +116,8 @@ func convert(e *Expr, t value.Type) *Expr {
 	return &Expr{Op: Cast, Type: t, Args: []*Expr{e}, At: e.At}
 }
 
-// isMoment reports whether a type is a timestamp with time zone, or an array of them.
-func isMoment(t value.Type) bool {
+// isTimestampTZ reports whether a type is a timestamp with time zone, or an array of them.
+func isTimestampTZ(t value.Type) bool {
 	return t.Kind == value.TimestampTZ || t.Element == value.TimestampTZ
 }
 
@@ -134,7 +134,7 @@ func typeText(t value.Type) string {
 
 // unknownAsText gives an unknown expression the type text.
 func (b *binder) unknownAsText(e *Expr) *Expr {
-	if unknown(e) {
+	if isUntyped(e) {
 		if t, err := b.setType(e, value.Type{Kind: value.Text}); err == nil {
 			return t
 		}
@@ -220,11 +220,11 @@ func commonType(list []*Expr, k value.Kind) value.Type {
 	t, same := value.Type{Kind: k}, true
 	for i, e := range list {
 		switch {
-		case unknown(e):
+		case isUntyped(e):
 			same = same && isNull(e)
 		case e.Kind() != k:
 			return value.Type{Kind: k}
-		case t == value.Type{Kind: k} && !slices.ContainsFunc(list[:i], func(e *Expr) bool { return !unknown(e) }):
+		case t == value.Type{Kind: k} && !slices.ContainsFunc(list[:i], func(e *Expr) bool { return !isUntyped(e) }):
 			t = e.Type
 		case e.Type.OID != t.OID:
 			return value.Type{Kind: k}
@@ -261,7 +261,7 @@ func commonArrayType(list []*Expr) (t value.Type) {
 
 // convertToCommon converts an expression to the type that commonType returned.
 func (b *binder) convertToCommon(e *Expr, t value.Type, purpose string) (*Expr, error) {
-	if t.Kind != value.Text || t.OID != 0 || unknown(e) {
+	if t.Kind != value.Text || t.OID != 0 || isUntyped(e) {
 		return b.coerce(e, t, purpose)
 	}
 	if e.Type.Fixed != t.Fixed {
@@ -275,8 +275,8 @@ func (b *binder) convertOperands(x, y *Expr, operator string, at int) (*Expr, *E
 	pair := []*Expr{x, y}
 	if isArray(x) || isArray(y) {
 		pair[0], pair[1] = b.vectorAsArray(x), b.vectorAsArray(y)
-		if !unknown(x) && !unknown(y) && pair[0].Type.Element != pair[1].Type.Element {
-			return nil, nil, noOperator(operator, x, y, at)
+		if !isUntyped(x) && !isUntyped(y) && pair[0].Type.Element != pair[1].Type.Element {
+			return nil, nil, errNoOperator(operator, x, y, at)
 		}
 	}
 	if err := b.literalsAsChar(pair, true); err != nil {
@@ -287,9 +287,9 @@ func (b *binder) convertOperands(x, y *Expr, operator string, at int) (*Expr, *E
 	}
 	k, err := commonKind(pair, "comparison")
 	if err != nil || k == value.JSON {
-		return nil, nil, noOperator(operator, x, y, at)
+		return nil, nil, errNoOperator(operator, x, y, at)
 	}
-	if k == value.Float4 && !unknown(x) && !unknown(y) && x.Kind() != y.Kind() { // an integer may not fit exactly
+	if k == value.Float4 && !isUntyped(x) && !isUntyped(y) && x.Kind() != y.Kind() { // an integer may not fit exactly
 		k = value.Float8
 	}
 	for i := range pair {
@@ -310,15 +310,15 @@ func comparedType(k value.Kind, pair []*Expr) value.Type {
 	return value.Type{Kind: k}
 }
 
-// integersAsOID converts an integer that is compared with an OID, which has no sign. It leaves constants for which that
-// makes no difference.
+// integersAsOID converts an integer that is compared with an OID to unsigned, in place. It leaves null and non-negative
+// constants.
 func (b *binder) integersAsOID(pair []*Expr) (err error) {
 	for i, e := range pair {
 		small := e.Type.OID == 0 && (e.Kind() == value.Int2 || e.Kind() == value.Int4)
 		if other := pair[1-i].Type; other.OID != oidType || !small || e.Op == Constant && (e.Value.IsNull() || e.Value.Int() >= 0) {
 			continue
 		}
-		if pair[i], err = b.unsigned(e, pair[1-i].Type); err != nil {
+		if pair[i], err = b.castToUnsigned(e, pair[1-i].Type); err != nil {
 			return err
 		}
 	}
@@ -327,7 +327,7 @@ func (b *binder) integersAsOID(pair []*Expr) (err error) {
 
 const castHint = "No %s matches the given name and argument types. You might need to add explicit type casts."
 
-func noOperator(operator string, x, y *Expr, at int) error {
+func errNoOperator(operator string, x, y *Expr, at int) error {
 	text := operator + " " + typeText(y.Type)
 	if x != nil {
 		text = typeText(x.Type) + " " + text
@@ -335,7 +335,7 @@ func noOperator(operator string, x, y *Expr, at int) error {
 	return sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s", text).With("", strings.Replace(castHint, "%s", "operator", 1)).At(at)
 }
 
-func noFunction(name string, args []*Expr, at int) error {
+func errNoFunction(name string, args []*Expr, at int) error {
 	kinds := make([]string, len(args))
 	for i, a := range args {
 		kinds[i] = typeText(a.Type)
@@ -357,7 +357,7 @@ func (b *binder) convertArguments(args []*Expr, kind func(i int) value.Kind) ([]
 		case t.Kind == value.Null:
 			fit[i] = b.unknownAsText(a)
 			continue
-		case t.Kind == value.Array && unknown(a): // functions of other arrays are those of arraySignatures
+		case t.Kind == value.Array && isUntyped(a): // functions of other arrays are those of arraySignatures
 			t.Element = value.Text
 		}
 		var err error
@@ -415,8 +415,8 @@ func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]v
 	return list, nil
 }
 
-// createdType returns the enum or domain that a name refers to, nil if there is none. Built-in types come first.
-func (b *binder) createdType(n *pgquery.TypeName) *catalog.Type {
+// userDefinedType returns the enum or domain that a name refers to, nil if there is none. Built-in types come first.
+func (b *binder) userDefinedType(n *pgquery.TypeName) *catalog.Type {
 	if len(b.schema.Types) == 0 {
 		return nil
 	}
@@ -431,14 +431,14 @@ func (b *binder) createdType(n *pgquery.TypeName) *catalog.Type {
 func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalFields, err error) {
 	name := n.Names[len(n.Names)-1].GetString_().GetSval()
 	at := b.positionOf(n.Location)
-	if len(n.ArrayBounds) > 0 { // whose number and lengths mean nothing
+	if len(n.ArrayBounds) > 0 { // the number and sizes of dimensions are ignored
 		t, of, err = b.typeName(&pgquery.TypeName{Names: n.Names, TypeOid: n.TypeOid, Setof: n.Setof, Typmods: n.Typmods, Typemod: n.Typemod, Location: n.Location})
 		if err == nil {
 			t, err = b.arrayType(t, at)
 		}
 		return t, of, err
 	}
-	switch created := b.createdType(n); {
+	switch created := b.userDefinedType(n); {
 	case created == nil:
 	case len(n.Typmods) > 0:
 		return t, of, sqlstate.New(sqlstate.SyntaxError, "type modifier is not allowed for type %q", name).At(at)

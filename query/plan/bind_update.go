@@ -40,7 +40,7 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 		if err != nil {
 			return nil, err
 		}
-		b.need(t, catalog.MayUpdate, i)
+		b.requirePrivilege(t, catalog.MayUpdate, i)
 		if next[i] != nil {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
 		}
@@ -109,7 +109,7 @@ func (b *binder) bindChangedRows(may catalog.Privileges, r *pgquery.RangeVar, wi
 	if err != nil {
 		return nil, err // even if a CTE has the same name
 	}
-	b.need(t, may)
+	b.requirePrivilege(t, may)
 	s := &scope{}
 	rel, sources, err := b.scan(t, r)
 	if err != nil {
@@ -129,7 +129,7 @@ func (b *binder) bindChangedRows(may catalog.Privileges, r *pgquery.RangeVar, wi
 				return nil, err
 			}
 			in.sources = append(in.sources, more...)
-			rel = &Join{Left: rel, Right: next, Lateral: lateral(rel, next)}
+			rel = &Join{Left: rel, Right: next, Lateral: isLateral(rel, next)}
 		}
 		if err := refuseDuplicates(in.sources); err != nil {
 			return nil, err

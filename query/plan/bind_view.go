@@ -24,12 +24,12 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source
 	for i := range out {
 		out[i] = namedColumn{name: t.Columns[i].Name, id: out[i].id, typ: out[i].typ, from: system.PlaceOf(t, i)}
 	}
-	src, err := b.alias(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
+	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	src.setNamespace(t.SchemaName(), r.Alias)
 	return rel, []*source{src}, err
 }
 
-// viewQuery binds the query of a view. Its owner must have the privileges for it.
+// viewQuery binds the query of a view. The privileges that it needs are recorded as those of the view's owner.
 func (b *binder) viewQuery(t *catalog.Table) (Rel, []namedColumn, error) {
 	q, err := parseQuery(t.View.Query)
 	if err != nil {
@@ -85,7 +85,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 		t = old.Copy()
 	} else {
 		t = new(catalog.Table)
-		if t.Namespace, t.Name, err = b.newRelation(s.View); err != nil {
+		if t.Namespace, t.Name, err = b.checkNewRelationName(s.View); err != nil {
 			return nil, err
 		}
 	}
@@ -125,9 +125,9 @@ func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases 
 	if err != nil {
 		return "", nil, false, err
 	}
-	b.names.write(s, func(t *catalog.Table) *catalog.Table { return t })
+	b.names.qualify(s, func(t *catalog.Table) *catalog.Table { return t })
 	b.qualifyTypes(n)
-	text, err = queryText(b.names.nameResults(s, columnNames(columns)))
+	text, err = queryText(b.names.nameResults(s, visibleColumnNames(columns)))
 	return text, columns, slices.ContainsFunc(b.tables, func(t *catalog.Table) bool { return catalog.IsTemporary(t.Namespace) }), err
 }
 
@@ -152,7 +152,8 @@ func columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catal
 	return columns, nil
 }
 
-// replaceColumns gives a view the columns of another query. Those that it has must stay, as other views can use them.
+// replaceColumns sets the columns of a view for CREATE OR REPLACE. It can only append: existing columns must keep their
+// names and types, as other views may use them.
 func replaceColumns(t *catalog.Table, columns []catalog.Column) error {
 	if len(columns) < len(t.Columns) {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot drop columns from view")
@@ -174,8 +175,8 @@ func replaceColumns(t *catalog.Table, columns []catalog.Column) error {
 	return nil
 }
 
-// ViewReads returns the tables and the views that a view reads, with the columns. The schema keeps the answer. It is empty for a view
-// whose query cannot be bound, as while a statement drops both a table and the views of it.
+// ViewReads returns the tables and views that a view reads directly, with the columns. The result is cached in the
+// schema. It is empty if the query cannot be bound, as while a statement drops a table together with its views.
 func ViewReads(schema *catalog.Schema, v *catalog.Table) []RequiredPrivilege {
 	list, _ := schema.Derive("view\x00"+v.QualifiedName(), func() any {
 		b, _, err := bindStoredQuery(schema, v)
@@ -187,6 +188,8 @@ func ViewReads(schema *catalog.Schema, v *catalog.Table) []RequiredPrivilege {
 	return list
 }
 
+// bindStoredQuery binds the stored query of a view. It returns the binder, which has the resolved names and the
+// required privileges, and the syntax tree.
 func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquery.SelectStmt, error) {
 	b := &binder{schema: schema, sql: v.View.Query, outermost: true, names: newResolvedNames()}
 	q, err := parseQuery(v.View.Query)
@@ -196,29 +199,31 @@ func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquer
 	return b, q, err
 }
 
-// RenameInView returns the query of a view with other names of its tables and their columns: as returns the next definition of each.
+// RenameInView returns the query text of a view after tables or columns that it reads have been renamed. as maps each
+// table to its new definition.
 func RenameInView(schema *catalog.Schema, v *catalog.Table, as func(*catalog.Table) *catalog.Table) (string, error) {
 	b, q, err := bindStoredQuery(schema, v)
 	if err != nil {
 		return "", err
 	}
-	b.names.write(q, as)
+	b.names.qualify(q, as)
 	return queryText(q)
 }
 
-// renameResult changes the query of a view, which is a copy still, so that its columns have the names of the view's.
-func (b *binder) renameResult(v *catalog.Table) error {
+// renameViewResults rewrites the query of a view so that its result columns have the names of the view's columns. v
+// must be a copy of the definition.
+func (b *binder) renameViewResults(v *catalog.Table) error {
 	of, q, err := bindStoredQuery(b.schema, v)
 	if err != nil {
 		return err
 	}
 	view := *v.View
-	view.Query, err = queryText(of.names.nameResults(q, columnNames(v.Columns)))
+	view.Query, err = queryText(of.names.nameResults(q, visibleColumnNames(v.Columns)))
 	v.View = &view
 	return err
 }
 
-func columnNames(columns []catalog.Column) (names []string) {
+func visibleColumnNames(columns []catalog.Column) (names []string) {
 	for i := range columns {
 		if !columns[i].Hidden {
 			names = append(names, columns[i].Name)

@@ -56,7 +56,7 @@ func (b *binder) windowDefinition(s *scope, of *pgquery.WindowDef) (*windowSpec,
 	if name != "" {
 		from, found := w.named[name]
 		if !found {
-			return nil, noWindow(name, at)
+			return nil, errNoWindow(name, at)
 		}
 		err := sqlstate.New(sqlstate.WindowingError, "cannot copy window %q because it has a frame clause", name)
 		switch {
@@ -97,7 +97,7 @@ func (b *binder) windowDefinition(s *scope, of *pgquery.WindowDef) (*windowSpec,
 	return d, b.frame(s, of, d)
 }
 
-func noWindow(name string, at int) error {
+func errNoWindow(name string, at int) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "window %q does not exist", name).At(at)
 }
 
@@ -153,7 +153,7 @@ func (b *binder) frame(s *scope, of *pgquery.WindowDef, d *windowSpec) error {
 		if f.Unit == Range && len(d.keys) != 1 {
 			return sqlstate.New(sqlstate.WindowingError, "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column").At(at)
 		}
-		e, err := b.offset(s, side.n, d)
+		e, err := b.frameOffset(s, side.n, d)
 		if err != nil {
 			return err
 		}
@@ -162,8 +162,9 @@ func (b *binder) frame(s *scope, of *pgquery.WindowDef, d *windowSpec) error {
 	return nil
 }
 
-// offset binds the offset of a frame bound.
-func (b *binder) offset(s *scope, n *pgquery.Node, d *windowSpec) (*Expr, error) {
+// frameOffset binds the offset of a frame bound. For RANGE it also sets d.frame.Of to the sort key in the type of the
+// computation.
+func (b *binder) frameOffset(s *scope, n *pgquery.Node, d *windowSpec) (*Expr, error) {
 	unit := [...]string{"RANGE", "ROWS", "GROUPS"}[d.frame.Unit]
 	e, err := b.expr(s, n)
 	if err != nil {
@@ -192,7 +193,7 @@ func (b *binder) offset(s *scope, n *pgquery.Node, d *windowSpec) (*Expr, error)
 	case !key.Kind().Number() && key.Kind() != value.Interval:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %v", key.Kind()).At(e.At)
 	}
-	if !unknown(e) && !isImplicitCast(e.Kind(), by.Kind) {
+	if !isUntyped(e) && !isImplicitCast(e.Kind(), by.Kind) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %v and offset type %v", key.Kind(), e.Kind()).
 			With("", "Cast the offset value to an appropriate type.").At(e.At)
 	}
@@ -242,7 +243,7 @@ func (b *binder) bindWindowFunction(s *scope, f *pgquery.FuncCall, name string) 
 	if f.Over.Name == "" {
 		d, err = b.windowDefinition(s, f.Over)
 	} else if d == nil {
-		err = noWindow(f.Over.Name, b.positionOf(f.Over.Location))
+		err = errNoWindow(f.Over.Name, b.positionOf(f.Over.Location))
 	}
 	if err != nil {
 		return nil, err
@@ -284,7 +285,7 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 		if len(args) == 3 { // the default of lag and lead has the type of the value
 			of := []*Expr{args[0], args[2]}
 			if _, err := b.unify(of, name); sqlstate.Of(err) == sqlstate.DatatypeMismatch {
-				return c, noFunction(name, args, at)
+				return c, errNoFunction(name, args, at)
 			} else if err != nil {
 				return c, err
 			}
@@ -294,7 +295,7 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 		if !accepts(args, kind) {
 			continue
 		}
-		if fn.Result == value.Null && unknown(args[0]) {
+		if fn.Result == value.Null && isUntyped(args[0]) {
 			return c, sqlstate.New(sqlstate.DatatypeMismatch, "could not determine polymorphic type because input has type unknown").At(at)
 		}
 		if c.Args, err = b.convertArguments(args, kind); err == nil {
@@ -304,7 +305,7 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 		}
 		return c, err
 	}
-	return c, noFunction(name, args, at)
+	return c, errNoFunction(name, args, at)
 }
 
 // add adds a function to its window. Windows that differ only in the frame are shared.
@@ -320,7 +321,8 @@ func (w *windowCollector) add(d *windowSpec, f Windowed) {
 
 func (k Key) same(o Key) bool { return k.Desc == o.Desc && k.First == o.First && k.Expr.Same(o.Expr) }
 
-// rewrite replaces the expressions of all functions. It leaves out frame offsets, which are constant.
+// rewrite applies fn to the expressions of all windows and their functions, in place. It leaves out frame offsets,
+// which are constant.
 func (w *windowCollector) rewrite(fn func(*Expr) *Expr) {
 	for _, d := range w.all {
 		r := &Window{By: d.by, Keys: d.keys, Funcs: slices.Clone(d.funcs)}
@@ -335,8 +337,8 @@ func (w *windowCollector) rewrite(fn func(*Expr) *Expr) {
 	}
 }
 
-// sortExprs returns the expressions of PARTITION BY and ORDER BY, with the keys that frames refer to. Equal ones have one
-// value, even if they are volatile.
+// sortExprs returns the expressions of PARTITION BY and ORDER BY, and the keys that frames refer to. addWindows
+// computes equal ones once, even if they are volatile.
 func (w *windowCollector) sortExprs() (list []*Expr) {
 	for _, d := range w.all {
 		list = append(list, d.by...)
@@ -363,7 +365,7 @@ func (w *windowCollector) addWindows(b *binder, rel Rel) Rel {
 			return e
 		}
 		at := slices.IndexFunc(before.Columns, func(c Computed) bool {
-			return c.Expr.Same(e) && (!volatile(e) || slices.Contains(keys, e) && slices.Contains(keys, c.Expr))
+			return c.Expr.Same(e) && (!isVolatile(e) || slices.Contains(keys, e) && slices.Contains(keys, c.Expr))
 		})
 		if at < 0 {
 			at = len(before.Columns)

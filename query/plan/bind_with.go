@@ -21,13 +21,13 @@ func (b *binder) bindWith(s *scope, w *pgquery.WithClause) error {
 	return nil
 }
 
-// bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, in which a placeholder
-// replaces a query that changes rows.
+// bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, with a placeholder
+// for the query if that modifies data.
 func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)
 	if q == nil {
-		w, q, err = b.changingQuery(w, i)
+		w, q, err = b.bindModifyingCTE(w, i)
 	} else if w.Recursive {
 		recursive, err = b.checkRecursion(e)
 	}

@@ -10,24 +10,27 @@ import (
 )
 
 // A Gather collects the rows of a fragment. The fragment runs once for each bucket of a table group, on a node
-// that has the bucket's rows. It reads no other data, except for what Given, Sent and Sieves supply.
+// that has the bucket's rows. Its only other inputs are parameters (Given), rows of other operators (Sent) and runtime
+// Bloom filters (Sieves).
 type Gather struct {
 	Input Rel
 	Group catalog.Group
 	// Order is the sort order of the fragment's rows, which the Gather preserves by merging. It is nil if there
 	// is none.
 	Order []Key
-	// Given are expressions that are computed before the fragment starts. The fragment reads them as parameters
-	// after those of the statement.
+	// Given are the fragment's extra parameters: expressions that it cannot compute itself, such as uncorrelated
+	// subqueries. The node that runs the query evaluates them once. They are numbered after the statement's parameters.
 	Given []*Expr
-	// Sent are operators whose rows are sent to the fragment, where a Received reads them. Divided has the
-	// partitioning columns of each. Nil or missing columns mean that every bucket gets all rows.
+	// Sent are the fragment's exchange inputs: operators whose rows are sent to it, where a Received reads them.
+	// Divided[i] are the columns by which the rows of Sent[i] are partitioned over the buckets. If that entry is nil or
+	// missing, the rows are broadcast.
 	Sent    []Rel
 	Divided [][]ID
 	// Whole says that one fragment must see all rows of its bucket. Otherwise several can process parts of a
 	// bucket.
 	Whole bool
-	// Sieves are the numbers of the BloomBuilds whose filters are sent to the fragment, after the rows of Sent.
+	// Sieves are the runtime Bloom filters that the fragment's BloomProbes apply, each by its BloomBuild.N. They are
+	// sent as further inputs, after those of Sent.
 	Sieves []int
 }
 
@@ -44,10 +47,10 @@ func (r *Gather) Outputs() []ID { return r.Input.Outputs() }
 // Inputs implements Rel.
 func (r *Gather) Inputs() []Rel { return append([]Rel{r.Input}, r.Sent...) }
 
-func (r *Gather) line() string {
+func (r *Gather) explainLine() string {
 	text := fmt.Sprintf("gather from %d buckets", r.Group.Buckets)
 	if r.Order != nil {
-		text += " in order of " + keys(r.Order)
+		text += " in order of " + formatKeys(r.Order)
 	}
 	if len(r.Given) > 0 {
 		list := make([]string, len(r.Given))
@@ -58,7 +61,7 @@ func (r *Gather) line() string {
 	}
 	for i, by := range r.Divided {
 		if by != nil {
-			text += fmt.Sprintf(" with %d by %s", i, ids(by))
+			text += fmt.Sprintf(" with %d by %s", i, formatIDs(by))
 		}
 	}
 	return text
@@ -70,7 +73,9 @@ func (r *Received) Outputs() []ID { return r.Columns }
 // Inputs implements Rel.
 func (r *Received) Inputs() []Rel { return nil }
 
-func (r *Received) line() string { return fmt.Sprintf("received %d %s", r.N, ids(r.Columns)) }
+func (r *Received) explainLine() string {
+	return fmt.Sprintf("received %d %s", r.N, formatIDs(r.Columns))
+}
 
 // Distribute returns a distributed plan: it pushes filters, joins, aggregates and sorts into fragments that run
 // where the rows are. Aggregates and sorts that cannot run there entirely are split into a partial and a final
@@ -124,6 +129,7 @@ func (d *distributor) gatherRows(r Rel) Rel {
 	return r
 }
 
+// gather returns the Gather operator that runs a fragment.
 func (d *distributor) gather(s *fragment) Rel {
 	g := s.Gather
 	return &g
@@ -141,7 +147,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		}
 		return nil, s
 	case *Filter:
-		if here, others := r.splitHere(); here != nil {
+		if here, others := r.splitSessionConditions(); here != nil {
 			return &Filter{d.gatherRows(others), d.distributeSubqueries(conjunction(here))}, nil
 		}
 		in, s := d.filterInput(r)
@@ -202,7 +208,7 @@ func (d *distributor) distributeCorrelated(r Rel) Rel {
 	}
 	var own, others []*Expr
 	for _, c := range conjuncts(f.Cond) {
-		if volatile(c) || isCorrelated(&Filter{f.Input, c}) {
+		if isVolatile(c) || isCorrelated(&Filter{f.Input, c}) {
 			others = append(others, d.distributeSubqueries(c))
 		} else {
 			own = append(own, c)
@@ -238,7 +244,8 @@ func (s *columnSet) addAllOutputs(r Rel) {
 }
 
 // precompute replaces the parts of an expression that a fragment cannot compute, subqueries and functions of the
-// session, by parameters that are computed first. It reports false if one of them has to be computed for each row.
+// session, by parameters, and appends them to s.Given. It reports false, and leaves s unchanged, if one of them has to
+// be computed for each row.
 func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 	if e == nil {
 		return nil, true
@@ -252,7 +259,7 @@ func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 		}
 		names := local && e.Func.Volatile
 		for _, a := range e.Args {
-			names = names || volatile(a)
+			names = names || isVolatile(a)
 			a.ReferencedColumns(func(ID) { names = true })
 		}
 		if names || !local && isCorrelated(e.Sub) {
@@ -268,7 +275,7 @@ func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 	return e, ok
 }
 
-// project computes columns in the fragment if it can.
+// project computes a projection in its input's fragment if it can, and otherwise after gathering the rows.
 func (d *distributor) project(r *Project) (Rel, *fragment) {
 	in, s := d.distribute(r.Input)
 	c := &Project{Input: in, Columns: make([]Computed, len(r.Columns))}
@@ -301,7 +308,7 @@ func (d *distributor) project(r *Project) (Rel, *fragment) {
 	return nil, s
 }
 
-// sort sorts the rows of each fragment and merges them.
+// sort sorts the rows in each bucket and merges them. If a key is not a column, it sorts after gathering the rows.
 func (d *distributor) sort(r *Sort) (Rel, *fragment) {
 	in, s := d.distribute(r.Input)
 	if s == nil {
@@ -316,7 +323,8 @@ func (d *distributor) sort(r *Sort) (Rel, *fragment) {
 	return d.gather(s), nil
 }
 
-// limit also limits the rows of each bucket, to count plus offset.
+// limit gathers the input of a limit and applies the limit there. If the count is known in advance, each bucket also
+// returns at most count plus offset rows.
 func (d *distributor) limit(r *Limit) (Rel, *fragment) {
 	if r.Count != nil {
 		d.markReduced(r.Input)
@@ -360,8 +368,9 @@ func clampCount(e *Expr) *Expr {
 	return &Expr{Op: Least, Type: e.Type, Args: []*Expr{e, most}, At: e.At}
 }
 
-// joinInFragment adds a join to the fragment s that has one side. The rows of other are sent to it. It returns
-// nil if the condition cannot be computed there.
+// joinInFragment returns a copy of the fragment s, one side of the join r, that also joins with the rows of other,
+// which are sent to it. toRight says that s is the right side. It returns nil if the condition cannot be computed
+// there.
 func (d *distributor) joinInFragment(s *fragment, other Rel, r *Join, toRight bool) *fragment {
 	f := *s
 	on, ok := d.precompute(&f, r.On)
@@ -390,7 +399,7 @@ func newReceived(n int, from Rel, r *Join) *Received {
 	return in
 }
 
-// shiftParams renumbers the parameters after the first params ones.
+// shiftParams adds by to the numbers of the parameters after the first params ones.
 func shiftParams(e *Expr, params, by int) *Expr {
 	return e.Rewrite(func(e *Expr) *Expr {
 		if e.Op != Param || e.N <= params {
@@ -421,9 +430,9 @@ func (r *Partial) Outputs() []ID {
 	return append(r.Group[:len(r.Group):len(r.Group)], slices.Concat(r.Parts...)...)
 }
 
-func (r *Partial) line() string { return r.Aggregate.line() + " in part" }
+func (r *Partial) explainLine() string { return r.Aggregate.explainLine() + " in part" }
 
-func (r *Final) line() string { return r.Aggregate.line() + " of parts" }
+func (r *Final) explainLine() string { return r.Aggregate.explainLine() + " of parts" }
 
 // partialColumns returns how many columns the intermediate result of an aggregate has. It is 0 if partial
 // results cannot be combined.

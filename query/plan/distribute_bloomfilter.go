@@ -38,11 +38,15 @@ func (r *BloomBuild) Inputs() []Rel { return []Rel{r.Input} }
 // Inputs implements Rel.
 func (r *BloomProbe) Inputs() []Rel { return []Rel{r.Input} }
 
-func (r *BloomBuild) line() string { return fmt.Sprintf("bloom filter %d of %s", r.N, exprs(r.Keys)) }
+func (r *BloomBuild) explainLine() string {
+	return fmt.Sprintf("bloom filter %d of %s", r.N, formatExprs(r.Keys))
+}
 
-func (r *BloomProbe) line() string { return fmt.Sprintf("%s in bloom filter %d", exprs(r.Keys), r.N) }
+func (r *BloomProbe) explainLine() string {
+	return fmt.Sprintf("%s in bloom filter %d", formatExprs(r.Keys), r.N)
+}
 
-func exprs(list []*Expr) string {
+func formatExprs(list []*Expr) string {
 	text := make([]string, len(list))
 	for i, e := range list {
 		text[i] = e.String()
@@ -53,9 +57,9 @@ func exprs(list []*Expr) string {
 // The costs of a Bloom filter, in the unit of joinorder_cost.go: to insert a row of the build side, to test a row
 // of the probe side, and to send the bits of a row to a bucket.
 const (
-	costNote   = 1
-	costLookUp = 0.5
-	costFilter = 0.1
+	costBloomInsert = 1
+	costBloomProbe  = 0.5
+	costBloomSend   = 0.1
 )
 
 // A bloomPlacer adds runtime Bloom filters to a plan that has been distributed.
@@ -64,7 +68,7 @@ type bloomPlacer struct {
 	last int // number of the last filter
 }
 
-// place adds a filter below each join if the removed rows are worth its cost.
+// place returns the plan with a Bloom filter for each inner or semi join where the removed rows are worth its cost.
 func (s *bloomPlacer) place(r Rel) Rel {
 	switch r := r.(type) {
 	case *Join:
@@ -141,7 +145,8 @@ func (s *bloomPlacer) placeInJoin(j *Join) {
 	}
 }
 
-// addFilter adds a filter for some key columns. It reports false if there is no place where it pays.
+// addFilter adds a Bloom filter of the right keys, applied to the left keys, to the join j. It reports false, and
+// leaves j unchanged, if the filter would not pay.
 func (s *bloomPlacer) addFilter(j *Join, left, right []*Expr) bool {
 	f := &bloomPlacement{bloomPlacer: s, BloomBuild: BloomBuild{Input: j.Right, N: s.last + 1, Keys: right}}
 	r := f.pushDown(j.Left, left)
@@ -181,7 +186,7 @@ func (f *bloomPlacement) pushDown(r Rel, keys []*Expr) Rel {
 		rows := f.rows(g)
 		share := f.selectivity(g.Input, keys)
 		noted := f.rows(f.Input)
-		if costMove*rows*(1-share) <= costLookUp*rows+noted*(costNote+costFilter*float64(g.Group.Buckets)) {
+		if costMove*rows*(1-share) <= costBloomProbe*rows+noted*(costBloomInsert+costBloomSend*float64(g.Group.Buckets)) {
 			return nil
 		}
 		c := *g

@@ -14,7 +14,7 @@ func (d *distributor) computedIndexPath(s *Scan, x *catalog.Index, conds []*Expr
 	if x.Inverted() {
 		return nil
 	}
-	expressions, condition := s.computedBy(x)
+	expressions, condition := s.indexExpressions(x)
 	given := make([]*Expr, len(conds))
 	for i, c := range conds {
 		given[i] = withoutRelabels(c)
@@ -45,9 +45,9 @@ func (d *distributor) computedIndexPath(s *Scan, x *catalog.Index, conds []*Expr
 	return d.indexPathFor(next, x, given, of)
 }
 
-// computedBy returns the expressions of an index and its condition in terms of the scan's columns. The condition is nil if
-// there is none. If they cannot be bound there are no expressions.
-func (r *Scan) computedBy(x *catalog.Index) (expressions []*Expr, condition *Expr) {
+// indexExpressions returns the expressions of an index and its condition in terms of the scan's columns. The condition
+// is nil if there is none. If binding fails, it returns no expressions and a null condition.
+func (r *Scan) indexExpressions(x *catalog.Index) (expressions []*Expr, condition *Expr) {
 	bound, _ := r.Table.Derive("index expressions", func() any {
 		bound, err := BindIndexExpressions(r.Table)
 		if err != nil {
@@ -84,8 +84,8 @@ func (r *Scan) computedBy(x *catalog.Index) (expressions []*Expr, condition *Exp
 	return expressions, condition
 }
 
-// isImplied reports whether a condition is true for all rows for which the given ones are. It finds the usual cases: the
-// same condition, constants that compare alike, and values that are not null because they are compared.
+// isImplied reports whether a condition is true for all rows for which the given ones are. It recognises only the usual
+// cases: the same condition, a narrower comparison with a constant, and IS NOT NULL of a column that is compared.
 func isImplied(c *Expr, given []*Expr) bool {
 	switch c.Op {
 	case And:
@@ -95,7 +95,7 @@ func isImplied(c *Expr, given []*Expr) bool {
 			return true
 		}
 	}
-	return isTruth(c, true) || slices.ContainsFunc(given, func(g *Expr) bool { return implies(g, c) })
+	return isBoolConstant(c, true) || slices.ContainsFunc(given, func(g *Expr) bool { return implies(g, c) })
 }
 
 // implies reports whether a condition implies another one, which is no AND.
@@ -126,8 +126,8 @@ func implies(given, c *Expr) bool {
 	return wanted == NotEqual && order == 0
 }
 
-// comparedConstant returns the parts of a comparison with a constant. A boolean column counts as its comparison with true.
-// of is nil for other conditions.
+// comparedConstant splits a comparison of an expression with a constant. A boolean column counts as = true, and its
+// negation as = false. of is nil for other conditions.
 func comparedConstant(c *Expr) (of *Expr, test Test, v value.Value) {
 	switch {
 	case c.Op == Column && c.Kind() == value.Bool:

@@ -48,7 +48,7 @@ func (d *distributor) broadcastOptions(r *Join, x, y *joinInput, add func(JoinMe
 	}
 }
 
-// findJoinKeys finds the columns that the join condition equates.
+// findJoinKeys sets the joinKeys of both sides to the columns that the condition equates.
 func (x *joinInput) findJoinKeys(y *joinInput, on *Expr) {
 	if on == nil {
 		return
@@ -148,7 +148,7 @@ func (s *fragment) partitionings() [][]ID {
 	return append(slices.Clone(s.Divided), make([][]ID, len(s.Sent)-len(s.Divided))...)
 }
 
-// renumberReceived returns the fragment's operator for use after other sent inputs.
+// renumberReceived returns the fragment's operator with others added to the number of each Received.
 func (s *fragment) renumberReceived(others int) Rel {
 	if others == 0 || len(s.Sent) == 0 {
 		return s.Input
@@ -181,13 +181,13 @@ func (d *distributor) markReduced(r Rel) {
 	}
 }
 
-// received returns the Received operators below in.
-func (r *Gather) received(in Rel) (list []*Received) {
+// receivedBelow returns the Received operators below in.
+func (r *Gather) receivedBelow(in Rel) (list []*Received) {
 	if in, ok := in.(*Received); ok {
 		return []*Received{in}
 	}
 	for _, in := range in.Inputs() {
-		list = append(list, r.received(in)...)
+		list = append(list, r.receivedBelow(in)...)
 	}
 	return list
 }

@@ -58,8 +58,9 @@ func (d *distributor) filterInput(f *Filter) (Rel, *fragment) {
 	return d.scanIndex(s, best)
 }
 
-// indexPathFor returns the scan of an index, nil if the conditions do not bound it or if a full scan is cheaper. from has
-// the rows that are in the index: with statistics, a partial index can be worth a full scan.
+// indexPathFor returns the path for a scan of index x. It is nil if the conditions do not bound the index, if a full
+// scan is cheaper, or if they fix a whole unique key, which package exec looks up by itself. from has the rows that are
+// in the index: with statistics, even a full scan of a partial index can pay.
 func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, from Rel) *indexPath {
 	if x.Filling {
 		return nil
@@ -127,8 +128,8 @@ func (r *Scan) hasIndexFor(conds []*Expr) bool {
 	})
 }
 
-// boundsColumn reports whether a condition compares a column with a constant, and whether it fixes its value or
-// a list of values.
+// boundsColumn reports whether a condition compares a column with a constant (about), and whether it restricts the
+// column to one value or a list of values (point).
 func (r *Scan) boundsColumn(column int, c *Expr) (about, point bool) {
 	if c.Op == Or {
 		for _, a := range c.Args {

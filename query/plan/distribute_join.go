@@ -7,7 +7,7 @@ import (
 
 // Alternatives returns the alternatives that were compared, with the chosen one first. It is empty without
 // statistics.
-func (r *Join) Alternatives() []Alternative { return r.weighed }
+func (r *Join) Alternatives() []Alternative { return r.alternatives }
 
 // A joinInput is a side of a join that is being distributed.
 type joinInput struct {
@@ -76,7 +76,7 @@ type joinOption struct {
 // join distributes a join by the cheapest method.
 func (d *distributor) join(r *Join) (Rel, *fragment) {
 	if r.Lateral {
-		return d.lateral(r), nil
+		return d.lateralJoin(r), nil
 	}
 	x, y := d.distributeSide(r.Left), d.distributeSide(r.Right)
 	list := d.joinOptions(r, &x, &y)
@@ -85,9 +85,9 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 		if i := slices.IndexFunc(list, func(o joinOption) bool { return o.Way == r.way }); i > 0 && d.joins.Strategy == Cheapest {
 			list = slices.Insert(slices.Delete(slices.Clone(list), i, i+1), 0, list[i])
 		}
-		c.weighed = make([]Alternative, len(list))
+		c.alternatives = make([]Alternative, len(list))
 		for i := range list {
-			c.weighed[i] = list[i].Alternative
+			c.alternatives[i] = list[i].Alternative
 		}
 	}
 	for i := range list {
@@ -98,14 +98,14 @@ func (d *distributor) join(r *Join) (Rel, *fragment) {
 			return in, f
 		}
 		if d.rows != nil {
-			c.weighed = c.weighed[1:]
+			c.alternatives = c.alternatives[1:]
 		}
 	}
 	panic("plan: a join that cannot be carried out")
 }
 
-// lateral runs a lateral join in one place.
-func (d *distributor) lateral(r *Join) Rel {
+// lateralJoin runs a lateral join in one place.
+func (d *distributor) lateralJoin(r *Join) Rel {
 	c := *r
 	c.Left, c.Right = d.gatherRows(r.Left), d.distributeCorrelated(r.Right)
 	if r.On != nil {

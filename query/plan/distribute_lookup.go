@@ -19,7 +19,7 @@ type Lookup struct {
 // Outputs implements Rel.
 func (r *Lookup) Outputs() []ID { return r.Columns }
 
-func (r *Lookup) line() string { return "lookup " + r.Join.line() }
+func (r *Lookup) explainLine() string { return "lookup " + r.Join.explainLine() }
 
 // Scan returns the scan of the table in which rows are looked up.
 func (r *Lookup) Scan() *Scan {
@@ -42,12 +42,12 @@ func (r *Scan) lookupLine() string {
 	if r.Table.Index != 0 {
 		what += "index "
 	}
-	return what + fmt.Sprintf("%s %s by %s", r.Table.Name, ids(r.Columns), ids(names))
+	return what + fmt.Sprintf("%s %s by %s", r.Table.Name, formatIDs(r.Columns), formatIDs(names))
 }
 
 // lookupOptions returns the ways to join by looking up one side for each row of the other.
 func (d *distributor) lookupOptions(r *Join, x, y *joinInput) (list []joinOption) {
-	if r.Kind == Full || r.On == nil || len(subqueries(r.On)) > 0 || volatile(r.On) {
+	if r.Kind == Full || r.On == nil || len(subqueries(r.On)) > 0 || isVolatile(r.On) {
 		return nil
 	}
 	if o := d.lookupOption(r, x, y, LookupRight); o != nil {
@@ -79,7 +79,7 @@ func (d *distributor) lookupOptions(r *Join, x, y *joinInput) (list []joinOption
 		if o := d.lookupOption(&inner, &once, x, LookupLeft); o != nil {
 			do := o.build
 			o.build = func(c *Join) (Rel, *fragment) {
-				inner.weighed = c.weighed
+				inner.alternatives = c.alternatives
 				in, _ := do(&inner)
 				in.(*Lookup).Columns = c.Outputs()
 				return in, nil
@@ -107,7 +107,7 @@ func (d *distributor) lookupOption(r *Join, few, in *joinInput, w JoinMethod) *j
 	conds := conjuncts(r.On)
 	f, _ := in.input.(*Filter)
 	s, ok := in.input.(*Scan)
-	if f != nil && len(subqueries(f.Cond)) == 0 && !volatile(f.Cond) {
+	if f != nil && len(subqueries(f.Cond)) == 0 && !isVolatile(f.Cond) {
 		s, ok = f.Input.(*Scan)
 		conds = append(conds[:len(conds):len(conds)], conjuncts(f.Cond)...)
 	}
@@ -137,7 +137,7 @@ func (d *distributor) newLookup(r *Join, left Rel, s *Scan, f *Filter, keys []*E
 	if f != nil {
 		g.Input = &Filter{&given, f.Cond}
 	}
-	return &Lookup{Join: Join{Kind: r.Kind, Left: left, Right: g, On: r.On, weighed: r.weighed}, Keys: keys, Columns: r.Outputs()}
+	return &Lookup{Join: Join{Kind: r.Kind, Left: left, Right: g, On: r.On, alternatives: r.alternatives}, Keys: keys, Columns: r.Outputs()}
 }
 
 // keyExprs returns the values that the conditions give the first columns of the table's primary key, as
@@ -189,8 +189,8 @@ func (r *Scan) equalTo(column int, c *Expr) *Expr {
 	return nil
 }
 
-// lookupCost returns the cost of a join by lookups. Without statistics it reports false, unless a key guarantees
-// that few has few rows.
+// lookupCost returns the cost of a join by lookups for each row of few, each in places buckets. pairs are the matches.
+// Without statistics the cost is 0, and ok reports whether a key guarantees that few has few rows.
 func (d *distributor) lookupCost(few *joinInput, pairs Rel, s *Scan, places int) (cost float64, ok bool) {
 	if d.rows == nil {
 		return 0, isSelective(few.input)
@@ -231,7 +231,7 @@ func isKeyLookup(r Rel, given columnSet) bool {
 		return false
 	}
 	missing := func(i int) bool { return !given.has(s.Columns[i]) }
-	return s.unique(given, false) || !missing(s.Table.Key[0]) && !slices.ContainsFunc(s.Table.Shard, missing)
+	return s.isUniqueOn(given, false) || !missing(s.Table.Key[0]) && !slices.ContainsFunc(s.Table.Shard, missing)
 }
 
 // lookup estimates the rows of a Lookup.
@@ -248,8 +248,8 @@ func (e *Estimator) lookup(r *Lookup) float64 {
 	return left * each
 }
 
-// rowsPerLookup returns how many rows a scan reads each time: all, or those with the given first columns of the
-// key.
+// rowsPerLookup returns how many of a table's rows a scan reads each time: all, or for a lookup those with one value of
+// the key prefix.
 func (e *Estimator) rowsPerLookup(r *Scan, rows float64) float64 {
 	switch r.Given {
 	case 0:

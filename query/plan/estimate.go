@@ -51,6 +51,7 @@ func NewEstimator(k *OptimizerInput) *Estimator {
 	return &Estimator{known: k, rows: map[Rel]float64{}}
 }
 
+// columnStats returns the statistics recorded for a column, or defaults.
 func (e *Estimator) columnStats(id ID) columnStats {
 	if int(id) < len(e.stats) && e.stats[id].distinct > 0 {
 		return e.stats[id]
@@ -105,7 +106,7 @@ func (e *Estimator) estimate(r Rel) float64 {
 	case *Final:
 		return e.aggregate(&r.Aggregate)
 	case *Gather:
-		for _, in := range r.received(r.Input) {
+		for _, in := range r.receivedBelow(r.Input) {
 			e.rows[in] = e.Rows(r.Sent[in.N])
 		}
 		return e.Rows(r.Input)
@@ -120,7 +121,7 @@ func (e *Estimator) estimate(r Rel) float64 {
 		}
 		return in
 	case *ProjectSet:
-		return e.Rows(r.Input) * e.series(r)
+		return e.Rows(r.Input) * e.projectSetFanout(r)
 	case *Sort:
 		return e.Rows(r.Input)
 	case *Limit:
@@ -140,7 +141,7 @@ func (e *Estimator) estimate(r Rel) float64 {
 	return defaultRows
 }
 
-// limit applies OFFSET and LIMIT where their values are known.
+// limit estimates the rows after OFFSET and LIMIT, as far as their values are known.
 func (e *Estimator) limit(r *Limit) float64 {
 	in := e.Rows(r.Input)
 	for _, x := range []*Expr{r.Offset, r.Count} {
@@ -219,6 +220,7 @@ func (e *Estimator) statsOf(x *Expr, rows float64) columnStats {
 	return columnStats{distinct: max(min(n, rows), 1)}
 }
 
+// aggregate estimates the number of groups, and records the statistics of the aggregates' columns.
 func (e *Estimator) aggregate(r *Aggregate) float64 {
 	in := e.Rows(r.Input)
 	n := 1.0
@@ -279,7 +281,7 @@ func (e *Estimator) join(r *Join) float64 {
 func (e *Estimator) keySelectivity(from, r Rel, on []*Expr) float64 {
 	switch r := r.(type) {
 	case *Scan:
-		if len(r.Table.Key) > 1 && r.unique(determinedColumns(outputs(from), on, newColumnSet(r.Columns)), false) {
+		if len(r.Table.Key) > 1 && r.isUniqueOn(determinedColumns(outputs(from), on, newColumnSet(r.Columns)), false) {
 			return 1 / max(e.Rows(r), 1)
 		}
 	case *Filter:
@@ -334,7 +336,7 @@ func (e *Estimator) conjunctionSelectivity(conds []*Expr) float64 {
 	return share
 }
 
-// withParams replaces parameters by their values in the first execution.
+// withParams replaces parameters and now() by their values in the first execution, and folds constants.
 func (e *Estimator) withParams(x *Expr) *Expr {
 	n := x.Rewrite(func(x *Expr) *Expr {
 		v := e.known.Now
@@ -372,7 +374,7 @@ func rangeBound(c *Expr) (of ID, up bool) {
 func (e *Estimator) selectivity(c *Expr) float64 {
 	switch c.Op {
 	case Constant:
-		if isTruth(c, true) {
+		if isBoolConstant(c, true) {
 			return 1
 		}
 		return 0
@@ -392,7 +394,7 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 		}
 		return 1 - defaultRange*2
 	case Compare:
-		return e.compare(c)
+		return e.comparisonSelectivity(c)
 	case Call:
 		if s, ok := e.sampledSelectivity(c); ok {
 			return s
@@ -405,8 +407,8 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 	return defaultRange
 }
 
-// compare estimates the selectivity of a comparison.
-func (e *Estimator) compare(c *Expr) float64 {
+// comparisonSelectivity estimates the selectivity of a comparison.
+func (e *Estimator) comparisonSelectivity(c *Expr) float64 {
 	x, y, test := c.Args[0], c.Args[1], c.Test
 	if x.Op == Constant || x.Op == Param {
 		x, y, test = y, x, test.Mirror()
@@ -435,8 +437,8 @@ func (e *Estimator) compare(c *Expr) float64 {
 	return defaultRange
 }
 
-// sampledSelectivity evaluates a condition for the common values and histogram bounds of its column. It reports
-// false if the condition refers to several columns, or if there are no statistics.
+// sampledSelectivity estimates the selectivity of a condition on one column by evaluating it for the column's common
+// values and histogram bounds. It reports false for other conditions, and without statistics.
 func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
 	var id ID
 	one := true
@@ -456,7 +458,7 @@ func (e *Estimator) sampledSelectivity(c *Expr) (float64, bool) {
 	}
 	holds := func(v value.Value) bool {
 		by := map[ID]*Expr{id: {Op: Constant, Type: value.Type{Kind: v.Kind()}, Value: v}}
-		return isTruth(foldDeep(substitute(c, by)), true)
+		return isBoolConstant(foldDeep(substitute(c, by)), true)
 	}
 	share, rest := 0.0, 1-f.distribution.Nulls
 	for i, v := range f.distribution.Common {

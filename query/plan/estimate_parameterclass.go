@@ -27,7 +27,7 @@ type parameterBound struct {
 func ParameterPredicates(r Rel, k *OptimizerInput) (list []ParameterPredicate) {
 	if f, ok := r.(*Filter); ok {
 		if s, ok := f.Input.(*Scan); ok {
-			return choices(s, conjuncts(f.Cond), k)
+			return scanParameterPredicates(s, conjuncts(f.Cond), k)
 		}
 	}
 	for _, in := range r.Inputs() {
@@ -36,8 +36,8 @@ func ParameterPredicates(r Rel, k *OptimizerInput) (list []ParameterPredicate) {
 	return list
 }
 
-// choices returns the comparisons of a table's columns with parameters whose selectivity depends on the value.
-func choices(s *Scan, conds []*Expr, k *OptimizerInput) (list []ParameterPredicate) {
+// scanParameterPredicates returns the comparisons of a table's columns with parameters whose selectivity depends on the value.
+func scanParameterPredicates(s *Scan, conds []*Expr, k *OptimizerInput) (list []ParameterPredicate) {
 	known := k.Tables[s.Table.ID]
 	if known == nil || len(known.Columns) != len(s.Columns) {
 		return nil

@@ -107,10 +107,11 @@ func (e *Expr) Kind() value.Kind { return e.Type.Kind }
 // Same reports whether two expressions are equal except for their positions. Subqueries must be identical.
 func (e *Expr) Same(o *Expr) bool {
 	return e == o || e.Op == o.Op && e.Type == o.Type && e.ID == o.ID && e.N == o.N && e.Test == o.Test && e.Func == o.Func &&
-		e.Sub == o.Sub && same(e.Value, o.Value) && slices.EqualFunc(e.Args, o.Args, (*Expr).Same)
+		e.Sub == o.Sub && identicalValues(e.Value, o.Value) && slices.EqualFunc(e.Args, o.Args, (*Expr).Same)
 }
 
-func same(a, b value.Value) bool {
+// identicalValues reports whether two values are equal and have the same representation, unlike 1.0 and 1.00.
+func identicalValues(a, b value.Value) bool {
 	return a.Kind() == b.Kind() && (a.IsNull() || value.Compare(a, b) == 0 && a.String() == b.String())
 }
 

@@ -5,13 +5,13 @@ import "math"
 // The cost model. The unit is the cost of one row that passes through a join. The search for the join order and
 // the choice of each join's method share it.
 const (
-	costBuild  = 2     // insert a row of the build side into a hash table
-	costMove   = 3     // send a row to another node
-	costDivide = 1     // hash a row to find its target bucket
-	costLookup = 100   // look up the matches of a row by key
-	costRead   = 0.2   // read a row of a table
-	costWait   = 1_000 // a round trip to other nodes
-	costSort   = 0.2   // compare two rows
+	costBuild     = 2     // insert a row of the build side into a hash table
+	costMove      = 3     // send a row to another node
+	costPartition = 1     // hash a row to find its target bucket
+	costLookup    = 100   // look up the matches of a row by key
+	costRead      = 0.2   // read a row of a table
+	costWait      = 1_000 // a round trip to other nodes
+	costSort      = 0.2   // compare two rows
 )
 
 // A JoinMethod is how a distributed join brings the matching rows of its two sides together.
@@ -19,7 +19,7 @@ type JoinMethod byte
 
 // The methods. The right side is the build side.
 const (
-	anyWay         JoinMethod = iota
+	anyMethod      JoinMethod = iota
 	Colocated                 // matching rows are in the same bucket already
 	GatherBoth                // both sides are sent to the node that runs the query
 	BroadcastRight            // the right side is sent to all buckets of the left side
@@ -69,7 +69,7 @@ type joinCosts struct {
 	local       bool    // see JoinOptions.Local
 }
 
-// cost returns the cost of a join by a way other than a lookup. It does not include sending the result.
+// cost returns the cost of a join by a method other than a lookup. It does not include sending the result.
 func (j *joinCosts) cost(w JoinMethod) float64 {
 	l, r := &j.left, &j.right
 	probe, build := l.rows, costBuild*r.rows
@@ -94,7 +94,7 @@ func (j *joinCosts) cost(w JoinMethod) float64 {
 	default:
 		moved, work = l.movedRows()+r.movedRows(), probe+build+j.result
 	}
-	return l.cost + r.cost + costMove*moved + costDivide*divided + work
+	return l.cost + r.cost + costMove*moved + costPartition*divided + work
 }
 
 // localBroadcastCost returns the cost of a broadcast on a single node. If the build side is broadcast, all
@@ -112,7 +112,7 @@ func (j *joinCosts) localBroadcastCost(w JoinMethod) float64 {
 // do not depend on the number of processors.
 const localWorkers = 4
 
-// larger returns the partitioned side with more rows, nil if neither side is partitioned.
+// larger returns the side with more rows among those in several buckets, nil if there is none.
 func (j *joinCosts) larger() *joinCostSide {
 	l, r := &j.left, &j.right
 	if l.buckets > 1 && (r.buckets <= 1 || l.rows >= r.rows) {
@@ -124,8 +124,9 @@ func (j *joinCosts) larger() *joinCostSide {
 	return nil
 }
 
-// lookupCost returns the cost of an index join: the matches of each row of few are looked up in the other table,
-// in so many places of its buckets. The result is sent to the node that runs the query.
+// lookupCost returns the cost of an index join that looks up the matches of each row of few in a table with the given
+// number of buckets. Each lookup searches places buckets, and pairs rows match in all. The result is sent to the node
+// that runs the query.
 func lookupCost(few joinCostSide, pairs, places, buckets float64) float64 {
 	asked := few.rows * places
 	work := costLookup*asked/max(min(asked, buckets), 1) + pairs

@@ -78,7 +78,7 @@ func (g *joinGraph) flatten(r Rel) {
 			return
 		}
 	case *Filter:
-		if j, ok := r.Input.(*Join); ok && j.isReorderable() && !volatile(r.Cond) {
+		if j, ok := r.Input.(*Join); ok && j.isReorderable() && !isVolatile(r.Cond) {
 			g.flatten(j)
 			for _, c := range conjuncts(r.Cond) {
 				g.conds = append(g.conds, joinCondition{expr: c})
@@ -91,7 +91,7 @@ func (g *joinGraph) flatten(r Rel) {
 
 // isReorderable reports whether the join can be done in another order with those around it.
 func (r *Join) isReorderable() bool {
-	return r.Kind == Inner && !r.Lateral && (r.On == nil || !volatile(r.On))
+	return r.Kind == Inner && !r.Lateral && (r.On == nil || !isVolatile(r.On))
 }
 
 // leafOf returns the leaf that has a column, -1 if there is none.
@@ -99,8 +99,8 @@ func (g *joinGraph) leafOf(id ID) int {
 	return slices.IndexFunc(g.leaves, func(l joinLeaf) bool { return l.columns.has(id) })
 }
 
-// findEqualityClasses builds the equivalence classes from conditions of the form a = b, and removes these
-// conditions.
+// findEqualityClasses builds the equivalence classes from conditions of the form a = b, and removes these conditions.
+// An equality between columns of one leaf becomes a filter of that leaf.
 func (g *joinGraph) findEqualityClasses() {
 	g.classOf = map[ID]int{}
 	rest := g.conds[:0]
@@ -187,7 +187,7 @@ func (g *joinGraph) estimate() {
 	}
 }
 
-// baseTable returns the table whose partitioning an operator's rows still have, nil if there is none.
+// baseTable returns the scan of the table whose partitioning an operator's rows still have, nil if there is none.
 func baseTable(r Rel) *Scan {
 	switch r := r.(type) {
 	case *Scan:

@@ -40,19 +40,19 @@ func (g *joinGraph) partitioningIndex(group uint32, buckets float64, by []int) i
 
 // A lookupKey is a primary key or an index by which rows of a leaf can be looked up.
 type lookupKey struct {
-	key            []int // hash classes of its columns, or given
+	key            []int // hash classes of its columns, or constantKeyColumn
 	shardColumns   int   // how many leading columns determine the bucket; more than the key has if they do not
 	needsRowLookup bool  // an index entry does not have all needed columns
 }
 
-// given marks a key column that a condition sets to a constant.
-const given = -1
+// constantKeyColumn marks a key column that a condition sets to a constant.
+const constantKeyColumn = -1
 
 // lookupKeys returns the primary key and the indexes of a table whose first column a join or a constant fixes.
 func (g *joinGraph) lookupKeys(r Rel, s *Scan) (list []lookupKey) {
 	var conds []*Expr
 	if f, ok := r.(*Filter); ok {
-		if conds = conjuncts(f.Cond); f.Input != Rel(s) || slices.ContainsFunc(conds, hasSub) {
+		if conds = conjuncts(f.Cond); f.Input != Rel(s) || slices.ContainsFunc(conds, containsSubquery) {
 			return nil
 		}
 	} else if r != Rel(s) {
@@ -63,7 +63,7 @@ func (g *joinGraph) lookupKeys(r Rel, s *Scan) (list []lookupKey) {
 		for _, i := range t.Key {
 			class, ok := g.classOf[s.Columns[i]]
 			if slices.ContainsFunc(conds, func(c *Expr) bool { e := s.equalTo(i, c); return e != nil && isCheapConstant(e) }) {
-				f.key = append(f.key, given)
+				f.key = append(f.key, constantKeyColumn)
 			} else if ok {
 				f.key = append(f.key, g.hashClassOf[class])
 			} else {
@@ -168,8 +168,8 @@ func (g *joinGraph) considerLookups(l, r *joinPlan, j *joinCosts) {
 	leaf := &g.leaves[r.homeLeaf]
 	for _, f := range leaf.lookupKeys {
 		n, depends := 0, false
-		for n < len(f.key) && (f.key[n] == given || g.shareEqualColumn(f.key[n], l.leaves, r.leaves)) {
-			depends = depends || f.key[n] != given
+		for n < len(f.key) && (f.key[n] == constantKeyColumn || g.shareEqualColumn(f.key[n], l.leaves, r.leaves)) {
+			depends = depends || f.key[n] != constantKeyColumn
 			n++
 		}
 		if !depends {
@@ -210,7 +210,7 @@ func (g *joinGraph) pruneDominated() []joinPlan {
 	})
 	least, from := g.candidates[0], len(g.kept)
 	for i := range g.candidates {
-		if p := &g.candidates[i]; p.cost <= least.cost+(2*costMove+costDivide)*p.rows {
+		if p := &g.candidates[i]; p.cost <= least.cost+(2*costMove+costPartition)*p.rows {
 			g.kept = append(g.kept, *p)
 		}
 	}

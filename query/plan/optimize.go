@@ -39,7 +39,7 @@ func Optimize(q *Query, k *OptimizerInput) *Query {
 // An optimizer optimizes one query.
 type optimizer struct {
 	lastID ID
-	// aliases maps columns that were copies of another column to that column. 0 means that a column is none.
+	// aliases maps columns that were copies of another column to that column. 0 means that a column is not a copy.
 	aliases   []ID
 	estimator *Estimator
 	consumer  joinConsumer // for the next call of orderJoins
@@ -62,7 +62,7 @@ func (o *optimizer) resolveAlias(id ID) ID {
 	return id
 }
 
-// unnestAndPush optimizes a simplified query or subquery in the first pass.
+// unnestAndPush pushes conditions down and turns subqueries into joins. In the second pass it returns r unchanged.
 func (o *optimizer) unnestAndPush(r Rel) Rel {
 	if o.secondPass {
 		return r

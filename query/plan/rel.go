@@ -15,8 +15,8 @@ type Rel interface {
 	Outputs() []ID
 	// Inputs returns the input operators, without subqueries in expressions.
 	Inputs() []Rel
-	// line describes the operator without its inputs.
-	line() string
+	// explainLine describes the operator without its inputs.
+	explainLine() string
 }
 
 // A Scan reads a table.
@@ -70,10 +70,10 @@ type Join struct {
 	Left, Right Rel
 	On          *Expr // nil for a cross join
 	Lateral     bool
-	// way is the method that the search for the join order has assumed. weighed has the alternatives that were
-	// compared, the chosen one first.
-	way     JoinMethod
-	weighed []Alternative
+	// way is the method that the search for the join order has assumed. alternatives are those that were compared, the
+	// chosen one first.
+	way          JoinMethod
+	alternatives []Alternative
 }
 
 // An Aggregation is an output column that an aggregate function computes.
@@ -228,19 +228,19 @@ func (r *Set) Inputs() []Rel { return []Rel{r.Left, r.Right} }
 // Inputs implements Rel.
 func (r *Values) Inputs() []Rel { return nil }
 
-func (r *Scan) line() string {
+func (r *Scan) explainLine() string {
 	if r.Given > 0 {
 		return r.lookupLine()
 	}
 	if r.Table.Index != 0 {
-		return fmt.Sprintf("scan index %s %s", r.Table.Name, ids(r.Columns))
+		return fmt.Sprintf("scan index %s %s", r.Table.Name, formatIDs(r.Columns))
 	}
-	return fmt.Sprintf("scan %s %s", r.Table.Name, ids(r.Columns))
+	return fmt.Sprintf("scan %s %s", r.Table.Name, formatIDs(r.Columns))
 }
 
-func (r *Filter) line() string { return fmt.Sprintf("filter %v", r.Cond) }
+func (r *Filter) explainLine() string { return fmt.Sprintf("filter %v", r.Cond) }
 
-func (r *Project) line() string {
+func (r *Project) explainLine() string {
 	list := make([]string, len(r.Columns))
 	for i, c := range r.Columns {
 		list[i] = fmt.Sprintf("@%d=%v", c.ID, c.Expr)
@@ -248,7 +248,7 @@ func (r *Project) line() string {
 	return "project " + strings.Join(list, ", ")
 }
 
-func (r *Join) line() string {
+func (r *Join) explainLine() string {
 	text := r.Kind.String() + " join"
 	if r.Lateral {
 		text += " lateral"
@@ -259,10 +259,10 @@ func (r *Join) line() string {
 	return text
 }
 
-func (r *Aggregate) line() string {
+func (r *Aggregate) explainLine() string {
 	text := "aggregate"
 	if len(r.Group) > 0 {
-		text += " by " + ids(r.Group)
+		text += " by " + formatIDs(r.Group)
 	}
 	for i := range r.Aggs {
 		a := &r.Aggs[i]
@@ -278,9 +278,9 @@ func (r *Aggregate) line() string {
 	return text
 }
 
-func (r *Sort) line() string { return "sort " + keys(r.Keys) }
+func (r *Sort) explainLine() string { return "sort " + formatKeys(r.Keys) }
 
-func (r *Limit) line() string {
+func (r *Limit) explainLine() string {
 	text := "limit"
 	if r.Count != nil {
 		text += " " + r.Count.String()
@@ -291,12 +291,14 @@ func (r *Limit) line() string {
 	return text
 }
 
-func (r *Set) line() string { return fmt.Sprintf("%v all %s", r.Kind, ids(r.Columns)) }
+func (r *Set) explainLine() string { return fmt.Sprintf("%v all %s", r.Kind, formatIDs(r.Columns)) }
 
-func (r *Values) line() string { return fmt.Sprintf("values %s, %d rows", ids(r.Columns), len(r.Rows)) }
+func (r *Values) explainLine() string {
+	return fmt.Sprintf("values %s, %d rows", formatIDs(r.Columns), len(r.Rows))
+}
 
-// ids formats columns for EXPLAIN.
-func ids(list []ID) string {
+// formatIDs formats columns for EXPLAIN.
+func formatIDs(list []ID) string {
 	text := make([]string, len(list))
 	for i, id := range list {
 		text[i] = fmt.Sprintf("@%d", id)
@@ -307,8 +309,8 @@ func ids(list []ID) string {
 	return "(" + strings.Join(text, " ") + ")"
 }
 
-// keys formats sort keys for EXPLAIN.
-func keys(list []Key) string {
+// formatKeys formats sort keys for EXPLAIN.
+func formatKeys(list []Key) string {
 	text := make([]string, len(list))
 	for i, k := range list {
 		text[i] = k.Expr.String()
@@ -326,26 +328,26 @@ func keys(list []Key) string {
 func Tree(r Rel) string { return Explain(r, func(Rel) string { return "" }) }
 
 // Line describes an operator without its inputs.
-func Line(r Rel) string { return r.line() }
+func Line(r Rel) string { return r.explainLine() }
 
 // Explain is like Tree with a note after each operator.
 func Explain(r Rel, note func(Rel) string) string {
 	var b strings.Builder
-	tree(&b, r, "", note)
+	writeTree(&b, r, "", note)
 	return b.String()
 }
 
-// tree writes an operator and its inputs as indented lines, including the plans of subqueries.
-func tree(b *strings.Builder, r Rel, indent string, note func(Rel) string) {
-	b.WriteString(indent + r.line() + note(r) + "\n")
+// writeTree writes an operator and its inputs as indented lines, including the plans of subqueries.
+func writeTree(b *strings.Builder, r Rel, indent string, note func(Rel) string) {
+	b.WriteString(indent + r.explainLine() + note(r) + "\n")
 	for _, in := range r.Inputs() {
-		tree(b, in, indent+"  ", note)
+		writeTree(b, in, indent+"  ", note)
 	}
 	eachExpr(r, func(e *Expr) {
 		e.Walk(func(e *Expr) bool {
 			if e.Sub != nil {
 				b.WriteString(indent + "  subquery of " + e.String() + "\n")
-				tree(b, e.Sub, indent+"    ", note)
+				writeTree(b, e.Sub, indent+"    ", note)
 			}
 			return true
 		})

@@ -26,7 +26,7 @@ type SetFunction struct {
 	Type value.Type
 	// From, To and By are the arguments of generate_series. A nil By is 1.
 	From, To, By *Expr
-	// List is the array whose elements are returned as text. It is nil for generate_series.
+	// List is the array, or JSON array, whose elements are returned. It is nil for generate_series.
 	List *Expr
 	// Zone is the time zone whose days generate_series counts. nil is UTC.
 	Zone *time.Location
@@ -44,7 +44,7 @@ func (r *ProjectSet) Outputs() []ID {
 // Inputs implements Rel.
 func (r *ProjectSet) Inputs() []Rel { return []Rel{r.Input} }
 
-func (r *ProjectSet) line() string {
+func (r *ProjectSet) explainLine() string {
 	text := "series"
 	for i := range r.Runs {
 		of := &r.Runs[i]
@@ -105,8 +105,8 @@ func (r *ProjectSet) push(conds []*Expr, full columnSet) Rel {
 	return addFilter(&c, above)
 }
 
-// series estimates how many rows the operator returns for each input row.
-func (e *Estimator) series(r *ProjectSet) float64 {
+// projectSetFanout estimates how many rows the operator returns for each input row.
+func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
 	most := 1.0
 	for i := range r.Runs {
 		n, of := float64(defaultSeries), &r.Runs[i]

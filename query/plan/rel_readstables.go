@@ -1,6 +1,7 @@
 package plan
 
-// ReadsTables reports whether a query reads a table or a set-returning function. A SELECT without FROM does not.
+// ReadsTables reports whether a query or one of its subqueries reads rows from a table, a system relation, a VALUES
+// list or a set-returning function. A plain SELECT without FROM does not.
 func ReadsTables(r Rel) (reads bool) {
 	if _, rows := r.(*ProjectSet); rows {
 		return true

@@ -39,12 +39,12 @@ func (r *Recursive) Inputs() []Rel { return []Rel{r.First, r.Next} }
 // Inputs implements Rel.
 func (r *WorkingTable) Inputs() []Rel { return nil }
 
-func (r *Recursive) line() string {
-	return fmt.Sprintf("recursive%s @%d %s", map[bool]string{true: " distinct"}[r.Distinct], r.Table, ids(r.Columns))
+func (r *Recursive) explainLine() string {
+	return fmt.Sprintf("recursive%s @%d %s", map[bool]string{true: " distinct"}[r.Distinct], r.Table, formatIDs(r.Columns))
 }
 
-func (r *WorkingTable) line() string {
-	return fmt.Sprintf("working table @%d %s", r.Table, ids(r.Columns))
+func (r *WorkingTable) explainLine() string {
+	return fmt.Sprintf("working table @%d %s", r.Table, formatIDs(r.Columns))
 }
 
 // rebuild returns the operator with rel applied to both terms.
@@ -54,7 +54,7 @@ func (r *Recursive) rebuild(rel func(Rel) Rel) *Recursive {
 	return &c
 }
 
-// simplify simplifies both terms.
+// simplify simplifies both terms. If the first has no rows, so has the result.
 func (r *Recursive) simplify(o *optimizer) Rel {
 	c := r.rebuild(o.simplifyPositional)
 	if isEmpty(c.First) {

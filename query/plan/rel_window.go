@@ -77,17 +77,17 @@ func (r *Window) Outputs() []ID {
 // Inputs implements Rel.
 func (r *Window) Inputs() []Rel { return []Rel{r.Input} }
 
-func (r *Window) line() string {
+func (r *Window) explainLine() string {
 	text := "window"
 	if len(r.By) > 0 {
-		text += " by " + exprs(r.By)
+		text += " by " + formatExprs(r.By)
 	}
 	if len(r.Keys) > 0 {
-		text += " in order of " + keys(r.Keys)
+		text += " in order of " + formatKeys(r.Keys)
 	}
 	for i := range r.Funcs {
 		f := &r.Funcs[i]
-		text += fmt.Sprintf(" @%d=%s(%s)", f.ID, f.Name, exprs(f.Args))
+		text += fmt.Sprintf(" @%d=%s(%s)", f.ID, f.Name, formatExprs(f.Args))
 		if f.Filter != nil {
 			text += fmt.Sprintf(" where %v", f.Filter)
 		}
@@ -256,7 +256,7 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 		} else {
 			k += by.Float()
 		}
-		if math.IsNaN(k) && !math.IsNaN(key.Float()) { // an infinity away from the other one
+		if math.IsNaN(k) && !math.IsNaN(key.Float()) { // infinity minus infinity
 			k = math.Inf(int(end>>63 | 1))
 		}
 		return value.NewFloat(k), nil

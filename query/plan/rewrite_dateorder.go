@@ -5,8 +5,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// InDateOrder returns a bound query for a session that reads dates in another order of day, month and year than the binder. That one
-// leaves conversions open that depend on it. Here they become those of the session, before InTimeZone.
+// InDateOrder adapts a bound query to a session whose DateStyle has another order of day, month and year than the
+// default. It replaces the casts of text to dates and timestamps, which the binder has not folded, by calls that parse
+// in the locale in. It must run before InTimeZone.
 func InDateOrder(r Rel, in value.Locale) Rel {
 	reads := map[value.Kind]*function.Scalar{}
 	for _, k := range []value.Kind{value.Date, value.Timestamp, value.TimestampTZ} {

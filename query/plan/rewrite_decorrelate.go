@@ -54,7 +54,7 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 	return p.joinDomain(r)
 }
 
-// extract applies the rule for the type of the operator.
+// extract decorrelates an operator by the rule for its type. It reports false if no rule applies.
 func (p *decorrelator) extract(r Rel) (Rel, bool) {
 	switch r := r.(type) {
 	case *Filter:
@@ -85,7 +85,7 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 			return nil, false
 		}
 		in, ok := p.decorrelate(r.Input)
-		return in, ok && p.hasOneRow(in)
+		return in, ok && p.hasAtMostOneMatch(in)
 	}
 	return nil, false
 }
@@ -97,7 +97,7 @@ func (p *decorrelator) extractConditions(conds []*Expr) (own []*Expr, ok bool) {
 			own = append(own, c)
 			continue
 		}
-		if hasSub(c) {
+		if containsSubquery(c) {
 			return nil, false
 		}
 		p.conds = append(p.conds, c)
@@ -120,13 +120,14 @@ func foldDeep(e *Expr) *Expr {
 	return fold(&c)
 }
 
-// hasOneRow reports whether each outer row has one match at most.
-func (p *decorrelator) hasOneRow(r Rel) bool {
+// hasAtMostOneMatch reports whether each outer row has one match at most.
+func (p *decorrelator) hasAtMostOneMatch(r Rel) bool {
 	own := outputs(r)
-	return unique(r, determinedColumns(nil, p.conds, own), false)
+	return isUniqueOn(r, determinedColumns(nil, p.conds, own), false)
 }
 
-// project defers the columns that refer to outer columns.
+// project decorrelates a projection. It defers the columns that refer to outer columns, and keeps those that the join
+// conditions need.
 func (p *decorrelator) project(r *Project) (Rel, bool) {
 	in, ok := p.decorrelate(r.Input)
 	if !ok {
@@ -143,7 +144,7 @@ func (p *decorrelator) project(r *Project) (Rel, bool) {
 			c.Columns = append(c.Columns, Computed{col.ID, e})
 			continue
 		}
-		if hasSub(e) {
+		if containsSubquery(e) {
 			return nil, false
 		}
 		if p.deferred == nil {
@@ -172,8 +173,8 @@ func (p *decorrelator) project(r *Project) (Rel, bool) {
 	return c, true
 }
 
-// aggregate adds the columns that join the rows with outer rows to the grouping columns. That is only possible
-// if the conditions are equalities.
+// aggregate decorrelates an aggregate by also grouping by the columns that the extracted conditions compare with outer
+// rows. These conditions must be equalities. Without GROUP BY it sets overNoRows.
 func (p *decorrelator) aggregate(r *Aggregate) (Rel, bool) {
 	often, others := p.ignoreDuplicates, maps.Clone(p.deferred) // of earlier siblings
 	p.ignoreDuplicates = often && len(r.Aggs) == 0              // aggregate functions count duplicates

@@ -46,7 +46,7 @@ func fold(e *Expr) *Expr {
 		}
 		constant = constant && a.Op == Constant
 	}
-	if constant && !volatile(e) {
+	if constant && !isVolatile(e) {
 		args := make([]value.Value, len(e.Args))
 		for i, a := range e.Args {
 			args[i] = a.Value
@@ -67,7 +67,7 @@ func compareUnconverted(e *Expr) *Expr {
 		if a.Op != Cast || !isOrderPreserving(a.Args[0].Kind(), a.Kind()) {
 			continue
 		}
-		if a.Args[0].Kind() == value.Date && a.Args[0].Op == Column && isConstant(with) {
+		if a.Args[0].Kind() == value.Date && a.Args[0].Op == Column && isRowIndependent(with) {
 			if n := dateAgainstTimestamp(e, a.Args[0], with, i > 0); n != nil {
 				return n
 			}
@@ -91,8 +91,8 @@ func compareUnconverted(e *Expr) *Expr {
 	return e
 }
 
-// isConstant reports whether an expression does not refer to the row.
-func isConstant(e *Expr) bool {
+// isRowIndependent reports whether an expression has no column and no subquery.
+func isRowIndependent(e *Expr) bool {
 	found := false
 	e.Walk(func(e *Expr) bool {
 		found = found || e.Op == Column || e.Sub != nil
@@ -134,15 +134,16 @@ func constantFor(e *Expr, v value.Value) *Expr {
 	return &Expr{Op: Constant, Type: e.Type, Value: v, At: e.At}
 }
 
+// isNull reports whether an expression is the constant null.
 func isNull(e *Expr) bool { return e.Op == Constant && e.Value.IsNull() }
 
-// isTruth reports whether an expression is the constant true or false.
-func isTruth(e *Expr, truth bool) bool {
+// isBoolConstant reports whether an expression is the boolean constant truth.
+func isBoolConstant(e *Expr, truth bool) bool {
 	return e.Op == Constant && !e.Value.IsNull() && e.Value.Bool() == truth
 }
 
 // isNeverTrue reports whether a condition is the constant false or null.
-func isNeverTrue(e *Expr) bool { return isNull(e) || isTruth(e, false) }
+func isNeverTrue(e *Expr) bool { return isNull(e) || isBoolConstant(e, false) }
 
 // isStrict reports whether an operator returns null if one of its arguments is null.
 func isStrict(e *Expr) bool {
@@ -155,7 +156,8 @@ func isStrict(e *Expr) bool {
 	return false
 }
 
-// foldLogic removes neutral constants and duplicates from an AND or OR.
+// foldLogic simplifies an AND or OR. It flattens nested ones, removes neutral constants and duplicates, and factors out
+// what all parts of an OR have in common.
 func foldLogic(e *Expr) *Expr {
 	decides := e.Op == Or
 	list := make([]*Expr, 0, len(e.Args))
@@ -165,10 +167,10 @@ func foldLogic(e *Expr) *Expr {
 			parts = a.Args
 		}
 		for _, p := range parts {
-			if isTruth(p, decides) {
+			if isBoolConstant(p, decides) {
 				return p
 			}
-			if !isTruth(p, !decides) && (len(list) > maxSame || !contains(list, p)) {
+			if !isBoolConstant(p, !decides) && (len(list) > maxSame || !containsSame(list, p)) {
 				list = append(list, p)
 			}
 		}
@@ -188,9 +190,9 @@ func foldLogic(e *Expr) *Expr {
 	return &c
 }
 
-// contains reports whether a list has an expression with the same value.
-func contains(list []*Expr, e *Expr) bool {
-	return slices.ContainsFunc(list, func(o *Expr) bool { return o.Same(e) && !volatile(e) })
+// containsSame reports whether a list has the same expression as e. It is false for a volatile e, whose calls differ.
+func containsSame(list []*Expr, e *Expr) bool {
+	return slices.ContainsFunc(list, func(o *Expr) bool { return o.Same(e) && !isVolatile(e) })
 }
 
 // factorOr moves what all parts of an OR have in common out of it: (a and b) or (a and c) becomes a
@@ -198,7 +200,7 @@ func contains(list []*Expr, e *Expr) bool {
 func factorOr(e *Expr, list []*Expr) *Expr {
 	var all []*Expr
 	for _, c := range conjuncts(list[0]) {
-		if !slices.ContainsFunc(list[1:], func(o *Expr) bool { return !contains(conjuncts(o), c) }) {
+		if !slices.ContainsFunc(list[1:], func(o *Expr) bool { return !containsSame(conjuncts(o), c) }) {
 			all = append(all, c)
 		}
 	}
@@ -209,7 +211,7 @@ func factorOr(e *Expr, list []*Expr) *Expr {
 	}
 	or.Args = make([]*Expr, len(list))
 	for i, o := range list {
-		rest := slices.DeleteFunc(slices.Clone(conjuncts(o)), func(c *Expr) bool { return contains(all, c) })
+		rest := slices.DeleteFunc(slices.Clone(conjuncts(o)), func(c *Expr) bool { return containsSame(all, c) })
 		if len(rest) == 0 { // (a) or (a and b) is a
 			return conjunction(all)
 		}
@@ -247,7 +249,7 @@ func foldCase(e *Expr) *Expr {
 	list := make([]*Expr, 0, len(e.Args))
 	rest := e.Args[last]
 	for i := 0; i < last; i += 2 {
-		if isTruth(e.Args[i], true) {
+		if isBoolConstant(e.Args[i], true) {
 			rest = e.Args[i+1]
 			break
 		}

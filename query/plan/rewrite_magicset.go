@@ -6,8 +6,9 @@ import "slices"
 // a plan exponentially.
 const maxCopied = 300
 
-// fitsCopyBudget counts the operators of a tree, and reports whether it may be duplicated.
-func (o *optimizer) fitsCopyBudget(r Rel) bool {
+// chargeCopyBudget adds the operators of a tree to the count of copied ones, and reports whether that is still within
+// maxCopied. A volatile tree must never be copied.
+func (o *optimizer) chargeCopyBudget(r Rel) bool {
 	if Volatile(r) {
 		return false
 	}
@@ -33,8 +34,8 @@ func (o *optimizer) fitsCopyBudget(r Rel) bool {
 // joinDomain decorrelates an operator for which there is no other rule. It computes the outer rows a second time
 // and joins them with the operator. The result is joined with the outer rows by their key.
 func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
-	key := keyOf(p.in)
-	if key == nil || !p.fitsCopyBudget(p.in) {
+	key := notNullKey(p.in)
+	if key == nil || !p.chargeCopyBudget(p.in) {
 		return nil, false
 	}
 	around, to := p.copyWithNewIDs(p.in)
@@ -50,19 +51,19 @@ func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
 	return all, true
 }
 
-// keyOf returns a unique key of an operator whose columns are never null, nil if there is none.
-func keyOf(r Rel) (key []ID) {
+// notNullKey returns a unique key of an operator whose columns are never null, nil if there is none.
+func notNullKey(r Rel) (key []ID) {
 	full := notNullColumns(r)
 	for _, id := range r.Outputs() {
 		if full.has(id) && !slices.Contains(key, id) {
 			key = append(key, id)
 		}
 	}
-	if len(key) == 0 || !unique(r, newColumnSet(key), true) {
+	if len(key) == 0 || !isUniqueOn(r, newColumnSet(key), true) {
 		return nil
 	}
 	for i := len(key) - 1; i >= 0 && len(key) > 1; i-- {
-		if less := slices.Delete(slices.Clone(key), i, i+1); unique(r, newColumnSet(less), true) {
+		if less := slices.Delete(slices.Clone(key), i, i+1); isUniqueOn(r, newColumnSet(less), true) {
 			key = less
 		}
 	}
@@ -89,14 +90,14 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	switch r := r.(type) {
 	case *Filter:
 		all, ok := e.inline(in, r.Input)
-		return addFilter(all, conjuncts(r.Cond)), ok && !hasSub(r.Cond)
+		return addFilter(all, conjuncts(r.Cond)), ok && !containsSubquery(r.Cond)
 	case *Project:
 		all, ok := e.inline(in, r.Input)
 		c := &Project{Input: all, Columns: slices.Clone(r.Columns)}
 		for _, id := range in.Outputs() {
 			c.Columns = append(c.Columns, Computed{id, columnRef(id, columnType(in, id))})
 		}
-		return c, ok && !slices.ContainsFunc(r.Columns, func(c Computed) bool { return hasSub(c.Expr) })
+		return c, ok && !slices.ContainsFunc(r.Columns, func(c Computed) bool { return containsSubquery(c.Expr) })
 	case *Sort:
 		return e.inline(in, r.Input)
 	case *Aggregate:
@@ -106,7 +107,7 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 		all, ok := e.inline(in, r.Input)
 		c := *r
 		c.Input = all
-		return &c, ok && !slices.ContainsFunc(r.Runs, func(of SetFunction) bool { return slices.ContainsFunc(of.Exprs(), hasSub) })
+		return &c, ok && !slices.ContainsFunc(r.Runs, func(of SetFunction) bool { return slices.ContainsFunc(of.Exprs(), containsSubquery) })
 	case *Join:
 		return e.join(in, r)
 	}
@@ -141,7 +142,7 @@ func (o *optimizer) inlineLateral(r *Join) Rel {
 // join inlines a join whose right side may refer to the outer rows.
 func (e *lateralInliner) join(in Rel, r *Join) (Rel, bool) {
 	c := *r
-	if r.Lateral || r.Kind == Full || r.On != nil && hasSub(r.On) {
+	if r.Lateral || r.Kind == Full || r.On != nil && containsSubquery(r.On) {
 		return nil, false
 	}
 	var ok bool

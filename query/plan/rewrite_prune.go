@@ -32,7 +32,7 @@ func prune(r Rel, need columnSet) Rel {
 		}
 		return &c
 	case *Aggregate:
-		c := &Aggregate{Group: r.groupKey(need), One: r.One}
+		c := &Aggregate{Group: r.minimalGroup(need), One: r.One}
 		for i := range r.Aggs {
 			if need.has(r.Aggs[i].ID) {
 				c.Aggs = append(c.Aggs, r.Aggs[i])
@@ -65,12 +65,12 @@ func (r *Join) isRedundant(need columnSet) bool {
 	if r.Kind != Left || r.Lateral || r.On == nil || need.intersects(outputs(r.Right)) {
 		return false
 	}
-	return unique(r.Right, determinedColumns(nil, conjuncts(r.On), outputs(r.Right)), false)
+	return isUniqueOn(r.Right, determinedColumns(nil, conjuncts(r.On), outputs(r.Right)), false)
 }
 
-// groupKey returns the grouping columns without those that are not needed and that others determine. The primary
+// minimalGroup returns the grouping columns without those that are not needed and that others determine. The primary
 // key determines all columns of a table.
-func (r *Aggregate) groupKey(need columnSet) []ID {
+func (r *Aggregate) minimalGroup(need columnSet) []ID {
 	if newColumnSet(r.Group).isSubsetOf(need) {
 		return r.Group
 	}
@@ -141,7 +141,7 @@ func (r *Project) prune(need columnSet) Rel {
 	c := &Project{Columns: make([]Computed, 0, len(r.Columns))}
 	same := true
 	for _, col := range r.Columns {
-		if need.has(col.ID) || volatile(col.Expr) {
+		if need.has(col.ID) || isVolatile(col.Expr) {
 			same = same && col.Expr.Op == Column && col.Expr.ID == col.ID
 			c.Columns = append(c.Columns, Computed{col.ID, pruneSubs(col.Expr)})
 		}
@@ -184,6 +184,7 @@ func selectColumns(r Rel, ids []ID) Rel {
 	return p.mergeBelow()
 }
 
+// prune removes the columns that are not needed.
 func (r *Values) prune(need columnSet) Rel {
 	c := &Values{Rows: make([][]*Expr, len(r.Rows))}
 	for i, id := range r.Columns {

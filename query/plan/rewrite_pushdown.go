@@ -62,7 +62,8 @@ func unionOf(s, more columnSet) columnSet {
 	return s
 }
 
-// push pushes each condition to the side that it refers to, unless the join is outer on that side.
+// push pushes the conditions above a join and its own to the sides that they refer to, as far as its kind allows. It
+// adds implied conditions, and reduces an outer join whose null rows they reject. full is that of the function push.
 func (r *Join) push(conds []*Expr, full columnSet) Rel {
 	full = slices.Clone(full)
 	for _, c := range conds {
@@ -169,14 +170,14 @@ func equalitiesBelow(r Rel, list []*Expr) []*Expr {
 func pullUpConditions(r Rel, conds *[]*Expr) Rel {
 	switch r := r.(type) {
 	case *Filter:
-		if volatile(r.Cond) {
+		if isVolatile(r.Cond) {
 			return r
 		}
 		in := pullUpConditions(r.Input, conds)
 		*conds = append(*conds, conjuncts(r.Cond)...)
 		return in
 	case *Join:
-		if r.Kind != Inner || r.Lateral || r.On != nil && volatile(r.On) {
+		if r.Kind != Inner || r.Lateral || r.On != nil && isVolatile(r.On) {
 			return r
 		}
 		c := &Join{Left: pullUpConditions(r.Left, conds), Right: pullUpConditions(r.Right, conds)}
@@ -256,7 +257,7 @@ func impliedBySide(on []*Expr, sides ...columnSet) (list []*Expr) {
 			half := &Expr{Op: Or, Type: boolean, At: e.At}
 			for _, a := range e.Args {
 				own, _ := splitConditions(conjuncts(a), func(refs columnSet) bool { return refs.intersects(side) && !refs.intersects(other) })
-				own = slices.DeleteFunc(own, hasSub)
+				own = slices.DeleteFunc(own, containsSubquery)
 				if len(own) == 0 {
 					half = nil
 					break
@@ -271,8 +272,8 @@ func impliedBySide(on []*Expr, sides ...columnSet) (list []*Expr) {
 	return list
 }
 
-// hasSub reports whether an expression contains a subquery.
-func hasSub(e *Expr) (found bool) {
+// containsSubquery reports whether an expression contains a subquery.
+func containsSubquery(e *Expr) (found bool) {
 	e.Walk(func(e *Expr) bool {
 		found = found || e.Sub != nil
 		return !found
@@ -290,7 +291,7 @@ func (r *Project) splitPushable(conds []*Expr) (below, above []*Expr) {
 	var costly columnSet // or volatile
 	for _, c := range r.Columns {
 		by[c.ID] = c.Expr
-		if hasSub(c.Expr) || volatile(c.Expr) {
+		if containsSubquery(c.Expr) || isVolatile(c.Expr) {
 			costly.add(c.ID)
 		}
 	}
@@ -385,7 +386,7 @@ func addFilter(r Rel, conds []*Expr) Rel {
 		if isNeverTrue(c) {
 			return emptyRel(r)
 		}
-		if !isTruth(c, true) && (len(list) > maxSame || !contains(list, c)) {
+		if !isBoolConstant(c, true) && (len(list) > maxSame || !containsSame(list, c)) {
 			list = append(list, c)
 		}
 	}

@@ -98,7 +98,7 @@ func (r *Project) mergeBelow() Rel {
 	}
 	by := map[ID]*Expr{}
 	for _, c := range below.Columns {
-		if volatile(c.Expr) {
+		if isVolatile(c.Expr) {
 			return r
 		}
 		by[c.ID] = c.Expr
@@ -163,7 +163,7 @@ func (o *optimizer) join(r *Join) Rel {
 	c := *r
 	c.Left, c.Right = o.simplify(r.Left), o.simplify(r.Right)
 	if r.On != nil {
-		if c.On = o.expr(r.On); isTruth(c.On, true) {
+		if c.On = o.expr(r.On); isBoolConstant(c.On, true) {
 			c.On = nil
 		}
 	}
@@ -200,7 +200,7 @@ func (r *Join) projectLate() Rel {
 	movable := func(side Rel) *Project {
 		p, ok := side.(*Project)
 		if !ok || slices.ContainsFunc(p.Columns, func(c Computed) bool {
-			return hasSub(c.Expr) || volatile(c.Expr) || on.has(c.ID) && (c.Expr.Op != Column || c.Expr.ID != c.ID)
+			return containsSubquery(c.Expr) || isVolatile(c.Expr) || on.has(c.ID) && (c.Expr.Op != Column || c.Expr.ID != c.ID)
 		}) {
 			return nil
 		}
@@ -235,7 +235,7 @@ func (r *Join) projectLate() Rel {
 // aggregate simplifies an aggregate: it removes sorts that do not matter, and constant or duplicate grouping
 // columns.
 func (o *optimizer) aggregate(r *Aggregate) Rel {
-	c := o.computeBelow(&Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One})
+	c := o.hoistVolatileArguments(&Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One})
 	if !slices.ContainsFunc(c.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() }) {
 		c.Input = withoutOrder(c.Input)
 	}
@@ -249,7 +249,7 @@ func (o *optimizer) aggregate(r *Aggregate) Rel {
 		}
 	}
 	for i := range c.Aggs {
-		if f := c.Aggs[i].Filter; f != nil && isTruth(f, true) {
+		if f := c.Aggs[i].Filter; f != nil && isBoolConstant(f, true) {
 			c.Aggs[i].Filter = nil
 		}
 	}
@@ -261,7 +261,7 @@ func (o *optimizer) aggregate(r *Aggregate) Rel {
 
 // dropIfUnique returns the input instead of the aggregate if it only removes duplicates and there are none.
 func (r *Aggregate) dropIfUnique() Rel {
-	if len(r.Aggs) == 0 && !r.One && unique(r.Input, newColumnSet(r.Group), true) {
+	if len(r.Aggs) == 0 && !r.One && isUniqueOn(r.Input, newColumnSet(r.Group), true) {
 		return r.Input
 	}
 	return r
@@ -289,7 +289,7 @@ func (o *optimizer) limit(r *Limit) Rel {
 	return c
 }
 
-// set simplifies a set operation with an empty input.
+// set simplifies both sides of a set operation, and removes the operation if one is empty.
 func (o *optimizer) set(r *Set) Rel {
 	c := *r
 	c.Left, c.Right = o.simplifyPositional(r.Left), o.simplifyPositional(r.Right)

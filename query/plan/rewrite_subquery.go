@@ -23,7 +23,7 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 		return fold(e)
 	}
 	if p, ok := e.Sub.(*Project); ok && e.Op == Scalar {
-		if v, ok := p.Input.(*Values); ok && len(v.Rows) == 1 && len(v.Columns) == 0 && !volatile(p.Columns[0].Expr) {
+		if v, ok := p.Input.(*Values); ok && len(v.Rows) == 1 && len(v.Columns) == 0 && !isVolatile(p.Columns[0].Expr) {
 			return fold(p.Columns[0].Expr)
 		}
 	}

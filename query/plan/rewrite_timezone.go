@@ -12,29 +12,29 @@ import (
 // localTime marks a constant timestamp whose text names no time zone: it was read as one of UTC.
 const localTime = 1
 
-// InTimeZone returns a bound query for a session whose time zone is not UTC. The binder leaves open of which zone the conversions
-// between timestamps with time zone and other types are. Here they become those of the zone; all that are in the result are in UTC,
-// as they are in a session without a zone. Most become calls of timezone(), which fragments can compute.
+// InTimeZone adapts a bound query to a session whose time zone is not UTC. It replaces the casts, arithmetic and calls
+// that depend on the time zone by ones for zone. Those that remain in the result work in UTC. Most become calls of
+// timezone(), which fragments can compute.
 func InTimeZone(r Rel, zone *time.Location) Rel {
 	z := &zoneRewriter{zone: zone}
-	z.toText = z.local("text of timestamptz", kinds{value.TimestampTZ}, value.Text, func(a []value.Value) (value.Value, error) {
+	z.toText = z.localFunction("text of timestamptz", kinds{value.TimestampTZ}, value.Text, func(a []value.Value) (value.Value, error) {
 		return value.NewText(string(a[0].AppendIn(nil, zone))), nil
 	})
-	z.toJSON = z.local("json of timestamptz", kinds{value.TimestampTZ}, value.JSON, func(a []value.Value) (value.Value, error) {
+	z.toJSON = z.localFunction("json of timestamptz", kinds{value.TimestampTZ}, value.JSON, func(a []value.Value) (value.Value, error) {
 		return function.TimeToJSON(a[0], zone), nil
 	})
-	z.fromText = z.local("timestamptz of text", kinds{value.Text}, value.TimestampTZ, func(a []value.Value) (value.Value, error) {
+	z.fromText = z.localFunction("timestamptz of text", kinds{value.Text}, value.TimestampTZ, func(a []value.Value) (value.Value, error) {
 		return value.ParseIn(a[0].Text(), value.Type{Kind: value.TimestampTZ}, value.Locale{Zone: zone})
 	})
-	z.add = z.local("timestamptz + interval", kinds{value.TimestampTZ, value.Interval}, value.TimestampTZ, func(a []value.Value) (value.Value, error) {
+	z.add = z.localFunction("timestamptz + interval", kinds{value.TimestampTZ, value.Interval}, value.TimestampTZ, func(a []value.Value) (value.Value, error) {
 		return value.AddIn(a[0], a[1].Period(), zone)
 	})
-	z.toChar = z.local("to_char of timestamptz", kinds{value.TimestampTZ, value.Text}, value.Text, func(a []value.Value) (value.Value, error) {
+	z.toChar = z.localFunction("to_char of timestamptz", kinds{value.TimestampTZ, value.Text}, value.Text, func(a []value.Value) (value.Value, error) {
 		return function.TimeToChar(a[0], a[1].Text(), zone)
 	})
 	for _, name := range []string{"extract", "date_part", "date_trunc"} {
-		z.fields = append(z.fields, z.local(name+" of timestamptz", kinds{value.Text, value.TimestampTZ}, fieldFunction(name, value.TimestampTZ).Result, func(a []value.Value) (value.Value, error) {
-			return z.field(name, a[0], a[1])
+		z.fields = append(z.fields, z.localFunction(name+" of timestamptz", kinds{value.Text, value.TimestampTZ}, fieldFunction(name, value.TimestampTZ).Result, func(a []value.Value) (value.Value, error) {
+			return z.evalField(name, a[0], a[1])
 		}))
 	}
 	return z.rel(r)
@@ -49,10 +49,11 @@ type zoneRewriter struct {
 	fields                                []*function.Scalar
 }
 
-func (*zoneRewriter) local(name string, args kinds, result value.Kind, call func([]value.Value) (value.Value, error)) *function.Scalar {
+func (*zoneRewriter) localFunction(name string, args kinds, result value.Kind, call func([]value.Value) (value.Value, error)) *function.Scalar {
 	return function.Local(function.Scalar{Name: name, Args: args, Result: result}, call)
 }
 
+// rel rewrites an operator tree for the zone.
 func (z *zoneRewriter) rel(r Rel) Rel {
 	r = rebuild(r, z.rel, z.expr)
 	if s, ok := r.(*ProjectSet); ok { // a copy
@@ -66,7 +67,7 @@ func (z *zoneRewriter) rel(r Rel) Rel {
 // expr rewrites an expression and its subqueries.
 func (z *zoneRewriter) expr(e *Expr) *Expr {
 	if e.Op == Now { // which is a timestamp of UTC
-		return z.clock(inUTC(e, value.TimestampTZ))
+		return z.toLocalTime(inUTC(e, value.TimestampTZ))
 	}
 	if e.Op == Cast && e.Kind() == value.TimestampTZ && e.Args[0].Op == Now {
 		return e
@@ -79,7 +80,7 @@ func (z *zoneRewriter) expr(e *Expr) *Expr {
 	switch e.Op {
 	case Constant:
 		if e.Kind() == value.TimestampTZ && e.N == localTime && !e.Value.IsNull() {
-			return z.moment(&Expr{Op: Constant, Type: value.Type{Kind: value.Timestamp}, Value: value.NewTimestamp(e.Value.Int()), At: e.At})
+			return z.fromLocalTime(&Expr{Op: Constant, Type: value.Type{Kind: value.Timestamp}, Value: value.NewTimestamp(e.Value.Int()), At: e.At})
 		}
 	case Cast, Assign:
 		return z.cast(&c)
@@ -91,19 +92,20 @@ func (z *zoneRewriter) expr(e *Expr) *Expr {
 	return &c
 }
 
-// inUTC converts an expression as all sessions do.
+// inUTC casts an expression to the kind k in UTC, regardless of the session's zone.
 func inUTC(e *Expr, k value.Kind) *Expr {
 	return &Expr{Op: Cast, Type: value.Type{Kind: k}, Args: []*Expr{e}, At: e.At}
 }
 
-// clock returns the time that the clocks of the zone show at a timestamp with time zone.
-func (z *zoneRewriter) clock(e *Expr) *Expr { return z.timezone(e, value.TimestampTZ) }
+// toLocalTime converts a timestamp with time zone to the local timestamp in the zone.
+func (z *zoneRewriter) toLocalTime(e *Expr) *Expr { return z.timezone(e, value.TimestampTZ) }
 
-// moment returns the timestamp with time zone at which the clocks show a time.
-func (z *zoneRewriter) moment(e *Expr) *Expr { return z.timezone(e, value.Timestamp) }
+// fromLocalTime converts a local timestamp in the zone to a timestamp with time zone.
+func (z *zoneRewriter) fromLocalTime(e *Expr) *Expr { return z.timezone(e, value.Timestamp) }
 
+// timezone returns e AT TIME ZONE the zone. e has the kind from.
 func (z *zoneRewriter) timezone(e *Expr, from value.Kind) *Expr {
-	return callOf(scalarFunction("timezone", value.Text, from), literal(z.zone.String()), e)
+	return callOf(scalarFunction("timezone", value.Text, from), textConstant(z.zone.String()), e)
 }
 
 // callOf returns a call whose arguments have the right types.
@@ -130,13 +132,13 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 	case from == value.TimestampTZ && to == value.Text:
 		of = callOf(z.toText, of)
 	case from == value.TimestampTZ && (to.Day() || to == value.Time):
-		of = z.clock(of)
+		of = z.toLocalTime(of)
 	case to == value.TimestampTZ && from == value.Text:
 		of = callOf(z.fromText, of)
 	case to == value.TimestampTZ && from == value.Date:
-		of = z.moment(inUTC(of, value.Timestamp))
+		of = z.fromLocalTime(inUTC(of, value.Timestamp))
 	case to == value.TimestampTZ && from == value.Timestamp:
-		of = z.moment(of)
+		of = z.fromLocalTime(of)
 	default:
 		return e
 	}
@@ -151,15 +153,15 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 func (z *zoneRewriter) castArray(e *Expr) *Expr {
 	of := e.Args[0]
 	switch {
-	case isMoment(of.Type) == isMoment(e.Type) || of.Kind() == value.Null:
+	case isTimestampTZ(of.Type) == isTimestampTZ(e.Type) || of.Kind() == value.Null:
 		return e
 	case of.Kind() == value.Text:
-		f := z.local("timestamptz[] of text", kinds{value.Text}, value.Array, func(a []value.Value) (value.Value, error) {
+		f := z.localFunction("timestamptz[] of text", kinds{value.Text}, value.Array, func(a []value.Value) (value.Value, error) {
 			return value.ParseIn(a[0].Text(), e.Type, value.Locale{Zone: z.zone})
 		})
 		return &Expr{Op: Call, Type: e.Type, Func: f, Args: e.Args, At: e.At}
 	case e.Kind() == value.Text:
-		f := z.local("text of timestamptz[]", kinds{value.Array}, value.Text, func(a []value.Value) (value.Value, error) {
+		f := z.localFunction("text of timestamptz[]", kinds{value.Array}, value.Text, func(a []value.Value) (value.Value, error) {
 			return value.NewText(string(a[0].AppendIn(nil, z.zone))), nil
 		})
 		return &Expr{Op: Call, Type: e.Type, Func: f, Args: e.Args, At: e.At}
@@ -190,7 +192,7 @@ func (z *zoneRewriter) call(e *Expr) *Expr {
 	switch name := e.Func.Name; {
 	case takes < 0 || name == "timezone":
 	case name == "age":
-		return callOf(scalarFunction(name, value.Timestamp, value.Timestamp), z.clock(e.Args[0]), z.clock(e.Args[1]))
+		return callOf(scalarFunction(name, value.Timestamp, value.Timestamp), z.toLocalTime(e.Args[0]), z.toLocalTime(e.Args[1]))
 	case name == "to_char":
 		return callOf(z.toChar, e.Args...)
 	case slices.Contains(fieldFunctions, name):
@@ -215,12 +217,13 @@ func (z *zoneRewriter) call(e *Expr) *Expr {
 // fieldFunctions are the functions that have the name of a field of a time as their first argument.
 var fieldFunctions = []string{"extract", "date_part", "date_trunc"}
 
+// fieldFunction returns the overload of one of fieldFunctions for times of kind k.
 func fieldFunction(name string, k value.Kind) *function.Scalar {
 	return scalarFunction(name, value.Text, k)
 }
 
-// fieldCall rewrites a call of one of fieldFunctions. Fragments can compute it if the field is a constant for which the clocks are
-// enough.
+// fieldCall rewrites a call of one of fieldFunctions. If the field is a constant that follows from the local time, the
+// result uses built-in functions, which fragments can compute.
 func (z *zoneRewriter) fieldCall(e *Expr) *Expr {
 	name, field := e.Func.Name, ""
 	if e.Args[0].Op == Constant {
@@ -228,12 +231,12 @@ func (z *zoneRewriter) fieldCall(e *Expr) *Expr {
 	}
 	day := slices.Contains([]string{"day", "week", "month", "quarter", "year"}, field)
 	hour := slices.Contains([]string{"hour", "minute", "second"}, field)
-	at, clock := e.Args[1], z.clock(e.Args[1])
+	at, clock := e.Args[1], z.toLocalTime(e.Args[1])
 	onClock := callOf(fieldFunction(name, value.Timestamp), e.Args[0], clock)
 	switch {
 	case day && name == "date_trunc":
-		return z.moment(onClock)
-	case hour && name == "date_trunc": // the clocks may show the hour twice
+		return z.fromLocalTime(onClock)
+	case hour && name == "date_trunc": // a local hour can occur twice
 		return difference(at, difference(clock, onClock, value.Interval), value.TimestampTZ)
 	case name != "date_trunc" && (day || hour || slices.Contains([]string{"dow", "isodow", "doy"}, field)):
 		return onClock
@@ -243,12 +246,13 @@ func (z *zoneRewriter) fieldCall(e *Expr) *Expr {
 	return callOf(z.fields[slices.Index(fieldFunctions, name)], e.Args...)
 }
 
+// difference returns the expression a - b, of kind k.
 func difference(a, b *Expr, k value.Kind) *Expr {
 	return &Expr{Op: Calculate, N: int(value.Sub), Type: value.Type{Kind: k}, Args: []*Expr{a, b}, At: a.At}
 }
 
-// field computes one of fieldFunctions for any field.
-func (z *zoneRewriter) field(name string, field, at value.Value) (value.Value, error) {
+// evalField evaluates the function name, one of fieldFunctions, for any field of the timestamp with time zone at.
+func (z *zoneRewriter) evalField(name string, field, at value.Value) (value.Value, error) {
 	clock, err := scalarFunction("timezone", value.Text, value.TimestampTZ).Call([]value.Value{value.NewText(z.zone.String()), at})
 	if err != nil {
 		return clock, err
@@ -262,7 +266,7 @@ func (z *zoneRewriter) field(name string, field, at value.Value) (value.Value, e
 		if err != nil {
 			return v, err
 		}
-		if cut := clock.Int() - v.Int(); cut < 3600*second { // the clocks may show the hour twice
+		if cut := clock.Int() - v.Int(); cut < 3600*second { // a local hour can occur twice
 			return value.NewTimestampTZ(at.Int() - cut), nil
 		}
 		return scalarFunction("timezone", value.Text, value.Timestamp).Call([]value.Value{value.NewText(z.zone.String()), v})

@@ -2,40 +2,40 @@ package plan
 
 import "slices"
 
-// unique reports whether an operator returns at most one row for given values of some columns. nulls says that
+// isUniqueOn reports whether an operator returns at most one row for given values of some columns. nulls says that
 // these values may be null, in which case unique indexes on nullable columns do not count.
-func unique(r Rel, given columnSet, nulls bool) bool {
+func isUniqueOn(r Rel, given columnSet, nulls bool) bool {
 	switch r := r.(type) {
 	case *Scan:
-		return r.unique(given, nulls)
+		return r.isUniqueOn(given, nulls)
 	case *Filter:
 		own := outputs(r)
-		return unique(r.Input, determinedColumns(given, conjuncts(r.Cond), own), nulls)
+		return isUniqueOn(r.Input, determinedColumns(given, conjuncts(r.Cond), own), nulls)
 	case *Project:
 		for _, c := range r.Columns {
 			if c.Expr.Op == Column && given.has(c.ID) {
 				given = unionOf(given, references(c.Expr))
 			}
 		}
-		return unique(r.Input, given, nulls)
+		return isUniqueOn(r.Input, given, nulls)
 	case *Join:
-		return r.unique(given, nulls)
+		return r.isUniqueOn(given, nulls)
 	case *Aggregate:
-		return newColumnSet(r.Group).isSubsetOf(given) || unique(r.Input, given.intersect(newColumnSet(r.Group)), nulls)
+		return newColumnSet(r.Group).isSubsetOf(given) || isUniqueOn(r.Input, given.intersect(newColumnSet(r.Group)), nulls)
 	case *Sort:
-		return unique(r.Input, given, nulls)
+		return isUniqueOn(r.Input, given, nulls)
 	case *Window:
-		return unique(r.Input, given, nulls)
+		return isUniqueOn(r.Input, given, nulls)
 	case *Limit:
-		return r.Count != nil && r.Count.Op == Constant && r.Count.Value.Int() <= 1 || unique(r.Input, given, nulls)
+		return r.Count != nil && r.Count.Op == Constant && r.Count.Value.Int() <= 1 || isUniqueOn(r.Input, given, nulls)
 	case *Values:
 		return len(r.Rows) <= 1
 	}
 	return false
 }
 
-// unique reports whether the given columns include a unique key of the table. nulls says that they can be null.
-func (r *Scan) unique(given columnSet, nulls bool) bool {
+// isUniqueOn reports whether the given columns include a unique key of the table. nulls says that they can be null.
+func (r *Scan) isUniqueOn(given columnSet, nulls bool) bool {
 	missing := func(i int) bool { return !given.has(r.Columns[i]) }
 	if !slices.ContainsFunc(r.Table.Key, missing) {
 		return true
@@ -48,11 +48,11 @@ func (r *Scan) unique(given columnSet, nulls bool) bool {
 	return false
 }
 
-// unique reports whether the join returns at most one row for fixed values of the given columns.
-func (r *Join) unique(given columnSet, nulls bool) bool {
+// isUniqueOn reports whether the join returns at most one row for fixed values of the given columns.
+func (r *Join) isUniqueOn(given columnSet, nulls bool) bool {
 	switch r.Kind {
 	case Semi, Anti:
-		return unique(r.Left, given, nulls)
+		return isUniqueOn(r.Left, given, nulls)
 	case Full:
 		return false
 	}
@@ -62,10 +62,10 @@ func (r *Join) unique(given columnSet, nulls bool) bool {
 	}
 	left, right := outputs(r.Left), outputs(r.Right)
 	// If one side has one row, its columns have given values for the other side.
-	if unique(r.Left, given, nulls) && unique(r.Right, determinedColumns(unionOf(given, left), on, right), nulls) {
+	if isUniqueOn(r.Left, given, nulls) && isUniqueOn(r.Right, determinedColumns(unionOf(given, left), on, right), nulls) {
 		return true
 	}
-	return r.Kind == Inner && unique(r.Right, given, nulls) && unique(r.Left, determinedColumns(unionOf(given, right), on, left), nulls)
+	return r.Kind == Inner && isUniqueOn(r.Right, given, nulls) && isUniqueOn(r.Left, determinedColumns(unionOf(given, right), on, left), nulls)
 }
 
 // determinedColumns returns the given columns, and the columns of own that conditions equate with them, with

@@ -27,9 +27,9 @@ func (o *optimizer) unnest(r Rel) Rel {
 		c := *r
 		c.Left, c.Right = o.unnest(r.Left), o.unnest(r.Right)
 		if c.Lateral {
-			return o.lateral(&c)
+			return o.unnestLateral(&c)
 		}
-		if c.Kind != Inner || c.On == nil || !hasSub(c.On) {
+		if c.Kind != Inner || c.On == nil || !containsSubquery(c.On) {
 			return &c
 		}
 		on := conjuncts(c.On)
@@ -64,11 +64,11 @@ func (o *optimizer) unnest(r Rel) Rel {
 	return r
 }
 
-// filterUnnested filters rows by conditions of which some contain subqueries.
+// filterUnnested filters in by conditions, and turns the subqueries in these into joins where that is possible.
 func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	var plain, rest []*Expr
 	for _, c := range conds {
-		if hasSub(c) {
+		if containsSubquery(c) {
 			rest = append(rest, c)
 		} else {
 			plain = append(plain, c)
@@ -76,7 +76,7 @@ func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	}
 	r := addFilter(in, plain)
 	for _, c := range rest {
-		if next, ok := o.joinCondition(r, c); ok {
+		if next, ok := o.subqueryToSemiJoin(r, c); ok {
 			r = next
 			continue
 		}
@@ -86,14 +86,14 @@ func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	return r
 }
 
-// joinCondition replaces a condition that is a subquery, such as EXISTS or IN, by a semi join or an anti join.
+// subqueryToSemiJoin replaces a condition that is a subquery, such as EXISTS or IN, by a semi join or an anti join.
 // It reports false if that is not possible.
-func (o *optimizer) joinCondition(in Rel, c *Expr) (Rel, bool) {
+func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	kind := Semi
 	if c.Op == Not && c.Args[0].Op == Exists {
 		kind, c = Anti, c.Args[0]
 	}
-	if c.Sub == nil || c.Op == Scalar || volatile(c) {
+	if c.Sub == nil || c.Op == Scalar || isVolatile(c) {
 		return nil, false
 	}
 	// Columns of queries further out count as outer columns as well.
@@ -104,7 +104,7 @@ func (o *optimizer) joinCondition(in Rel, c *Expr) (Rel, bool) {
 	}
 	var x *Expr
 	if c.Op != Exists {
-		if x = o.joinSubqueries(&in, c.Args[0]); hasSub(x) {
+		if x = o.joinSubqueries(&in, c.Args[0]); containsSubquery(x) {
 			return nil, false
 		}
 	}
@@ -119,15 +119,15 @@ func (o *optimizer) joinCondition(in Rel, c *Expr) (Rel, bool) {
 	id := sub.Outputs()[0]
 	y := substitute(columnRef(id, columnType(sub, id)), p.deferred)
 	if c.Op == AllOf {
-		return o.joinAll(in, right, c, x, y, p.conds)
+		return o.allToAntiJoin(in, right, c, x, y, p.conds)
 	}
 	cond := &Expr{Op: Compare, Type: boolean, Test: c.Test, Args: []*Expr{x, y}, At: c.At}
 	return newJoin(Semi, in, right, append(p.conds, cond)), true
 }
 
-// joinAll replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or
+// allToAntiJoin replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or
 // null. x and y are the compared expressions.
-func (o *optimizer) joinAll(in, right Rel, c, x, y *Expr, conds []*Expr) (Rel, bool) {
+func (o *optimizer) allToAntiJoin(in, right Rel, c, x, y *Expr, conds []*Expr) (Rel, bool) {
 	cond := &Expr{Op: Compare, Type: boolean, Test: c.Test.Not(), Args: []*Expr{x, y}, At: c.At}
 	full := unionOf(notNullColumns(in), notNullColumns(right))
 	var nulls []*Expr
@@ -142,7 +142,7 @@ func (o *optimizer) joinAll(in, right Rel, c, x, y *Expr, conds []*Expr) (Rel, b
 	case len(conds) > 0:
 		or := &Expr{Op: Or, Type: boolean, Args: append(nulls, cond), At: c.At}
 		return newJoin(Anti, in, right, append(conds, or)), true
-	case hasLimit(right) || !o.fitsCopyBudget(right):
+	case hasLimit(right) || !o.chargeCopyBudget(right):
 		return nil, false // a second evaluation could return other rows
 	}
 	// Without other join conditions, nulls are tested separately, so that the join keeps its equality. No row passes
@@ -175,14 +175,14 @@ func newJoin(kind JoinKind, left, right Rel, conds []*Expr) Rel {
 	return j
 }
 
-// joinSubqueries joins the correlated subqueries of an expression to its input, and replaces them by columns of
-// the join.
+// joinSubqueries joins the correlated scalar and EXISTS subqueries of an expression to *in where that is possible. It
+// returns the expression with columns of the join in their place.
 func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
-	if !hasSub(e) {
+	if !containsSubquery(e) {
 		return e
 	}
 	return e.Rewrite(func(e *Expr) *Expr {
-		if e.Sub != nil && volatile(e) {
+		if e.Sub != nil && isVolatile(e) {
 			return e
 		}
 		switch e.Op {
@@ -203,7 +203,7 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 }
 
 // joinScalar joins a scalar subquery to an operator by a left join, and returns the expression that replaces it.
-// It returns nil if the subquery is uncorrelated, or if there is no way.
+// It updates *in. It returns nil if the subquery is uncorrelated or cannot be decorrelated.
 func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 	p := &decorrelator{optimizer: o, outer: unionOf(outputs(*in), outerColumns(sub))}
 	if !p.isCorrelated(sub) {
@@ -218,7 +218,7 @@ func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 		p = &decorrelator{optimizer: o, outer: p.outer, in: *in}
 		right, ok = p.decorrelate(sub)
 	}
-	if !ok || !p.hasOneRow(right) {
+	if !ok || !p.hasAtMostOneMatch(right) {
 		return nil
 	}
 	v, ok := p.joinedValue(right, sub.Outputs()[0], t)
@@ -229,8 +229,9 @@ func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 	return v
 }
 
-// aggregateAfterJoin joins the input of an aggregate subquery first, and then groups the result by the outer
-// rows. Any join condition is possible, but the outer rows must be unique.
+// aggregateAfterJoin left-joins the input of an aggregate subquery to *in, and then groups the result by the outer
+// rows. Any join condition is possible, but the outer rows must be unique. It returns the subquery's value, or nil if
+// that fails.
 func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 	v := columnRef(sub.Outputs()[0], t)
 	if p, ok := sub.(*Project); ok {
@@ -241,7 +242,7 @@ func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 	}
 	a, ok := sub.(*Aggregate)
 	group := (*in).Outputs()
-	if !ok || !a.One || hasSub(v) || !unique(*in, newColumnSet(group), true) {
+	if !ok || !a.One || containsSubquery(v) || !isUniqueOn(*in, newColumnSet(group), true) {
 		return nil
 	}
 	a = a.withExplicitOrder()
@@ -307,8 +308,9 @@ func (p *decorrelator) joinedValue(right Rel, id ID, t value.Type) (*Expr, bool)
 	return nil, false
 }
 
-// lateral turns a lateral join into an ordinary join if that is possible.
-func (o *optimizer) lateral(r *Join) Rel {
+// unnestLateral turns a lateral join into an ordinary join, or else inlines its right side. It returns r if neither is
+// possible.
+func (o *optimizer) unnestLateral(r *Join) Rel {
 	if Volatile(r.Right) {
 		return r
 	}

@@ -10,13 +10,13 @@ import "slices"
 // aggregate such as string_agg exceed the memory, their input is read and its functions are called once more; the first
 // results are dropped.
 
-// volatile reports whether an expression or one of its subqueries calls a volatile function.
-func volatile(e *Expr) bool {
+// isVolatile reports whether an expression or one of its subqueries calls a volatile function.
+func isVolatile(e *Expr) bool {
 	if e.Op == Call && e.Func.Volatile || e.Sub != nil && Volatile(e.Sub) {
 		return true
 	}
 	for _, a := range e.Args {
-		if volatile(a) {
+		if isVolatile(a) {
 			return true
 		}
 	}
@@ -24,10 +24,10 @@ func volatile(e *Expr) bool {
 }
 
 // Volatile reports whether the expression or one of its subqueries calls a volatile function.
-func (e *Expr) Volatile() bool { return volatile(e) }
+func (e *Expr) Volatile() bool { return isVolatile(e) }
 
-// staysHere reports whether an expression calls a volatile function that only the session's node can call.
-func staysHere(e *Expr) (found bool) {
+// needsSessionNode reports whether an expression calls a volatile function that only the session's node can call.
+func needsSessionNode(e *Expr) (found bool) {
 	e.Walk(func(e *Expr) bool {
 		found = found || e.Op == Call && e.Func.Volatile && (e.Func.Session || e.Func.Local)
 		return !found
@@ -35,15 +35,15 @@ func staysHere(e *Expr) (found bool) {
 	return found
 }
 
-// splitHere splits a filter into the conditions that only the session's node can test, and an operator that tests the
+// splitSessionConditions splits a filter into the conditions that only the session's node can test, and an operator that tests the
 // others.
-func (r *Filter) splitHere() (here []*Expr, others Rel) {
-	if !staysHere(r.Cond) {
+func (r *Filter) splitSessionConditions() (here []*Expr, others Rel) {
+	if !needsSessionNode(r.Cond) {
 		return nil, r
 	}
 	var rest []*Expr
 	for _, c := range conjuncts(r.Cond) {
-		if staysHere(c) {
+		if needsSessionNode(c) {
 			here = append(here, c)
 		} else {
 			rest = append(rest, c)
@@ -55,19 +55,19 @@ func (r *Filter) splitHere() (here []*Expr, others Rel) {
 // Volatile reports whether an operator or one below it calls a volatile function. Each run can then return other
 // rows.
 func Volatile(r Rel) (found bool) {
-	eachExpr(r, func(e *Expr) { found = found || volatile(e) })
+	eachExpr(r, func(e *Expr) { found = found || isVolatile(e) })
 	for _, in := range r.Inputs() {
 		found = found || Volatile(in)
 	}
 	return found
 }
 
-// computeBelow computes the volatile arguments of aggregates in a projection below, once for each row. DISTINCT reads the
+// hoistVolatileArguments computes the volatile arguments of aggregates in a projection below, once for each row. DISTINCT reads the
 // arguments of some rows again if they exceed the memory.
-func (o *optimizer) computeBelow(r *Aggregate) *Aggregate {
+func (o *optimizer) hoistVolatileArguments(r *Aggregate) *Aggregate {
 	before, by := &Project{Input: r.Input}, map[*Expr]*Expr{}
 	aggs := mapAggs(r.Aggs, func(e *Expr) *Expr {
-		if !volatile(e) {
+		if !isVolatile(e) {
 			return e
 		}
 		if by[e] == nil {
@@ -87,11 +87,11 @@ func (o *optimizer) computeBelow(r *Aggregate) *Aggregate {
 
 // splitVolatile splits conditions into those that call volatile functions, which stay where they are, and the others.
 func splitVolatile(conds []*Expr) (stay, movable []*Expr) {
-	if !slices.ContainsFunc(conds, volatile) { // the usual case needs no copy
+	if !slices.ContainsFunc(conds, isVolatile) { // the usual case needs no copy
 		return nil, conds
 	}
 	for _, c := range conds {
-		if volatile(c) {
+		if isVolatile(c) {
 			stay = append(stay, c)
 		} else {
 			movable = append(movable, c)

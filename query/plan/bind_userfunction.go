@@ -20,17 +20,17 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	}
 	list := b.schema.FunctionsNamed(namespace, name)
 	if len(list) > 0 && namespace != "" {
-		return b.createdCall(s, f, list)
+		return b.bindUserFunctionCall(s, f, list)
 	}
 	e, err := b.builtInCall(s, f)
 	if len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction {
-		return b.createdCall(s, f, list)
+		return b.bindUserFunctionCall(s, f, list)
 	}
 	return e, err
 }
 
-// createdCall binds the call of a user-defined function.
-func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) (*Expr, error) {
+// bindUserFunctionCall binds the call of a user-defined function. list has its overloads.
+func (b *binder) bindUserFunctionCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) (*Expr, error) {
 	at, name := b.positionOf(f.Location), list[0].Name
 	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
@@ -52,12 +52,12 @@ func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Func
 			fit, signatures = append(fit, of), append(signatures, func(i int) value.Kind { return of.Args[i].Type.Kind })
 		}
 	}
-	i, unique := resolve(args, signatures)
+	i, unique := resolveOverload(args, signatures)
 	switch {
 	case i < 0:
-		return nil, noFunction(name, args, at)
+		return nil, errNoFunction(name, args, at)
 	case !unique:
-		return nil, ambiguousFunction(name, args, at)
+		return nil, errAmbiguousFunction(name, args, at)
 	case fit[i].Returns == catalog.ReturnsTrigger:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers").At(at)
 	}
@@ -68,17 +68,17 @@ func (b *binder) createdCall(s *scope, f *pgquery.FuncCall, list []*catalog.Func
 	if len(f.Funcname) == 1 {
 		b.called[name] = fit[i]
 	}
-	return b.callCreated(s, fit[i], args, at)
+	return b.callUserFunction(s, fit[i], args, at)
 }
 
 // storedPlaces are the parts of a table's definition, which nodes evaluate without a session.
 var storedPlaces = []string{constraintPlace, indexExpressionPlace, indexConditionPlace, generatedPlace}
 
-// callCreated converts the arguments of a created function, and returns its body or its call.
-func (b *binder) callCreated(s *scope, of *catalog.Function, args []*Expr, at int) (_ *Expr, err error) {
+// callUserFunction converts the arguments of a user-defined function, and returns its inlined body or its call.
+func (b *binder) callUserFunction(s *scope, of *catalog.Function, args []*Expr, at int) (_ *Expr, err error) {
 	kinds := make([]value.Kind, len(args))
 	for i, a := range of.Args {
-		if unknown(args[i]) {
+		if isUntyped(args[i]) {
 			if args[i], err = b.setType(args[i], a.Type); err != nil {
 				return nil, err
 			}

@@ -10,10 +10,10 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// changingQuery binds the i-th query of a WITH clause, which changes rows. It returns a placeholder query for its result,
-// and the clause with that in its place. The result has no rows: the session runs the change before the statement, and
-// then binds the statement with them.
-func (b *binder) changingQuery(w *pgquery.WithClause, i int) (*pgquery.WithClause, *pgquery.SelectStmt, error) {
+// bindModifyingCTE binds the i-th query of a WITH clause, which modifies data. It returns a copy of the clause with a
+// placeholder in place of that query, and the placeholder. The placeholder has the RETURNING columns but no rows: the
+// session runs the change first, and then binds the statement again with its rows.
+func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int) (*pgquery.WithClause, *pgquery.SelectStmt, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	at := b.positionOf(e.Location)
 	if b.inner {
@@ -64,8 +64,8 @@ func ReplaceWithQuery(w *pgquery.WithClause, i, n int) *pgquery.WithClause {
 	return c
 }
 
-// ChangingWithQuery returns the i-th query of a WITH clause as a statement of its own, with the queries before it. Of
-// these none may change rows any more: see ReplaceWithQuery.
+// ChangingWithQuery returns the i-th query of a WITH clause as a statement of its own, with the preceding queries as
+// its WITH clause. Those that modify data must have been replaced: see ReplaceWithQuery.
 func ChangingWithQuery(w *pgquery.WithClause, i int) *pgquery.Node {
 	n := proto.CloneOf(w.Ctes[i].GetCommonTableExpr().Ctequery)
 	with := &pgquery.WithClause{Ctes: slices.Clone(w.Ctes[:i]), Recursive: w.Recursive, Location: w.Location}

@@ -36,7 +36,7 @@ func (b *binder) createLike(t *catalog.Table, l *pgquery.TableLikeClause) (rest 
 		switch {
 		case c.Identity != "" && copies(likeIdentity):
 			next.Identity = c.Identity
-			if err := b.columnSequence(t, len(t.Columns), &next, nil); err != nil {
+			if err := b.addColumnSequence(t, len(t.Columns), &next, nil); err != nil {
 				return nil, err
 			}
 		case c.Identity == "" && copies(likeDefaults):
@@ -91,7 +91,7 @@ func (b *binder) copyIndexes(t, from *catalog.Table, places map[int]int) error {
 		}
 		next := catalog.Index{
 			Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint,
-			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: movedForm(x.Form, move),
+			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: remapIndexForm(x.Form, move),
 		}
 		var err error
 		if next.Name, err = b.indexName(t, next, label, 0); err != nil {
