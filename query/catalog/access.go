@@ -29,7 +29,7 @@ const (
 
 const privilegeLetters = "arwdDxtXUCTc"
 
-// privilegeNames are the names by the place of the bit.
+// privilegeNames are the names of the privileges, by bit number.
 var privilegeNames = []string{"INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE", "TEMPORARY", "CONNECT"}
 
 // ParsePrivilege returns a privilege by its name in any case, 0 if there is none of that name.
@@ -111,11 +111,11 @@ type Access struct {
 	Owner uint32 `json:",omitempty"` // 0: FirstRole
 	// Grants are nil until the first GRANT or REVOKE.
 	Grants []Grant
-	// Columns are the privileges on single columns of a table, by their place in Table.Columns.
+	// Columns are the privileges on single columns of a table, by their position in Table.Columns.
 	Columns map[int][]Grant `json:",omitempty"`
 }
 
-// OwnedBy returns the access to a new object.
+// OwnedBy returns the Access of a new object with that owner and default privileges. It is nil for FirstRole.
 func OwnedBy(owner uint32) *Access {
 	if owner == FirstRole {
 		return nil
@@ -134,7 +134,7 @@ func (a *Access) OwnerID() uint32 {
 // Granted reports whether there was a GRANT or REVOKE.
 func (a *Access) Granted() bool { return a != nil && a.Grants != nil }
 
-// List returns the privileges on an object of a kind.
+// List returns the grants on an object of kind k: the default ones if there was no GRANT or REVOKE.
 func (a *Access) List(k ObjectKind) []Grant {
 	if a.Granted() {
 		return a.Grants
@@ -188,7 +188,7 @@ func (a *Access) copyForChange(k ObjectKind) *Access {
 	return next
 }
 
-// Grant returns the access with more privileges. With option their holder may grant them to others.
+// Grant returns a copy of the access with g added to the grant between the same roles.
 func (a *Access) Grant(k ObjectKind, g Grant) *Access {
 	next := a.copyForChange(k)
 	i := slices.IndexFunc(next.Grants, func(o Grant) bool { return o.To == g.To && o.By == g.By })
@@ -201,9 +201,9 @@ func (a *Access) Grant(k ObjectKind, g Grant) *Access {
 	return next
 }
 
-// Revoke returns the access with fewer privileges, or with only the grant options gone if g.May is 0. It reports false if
-// other roles were granted privileges through a revoked option, unless cascade revokes these too. inherited returns the
-// roles whose privileges a role has.
+// Revoke returns a copy of the access without the privileges g.May and the grant options g.Options. It reports false if
+// other grants depend on a revoked option, unless cascade revokes these too. inherited returns the roles whose
+// privileges a role has.
 func (a *Access) Revoke(k ObjectKind, g Grant, cascade bool, inherited func(role uint32) map[uint32]bool) (next *Access, ok bool) {
 	next = a.copyForChange(k)
 	return next, next.revoke(k, g, cascade, inherited)

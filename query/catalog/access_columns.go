@@ -14,7 +14,7 @@ func (a *Access) Column(place int) *Access {
 	return c
 }
 
-// WithColumn returns the access to a table with other privileges on a single column.
+// WithColumn returns a copy of the access to a table with list as the grants on the column at position place.
 func (a *Access) WithColumn(place int, list []Grant) *Access {
 	if len(list) == 0 && !a.hasColumns() {
 		return a

@@ -95,7 +95,7 @@ func (s *Schema) SetDefaultAccess(tx *txn.Tx, d DefaultAccess) (next *Schema, er
 	return next, errors.Join(err, tx.Put(key, b), next.saveVersion(tx))
 }
 
-// AccessFor returns the access to a new object.
+// AccessFor returns the Access of a new object: its owner, and the grants of ALTER DEFAULT PRIVILEGES.
 func (s *Schema) AccessFor(owner uint32, k ObjectKind, namespace string) *Access {
 	if !slices.ContainsFunc(s.Defaults, func(d DefaultAccess) bool {
 		return d.Role == owner && d.Kind == k && (d.Namespace == "" || d.Namespace == namespace)

@@ -2,7 +2,7 @@ package catalog
 
 import "fmt"
 
-// Keys of advisory locks. A backup has them too, and a restore leaves them out: the sessions that hold them are not there.
+// Keys of advisory locks. A backup includes them, but a restore omits them, as their sessions do not exist there.
 const (
 	advisoryKeys  = "advisory/"
 	advisoryLocks = Home + advisoryKeys + "lock/"

@@ -28,19 +28,20 @@ func (s *Schema) BeginLoad(tx *txn.Tx, t *Table, until time.Time) (to *Table, er
 		err = next.saveVersion(tx)
 	}
 	if err == nil {
-		err = to.decodeFormerColumns()
+		err = to.initDerivedFields()
 	}
 	return to, err
 }
 
-func loadRemnant(t *Table) *Remnant {
+// remnantOfLoad returns the Remnant that records the table ID of a bulk load.
+func remnantOfLoad(t *Table) *Remnant {
 	return &Remnant{Group: t.Group.ID, Table: t.ID, Buckets: t.Group.Buckets}
 }
 
 // ExtendLoad extends the time for which the rows of an unfinished load are kept. The zero time ends the load,
 // and its rows are removed.
 func ExtendLoad(tx *txn.Tx, to *Table, until time.Time) error {
-	r := loadRemnant(to)
+	r := remnantOfLoad(to)
 	r.Until = until
 	return r.put(tx)
 }
@@ -72,7 +73,7 @@ func (r *Remnant) ExpireLoad(ctx context.Context, tx *txn.Tx) error {
 
 // HoldLoad makes a transaction that writes rows of a load fail if the load ends before it commits.
 func HoldLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
-	r := loadRemnant(to)
+	r := remnantOfLoad(to)
 	now, err := r.reload(ctx, tx)
 	if err != nil {
 		return err
@@ -111,8 +112,9 @@ func tableVersionKey(t *Table) string {
 // commits. Root.Load does that for other changes of tables.
 func HoldTableVersion(tx *txn.Tx, t *Table) error { return tx.Hold(tableVersionKey(t)) }
 
-// HoldTablesSince is Root.Load and HoldTableVersion for tables whose definitions the transaction knows from an earlier timestamp. The
-// transaction is at txn.ReadCommitted.
+// HoldTablesSince makes a transaction fail if a table definition of the database, or the ID of one of the tables,
+// changes between since and its commit. It replaces Root.Load and HoldTableVersion at txn.ReadCommitted, where
+// definitions may have been read earlier.
 func (r *Root) HoldTablesSince(tx *txn.Tx, tables []*Table, since hlc.Timestamp) error {
 	err := tx.HoldSince(r.definitionsKey, since)
 	for _, t := range tables {
@@ -135,7 +137,7 @@ func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptio
 // affected.
 func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	if err = recordRemnant(tx, old, 0); err == nil {
-		err = loadRemnant(to).Forget(tx)
+		err = remnantOfLoad(to).Forget(tx)
 	}
 	if err == nil {
 		err = tx.Delete(s.rootOrFirst().statisticsKey(old))

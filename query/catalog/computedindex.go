@@ -81,7 +81,7 @@ func (x *Index) FirstExpression() int { return x.entryColumn - len(x.Expressions
 // withComputed adds hidden columns for the expressions and conditions of indexes.
 func (t *Table) withComputed() *Table {
 	c := t.Copy()
-	c.storedColumns, c.formerValues = len(t.Columns), nil
+	c.storedColumns, c.missingValues = len(t.Columns), nil
 	for i := range c.Indexes {
 		x := &c.Indexes[i]
 		if !x.Computes() {
@@ -124,7 +124,8 @@ func (x *Index) HasEntry(values []value.Value) bool {
 	return x.entryColumn == 0 || !values[x.entryColumn].IsNull() && values[x.entryColumn].Bool()
 }
 
-// resetDerived enables the cache of Derive.
+// resetDerived clears the cache of Derive. Only tables with constraints, computed indexes, generated columns or domains
+// get one.
 func (t *Table) resetDerived() {
 	if t.derived = nil; len(t.Checks)+len(t.ForeignKeys) > 0 || t.Computes() || t.CompletesRows() {
 		t.derived = new(sync.Map)

@@ -71,7 +71,7 @@ type Referrer struct {
 	From *Table
 }
 
-// AddConstraint returns the ID for a new constraint. The table must be a copy.
+// AddConstraint allocates the ID for a new constraint, which the caller adds. The table must be a copy.
 func (t *Table) AddConstraint() uint16 {
 	t.LastIndex++
 	return t.LastIndex
@@ -126,8 +126,8 @@ func (s *Schema) ReferencesTo(table string) []Referrer {
 	return slices.Clone(all.(map[string][]Referrer)[table]) //nolint:forcetypeassert // the function above returns it
 }
 
-// Related returns the tables that are connected to a table by foreign keys, directly or through others. A
-// change of its rows can read or change them.
+// Related returns the tables that a change of t's rows can read or change through foreign keys: those that refer to t,
+// directly or indirectly, and those that t or these refer to.
 func (s *Schema) Related(t *Table) (list []*Table) {
 	changed := []*Table{t}
 	add := func(to *[]*Table, t *Table) {
@@ -161,10 +161,10 @@ func ExistenceKey(row string) string {
 	return row[:at] + string(binary.BigEndian.AppendUint16(nil, existenceIndex)) + row[prefixBytes:]
 }
 
-// Derive returns a value that is computed from the table's definition. It is computed once and cached with the
-// table.
+// Derive returns a value that of computes from the table's definition. If the table has a cache (see resetDerived), the
+// value is computed once for each key.
 func (t *Table) Derive(key string, of func() any) any {
-	if t.derived == nil { // a copy that is still being changed
+	if t.derived == nil { // no cache, as in a copy that is still being changed
 		return of()
 	}
 	if v, there := t.derived.Load(key); there {

@@ -18,9 +18,9 @@ type Decoder struct {
 
 // A field is a stored column, and the vector to decode it into, -1 to skip it.
 type field struct {
-	kind        value.Kind
-	vector      int
-	formerValue value.Value // its value in rows that are older than the column
+	kind         value.Kind
+	vector       int
+	missingValue value.Value // its value in rows that are older than the column
 }
 
 // Decoder returns a decoder for some columns. The first column goes to the first vector.
@@ -48,8 +48,8 @@ func (t *Table) Decoder(columns []int) *Decoder {
 			continue
 		}
 		f := field{kind: t.Columns[c].Type.Kind, vector: to[c]}
-		if t.formerValues != nil {
-			f.formerValue = t.formerValues[c]
+		if t.missingValues != nil {
+			f.missingValue = t.missingValues[c]
 		}
 		d.storedFields = append(d.storedFields, f)
 	}
@@ -92,7 +92,7 @@ func (d *Decoder) Decode(key, data string, into []*batch.Vector, i int) error {
 		case f.vector < 0:
 			r.NextInto(nil, i, f.kind)
 		case !r.Has():
-			into[f.vector].Set(i, f.formerValue)
+			into[f.vector].Set(i, f.missingValue)
 		default:
 			r.NextInto(into[f.vector], i, f.kind)
 		}

@@ -10,7 +10,8 @@ import (
 )
 
 // Dependencies are copies of the types that a table uses, and of the functions that its constraints, indexes and generated columns call.
-// With them a row is checked and completed by its table alone, as in a load or a restore. Each comes after those that it needs.
+// With them, the table's definition suffices to check a row and compute its generated columns, as in a load or a
+// restore. Each is listed after its own dependencies.
 type Dependencies struct {
 	Types     []*Type     `json:",omitempty"`
 	Functions []*Function `json:",omitempty"`
@@ -59,7 +60,8 @@ type Part struct {
 	Name string
 }
 
-// rewrite parses the SQL of a part as a query, and deparses it if change reports that it has changed the tree.
+// rewrite parses the SQL of a part as a query, and calls change. It returns the deparsed tree if change reports true,
+// and sql otherwise or on an error.
 func (p Part) rewrite(sql string, change func(query *pgquery.Node) bool) string {
 	text := sql
 	if p.Kind != ViewPart {
@@ -80,7 +82,8 @@ func (p Part) rewrite(sql string, change func(query *pgquery.Node) bool) string 
 	return text
 }
 
-// withExpressions returns a copy of a table in which each text of SQL is replaced. Some texts are empty.
+// withExpressions returns a copy of a table with replace applied to the SQL of each part. It also calls replace for
+// empty texts.
 func (t *Table) withExpressions(replace func(p Part, sql string) string) *Table {
 	c := t.Copy()
 	for i := range c.Columns {
@@ -157,7 +160,8 @@ type collector struct {
 	seen   map[any]bool
 }
 
-func (c *collector) isNew(object any) bool {
+// markSeen marks an object as visited, and reports whether it is the first visit.
+func (c *collector) markSeen(object any) bool {
 	if c.seen == nil {
 		c.seen = map[any]bool{}
 	}
@@ -166,10 +170,11 @@ func (c *collector) isNew(object any) bool {
 	return !seen
 }
 
+// addValueType adds the enum of a type or of its elements, if it has one.
 func (c *collector) addValueType(v value.Type) { c.addType(c.schema.EnumOf(v)) }
 
 func (c *collector) addType(t *Type) {
-	if t != nil && c.isNew(t) {
+	if t != nil && c.markSeen(t) {
 		c.addDomain(t.Domain)
 		c.Types = append(c.Types, t)
 	}
@@ -187,7 +192,7 @@ func (c *collector) addDomain(d *Domain) {
 }
 
 func (c *collector) addFunction(f *Function) {
-	if !c.isNew(f) {
+	if !c.markSeen(f) {
 		return
 	}
 	c.addValueType(f.Result)
@@ -202,6 +207,8 @@ func (c *collector) addFunction(f *Function) {
 	c.Functions = append(c.Functions, f)
 }
 
+// addSQL adds the types that the SQL of a part names, and for a check, an index or a generated column also the
+// functions.
 func (c *collector) addSQL(p Part, sql string, path []string) {
 	if sql == "" {
 		return

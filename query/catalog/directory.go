@@ -50,9 +50,9 @@ type UnknownPolicy byte
 const (
 	// UnknownShared is the first database. It is the default of clusters that were created with a single database.
 	UnknownShared UnknownPolicy = iota
-	// UnknownCreated is an empty database, which its first table creates.
+	// UnknownCreated connects them to an empty database, which is created with its first table.
 	UnknownCreated
-	// UnknownRefused is an error.
+	// UnknownRefused refuses the connection.
 	UnknownRefused
 )
 
@@ -159,7 +159,7 @@ func (d *Directory) saveVersion(tx *txn.Tx) error {
 	return tx.Put(directoryKey, append(binary.BigEndian.AppendUint64(nil, d.Version), byte(d.Unknown)))
 }
 
-// put writes a database. It replaces old unless that is nil.
+// put removes the entry old, writes the entry db, and returns the next directory. Either may be nil.
 func (d *Directory) put(tx *txn.Tx, old, db *Database) (*Directory, error) {
 	next := d.nextVersion()
 	var errs []error

@@ -14,8 +14,8 @@ import (
 // maxCommon is the maximum number of common values in a Distribution, and maxParts that of histogram buckets.
 const maxCommon, maxParts = 32, 32
 
-// distribute finds the most common values and the histogram bounds of a column in a sample of rows.
-func (d *Distribution) distribute(sample [][]value.Value, column int) {
+// fillFromSample sets the most common values and the histogram bounds from a column of a sample of rows.
+func (d *Distribution) fillFromSample(sample [][]value.Value, column int) {
 	var list []value.Value
 	for _, values := range sample {
 		if v := values[column]; !v.IsNull() {
@@ -117,7 +117,7 @@ func (d *Distribution) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Equal returns the share of rows with a value.
+// Equal returns the estimated share of rows whose value equals v.
 func (d *Distribution) Equal(v value.Value) float64 {
 	rest := 1 - d.Nulls
 	for i, c := range d.Common {

@@ -17,7 +17,7 @@
 // # Databases
 //
 // A cluster has a [Directory] of databases. Each has a [Root], below which its catalog is, and ids of tables and
-// groups that no other database has (see [Schema.Reserve]); so its rows are whole spans of keys too.
+// groups that no other database has (see [Schema.Reserve]); so its rows are contiguous key spans too.
 // [LoadDirectory], [Root.Span], [Root.Rows] and [Table.Keys] return the keys of a database or a table:
 //
 //	d, err := catalog.LoadDirectory(ctx, tx, nil)   // in a transaction
@@ -49,8 +49,8 @@
 //	C/role/version        number of changes of roles, and the next OID
 //	C/role/id/OID         a role, which all databases share
 //
-// In a cluster whose format is 1 there is only the first database, with the keys that begin with a small letter:
-// releases that knew no others read and write them.
+// In a cluster whose format is 1 there is only the first database, whose keys begin with a lower-case letter. Releases
+// without multiple databases read and write these keys.
 //
 // # Namespaces
 //

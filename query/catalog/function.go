@@ -19,7 +19,8 @@ type Function struct {
 	// Namespace is the namespace of the function, empty for PublicNamespace.
 	Namespace string     `json:",omitempty"`
 	Args      []Argument `json:",omitempty"`
-	// Result is the type of the result. A function for triggers, or one without a result, Returns something else.
+	// Result is the type of the result. Returns is ReturnsTrigger or ReturnsVoid for a function without a value, and
+	// otherwise empty.
 	Result  value.Type
 	Returns string `json:",omitempty"`
 	// Language is the language of Body: sql or plpgsql.
@@ -62,7 +63,7 @@ func (f *Function) Signature() string {
 	return strings.Join(list, ", ")
 }
 
-// Key is that of the function in Schema.Functions. Functions of the same name have other arguments.
+// Key returns the function's key in Schema.Functions: its schema, name and argument types.
 func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x00" + f.Signature() }
 
 // HasType reports whether an argument or the result is an enum, or an array of it.
@@ -99,7 +100,7 @@ func (s *Schema) addFunction(f *Function) {
 	s.Functions[f.Key()] = f
 }
 
-// FunctionsNamed returns the functions that a name can refer to. The namespace may be empty.
+// FunctionsNamed returns the overloads of a name in a namespace, or in the whole search path if that is empty.
 func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	if len(s.Functions) == 0 {
 		return nil
@@ -133,6 +134,7 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 	return next, next.putFunction(tx, &f)
 }
 
+// putFunction stores a function and the schema's version, and adds the function to s, which must be a new version.
 func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 	b, err := json.Marshal(f)
 	if err != nil {

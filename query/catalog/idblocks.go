@@ -21,7 +21,7 @@ const (
 
 const (
 	nextBlockKey     = clusterKeys + "ids"
-	idBlockOwnerKeys = clusterKeys + "owner/" // of the ID of the database that has a block, by the block's first id
+	idBlockOwnerKeys = clusterKeys + "owner/" // maps the first ID of a block to the ID of its database
 )
 
 // Reserve reserves IDs for n more tables, which the transaction is about to create.
@@ -44,7 +44,7 @@ func (s *Schema) Reserve(ctx context.Context, tx *txn.Tx, n int) (*Schema, error
 
 var errNoIDs = fmt.Errorf("catalog: the database has used up its %d table IDs: copy it into another one", uint32(firstBlockID))
 
-// idLimit returns the first ID that belongs to another database.
+// idLimit returns the end of the range of IDs that the database can currently allocate.
 func (s *Schema) idLimit() uint32 {
 	if s.rootOrFirst().id == 0 {
 		return firstBlockID
@@ -76,7 +76,7 @@ func allocateIDBlocks(ctx context.Context, tx *txn.Tx, owner uint32, blocks int)
 	return start, tx.Put(nextBlockKey, binary.BigEndian.AppendUint32(nil, start+uint32(blocks*idsPerBlock)))
 }
 
-// nextIDBlock returns the number of the next free block of IDs.
+// nextIDBlock returns the first ID of the next free block, and locks the counter.
 func nextIDBlock(ctx context.Context, tx *txn.Tx) (uint32, error) {
 	b, there, err := tx.GetForUpdate(ctx, nextBlockKey)
 	switch {

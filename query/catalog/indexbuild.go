@@ -69,7 +69,8 @@ func Builds(ctx context.Context, tx *txn.Tx) ([]Build, error) {
 	return list, nil
 }
 
-// AbandonBuild drops the index that a build fills, or makes the table writable whose rows it moves, and removes its record.
+// AbandonBuild aborts a build: it drops the index that is being filled, or aborts the move of the table's rows, and
+// removes the build's record.
 func (s *Schema) AbandonBuild(tx *txn.Tx, id uint64) (err error) {
 	for _, t := range s.Tables {
 		if t.Moving != nil && t.Moving.Build == id {

@@ -14,7 +14,7 @@ func (t *Table) EntriesOf(x *Index) *Table {
 	}
 	c := *t
 	c.storedColumns = 0
-	c.Name, c.Index, c.Owned, c.Indexes, c.formerValues = x.Name, x.ID, t.Key, nil, nil
+	c.Name, c.Index, c.Owned, c.Indexes, c.missingValues = x.Name, x.ID, t.Key, nil, nil
 	if c.Key = x.Columns; x.Unique {
 		c.Shard = x.Columns
 	} else {

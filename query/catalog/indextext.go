@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// Key returns an expression as CREATE INDEX has it: in parentheses, unless it is a function call.
+// Key returns the SQL of the expression as an element of CREATE INDEX: in parentheses, unless it is a function call.
+// pretty applies Pretty.
 func (e *Expression) Key(pretty bool) string {
 	text := e.Text
 	if pretty {

@@ -16,8 +16,8 @@ import (
 // Prefix begins all keys of rows.
 const Prefix = "\x02"
 
-// appendIndex appends the prefix of an index's keys in a bucket. Index 0 is the primary key.
-func (t *Table) appendIndex(b []byte, bucket int, index uint16) []byte {
+// appendIndexPrefix appends the prefix of an index's keys in a bucket. Index 0 is the primary key.
+func (t *Table) appendIndexPrefix(b []byte, bucket int, index uint16) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, Prefix...), t.Group.ID)
 	b = binary.BigEndian.AppendUint16(b, uint16(bucket))
 	b = binary.BigEndian.AppendUint32(b, t.ID)
@@ -48,7 +48,7 @@ func (t *Table) RowKey(values []value.Value) string {
 
 // AppendRowKey appends the key of a row.
 func (t *Table) AppendRowKey(b []byte, values []value.Value) []byte {
-	b = t.appendIndex(b, t.Bucket(values), 0)
+	b = t.appendIndexPrefix(b, t.Bucket(values), 0)
 	for _, i := range t.Key {
 		b = row.AppendKey(b, values[i])
 	}
@@ -66,15 +66,15 @@ func (t *Table) Span(bucket int) (start, end string) {
 // IndexSpan returns the key range of an index's entries in a bucket.
 func (t *Table) IndexSpan(bucket int, index uint16) (start, end string) {
 	var buffer [prefixBytes]byte
-	start = string(t.appendIndex(buffer[:0], bucket, index))
-	return start, string(t.appendIndex(buffer[:0], bucket, index+1)) // there is none of the highest id
+	start = string(t.appendIndexPrefix(buffer[:0], bucket, index))
+	return start, string(t.appendIndexPrefix(buffer[:0], bucket, index+1)) // no index has the highest ID
 }
 
 // Keys returns the key range of the table in a bucket: its rows and the entries of all indexes.
 func (t *Table) Keys(bucket int) meta.Span {
 	next := *t
 	next.ID++
-	return meta.Span{Start: string(t.appendIndex(nil, bucket, 0)), End: string(next.appendIndex(nil, bucket, 0))}
+	return meta.Span{Start: string(t.appendIndexPrefix(nil, bucket, 0)), End: string(next.appendIndexPrefix(nil, bucket, 0))}
 }
 
 // AppendRow encodes the value that is stored at the key of a row: the columns that cannot be decoded from the
@@ -129,8 +129,8 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 		}
 		has, before := r.Has(), len(r.Large())
 		values[i] = r.Next(t.Columns[i].Type.Kind)
-		if !has && t.formerValues != nil {
-			values[i] = t.formerValues[i]
+		if !has && t.missingValues != nil {
+			values[i] = t.missingValues[i]
 		}
 		if len(r.Large()) > before {
 			large = append(large, i)
@@ -198,7 +198,7 @@ func (t *Table) EntriesWith(values []value.Value, data []byte) []Entry {
 	return list
 }
 
-// IndexEntry returns the key of a row in an index. It is empty if the row has no entry there.
+// IndexEntry returns the entry of a row in an index. It is the zero Entry if a partial index does not have the row.
 func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 	if !x.HasEntry(values) {
 		return Entry{}
@@ -214,7 +214,7 @@ func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 	if e.Unique {
 		b = []byte(t.UniqueKey(x, values))
 	} else {
-		b = append(t.appendIndex(make([]byte, 0, 64), t.Bucket(values), x.ID), columns...)
+		b = append(t.appendIndexPrefix(make([]byte, 0, 64), t.Bucket(values), x.ID), columns...)
 	}
 	key := make([]value.Value, len(t.Key))
 	for i, k := range t.Key {
@@ -227,7 +227,7 @@ func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
 	return e
 }
 
-// Has reports whether a key, which must be that of some row, belongs to the table.
+// Has reports whether a key, which must have the prefix of a row's key, is in the range of the table's rows.
 func (t *Table) Has(key string) bool {
 	start, end := t.Span(BucketOfKey(key))
 	return key >= start && key < end
@@ -247,10 +247,10 @@ func (t *Table) UniqueKey(x *Index, values []value.Value) string {
 	for _, i := range x.Columns {
 		columns = row.AppendKey(columns, values[i])
 	}
-	return string(append(t.appendIndex(make([]byte, 0, 64), BucketOf(columns, t.Group.Buckets), x.ID), columns...))
+	return string(append(t.appendIndexPrefix(make([]byte, 0, 64), BucketOf(columns, t.Group.Buckets), x.ID), columns...))
 }
 
-// Owner returns the key of the row to which an entry of a unique index refers.
+// Owner returns the key of the row that an index entry points to, given the entry's value.
 func (t *Table) Owner(entry string) (string, error) {
 	r, err := row.Read(entry, len(t.Key))
 	if err != nil {

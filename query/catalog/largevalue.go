@@ -26,7 +26,7 @@ const (
 	largeValueIndex = 1<<16 - 1
 )
 
-// LargeColumns returns the columns of a row whose values are too large for the row.
+// LargeColumns returns the columns of a row that are stored out of line, the longest first.
 func (t *Table) LargeColumns(values []value.Value) (list []int) {
 	values = t.storedValues(values)
 	size := 0
@@ -51,7 +51,7 @@ func (t *Table) LargeColumns(values []value.Value) (list []int) {
 	return list
 }
 
-// HadLarge reports whether stored rows can have large values in dropped columns.
+// HadLarge reports whether stored rows can have out-of-line values in dropped columns.
 func (t *Table) HadLarge() bool {
 	return slices.ContainsFunc(t.Columns, func(c Column) bool {
 		k := c.Type.Kind

@@ -15,7 +15,7 @@ import (
 // again.
 type LeaseBarrier struct {
 	key string
-	// At is when it was begun.
+	// At is the timestamp of the transaction that wrote it.
 	At hlc.Timestamp
 }
 
@@ -29,7 +29,7 @@ func (r *Root) Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) {
 	return c, tx.Put(c.key, binary.BigEndian.AppendUint64(nil, uint64(c.At)))
 }
 
-// Lock locks the barrier for Remove by a transaction that began before it.
+// Lock locks the barrier, so that a transaction that began before it was written can Remove it.
 func (c *LeaseBarrier) Lock(ctx context.Context, tx *txn.Tx) error {
 	_, err := tx.Lock(ctx, []string{c.key}, txn.LockOptions{})
 	return err

@@ -15,7 +15,7 @@ import (
 // PublicNamespace is the namespace that each database begins with.
 const PublicNamespace = "public"
 
-// FormatNamespaces is the first cluster format whose releases know tables of other namespaces than [PublicNamespace].
+// FormatNamespaces is the first cluster format that supports tables in namespaces other than [PublicNamespace].
 const FormatNamespaces = 2
 
 // A Namespace is a schema in the sense of CREATE SCHEMA. Tables, sequences and indexes in different namespaces can have the same
@@ -34,7 +34,7 @@ type Namespace struct {
 }
 
 // QualifiedName returns the key of a table in Schema.Tables, and of a sequence in Schema.Sequences: the name itself in
-// PublicNamespace, as in releases that knew no other namespace, and otherwise both names with a zero byte between them.
+// PublicNamespace, as in releases without namespaces, and otherwise both names with a zero byte between them.
 func QualifiedName(namespace, name string) string {
 	if namespace == "" || namespace == PublicNamespace {
 		return name
@@ -84,8 +84,8 @@ func (q *Sequence) Rename(qualified string) {
 	q.Namespace, q.Name = storedNamespace(namespace), name
 }
 
-// HidesOthers reports whether another namespace has a table with the name of a new one, so that a search path can find the new one
-// in its place.
+// HidesOthers reports whether the new table t can shadow a table of the same name in another namespace of a search
+// path. It ignores temporary tables.
 func (s *Schema) HidesOthers(t *Table) bool {
 	for _, n := range s.AllNamespaces() {
 		if n.Name != t.SchemaName() && n.Temporary == 0 && !IsTemporary(t.Namespace) && s.Tables[QualifiedName(n.Name, t.Name)] != nil {
@@ -147,7 +147,7 @@ func (s *Schema) invalidateLoadedSchemas(tx *txn.Tx, namespace string) error {
 	return tx.Put(s.root.definitionsKey, nil)
 }
 
-// AlterNamespace replaces a namespace by another form of it. It must have no tables and sequences if it gets another name.
+// AlterNamespace replaces the definition of a namespace. It must have no tables and sequences if it gets another name.
 func (s *Schema) AlterNamespace(tx *txn.Tx, old *Namespace, n Namespace) (next *Schema, err error) {
 	next = s
 	if old.Name != n.Name {
@@ -172,6 +172,7 @@ func (s *Schema) DropNamespace(tx *txn.Tx, n *Namespace) (next *Schema, err erro
 	return next, errors.Join(tx.Delete(next.root.namespaceKey(n.Name)), next.saveVersion(tx))
 }
 
+// putNamespace stores a namespace and the schema's version, and adds the namespace to s, which must be a new version.
 func (s *Schema) putNamespace(tx *txn.Tx, n *Namespace) error {
 	b, err := json.Marshal(n)
 	if err != nil {
@@ -213,8 +214,8 @@ func (r *Root) sequenceKey(qualified string) string {
 	return r.prefix + sequenceObjects + namespace + "\x00" + name
 }
 
-// isTable reports whether a catalog key is that of a table. rest is the key without the prefix of its root.
-func isTable(rest string) bool {
+// isTableKey reports whether a catalog key is that of a table. rest is the key without the prefix of its root.
+func isTableKey(rest string) bool {
 	return strings.HasPrefix(rest, "table/") || strings.HasPrefix(rest, tableObjects)
 }
 
@@ -242,7 +243,8 @@ func parseNamespace(r *txn.Row) (*Namespace, error) {
 	return n, nil
 }
 
-// loadObjects adds the namespaces, the sequences, and the tables of other namespaces than PublicNamespace that a transaction sees.
+// loadObjects adds the objects below objectKeys that a transaction sees: namespaces, sequences, functions, types,
+// default privileges, and the tables outside PublicNamespace.
 func (s *Schema) loadObjects(ctx context.Context, tx *txn.Tx) error {
 	prefix := s.rootOrFirst().prefix
 	rows, err := tx.Scan(ctx, prefix+objectKeys, prefix+objectKeys+"\xff", 0)
@@ -252,7 +254,7 @@ func (s *Schema) loadObjects(ctx context.Context, tx *txn.Tx) error {
 	for i := range rows {
 		r := &rows[i]
 		switch rest := r.Key[len(prefix):]; {
-		case isTable(rest):
+		case isTableKey(rest):
 			t, err := parseTable(r)
 			if err == nil {
 				err = s.addTable(t)

@@ -52,7 +52,8 @@ func (b Backup) get(key string) []byte {
 	return nil
 }
 
-// checkClusterEmpty returns an error if the cluster has tables, or databases that the backup does not have.
+// checkClusterEmpty returns the cluster's directory. It fails if the cluster has tables, or databases that the backup
+// does not have.
 func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil {
@@ -117,7 +118,8 @@ func (b Backup) ReserveAll(ctx context.Context, tx *txn.Tx) ([]Relocation, error
 	return []Relocation{{End: Home}, {Start: Prefix}}, err
 }
 
-// PublishAll replaces the catalog by that of the backup.
+// PublishAll replaces the catalog by that of the backup. Advisory locks and the keys with the prefix keep stay as they
+// are.
 func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 	if _, err := b.checkClusterEmpty(ctx, tx); err != nil {
 		return err
@@ -141,7 +143,7 @@ func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 		case strings.HasPrefix(name, advisoryKeys):
 			continue
 		case strings.HasPrefix(name, "closing/") || strings.HasPrefix(r.Key, Cluster.barriersPrefix()):
-			continue // the node that began it is not here
+			continue // the node that wrote the lease barrier is not in this cluster
 		case strings.HasPrefix(r.Key, buildKeys):
 			r.Value = clearBuildNode(r.Value)
 		case isVersionRow(r.Key) && len(r.Value) >= 8: // above all versions that nodes may have cached
@@ -154,7 +156,7 @@ func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 				r.Value, e = json.Marshal(q)
 			}
 			err = errors.Join(err, e)
-		case isTable(name):
+		case isTableKey(name):
 			t, e := parseTable(&r)
 			if e == nil && t.Moving != nil { // the node that copied the rows does not exist here
 				e = abandonMove(tx, t)
@@ -191,7 +193,7 @@ func isVersionRow(key string) bool {
 // AbandonAll schedules the removal of the restored rows of all tables.
 func (b Backup) AbandonAll(tx *txn.Tx) error {
 	for i := range b {
-		if _, name := splitRootKey(b[i].Key); !isTable(name) {
+		if _, name := splitRootKey(b[i].Key); !isTableKey(name) {
 			continue
 		}
 		t, err := parseTable(&b[i])
@@ -205,7 +207,7 @@ func (b Backup) AbandonAll(tx *txn.Tx) error {
 	return nil
 }
 
-// database finds a database of the backup.
+// database finds a database of the backup by its name. An empty name means the first database.
 func (b Backup) database(name string) (*Database, error) {
 	all, err := b.databases()
 	if err != nil {
@@ -233,7 +235,7 @@ func (b Backup) tables(r *Root) (list []*Table, err error) {
 		if err != nil {
 			return nil, err
 		}
-		t.Moving = nil // the node that moves it is not here
+		t.Moving = nil // the node that moved the rows is not in this cluster
 		list = append(list, t)
 	}
 	return list, nil

@@ -37,10 +37,11 @@ func (b Backup) withRolesOf(ctx context.Context, tx *txn.Tx) (Backup, error) {
 	return slices.DeleteFunc(next, func(r txn.Row) bool { return r.Value == nil }), nil
 }
 
-// objectWithRolesOf returns the record of a table, a sequence, a namespace or a database with the roles of another cluster.
+// objectWithRolesOf returns the record of a catalog object with its Access mapped from the roles of the backup to those
+// of this cluster. rest is the key without the prefix of its root.
 func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error) {
 	switch {
-	case isTable(rest):
+	case isTableKey(rest):
 		t, err := parseTable(r)
 		if err != nil {
 			return nil, err

@@ -128,7 +128,7 @@ func (b Backup) PublishDatabase(ctx context.Context, tx *txn.Tx, name, as string
 // the prefix of its root.
 func (r *Renumbering) restoreRow(tx *txn.Tx, to *Root, rest string, row *txn.Row) error {
 	kind, _, _ := strings.Cut(rest, "/")
-	if isTable(rest) {
+	if isTableKey(rest) {
 		kind = "table"
 	}
 	data, err := row.Value, error(nil)

@@ -59,7 +59,7 @@ func errOtherDefinition(what string) error {
 		With("", "Restore the table into another database, or restore the whole database.")
 }
 
-// includes reports whether the stored values of another type are values of this one.
+// includes reports whether the stored values of o are valid for t: equal domains, or an enum with at least o's labels.
 func (t *Type) includes(o *Type) bool {
 	if t.Domain != nil || o.Domain != nil {
 		return reflect.DeepEqual(t.Domain, o.Domain)
@@ -82,6 +82,7 @@ func (list typeChanges) valueType(v value.Type) value.Type {
 	return v
 }
 
+// function returns a copy of a function with its types converted, and without its Access.
 func (list typeChanges) function(old *Function) Function {
 	f := *old
 	f.Access, f.Args, f.Result = nil, slices.Clone(f.Args), list.valueType(f.Result)
@@ -91,6 +92,7 @@ func (list typeChanges) function(old *Function) Function {
 	return f
 }
 
+// table returns a copy of a table with the types of its columns and index expressions converted.
 func (list typeChanges) table(old *Table) *Table {
 	t := old.withExpressions(func(_ Part, sql string) string { return sql })
 	for i := range t.Columns {

@@ -58,7 +58,7 @@ func (t *Table) isNamed(name string) bool {
 	return t.Namespace == "" && t.Name == name || t.SchemaName()+"."+t.Name == name
 }
 
-// resolveRestoredName returns the QualifiedName of a name as users write it.
+// resolveRestoredName returns the QualifiedName for "table" or "schema.table". It fails if the schema does not exist.
 func (s *Schema) resolveRestoredName(text string) (string, error) {
 	namespace, name, ok := strings.Cut(text, ".")
 	switch {
@@ -72,7 +72,8 @@ func (s *Schema) resolveRestoredName(text string) (string, error) {
 	return "", sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", namespace).With("", "Create it before the table is restored.")
 }
 
-// renameRestored gives a table another QualifiedName, and its indexes names that no other table has.
+// renameRestored gives a restored table another QualifiedName, and its indexes and primary key unused names. It also
+// drops the table's foreign keys and triggers.
 func (s *Schema) renameRestored(t *Table, qualified string) {
 	namespace, as := SplitName(qualified)
 	free := func(name string) string {

@@ -244,6 +244,7 @@ func LockRoles(ctx context.Context, tx *txn.Tx) (*Roles, error) {
 	return LoadRoles(ctx, tx, nil)
 }
 
+// nextVersion returns a copy with the next version number, and stores that number.
 func (r *Roles) nextVersion(tx *txn.Tx) (*Roles, error) {
 	next := &Roles{Version: r.Version + 1, nextOID: r.nextOID, byOID: maps.Clone(r.byOID), byName: maps.Clone(r.byName), firstName: r.firstName}
 	return next, next.saveVersion(tx)
@@ -295,8 +296,8 @@ func (r *Roles) Drop(tx *txn.Tx, role *Role) (next *Roles, err error) {
 	return next, tx.Delete(roleKey(role.OID))
 }
 
-// memberships returns a role, the roles whose member it is, and so on. With inherit it stops at roles that do not inherit.
-// owner is that of the session's database.
+// memberships returns a role and all roles of which it is a direct or indirect member. With inherit it stops at
+// NOINHERIT roles. owner is the owner of the session's database, a member of DatabaseOwner.
 func (r *Roles) memberships(oid, owner uint32, inherit bool) map[uint32]bool {
 	all := map[uint32]bool{}
 	var add func(oid uint32)
@@ -324,7 +325,7 @@ func (r *Roles) memberships(oid, owner uint32, inherit bool) map[uint32]bool {
 // database.
 func (r *Roles) Inherited(oid, owner uint32) map[uint32]bool { return r.memberships(oid, owner, true) }
 
-// IsIn reports whether a role is another one, or its member by any number of steps.
+// IsIn reports whether role oid is the role of, or a direct or indirect member of it.
 func (r *Roles) IsIn(oid, of uint32) bool { return r.memberships(oid, 0, false)[of] }
 
 // Member is IsIn for a session, where superusers are members of all roles. owner is the owner of the session's database.
@@ -341,7 +342,7 @@ func (b Backup) roles() (*Roles, error) {
 	return NewRoles(list...), err
 }
 
-// IsReserved reports whether only built-in roles can have a name.
+// IsReserved reports whether a role name is reserved, so that CREATE ROLE must refuse it.
 func IsReserved(name string) bool {
 	return strings.HasPrefix(name, "pg_") || name == "public" || name == "none"
 }

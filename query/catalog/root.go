@@ -9,8 +9,8 @@ import (
 // Home begins all keys of the catalog.
 const Home = "\x01"
 
-// The parts of Home. The first database has the keys that begin with a small letter, so that a cluster that
-// knew one database need not be rewritten.
+// The parts of Home. The first database has the keys that begin with a lower-case letter, so that a cluster from before
+// multiple databases need not be rewritten.
 const (
 	clusterKeys  = Home + "C/" // of the cluster
 	databaseKeys = Home + "D/" // of each other database, by its ID
@@ -21,7 +21,8 @@ const (
 type Root struct {
 	id     uint32
 	prefix string
-	// versionKey and forms are keys that most transactions read or hold.
+	// versionKey has the schema's version. definitionsKey is written when an existing definition changes. Most
+	// transactions read the first and hold the second.
 	versionKey, definitionsKey string
 }
 

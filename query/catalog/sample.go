@@ -32,7 +32,7 @@ type sampledRow struct {
 
 func newSample() sample { return sample{threshold: math.MaxUint64} }
 
-// add adds a row whose tag is below the threshold.
+// add adds a row whose tag is below the threshold. It shrinks the sample when that reaches twice its limit.
 func (s *sample) add(r sampledRow) {
 	s.rows = append(s.rows, r)
 	s.bytes += len(r.data)

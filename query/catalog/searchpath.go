@@ -81,8 +81,8 @@ func (s *Schema) TemporaryNamespace() string {
 	return ""
 }
 
-// Lookup returns the qualified name of the table, the sequence or the index that a name refers to. The namespace may be empty.
-// If there is none, it returns a name that nothing has.
+// Lookup resolves the name of a table, a sequence or an index to its qualified name, by the search path if namespace is
+// empty. The result need not exist.
 func (s *Schema) Lookup(namespace, name string) (qualified string) {
 	if own := s.TemporaryNamespace(); namespace == OwnTemporary && own != "" {
 		namespace = own

@@ -65,8 +65,8 @@ func parseSequence(r *txn.Row) (*Sequence, error) {
 	return q, nil
 }
 
-// NextvalDefault returns the default of a column whose values come from a sequence with a QualifiedName. Defaults know no
-// search path: a name without a namespace is in PublicNamespace.
+// NextvalDefault returns the default of a column whose values come from a sequence with a QualifiedName. Defaults do
+// not use the search path: a name without a namespace is in PublicNamespace.
 func NextvalDefault(sequence string) string {
 	namespace, name := SplitName(sequence)
 	if name = function.QuoteName(name); namespace != PublicNamespace {
@@ -163,13 +163,16 @@ func (s *Schema) dropOwned(tx *txn.Tx, old, t *Table) error {
 	return nil
 }
 
-// withoutSequence returns the next version of the schema without a sequence.
+// withoutSequence returns the next version of the schema without a sequence, deletes its definition, and invalidates
+// loaded schemas. Its state remains.
 func (s *Schema) withoutSequence(tx *txn.Tx, q *Sequence) (*Schema, error) {
 	next := s.nextVersion()
 	delete(next.Sequences, q.QualifiedName())
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), tx.Delete(next.root.sequenceKey(q.QualifiedName())))
 }
 
+// putSequence stores a sequence's definition and the schema's version, and adds the sequence to s, which must be a new
+// version.
 func (s *Schema) putSequence(tx *txn.Tx, q *Sequence) error {
 	b, err := json.Marshal(q)
 	if err != nil {
@@ -179,7 +182,8 @@ func (s *Schema) putSequence(tx *txn.Tx, q *Sequence) error {
 	return errors.Join(tx.Put(s.root.sequenceKey(q.QualifiedName()), b), s.saveVersion(tx))
 }
 
-// SequenceState returns the state of a sequence. With update, the transaction is about to change it.
+// SequenceState reads the state of a sequence. With update it reads for update, as the transaction will change the
+// state.
 func (r *Root) SequenceState(ctx context.Context, tx *txn.Tx, q *Sequence, update bool) (state SequenceState, err error) {
 	get := tx.Get
 	if update {

@@ -87,7 +87,7 @@ func SaveStatistics(ctx context.Context, tx *txn.Tx, of map[*Table]*Statistics) 
 	return First.SaveStatistics(ctx, tx, of)
 }
 
-// SaveStatistics stores the statistics of some tables.
+// SaveStatistics stores the statistics of some tables, and increments the epoch.
 func (r *Root) SaveStatistics(ctx context.Context, tx *txn.Tx, of map[*Table]*Statistics) error {
 	epoch, err := r.readStatisticsEpoch(ctx, tx)
 	if err != nil {

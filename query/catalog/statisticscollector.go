@@ -26,8 +26,8 @@ const (
 	sparseSketchRows = 4 * batch.Size
 )
 
-// A StatisticsCollector computes the statistics of a table from its rows. Counts of parts of the table can be merged in
-// any order, with the same result as for all rows. It is for one goroutine.
+// A StatisticsCollector computes the statistics of a table from its rows. Collectors for parts of the table can be
+// merged in any order, with the same result as for all rows. It is for one goroutine.
 type StatisticsCollector struct {
 	table    *Table
 	rows     int64
@@ -43,20 +43,20 @@ type StatisticsCollector struct {
 	buffer  []byte
 }
 
-// NewStatisticsCollector returns a count without rows.
+// NewStatisticsCollector returns a collector without rows.
 func NewStatisticsCollector(t *Table) *StatisticsCollector {
 	n := len(t.Columns)
 	c := &StatisticsCollector{table: t, nulls: make([]int64, n), distinct: make([]*hyperloglog.Sketch, n), sample: newSample(), values: make([]value.Value, n)}
 	for i := range c.distinct {
-		if !t.isKey(i) {
+		if !t.isSoleKeyColumn(i) {
 			c.distinct[i] = newSketch(n, true)
 		}
 	}
 	return c
 }
 
-// isKey reports whether a column is the primary key by itself.
-func (t *Table) isKey(column int) bool { return len(t.Key) == 1 && t.Key[0] == column }
+// isSoleKeyColumn reports whether a column is the primary key by itself.
+func (t *Table) isSoleKeyColumn(column int) bool { return len(t.Key) == 1 && t.Key[0] == column }
 
 // newSketch returns a HyperLogLog sketch. Its precision is lower for tables with many columns, to bound the
 // memory.
@@ -113,7 +113,7 @@ func (c *StatisticsCollector) AddBatch(b *batch.Batch) {
 	c.tags = slices.Grow(c.tags[:0], len(rows))[:len(rows)]
 	clear(c.tags)
 	for i, v := range b.Columns {
-		c.hash(v, rows)
+		c.hashColumn(v, rows)
 		if slices.Contains(c.table.Key, i) {
 			for n, h := range c.hashes {
 				c.tags[n] = splitMix64(c.tags[n] + h)
@@ -164,8 +164,8 @@ func (c *StatisticsCollector) addToSample(tag uint64, b *batch.Batch, at int) {
 	c.sample.add(sampledRow{tag, string(c.buffer)})
 }
 
-// hash computes the hashes of a column for some rows. Equal values have equal hashes, on all nodes.
-func (c *StatisticsCollector) hash(v *batch.Vector, rows []int32) {
+// hashColumn sets c.hashes to the hashes of a column for some rows. Equal values have equal hashes, on all nodes.
+func (c *StatisticsCollector) hashColumn(v *batch.Vector, rows []int32) {
 	c.hashes = slices.Grow(c.hashes[:0], len(rows))[:len(rows)]
 	switch {
 	case v.Kind == value.Numeric:
@@ -218,14 +218,14 @@ func splitMix64(h uint64) uint64 {
 	return h ^ h>>31
 }
 
-// Threshold returns the highest tag of the sample. Other parts of the table need not send rows with higher
-// tags.
+// Threshold returns the sample's threshold, an exclusive upper bound of its tags. Collectors for other parts of the
+// table need not sample rows beyond it: see Limit.
 func (c *StatisticsCollector) Threshold() uint64 { return c.sample.threshold }
 
-// Limit lowers the threshold of a count without rows.
+// Limit sets the sample's threshold. The collector must have no rows yet.
 func (c *StatisticsCollector) Limit(threshold uint64) { c.sample.threshold = threshold }
 
-// Merge adds the count of another part of the table, which must not be used afterwards.
+// Merge adds the collector of another part of the table. That collector must not be used afterwards.
 func (c *StatisticsCollector) Merge(other *StatisticsCollector) error {
 	if err := errors.Join(c.flush(), other.flush()); err != nil {
 		return err
@@ -274,7 +274,7 @@ func (c *StatisticsCollector) Statistics() (*Statistics, error) {
 				d.Distinct = min(int64(c.distinct[i].Estimate()), c.rows-c.nulls[i])
 			}
 			d.Nulls = float64(c.nulls[i]) / float64(c.rows)
-			d.distribute(sample, i)
+			d.fillFromSample(sample, i)
 			return nil
 		})
 	}

@@ -18,7 +18,7 @@ type encodedCount struct {
 	Sample    []string
 }
 
-// Encode encodes the count for DecodeStatisticsCollector.
+// Encode encodes the collector for DecodeStatisticsCollector.
 func (c *StatisticsCollector) Encode() ([]byte, error) {
 	if err := c.flush(); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (c *StatisticsCollector) Encode() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// DecodeStatisticsCollector decodes the count of a part of a table.
+// DecodeStatisticsCollector decodes the collector of a part of a table.
 func DecodeStatisticsCollector(t *Table, b []byte) (*StatisticsCollector, error) {
 	var in encodedCount
 	err := gob.NewDecoder(bytes.NewReader(b)).Decode(&in)

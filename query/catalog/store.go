@@ -48,6 +48,7 @@ func (r *Root) Lock(ctx context.Context, tx *txn.Tx) error {
 	return err
 }
 
+// load reads the schema, unless known has its version. Unlike Load it holds no key.
 func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (*Schema, error) {
 	b, there, err := tx.Get(ctx, r.versionKey)
 	if err != nil {
@@ -109,13 +110,13 @@ func (t *Table) GobDecode(b []byte) error {
 	if err := json.Unmarshal(b, t); err != nil {
 		return err
 	}
-	return t.decodeFormerColumns()
+	return t.initDerivedFields()
 }
 
-// decodeFormerColumns decodes the former columns, which old rows still have, and computes values that are often
-// needed.
-func (t *Table) decodeFormerColumns() error {
-	t.formerValues, t.layout, t.spans, t.versionKey = nil, t.computeLayout(), nil, ""
+// initDerivedFields sets the fields that are not stored: the missing values of added columns, the layout hash, the key
+// spans, the version key and the cache of Derive.
+func (t *Table) initDerivedFields() error {
+	t.missingValues, t.layout, t.spans, t.versionKey = nil, t.computeLayout(), nil, ""
 	t.versionKey = tableVersionKey(t)
 	t.resetDerived()
 	for i := range min(t.Group.Buckets, 1<<10) {
@@ -126,30 +127,31 @@ func (t *Table) decodeFormerColumns() error {
 		if c.Former == nil {
 			continue
 		}
-		if t.formerValues == nil {
-			t.formerValues = make([]value.Value, len(t.Columns))
+		if t.missingValues == nil {
+			t.missingValues = make([]value.Value, len(t.Columns))
 		}
 		var err error
-		if t.formerValues[i], err = value.Parse(*c.Former, c.Type.Bare()); err != nil {
+		if t.missingValues[i], err = value.Parse(*c.Former, c.Type.Bare()); err != nil {
 			return fmt.Errorf("catalog: column %q of table %q: %w", c.Name, t.Name, err)
 		}
 	}
 	return nil
 }
 
+// addTable initializes a table's derived fields, and adds it and its group to the schema in memory.
 func (s *Schema) addTable(t *Table) error {
-	if err := t.decodeFormerColumns(); err != nil {
+	if err := t.initDerivedFields(); err != nil {
 		return err
 	}
 	s.Tables[t.QualifiedName()] = t
-	if t.Group.Method == Hash && s.group(t.Group.Kinds, t.Group.Buckets) == nil {
+	if t.Group.Method == Hash && s.findHashGroup(t.Group.Kinds, t.Group.Buckets) == nil {
 		s.Groups = append(s.Groups, t.Group)
 	}
 	return nil
 }
 
-// group returns the group whose tables are sharded by columns of these kinds, nil if there is none.
-func (s *Schema) group(kinds []value.Kind, buckets int) *Group {
+// findHashGroup returns the group whose tables are sharded by columns of these kinds, nil if there is none.
+func (s *Schema) findHashGroup(kinds []value.Kind, buckets int) *Group {
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		if g.Buckets == buckets && string(kindBytes(g.Kinds)) == string(kindBytes(kinds)) {
@@ -234,7 +236,7 @@ func (s *Schema) assignID(t *Table, by Method, buckets int, shard []int) (err er
 		for _, i := range shard {
 			t.Group.Kinds = append(t.Group.Kinds, t.Columns[i].Type.Kind)
 		}
-		if g := s.group(t.Group.Kinds, buckets); g != nil {
+		if g := s.findHashGroup(t.Group.Kinds, buckets); g != nil {
 			t.Group = *g
 		}
 	}
@@ -296,13 +298,16 @@ func (s *Schema) DropIndex(tx *txn.Tx, t *Table, x Index) (next *Schema, err err
 	return s.Alter(tx, t, c)
 }
 
-// withoutTable returns the next version of the schema without a table, for the caller to replace or drop it.
+// withoutTable returns the next version of the schema without a table, for the caller to replace or drop it. It makes
+// concurrent transactions that have loaded the schema fail.
 func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 	next := s.nextVersion()
 	delete(next.Tables, t.QualifiedName())
 	return next, next.invalidateLoadedSchemas(tx, t.Namespace)
 }
 
+// putTable sets a table's Dependencies, stores the table and the schema's version, and adds the table to s, which must
+// be a new version.
 func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
 	if d := s.DependenciesOf(t); d != nil || t.Dependencies != nil {
 		t.Dependencies = d

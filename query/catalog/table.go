@@ -15,7 +15,7 @@ type Table struct {
 	// Namespace is the namespace of the table, empty for PublicNamespace.
 	Namespace string `json:",omitempty"`
 	Columns   []Column
-	// Key are the columns of the primary key, in order, by their place in Columns.
+	// Key are the columns of the primary key, in order, by their position in Columns.
 	Key []int
 	// Primary is the name of the primary key, if it was given one.
 	Primary string
@@ -28,7 +28,7 @@ type Table struct {
 	// Group has the table's rows, sharded by the columns Shard.
 	Group Group
 	Shard []int
-	// Moving says where rows are being copied, nil if they are not. Then the table is not written.
+	// Moving is the target to which the rows are being copied, or nil. The table is read-only while it is set.
 	Moving *Move `json:",omitempty"`
 	// Index is set for a table of index entries: see EntriesOf. It is the ID of the index, and Owned are the columns of the
 	// indexed table's primary key.
@@ -52,9 +52,9 @@ type Table struct {
 	// Dependencies is nil if the table uses only built-in types and functions. It is set when the table is stored.
 	Dependencies *Dependencies `json:",omitempty"`
 
-	// formerValues are the parsed Column.Former of all columns. nil: all are null.
-	formerValues []value.Value
-	layout       uint64
+	// missingValues are the parsed Column.Former of all columns, nil if all are null.
+	missingValues []value.Value
+	layout        uint64
 	// spans are those of the buckets, if they are known.
 	spans [][2]string
 	// versionKey is the key that HoldTableVersion holds, if it is known.
@@ -91,7 +91,8 @@ type Column struct {
 	Generated string `json:",omitempty"`
 	// Domain is the QualifiedName of the column's domain, whose base type Type is. It is empty if there is none.
 	Domain string `json:",omitempty"`
-	// Former is the text of the column's value in rows that are older than the column. nil: null.
+	// Former is the column's missing value, like PostgreSQL's attmissingval: the text of its value in rows that were
+	// stored before the column was added. nil means null.
 	Former *string
 }
 
@@ -211,7 +212,7 @@ func (t *Table) MarkFilled(index uint16) {
 	}
 }
 
-// Column returns the place of a column, -1 if there is none of that name.
+// Column returns the position in Columns of the named column, -1 if there is none.
 func (t *Table) Column(name string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
 }

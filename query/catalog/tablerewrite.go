@@ -31,7 +31,7 @@ func (s *Schema) BeginMove(tx *txn.Tx, old, t *Table, build uint64) (to *Table, 
 		err = next.putTable(tx, c)
 	}
 	if err == nil {
-		err = to.decodeFormerColumns()
+		err = to.initDerivedFields()
 	}
 	return to, err
 }
@@ -67,7 +67,8 @@ func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Tabl
 	return to, next, err
 }
 
-// assignNewID gives a new definition of a table its own IDs, because all of its rows will be rewritten.
+// assignNewID returns a copy of t, the new definition of old, with a new ID, because all rows will be rewritten. If old
+// is sharded by hash, the copy is sharded by its primary key.
 func (s *Schema) assignNewID(old, t *Table) (to *Table, err error) {
 	to = t.successor()
 	to.Moving = nil
@@ -106,5 +107,5 @@ func (t *Table) successor() *Table {
 	return c
 }
 
-// number returns Number, or the ID if Number is 0.
+// number returns the number that identifies the table in its database: Number, or the ID if that is 0.
 func (t *Table) number() uint32 { return cmp.Or(t.Number, t.ID) }

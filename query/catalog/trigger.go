@@ -15,7 +15,7 @@ type Trigger struct {
 	EachRow bool `json:",omitempty"`
 	// Events are the statements for which it runs.
 	Events []Event
-	// Columns are those of which an UPDATE must set one. None: it need not.
+	// Columns are those of UPDATE OF. If there are any, an UPDATE must set one of them to fire the trigger.
 	Columns []int `json:",omitempty"`
 	// Condition is the WHEN clause as SQL, empty if there is none.
 	Condition string `json:",omitempty"`
@@ -47,7 +47,7 @@ func (t *Table) TriggersFor(e Event, before, eachRow bool, sets []int) (list []*
 	return list
 }
 
-// Trigger returns the place of a trigger, -1 if there is none of that name.
+// Trigger returns the position in Triggers of the named trigger, -1 if there is none.
 func (t *Table) Trigger(name string) int {
 	return slices.IndexFunc(t.Triggers, func(g Trigger) bool { return g.Name == name })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// FormatTypes is the first cluster format whose releases know enums, domains and generated columns.
+// FormatTypes is the first cluster format that supports enums, domains and generated columns.
 const FormatTypes = 2
 
 // The OID of an object with a Number is FirstOID + Number*OIDsPerObject. Those up to the next object's belong to its parts.
@@ -55,7 +55,7 @@ type Domain struct {
 	NotNull bool `json:",omitempty"`
 	// Default is an expression as SQL, empty for null.
 	Default string `json:",omitempty"`
-	// Checks name the value VALUE.
+	// Checks are the CHECK constraints, in which VALUE is the checked value.
 	Checks []Check `json:",omitempty"`
 }
 
@@ -99,12 +99,13 @@ func (t *Type) ValueType() value.Type {
 	return value.Type{Kind: value.Enum, OID: t.OID(), Enum: value.NewEnumType(t.SchemaName(), t.Name, values)}
 }
 
-// Label returns the place of a label, -1 if the enum does not have it.
+// Label returns the position in Labels of a label, -1 if the enum does not have it.
 func (t *Type) Label(label string) int {
 	return slices.IndexFunc(t.Labels, func(l Label) bool { return l.Value().Label() == label })
 }
 
-// InsertLabel adds a label at a place. The type must be a copy.
+// InsertLabel inserts a label into the enum at position place of Labels. Its stored value and its Order lie between
+// those of its neighbours, so existing rows stay valid. The type must be a copy.
 func (t *Type) InsertLabel(place int, label string) {
 	var before, after value.Value
 	order, n := float32(1), len(t.Labels)
@@ -119,7 +120,7 @@ func (t *Type) InsertLabel(place int, label string) {
 		order = (t.Labels[place-1].Order + t.Labels[place].Order) / 2
 	}
 	t.Labels = slices.Insert(t.Labels, place, Label{Stored: value.NewEnumBetween(before, after, label).Text(), ID: uint32(n), Order: order})
-	if between && (order == t.Labels[place-1].Order || order == t.Labels[place+1].Order) { // a real has no more digits
+	if between && (order == t.Labels[place-1].Order || order == t.Labels[place+1].Order) { // float32 has no value in between: renumber
 		for i := range t.Labels {
 			t.Labels[i].Order = float32(i + 1)
 		}
@@ -188,7 +189,7 @@ func (s *Schema) AllTypes() []*Type {
 // newNumber returns the Number of a new object. The schema must be a new version.
 func (s *Schema) newNumber() (uint32, error) {
 	if s.root.id == 0 {
-		return s.newID() // as of tables there
+		return s.newID() // in the first database, numbers and table IDs share a counter
 	}
 	s.Numbers++
 	return s.Numbers, nil
@@ -203,6 +204,7 @@ func (s *Schema) CreateType(tx *txn.Tx, t Type) (next *Schema, err error) {
 	return next, next.putType(tx, &t)
 }
 
+// putType stores a type and the schema's version, and adds the type to s, which must be a new version.
 func (s *Schema) putType(tx *txn.Tx, t *Type) error {
 	b, err := json.Marshal(t)
 	if err != nil {
@@ -219,7 +221,7 @@ func (s *Schema) DropType(tx *txn.Tx, t *Type) (next *Schema, err error) {
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(next.root.prefix+typeObjects+t.QualifiedName()), next.saveVersion(tx))
 }
 
-// Check returns the place of a constraint, -1 if the domain has none of that name.
+// Check returns the position in Checks of the named constraint, -1 if the domain has none.
 func (d *Domain) Check(name string) int {
 	return slices.IndexFunc(d.Checks, func(c Check) bool { return c.Name == name })
 }

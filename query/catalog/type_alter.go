@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// AlterType replaces a type by another form of it, also in the domains, functions and tables that have copies of its definition or
-// name it. If a label has changed, the caller must rewrite the rows that have it.
+// AlterType replaces the definition of a type, also in the domains, functions and tables that have copies of its
+// definition or name it. If a label has changed, the caller must rewrite the rows that have it.
 func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	if next, err = s.DropType(tx, old); err == nil {
 		err = next.putType(tx, t)
@@ -38,9 +38,10 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	return next, err
 }
 
-// A typeChange converts definitions from one form of a type to the next.
+// A typeChange converts definitions that use a type from its old version to the next.
 type typeChange struct{ old, next *Type }
 
+// valueType converts the old enum, or an array of it, to the new one. It returns other types unchanged.
 func (c typeChange) valueType(v value.Type) value.Type {
 	if c.old.IsTypeOf(v) {
 		next := c.next.ValueType()
@@ -49,6 +50,7 @@ func (c typeChange) valueType(v value.Type) value.Type {
 	return v
 }
 
+// domain returns a copy of a domain that uses the new type.
 func (c typeChange) domain(d *Type) *Type {
 	d = d.Copy()
 	d.Domain.Default = c.sql(Part{}, c.defaultOf(d.Domain.Base, d.Domain.Default))
@@ -59,6 +61,7 @@ func (c typeChange) domain(d *Type) *Type {
 	return d
 }
 
+// function returns a copy of a function whose arguments and result use the new type.
 func (c typeChange) function(old *Function) *Function {
 	f := *old
 	f.Args, f.Result = slices.Clone(f.Args), c.valueType(f.Result)
@@ -74,6 +77,7 @@ func (c typeChange) function(old *Function) *Function {
 	return &f
 }
 
+// table returns a copy of a table whose columns, defaults and stored SQL use the new type.
 func (c typeChange) table(old *Table) *Table {
 	t := old.withExpressions(c.sql)
 	for i := range t.Columns {

@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// FormatViews is the first cluster format whose releases know views.
+// FormatViews is the first cluster format that supports views.
 const FormatViews = 2
 
 // A View is the query of a view or a materialized view. See Table.View.
@@ -24,7 +24,7 @@ func (t *Table) IsView() bool { return t.View != nil && !t.View.Materialized }
 // IsMaterialized reports whether a table is a materialized view.
 func (t *Table) IsMaterialized() bool { return t.View != nil && t.View.Materialized }
 
-// Kind is what statements call the table.
+// Kind returns "table", "view" or "materialized view", for messages.
 func (t *Table) Kind() string {
 	switch {
 	case t.IsView():
