@@ -98,7 +98,8 @@ func SharedMemory(rows func(plan.Rel) float64, bytes int64, group int) Answer {
 	}
 }
 
-// runPlan compiles a plan and runs it twice, to check that a compiled plan can be reused.
+// runPlan compiles a plan and returns its rows. Without in.Report it runs the plan twice, to check that a compiled plan
+// can be reused.
 func runPlan(ctx context.Context, q *plan.Query, d *Tables, in exec.Input) (out [][]value.Value, err error) {
 	p, err := exec.Compile(q.Rel, q.Outputs())
 	if err != nil {
@@ -148,13 +149,14 @@ func (d *Tables) keysBetween(start, end string) []string {
 // A remoteServer simulates the nodes that run fragments of a plan.
 type remoteServer struct {
 	tables    *Tables
-	groupRows int // how many rows are in a group of columns, 0 for rows
+	groupRows int // rows per group of the column store, 0 to read rows
 	server    *exec.Server
 	calls     int
-	local     bool // calls are answered at the same time, with the context that they have but for some
+	local     bool // answer calls concurrently, most of them with the caller's context, as on one node
 }
 
-// Ask implements exec.Remote.
+// Ask implements exec.Remote. It leaves every fifth call to the caller, and splits the key range of the others in two
+// where it may.
 func (r *remoteServer) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, error) {
 	answers := make([][][]byte, len(calls))
 	var all errgroup.Group

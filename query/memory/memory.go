@@ -57,7 +57,7 @@ func New(answer Answer, buckets int) *Tables {
 	}
 }
 
-// Answer changes how plans are run.
+// Answer sets the executor that runs the plans.
 func (d *Tables) Answer(a Answer) { d.answer = a }
 
 // Run runs a statement and returns its rows.
@@ -204,7 +204,7 @@ func (d *Tables) createIndex(ctx context.Context, sql string, s *pgquery.IndexSt
 	t = t.Copy()
 	x = t.AddIndex(x)
 	d.setTable(t.Name, t)
-	defer func() { d.keys = nil }() // which scan sorts, without the entries
+	defer func() { d.keys = nil }() // scan caches the sorted keys before the entries are added
 	return d.scan(ctx, t, func(values []value.Value) error {
 		e := t.Entries(values)[len(t.Indexes)]
 		if _, there := d.rows[e.Key]; there && e.Unique {
@@ -228,6 +228,8 @@ func (d *Tables) dropTables(s *pgquery.DropStmt) error {
 	return nil
 }
 
+// runTransactionStatement runs BEGIN, which saves the rows, or ROLLBACK, which restores them. It refuses other
+// statements.
 func (d *Tables) runTransactionStatement(s *pgquery.TransactionStmt) error {
 	switch s.Kind {
 	case pgquery.TransactionStmtKind_TRANS_STMT_BEGIN:
@@ -241,7 +243,8 @@ func (d *Tables) runTransactionStatement(s *pgquery.TransactionStmt) error {
 	return nil
 }
 
-// applyChange applies an INSERT, UPDATE or DELETE. Like a session, it removes all old rows before it stores new ones.
+// applyChange applies the rows of an INSERT, UPDATE or DELETE, and returns those of RETURNING. Like a session, it
+// removes all old rows before it stores new ones. After an error the table is unchanged.
 func (d *Tables) applyChange(c *plan.Change, rows [][]value.Value) (out [][]value.Value, err error) {
 	before := maps.Clone(d.rows)
 	defer func() {

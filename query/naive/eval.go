@@ -85,6 +85,7 @@ func (e *evaluator) caseExpr(x *plan.Expr) (value.Value, error) {
 	return e.eval(x.Args[last])
 }
 
+// subquery evaluates EXISTS, a scalar subquery, or ANY or ALL over a subquery.
 func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
 	left := null
 	if len(x.Args) > 0 {

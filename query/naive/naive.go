@@ -21,7 +21,7 @@ type Input struct {
 	Params []value.Value
 	// Now is when the transaction began, a timestamp.
 	Now value.Value
-	// Limit is how many rows a join may have, 0 for any number.
+	// Limit is the maximum number of rows of a join, a recursive query or a set-returning function. 0 means no limit.
 	Limit int
 }
 
@@ -35,7 +35,7 @@ func Answer(ctx context.Context, q *plan.Query, in Input) ([][]value.Value, erro
 	ids := q.Rel.Outputs()
 	out := make([][]value.Value, len(list))
 	for i, r := range list {
-		e.set(ids, r)
+		e.setFrame(ids, r)
 		out[i] = make([]value.Value, len(q.Columns))
 		for j, c := range q.Columns {
 			out[i][j] = e.frame[c.ID]
@@ -51,7 +51,7 @@ type evaluator struct {
 	// frame has the columns of all current rows, by ID: also those
 	// around a subquery.
 	frame []value.Value
-	// once has the rows of volatile subqueries that do not depend on the row around them.
+	// once caches the rows of uncorrelated volatile subqueries.
 	once map[*plan.Expr][][]value.Value
 	// working has the last rows of recursive queries, by working table, and enough the number
 	// of rows after which one can stop.
@@ -59,7 +59,8 @@ type evaluator struct {
 	enough  map[*plan.Recursive]int64
 }
 
-func (e *evaluator) set(ids []plan.ID, values []value.Value) {
+// setFrame makes values the current values of the columns ids.
+func (e *evaluator) setFrame(ids []plan.ID, values []value.Value) {
 	for i, id := range ids {
 		e.frame[id] = values[i]
 	}
@@ -86,7 +87,7 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 	case *plan.Window:
 		return e.window(r)
 	case *plan.ProjectSet:
-		return e.series(r)
+		return e.projectSet(r)
 	case *plan.Sort:
 		return e.sort(r)
 	case *plan.Limit:
@@ -133,7 +134,7 @@ func (e *evaluator) filter(r *plan.Filter) (out [][]value.Value, err error) {
 	in, err := e.rows(r.Input)
 	ids := r.Input.Outputs()
 	for _, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		ok, err := e.holds(r.Cond)
 		if err != nil {
 			return nil, err
@@ -162,7 +163,7 @@ func (e *evaluator) project(r *plan.Project) ([][]value.Value, error) {
 	ids := r.Input.Outputs()
 	out := make([][]value.Value, len(in))
 	for i, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		out[i] = make([]value.Value, len(r.Columns))
 		for j, c := range r.Columns {
 			if out[i][j], err = e.eval(c.Expr); err != nil {
@@ -194,7 +195,7 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 		if e.in.Limit > 0 && len(out) > e.in.Limit {
 			return nil, sqlstate.New(sqlstate.ProgramLimit, "a join has more than %d rows", e.in.Limit)
 		}
-		e.set(ls, l)
+		e.setFrame(ls, l)
 		if r.Lateral {
 			if right, err = e.rows(r.Right); err != nil {
 				return nil, err
@@ -233,8 +234,8 @@ func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 // matches returns those candidates, indexes of right, that satisfy on together with the row l. ls and rs are the columns of the sides.
 func (e *evaluator) matches(on *plan.Expr, ls, rs []plan.ID, l []value.Value, right [][]value.Value, candidates []int) (list []int, err error) {
 	for _, j := range candidates {
-		e.set(ls, l)
-		e.set(rs, right[j])
+		e.setFrame(ls, l)
+		e.setFrame(rs, right[j])
 		ok, err := e.holds(on)
 		if err != nil {
 			return nil, err
@@ -267,10 +268,10 @@ func matchCandidates(r *plan.Join, right [][]value.Value) func(left []value.Valu
 		}
 		with := map[string][]int{}
 		for n, values := range right {
-			key := string(keyOf(values[j : j+1]))
+			key := string(groupKey(values[j : j+1]))
 			with[key] = append(with[key], n)
 		}
-		return func(left []value.Value) []int { return with[string(keyOf(left[i:i+1]))] }
+		return func(left []value.Value) []int { return with[string(groupKey(left[i:i+1]))] }
 	}
 	return allCandidates(len(right))
 }
@@ -298,7 +299,7 @@ func (e *evaluator) aggregate(r *plan.Aggregate) ([][]value.Value, error) {
 	groups := map[string]*group{}
 	var order []*group
 	find := func(of []value.Value) *group {
-		key := string(keyOf(of))
+		key := string(groupKey(of))
 		g := groups[key]
 		if g == nil {
 			g = &group{of: of}
@@ -315,7 +316,7 @@ func (e *evaluator) aggregate(r *plan.Aggregate) ([][]value.Value, error) {
 	}
 	ids := r.Input.Outputs()
 	for _, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		of := make([]value.Value, len(r.Group))
 		for i, id := range r.Group {
 			of[i] = e.frame[id]
@@ -340,8 +341,8 @@ func (e *evaluator) aggregate(r *plan.Aggregate) ([][]value.Value, error) {
 	return out, nil
 }
 
-// keyOf returns an encoding that is the same for values that GROUP BY and DISTINCT consider equal.
-func keyOf(values []value.Value) (b []byte) {
+// groupKey returns an encoding that is the same for values that GROUP BY and DISTINCT consider equal.
+func groupKey(values []value.Value) (b []byte) {
 	for _, v := range values {
 		b = row.AppendKey(b, v)
 	}
@@ -361,7 +362,7 @@ func sortRows(e *evaluator, in [][]value.Value, ids []plan.ID, keys []plan.Key) 
 	type item struct{ by, values []value.Value }
 	items := make([]item, len(in))
 	for i, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		items[i].values = values
 		for _, k := range keys {
 			v, err := e.eval(k.Expr)
@@ -455,10 +456,10 @@ func (e *evaluator) setOperation(r *plan.Set) (out [][]value.Value, err error) {
 	}
 	times := map[string]int{}
 	for _, values := range right {
-		times[string(keyOf(values))]++
+		times[string(groupKey(values))]++
 	}
 	for _, values := range left {
-		key := string(keyOf(values))
+		key := string(groupKey(values))
 		there := times[key] > 0
 		if there {
 			times[key]--

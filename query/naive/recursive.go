@@ -15,7 +15,7 @@ func (e *evaluator) recursive(r *plan.Recursive) (out [][]value.Value, err error
 	for err == nil {
 		if r.Distinct {
 			step = slices.DeleteFunc(slices.Clone(step), func(values []value.Value) bool {
-				key := string(keyOf(values))
+				key := string(groupKey(values))
 				known := seen[key]
 				seen[key] = true
 				return known

@@ -9,14 +9,15 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-func (e *evaluator) series(r *plan.ProjectSet) (out [][]value.Value, err error) {
+// projectSet returns each input row once for each value of its set-returning functions.
+func (e *evaluator) projectSet(r *plan.ProjectSet) (out [][]value.Value, err error) {
 	in, err := e.rows(r.Input)
 	if err != nil {
 		return nil, err
 	}
 	ids := r.Input.Outputs()
 	for _, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		lists, longest := make([][]value.Value, len(r.Runs)), 0
 		for i := range r.Runs {
 			if lists[i], err = e.setFunction(&r.Runs[i]); err != nil {

@@ -21,7 +21,7 @@ func newState(a *plan.Aggregation) *state {
 	return &state{agg: a, of: a.Func.Begin(), seen: map[string]bool{}}
 }
 
-// add adds the current row of an evaluator.
+// add adds the current row of an evaluator, unless FILTER, a null argument or DISTINCT excludes it.
 func (s *state) add(e *evaluator) error {
 	ok, err := e.holds(s.agg.Filter)
 	if err != nil || !ok {
@@ -37,7 +37,7 @@ func (s *state) add(e *evaluator) error {
 		return nil
 	}
 	if s.agg.Distinct {
-		key := string(keyOf(args))
+		key := string(groupKey(args))
 		if s.seen[key] {
 			return nil
 		}
@@ -57,6 +57,7 @@ func (s *state) add(e *evaluator) error {
 	return nil
 }
 
+// result sorts and adds the buffered rows, and returns the value of the aggregate.
 func (s *state) result() (value.Value, error) {
 	n := len(s.agg.Args)
 	slices.SortStableFunc(s.later, func(a, b []value.Value) int {

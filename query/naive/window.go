@@ -17,13 +17,13 @@ func (e *evaluator) window(r *plan.Window) (out [][]value.Value, err error) {
 	ids := r.Input.Outputs()
 	partitions, groups := make([]string, len(in)), make([]string, len(in))
 	for i, values := range in {
-		e.set(ids, values)
+		e.setFrame(ids, values)
 		for _, x := range r.By {
 			v, err := e.eval(x)
 			if err != nil {
 				return nil, err
 			}
-			partitions[i] += string(keyOf([]value.Value{v}))
+			partitions[i] += string(groupKey([]value.Value{v}))
 		}
 		groups[i] = partitions[i]
 		for _, k := range r.Keys {
@@ -31,7 +31,7 @@ func (e *evaluator) window(r *plan.Window) (out [][]value.Value, err error) {
 			if err != nil {
 				return nil, err
 			}
-			groups[i] += string(keyOf([]value.Value{v}))
+			groups[i] += string(groupKey([]value.Value{v}))
 		}
 	}
 	for start := 0; start < len(in); {
@@ -76,10 +76,10 @@ type partition struct {
 
 // A tiles is the state of ntile.
 type tiles struct {
-	number int64 // of the tile, 0 before the first row that says how many there are
-	left   int64 // rows of it
-	size   int64 // of the shorter ones
-	longer int64 // how many have one row more
+	number int64 // of the current tile, from 1
+	left   int64 // rows left in the current tile
+	size   int64 // rows of the smaller tiles
+	longer int64 // number of tiles with one more row
 }
 
 // arg returns an argument of a function for a row, null if the row does not exist.
@@ -87,7 +87,7 @@ func (p *partition) arg(f *plan.Windowed, i, row int) (value.Value, error) {
 	if row < 0 || row >= len(p.rows) {
 		return value.Value{}, nil
 	}
-	p.set(p.ids, p.rows[row])
+	p.setFrame(p.ids, p.rows[row])
 	return p.eval(f.Args[i])
 }
 
@@ -112,7 +112,7 @@ func (p *partition) call(f *plan.Windowed, row int) (value.Value, error) {
 	case "ntile":
 		return p.ntile(f, row)
 	case "lag", "lead":
-		return p.shifted(f, row)
+		return p.lagOrLead(f, row)
 	}
 	frame, err := p.frame(&f.Frame, row)
 	if err != nil {
@@ -123,7 +123,7 @@ func (p *partition) call(f *plan.Windowed, row int) (value.Value, error) {
 	case f.Agg != nil:
 		s := newState(&plan.Aggregation{Func: f.Agg, Args: f.Args, Filter: f.Filter})
 		for _, i := range frame {
-			p.set(p.ids, p.rows[i])
+			p.setFrame(p.ids, p.rows[i])
 			if err := s.add(p.evaluator); err != nil {
 				return value.Value{}, err
 			}
@@ -148,6 +148,7 @@ func (p *partition) call(f *plan.Windowed, row int) (value.Value, error) {
 	return p.arg(f, 0, at)
 }
 
+// ntile returns the tile of a row. It must be called for the rows of the partition in order.
 func (p *partition) ntile(f *plan.Windowed, row int) (value.Value, error) {
 	t := p.tiles[f]
 	if t == nil {
@@ -171,8 +172,8 @@ func (p *partition) ntile(f *plan.Windowed, row int) (value.Value, error) {
 	return value.NewInt(value.Int4, t.number), nil
 }
 
-// shifted returns the result of lag or lead.
-func (p *partition) shifted(f *plan.Windowed, row int) (value.Value, error) {
+// lagOrLead returns the result of lag or lead.
+func (p *partition) lagOrLead(f *plan.Windowed, row int) (value.Value, error) {
 	by := 1
 	if len(f.Args) > 1 {
 		v, err := p.arg(f, 1, row)
@@ -224,7 +225,7 @@ func (p *partition) bound(f *plan.Frame, b *plan.Bound, name string, row int) (f
 			return nil, sqlstate.New(sqlstate.NullNotAllowed, "frame %s offset must not be null", name)
 		}
 		if f.Unit == plan.Range {
-			return p.distance(f, b, by, row)
+			return p.rangeBound(f, b, by, row)
 		}
 		if by.Int() < 0 {
 			return nil, sqlstate.New(sqlstate.InvalidFrameSize, "frame %s offset must not be negative", name)
@@ -240,11 +241,11 @@ func (p *partition) bound(f *plan.Frame, b *plan.Bound, name string, row int) (f
 	return func(i int) int { return p.groups[i] - p.groups[row] - n }, nil
 }
 
-// distance is bound for a RANGE offset, which is a difference of the sort key.
-func (p *partition) distance(f *plan.Frame, b *plan.Bound, by value.Value, row int) (func(i int) int, error) {
+// rangeBound is bound for a RANGE offset, which is a difference of the sort key.
+func (p *partition) rangeBound(f *plan.Frame, b *plan.Bound, by value.Value, row int) (func(i int) int, error) {
 	keys := make([]value.Value, len(p.rows))
 	for i := range p.rows {
-		p.set(p.ids, p.rows[i])
+		p.setFrame(p.ids, p.rows[i])
 		var err error
 		if keys[i], err = p.eval(f.Of); err != nil {
 			return nil, err

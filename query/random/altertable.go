@@ -49,7 +49,8 @@ func (s *Schema) alterTable(r *rand.Rand) (*Schema, string) {
 // isKey reports whether a column is part of a key that the table was made with.
 func (t *table) isKey(i int) bool { return slices.Contains(t.key, i) || slices.Contains(t.unique, i) }
 
-// dropColumn drops a column that is part of no key.
+// dropColumn removes column i from the table, and returns the ALTER TABLE. It returns "" for a column of a key, or if
+// the table has fewer than three columns.
 func (t *table) dropColumn(i int) string {
 	if t.isKey(i) || len(t.columns) < 3 {
 		return ""
@@ -73,7 +74,8 @@ var wideningTypes = map[value.Kind][]value.Kind{
 	value.Bool: {value.Text}, value.UUID: {value.Text},
 }
 
-// alterType gives a column a wider type.
+// alterType gives column i a wider type, and returns the ALTER TABLE. It returns "" for a column of a key, or if there
+// is no wider type.
 func (t *table) alterType(r *rand.Rand, i int) string {
 	column := &t.columns[i]
 	if len(wideningTypes[column.kind]) == 0 || t.isKey(i) {

@@ -143,7 +143,7 @@ type comparison struct {
 	findDifference func(s *Schema, list []*Statement) *difference
 }
 
-// script returns what runs for a statement. A change is read back and rolled back.
+// script returns the SQL to run for a statement. A change is read back and rolled back.
 func (s *Statement) script() []string {
 	if s.readBack == "" {
 		return []string{s.String()}
@@ -206,7 +206,7 @@ func (c *comparison) loadSchema(s *Schema) {
 	if c.loaded == s {
 		return
 	}
-	there := tableNames // of the previous query
+	there := tableNames // all tables that an earlier comparison may have left
 	if c.loaded != nil {
 		there = c.loaded.names()
 	}

@@ -18,6 +18,6 @@
 //     changes later.
 //   - What [Values] counts as open: more digits than PhantomDB's numeric has, years outside 1 to 9999, upper case
 //     of letters outside ASCII, and which of two errors in types and literals is reported.
-//   - Statements for which one side has no time or memory, or that it does not support, and digits and years that
+//   - Statements for which one side runs out of time or memory, or that it does not support, and digits and years that
 //     only PostgreSQL has.
 package random

@@ -112,11 +112,11 @@ func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
 	case g.schema.edge && g.IntN(2) == 0:
 		all = edgeForms[k]
 	}
-	return g.form(s, k, pick(g.Rand, all), depth-1)
+	return g.fillTemplate(s, k, pick(g.Rand, all), depth-1)
 }
 
-// form fills in a template.
-func (g *generator) form(s *scope, k value.Kind, text string, depth int) *node {
+// fillTemplate fills in a template.
+func (g *generator) fillTemplate(s *scope, k value.Kind, text string, depth int) *node {
 	likely := g.availableKind(s)
 	n := &node{kind: nodeKind(k)}
 	for {

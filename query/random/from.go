@@ -22,7 +22,7 @@ func (g *generator) from(s *scope) (*node, *scope) {
 		}
 	case 5: // LATERAL with a reference to the left side
 		if g.queriesLeft > 0 {
-			name, of := g.name(), g.randomKinds(2)
+			name, of := g.newAlias(), g.randomKinds(2)
 			q := g.query(&scope{with: s.with, outer: slices.Concat(s.outer, own)}, of)
 			in.columns = append(in.columns, derivedColumns(name, of)...)
 			join := pick(g.Rand, []string{"@ cross join lateral (@) " + name, "@ left join lateral (@) " + name, "@, lateral (@) " + name})
@@ -34,7 +34,7 @@ func (g *generator) from(s *scope) (*node, *scope) {
 	}
 	if g.queriesLeft > 0 && g.IntN(12) == 0 { // LATERAL inside a join, with a reference outside that join
 		next, more := g.tableSource(s)
-		name, of := g.name(), g.randomKinds(2)
+		name, of := g.newAlias(), g.randomKinds(2)
 		q := g.query(&scope{with: s.with, outer: slices.Concat(s.outer, own, more)}, of)
 		in.columns = slices.Concat(own, more, derivedColumns(name, of))
 		text := pick(g.Rand, []string{"@, @ join lateral (@) #", "@, @ left join lateral (@) #", "@ cross join (@ join lateral (@) #"})
@@ -79,7 +79,7 @@ func (g *generator) columnsEqual(left, right []rowExpr) *node {
 
 // tableSource generates an item of FROM: a table, a CTE, a subquery or generate_series. It returns its columns.
 func (g *generator) tableSource(s *scope) (*node, []rowExpr) {
-	name := g.name()
+	name := g.newAlias()
 	if len(s.with) > 0 && g.IntN(2) == 0 {
 		r := pick(g.Rand, s.with)
 		return &node{kind: from, text: r.name + " " + name, leaf: true}, derivedColumns(name, r.kinds)
@@ -131,7 +131,7 @@ func (g *generator) joinUsing(s *scope) (*node, *scope) {
 				if c.padded || !slices.ContainsFunc(right.columns, func(o column) bool { return o.name == c.name && o.kind == c.kind }) {
 					continue
 				}
-				x, y := g.name(), g.name()
+				x, y := g.newAlias(), g.newAlias()
 				kind := pick(g.Rand, []string{" join ", " left join ", " right join ", " full join "})
 				// In a full join the merged column is an expression, and PostgreSQL does not recognize it in a subquery of
 				// a query that groups by it.

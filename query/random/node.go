@@ -31,7 +31,7 @@ type node struct {
 	leaf, column bool
 }
 
-// fragment returns a node that is no expression.
+// fragment returns a node that is not an expression. text has a @ for each child.
 func fragment(text string, kids ...*node) *node { return &node{kind: other, text: text, kids: kids} }
 
 // optionalClause returns a node that the reduction may remove.
@@ -44,7 +44,7 @@ func expr(k value.Kind, text string, kids ...*node) *node {
 	return &node{kind: nodeKind(k), text: text, kids: kids}
 }
 
-// list returns a list of at least minKids elements.
+// list returns a node for a list of kids, separated by sep. The reduction keeps at least least of them.
 func list(sep string, least int, kids ...*node) *node {
 	return &node{kind: other, sep: sep, minKids: least, kids: kids}
 }

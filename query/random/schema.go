@@ -101,6 +101,7 @@ func newEdgeSchema(r *rand.Rand) *Schema {
 	return &Schema{tables: []table{t}, edge: true}
 }
 
+// newColumn returns a column of kind k, sometimes with a random length or precision.
 func newColumn(r *rand.Rand, name string, k value.Kind) column {
 	c := column{name: name, typ: typeNames[k], kind: k}
 	switch {

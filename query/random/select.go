@@ -59,7 +59,8 @@ func (s *scope) subqueryScope() *scope {
 // derivedTableScope returns the scope of a subquery in FROM, which does not see the other items of FROM.
 func (s *scope) derivedTableScope() *scope { return &scope{with: s.with, outer: s.outer} }
 
-func (g *generator) name() string {
+// newAlias returns a new alias: x1, x2 and so on.
+func (g *generator) newAlias() string {
 	g.lastName++
 	return "x" + strconv.Itoa(g.lastName)
 }
@@ -79,7 +80,7 @@ func (g *generator) query(s *scope, of []value.Kind) *node {
 	g.queriesLeft--
 	with := fragment("")
 	if g.queriesLeft > 0 && g.IntN(8) == 0 {
-		r := relation{g.name(), g.randomKinds(3)}
+		r := relation{g.newAlias(), g.randomKinds(3)}
 		with = optionalClause("with "+r.name+" ("+strings.Join(columnNames(len(r.kinds)), ", ")+") as (@) ", g.query(s, r.kinds))
 		c := *s
 		c.with = append(slices.Clone(s.with), r)
@@ -104,7 +105,7 @@ func (g *generator) query(s *scope, of []value.Kind) *node {
 	if g.IntN(3) == 0 {
 		first := fragment("")
 		if rows != nil && len(rows.columns) > 0 && g.IntN(4) == 0 {
-			first = optionalClause("@, ", g.form(rows, value.Bool, "({x} {c} {x})", 0))
+			first = optionalClause("@, ", g.fillTemplate(rows, value.Bool, "({x} {c} {x})", 0))
 		}
 		limit := optionalClause(pick(g.Rand, []string{"", "", "", "", " limit 2", " limit 1", " limit 3 offset 1", " offset 2", " limit 0"}))
 		order = optionalClause(" order by @"+g.totalOrder(len(of))+"@", first, limit)
@@ -112,6 +113,7 @@ func (g *generator) query(s *scope, of []value.Kind) *node {
 	return &node{kind: query, text: "@@@", kids: []*node{with, body, order}}
 }
 
+// columnNames returns c1 to cn.
 func columnNames(n int) []string {
 	list := make([]string, n)
 	for i := range list {
@@ -129,6 +131,7 @@ func (g *generator) totalOrder(columns int) string {
 	return strings.Join(by, ", ")
 }
 
+// exprs generates a list with an expression of each kind.
 func (g *generator) exprs(s *scope, of []value.Kind, depth int) *node {
 	l := list(", ", 1)
 	for _, k := range of {
@@ -220,7 +223,7 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 			if g.IntN(3) == 0 {
 				c = rowExpr{node: expr(value.Int8, "count(*) filter (where @)", g.expr(args, value.Bool, 1)), kind: value.Int8}
 			}
-			c.node = expr(c.kind, pick(g.Rand, []string{"(select @)", "(select @ from (select 1) " + g.name() + ")", "(select @ limit 1)"}), c.node)
+			c.node = expr(c.kind, pick(g.Rand, []string{"(select @)", "(select @ from (select 1) " + g.newAlias() + ")", "(select @ limit 1)"}), c.node)
 		}
 		after.columns = append(after.columns, c)
 	}
@@ -266,10 +269,10 @@ func (g *generator) aggregate(s *scope) rowExpr {
 		case c.kind == value.Bool:
 			k, text = value.Bool, pick(g.Rand, []string{"bool_and(@)", "bool_or(@)", "every(@)"})
 		case c.kind == value.Text:
-			k, text = value.Text, "string_agg("+c.node.text+", ',' order by "+c.node.text+")" // one for the other would leave the order open
+			k, text = value.Text, "string_agg("+c.node.text+", ',' order by "+c.node.text+")" // ordering by another column would be nondeterministic
 		}
 	case 4, 5:
-		if hasExtremes(c.kind) {
+		if supportsMinMax(c.kind) {
 			k, text = c.kind, pick(g.Rand, []string{"min(@)", "max(@)"})
 		}
 	}
@@ -284,8 +287,8 @@ func (g *generator) aggregate(s *scope) rowExpr {
 	return rowExpr{node: n, kind: k}
 }
 
-// hasExtremes reports whether min and max accept a kind.
-func hasExtremes(k value.Kind) bool { return k != value.Bool && k != value.UUID }
+// supportsMinMax reports whether min and max accept a kind.
+func supportsMinMax(k value.Kind) bool { return k != value.Bool && k != value.UUID }
 
 // subquery generates an expression of kind k with a subquery.
 func (g *generator) subquery(s *scope, k value.Kind, depth int) *node {
@@ -307,7 +310,7 @@ func (g *generator) subquery(s *scope, k value.Kind, depth int) *node {
 	if k == value.Text && g.IntN(2) == 0 { // aggregates whose result depends on the order, over a total order
 		of := []value.Kind{pick(g.Rand, []value.Kind{value.Int4, value.Text, value.Date}), pick(g.Rand, kinds)}
 		text := pick(g.Rand, []string{"array_to_string(array_agg(c1), ',', '-')", "string_agg(c1::text, ',')", "array_to_string(array_agg(distinct c1), ',', '-')"})
-		return expr(k, "(select "+text+" from (select * from (@) "+g.name()+" (c1, c2) order by "+g.totalOrder(len(of))+") "+g.name()+")", g.query(in, of))
+		return expr(k, "(select "+text+" from (select * from (@) "+g.newAlias()+" (c1, c2) order by "+g.totalOrder(len(of))+") "+g.newAlias()+")", g.query(in, of))
 	}
 	// A scalar subquery has one row at most: an aggregate, or LIMIT 1.
 	if k != value.Interval && k != value.UUID && g.IntN(2) == 0 {

@@ -64,8 +64,9 @@ func Session(t testing.TB, seed uint64, steps int, ask Ask, run Run) Counts {
 	return c.counts
 }
 
-// compareSession runs a session on both sides and returns the first step with different answers, nil if there is
-// none. It stops at the first inconclusive answer, because later ones depend on it.
+// compareSession runs a session on both sides, and returns the index and the difference of the first step with
+// different answers. The difference is nil if there is none. It stops at the first inconclusive answer, because later
+// ones depend on it.
 func (c *comparison) compareSession(first *Schema, list []step) (int, *difference) {
 	c.t.Helper()
 	ask := []string{dropAll, createAll}

@@ -42,14 +42,14 @@ func (s *Schema) sessionSteps(r *rand.Rand, steps int) []step {
 		case n == 17 && w.schemaBeforeBlock == nil, n > 17 && w.schemaBeforeBlock != nil:
 			next, sql := w.schema.alterTable(r)
 			if w.schema = next; sql != "" {
-				w.add("%s", sql)
+				w.addCommand("%s", sql)
 			}
 		}
 	}
 	return w.list
 }
 
-func (w *sessionGenerator) add(format string, args ...any) {
+func (w *sessionGenerator) addCommand(format string, args ...any) {
 	w.list = append(w.list, step{sql: fmt.Sprintf(format, args...), schema: w.schema})
 }
 
@@ -63,21 +63,21 @@ func (w *sessionGenerator) transaction() {
 	switch n := w.IntN(8); {
 	case w.schemaBeforeBlock == nil:
 		w.schemaBeforeBlock = w.schema
-		w.add("begin%s", pick(w.Rand, []string{"", " isolation level read committed", " isolation level repeatable read"}))
+		w.addCommand("begin%s", pick(w.Rand, []string{"", " isolation level read committed", " isolation level repeatable read"}))
 	case n < 2:
-		if w.add("%s", pick(w.Rand, []string{"commit", "commit", "rollback"})); w.list[len(w.list)-1].sql == "rollback" {
+		if w.addCommand("%s", pick(w.Rand, []string{"commit", "commit", "rollback"})); w.list[len(w.list)-1].sql == "rollback" {
 			w.schema = w.schemaBeforeBlock
 		}
 		w.schemaBeforeBlock, w.savepoints = nil, nil
 	case n < 5:
 		w.savepoints = append(w.savepoints, savedSchema{name, w.schema})
-		w.add("savepoint %s", name)
+		w.addCommand("savepoint %s", name)
 	case n < 7:
-		if w.add("rollback to %s", name); i >= 0 {
+		if w.addCommand("rollback to %s", name); i >= 0 {
 			w.schema, w.savepoints = w.savepoints[i].schema, w.savepoints[:i+1]
 		}
 	default:
-		if w.add("release %s", name); i >= 0 {
+		if w.addCommand("release %s", name); i >= 0 {
 			w.savepoints = w.savepoints[:i]
 		}
 	}
@@ -87,8 +87,8 @@ func (w *sessionGenerator) transaction() {
 func (w *sessionGenerator) preparedStatement() {
 	name, t := pick(w.Rand, []string{"a", "b"}), &w.schema.tables[w.IntN(len(w.schema.tables))]
 	if i := slices.IndexFunc(t.columns, func(c column) bool { return c.kind == value.Int4 }); i >= 0 {
-		w.add("prepare %s (int[]) as select count(*) from %s where %s", name, t.name, pick(w.Rand, []string{t.columns[i].name + " = any ($1)", "not (" + t.columns[i].name + " = any ($1))", t.columns[i].name + " <> all ($1)"}))
-		w.add("execute %s ('%s')", name, pick(w.Rand, []string{"{}", "{1,2}", "{0,null}"}))
-		w.add("deallocate %s", name)
+		w.addCommand("prepare %s (int[]) as select count(*) from %s where %s", name, t.name, pick(w.Rand, []string{t.columns[i].name + " = any ($1)", "not (" + t.columns[i].name + " = any ($1))", t.columns[i].name + " <> all ($1)"}))
+		w.addCommand("execute %s ('%s')", name, pick(w.Rand, []string{"{}", "{1,2}", "{0,null}"}))
+		w.addCommand("deallocate %s", name)
 	}
 }

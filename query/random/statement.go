@@ -53,7 +53,7 @@ func (s *Statement) withOtherConstants(r *rand.Rand, edge bool) *Statement {
 		c := *n
 		if n.leaf && n.kind >= 0 {
 			for range 20 { // until one has the same shape
-				if text := typedLiteral(r, value.Kind(n.kind), edge); shape(text) == shape(n.text) {
+				if text := typedLiteral(r, value.Kind(n.kind), edge); literalShape(text) == literalShape(n.text) {
 					c.text = text
 					break
 				}
@@ -70,8 +70,8 @@ func (s *Statement) withOtherConstants(r *rand.Rand, edge bool) *Statement {
 	return &c
 }
 
-// shape returns a literal without its digits and without its quoted text.
-func shape(text string) string {
+// literalShape returns a literal without its digits and without its quoted text.
+func literalShape(text string) string {
 	before, rest, quoted := strings.Cut(text, "'")
 	if i := strings.LastIndexByte(rest, '\''); quoted {
 		return before + "'" + rest[i:]
@@ -178,6 +178,7 @@ func (g *generator) onConflict(t *table, in *scope) *node {
 	return optionalClause(" on conflict ("+strings.Join(key, ", ")+") do update set "+c.name+" = @@", g.expr(both, c.kind, 2), g.where(both))
 }
 
+// ordinals returns the numbers 1 to n as text.
 func ordinals(n int) []string {
 	list := make([]string, n)
 	for i := range list {

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// addWindowFunctions adds one or two window functions to a scope.
+// addWindowFunctions returns a copy of a scope with one or two window functions as further columns.
 func (g *generator) addWindowFunctions(s *scope) *scope {
 	c := *s
 	c.columns = slices.Clone(s.columns)
@@ -55,7 +55,7 @@ func (g *generator) windowFunction(s *scope) rowExpr {
 			k, text, totalOrder = value.Text, "string_agg(@, ',')", true
 		}
 	case 10:
-		if hasExtremes(c.kind) {
+		if supportsMinMax(c.kind) {
 			k, text = c.kind, pick(g.Rand, []string{"min(@)", "max(@)"})
 		}
 	}

@@ -79,9 +79,9 @@ func (r *Record) parse(lines []string) error {
 				r.only = append(r.only, words[1])
 			}
 		case "statement":
-			return r.statement(words[1:], rest)
+			return r.parseStatement(words[1:], rest)
 		case "query":
-			return r.query(words[1:], rest)
+			return r.parseQuery(words[1:], rest)
 		case "hash-threshold":
 			r.kind = threshold
 			if len(words) != 2 {
@@ -102,7 +102,7 @@ func (r *Record) parse(lines []string) error {
 	return nil
 }
 
-func (r *Record) statement(words, rest []string) (err error) {
+func (r *Record) parseStatement(words, rest []string) (err error) {
 	if len(words) == 0 {
 		return fmt.Errorf("statement: expected ok, error or count")
 	}
@@ -125,7 +125,7 @@ func (r *Record) statement(words, rest []string) (err error) {
 	return r.setSQL(rest)
 }
 
-func (r *Record) query(words, rest []string) error {
+func (r *Record) parseQuery(words, rest []string) error {
 	r.kind, r.sort = query, "nosort"
 	if len(words) == 0 || strings.Trim(words[0], "IRT") != "" {
 		return fmt.Errorf("query: expected a letter of I, R and T for each column")
@@ -146,6 +146,7 @@ func (r *Record) query(words, rest []string) error {
 	return r.setSQL(rest)
 }
 
+// setSQL sets the record's SQL from lines, and appends it to head.
 func (r *Record) setSQL(rest []string) error {
 	r.sql = strings.Join(rest, "\n")
 	if r.sql == "" {

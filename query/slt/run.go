@@ -74,7 +74,7 @@ func (r *Runner) Records(records []Record) (text string, wrong []Mismatch) {
 	halted := false
 	for i := range records {
 		rec := &records[i]
-		parts[i] = rec.head + rec.results(rec.want)
+		parts[i] = rec.head + rec.formatResults(rec.want)
 		if halted || slices.Contains(rec.skip, r.Engine) || len(rec.only) > 0 && !slices.Contains(rec.only, r.Engine) {
 			continue
 		}
@@ -95,8 +95,8 @@ func (r *Runner) Records(records []Record) (text string, wrong []Mismatch) {
 	return strings.Join(parts, "\n"), wrong
 }
 
-// results formats the results of a query for the file.
-func (r *Record) results(lines []string) string {
+// formatResults formats the results of a query for the file.
+func (r *Record) formatResults(lines []string) string {
 	if r.kind != query {
 		return ""
 	}
@@ -107,7 +107,7 @@ func (r *Record) results(lines []string) string {
 // one.
 func (r *Runner) runRecord(rec *Record) (text, complaint string) {
 	a := r.Run(rec.sql)
-	text = rec.head + rec.results(rec.want)
+	text = rec.head + rec.formatResults(rec.want)
 	switch {
 	case rec.kind == failure:
 		if a.Error == "" || rec.code != "" && rec.code != a.Error {
@@ -124,7 +124,7 @@ func (r *Runner) runRecord(rec *Record) (text, complaint string) {
 	case rec.kind != query:
 		return text, ""
 	}
-	lines, err := rec.lines(a.Rows)
+	lines, err := rec.formatRows(a.Rows)
 	if err != nil {
 		return text, err.Error()
 	}
@@ -143,11 +143,11 @@ func (r *Runner) runRecord(rec *Record) (text, complaint string) {
 	if !slices.Equal(got, rec.want) {
 		complaint = fmt.Sprintf("is       %q\nexpected %q", got, rec.want)
 	}
-	return rec.head + rec.results(got), complaint
+	return rec.head + rec.formatResults(got), complaint
 }
 
-// lines formats rows with one value per line, in the record's sort order.
-func (r *Record) lines(rows []string) ([]string, error) {
+// formatRows formats rows with one value per line, in the record's sort order.
+func (r *Record) formatRows(rows []string) ([]string, error) {
 	written := make([][]string, len(rows))
 	for i, row := range rows {
 		fields := strings.Split(row, "\t")
@@ -190,7 +190,7 @@ func formatField(letter byte, field string) (string, error) {
 	case 'R':
 		f, err := strconv.ParseFloat(field, 64)
 		if err != nil || math.IsNaN(f) {
-			return field, nil //nolint:nilerr // it stands for itself
+			return field, nil //nolint:nilerr // printed as it is
 		}
 		return strconv.FormatFloat(f, 'f', 3, 64), nil
 	}

@@ -39,8 +39,8 @@ func (d *Defects) FromPanic(panicked any, attrs ...any) *Error {
 
 const module = "github.com/phantomdb/phantomdb/"
 
-// isRecoverable reports whether the current panic may end just the statement: the last function of this project
-// that was called before it is in package query or above.
+// isRecoverable reports whether the current panic may end just the statement: the innermost function of this module on
+// its stack is in package query or a subpackage.
 func isRecoverable() bool {
 	var list [128]uintptr
 	frames := runtime.CallersFrames(list[:runtime.Callers(0, list[:])])

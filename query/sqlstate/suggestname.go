@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// maxNear bounds the names in a hint.
-const maxNear = 3
+// maxSuggestions bounds the names in a hint.
+const maxSuggestions = 3
 
 // SuggestName adds a hint with the names that are most similar to one that does not exist. For a qualified name
 // it compares the part after the dot.
@@ -39,7 +39,7 @@ func closestNames(name string, candidates []string) []string {
 	slices.SortFunc(list, func(a, b near) int { return cmp.Or(cmp.Compare(a.by, b.by), strings.Compare(a.name, b.name)) })
 	var names []string
 	for _, n := range slices.CompactFunc(list, func(a, b near) bool { return a.name == b.name }) {
-		if n.by == list[0].by && len(names) < maxNear {
+		if n.by == list[0].by && len(names) < maxSuggestions {
 			names = append(names, n.name)
 		}
 	}

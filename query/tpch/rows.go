@@ -20,7 +20,7 @@ func Rows(scale float64, seed uint64) iter.Seq2[string, []string] {
 		for _, make := range []struct {
 			n    int
 			make func(i int)
-		}{{len(regions), g.region}, {len(nations), g.nation}, {g.suppliers, g.supplier}, {g.parts, g.part}, {g.customers, g.customer}, {g.orders, g.order}} {
+		}{{len(regions), g.emitRegion}, {len(nations), g.emitNation}, {g.suppliers, g.emitSupplier}, {g.parts, g.emitPart}, {g.customers, g.emitCustomer}, {g.orders, g.emitOrder}} {
 			for i := range make.n {
 				if make.make(i); g.done {
 					return
@@ -39,8 +39,8 @@ type generator struct {
 	suppliers, parts, customers, orders int // number of rows
 }
 
-// row emits a row.
-func (g *generator) row(table string, fields ...any) {
+// emit passes a row to the reader, with its fields as text.
+func (g *generator) emit(table string, fields ...any) {
 	texts := make([]string, len(fields))
 	for i, f := range fields {
 		switch f := f.(type) {
@@ -79,10 +79,10 @@ func (d day) String() string {
 	return time.Date(1992, 1, 1+int(d), 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
 }
 
-func (g *generator) region(i int) { g.row("region", i, regions[i], g.comment(31, 115)) }
+func (g *generator) emitRegion(i int) { g.emit("region", i, regions[i], g.comment(31, 115)) }
 
-func (g *generator) nation(i int) {
-	g.row("nation", i, nations[i].name, nations[i].region, g.comment(31, 114))
+func (g *generator) emitNation(i int) {
+	g.emit("nation", i, nations[i].name, nations[i].region, g.comment(31, 114))
 }
 
 // phone returns a phone number with the country code of a nation.
@@ -90,9 +90,10 @@ func (g *generator) phone(nation int) string {
 	return fmt.Sprintf("%d-%d-%d-%d", nation+10, g.randomInt(100, 999), g.randomInt(100, 999), g.randomInt(1000, 9999))
 }
 
+// balance returns a random account balance.
 func (g *generator) balance() cents { return cents(g.randomInt(-999_99, 9999_99)) }
 
-func (g *generator) supplier(i int) {
+func (g *generator) emitSupplier(i int) {
 	var phrase []string
 	switch i % 2_000 { // customers complain about one, and recommend another
 	case 4:
@@ -101,7 +102,7 @@ func (g *generator) supplier(i int) {
 		phrase = []string{"Customer", "Recommends"}
 	}
 	nation := g.IntN(len(nations))
-	g.row("supplier", i+1, fmt.Sprintf("Supplier#%09d", i+1), g.address(), nation, g.phone(nation), g.balance(), g.comment(25, 100, phrase...))
+	g.emit("supplier", i+1, fmt.Sprintf("Supplier#%09d", i+1), g.address(), nation, g.phone(nation), g.balance(), g.comment(25, 100, phrase...))
 }
 
 // retailPrice returns the retail price of a part.
@@ -114,21 +115,23 @@ func (g *generator) supplierOf(part, i int) int {
 	return (part+i*(quarter+part/g.suppliers%max(third-quarter, 1)))%g.suppliers + 1
 }
 
-func (g *generator) part(i int) {
+// emitPart emits part i and its four rows of partsupp.
+func (g *generator) emitPart(i int) {
 	part, maker := i+1, g.randomInt(1, 5)
-	g.row("part", part, g.name(), fmt.Sprintf("Manufacturer#%d", maker), fmt.Sprintf("Brand#%d%d", maker, g.randomInt(1, 5)),
+	g.emit("part", part, g.partName(), fmt.Sprintf("Manufacturer#%d", maker), fmt.Sprintf("Brand#%d%d", maker, g.randomInt(1, 5)),
 		g.words(types), g.randomInt(1, 50), g.words(containers), retailPrice(part), g.comment(5, 22))
 	for i := range 4 {
-		g.row("partsupp", part, g.supplierOf(part, i), g.randomInt(1, 9999), cents(g.randomInt(1_00, 1000_00)), g.comment(49, 198))
+		g.emit("partsupp", part, g.supplierOf(part, i), g.randomInt(1, 9999), cents(g.randomInt(1_00, 1000_00)), g.comment(49, 198))
 	}
 }
 
-func (g *generator) customer(i int) {
+func (g *generator) emitCustomer(i int) {
 	nation := g.IntN(len(nations))
-	g.row("customer", i+1, fmt.Sprintf("Customer#%09d", i+1), g.address(), nation, g.phone(nation), g.balance(), randomElement(g, segments), g.comment(29, 116))
+	g.emit("customer", i+1, fmt.Sprintf("Customer#%09d", i+1), g.address(), nation, g.phone(nation), g.balance(), randomElement(g, segments), g.comment(29, 116))
 }
 
-func (g *generator) order(i int) {
+// emitOrder emits the line items of order i, and then the order.
+func (g *generator) emitOrder(i int) {
 	order := i/8*32 + i%8 + 1 // 8 of 32 consecutive numbers are used
 	customer := g.randomInt(1, g.customers)
 	for customer%3 == 0 { // a third of the customers never order
@@ -137,7 +140,7 @@ func (g *generator) order(i int) {
 	date := day(g.randomInt(0, int(lastOrder)))
 	lines, shipped, total := g.randomInt(1, 7), 0, cents(0)
 	for line := range lines {
-		cost, gone := g.lineItem(order, line+1, date)
+		cost, gone := g.emitLineItem(order, line+1, date)
 		if total += cost; gone {
 			shipped++
 		}
@@ -153,11 +156,11 @@ func (g *generator) order(i int) {
 	if g.IntN(100) == 0 {
 		phrase = []string{"special", "requests"}
 	}
-	g.row("orders", order, customer, state, total, date, randomElement(g, priorities), fmt.Sprintf("Clerk#%09d", g.randomInt(1, g.orders/1_500+1)), 0, g.comment(19, 78, phrase...))
+	g.emit("orders", order, customer, state, total, date, randomElement(g, priorities), fmt.Sprintf("Clerk#%09d", g.randomInt(1, g.orders/1_500+1)), 0, g.comment(19, 78, phrase...))
 }
 
-// lineItem emits a line item, and returns its price with discount and tax, and whether it was shipped.
-func (g *generator) lineItem(order, line int, ordered day) (cost cents, shipped bool) {
+// emitLineItem emits a line item, and returns its price with discount and tax, and whether it was shipped.
+func (g *generator) emitLineItem(order, line int, ordered day) (cost cents, shipped bool) {
 	part, quantity, discount, tax := g.randomInt(1, g.parts), g.randomInt(1, 50), g.randomInt(0, 10), g.randomInt(0, 8)
 	value := retailPrice(part) * cents(quantity)
 	ship := ordered + day(g.randomInt(1, 121))
@@ -169,7 +172,7 @@ func (g *generator) lineItem(order, line int, ordered day) (cost cents, shipped 
 	if ship > today {
 		state = "O"
 	}
-	g.row("lineitem", order, line, part, g.supplierOf(part, g.IntN(4)), quantity, value, cents(discount), cents(tax), returned, state,
+	g.emit("lineitem", order, line, part, g.supplierOf(part, g.IntN(4)), quantity, value, cents(discount), cents(tax), returned, state,
 		ship, ordered+day(g.randomInt(30, 90)), arrive, randomElement(g, instructions), randomElement(g, modes), g.comment(10, 43))
 	return value * cents(100-discount) / 100 * cents(100+tax) / 100, ship <= today
 }

@@ -34,8 +34,8 @@ func (g *generator) words(lists [][]string) string {
 	return strings.Join(s, " ")
 }
 
-// name returns the name of a part: five colors.
-func (g *generator) name() string {
+// partName returns the name of a part: five colors.
+func (g *generator) partName() string {
 	s := make([]string, 5)
 	for i, at := range g.Perm(len(colors))[:len(s)] {
 		s[i] = colors[at]
