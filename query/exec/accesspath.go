@@ -47,18 +47,18 @@ type span struct {
 // columns are not used to find rows.
 const maxPoints = 1 << 12
 
-// access compiles the access path of a scan. cond may be nil.
-func (c *compiler) access(s *plan.Scan, cond *plan.Expr) (*accessPath, error) {
+// accessPath compiles the access path of a scan. cond may be nil.
+func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error) {
 	a := &accessPath{table: s.Table}
 	if cond != nil {
-		if err := c.narrow(a, s, cond); err != nil {
+		if err := c.collectBounds(a, s, cond); err != nil {
 			return nil, err
 		}
 	}
 	a.byKey = a.knownColumns(s.Table.Key)
 	if a.index != nil {
 		a.byIndex = a.knownColumns(a.index.Columns)
-		a.byIndex.owner = len(a.byIndex.columns) == len(a.index.Columns)
+		a.byIndex.viaIndex = len(a.byIndex.columns) == len(a.index.Columns)
 	}
 	if k := s.Table.Key; len(a.ranges[k[0]]) == 0 && !slices.ContainsFunc(k, func(i int) bool { return a.equal[i] != nil }) {
 		a.allBuckets = sync.OnceValue(func() []span {
@@ -73,10 +73,11 @@ func (c *compiler) access(s *plan.Scan, cond *plan.Expr) (*accessPath, error) {
 	return a, nil
 }
 
-// narrow adds the bounds that a condition sets for the table's columns.
-func (c *compiler) narrow(a *accessPath, s *plan.Scan, cond *plan.Expr) error {
+// collectBounds records in a what a condition says of the table's columns: values, ranges and null tests. If the
+// primary key is not fully known, it chooses a unique index whose columns are.
+func (c *compiler) collectBounds(a *accessPath, s *plan.Scan, cond *plan.Expr) error {
 	for _, x := range plan.Conjuncts(cond) {
-		if column, null := isNull(s, x); column >= 0 {
+		if column, null := nullTest(s, x); column >= 0 {
 			if null {
 				a.isNull = append(a.isNull, column)
 			} else {
@@ -120,8 +121,8 @@ func (c *compiler) narrow(a *accessPath, s *plan.Scan, cond *plan.Expr) error {
 	return nil
 }
 
-// isNull recognizes x IS NULL and x IS NOT NULL for a column x of the table. Otherwise it returns -1.
-func isNull(s *plan.Scan, x *plan.Expr) (column int, null bool) {
+// nullTest recognizes x IS NULL and x IS NOT NULL for a column x of the table. Otherwise it returns -1.
+func nullTest(s *plan.Scan, x *plan.Expr) (column int, null bool) {
 	null = true
 	if x.Op == plan.Not {
 		x, null = x.Args[0], false
@@ -164,7 +165,7 @@ func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, tes
 	}
 	column = slices.Index(s.Columns, a.ID)
 	fixed := b.Sub == nil && !b.Volatile()
-	b.ReferencedColumns(func(id plan.ID) { fixed = fixed && c.outer.at(id) >= 0 })
+	b.ReferencedColumns(func(id plan.ID) { fixed = fixed && c.outer.index(id) >= 0 })
 	if column < 0 || !fixed {
 		return -1, 0, with, nil
 	}
@@ -175,9 +176,8 @@ func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, tes
 	return column, test, with, err
 }
 
-// spans returns the key ranges that can have matching rows, in key order and without duplicates. If the
-// run is for one bucket, it returns those of that bucket. It appends to buffer if that is long
-// enough.
+// spans returns the key ranges that can have matching rows, in key order and without duplicates. If the run is for one
+// bucket, it returns those of that bucket. It may read a unique index. The result may use buffer.
 func (a *accessPath) spans(r *run, buffer []span) (list []span, err error) {
 	if r.input.points != nil {
 		return spansInBucket(r.input.points, r.input.Bucket), nil
@@ -198,13 +198,13 @@ func (a *accessPath) spans(r *run, buffer []span) (list []span, err error) {
 	if len(list) < 2 {
 		return list, nil
 	}
-	return distinct(list), nil // IN lists can repeat a value
+	return sortAndDedupSpans(list), nil // IN lists can repeat a value
 }
 
 // keyColumns are the columns of a key whose values a condition lists.
 type keyColumns struct {
-	columns []int
-	owner   bool // all columns of a unique index are known, so its entry names the row
+	columns  []int
+	viaIndex bool // all columns of a unique index are known, so its entry points to the row
 }
 
 // knownColumns selects the columns of a key with known values, up to maxPoints combinations.
@@ -222,14 +222,14 @@ func (a *accessPath) knownColumns(key []int) (n keyColumns) {
 // the values of the columns before.
 func (a *accessPath) appendSpans(r *run, by *keyColumns, n int, list []span) ([]span, error) {
 	if n == len(by.columns) {
-		if by.owner {
-			return a.appendOwner(r, list)
+		if by.viaIndex {
+			return a.appendIndexedRow(r, list)
 		}
 		return a.appendMatching(r, by.columns, r.values, list)
 	}
 	at := by.columns[n]
 	for _, e := range a.equal[at] {
-		v, err := e.eval(r, &one, batch.All(1))
+		v, err := e.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return nil, err
 		}
@@ -244,9 +244,9 @@ func (a *accessPath) appendSpans(r *run, by *keyColumns, n int, list []span) ([]
 	return list, nil
 }
 
-// appendOwner looks up the index entry for r.values, and appends the span of the row that it points to, if there
+// appendIndexedRow looks up the index entry for r.values, and appends the span of the row that it points to, if there
 // is one.
-func (a *accessPath) appendOwner(r *run, list []span) ([]span, error) {
+func (a *accessPath) appendIndexedRow(r *run, list []span) ([]span, error) {
 	key := a.table.UniqueKey(a.index, r.values)
 	var row string
 	var bad error
@@ -323,9 +323,9 @@ func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value,
 // keyBounds returns the range of the keys with a prefix whose next column satisfies its range conditions. high is nil if there is no
 // upper bound. A comparison with null makes the range empty.
 func (a *accessPath) keyBounds(r *run, column int, prefix []byte) (low, high []byte, empty bool, err error) {
-	low, high = prefix, after(prefix)
+	low, high = prefix, prefixEnd(prefix)
 	for _, b := range a.ranges[column] {
-		v, err := b.value.eval(r, &one, batch.All(1))
+		v, err := b.value.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return nil, nil, false, err
 		}
@@ -335,20 +335,20 @@ func (a *accessPath) keyBounds(r *run, column int, prefix []byte) (low, high []b
 		key := row.AppendKey(slices.Clone(prefix), v.Value(0))
 		switch b.test {
 		case plan.GreaterEqual:
-			low = later(low, key)
+			low = maxKey(low, key)
 		case plan.Greater:
-			low = later(low, after(key))
+			low = maxKey(low, prefixEnd(key))
 		case plan.Less:
-			high = earlier(high, key)
+			high = minEndKey(high, key)
 		case plan.LessEqual:
-			high = earlier(high, after(key))
+			high = minEndKey(high, prefixEnd(key))
 		}
 	}
 	return low, high, false, nil
 }
 
-// after returns the first key after all keys with a prefix, nil if there is none.
-func after(key []byte) []byte {
+// prefixEnd returns the first key after all keys with the prefix key, nil if there is none.
+func prefixEnd(key []byte) []byte {
 	for i := len(key) - 1; i >= 0; i-- {
 		if key[i] != 0xff {
 			next := slices.Clone(key[:i+1])
@@ -359,15 +359,15 @@ func after(key []byte) []byte {
 	return nil
 }
 
-func later(a, b []byte) []byte {
+func maxKey(a, b []byte) []byte {
 	if string(a) > string(b) {
 		return a
 	}
 	return b
 }
 
-// earlier returns the lower of two end keys. Nil is the end of the table.
-func earlier(a, b []byte) []byte {
+// minEndKey returns the lower of two end keys. Nil is the end of the table.
+func minEndKey(a, b []byte) []byte {
 	if a == nil || b != nil && string(b) < string(a) {
 		return b
 	}

@@ -23,49 +23,49 @@ type compiledAggregate struct {
 // aggregate compiles an aggregation that is done in one step.
 func (c *compiler) aggregate(a *plan.Aggregate, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
-	aggs, below := aggregations(a, need)
+	aggs, below := neededAggregates(a, need)
 	in, from, err := c.rel(a.Input, below)
 	if err != nil {
 		return nil, from, err
 	}
-	l, by, err := c.groups(a, aggs, &from)
+	l, by, err := c.compileGrouping(a, aggs, &from)
 	if err != nil {
 		return nil, l, err
 	}
 	for _, g := range aggs {
 		l.add(g.ID, g.kind)
 	}
-	return (&groupOp{a, aggs, in, by, from, l, false, at, c.spare()}).begin, l, nil
+	return (&groupOp{a, aggs, in, by, from, l, false, at, c.addReusable()}).begin, l, nil
 }
 
-// partial compiles the first step of a distributed aggregation. It returns the partial state of each
+// partialAggregate compiles the first step of a distributed aggregation. The operator returns the partial state of each
 // group.
-func (c *compiler) partial(a *plan.Partial, need needs) (operator, layout, error) {
+func (c *compiler) partialAggregate(a *plan.Partial, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	all := need.with()
 	for i, parts := range a.Parts { // a state can have several columns, which are only of use together
 		all[a.Aggs[i].ID] = need[parts[0]]
 	}
-	aggs, below := aggregations(&a.Aggregate, all)
+	aggs, below := neededAggregates(&a.Aggregate, all)
 	in, from, err := c.rel(a.Input, below)
 	if err != nil {
 		return nil, from, err
 	}
-	l, by, err := c.groups(&a.Aggregate, aggs, &from)
+	l, by, err := c.compileGrouping(&a.Aggregate, aggs, &from)
 	if err != nil {
 		return nil, l, err
 	}
 	for _, g := range aggs {
 		i := slices.IndexFunc(a.Aggs, func(o plan.Aggregation) bool { return o.ID == g.ID })
-		for j, k := range g.parts() {
+		for j, k := range g.partialKinds() {
 			l.add(a.Parts[i][j], k)
 		}
 	}
-	return (&groupOp{&a.Aggregate, aggs, in, by, from, l, true, at, c.spare()}).begin, l, nil
+	return (&groupOp{&a.Aggregate, aggs, in, by, from, l, true, at, c.addReusable()}).begin, l, nil
 }
 
-// final compiles the last step of a distributed aggregation. It merges partial states.
-func (c *compiler) final(a *plan.Final, need needs) (operator, layout, error) {
+// finalAggregate compiles the last step of a distributed aggregation. It merges partial states.
+func (c *compiler) finalAggregate(a *plan.Final, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	below := needs{}
 	for _, id := range a.Group {
@@ -105,18 +105,18 @@ func (c *compiler) final(a *plan.Final, need needs) (operator, layout, error) {
 			g.arg = kindOf(g.Args[0].Type)
 		}
 		if len(g.stateColumns) == 0 {
-			if err := c.arguments(&g, &from); err != nil {
+			if err := c.aggregateArguments(&g, &from); err != nil {
 				return nil, l, err
 			}
 		}
 		aggs = append(aggs, g)
 		l.add(g.ID, g.kind)
 	}
-	return (&groupOp{&a.Aggregate, aggs, in, by, from, l, false, at, c.spare()}).begin, l, nil
+	return (&groupOp{&a.Aggregate, aggs, in, by, from, l, false, at, c.addReusable()}).begin, l, nil
 }
 
-// aggregations returns the aggregates whose results are needed, and the columns that they need.
-func aggregations(a *plan.Aggregate, need needs) (aggs []compiledAggregate, below needs) {
+// neededAggregates returns the aggregates whose results are needed, and the columns that they need.
+func neededAggregates(a *plan.Aggregate, need needs) (aggs []compiledAggregate, below needs) {
 	below = needs{}
 	for _, id := range a.Group {
 		below[id] = true
@@ -135,23 +135,24 @@ func aggregations(a *plan.Aggregate, need needs) (aggs []compiledAggregate, belo
 	return aggs, below
 }
 
-// groups compiles the arguments of aggregates. by are the columns of GROUP BY in the input.
-func (c *compiler) groups(a *plan.Aggregate, aggs []compiledAggregate, from *layout) (l layout, by []int, err error) {
+// compileGrouping compiles the arguments of the aggregates. It returns a layout of the GROUP BY columns, and their
+// indexes in the input.
+func (c *compiler) compileGrouping(a *plan.Aggregate, aggs []compiledAggregate, from *layout) (l layout, by []int, err error) {
 	if by, err = groupColumns(a.Group, from, &l); err != nil {
 		return l, nil, err
 	}
 	for i := range aggs {
 		aggs[i].ungrouped = a.One
-		if err := c.arguments(&aggs[i], from); err != nil {
+		if err := c.aggregateArguments(&aggs[i], from); err != nil {
 			return l, nil, err
 		}
 	}
 	return l, by, nil
 }
 
-// arguments compiles the arguments, the filter and the order of an aggregate.
-func (c *compiler) arguments(g *compiledAggregate, from *layout) (err error) {
-	if g.filter, err = c.cond(g.Filter, from); err != nil {
+// aggregateArguments compiles the arguments, the filter and the order of an aggregate.
+func (c *compiler) aggregateArguments(g *compiledAggregate, from *layout) (err error) {
+	if g.filter, err = c.predicate(g.Filter, from); err != nil {
 		return err
 	}
 	for _, x := range g.Args {
@@ -187,12 +188,11 @@ func groupColumns(group []plan.ID, from, l *layout) (by []int, err error) {
 	return by, nil
 }
 
-// result returns a row for each group: its key, and the results or the partial states of the
-// aggregates.
+// result returns a row for each group: its key, and the results of the aggregates or, with parts, their partial states.
 func (g *groupTable) result(l *layout, parts bool) (*columnStore, error) {
 	n, st := g.groups.count, &g.store
 	if st.rows = n; st.columns == nil {
-		st.columns = vectors(l)
+		st.columns = newVectors(l)
 	}
 	for i, v := range st.columns {
 		if i < len(g.groups.keys) {
@@ -205,8 +205,8 @@ func (g *groupTable) result(l *layout, parts bool) (*columnStore, error) {
 	for i, s := range g.states {
 		s.grow(n)
 		if parts {
-			width := len(g.aggs[i].parts())
-			if err := s.parts(st.columns[at : at+width]); err != nil {
+			width := len(g.aggs[i].partialKinds())
+			if err := s.writePartial(st.columns[at : at+width]); err != nil {
 				return nil, err
 			}
 			at += width
@@ -228,11 +228,12 @@ type aggregateState interface {
 	add(r *run, b *batch.Batch, rows, groups []int32) error
 	// result writes the result of each group.
 	result(v *batch.Vector) error
-	// parts writes the partial state of each group, for merge. The first column is null if the group
-	// had no value to add.
-	parts(v []*batch.Vector) error
+	// writePartial writes the partial state of each group, for merge. The first column is null if the
+	// group had no value to add.
+	writePartial(v []*batch.Vector) error
+	// merge adds partial states, one in each of the rows, to their groups.
 	merge(v []*batch.Vector, rows, groups []int32) error
-	// bytes estimates the memory for so many groups.
+	// bytes estimates the memory for that number of groups.
 	bytes(groups int) int64
 	// common returns the part that all kinds of states have.
 	common() *aggregateInput
@@ -240,8 +241,8 @@ type aggregateState interface {
 	clear() bool
 }
 
-// parts returns the kinds of the columns of a partial state.
-func (a *compiledAggregate) parts() []value.Kind {
+// partialKinds returns the kinds of the columns of a partial state.
+func (a *compiledAggregate) partialKinds() []value.Kind {
 	switch a.Func.Name {
 	case "sum", "avg":
 		k := []value.Kind{value.Numeric}
@@ -260,9 +261,9 @@ func (a *compiledAggregate) parts() []value.Kind {
 // and with DISTINCT the arguments are new in their group.
 type aggregateInput struct {
 	*compiledAggregate
-	texts    int64       // bytes of the texts in the state
-	seen     *hashTable  // DISTINCT: the arguments so far, with their groups
-	integers *integerSet // DISTINCT: replaces seen while integers lie close together
+	textBytes int64       // bytes of the texts in the state
+	seen      *hashTable  // DISTINCT: the arguments so far, with their groups
+	integers  *integerSet // DISTINCT: replaces seen while integers lie close together
 	// spilled receives rows for DISTINCT once seen exceeds the memory limit; nil before. deferred are
 	// the rows of the current batch for it, and hashes their hashes.
 	spilled  *hashPartitions
@@ -270,18 +271,18 @@ type aggregateInput struct {
 	// inPartition says that the current rows come from one partition of spilled.
 	inPartition bool
 	hashes      []uint64
-	of          batch.Vector
+	groupColumn batch.Vector    // DISTINCT: the group of each row, as a column
 	values      []*batch.Vector // the arguments in the current batch
 	// Buffers for DISTINCT: the numbers of the arguments in seen, and the rows with new arguments.
 	numbers, unseen []int32
-	pairs           []int64 // buffer of packed
+	pairs           []int64 // buffer of packWithGroups
 }
 
 func (in *aggregateInput) common() *aggregateInput { return in }
 
 // clear discards the input of the last groups. It keeps the buffers for the next ones, unless they are large.
 func (in *aggregateInput) clear() bool {
-	in.texts, in.integers, in.spilled, in.deferred, in.hashes = 0, nil, nil, in.deferred[:0], in.hashes[:0]
+	in.textBytes, in.integers, in.spilled, in.deferred, in.hashes = 0, nil, nil, in.deferred[:0], in.hashes[:0]
 	if in.seen != nil && (in.inPartition || in.seen.count > maxSpareGroups) {
 		in.seen = nil
 	} else if in.seen != nil {
@@ -293,7 +294,7 @@ func (in *aggregateInput) clear() bool {
 
 // bytes estimates the memory of the input.
 func (in *aggregateInput) bytes(groups int) int64 {
-	n := int64(64*groups) + in.texts
+	n := int64(64*groups) + in.textBytes
 	if in.seen != nil {
 		n += in.seen.bytesAfterBatch()
 	}
@@ -303,13 +304,13 @@ func (in *aggregateInput) bytes(groups int) int64 {
 	return n
 }
 
-// rows returns the arguments of the aggregate, and the rows that it adds.
-func (in *aggregateInput) rows(r *run, b *batch.Batch, rows, groups []int32) ([]*batch.Vector, []int32, error) {
+// selectRows evaluates the arguments of the aggregate, and returns them with the rows that it is to add.
+func (in *aggregateInput) selectRows(r *run, b *batch.Batch, rows, groups []int32) ([]*batch.Vector, []int32, error) {
 	rows, err := in.filter(r, b, rows)
 	if err != nil || len(rows) == 0 {
 		return nil, nil, err
 	}
-	if in.values, err = appendAll(in.values[:0], in.args, r, b, rows); err != nil {
+	if in.values, err = appendEvaluated(in.values[:0], in.args, r, b, rows); err != nil {
 		return nil, nil, err
 	}
 	rows = nonNull(rows, in.values...)
@@ -333,16 +334,17 @@ func (in *aggregateInput) newSeen(args []*batch.Vector) *hashTable {
 	return t
 }
 
-// distinctRows returns the rows whose arguments are new in their groups.
+// distinctRows returns the rows whose arguments are new in their groups, and records these arguments. Once it spills,
+// it returns no rows, and appends those with unknown arguments to in.deferred.
 func (in *aggregateInput) distinctRows(r *run, args []*batch.Vector, rows, groups []int32) []int32 {
 	if !in.ungrouped || in.spilled != nil {
-		in.of.Reset(value.Int8, len(groups))
+		in.groupColumn.Reset(value.Int8, len(groups))
 		for _, i := range rows {
-			in.of.Ints[i] = int64(groups[i])
+			in.groupColumn.Ints[i] = int64(groups[i])
 		}
 	}
 	if !in.ungrouped {
-		args = append([]*batch.Vector{&in.of}, args...)
+		args = append([]*batch.Vector{&in.groupColumn}, args...)
 	}
 	if len(in.args) == 1 && integral(args[len(args)-1].Kind) && in.seen == nil && !in.inPartition {
 		if rows, ok := in.distinctIntegers(r, args, rows, groups); ok {
@@ -364,7 +366,7 @@ func (in *aggregateInput) distinctRows(r *run, args []*batch.Vector, rows, group
 				in.deferred = append(in.deferred, i)
 			}
 		}
-		in.hashes = append(in.hashes, hashes(nil, args, in.deferred[had:])...)
+		in.hashes = append(in.hashes, hashRows(nil, args, in.deferred[had:])...)
 		return nil
 	}
 	in.unseen = in.unseen[:0]

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// newState returns an empty state for an aggregate: one for its function and kind if there is one,
+// newState returns an empty state for an aggregate: a specialized one for its function and kind if there is one,
 // otherwise a genericState.
 func newState(a *compiledAggregate) aggregateState {
 	in, k := aggregateInput{compiledAggregate: a}, a.arg
@@ -48,7 +48,7 @@ func (s *countState) clear() bool {
 }
 
 func (s *countState) add(r *run, b *batch.Batch, rows, groups []int32) error {
-	_, rows, err := s.rows(r, b, rows, groups)
+	_, rows, err := s.selectRows(r, b, rows, groups)
 	if len(s.n) == 1 {
 		s.n[0] += int64(len(rows))
 		return err
@@ -64,7 +64,7 @@ func (s *countState) result(v *batch.Vector) error {
 	return nil
 }
 
-func (s *countState) parts(v []*batch.Vector) error { return s.result(v[0]) }
+func (s *countState) writePartial(v []*batch.Vector) error { return s.result(v[0]) }
 
 func (s *countState) merge(v []*batch.Vector, rows, groups []int32) error {
 	for _, i := range rows {
@@ -89,18 +89,18 @@ func (s *floatSumState) clear() bool {
 }
 
 func (s *floatSumState) add(r *run, b *batch.Batch, rows, groups []int32) error {
-	args, rows, err := s.rows(r, b, rows, groups)
+	args, rows, err := s.selectRows(r, b, rows, groups)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
 	for _, i := range rows {
 		s.n[groups[i]]++
 	}
-	return s.sums(args[0].Floats, rows, groups)
+	return s.addToSums(args[0].Floats, rows, groups)
 }
 
-// sums adds values to the sums of their groups.
-func (s *floatSumState) sums(of []float64, rows, groups []int32) error {
+// addToSums adds values to the sums of their groups. It returns an error on overflow.
+func (s *floatSumState) addToSums(of []float64, rows, groups []int32) error {
 	for _, i := range rows {
 		g := groups[i]
 		old := s.sum[g]
@@ -112,13 +112,14 @@ func (s *floatSumState) sums(of []float64, rows, groups []int32) error {
 	return nil
 }
 
-func (s *floatSumState) parts(v []*batch.Vector) error {
+func (s *floatSumState) writePartial(v []*batch.Vector) error {
 	copy(v[0].Floats, s.sum)
-	return countParts(v, len(s.n), func(g int) int64 { return s.n[g] })
+	return writePartialCounts(v, len(s.n), func(g int) int64 { return s.n[g] })
 }
 
-// countParts writes how many rows each sum has: as a column for avg, and as null where there are none.
-func countParts(v []*batch.Vector, groups int, of func(g int) int64) error {
+// writePartialCounts writes the row count of each group to v[1], if there is such a column (avg). It sets the sum in
+// v[0] to null for groups without rows.
+func writePartialCounts(v []*batch.Vector, groups int, of func(g int) int64) error {
 	for g := range groups {
 		if of(g) == 0 {
 			v[0].SetNull(g)
@@ -130,8 +131,8 @@ func countParts(v []*batch.Vector, groups int, of func(g int) int64) error {
 	return nil
 }
 
-// partCount returns how many rows a partial state has. For sum, which has no such column, it returns 1.
-func partCount(v []*batch.Vector, i int32) int64 {
+// partialCount returns how many rows a partial state has. For sum, which has no such column, it returns 1.
+func partialCount(v []*batch.Vector, i int32) int64 {
 	if len(v) > 1 {
 		return v[1].Ints[i]
 	}
@@ -140,9 +141,9 @@ func partCount(v []*batch.Vector, i int32) int64 {
 
 func (s *floatSumState) merge(v []*batch.Vector, rows, groups []int32) error {
 	for _, i := range rows {
-		s.n[groups[i]] += partCount(v, i)
+		s.n[groups[i]] += partialCount(v, i)
 	}
-	return s.sums(v[0].Floats, rows, groups)
+	return s.addToSums(v[0].Floats, rows, groups)
 }
 
 func (s *floatSumState) result(v *batch.Vector) error {
@@ -184,7 +185,7 @@ func (s *sumState) clear() bool {
 }
 
 func (s *sumState) add(r *run, b *batch.Batch, rows, groups []int32) error {
-	args, rows, err := s.rows(r, b, rows, groups)
+	args, rows, err := s.selectRows(r, b, rows, groups)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
@@ -251,15 +252,15 @@ func (x *sum) addLarge(d value.Decimal) {
 	}
 	n, scale := d.Big(), d.Scale()
 	if scale < x.scale {
-		n.Mul(n, power(x.scale-scale))
+		n.Mul(n, pow10(x.scale-scale))
 	} else if scale > x.scale {
-		x.large.Mul(x.large, power(scale-x.scale))
+		x.large.Mul(x.large, pow10(scale-x.scale))
 		x.scale = scale
 	}
 	x.large.Add(x.large, n)
 }
 
-func power(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
 // big returns the coefficient.
 func (x *sum) big() *big.Int {
@@ -279,7 +280,7 @@ func (x *sum) decimal() (value.Decimal, error) {
 	return value.DecimalOfBig(x.big(), x.scale)
 }
 
-func (s *sumState) parts(v []*batch.Vector) error {
+func (s *sumState) writePartial(v []*batch.Vector) error {
 	for g := range s.sums {
 		d, err := s.sums[g].decimal()
 		if err != nil {
@@ -287,14 +288,14 @@ func (s *sumState) parts(v []*batch.Vector) error {
 		}
 		v[0].Decimals[g] = d
 	}
-	return countParts(v, len(s.sums), func(g int) int64 { return s.sums[g].n })
+	return writePartialCounts(v, len(s.sums), func(g int) int64 { return s.sums[g].n })
 }
 
 func (s *sumState) merge(v []*batch.Vector, rows, groups []int32) error {
 	for _, i := range rows {
 		x := &s.sums[groups[i]]
 		x.add(v[0].Decimals[i])
-		x.n += partCount(v, i) - 1
+		x.n += partialCount(v, i) - 1
 	}
 	return nil
 }
@@ -342,7 +343,7 @@ func (s *minMaxState) clear() bool {
 }
 
 func (s *minMaxState) add(r *run, b *batch.Batch, rows, groups []int32) error {
-	args, rows, err := s.rows(r, b, rows, groups)
+	args, rows, err := s.selectRows(r, b, rows, groups)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
@@ -351,7 +352,7 @@ func (s *minMaxState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 
 func (s *minMaxState) merge(v []*batch.Vector, rows, groups []int32) error {
 	if integral(s.best.Kind) && len(rows) > 0 {
-		s.integers(v[0].Ints, rows, groups)
+		s.mergeIntegers(v[0].Ints, rows, groups)
 		return nil
 	}
 	for _, i := range rows {
@@ -363,7 +364,7 @@ func (s *minMaxState) merge(v []*batch.Vector, rows, groups []int32) error {
 		}
 		s.hasValue[g] = true
 		if s.best.Kind.Bytes() {
-			s.texts += int64(len(v[0].Texts[i]) - len(s.best.Texts[g]))
+			s.textBytes += int64(len(v[0].Texts[i]) - len(s.best.Texts[g]))
 			s.best.Texts[g] = strings.Clone(v[0].Texts[i]) // the batch is not kept
 			continue
 		}
@@ -372,8 +373,8 @@ func (s *minMaxState) merge(v []*batch.Vector, rows, groups []int32) error {
 	return nil
 }
 
-// integers is merge for integral kinds.
-func (s *minMaxState) integers(of []int64, rows, groups []int32) {
+// mergeIntegers is merge for integral kinds.
+func (s *minMaxState) mergeIntegers(of []int64, rows, groups []int32) {
 	best := s.best.Ints
 	if len(best) == 1 {
 		x := of[rows[0]]
@@ -399,7 +400,7 @@ func (s *minMaxState) integers(of []int64, rows, groups []int32) {
 	}
 }
 
-func (s *minMaxState) parts(v []*batch.Vector) error { return s.result(v[0]) }
+func (s *minMaxState) writePartial(v []*batch.Vector) error { return s.result(v[0]) }
 
 func (s *minMaxState) result(v *batch.Vector) error {
 	*v = s.best
@@ -420,6 +421,7 @@ type genericState struct {
 	ordered *columnStore
 }
 
+// clear returns false: the state cannot be used again.
 func (s *genericState) clear() bool { return false }
 
 func (s *genericState) grow(n int) {
@@ -430,7 +432,7 @@ func (s *genericState) grow(n int) {
 
 // add adds rows. With ORDER BY it keeps them until the result is needed.
 func (s *genericState) add(r *run, b *batch.Batch, rows, groups []int32) error {
-	args, rows, err := s.rows(r, b, rows, groups)
+	args, rows, err := s.selectRows(r, b, rows, groups)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
@@ -469,7 +471,7 @@ func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(in
 		for j, v := range args {
 			values[j] = v.Value(int(i))
 			if v.Kind == value.Text {
-				s.texts += int64(len(v.Texts[i]))
+				s.textBytes += int64(len(v.Texts[i]))
 			}
 		}
 		if err := s.states[group(i)].Add(values); err != nil {
@@ -479,10 +481,11 @@ func (s *genericState) addRows(args []*batch.Vector, rows []int32, group func(in
 	return nil
 }
 
+// result writes the result of each group. With ORDER BY it first sorts and adds the buffered rows.
 func (s *genericState) result(v *batch.Vector) error {
 	if s.ordered != nil {
 		n := len(s.args)
-		rows := sequence(s.ordered.rows)
+		rows := rowIndexes(s.ordered.rows)
 		slices.SortFunc(rows, compareRows(s.Aggregation.Order, s.ordered.columns[n:]))
 		if err := s.addRows(s.ordered.columns[:n], rows, func(i int32) int32 { return s.groups[i] }); err != nil {
 			return err
@@ -498,11 +501,11 @@ func (s *genericState) result(v *batch.Vector) error {
 	return nil
 }
 
-// The optimizer does not split these aggregates into partial ones.
-func (s *genericState) parts([]*batch.Vector) error { return s.whole() }
+// writePartial and merge fail: the optimizer does not split these aggregates into partial ones.
+func (s *genericState) writePartial([]*batch.Vector) error { return s.notSplittableError() }
 
-func (s *genericState) merge([]*batch.Vector, []int32, []int32) error { return s.whole() }
+func (s *genericState) merge([]*batch.Vector, []int32, []int32) error { return s.notSplittableError() }
 
-func (s *genericState) whole() error {
+func (s *genericState) notSplittableError() error {
 	return sqlstate.New(sqlstate.InternalError, "%s cannot be computed in parts", s.Func.Name)
 }

@@ -17,16 +17,16 @@ func (c *compiler) calculate(o value.Op, args []expr, k value.Kind) eval {
 	var loop func(out, x, y *batch.Vector, rows []int32) (failed int32)
 	switch k {
 	case value.Int4, value.Int8:
-		loop = integers(o, k)
+		loop = integerLoop(o, k)
 	case value.Float8:
-		loop = floats(o)
+		loop = floatLoop(o)
 	case value.Numeric:
-		loop = decimals(o)
+		loop = decimalLoop(o)
 	}
 	if loop == nil {
 		return nil
 	}
-	to := c.vector()
+	to := c.addVector()
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		x, err := args[0].eval(r, b, rows)
 		if err != nil {
@@ -38,7 +38,7 @@ func (c *compiler) calculate(o value.Op, args []expr, k value.Kind) eval {
 		}
 		out := &r.scratch[to]
 		out.Reset(k, b.Rows)
-		rows = nulls(out, rows, x, y)
+		rows = propagateNulls(out, rows, x, y)
 		for {
 			failed := loop(out, x, y, rows)
 			if failed < 0 {
@@ -55,9 +55,9 @@ func (c *compiler) calculate(o value.Op, args []expr, k value.Kind) eval {
 	}
 }
 
-// integers returns a loop that computes rows until one needs value.Calculate. It returns the index of
-// that row in rows, or -1 at the end. floats, decimals and divide return such loops as well.
-func integers(o value.Op, k value.Kind) func(out, x, y *batch.Vector, rows []int32) int32 {
+// integerLoop returns a loop for an operator on integers, nil if there is none. The loop computes rows until one needs
+// value.Calculate. It returns the index of that row in rows, or -1 at the end.
+func integerLoop(o value.Op, k value.Kind) func(out, x, y *batch.Vector, rows []int32) int32 {
 	low, high := int64(math.MinInt32), int64(math.MaxInt32)
 	if k == value.Int8 {
 		low, high = -1<<62, 1<<62
@@ -68,7 +68,7 @@ func integers(o value.Op, k value.Kind) func(out, x, y *batch.Vector, rows []int
 	switch o {
 	case value.Add, value.Sub, value.Mul:
 	case value.Div, value.Mod:
-		return divide(o == value.Mod)
+		return divisionLoop(o == value.Mod)
 	default:
 		return nil
 	}
@@ -96,7 +96,8 @@ func integers(o value.Op, k value.Kind) func(out, x, y *batch.Vector, rows []int
 	}
 }
 
-func floats(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
+// floatLoop is integerLoop for float8.
+func floatLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	switch o {
 	case value.Add, value.Sub, value.Mul, value.Div:
 	default:
@@ -126,7 +127,8 @@ func floats(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	}
 }
 
-func decimals(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
+// decimalLoop is integerLoop for numerics.
+func decimalLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	var f func(a, b value.Decimal) (value.Decimal, error)
 	switch o {
 	case value.Add:
@@ -152,17 +154,19 @@ func decimals(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	}
 }
 
-// wider reports whether an integer type can hold all integers of a kind.
-func wider(of value.Kind, t value.Type) bool {
+// isWidening reports whether a cast is from an integer kind to a number type that is at least as wide and has no
+// declared precision.
+func isWidening(of value.Kind, t value.Type) bool {
 	return of.Integer() && t.Size == 0 && t.Kind >= of && t.Kind.Number()
 }
 
-// widen compiles a cast to a wider integer type, which is free. It returns nil for other casts.
+// widen compiles a cast from an integer to a wider integer (without a copy), a float or a numeric. It returns nil for
+// other casts.
 func (c *compiler) widen(a expr, t value.Type) eval {
-	if !wider(a.kind, t) {
+	if !isWidening(a.kind, t) {
 		return nil
 	}
-	to := c.vector()
+	to := c.addVector()
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		v, err := a.eval(r, b, rows)
 		if err != nil {
@@ -174,7 +178,7 @@ func (c *compiler) widen(a expr, t value.Type) eval {
 			return out, nil
 		}
 		out.Reset(t.Kind, b.Rows)
-		for _, i := range nulls(out, rows, v) {
+		for _, i := range propagateNulls(out, rows, v) {
 			switch t.Kind {
 			case value.Float8:
 				out.Floats[i] = float64(v.Ints[i])

@@ -29,7 +29,7 @@ type keyCutoff struct {
 // keyCutoff finds the cutoff among the filters of the operators above.
 func (c *compiler) keyCutoff(t *catalog.Table, ids []int, l *layout, columns []filteredColumn) (of keyCutoff) {
 	for _, m := range columns {
-		if i := l.at(m.id); i >= 0 && ids[i] == t.Key[0] && integral(l.kinds[i]) && (of.filter == 0 || m.desc) {
+		if i := l.index(m.id); i >= 0 && ids[i] == t.Key[0] && integral(l.kinds[i]) && (of.filter == 0 || m.desc) {
 			of = keyCutoff{m.filter + 1, i, m.desc}
 		}
 	}
@@ -63,8 +63,8 @@ type backwardSpans struct {
 	done    bool
 }
 
-// firstWidth is how many rows the first range has, if rows are as far apart as the last two.
-const firstWidth = 128
+// firstRangeRows is how many rows the first range has, if rows are as far apart as the last two.
+const firstRangeRows = 128
 
 // scanBackward returns the backward scan of a span, nil if a forward scan is better. Finding the greatest
 // value takes several reads, so it only pays off on the node that has the rows.
@@ -81,10 +81,10 @@ func (s *scanIter) scanBackward(at span) *backwardSpans {
 // findGreatest finds the greatest remaining value, and sets the width of the next range by its distance to
 // the one before.
 func (s *scanIter) findGreatest(d *backwardSpans) {
-	d.high, d.width = s.greatestBefore(d, d.span.end, d.high), firstWidth
+	d.high, d.width = s.greatestBefore(d, d.span.end, d.high), firstRangeRows
 	if d.high > math.MinInt64 {
 		next := s.greatestBefore(d, d.key(d.high), d.high-1)
-		d.width = firstWidth * int64(min(uint64(d.high)-uint64(next), 1<<50))
+		d.width = firstRangeRows * int64(min(uint64(d.high)-uint64(next), 1<<50))
 	}
 }
 
@@ -128,7 +128,7 @@ func (d *backwardSpans) key(v int64) string {
 	return max(d.span.start, start+string(row.AppendKey(nil, of.Value(0))))
 }
 
-// nextRange returns the next range to read. It returns false if no row below can match.
+// nextRange returns the next lower key range of a backward scan. It returns false if no row below can match.
 func (s *scanIter) nextRange() (at span, more bool) {
 	d := s.descent
 	if d.done || s.cutoff.endsBackwardAt(s.r, d.high) {

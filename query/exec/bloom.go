@@ -25,7 +25,7 @@ const (
 	maxBloomKeys  = maxBloomBytes * 8 / keyBits
 )
 
-// newBloom returns an empty filter for so many hashes. The number of blocks is a power of two, so that
+// newBloom returns an empty filter for that number of hashes. The number of blocks is a power of two, so that
 // it can be folded.
 func newBloom(keys int) bloom {
 	blocks := (min(keys, maxBloomKeys)*keyBits + 8*blockBytes - 1) / (8 * blockBytes)
@@ -42,9 +42,9 @@ func (f bloom) add(hashes []uint64) {
 	}
 }
 
-// folded halves the filter until about half of its bits are set. It returns nil if nearly all are set,
-// as the filter then excludes nothing.
-func (f bloom) folded() bloom {
+// fold halves the filter in place until about half of its bits are set, and returns what remains. It returns nil if
+// nearly all are set, as the filter then excludes nothing.
+func (f bloom) fold() bloom {
 	set := 0
 	for at := 0; at < len(f); at += 8 {
 		set += bits.OnesCount64(binary.LittleEndian.Uint64(f[at:]))
@@ -64,7 +64,7 @@ func (f bloom) folded() bloom {
 	return f
 }
 
-// readBloom checks a filter from the network.
+// readBloom returns the filter in bytes from the network, after checking their length.
 func readBloom(b []byte) (bloom, error) {
 	if len(b) < blockBytes || len(b)&(len(b)-1) != 0 || len(b) > maxBloomBytes {
 		return nil, errMalformed
@@ -82,8 +82,8 @@ func (f bloom) block(h uint64) []byte {
 	return f[at : at+blockBytes]
 }
 
-// has reports whether a hash may have been added.
-func (f bloom) has(h uint64) bool {
+// mayContain reports whether a hash may have been added.
+func (f bloom) mayContain(h uint64) bool {
 	block := f.block(h)
 	for i, s := range &salts {
 		if binary.LittleEndian.Uint32(block[4*i:])>>(uint32(h)*s>>27)&1 == 0 {
@@ -118,7 +118,7 @@ func (n *bloomKeys) filter() bloom {
 		f = newBloom(len(n.hashes))
 		f.add(n.hashes)
 	}
-	return f.folded()
+	return f.fold()
 }
 
 // sharedHashes returns a hash of some columns for each of the rows, in their order. No value may be

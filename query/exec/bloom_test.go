@@ -26,11 +26,11 @@ func TestBloom(t *testing.T) {
 		f := in.filter()
 		require.LessOrEqual(t, len(f), 2*n*keyBits/8+blockBytes)
 		for _, h := range some {
-			require.True(t, f.has(h))
+			require.True(t, f.mayContain(h))
 		}
 		wrong := 0
 		for range 100_000 {
-			if f.has(r.Uint64()) {
+			if f.mayContain(r.Uint64()) {
 				wrong++
 			}
 		}
@@ -81,6 +81,6 @@ func FuzzBloom(f *testing.F) {
 			return
 		}
 		require.Equal(t, b, []byte(filter))
-		filter.has(h)
+		filter.mayContain(h)
 	})
 }

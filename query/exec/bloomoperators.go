@@ -5,8 +5,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// keys compiles the keys of a Bloom filter or a join.
-func (c *compiler) keys(list []*plan.Expr, l *layout) ([]expr, error) {
+// keyExprs compiles the keys of a Bloom filter or a join.
+func (c *compiler) keyExprs(list []*plan.Expr, l *layout) ([]expr, error) {
 	out := make([]expr, len(list))
 	for i, k := range list {
 		var err error
@@ -24,7 +24,7 @@ func (c *compiler) bloomBuild(s *plan.BloomBuild, need needs) (operator, layout,
 	if err != nil {
 		return nil, l, err
 	}
-	by, err := c.keys(s.Keys, &l)
+	by, err := c.keyExprs(s.Keys, &l)
 	return func(r *run) cursor {
 		next := in(r)
 		seen, over, full := bloomKeys{}, false, false
@@ -72,7 +72,7 @@ func (c *compiler) bloomProbe(s *plan.BloomProbe, need needs) (operator, layout,
 	if err != nil {
 		return nil, l, err
 	}
-	by, err := c.keys(s.Keys, &l)
+	by, err := c.keyExprs(s.Keys, &l)
 	return func(r *run) cursor {
 		next := in(r)
 		if s.At >= len(r.input.received) {
@@ -99,17 +99,17 @@ func (c *compiler) bloomProbe(s *plan.BloomProbe, need needs) (operator, layout,
 			}
 			rows := nonNull(b.SelectedRows(), of...)
 			hashes = sharedHashes(hashes, of, rows)
-			out.Rows, out.Columns, out.Pick = b.Rows, b.Columns, f.pick(hashes, rows)
+			out.Rows, out.Columns, out.Pick = b.Rows, b.Columns, f.selectRows(hashes, rows)
 			return &out, nil
 		}
 	}, l, err
 }
 
-// pick returns the rows whose hashes may be in the filter.
-func (f bloom) pick(hashes []uint64, rows []int32) []int32 {
+// selectRows returns the rows whose hashes may be in the filter.
+func (f bloom) selectRows(hashes []uint64, rows []int32) []int32 {
 	out := make([]int32, 0, len(rows))
 	for n, i := range rows {
-		if f.has(hashes[n]) {
+		if f.mayContain(hashes[n]) {
 			out = append(out, i)
 		}
 	}

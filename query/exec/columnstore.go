@@ -14,9 +14,9 @@ type columnStore struct {
 	bytes   int64 // estimated memory of the rows
 }
 
-func newColumnStore(l *layout) *columnStore { return &columnStore{columns: vectors(l)} }
+func newColumnStore(l *layout) *columnStore { return &columnStore{columns: newVectors(l)} }
 
-// maxSpareBytes is up to how much memory a run leaves to the next one.
+// maxSpareBytes bounds the buffers that a run keeps for the next one.
 const maxSpareBytes = 4 << 20
 
 // clear removes all rows.
@@ -31,7 +31,7 @@ func (s *columnStore) clear() {
 func (s *columnStore) append(from []*batch.Vector, rows []int32) {
 	for i, v := range s.columns {
 		v.Append(from[i], rows)
-		s.bytes += int64(len(rows)) * width(v.Kind)
+		s.bytes += int64(len(rows)) * valueBytes(v.Kind)
 		if v.Kind.Bytes() {
 			s.bytes += cloneTexts(v.Texts[s.rows:])
 		}
@@ -39,8 +39,8 @@ func (s *columnStore) append(from []*batch.Vector, rows []int32) {
 	s.rows += len(rows)
 }
 
-// width estimates the memory of a value in a vector that grows, without the bytes of a text.
-func width(k value.Kind) int64 {
+// valueBytes estimates the memory of a value in a vector that grows, without the bytes of a text.
+func valueBytes(k value.Kind) int64 {
 	switch k.Layout() {
 	case value.LayoutDecimals:
 		return 28
@@ -72,9 +72,9 @@ func cloneTexts(texts []string) int64 {
 	return int64(total)
 }
 
-// pages returns a cursor of the given rows, in their order.
-func (s *columnStore) pages(l *layout, rows []int32, columns int) cursor {
-	out := batch.Batch{Columns: vectors(&layout{l.ids[:columns], l.kinds[:columns]})}
+// cursorOf returns a cursor of the given rows, in their order, with as many leading columns as columns says.
+func (s *columnStore) cursorOf(l *layout, rows []int32, columns int) cursor {
+	out := batch.Batch{Columns: newVectors(&layout{l.ids[:columns], l.kinds[:columns]})}
 	return func() (*batch.Batch, error) {
 		if len(rows) == 0 {
 			return nil, nil

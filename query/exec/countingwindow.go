@@ -15,14 +15,14 @@ type countingWindow struct {
 	previous *columnStore // the previous row; nil: none yet
 	marks    []byte       // by row of the batch: 1 begins a peer group, 2 a partition
 	out      batch.Batch
-	space    []batch.Vector
+	results  []batch.Vector
 
 	// row_number, rank and dense_rank of the previous row.
 	ranks     [3]int64
 	rankIndex []int // by function: its index in ranks
 }
 
-// streamedFunctions are the functions in the order of countingWindow.last.
+// streamedFunctions are the functions in the order of countingWindow.ranks.
 var streamedFunctions = []string{"row_number", "rank", "dense_rank"}
 
 // canStream reports whether a countingWindow can compute all functions.
@@ -34,17 +34,17 @@ func (o *windowOp) canStream() bool {
 
 // stream starts a countingWindow.
 func (o *windowOp) stream(r *run) cursor {
-	n := &countingWindow{windowOp: o, next: o.in(r), space: make([]batch.Vector, len(o.funcs))}
+	n := &countingWindow{windowOp: o, next: o.in(r), results: make([]batch.Vector, len(o.funcs))}
 	n.out.Columns = make([]*batch.Vector, len(o.inputColumns), len(o.inputColumns)+len(o.funcs))
-	for i := range n.space {
-		n.out.Columns = append(n.out.Columns, &n.space[i])
+	for i := range n.results {
+		n.out.Columns = append(n.out.Columns, &n.results[i])
 		n.rankIndex = append(n.rankIndex, slices.Index(streamedFunctions, o.funcs[i].Name))
 	}
-	return n.batch
+	return n.nextBatch
 }
 
-// batch returns the next rows.
-func (n *countingWindow) batch() (*batch.Batch, error) {
+// nextBatch returns the next rows.
+func (n *countingWindow) nextBatch() (*batch.Batch, error) {
 	b, err := n.next()
 	if b == nil || err != nil {
 		return nil, err
@@ -53,18 +53,18 @@ func (n *countingWindow) batch() (*batch.Batch, error) {
 	for i, at := range n.inputColumns {
 		n.out.Columns[i] = b.Columns[at]
 	}
-	for i := range n.space {
-		n.space[i].Reset(value.Int8, b.Rows)
+	for i := range n.results {
+		n.results[i].Reset(value.Int8, b.Rows)
 	}
 	if rows := b.SelectedRows(); len(rows) > 0 {
-		n.mark(rows)
-		n.fill(rows)
+		n.markBoundaries(rows)
+		n.writeRanks(rows)
 	}
 	return &n.out, nil
 }
 
-// mark sets marks for the rows of a batch.
-func (n *countingWindow) mark(rows []int32) {
+// markBoundaries sets marks for the rows of a batch, and saves the last row to compare the next batch with.
+func (n *countingWindow) markBoundaries(rows []int32) {
 	n.marks = slices.Grow(n.marks[:0], len(rows))[:len(rows)]
 	clear(n.marks)
 	if n.previous == nil {
@@ -77,7 +77,7 @@ func (n *countingWindow) mark(rows []int32) {
 				n.marks[0] = byte(mark + 1)
 			}
 			if len(rows) == n.out.Rows {
-				differing(v, 0, n.marks, byte(mark+1))
+				markChanges(v, 0, n.marks, byte(mark+1))
 				continue
 			}
 			for i := 1; i < len(rows); i++ {
@@ -91,8 +91,8 @@ func (n *countingWindow) mark(rows []int32) {
 	n.previous.append(n.out.Columns[:len(n.inputColumns)], rows[len(rows)-1:])
 }
 
-// fill writes the results of all functions.
-func (n *countingWindow) fill(rows []int32) {
+// writeRanks writes the results of all functions.
+func (n *countingWindow) writeRanks(rows []int32) {
 	last := &n.ranks
 	for i, mark := range n.marks {
 		if mark == 2 {
@@ -103,7 +103,7 @@ func (n *countingWindow) fill(rows []int32) {
 			last[1], last[2] = last[0], last[2]+1
 		}
 		for j, which := range n.rankIndex {
-			n.space[j].Ints[rows[i]] = last[which]
+			n.results[j].Ints[rows[i]] = last[which]
 		}
 	}
 }

@@ -110,7 +110,7 @@ func (d *directTable) find(of []int64, rows, numbers []int32) (all bool) {
 // nextNumber counts one more integer key, and returns its number + 1.
 func (t *hashTable) nextNumber() int32 {
 	t.count++
-	t.size += width(value.Int8)
+	t.size += valueBytes(value.Int8)
 	return int32(t.count)
 }
 
@@ -152,10 +152,10 @@ func (t *hashTable) useHashing() {
 	t.direct = nil
 	slots := 64
 	for 4*t.count > 3*slots {
-		slots = longerSlots(slots)
+		slots = nextSlotCount(slots)
 	}
 	t.slots = make([]int32, slots)
-	t.hashes = hashes(nil, t.keyVectors(), sequence(t.count))
+	t.hashes = hashRows(nil, t.keyVectors(), rowIndexes(t.count))
 	t.fillSlots()
 }
 
@@ -171,7 +171,7 @@ func (t *hashTable) keyVectors() []*batch.Vector {
 // keyHashes returns the hashes of all keys, in the order of their numbers.
 func (t *hashTable) keyHashes() []uint64 {
 	if t.direct != nil {
-		return hashes(nil, t.keyVectors(), sequence(t.count))
+		return hashRows(nil, t.keyVectors(), rowIndexes(t.count))
 	}
 	return t.hashes
 }

@@ -24,7 +24,7 @@
 //
 // # Top N
 //
-// A sort with a limit tells the scan below it which rows come too late to matter: see topN. The scan
+// A sort with a limit gives the scan below it a bound on the sort key: see topN. The scan
 // skips groups of rows by their zone maps, and ends early if it reads in that order. Groups are read
 // from the end that has the first rows.
 //

@@ -11,18 +11,19 @@ import (
 	"github.com/phantomdb/phantomdb/query/row"
 )
 
-// prepareInputs evaluates what the fragment receives from here. It returns false if that exceeds the
-// memory or the size limit: the fragment then runs on this node, and reads its inputs as they come.
+// prepareInputs evaluates the relations and Bloom filters that are sent with the fragment, and stores them in in. It
+// returns false if they exceed the memory or the size limit: the fragment then runs on this node, and streams its
+// inputs.
 func (g *gatherIter) prepareInputs(r *run, in *Input) (fits bool, err error) {
 	o := g.gatherOp
 	in.received, in.divided, in.local = make([][]byte, len(o.inputs)), make([][][]byte, len(o.Divided)), nil
 	if in.Local && !slices.ContainsFunc(o.Divided, func(by []plan.ID) bool { return by != nil }) {
-		in.local = g.exchange()
+		in.local = g.resetExchange()
 	}
 	for i, op := range o.inputs {
 		if in.local != nil {
 			var rows *columnStore
-			if rows, err = g.keepRows(op, i); err != nil {
+			if rows, err = g.materializeInput(op, i); err != nil {
 				break
 			}
 			in.local.inputs = append(in.local.inputs, rows)
@@ -83,7 +84,7 @@ type exchangeBuffer struct {
 // if they exceed the limits.
 func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 	columns := o.Sent[i].Outputs()
-	from, err := o.layouts[i].places(columns)
+	from, err := o.layouts[i].indexes(columns)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 			}
 		}
 		had := d.bytes
-		d.write()
+		d.encode()
 		err = r.reserve(d.bytes - had)
 		if err != nil || d.maxBytes > maxSentBytes || len(o.tables) == 0 && d.bytes > r.input.Memory.exchangeBytes() {
 			if err != nil {
@@ -135,8 +136,8 @@ func (d *exchangeBuffer) add(b *batch.Batch) {
 	d.rows.Rows += b.Len()
 }
 
-// write encodes the collected rows.
-func (d *exchangeBuffer) write() {
+// encode encodes the collected rows by bucket, and empties the buffer of rows.
+func (d *exchangeBuffer) encode() {
 	d.bytes, d.rows.Some = 0, true
 	for to, list := range d.bucketRows {
 		for d.rows.Pick = range slices.Chunk(list, batch.Size) {
@@ -152,8 +153,8 @@ func (d *exchangeBuffer) write() {
 	d.rows.Rows = 0
 }
 
-// places returns the indexes of some columns.
-func (l *layout) places(ids []plan.ID) ([]int, error) {
+// indexes returns the indexes of some columns, or an error if one is missing.
+func (l *layout) indexes(ids []plan.ID) ([]int, error) {
 	list := make([]int, len(ids))
 	for i, id := range ids {
 		var err error

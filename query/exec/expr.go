@@ -20,8 +20,8 @@ type expr struct {
 	fixed bool
 }
 
-// one is a batch of one row without columns, to evaluate expressions that need none.
-var one = batch.Batch{Rows: 1}
+// oneRow is a batch of one row without columns, to evaluate expressions that need none.
+var oneRow = batch.Batch{Rows: 1}
 
 // expr compiles an expression. Its columns come from the layout, or from the outer row of a subquery.
 func (c *compiler) expr(x *plan.Expr, l *layout) (expr, error) {
@@ -29,7 +29,7 @@ func (c *compiler) expr(x *plan.Expr, l *layout) (expr, error) {
 	case plan.Constant, plan.Param, plan.Now:
 		return c.constant(x), nil
 	case plan.Column:
-		if i := c.outer.at(x.ID); i >= 0 && l.at(x.ID) < 0 {
+		if i := c.outer.index(x.ID); i >= 0 && l.index(x.ID) < 0 {
 			return c.fixedValue(c.outer.kinds[i], func(r *run) (value.Value, error) { return r.outer[i], nil }), nil
 		}
 		i, err := l.find(x.ID)
@@ -52,12 +52,12 @@ func (c *compiler) expr(x *plan.Expr, l *layout) (expr, error) {
 		}
 		fixed = fixed && args[i].fixed
 	}
-	e := expr{eval: c.compute(x, args), kind: kindOf(x.Type)}
+	e := expr{eval: c.compileOperator(x, args), kind: kindOf(x.Type)}
 	if !fixed {
 		return e, nil
 	}
 	return c.fixedValue(e.kind, func(r *run) (value.Value, error) {
-		v, err := e.eval(r, &one, batch.All(1))
+		v, err := e.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return value.Value{}, err
 		}
@@ -87,9 +87,10 @@ func (c *compiler) constant(x *plan.Expr) expr {
 	return e
 }
 
-// fixedValue compiles an expression with one value for all rows. It is computed when the first row needs it.
+// fixedValue compiles an expression with one value for all rows. It calls of once in a run, when the first row needs
+// the value.
 func (c *compiler) fixedValue(k value.Kind, of func(*run) (value.Value, error)) expr {
-	to, place := c.vector(), c.once()
+	to, place := c.addVector(), c.addMemo()
 	return expr{kind: k, fixed: true, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		v, o := &r.scratch[to], &r.fixed[place]
 		if !o.known && len(rows) > 0 {
@@ -111,8 +112,8 @@ func (c *compiler) fixedValue(k value.Kind, of func(*run) (value.Value, error)) 
 	}}
 }
 
-// compute compiles an operator, with a loop over vectors where there is one.
-func (c *compiler) compute(x *plan.Expr, args []expr) eval {
+// compileOperator compiles an operator, with a loop over vectors where there is one.
+func (c *compiler) compileOperator(x *plan.Expr, args []expr) eval {
 	switch x.Op {
 	case plan.And, plan.Or:
 		return c.andOr(args, x.Op == plan.Or)
@@ -139,12 +140,12 @@ func (c *compiler) compute(x *plan.Expr, args []expr) eval {
 			return c.callSession(x, args)
 		}
 	}
-	return c.apply(x, args)
+	return c.rowAtATime(x, args)
 }
 
-// apply compiles any operator, one value at a time.
-func (c *compiler) apply(x *plan.Expr, args []expr) eval {
-	to, k := c.vector(), kindOf(x.Type)
+// rowAtATime compiles any operator, one value at a time.
+func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
+	to, k := c.addVector(), kindOf(x.Type)
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		of, err := evalAll(args, r, b, rows)
 		if err != nil {
@@ -168,11 +169,11 @@ func (c *compiler) apply(x *plan.Expr, args []expr) eval {
 
 // evalAll evaluates several expressions for the same rows.
 func evalAll(list []expr, r *run, b *batch.Batch, rows []int32) ([]*batch.Vector, error) {
-	return appendAll(make([]*batch.Vector, 0, len(list)), list, r, b, rows)
+	return appendEvaluated(make([]*batch.Vector, 0, len(list)), list, r, b, rows)
 }
 
-// appendAll is evalAll with a buffer of the caller, to which it appends.
-func appendAll(to []*batch.Vector, list []expr, r *run, b *batch.Batch, rows []int32) ([]*batch.Vector, error) {
+// appendEvaluated is evalAll with a buffer of the caller, to which it appends.
+func appendEvaluated(to []*batch.Vector, list []expr, r *run, b *batch.Batch, rows []int32) ([]*batch.Vector, error) {
 	for i := range list {
 		v, err := list[i].eval(r, b, rows)
 		if err != nil {
@@ -183,10 +184,10 @@ func appendAll(to []*batch.Vector, list []expr, r *run, b *batch.Batch, rows []i
 	return to, nil
 }
 
-// andOr compiles AND or OR. A row that one argument decides is not evaluated for the next ones.
-// Otherwise, a null makes the result null.
+// andOr compiles OR if decides is true, otherwise AND. Once an argument has the value decides, the row is not evaluated
+// for the next ones. Otherwise, a null makes the result null.
 func (c *compiler) andOr(args []expr, decides bool) eval {
-	to := c.vector()
+	to := c.addVector()
 	yes, no := int64(1), int64(0)
 	if !decides {
 		yes, no = no, yes
@@ -227,7 +228,7 @@ func (c *compiler) andOr(args []expr, decides bool) eval {
 
 // caseExpr compiles CASE. args are conditions and results in turn, and the ELSE value.
 func (c *compiler) caseExpr(args []expr, k value.Kind) eval {
-	to := c.vector()
+	to := c.addVector()
 	last := len(args) - 1
 	conds := make([]predicate, last/2)
 	for i := range conds {
@@ -286,7 +287,7 @@ func copyRows(to, from *batch.Vector, rows []int32) {
 	}
 }
 
-// exclude returns rows minus some. Both are sorted.
+// exclude returns the elements of rows that are not in some. Both are sorted.
 func exclude(rows, some []int32) []int32 {
 	if len(some) == 0 {
 		return rows
@@ -305,7 +306,7 @@ func exclude(rows, some []int32) []int32 {
 // coalesce compiles COALESCE. Each argument is only evaluated for the rows in which all earlier ones are
 // null.
 func (c *compiler) coalesce(args []expr, k value.Kind) eval {
-	to := c.vector()
+	to := c.addVector()
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		out := &r.scratch[to]
 		out.Reset(k, b.Rows)
@@ -347,8 +348,8 @@ func nonNull(rows []int32, of ...*batch.Vector) []int32 {
 	return rows
 }
 
-// nulls sets out to null where another vector is null, and returns the remaining rows.
-func nulls(out *batch.Vector, rows []int32, of ...*batch.Vector) []int32 {
+// propagateNulls sets out to null where another vector is null, and returns the remaining rows.
+func propagateNulls(out *batch.Vector, rows []int32, of ...*batch.Vector) []int32 {
 	some := nonNull(rows, of...)
 	if len(some) < len(rows) {
 		for _, i := range exclude(rows, some) {
@@ -358,8 +359,9 @@ func nulls(out *batch.Vector, rows []int32, of ...*batch.Vector) []int32 {
 	return some
 }
 
+// isNull compiles IS NULL.
 func (c *compiler) isNull(a expr) eval {
-	to := c.vector()
+	to := c.addVector()
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		v, err := a.eval(r, b, rows)
 		if err != nil {

@@ -60,13 +60,16 @@ type request struct {
 	report   bool   // whether to report what the operators do
 }
 
-func appendBytes(b, v []byte) []byte { return append(binary.AppendUvarint(b, uint64(len(v))), v...) }
+func appendLengthPrefixed(b, v []byte) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(v))), v...)
+}
 
-func (q *request) append(b []byte) []byte { return q.appendOwn(q.appendCommon(b)) }
+// append appends the encoding of the request to b.
+func (q *request) append(b []byte) []byte { return q.appendBucketPart(q.appendCommon(b)) }
 
 // appendCommon appends the part that is the same for all buckets.
 func (q *request) appendCommon(b []byte) []byte {
-	b = appendBytes(binary.LittleEndian.AppendUint64(b, q.name), q.fragment)
+	b = appendLengthPrefixed(binary.LittleEndian.AppendUint64(b, q.name), q.fragment)
 	b = binary.AppendVarint(b, q.now.Int())
 	if q.report {
 		b = append(b, 1)
@@ -85,14 +88,14 @@ func (q *request) appendCommon(b []byte) []byte {
 	return batch.Append(b, &params)
 }
 
-// appendOwn appends the part for one bucket.
-func (q *request) appendOwn(b []byte) []byte {
+// appendBucketPart appends the part for one bucket.
+func (q *request) appendBucketPart(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(q.bucket))
 	b = binary.AppendUvarint(b, uint64(len(q.inputs)))
 	for _, s := range q.inputs {
-		b = appendBytes(b, s)
+		b = appendLengthPrefixed(b, s)
 	}
-	return appendSpans(b, q.keys)
+	return appendEncodedSpans(b, q.keys)
 }
 
 // parse decodes what append has written. The request refers to b afterwards.
@@ -155,14 +158,14 @@ func (q *request) parse(b []byte) error {
 
 var errMalformed = errors.New("exec: a malformed request for a fragment")
 
-// shortAnswer is the initial capacity of an answer, enough for a few rows.
-const shortAnswer = 128
+// initialAnswerBytes is the initial capacity of an answer, enough for a few rows.
+const initialAnswerBytes = 128
 
 // The first byte of an answer.
 const (
 	answerRows = iota
 	answerError
-	tooLarge
+	answerTooLarge
 	unknownFragment // the server does not know the fragment's name
 )
 
@@ -188,7 +191,8 @@ func NewServer(m *Memory, d *sqlstate.Defects) *Server {
 // maxPrograms is how many compiled fragments a server keeps.
 const maxPrograms = 1 << 10
 
-// program returns the compiled fragment, nil if the name is unknown and code is empty.
+// program returns the compiled fragment with a name. If it is not cached, program compiles and caches code; it returns
+// nil if code is empty.
 func (s *Server) program(name uint64, code []byte) (*Program, error) {
 	s.mu.Lock()
 	p := s.programs[name]
@@ -213,7 +217,8 @@ func (s *Server) program(name uint64, code []byte) (*Program, error) {
 	return p, nil
 }
 
-// Answer runs a fragment on the rows of a source.
+// Answer runs the fragment that the encoded request arg names on the rows of a source. The answer has the encoded rows,
+// an SQL error, or the reason why the caller must ask again or run the fragment itself.
 func (s *Server) Answer(ctx context.Context, rows Source, arg []byte) ([]byte, error) {
 	q, ok := s.requests.Get().(*request)
 	if !ok {
@@ -234,7 +239,7 @@ func (s *Server) Answer(ctx context.Context, rows Source, arg []byte) ([]byte, e
 	return out, nil
 }
 
-// run runs the fragment of a request.
+// run runs the fragment of a request, and returns the encoded answer. A panic becomes an error.
 func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, err error) {
 	defer func() {
 		if d := recover(); d != nil {
@@ -253,7 +258,7 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 		return []byte{unknownFragment}, nil
 	}
 	in := Input{Params: q.params, Now: q.now, Source: rows, Bucket: q.bucket, Memory: s.memory, received: q.inputs, local: local, points: q.keys}
-	out = append(make([]byte, 0, shortAnswer), answerRows)
+	out = append(make([]byte, 0, initialAnswerBytes), answerRows)
 	if q.report {
 		in.Report = new(Report)
 	}
@@ -280,13 +285,13 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 	return out, nil
 }
 
-// encodeError encodes an error to which the caller can respond: by reading the rows itself, or by an error of
-// the statement.
+// encodeError encodes an error as an answer: an SQL error, which fails the statement, or answerTooLarge, after which
+// the caller reads the rows itself. It returns other errors as they are.
 func encodeError(err error) ([]byte, error) {
 	var known *sqlstate.Error
 	switch {
 	case errors.Is(err, errTooLarge), errors.Is(err, errLargeValue), sqlstate.Of(err) == sqlstate.OutOfMemory: // the caller has a disk
-		return []byte{tooLarge}, nil
+		return []byte{answerTooLarge}, nil
 	case errors.As(err, &known):
 		b, err := json.Marshal(known)
 		return append([]byte{answerError}, b...), err
@@ -303,9 +308,9 @@ func decodeError(b []byte) error {
 	return known
 }
 
-// received returns a cursor of encoded rows: answers, or rows sent with a fragment.
-func received(list [][]byte, l *layout) cursor {
-	return (&receiver{list: list, layout: l, out: batch.Batch{Columns: vectors(l)}}).next
+// decodingCursor returns a cursor of encoded rows: answers, or rows sent with a fragment.
+func decodingCursor(list [][]byte, l *layout) cursor {
+	return (&receiver{list: list, layout: l, out: batch.Batch{Columns: newVectors(l)}}).next
 }
 
 // A receiver decodes rows.
@@ -344,11 +349,11 @@ func (c *compiler) received(s *plan.Received) (operator, layout, error) {
 	}
 	return func(r *run) cursor {
 		if x := r.input.local; x != nil && s.N < len(x.inputs) {
-			return x.inputs[s.N].slices()
+			return x.inputs[s.N].sliceCursor()
 		}
 		if s.N >= len(r.input.received) {
 			return func() (*batch.Batch, error) { return nil, errMalformed }
 		}
-		return received(r.input.received[s.N:s.N+1], &l)
+		return decodingCursor(r.input.received[s.N:s.N+1], &l)
 	}, l, nil
 }

@@ -14,9 +14,9 @@ import (
 // A wireNamed value knows its name in the lists of package released.
 type wireNamed interface{ Wire() string }
 
-// needs returns the least cluster format in which a node can run the fragment, and the part that needs
+// minFormat returns the least cluster format in which a node can run the fragment, and the part that needs
 // it. Zero values are not encoded, so they need none.
-func (f *fragment) needs() (format uint64, what string) {
+func (f *fragment) minFormat() (format uint64, what string) {
 	format = 1
 	note := func(line string) {
 		if since := released.Since(line); since > format {
@@ -45,7 +45,7 @@ func visitSent(v reflect.Value, note func(line string)) {
 		}
 	case reflect.Struct:
 		if x, ok := v.Interface().(value.Value); ok {
-			note(enumerator(reflect.ValueOf(x.Kind())))
+			note(enumeratorLine(reflect.ValueOf(x.Kind())))
 			return
 		}
 		note("type " + wireType(v.Type()))
@@ -54,13 +54,13 @@ func visitSent(v reflect.Value, note func(line string)) {
 		}
 		for i := range v.NumField() {
 			if f := v.Type().Field(i); f.IsExported() && !v.Field(i).IsZero() {
-				note(field(v.Type(), f))
+				note(fieldLine(v.Type(), f))
 				visitSent(v.Field(i), note)
 			}
 		}
 	case reflect.Uint8:
 		if v.Type().PkgPath() != "" {
-			note(enumerator(v))
+			note(enumeratorLine(v))
 		}
 	}
 }
@@ -68,13 +68,18 @@ func visitSent(v reflect.Value, note func(line string)) {
 // wireTypes replaces the names of types that were renamed by those in the lists of package released.
 var wireTypes = strings.NewReplacer("plan.BloomProbe", "plan.Sifted")
 
+// wireType returns the name of a type in the lists of package released.
 func wireType(t reflect.Type) string { return wireTypes.Replace(t.String()) }
 
-func field(of reflect.Type, f reflect.StructField) string {
+// fieldLine returns the line for a struct field in the lists of package released.
+func fieldLine(of reflect.Type, f reflect.StructField) string {
 	return fmt.Sprintf("field %s.%s %s", wireType(of), f.Name, wireType(f.Type))
 }
 
-func enumerator(v reflect.Value) string { return fmt.Sprintf("enumerator %v %d", v.Type(), v.Uint()) }
+// enumeratorLine returns the line for an enumerator in the lists of package released.
+func enumeratorLine(v reflect.Value) string {
+	return fmt.Sprintf("enumerator %v %d", v.Type(), v.Uint())
+}
 
 var (
 	_ wireNamed = (*function.Scalar)(nil)

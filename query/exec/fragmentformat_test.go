@@ -50,7 +50,7 @@ func described() []string {
 			lines["type "+wireType(t)] = true
 			for i := range t.NumField() {
 				if f := t.Field(i); f.IsExported() {
-					lines[field(t, f)] = true
+					lines[fieldLine(t, f)] = true
 					walk(f.Type)
 				}
 			}
@@ -87,7 +87,7 @@ func TestRenamedOperatorKeepsItsWireName(t *testing.T) {
 	code, err := f.encode()
 	require.NoError(t, err)
 	require.Contains(t, string(code), "*plan.Sifted")
-	format, what := f.needs()
+	format, what := f.minFormat()
 	require.EqualValues(t, meta.FirstFormat, format, what)
 }
 
@@ -108,7 +108,7 @@ func TestFormatNeededByFragment(t *testing.T) {
 		"inside table": {fragment{&plan.Scan{Table: &catalog.Table{Columns: []catalog.Column{{Type: value.Type{Kind: 99}}}}}, nil}, "enumerator value.Kind 99"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			format, what := c.f.needs()
+			format, what := c.f.minFormat()
 			require.Equal(t, c.what, what)
 			require.Equal(t, c.what != "", format > meta.FirstFormat)
 		})

@@ -32,17 +32,17 @@ type Call struct {
 type gatherOp struct {
 	*plan.Gather
 	// program is the fragment. It also runs here if a server does not answer.
-	program     *Program
-	access      *accessPath // of the scan that drives the fragment, to find the buckets; nil: all buckets
-	tables      []*catalog.Table
-	bytes       func() ([]byte, error) // encodes the fragment, on first use
-	minFormat   func() uint64          // the least cluster format that can run it
-	paramExprs  []expr
-	inputs      []operator
-	layouts     []layout // of the operators in inputs
-	layout      layout
-	reportIndex int // its index in Report
-	// here compiles the fragment together with its inputs, to run both on this node.
+	program        *Program
+	access         *accessPath // of the scan that drives the fragment, to find the buckets; nil: all buckets
+	tables         []*catalog.Table
+	encodeFragment func() ([]byte, error) // encodes the fragment, on first use
+	minFormat      func() uint64          // the least cluster format that can run it
+	paramExprs     []expr
+	inputs         []operator
+	layouts        []layout // of the operators in inputs
+	layout         layout
+	reportIndex    int // its index in Report
+	// compileWithInputs compiles the fragment together with its inputs, to run both on this node.
 	compileWithInputs func() (*Program, error)
 }
 
@@ -71,24 +71,24 @@ func (c *compiler) gather(g *plan.Gather, need needs) (operator, layout, error) 
 			}
 		}
 		if o.access == nil {
-			if o.access, err = inner.access(s, cond); err != nil {
+			if o.access, err = inner.accessPath(s, cond); err != nil {
 				return nil, layout{}, err
 			}
 			o.program.sizes = inner.sizes
 		}
 	}
-	o.tables = tables(g.Input, nil)
+	o.tables = appendTables(g.Input, nil)
 	f := fragment{g.Input, result}
-	o.bytes = sync.OnceValues(f.encode)
+	o.encodeFragment = sync.OnceValues(f.encode)
 	o.minFormat = sync.OnceValue(func() uint64 {
-		format, _ := f.needs()
+		format, _ := f.minFormat()
 		return format
 	})
 	if err := c.gatherInputs(o, g); err != nil {
 		return nil, layout{}, err
 	}
 	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return Compile(g.Inline(), result) })
-	spare := c.spare()
+	spare := c.addReusable()
 	return func(r *run) cursor {
 		g := reuse[gatherIter](r, spare)
 		if g.nextFunc == nil {
@@ -126,10 +126,10 @@ func (c *compiler) gatherInputs(o *gatherOp, g *plan.Gather) error {
 type gatherIter struct {
 	*gatherOp
 	r        *run
-	input    Input  // of the fragment
-	rows     cursor // nil before the first call of next
-	nextFunc cursor // the method value next, kept to allocate it once
-	localRun nested // the fragment, if it runs once on this node
+	input    Input     // of the fragment
+	rows     cursor    // nil before the first call of next
+	nextFunc cursor    // the method value next, kept to allocate it once
+	localRun nestedRun // the fragment, if it runs once on this node
 	ownSpan  [1]span
 	local    *localExchange // of the last run, for its buffers
 }
@@ -175,13 +175,13 @@ func drivingScan(r plan.Rel) (*plan.Scan, *plan.Expr) {
 	return nil, nil
 }
 
-// tables appends the tables that an operator reads.
-func tables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
+// appendTables appends the tables that an operator reads.
+func appendTables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
 	if s, ok := r.(*plan.Scan); ok {
 		return append(list, s.Table)
 	}
 	for _, in := range r.Inputs() {
-		list = tables(in, list)
+		list = appendTables(in, list)
 	}
 	return list
 }
@@ -193,7 +193,7 @@ func (g *gatherIter) begin() (cursor, error) {
 	params := len(in.Params) - in.given
 	in.Params, in.given = in.Params[:params:params], len(o.paramExprs)
 	for _, e := range o.paramExprs {
-		v, err := e.eval(r, &one, batch.All(1))
+		v, err := e.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return nil, err
 		}
@@ -211,9 +211,9 @@ func (g *gatherIter) begin() (cursor, error) {
 	here := func(bucket int) cursor {
 		in := *in
 		in.Bucket, in.received = bucket, in.receivedFor(bucket)
-		return new(nested).begin(o.program, r, &in)
+		return new(nestedRun).begin(o.program, r, &in)
 	}
-	calls, buckets, err := g.calls()
+	calls, buckets, err := g.planCalls()
 	if err != nil {
 		return nil, err
 	}
@@ -223,7 +223,7 @@ func (g *gatherIter) begin() (cursor, error) {
 	}
 	answers, err := o.runFragment(r, in, calls, buckets)
 	if err == nil && in.Report != nil {
-		err = in.Report.answered(o, buckets, answers)
+		err = in.Report.extractFragmentReports(o, buckets, answers)
 	}
 	if err != nil {
 		return nil, err
@@ -264,12 +264,12 @@ func (g *gatherIter) answeredRows(answers [][][]byte, buckets []int, here func(b
 			continue
 		}
 		for _, b := range list {
-			if kept += int64(len(b)); spilled.fits(kept) {
+			if kept += int64(len(b)); spilled.tryGrowTo(kept) {
 				held = append(held, b[1:])
 				continue
 			}
 			kept -= int64(len(b))
-			next, err := spilled.spillAndRead(received([][]byte{b[1:]}, &o.layout), &o.layout)
+			next, err := spilled.spillAndRead(decodingCursor([][]byte{b[1:]}, &o.layout), &o.layout)
 			if err == nil {
 				err = end()
 			}
@@ -283,13 +283,13 @@ func (g *gatherIter) answeredRows(answers [][][]byte, buckets []int, here func(b
 		return nil, err
 	}
 	if o.Order != nil && len(parts) > 1 {
-		return spilled.releaseAtEnd(merge(parts, o.Order, by, &o.layout)), nil
+		return spilled.releaseAtEnd(mergeSorted(parts, o.Order, by, &o.layout)), nil
 	}
 	return spilled.releaseAtEnd(chain(parts)), nil
 }
 
-// isAnswered reports whether other nodes have answered for a bucket. They do not if the answer would be too large. It returns the
-// error in an answer.
+// isAnswered reports whether other nodes have answered for a bucket. They do not if the answer would be
+// too large. It returns the error in an answer.
 func isAnswered(list [][]byte) (bool, error) {
 	answered := list != nil
 	for _, b := range list {
@@ -298,27 +298,28 @@ func isAnswered(list [][]byte) (bool, error) {
 			return false, errMalformed
 		case b[0] == answerError:
 			return false, decodeError(b[1:])
-		case b[0] == tooLarge:
+		case b[0] == answerTooLarge:
 			answered = false
 		}
 	}
 	return answered, nil
 }
 
-// shortAnswers is up to how many bytes sorted answers are decoded at once. Similar rows take a hundred
+// smallAnswersBytes bounds the sorted answers that are decoded all at once. Similar rows take a hundred
 // times as much in memory.
-const shortAnswers = 8 << 10
+const smallAnswersBytes = 8 << 10
 
-// readAnswers adds cursors of the rows in some answers to parts. With an order, each answer is sorted.
+// readAnswers appends cursors of the rows in some answers to parts. If the fragment has an order, each cursor is
+// sorted.
 func (o *gatherOp) readAnswers(answered *spiller, parts []cursor, answers [][]byte, by []int) ([]cursor, error) {
 	if o.Order == nil {
-		return append(parts, received(answers, &o.layout)), nil
+		return append(parts, decodingCursor(answers, &o.layout)), nil
 	}
 	size := 0
 	for _, b := range answers {
 		size += len(b)
 	}
-	if size <= shortAnswers {
+	if size <= smallAnswersBytes {
 		all, err := mergeAnswers(answers, o.Order, by, &o.layout)
 		return append(parts, all), err
 	}
@@ -326,15 +327,15 @@ func (o *gatherOp) readAnswers(answered *spiller, parts []cursor, answers [][]by
 		return append(parts, all), err
 	}
 	for i := range answers {
-		parts = append(parts, received(answers[i:i+1], &o.layout))
+		parts = append(parts, decodingCursor(answers[i:i+1], &o.layout))
 	}
 	return parts, nil
 }
 
-// runFragment sends the fragment to its buckets. The first request has only its name. Servers that do not know
-// the name get a second one with the fragment.
+// runFragment sends the fragment to its buckets, and returns the answers of each call. The first request has only its
+// name. Servers that do not know the name get a second one with the fragment.
 func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int) ([][][]byte, error) {
-	code, err := o.bytes()
+	code, err := o.encodeFragment()
 	if err != nil {
 		return nil, err
 	}
@@ -353,7 +354,7 @@ func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int) (
 			buffer = make([]byte, 0, max(most, len(calls)*(len(common)+32)))
 		}
 		from := len(buffer)
-		buffer = q.appendOwn(append(buffer, common...))
+		buffer = q.appendBucketPart(append(buffer, common...))
 		return buffer[from:len(buffer):len(buffer)]
 	}
 	common := q.appendCommon(nil)
@@ -402,7 +403,7 @@ var errTooLarge = errors.New("exec: the rows exceed the limit")
 
 // encodeRows encodes the rows of an operator. It returns errTooLarge if they exceed the limits.
 func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error) {
-	from, err := o.layouts[i].places(o.Sent[i].Outputs())
+	from, err := o.layouts[i].indexes(o.Sent[i].Outputs())
 	if err != nil {
 		return nil, err
 	}
@@ -422,12 +423,12 @@ func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error
 	}
 }
 
-// maxPointReads is up to how many rows are read one by one instead of with a fragment.
+// maxPointReads is the most rows that are read by key instead of with a fragment.
 const maxPointReads = 16
 
-// calls returns the calls to make, and their buckets. There are none if the fragment is to run on this
-// node: a node does not know its format, or it reads only a few rows whose keys are known.
-func (g *gatherIter) calls() (calls []Call, buckets []int, err error) {
+// planCalls returns the calls to make, and their buckets. There are none if the fragment is to run on this node: a node
+// does not know its format, or it reads only a few rows by key. In that case it sets g.input.points to these keys.
+func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	single := len(o.tables) == 1
 	if in.Remote == nil || in.Format != 0 && o.minFormat() > in.Format { // some nodes run an older version
@@ -436,7 +437,7 @@ func (g *gatherIter) calls() (calls []Call, buckets []int, err error) {
 	if o.access == nil {
 		calls, buckets = make([]Call, 0, o.Group.Buckets), make([]int, 0, o.Group.Buckets)
 		for b := range o.Group.Buckets {
-			calls, buckets = append(calls, o.call(b)), append(buckets, b)
+			calls, buckets = append(calls, o.bucketCall(b)), append(buckets, b)
 		}
 		return calls, buckets, nil
 	}
@@ -464,7 +465,7 @@ func (g *gatherIter) calls() (calls []Call, buckets []int, err error) {
 	for _, s := range list { // in bucket order
 		n := len(calls)
 		if n == 0 || buckets[n-1] != s.bucket {
-			c := o.call(s.bucket)
+			c := o.bucketCall(s.bucket)
 			if single {
 				c.Start, c.End = s.start, s.end
 			}
@@ -476,8 +477,8 @@ func (g *gatherIter) calls() (calls []Call, buckets []int, err error) {
 	return calls, buckets, nil
 }
 
-// call returns a call for all rows that the fragment can read in a bucket.
-func (o *gatherOp) call(bucket int) Call {
+// bucketCall returns a call for all rows that the fragment can read in a bucket.
+func (o *gatherOp) bucketCall(bucket int) Call {
 	c := Call{Whole: o.Whole}
 	if len(o.tables) == 0 { // any node can run it: take the one with the bucket
 		c.Start = catalog.BucketStart(o.Group.ID, bucket)

@@ -19,8 +19,9 @@ type graceJoin struct {
 	nextChunks cursor       // the rows of the next chunks
 }
 
-// begin prepares the build side, and returns its rows: all of them, or those of the next chunks.
-func (b *hashJoin) begin() (cursor, error) {
+// beginBuild empties the hash table, and returns a cursor of the build side: all its rows, or those that earlier chunks
+// have left. For a further chunk it also rewinds the probe side.
+func (b *hashJoin) beginBuild() (cursor, error) {
 	if b.table = b.spareTable; b.table != nil {
 		b.table.clear()
 	} else {
@@ -32,7 +33,7 @@ func (b *hashJoin) begin() (cursor, error) {
 	b.store, b.first, b.last, b.chain = newColumnStore(&b.buildLayout), nil, nil, nil
 	b.moreChunks, b.leftDone, b.nextUnmatched, b.batchIndex = false, false, 0, 0
 	b.leftInput = b.grace.leftStream.read()
-	b.set(0)
+	b.setReserved(0)
 	return b.grace.nextChunks, nil
 }
 
@@ -41,10 +42,11 @@ func (b *hashJoin) bytes() int64 {
 	return b.store.bytes + b.table.bytesAfterBatch() + int64(5*len(b.chain)+8*len(b.first)+len(b.matchedMarks))
 }
 
-// spillBuild handles a build side that does not fit. rest reads its remaining rows.
+// spillBuild handles a build side that exceeds memory: it partitions both sides, or else begins to join in chunks. rest
+// reads the remaining build rows. Without a disk it returns an error.
 func (b *hashJoin) spillBuild(rest cursor) error {
 	if b.r.input.Disk == nil {
-		return b.r.input.budget.full()
+		return b.r.input.budget.outOfMemoryError()
 	}
 	if !b.grace.chunked && len(b.rightKeys) > 0 && b.grace.depth < maxGraceDepth && b.table.count > 1 {
 		return b.partitionSides(rest)
@@ -73,16 +75,16 @@ func (b *hashJoin) spillBuild(rest cursor) error {
 // maxGraceDepth is how many times both sides are partitioned, each time by other bits of the hashes.
 const maxGraceDepth = 3
 
-// partitionSides partitions both sides, and joins each pair of partitions.
+// partitionSides writes both sides to partitions on disk, and sets grace.partitions to a cursor that joins each pair.
 func (b *hashJoin) partitionSides(rest cursor) error {
-	p := b.partitionJoin()
+	p := b.partitionJoinOp()
 	right, err := b.partitionRight(rest, p)
 	if err != nil {
 		return err
 	}
 	b.store, b.table, b.first, b.last, b.chain = newColumnStore(&b.buildLayout), newHashTable(b.kinds), nil, nil, nil
-	b.set(0)
-	left := b.partitionBy(&p.leftLayout, b.grace.depth)
+	b.setReserved(0)
+	left := b.newPartitions(&p.leftLayout, b.grace.depth)
 	for {
 		in, err := b.leftInput()
 		if err != nil {
@@ -92,14 +94,14 @@ func (b *hashJoin) partitionSides(rest cursor) error {
 			break
 		}
 		rows := in.SelectedRows()
-		keys, keyed, err := b.keys(in, rows, b.leftKeys)
+		keys, keyed, err := b.evalKeys(in, rows, b.leftKeys)
 		if err != nil {
 			return err
 		}
 		if b.kind == plan.Inner || b.kind == plan.Semi {
 			rows = keyed
 		}
-		b.table.hash = hashes(b.table.hash, keys, rows)
+		b.table.hash = hashRows(b.table.hash, keys, rows)
 		if err := left.add(in, rows, b.table.hash); err != nil {
 			return err
 		}
@@ -107,7 +109,7 @@ func (b *hashJoin) partitionSides(rest cursor) error {
 	if err := left.finish(); err != nil {
 		return err
 	}
-	b.set(0)
+	b.setReserved(0)
 	var parts []cursor
 	for i, l := range left.partitions {
 		r := right.partitions[i]
@@ -124,9 +126,9 @@ func (b *hashJoin) partitionSides(rest cursor) error {
 	return nil
 }
 
-// partitionJoin returns the join of two partitions. Partitions of the build side have the stored
-// columns, followed by the keys.
-func (b *hashJoin) partitionJoin() *joinOp {
+// partitionJoinOp returns the operator that joins two partitions. Partitions of the build side have the stored columns,
+// followed by the keys.
+func (b *hashJoin) partitionJoinOp() *joinOp {
 	p := *b.joinOp
 	p.rightColumns, p.rightKeys, p.filters = nil, nil, nil
 	for i := range p.buildLayout.ids {
@@ -147,7 +149,7 @@ func (b *hashJoin) partitionRight(rest cursor, p *joinOp) (*hashPartitions, erro
 	for _, k := range p.kinds {
 		l.add(0, k)
 	}
-	to := b.partitionBy(&l, b.grace.depth)
+	to := b.newPartitions(&l, b.grace.depth)
 	if err := b.partitionStored(to, &l); err != nil {
 		return nil, err
 	}
@@ -160,7 +162,7 @@ func (b *hashJoin) partitionRight(rest cursor, p *joinOp) (*hashPartitions, erro
 			return to, to.finish()
 		}
 		rows := in.SelectedRows()
-		keys, keyed, err := b.keys(in, rows, b.rightKeys)
+		keys, keyed, err := b.evalKeys(in, rows, b.rightKeys)
 		if err != nil {
 			return nil, err
 		}
@@ -172,7 +174,7 @@ func (b *hashJoin) partitionRight(rest cursor, p *joinOp) (*hashPartitions, erro
 			out.Columns = append(out.Columns, in.Columns[at])
 		}
 		out.Columns = append(out.Columns, keys...)
-		b.table.hash = hashes(b.table.hash, keys, rows)
+		b.table.hash = hashRows(b.table.hash, keys, rows)
 		if err := to.add(&out, rows, b.table.hash); err != nil {
 			return nil, err
 		}
@@ -187,8 +189,8 @@ func (b *hashJoin) partitionStored(to *hashPartitions, l *layout) error {
 			keys[row] = int32(g)
 		}
 	}
-	out, h, all := batch.Batch{Columns: vectors(l)}, make([]uint64, batch.Size), b.table.keyHashes()
-	rows := sequence(b.store.rows)
+	out, h, all := batch.Batch{Columns: newVectors(l)}, make([]uint64, batch.Size), b.table.keyHashes()
+	rows := rowIndexes(b.store.rows)
 	for some := range slices.Chunk(rows, batch.Size) {
 		of := keys[some[0]:][:len(some)]
 		for i, v := range out.Columns {

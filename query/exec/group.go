@@ -40,8 +40,8 @@ type groupIter struct {
 	nextFunc cursor      // the method value next, kept to allocate it once
 }
 
-// begin reads all rows, and returns one row for each group. Groups that do not fit in memory are
-// written to partitions and computed later.
+// begin starts a run, whose cursor reads all rows and returns one row for each group. Groups that do not fit in memory
+// are written to partitions and computed later.
 func (o *groupOp) begin(r *run) cursor {
 	g := reuse[groupIter](r, o.spareIndex)
 	if g.nextFunc == nil {
@@ -66,7 +66,7 @@ func (g *groupIter) next() (*batch.Batch, error) {
 			}
 			g.results = nil
 		}
-		g.set(0)
+		g.setReserved(0)
 		if len(g.todo) == 0 {
 			return nil, nil
 		}
@@ -90,17 +90,17 @@ func (g *groupIter) rows(p *groupPartition) cursor {
 	return p.read()
 }
 
-// aggregatePartition computes the next groups, and returns the rows of all others, nil if there are
-// none.
+// aggregatePartition aggregates the groups of a partition that fit in memory, and stores them in g.page or g.results.
+// It returns the spilled rows of the other groups, nil if there are none.
 func (g *groupIter) aggregatePartition(p *groupPartition) (*hashPartitions, error) {
 	of := g.newTable(p.depth)
-	err := of.read(g.rows(p))
+	err := of.addAll(g.rows(p))
 	if errors.Is(err, errGroupsTooLarge) {
-		g.set(0)
+		g.setReserved(0)
 		return g.partitionInput(p)
 	}
 	if err == nil {
-		err = of.addHeld()
+		err = of.addSpilledDistinct()
 	}
 	if err != nil {
 		return nil, err
@@ -116,14 +116,14 @@ func (g *groupIter) aggregatePartition(p *groupPartition) (*hashPartitions, erro
 		of.page = batch.Batch{Rows: st.rows, Columns: st.columns}
 		g.page = &of.page
 	} else {
-		g.results = st.pages(&g.layout, sequence(st.rows), len(g.layout.ids))
+		g.results = st.cursorOf(&g.layout, rowIndexes(st.rows), len(g.layout.ids))
 	}
 	return of.overflow, err
 }
 
 // partitionInput partitions the rows before they are grouped.
 func (g *groupIter) partitionInput(p *groupPartition) (*hashPartitions, error) {
-	d := g.partitionBy(&g.groupOp.inputLayout, p.depth)
+	d := g.newPartitions(&g.groupOp.inputLayout, p.depth)
 	keys := make([]*batch.Vector, len(g.groupColumns))
 	var h []uint64
 	for next := g.rows(p); ; {
@@ -137,14 +137,14 @@ func (g *groupIter) partitionInput(p *groupPartition) (*hashPartitions, error) {
 		for i, at := range g.groupColumns {
 			keys[i] = b.Columns[at]
 		}
-		h = hashes(h, keys, b.SelectedRows())
+		h = hashRows(h, keys, b.SelectedRows())
 		if err := d.add(b, b.SelectedRows(), h); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// nonEmpty returns the partitions that have rows.
+// nonEmpty returns the partitions that have rows, with times as their depth.
 func (d *hashPartitions) nonEmpty(times int) (list []groupPartition) {
 	for _, s := range d.partitions {
 		if s.rows > 0 {
@@ -174,7 +174,7 @@ type groupTable struct {
 	page       batch.Batch     // the results, if they are one batch
 }
 
-// maxSpareGroups is up to how many groups the buffers of a table are used again.
+// maxSpareGroups is the most groups of a table whose buffers are used again.
 const maxSpareGroups = 1 << 14
 
 // newTable returns a table without groups.
@@ -200,8 +200,8 @@ func (g *groupIter) newTable(times int) *groupTable {
 	return n
 }
 
-// read adds all rows of a cursor to their groups, or to overflow.
-func (g *groupTable) read(next cursor) error {
+// addAll adds all rows of a cursor to their groups, or to overflow.
+func (g *groupTable) addAll(next cursor) error {
 	for {
 		b, err := next()
 		if b == nil || err != nil {
@@ -220,7 +220,7 @@ func (g *groupTable) read(next cursor) error {
 			}
 			g.groups.lookup(g.keys, rows, g.rowGroups, g.overflow == nil)
 			if g.overflow != nil {
-				if rows, err = g.rowsOfGroups(b, rows); err != nil {
+				if rows, err = g.spillNewGroups(b, rows); err != nil {
 					return err
 				}
 			}
@@ -239,8 +239,8 @@ func (g *groupTable) read(next cursor) error {
 	}
 }
 
-// rowsOfGroups returns the rows whose groups are in memory, and writes the others to overflow.
-func (g *groupTable) rowsOfGroups(b *batch.Batch, rows []int32) (known []int32, err error) {
+// spillNewGroups returns the rows whose groups are in memory, and writes the others to overflow.
+func (g *groupTable) spillNewGroups(b *batch.Batch, rows []int32) (known []int32, err error) {
 	var late []int32
 	for _, i := range rows {
 		if g.rowGroups[i] >= 0 {
@@ -249,10 +249,10 @@ func (g *groupTable) rowsOfGroups(b *batch.Batch, rows []int32) (known []int32, 
 			late = append(late, i)
 		}
 	}
-	return known, g.overflow.add(b, late, hashes(nil, g.keys, late))
+	return known, g.overflow.add(b, late, hashRows(nil, g.keys, late))
 }
 
-// add adds rows to one aggregate.
+// add adds rows, or merges their partial states, into aggregate i. It spills the rows that DISTINCT defers.
 func (g *groupTable) add(i int, b *batch.Batch, rows []int32) error {
 	s := g.states[i]
 	s.grow(g.groups.count)
@@ -270,7 +270,7 @@ func (g *groupTable) add(i int, b *batch.Batch, rows []int32) error {
 	if len(in.deferred) == 0 {
 		return nil
 	}
-	columns := append(b.Columns[:len(g.inputLayout.ids):len(g.inputLayout.ids)], &in.of)
+	columns := append(b.Columns[:len(g.inputLayout.ids):len(g.inputLayout.ids)], &in.groupColumn)
 	err := in.spilled.add(&batch.Batch{Rows: b.Rows, Columns: columns}, in.deferred, in.hashes)
 	in.deferred, in.hashes = in.deferred[:0], in.hashes[:0]
 	return err
@@ -289,25 +289,26 @@ func (g *groupTable) bytes() int64 {
 	return n
 }
 
-// reserve reserves memory for the groups. If there is none, rows of new groups and new arguments of
-// DISTINCT go to disk from now on.
+// reserve reserves memory for the groups. If there is none, rows of new groups and new arguments of DISTINCT go to disk
+// from now on. It returns errGroupsTooLarge if the states themselves grow, and an out-of-memory error if spilling
+// cannot help.
 func (g *groupTable) reserve() error {
-	if g.full && !g.grows || g.fits(g.bytes()) {
+	if g.full && !g.grows || g.tryGrowTo(g.bytes()) {
 		return nil
 	}
 	switch {
 	case g.r.input.Disk == nil || g.full:
-		return g.r.input.budget.full()
+		return g.r.input.budget.outOfMemoryError()
 	case g.grows && g.groups.count > 1 && g.depth < maxPartitionings:
 		return errGroupsTooLarge
 	}
 	g.full = true
 	if len(g.groupColumns) > 0 {
-		g.overflow = g.partitionBy(&g.inputLayout, g.depth)
+		g.overflow = g.newPartitions(&g.inputLayout, g.depth)
 	}
 	for _, s := range g.states {
 		if in := s.common(); in.Distinct {
-			in.spilled = g.partitionBy(g.heldLayout(), 0)
+			in.spilled = g.newPartitions(g.distinctSpillLayout(), 0)
 		}
 	}
 	return nil
@@ -316,14 +317,14 @@ func (g *groupTable) reserve() error {
 // maxPartitionings is how many times rows are partitioned before the statement fails.
 const maxPartitionings = 15
 
-// heldLayout is the layout of the rows that wait for DISTINCT: the input, and the number of the group.
-func (g *groupTable) heldLayout() *layout {
+// distinctSpillLayout is the layout of the rows that DISTINCT spills: the input, and the number of the group.
+func (g *groupTable) distinctSpillLayout() *layout {
 	return &layout{append(slices.Clone(g.inputLayout.ids), 0), append(slices.Clone(g.inputLayout.kinds), value.Int8)}
 }
 
-// addHeld adds the rows that DISTINCT has written to disk, partition by partition. All equal arguments
+// addSpilledDistinct adds the rows that DISTINCT has written to disk, partition by partition. All equal arguments
 // of a group are in the same one.
-func (g *groupTable) addHeld() error {
+func (g *groupTable) addSpilledDistinct() error {
 	for _, s := range g.states {
 		if in := s.common(); in.spilled != nil {
 			in.seen, in.integers = nil, nil
@@ -340,7 +341,7 @@ func (g *groupTable) addHeld() error {
 		for todo := in.spilled.nonEmpty(1); len(todo) > 0; {
 			p := todo[len(todo)-1]
 			todo, in.seen, in.spilled, in.inPartition = todo[:len(todo)-1], nil, nil, true
-			if err := g.addHeldPartition(i, p); err != nil {
+			if err := g.addDistinctPartition(i, p); err != nil {
 				return err
 			}
 			if in.spilled != nil {
@@ -355,8 +356,9 @@ func (g *groupTable) addHeld() error {
 	return nil
 }
 
-// addHeldPartition adds the distinct rows of one such partition to one aggregate.
-func (g *groupTable) addHeldPartition(i int, p groupPartition) error {
+// addDistinctPartition adds the distinct rows of one spilled partition to aggregate i. If memory runs out, it spills
+// the rest again.
+func (g *groupTable) addDistinctPartition(i int, p groupPartition) error {
 	in := g.states[i].common()
 	for next := p.read(); ; {
 		b, err := next()
@@ -372,8 +374,8 @@ func (g *groupTable) addHeldPartition(i int, p groupPartition) error {
 		if err := g.add(i, b, batch.All(b.Rows)); err != nil {
 			return err
 		}
-		if in.spilled == nil && !g.fits(g.bytes()) {
-			in.spilled = g.partitionBy(g.heldLayout(), p.depth)
+		if in.spilled == nil && !g.tryGrowTo(g.bytes()) {
+			in.spilled = g.newPartitions(g.distinctSpillLayout(), p.depth)
 		}
 	}
 }

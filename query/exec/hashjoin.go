@@ -19,7 +19,7 @@ type hashJoin struct {
 func (b *hashJoin) next() (*batch.Batch, error) {
 	for {
 		if b.table == nil {
-			shared, err := b.share()
+			shared, err := b.useSharedBuild()
 			if err == nil && !shared {
 				err = b.build()
 			}
@@ -37,7 +37,7 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 			}
 		}
 		if !b.moreChunks {
-			b.set(0)
+			b.setReserved(0)
 			if b.grace.partitions = emptyCursor; b.shared || b.store.rows > maxSpareGroups {
 				b.store, b.spareTable = nil, nil
 			} else {
@@ -49,9 +49,10 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 	}
 }
 
-// build reads the right side until it reaches the memory limit.
+// build reads the right side into the hash table, and spills if it exceeds memory. If all of it fits, build also sets
+// the min/max filters of the keys.
 func (b *hashJoin) build() error {
-	next, err := b.begin()
+	next, err := b.beginBuild()
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (b *hashJoin) build() error {
 		}
 		b.rowChains.add(rows, numbers)
 		b.store.append(from, rows)
-		if !b.fits(b.bytes()) {
+		if !b.tryGrowTo(b.bytes()) {
 			if err := b.spillBuild(next); err != nil {
 				return err
 			}

@@ -95,7 +95,7 @@ func (t *hashTable) lookup(columns []*batch.Vector, rows, numbers []int32, add b
 			t.recent = nil // too many distinct texts
 		}
 	}
-	t.hash = hashes(t.hash, columns, rows)
+	t.hash = hashRows(t.hash, columns, rows)
 	had := t.count
 	for n, i := range rows {
 		h := t.hash[n]
@@ -109,7 +109,7 @@ func (t *hashTable) lookup(columns []*batch.Vector, rows, numbers []int32, add b
 				}
 				break
 			}
-			if g := *slot - 1; t.hashes[g] == h && t.same(int(g), columns, int(i)) {
+			if g := *slot - 1; t.hashes[g] == h && t.keysEqual(int(g), columns, int(i)) {
 				numbers[i] = g
 				break
 			}
@@ -131,7 +131,7 @@ func (t *hashTable) lookup(columns []*batch.Vector, rows, numbers []int32, add b
 func (t *hashTable) add(columns []*batch.Vector, row int32, h uint64, slot *int32) {
 	for i, v := range columns {
 		t.keys[i].AppendValue(v, int(row))
-		t.size += width(v.Kind)
+		t.size += valueBytes(v.Kind)
 	}
 	t.hashes = append(t.hashes, h)
 	t.count++
@@ -139,7 +139,7 @@ func (t *hashTable) add(columns []*batch.Vector, row int32, h uint64, slot *int3
 	if 4*t.count <= 3*len(t.slots) {
 		return
 	}
-	t.slots = make([]int32, longerSlots(len(t.slots)))
+	t.slots = make([]int32, nextSlotCount(len(t.slots)))
 	t.fillSlots()
 }
 
@@ -155,8 +155,8 @@ func (t *hashTable) fillSlots() {
 	}
 }
 
-// same reports whether the keys of group g equal those of a row. Nulls are equal to each other.
-func (t *hashTable) same(g int, columns []*batch.Vector, row int) bool {
+// keysEqual reports whether the keys of group g equal those of a row. Nulls are equal to each other.
+func (t *hashTable) keysEqual(g int, columns []*batch.Vector, row int) bool {
 	for i, v := range columns {
 		k := &t.keys[i]
 		if a, b := k.Null(g), v.Null(row); a || b {
@@ -183,8 +183,8 @@ func (t *hashTable) same(g int, columns []*batch.Vector, row int) bool {
 	return true
 }
 
-// longerSlots returns the number of slots after the next growth.
-func longerSlots(n int) int {
+// nextSlotCount returns the number of slots after the next growth.
+func nextSlotCount(n int) int {
 	if n < 1<<20 {
 		return 4 * n
 	}
@@ -207,7 +207,7 @@ func (t *hashTable) bytesAfterBatch() int64 {
 	}
 	slots, more := len(t.slots), min(t.count, batch.Size)
 	for 4*(t.count+more) > 3*slots {
-		slots = longerSlots(slots)
+		slots = nextSlotCount(slots)
 	}
 	return t.bytes() + int64(4*(slots-len(t.slots))+more*(8+16*len(t.keys)))
 }
@@ -215,8 +215,8 @@ func (t *hashTable) bytesAfterBatch() int64 {
 // seed is the seed of all text hashes in this process. They never leave it: see sharedHashes.
 var seed = maphash.MakeSeed()
 
-// hashes returns a hash of some columns for each of the rows, in the order of rows.
-func hashes(h []uint64, columns []*batch.Vector, rows []int32) []uint64 {
+// hashRows returns a hash of some columns for each of the rows, in the order of rows. It reuses the buffer h.
+func hashRows(h []uint64, columns []*batch.Vector, rows []int32) []uint64 {
 	if cap(h) < len(rows) {
 		h = make([]uint64, max(len(rows), batch.Size))
 	}

@@ -51,7 +51,7 @@ func (s *integerSet) unseen(of []int64, rows, list []int32, add bool) []int32 {
 	return list
 }
 
-// sparse reports whether a hash table would take less memory. Up to some bytes it is always false.
+// sparse reports whether a hash table would take less memory. A set of up to some bytes is never sparse.
 func (s *integerSet) sparse(some int64) bool {
 	return s.bytes() > some && s.bytes() > int64(32*s.count)
 }
@@ -82,9 +82,9 @@ func (s *integerSet) each(visit func([]int64)) {
 	visit(list)
 }
 
-// packed packs the group and the argument of each row into one integer. It returns nil if an argument
+// packWithGroups packs the group and the argument of each row into one integer. It returns nil if an argument
 // needs more than 32 bits.
-func (in *aggregateInput) packed(v *batch.Vector, rows, groups []int32) []int64 {
+func (in *aggregateInput) packWithGroups(v *batch.Vector, rows, groups []int32) []int64 {
 	if in.ungrouped {
 		return v.Ints
 	}
@@ -107,7 +107,7 @@ func (in *aggregateInput) packed(v *batch.Vector, rows, groups []int32) []int64 
 // too sparse for bitmaps, and moves those so far to in.seen.
 func (in *aggregateInput) distinctIntegers(r *run, args []*batch.Vector, rows, groups []int32) ([]int32, bool) {
 	v := args[len(args)-1]
-	of := in.packed(v, rows, groups)
+	of := in.packWithGroups(v, rows, groups)
 	if in.integers == nil && of != nil {
 		in.integers = new(integerSet)
 	}
@@ -122,7 +122,7 @@ func (in *aggregateInput) distinctIntegers(r *run, args []*batch.Vector, rows, g
 	}
 	if in.unseen = s.unseen(of, rows, in.unseen[:0], in.spilled == nil); in.spilled != nil {
 		in.deferred = append(in.deferred, in.unseen...)
-		in.hashes = append(in.hashes, hashes(nil, args, in.unseen)...)
+		in.hashes = append(in.hashes, hashRows(nil, args, in.unseen)...)
 		return nil, true
 	}
 	return in.unseen, true

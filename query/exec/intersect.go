@@ -40,7 +40,7 @@ func (m *setIter) next() (*batch.Batch, error) {
 	b, err := m.left()
 	if b == nil || err != nil {
 		if err == nil {
-			m.set(0)
+			m.setReserved(0)
 			m.table, m.partitionResults = newHashTable(nil), emptyCursor
 		}
 		return nil, err
@@ -60,7 +60,7 @@ func (m *setIter) next() (*batch.Batch, error) {
 	return &m.out, nil
 }
 
-// lookup looks up the rows of a batch.
+// lookup writes the key numbers of a batch's rows to m.keyNumbers. With add, it adds new rows to the table.
 func (m *setIter) lookup(b *batch.Batch, add bool) {
 	if len(m.keyNumbers) < b.Rows {
 		m.keyNumbers = make([]int32, max(b.Rows, batch.Size))
@@ -68,7 +68,7 @@ func (m *setIter) lookup(b *batch.Batch, add bool) {
 	m.table.lookup(b.Columns[:len(m.layout.ids)], b.SelectedRows(), m.keyNumbers, add)
 }
 
-// build counts the rows of the right side.
+// build counts the rows of the right side. If they exceed memory, it partitions both sides.
 func (m *setIter) build() error {
 	m.table = newHashTable(m.layout.kinds)
 	for {
@@ -85,17 +85,18 @@ func (m *setIter) build() error {
 				m.remaining[m.keyNumbers[i]]++
 			}
 		}
-		if m.fits(m.table.bytesAfterBatch()+int64(10*len(m.remaining))) || m.table.count == 1 {
+		if m.tryGrowTo(m.table.bytesAfterBatch()+int64(10*len(m.remaining))) || m.table.count == 1 {
 			continue
 		}
 		if m.r.input.Disk == nil {
-			return m.r.input.budget.full()
+			return m.r.input.budget.outOfMemoryError()
 		}
 		return m.partitionSides()
 	}
 }
 
-// partitionSides partitions both sides by the hashes of their rows.
+// partitionSides writes both sides to partitions by the hashes of their rows, and sets m.partitionResults to a cursor
+// that processes each pair.
 func (m *setIter) partitionSides() error {
 	kept := batch.Batch{Rows: m.table.count}
 	for i := range m.table.keys {
@@ -104,12 +105,12 @@ func (m *setIter) partitionSides() error {
 	kept.Columns = append(kept.Columns, &batch.Vector{Kind: value.Int8, Ints: m.remaining})
 	l := layout{slices.Clone(m.layout.ids), slices.Clone(m.layout.kinds)}
 	l.add(0, value.Int8)
-	right, left := m.partitionBy(&l, m.partitionings), m.partitionBy(m.layout, m.partitionings)
-	if err := right.add(&kept, sequence(kept.Rows), m.table.keyHashes()); err != nil {
+	right, left := m.newPartitions(&l, m.partitionings), m.newPartitions(m.layout, m.partitionings)
+	if err := right.add(&kept, rowIndexes(kept.Rows), m.table.keyHashes()); err != nil {
 		return err
 	}
 	m.table, m.remaining = newHashTable(nil), nil
-	m.set(0)
+	m.setReserved(0)
 	once := &batch.Vector{Kind: value.Int8}
 	for _, side := range []struct {
 		from cursor
@@ -124,7 +125,7 @@ func (m *setIter) partitionSides() error {
 				break
 			}
 			out := batch.Batch{Rows: b.Rows, Columns: b.Columns}
-			m.table.hash = hashes(m.table.hash, b.Columns[:len(m.layout.ids)], b.SelectedRows())
+			m.table.hash = hashRows(m.table.hash, b.Columns[:len(m.layout.ids)], b.SelectedRows())
 			if side.to == right && m.partitionings == 0 {
 				once.Ints = slices.Repeat([]int64{1}, b.Rows)
 				out.Columns = append(slices.Clip(b.Columns), once)

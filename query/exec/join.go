@@ -69,11 +69,11 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	equal, rest := splitCondition(j)
 	below := need.with(j.On)
-	p := joinOp{kind: j.Kind, inputIndex: receivedBy(j)}
+	p := joinOp{kind: j.Kind, inputIndex: sharedBuildInput(j)}
 	for _, m := range equal {
 		at := -1
 		if (j.Kind == plan.Inner || j.Kind == plan.Semi) && !m.nulls {
-			at = c.minMaxFilter(m.left)
+			at = c.addMinMaxFilter(m.left)
 		}
 		p.filters = append(p.filters, at)
 	}
@@ -98,8 +98,8 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 		p.leftKeys, p.rightKeys, p.nulls = append(p.leftKeys, l), append(p.rightKeys, r), append(p.nulls, m.nulls)
 		p.kinds = append(p.kinds, r.kind)
 	}
-	l, err := c.pairs(&p, rest, need, &ofLeft, &ofRight)
-	spare := c.spare()
+	l, err := c.compilePairs(&p, rest, need, &ofLeft, &ofRight)
+	spare := c.addReusable()
 	return func(r *run) cursor {
 		b := reuse[hashJoin](r, spare)
 		if b.nextFunc == nil {
@@ -130,9 +130,9 @@ type joinOp struct {
 	leftLayout, rightLayout   layout // all columns of the two sides
 }
 
-// pairs determines the columns of a joined pair: those that the operators above or the remaining
-// condition need.
-func (c *compiler) pairs(p *joinOp, rest *plan.Expr, need needs, left, right *layout) (layout, error) {
+// compilePairs sets in p the columns of a joined pair (those that the operators above or the remaining condition need)
+// and the compiled remaining condition. It returns the layout of the join's rows.
+func (c *compiler) compilePairs(p *joinOp, rest *plan.Expr, need needs, left, right *layout) (layout, error) {
 	semi := p.kind == plan.Semi || p.kind == plan.Anti
 	named := needs{}.with(rest)
 	add := func(l *layout, from *[]int, wanted func(plan.ID) bool) {
@@ -148,7 +148,7 @@ func (c *compiler) pairs(p *joinOp, rest *plan.Expr, need needs, left, right *la
 	p.buildLayout = layout{p.pairLayout.ids[len(p.leftColumns):], p.pairLayout.kinds[len(p.leftColumns):]}
 	p.unconditional, p.leftLayout, p.rightLayout = rest == nil, *left, *right
 	var err error
-	p.condition, err = c.cond(rest, &p.pairLayout)
+	p.condition, err = c.predicate(rest, &p.pairLayout)
 	if semi {
 		return *left, err
 	}
@@ -189,7 +189,7 @@ type joinProbe struct {
 }
 
 func newJoinProbe(p *joinOp, r *run, from cursor) joinProbe {
-	return joinProbe{joinOp: p, r: r, leftInput: from, store: newColumnStore(&p.buildLayout), out: batch.Batch{Columns: vectors(&p.pairLayout)}}
+	return joinProbe{joinOp: p, r: r, leftInput: from, store: newColumnStore(&p.buildLayout), out: batch.Batch{Columns: newVectors(&p.pairLayout)}}
 }
 
 // reset prepares the probe for another run, and keeps its buffers.
@@ -210,9 +210,9 @@ func (p *joinProbe) reset(r *run, from cursor) {
 	}
 }
 
-// keys computes the join keys of rows. keyed are the rows that can match: those without a null in a
+// evalKeys computes the join keys of rows. keyed are the rows that can match: those without a null in a
 // key, unless null matches null.
-func (p *joinProbe) keys(b *batch.Batch, rows []int32, by []expr) (keys []*batch.Vector, keyed []int32, err error) {
+func (p *joinProbe) evalKeys(b *batch.Batch, rows []int32, by []expr) (keys []*batch.Vector, keyed []int32, err error) {
 	if keys, err = evalAll(by, p.r, b, rows); err != nil {
 		return nil, nil, err
 	}
@@ -230,7 +230,7 @@ func (p *joinProbe) lookupKeys(b *batch.Batch, rows []int32, by []expr, add bool
 	if len(p.numbers) < b.Rows {
 		p.numbers = make([]int32, max(b.Rows, batch.Size))
 	}
-	keys, keyed, err := p.keys(b, rows, by)
+	keys, keyed, err := p.evalKeys(b, rows, by)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -290,7 +290,8 @@ func (p *joinProbe) next() (*batch.Batch, error) {
 	}
 }
 
-// startBatch begins with a batch of the left side.
+// startBatch makes b the current batch of the left side, and looks up its keys. In a lateral join it computes the right
+// side instead.
 func (p *joinProbe) startBatch(b *batch.Batch) error {
 	p.left, p.rows = b, b.SelectedRows()
 	if p.lateral != nil {
@@ -318,7 +319,8 @@ func (p *joinProbe) firstMatch(row int32) int32 {
 	return -1
 }
 
-// nextPairs returns the next pairs for which the remaining condition is true, nil if there are none.
+// nextPairs returns the next pairs for which the remaining condition is true, nil if there are none, and marks their
+// rows as matched. A semi or anti join only marks them.
 func (p *joinProbe) nextPairs() (*batch.Batch, error) {
 	if err := p.r.ctx.Err(); err != nil {
 		return nil, err
@@ -396,7 +398,7 @@ func (p *joinProbe) joinInPlace() (*batch.Batch, error) {
 	return out, err
 }
 
-// withNumber returns the rows that have a key number. It writes them to buffer.
+// withNumber returns the rows that have a key number. room is the buffer for the result.
 func withNumber(rows, numbers, buffer []int32) []int32 {
 	buffer = slices.Grow(buffer[:0], len(rows))[:len(rows)]
 	n := 0

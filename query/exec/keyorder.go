@@ -7,8 +7,8 @@ import (
 )
 
 // A keyOrder is the top-N sort above a scan that wants rows in the order in which they are stored: by the first column of the
-// primary key. Where no other condition can remove rows, the first N of a bucket are enough. To read them one by one then costs
-// less than to look through a group of columns.
+// primary key. Where no other condition can remove rows, the first N of a bucket are enough. Reading them one by one then costs
+// less than scanning a group of columns.
 type keyOrder struct {
 	filter int // number of the sort's minMaxFilter + 1; 0: there is none
 	column int // the key's first column, as an index in the batch
@@ -49,5 +49,5 @@ func (s *scanIter) readsFirstRows() bool {
 func (s *scanIter) hasFirstRows() bool {
 	last := s.r.minMaxFilters[s.order.filter-1].boundary
 	v := s.out.Columns[s.order.column]
-	return last.rows > 0 && order(&plan.Key{}, v, s.out.Rows-1, last.columns[0], 0) > 0
+	return last.rows > 0 && compareByKey(&plan.Key{}, v, s.out.Rows-1, last.columns[0], 0) > 0
 }

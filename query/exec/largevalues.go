@@ -20,11 +20,12 @@ type LargeValueSource interface {
 // errLargeValue reports that a row has a large value which the source cannot read.
 var errLargeValue = errors.New("exec: the source cannot read large values")
 
-// largeBytes is how many bytes of large values end a batch.
-const largeBytes = 8 << 20
+// maxBatchLargeBytes is how many bytes of large values end a batch.
+const maxBatchLargeBytes = 8 << 20
 
-// attach reads the large values of row i, if err says that they are missing, and returns their size.
-func (s *scanIter) attach(key string, i int, err error) (size int, _ error) {
+// readLargeValues reads the large values of row i, if the decoder's error err says that they are missing, and returns
+// their size. It reports any other err as corruption.
+func (s *scanIter) readLargeValues(key string, i int, err error) (size int, _ error) {
 	var large *catalog.LargeError
 	if !errors.As(err, &large) {
 		return 0, sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, s.table.Name, err)

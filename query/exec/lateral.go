@@ -17,14 +17,14 @@ type subquery struct {
 func (q *subquery) run(r *run, outer []value.Value, visit func(*batch.Batch) error) error {
 	n := q.begin(r.ctx, r.input, outer)
 	n.outermost = r.outermostRun()
-	return q.finish(n, visit)
+	return q.runToEnd(n, visit)
 }
 
-// inner compiles a query that can refer to the columns of l.
-func (c *compiler) inner(r plan.Rel, result []plan.ID, l *layout) (*subquery, error) {
+// compileSubquery compiles a query that can refer to the columns of l.
+func (c *compiler) compileSubquery(r plan.Rel, result []plan.ID, l *layout) (*subquery, error) {
 	outer, q := layout{}, &subquery{}
 	for _, id := range plan.ReferencedColumns(r) {
-		if l.at(id) < 0 && c.outer.at(id) < 0 {
+		if l.index(id) < 0 && c.outer.index(id) < 0 {
 			continue // a column of the query itself
 		}
 		e, err := c.expr(&plan.Expr{Op: plan.Column, ID: id}, l)
@@ -69,13 +69,13 @@ func (c *compiler) lateral(j *plan.Join, need needs) (operator, layout, error) {
 			result = append(result, id)
 		}
 	}
-	q, err := c.inner(j.Right, result, &ofLeft)
+	q, err := c.compileSubquery(j.Right, result, &ofLeft)
 	if err != nil {
 		return nil, ofLeft, err
 	}
 	ofRight := layout{result, q.kinds}
 	p := joinOp{kind: j.Kind, inputIndex: -1}
-	l, err := c.pairs(&p, j.On, need, &ofLeft, &ofRight)
+	l, err := c.compilePairs(&p, j.On, need, &ofLeft, &ofRight)
 	return func(r *run) cursor {
 		pairs := newJoinProbe(&p, r, rowByRow(left(r)))
 		pairs.lateralMemory.r = r
@@ -103,7 +103,7 @@ func rowByRow(next cursor) cursor {
 	}
 }
 
-// runRight computes the right side for the only row of b. All of its rows form one chain.
+// runRight computes the right side of a lateral join for the only row of b, and stores its rows as one chain.
 func (p *joinProbe) runRight(q *subquery, b *batch.Batch) error {
 	row := b.Pick[0]
 	of, err := q.outerValues(p.r, b, b.Pick)
@@ -111,19 +111,19 @@ func (p *joinProbe) runRight(q *subquery, b *batch.Batch) error {
 		return err
 	}
 	p.store = newColumnStore(&p.buildLayout)
-	p.lateralMemory.set(0)
+	p.lateralMemory.setReserved(0)
 	from := make([]*batch.Vector, len(p.rightColumns))
 	err = q.run(p.r, rowValues(of, row), func(b *batch.Batch) error {
 		for i, at := range p.rightColumns {
 			from[i] = b.Columns[at]
 		}
 		p.store.append(from, b.SelectedRows())
-		if !p.lateralMemory.fits(p.store.bytes) {
-			return p.r.input.budget.full()
+		if !p.lateralMemory.tryGrowTo(p.store.bytes) {
+			return p.r.input.budget.outOfMemoryError()
 		}
 		return nil
 	})
-	p.chain, p.first = sequence(p.store.rows), []int32{0}
+	p.chain, p.first = rowIndexes(p.store.rows), []int32{0}
 	for i := range p.chain {
 		p.chain[i]++
 	}

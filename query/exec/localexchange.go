@@ -29,8 +29,8 @@ type localExchange struct {
 	rankBuffers []*rankIndexBuffers
 }
 
-// exchange returns the exchange for a new run, with the buffers of the last one.
-func (g *gatherIter) exchange() *localExchange {
+// resetExchange returns the exchange for a new run, with the buffers of the last one.
+func (g *gatherIter) resetExchange() *localExchange {
 	x := g.local
 	if x == nil {
 		x = &localExchange{builds: map[*joinOp]*sharedBuild{}}
@@ -47,8 +47,8 @@ func (g *gatherIter) exchange() *localExchange {
 	return x
 }
 
-// store returns an empty store for the next input of the fragments.
-func (x *localExchange) store(l *layout) *columnStore {
+// nextStore returns an empty store for the next input of the fragments.
+func (x *localExchange) nextStore(l *layout) *columnStore {
 	if i := len(x.inputs); i < len(x.stores) && x.stores[i].bytes <= maxSpareBytes {
 		s := x.stores[i]
 		s.clear()
@@ -87,11 +87,11 @@ func (x *localExchange) releaseAnswers() {
 // localName returns a name that no server knows, for requests that only a localExchange can serve.
 func localName(name uint64) uint64 { return ^name }
 
-// keepRows reads the rows of an operator into memory. It returns errTooLarge if they do not fit.
-func (g *gatherIter) keepRows(op operator, i int) (*columnStore, error) {
+// materializeInput reads the rows of an operator into memory. It returns errTooLarge if they do not fit.
+func (g *gatherIter) materializeInput(op operator, i int) (*columnStore, error) {
 	o, r := g.gatherOp, g.r
 	columns := o.Sent[i].Outputs()
-	from, err := o.layouts[i].places(columns)
+	from, err := o.layouts[i].indexes(columns)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (g *gatherIter) keepRows(op operator, i int) (*columnStore, error) {
 	for _, at := range from {
 		l.kinds = append(l.kinds, o.layouts[i].kinds[at])
 	}
-	rows := g.local.store(&l)
+	rows := g.local.nextStore(&l)
 	for next := selectColumns(op(r), from); ; {
 		b, err := next()
 		if b == nil || err != nil {
@@ -113,12 +113,12 @@ func (g *gatherIter) keepRows(op operator, i int) (*columnStore, error) {
 	}
 }
 
-// encode encodes all rows, for a server without the exchange.
+// encode encodes all rows into in.received and clears in.local, for a server without the exchange.
 func (x *localExchange) encode(in *Input) {
 	in.local = nil
 	for i, rows := range x.inputs {
 		var out []byte
-		for next := rows.slices(); ; {
+		for next := rows.sliceCursor(); ; {
 			b, _ := next()
 			if b == nil {
 				break
@@ -129,8 +129,8 @@ func (x *localExchange) encode(in *Input) {
 	}
 }
 
-// slices returns a cursor of all rows, without a copy. Several cursors can run at the same time.
-func (s *columnStore) slices() cursor {
+// sliceCursor returns a cursor of all rows, without a copy. Several cursors can run at the same time.
+func (s *columnStore) sliceCursor() cursor {
 	at, out, buffers := 0, batch.Batch{}, make([]batch.Vector, len(s.columns))
 	for i := range buffers {
 		out.Columns = append(out.Columns, &buffers[i])
@@ -160,18 +160,18 @@ type sharedBuild struct {
 	buffers *rankIndexBuffers
 }
 
-// receivedBy returns the index of the received rows that are the build side of a join. It returns -1 if
+// sharedBuildInput returns the index of the received rows that are the build side of a join. It returns -1 if
 // there are none, or if the join marks the rows that match, as a full join does.
-func receivedBy(j *plan.Join) int {
+func sharedBuildInput(j *plan.Join) int {
 	if in, ok := j.Right.(*plan.Received); ok && j.Kind != plan.Full {
 		return in.N
 	}
 	return -1
 }
 
-// share uses the build side that all fragments share. The first fragment builds it. It returns false if
-// there is none.
-func (b *hashJoin) share() (bool, error) {
+// useSharedBuild uses the build side that all fragments share. The first fragment builds it, and the others wait for
+// it. It returns false if there is none.
+func (b *hashJoin) useSharedBuild() (bool, error) {
 	x := b.r.input.local
 	if x == nil || b.inputIndex < 0 || b.grace.leftStream != nil {
 		return false, nil
@@ -204,7 +204,7 @@ func (b *hashJoin) share() (bool, error) {
 	return true, nil
 }
 
-// buildShared builds the shared build side.
+// buildShared builds the shared build side, and closes s.done. It leaves s.ok false if there is not enough memory.
 func (b *hashJoin) buildShared(x *localExchange, s *sharedBuild) error {
 	defer close(s.done)
 	sent := x.inputs[b.inputIndex]
@@ -227,7 +227,7 @@ func (b *hashJoin) buildShared(x *localExchange, s *sharedBuild) error {
 		}
 	}
 	numbers := make([]int32, batch.Size)
-	err := b.sentKeys(sent, func(_ int, rows []int32, keys []*batch.Vector, keyed []int32) bool {
+	err := b.visitSentKeys(sent, func(_ int, rows []int32, keys []*batch.Vector, keyed []int32) bool {
 		for i := range rows {
 			numbers[i] = -1
 		}
@@ -260,7 +260,8 @@ type rankIndexBuffers struct {
 	words          []rankWord
 }
 
-// buildRankIndex builds a rankIndex of the build side. It returns false if the keys are too far apart.
+// buildRankIndex builds a rankIndex of the build side. It returns false if the keys are too far apart, or if keep
+// cannot reserve the memory.
 func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *columnStore, keep func(int64) bool) (ready bool, err error) {
 	x.mu.Lock()
 	buffers := new(rankIndexBuffers)
@@ -269,7 +270,7 @@ func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *column
 	}
 	x.mu.Unlock()
 	s.buffers, buffers.of, buffers.keyed = buffers, slices.Grow(buffers.of[:0], sent.rows), slices.Grow(buffers.keyed[:0], sent.rows)
-	err = b.sentKeys(sent, func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool {
+	err = b.visitSentKeys(sent, func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool {
 		buffers.of = append(buffers.of, keys[0].Ints[:len(rows)]...)
 		for _, i := range keyed {
 			buffers.keyed = append(buffers.keyed, int32(from)+i)
@@ -308,11 +309,11 @@ func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *column
 	return true, nil
 }
 
-// sentKeys computes the keys of received rows, and calls visit for each batch until it returns false.
+// visitSentKeys computes the keys of received rows, and calls visit for each batch until it returns false.
 // from is the index of the batch's first row.
-func (b *hashJoin) sentKeys(sent *columnStore, visit func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool) error {
+func (b *hashJoin) visitSentKeys(sent *columnStore, visit func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool) error {
 	from := 0
-	for next := sent.slices(); ; {
+	for next := sent.sliceCursor(); ; {
 		in, _ := next()
 		if in == nil {
 			return nil
@@ -321,7 +322,7 @@ func (b *hashJoin) sentKeys(sent *columnStore, visit func(from int, rows []int32
 			return err
 		}
 		rows := in.SelectedRows()
-		keys, keyed, err := b.keys(in, rows, b.rightKeys)
+		keys, keyed, err := b.evalKeys(in, rows, b.rightKeys)
 		if err != nil {
 			return err
 		}

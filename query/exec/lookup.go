@@ -110,7 +110,7 @@ func (l *lookupIter) nextBatch() error {
 		}
 		n += b.Len()
 		rows = batch.Append(rows, b)
-		if list, err = l.spans(b, list); err != nil {
+		if list, err = l.appendKeySpans(b, list); err != nil {
 			return err
 		}
 	}
@@ -118,18 +118,18 @@ func (l *lookupIter) nextBatch() error {
 		return nil
 	}
 	in := *l.r.input
-	in.received, in.local, in.points = [][]byte{rows}, nil, distinct(list)
+	in.received, in.local, in.points = [][]byte{rows}, nil, sortAndDedupSpans(list)
 	l.inner = l.pairs.begin(l.r.ctx, &in, nil)
 	if l.inner.parent = l.r; l.r.counts != nil {
 		l.inner.counts = l.r.counts[l.reportIndex:]
 	}
 	l.matches = selectColumns(l.pairs.root(l.inner), l.pairs.results)
-	(&reservation{r: l.inner}).set(int64(len(rows))) // reserved even beyond the limit: it needs at least these rows
+	(&reservation{r: l.inner}).setReserved(int64(len(rows))) // reserved even beyond the limit: it needs at least these rows
 	return nil
 }
 
-// spans appends the keys to read for a batch.
-func (l *lookupIter) spans(b *batch.Batch, list []span) ([]span, error) {
+// appendKeySpans appends the keys to read for a batch.
+func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error) {
 	rows := b.SelectedRows()
 	keys, err := evalAll(l.keys, l.r, b, rows)
 	if err != nil {
@@ -150,9 +150,9 @@ func (l *lookupIter) spans(b *batch.Batch, list []span) ([]span, error) {
 	return list, nil
 }
 
-// distinct sorts spans by key and removes duplicates. Spans of one list have the same number of key
+// sortAndDedupSpans sorts spans by key and removes duplicates. Spans of one list have the same number of key
 // columns, so two of them are equal or disjoint.
-func distinct(list []span) []span {
+func sortAndDedupSpans(list []span) []span {
 	slices.SortFunc(list, func(a, b span) int { return compareTexts(a.start, b.start) })
 	return slices.Compact(list)
 }
@@ -167,19 +167,19 @@ func spansInBucket(list []span, bucket int) []span {
 	return list[from:to]
 }
 
-// appendSpans encodes spans of one bucket: 0 for nil, otherwise the length + 1 and the ends. An empty
+// appendEncodedSpans encodes spans of one bucket: 0 for nil, otherwise the length + 1 and the ends. An empty
 // end means a single key.
-func appendSpans(b []byte, list []span) []byte {
+func appendEncodedSpans(b []byte, list []span) []byte {
 	if list == nil {
 		return append(b, 0)
 	}
 	b = binary.AppendUvarint(b, uint64(len(list))+1)
 	for _, s := range list {
-		b = appendBytes(b, []byte(s.start))
+		b = appendLengthPrefixed(b, []byte(s.start))
 		if s.end == s.start+"\x00" {
 			s.end = ""
 		}
-		b = appendBytes(b, []byte(s.end))
+		b = appendLengthPrefixed(b, []byte(s.end))
 	}
 	return b
 }

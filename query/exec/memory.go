@@ -50,7 +50,7 @@ func spillableLimit(limit, others int64) int64 { return (limit - others) / 4 * 3
 // the whole limit.
 func (b *budget) reserve(own, more int64) bool {
 	if b.noSpill {
-		return b.reserveAll(more)
+		return b.reserveUnspillable(more)
 	}
 	if own+more > spillableLimit(b.limit, b.used-own) {
 		return false
@@ -62,8 +62,9 @@ func (b *budget) reserve(own, more int64) bool {
 	return true
 }
 
-// reserveAll reserves memory for an operator that cannot spill.
-func (b *budget) reserveAll(more int64) bool {
+// reserveUnspillable reserves memory for an operator that cannot spill, up to the whole limit. It reports whether there
+// is enough.
+func (b *budget) reserveUnspillable(more int64) bool {
 	if more > 0 && (b.used+more > b.limit || b.memory != nil && b.memory.used.Load()+more > b.memory.limit) {
 		return false
 	}
@@ -79,8 +80,8 @@ func (b *budget) add(more int64) {
 	}
 }
 
-// full returns the error of a run that needs more memory and cannot spill.
-func (b *budget) full() error {
+// outOfMemoryError returns the error of a run that needs more memory and cannot spill.
+func (b *budget) outOfMemoryError() error {
 	detail := "The statement exceeds its memory limit."
 	if b.memory != nil && b.used < b.limit/2 {
 		detail = "Running statements use all memory that the node has for them."
@@ -88,15 +89,16 @@ func (b *budget) full() error {
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").With(detail, "")
 }
 
-// A reservation is the memory that one operator has reserved of its run's budget. The run returns it when
+// A reservation is the memory that one operator has reserved of its run's budget. The run releases it when
 // it ends.
 type reservation struct {
 	r    *run
 	used int64
 }
 
-// fits sets the operator's reservation, and returns false if the limit does not allow it.
-func (s *reservation) fits(now int64) bool {
+// tryGrowTo grows the operator's reservation to now bytes, and returns false if the limit does not allow it. It never
+// shrinks the reservation.
+func (s *reservation) tryGrowTo(now int64) bool {
 	b := s.r.input.budget
 	if b == nil || now <= s.used {
 		return true
@@ -109,9 +111,9 @@ func (s *reservation) fits(now int64) bool {
 	return true
 }
 
-// set sets the operator's reservation without a check of the limit: a run that has spilled still needs
+// setReserved sets the operator's reservation without a check of the limit: a run that has spilled still needs
 // some rows in memory.
-func (s *reservation) set(now int64) {
+func (s *reservation) setReserved(now int64) {
 	if b := s.r.input.budget; b != nil && now != s.used {
 		b.add(now - s.used)
 		s.r.addReserved(now - s.used)
@@ -125,7 +127,7 @@ func (s *reservation) releaseAtEnd(next cursor) cursor {
 		b, err := next()
 		if b == nil && err == nil {
 			next = emptyCursor
-			s.set(0)
+			s.setReserved(0)
 		}
 		return b, err
 	}
@@ -150,8 +152,8 @@ func (r *run) reserve(bytes int64) error {
 	}
 	if bytes <= 0 {
 		b.add(bytes)
-	} else if !b.reserveAll(bytes) {
-		return b.full()
+	} else if !b.reserveUnspillable(bytes) {
+		return b.outOfMemoryError()
 	}
 	r.addReserved(bytes)
 	return nil

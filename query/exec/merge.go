@@ -17,8 +17,8 @@ type mergeIter struct {
 	out        batch.Batch
 }
 
-// fewMerged is how many rows the first batch has.
-const fewMerged = 16
+// firstMergeRows is how many rows the first batch has.
+const firstMergeRows = 16
 
 // A mergeInput is one of the cursors, with its next rows.
 type mergeInput struct {
@@ -28,9 +28,9 @@ type mergeInput struct {
 	rows  []int32
 }
 
-// merge merges sorted cursors with the same layout. Rows with equal keys keep the order of the cursors.
-func merge(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
-	m := &mergeIter{keys: keys, keyColumns: by, out: batch.Batch{Columns: vectors(l)}}
+// mergeSorted merges sorted cursors with the same layout. Rows with equal keys keep the order of the cursors.
+func mergeSorted(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
+	m := &mergeIter{keys: keys, keyColumns: by, out: batch.Batch{Columns: newVectors(l)}}
 	for i, next := range parts {
 		m.heads = append(m.heads, &mergeInput{index: i, next: next})
 	}
@@ -39,8 +39,8 @@ func merge(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
 
 // mergeAnswers merges the rows of sorted answers. It decodes all of them at once.
 func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
-	all, ends := &batch.Batch{Columns: vectors(l)}, make([]int, len(answers))
-	from := receiver{layout: l, out: batch.Batch{Columns: vectors(l)}}
+	all, ends := &batch.Batch{Columns: newVectors(l)}, make([]int, len(answers))
+	from := receiver{layout: l, out: batch.Batch{Columns: newVectors(l)}}
 	for i := range answers {
 		from.list = answers[i : i+1]
 		for {
@@ -58,7 +58,7 @@ func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (curso
 		}
 		ends[i] = all.Rows
 	}
-	m := &mergeIter{heads: make([]*mergeInput, 0, len(answers)), keys: keys, keyColumns: by, out: batch.Batch{Columns: vectors(l)}}
+	m := &mergeIter{heads: make([]*mergeInput, 0, len(answers)), keys: keys, keyColumns: by, out: batch.Batch{Columns: newVectors(l)}}
 	heads, rows, start := make([]mergeInput, len(answers)), batch.All(all.Rows), 0
 	for i, end := range ends {
 		heads[i] = mergeInput{index: i, next: emptyCursor, batch: all, rows: rows[start:end]}
@@ -67,8 +67,8 @@ func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (curso
 	return m.next, nil
 }
 
-// sortAnswers sorts the rows of sorted answers again: for many rows, a radix sort is faster than a
-// merge. It returns nil if a key is not integral, or the rows exceed the memory limit.
+// sortAnswers sorts the rows of sorted answers again: for many rows, a radix sort is faster than a merge. It returns
+// nil if the keys do not suit a radix sort, or the rows do not fit in memory.
 func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	for _, at := range by {
 		if !integral(l.kinds[at]) {
@@ -76,7 +76,7 @@ func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int,
 		}
 	}
 	all, had := newColumnStore(l), answered.used
-	for next := received(answers, l); ; {
+	for next := decodingCursor(answers, l); ; {
 		b, err := next()
 		if err != nil {
 			return nil, err
@@ -85,8 +85,8 @@ func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int,
 			break
 		}
 		all.append(b.Columns, b.SelectedRows())
-		if !answered.fits(had + all.bytes + int64((4+radixBytes)*all.rows)) {
-			answered.set(had)
+		if !answered.tryGrowTo(had + all.bytes + int64((4+radixBytes)*all.rows)) {
+			answered.setReserved(had)
 			return nil, nil
 		}
 	}
@@ -95,10 +95,10 @@ func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int,
 		of[i] = all.columns[at]
 	}
 	if !new(radixSort).order(keys, of, rows) {
-		answered.set(had)
+		answered.setReserved(had)
 		return nil, nil
 	}
-	return all.pages(l, rows, len(l.ids)), nil
+	return all.cursorOf(l, rows, len(l.ids)), nil
 }
 
 // load reads the next batch if there are no rows left, and reports whether there are any.
@@ -115,7 +115,7 @@ func (h *mergeInput) load() (bool, error) {
 
 // begin loads the first rows of all inputs into the heap.
 func (m *mergeIter) begin() error {
-	m.size = fewMerged // for a consumer that only wants a few rows
+	m.size = firstMergeRows // for a consumer that only wants a few rows
 	some := m.heads[:0]
 	for _, h := range m.heads {
 		ok, err := h.load()
@@ -176,7 +176,7 @@ func (m *mergeIter) Len() int { return len(m.heads) }
 func (m *mergeIter) Less(i, j int) bool {
 	a, b := m.heads[i], m.heads[j]
 	for k, at := range m.keyColumns {
-		if c := order(&m.keys[k], a.batch.Columns[at], int(a.rows[0]), b.batch.Columns[at], int(b.rows[0])); c != 0 {
+		if c := compareByKey(&m.keys[k], a.batch.Columns[at], int(a.rows[0]), b.batch.Columns[at], int(b.rows[0])); c != 0 {
 			return c < 0
 		}
 	}

@@ -40,10 +40,10 @@ func passesFilters(r plan.Rel) bool {
 	return false
 }
 
-// minMaxFilter adds a filter on an expression for the operators that are compiled next, if it is a
+// addMinMaxFilter adds a filter on an expression for the operators that are compiled next, if it is a
 // column that can have one. It returns the filter's number, or -1.
-func (c *compiler) minMaxFilter(x *plan.Expr) int {
-	of := integralOf(x)
+func (c *compiler) addMinMaxFilter(x *plan.Expr) int {
+	of := integralColumn(x)
 	if of == nil {
 		return -1
 	}
@@ -62,7 +62,7 @@ func (l *minMaxFilter) matching(v *batch.Vector, rows, out []int32) []int32 {
 	some := l.low <= l.high
 	switch {
 	case len(v.Nulls) == 0 && some:
-		return rangeOf(v.Ints, l.low, l.high, rows, out)
+		return rowsInRange(v.Ints, l.low, l.high, rows, out)
 	case len(v.Nulls) == 0:
 		return nil
 	}
@@ -80,7 +80,7 @@ func (l *minMaxFilter) matching(v *batch.Vector, rows, out []int32) []int32 {
 	return out[:n]
 }
 
-// minMaxOf is the filter for rows whose key must be one of keys.
+// minMaxOf returns the filter for the range from the least to the greatest of keys.
 func minMaxOf(keys *batch.Vector) minMaxFilter {
 	low, high, _ := keys.Range()
 	return minMaxFilter{known: true, low: low, high: high}

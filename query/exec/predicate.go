@@ -12,8 +12,8 @@ import (
 // next call.
 type predicate func(r *run, b *batch.Batch, rows []int32) ([]int32, error)
 
-// cond compiles a condition. A nil condition is true for all rows.
-func (c *compiler) cond(x *plan.Expr, l *layout) (predicate, error) {
+// predicate compiles a condition. A nil condition is true for all rows.
+func (c *compiler) predicate(x *plan.Expr, l *layout) (predicate, error) {
 	if x == nil {
 		return func(_ *run, _ *batch.Batch, rows []int32) ([]int32, error) { return rows, nil }, nil
 	}
@@ -22,10 +22,10 @@ func (c *compiler) cond(x *plan.Expr, l *layout) (predicate, error) {
 		var parts []predicate
 		between, rest, err := c.intervals(x.Args, l)
 		for _, i := range between {
-			parts = append(parts, i.pick)
+			parts = append(parts, i.selectRows)
 		}
 		for _, a := range rest {
-			p, bad := c.cond(a, l)
+			p, bad := c.predicate(a, l)
 			parts, err = append(parts, p), errors.Join(err, bad)
 		}
 		return allOf(parts), err
@@ -33,7 +33,7 @@ func (c *compiler) cond(x *plan.Expr, l *layout) (predicate, error) {
 		parts := make([]predicate, len(x.Args))
 		for i, a := range x.Args {
 			var err error
-			if parts[i], err = c.cond(a, l); err != nil {
+			if parts[i], err = c.predicate(a, l); err != nil {
 				return nil, err
 			}
 		}
@@ -44,7 +44,7 @@ func (c *compiler) cond(x *plan.Expr, l *layout) (predicate, error) {
 			return nil, err
 		}
 		if len(between) > 0 {
-			return between[0].pick, nil
+			return between[0].selectRows, nil
 		}
 		left, err := c.expr(x.Args[0], l)
 		if err != nil {
@@ -55,7 +55,7 @@ func (c *compiler) cond(x *plan.Expr, l *layout) (predicate, error) {
 			return nil, err
 		}
 		if left.kind == right.kind && !(left.fixed && right.fixed) {
-			return comparison(x.Test, left, right, c.list()), nil
+			return comparison(x.Test, left, right, c.addRowList()), nil
 		}
 	}
 	e, err := c.expr(x, l)
@@ -98,7 +98,7 @@ func anyOf(parts []predicate) predicate {
 	}
 }
 
-// isTrue returns the rows in which a boolean expression is true.
+// isTrue returns a predicate for the rows in which a boolean expression is true.
 func isTrue(e expr) predicate {
 	return func(r *run, b *batch.Batch, rows []int32) ([]int32, error) {
 		v, err := e.eval(r, b, rows)
@@ -115,7 +115,8 @@ func isTrue(e expr) predicate {
 	}
 }
 
-// comparison returns the rows for which a comparison of two expressions of the same kind is true.
+// comparison returns a predicate that compares two expressions of the same kind. to is the index of the row list for
+// its result.
 func comparison(t plan.Test, left, right expr, to int) predicate {
 	if left.fixed {
 		t, left, right = t.Mirror(), right, left
@@ -130,13 +131,13 @@ func comparison(t plan.Test, left, right expr, to int) predicate {
 			if err != nil {
 				return nil, err
 			}
-			return compare(t, side{x, -1}, side{y, -1}, nonNull(rows, x, y), r.rowList(to, len(rows))), nil
+			return selectCompared(t, side{x, -1}, side{y, -1}, nonNull(rows, x, y), r.rowList(to, len(rows))), nil
 		}
-		y, err := right.eval(r, &one, batch.All(1))
+		y, err := right.eval(r, &oneRow, batch.All(1))
 		if err != nil || y.Null(0) {
 			return nil, err
 		}
-		return compare(t, side{x, -1}, side{y, 0}, nonNull(rows, x), r.rowList(to, len(rows))), nil
+		return selectCompared(t, side{x, -1}, side{y, 0}, nonNull(rows, x), r.rowList(to, len(rows))), nil
 	}
 }
 
@@ -147,9 +148,9 @@ type side struct {
 	mask int32
 }
 
-// compare returns the rows for which a comparison is true. No value may be null. It writes the rows to
+// selectCompared returns the rows for which a comparison is true. No value may be null. It writes the rows to
 // out, which must be at least as long as rows.
-func compare(t plan.Test, x, y side, rows, out []int32) []int32 {
+func selectCompared(t plan.Test, x, y side, rows, out []int32) []int32 {
 	if t == plan.Greater || t == plan.LessEqual { // mirrored, only < and >= remain
 		t, x, y = t.Mirror(), y, x
 	}
@@ -165,15 +166,15 @@ func compare(t plan.Test, x, y side, rows, out []int32) []int32 {
 		}
 		return out
 	case x.Kind.Bytes():
-		return ordered(x.Texts, y.Texts, x.mask, y.mask, equal, want, rows, out)
+		return selectOrdered(x.Texts, y.Texts, x.mask, y.mask, equal, want, rows, out)
 	}
-	return ordered(x.Ints, y.Ints, x.mask, y.mask, equal, want, rows, out)
+	return selectOrdered(x.Ints, y.Ints, x.mask, y.mask, equal, want, rows, out)
 }
 
-// ordered returns the rows for which a = b (with equal) or a < b has the wanted result.
-func ordered[T int64 | string](a, b []T, x, y int32, equal, want bool, rows, out []int32) []int32 {
+// selectOrdered returns the rows for which a = b (with equal) or a < b has the wanted result.
+func selectOrdered[T int64 | string](a, b []T, x, y int32, equal, want bool, rows, out []int32) []int32 {
 	n := 0
-	// No branch, as the results cannot be predicted: see between.
+	// No branch, as the results cannot be predicted: see rowsInRange.
 	if equal {
 		for _, i := range rows {
 			out[n] = i
@@ -194,7 +195,7 @@ func ordered[T int64 | string](a, b []T, x, y int32, equal, want bool, rows, out
 
 // comparisonValue compiles a comparison that returns true, false or null.
 func (c *compiler) comparisonValue(t plan.Test, args []expr) eval {
-	to, list := c.vector(), c.list()
+	to, list := c.addVector(), c.addRowList()
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		of, err := evalAll(args, r, b, rows)
 		if err != nil {
@@ -203,8 +204,8 @@ func (c *compiler) comparisonValue(t plan.Test, args []expr) eval {
 		out := &r.scratch[to]
 		out.Reset(value.Bool, b.Rows)
 		clear(out.Ints)
-		some := nulls(out, rows, of...)
-		for _, i := range compare(t, side{of[0], -1}, side{of[1], -1}, some, r.rowList(list, len(some))) {
+		some := propagateNulls(out, rows, of...)
+		for _, i := range selectCompared(t, side{of[0], -1}, side{of[1], -1}, some, r.rowList(list, len(some))) {
 			out.Ints[i] = 1
 		}
 		return out, nil

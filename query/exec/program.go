@@ -137,8 +137,8 @@ func reuse[T any](r *run, at int) *T {
 	return m.state.(*T) //nolint:forcetypeassert // each operator has its own index
 }
 
-// fresh returns the buffers for an execution: those of an earlier one, if there are any.
-func (p *Program) fresh() *run {
+// newRun returns a run with the buffers of an earlier one, if there is any.
+func (p *Program) newRun() *run {
 	if r, ok := p.idleRuns.Get().(*run); ok {
 		return r
 	}
@@ -149,11 +149,13 @@ func (p *Program) fresh() *run {
 	}}
 }
 
+// begin returns a new run for an input and the outer row of a subquery. It produces no rows yet.
 func (p *Program) begin(ctx context.Context, in *Input, outer []value.Value) *run {
-	return p.start(ctx, p.fresh(), in, outer)
+	return p.initRun(ctx, p.newRun(), in, outer)
 }
 
-func (p *Program) start(ctx context.Context, r *run, in *Input, outer []value.Value) *run {
+// initRun sets the context, the input and the outer row of r, and returns r.
+func (p *Program) initRun(ctx context.Context, r *run, in *Input, outer []value.Value) *run {
 	r.ctx, r.input, r.outer = ctx, in, outer
 	if in.Report != nil {
 		r.counts = in.Report.counts(p)
@@ -182,8 +184,8 @@ func (p *Program) recycle(r *run) {
 	p.idleRuns.Put(r)
 }
 
-// A nested runs a program as part of another run.
-type nested struct {
+// A nestedRun runs a program as part of another run.
+type nestedRun struct {
 	program  *Program
 	run      *run // nil after the last row
 	rows     cursor
@@ -191,7 +193,7 @@ type nested struct {
 }
 
 // begin starts the program and returns its rows.
-func (n *nested) begin(p *Program, r *run, in *Input) cursor {
+func (n *nestedRun) begin(p *Program, r *run, in *Input) cursor {
 	if n.nextFunc == nil {
 		n.nextFunc = n.next
 	}
@@ -201,14 +203,14 @@ func (n *nested) begin(p *Program, r *run, in *Input) cursor {
 	return n.nextFunc
 }
 
-// next returns the next rows of the subquery. At the end it recycles the subquery's buffers.
-func (n *nested) next() (*batch.Batch, error) {
+// next returns the next rows of the program. At the end it recycles the run.
+func (n *nestedRun) next() (*batch.Batch, error) {
 	if n.run == nil {
 		return nil, nil
 	}
 	b, err := n.rows()
 	if b != nil && err == nil {
-		return n.run.arrange(b, n.program.results), nil
+		return n.run.resultColumns(b, n.program.results), nil
 	}
 	if err == nil {
 		n.program.recycle(n.run)
@@ -217,8 +219,8 @@ func (n *nested) next() (*batch.Batch, error) {
 	return nil, err
 }
 
-// arrange selects the result columns of a batch.
-func (r *run) arrange(b *batch.Batch, columns []int) *batch.Batch {
+// resultColumns selects the result columns of a batch.
+func (r *run) resultColumns(b *batch.Batch, columns []int) *batch.Batch {
 	r.out.Rows, r.out.Some, r.out.Pick = b.Rows, b.Some, b.Pick
 	for i, c := range columns {
 		r.out.Columns[i] = b.Columns[c]
@@ -229,16 +231,16 @@ func (r *run) arrange(b *batch.Batch, columns []int) *batch.Batch {
 // Run runs the program, and calls visit for each batch of the result. The batch is valid during the
 // call.
 func (p *Program) Run(ctx context.Context, in *Input, visit func(*batch.Batch) error) error {
-	r := p.fresh()
+	r := p.newRun()
 	if r.ownInput = *in; in.Memory != nil || in.MemoryBytes != 0 {
 		r.budget = newBudget(in)
 		r.ownInput.budget = &r.budget
 	}
-	return p.finish(p.start(ctx, r, &r.ownInput, nil), visit)
+	return p.runToEnd(p.initRun(ctx, r, &r.ownInput, nil), visit)
 }
 
-// finish runs to the end, and calls visit for each batch.
-func (p *Program) finish(r *run, visit func(*batch.Batch) error) error {
+// runToEnd calls visit for each batch of the result, and then recycles the run.
+func (p *Program) runToEnd(r *run, visit func(*batch.Batch) error) error {
 	returned := false
 	defer func() {
 		if !returned { // a panic: the buffers may be inconsistent
@@ -265,7 +267,7 @@ func (p *Program) eachBatch(r *run, visit func(*batch.Batch) error) error {
 		if b.Len() == 0 {
 			continue
 		}
-		if err := visit(r.arrange(b, p.results)); err != nil {
+		if err := visit(r.resultColumns(b, p.results)); err != nil {
 			return err
 		}
 	}
@@ -317,14 +319,14 @@ type compiledScan struct {
 	access *accessPath
 }
 
-// vector adds a buffer for the values of an expression, and returns its index.
-func (c *compiler) vector() int {
+// addVector adds a buffer for the values of an expression, and returns its index.
+func (c *compiler) addVector() int {
 	c.scratch++
 	return c.scratch - 1
 }
 
-// list adds a buffer for the rows of a condition, and returns its index.
-func (c *compiler) list() int {
+// addRowList adds a buffer for the rows of a condition, and returns its index.
+func (c *compiler) addRowList() int {
 	c.rowLists++
 	return c.rowLists - 1
 }
@@ -337,13 +339,14 @@ func (r *run) rowList(list, rows int) []int32 {
 	return r.rowLists[list][:rows]
 }
 
-func (c *compiler) once() int {
+// addMemo adds a memo, for a value that is computed once in a run, and returns its index.
+func (c *compiler) addMemo() int {
 	c.fixed++
 	return c.fixed - 1
 }
 
-// spare adds state that an operator keeps for the next run, and returns its index.
-func (c *compiler) spare() int {
+// addReusable adds state that an operator keeps for the next run, and returns its index.
+func (c *compiler) addReusable() int {
 	c.spares++
 	return c.spares - 1
 }
@@ -375,8 +378,8 @@ func (l *layout) add(id plan.ID, k value.Kind) {
 	l.ids, l.kinds = append(l.ids, id), append(l.kinds, k)
 }
 
-// at returns the index of a column, -1 if there is none.
-func (l *layout) at(id plan.ID) int {
+// index returns the index of a column, -1 if there is none.
+func (l *layout) index(id plan.ID) int {
 	for i, other := range l.ids {
 		if other == id {
 			return i
@@ -385,8 +388,9 @@ func (l *layout) at(id plan.ID) int {
 	return -1
 }
 
+// find returns the index of a column, or an internal error if there is none.
 func (l *layout) find(id plan.ID) (int, error) {
-	at := l.at(id)
+	at := l.index(id)
 	if at < 0 {
 		return 0, sqlstate.New(sqlstate.InternalError, "column @%d is not there", id)
 	}
@@ -403,7 +407,7 @@ func kindOf(t value.Type) value.Kind {
 
 // rel compiles an operator. need are the columns that it must return.
 func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
-	if c.spools(r) {
+	if c.needsSpool(r) {
 		return c.spool(r, need)
 	}
 	at := len(c.rels)
@@ -433,9 +437,9 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 	case *plan.Aggregate:
 		return c.aggregate(r, need)
 	case *plan.Partial:
-		return c.partial(r, need)
+		return c.partialAggregate(r, need)
 	case *plan.Final:
-		return c.final(r, need)
+		return c.finalAggregate(r, need)
 	case *plan.Gather:
 		return c.gather(r, need)
 	case *plan.Received:
@@ -447,13 +451,13 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 	case *plan.Window:
 		return c.window(r, need)
 	case *plan.ProjectSet:
-		return c.series(r, need)
+		return c.projectSet(r, need)
 	case *plan.Sort:
 		return c.sort(r, nil, need)
 	case *plan.Limit:
 		return c.limit(r, need)
 	case *plan.Set:
-		return c.set(r, need)
+		return c.setOperation(r, need)
 	case *plan.Recursive:
 		return c.recursive(r)
 	case *plan.WorkingTable:

@@ -17,8 +17,8 @@ type radixSort struct {
 const (
 	// radixBytes is the memory for each row.
 	radixBytes = 16
-	// fewCodes is up to how many words a comparison sort is as fast.
-	fewCodes = 256
+	// maxComparisonSortRows is the most words for which a comparison sort is as fast.
+	maxComparisonSortRows = 256
 	// digitBits is the most bits of a digit: the counters then fit in the L1 cache.
 	digitBits = 11
 )
@@ -34,7 +34,7 @@ func (s *radixSort) order(keys []plan.Key, of []*batch.Vector, list []int32) boo
 	for i, c := range s.codes {
 		s.codes[i] = c<<number | uint64(i)
 	}
-	if len(s.codes) <= fewCodes {
+	if len(s.codes) <= maxComparisonSortRows {
 		slices.Sort(s.codes)
 	} else {
 		s.sort(number, digits)

@@ -54,7 +54,7 @@ func newRankIndex(of []int64, rows []int32, buffer []rankWord) (x *rankIndex, co
 func (x *rankIndex) find(of []int64, rows, numbers []int32) {
 	low, words := uint64(x.low), x.words
 	if len(words) == 1 {
-		x.findNear(of, rows, numbers)
+		x.findInOneWord(of, rows, numbers)
 		return
 	}
 	for _, i := range rows {
@@ -71,8 +71,8 @@ func (x *rankIndex) find(of []int64, rows, numbers []int32) {
 	}
 }
 
-// findNear is find for a set within one word.
-func (x *rankIndex) findNear(of []int64, rows, numbers []int32) {
+// findInOneWord is find for a set within one word.
+func (x *rankIndex) findInOneWord(of []int64, rows, numbers []int32) {
 	low, set := uint64(x.low), x.words[0].bits
 	rank := func(v int64) int32 {
 		at := uint64(v) - low

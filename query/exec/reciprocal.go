@@ -7,12 +7,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 )
 
-// divide returns a loop of calculate for quotients or remainders. It stops at the divisors that can be
+// divisionLoop returns a loop of calculate for quotients or remainders. It stops at the divisors that can be
 // an error: 0, and -1 for the least integer.
 //
 // Usually all rows have the same divisor. For operands of 32 bits the loop then multiplies by the
 // reciprocal instead (Lemire, Kaser and Kurz, Faster Remainder by Direct Computation, 2019).
-func divide(remainder bool) func(out, x, y *batch.Vector, rows []int32) int32 {
+func divisionLoop(remainder bool) func(out, x, y *batch.Vector, rows []int32) int32 {
 	return func(out, x, y *batch.Vector, rows []int32) int32 {
 		var divisor, reciprocal uint64 // reciprocal: 2^64 / divisor, rounded up
 		for n, i := range rows {

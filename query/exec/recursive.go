@@ -33,7 +33,7 @@ func (c *compiler) recursive(s *plan.Recursive) (operator, layout, error) {
 		o.nonRecursiveColumns = append(o.nonRecursiveColumns, at)
 		o.layout.add(s.Columns[i], in.kinds[at])
 	}
-	o.recursiveTerm, err = c.inner(s.Next, s.Next.Outputs(), &layout{})
+	o.recursiveTerm, err = c.compileSubquery(s.Next, s.Next.Outputs(), &layout{})
 	return o.begin, o.layout, err
 }
 
@@ -50,7 +50,7 @@ func (o *recursiveOp) begin(r *run) cursor {
 	if o.Distinct {
 		s.seen, s.seenMemory.r = newHashTable(o.layout.kinds), r
 	}
-	return s.rows
+	return s.next
 }
 
 // A recursion is a run of a recursiveOp.
@@ -67,8 +67,8 @@ type recursion struct {
 	pick       []int32
 }
 
-// rows returns the rows of each iteration of WITH RECURSIVE, until one adds no rows.
-func (s *recursion) rows() (*batch.Batch, error) {
+// next returns the rows of each iteration of WITH RECURSIVE, until one adds no rows.
+func (s *recursion) next() (*batch.Batch, error) {
 	for {
 		if err := s.r.ctx.Err(); err != nil {
 			return nil, err
@@ -78,9 +78,9 @@ func (s *recursion) rows() (*batch.Batch, error) {
 				return b, err
 			}
 			if s.last.rows == 0 {
-				s.last.set(0)
+				s.last.setReserved(0)
 				if s.seen != nil {
-					s.seenMemory.set(0)
+					s.seenMemory.setReserved(0)
 				}
 				return nil, nil
 			}
@@ -91,7 +91,8 @@ func (s *recursion) rows() (*batch.Batch, error) {
 	}
 }
 
-// step computes the next rows.
+// step runs one iteration: the non-recursive term first, later the recursive term on the rows of the last one. It
+// stores the new rows in s.last.
 func (s *recursion) step() error {
 	to := &workingRows{spiller: spiller{reservation: reservation{r: s.r}, reportIndex: s.reportIndex}, layout: &s.layout, store: newColumnStore(&s.layout)}
 	add := func(b *batch.Batch) error {
@@ -113,12 +114,12 @@ func (s *recursion) step() error {
 			home.workingTables = map[plan.ID]*workingRows{}
 		}
 		home.workingTables[s.Table] = s.last
-		of, failed := s.recursiveTerm.outerValues(s.r, &one, batch.All(1))
+		of, failed := s.recursiveTerm.outerValues(s.r, &oneRow, batch.All(1))
 		if failed != nil {
 			return failed
 		}
 		err = s.recursiveTerm.run(s.r, rowValues(of, 0), add)
-		s.last.set(0)
+		s.last.setReserved(0)
 	}
 	if err == nil {
 		err = to.finish()
@@ -140,15 +141,15 @@ func eachBatch(next cursor, visit func(*batch.Batch) error) error {
 	}
 }
 
-// unseen returns the rows of a batch that no step had before, each once.
+// unseen returns the rows of a batch that no step had before, each once, and adds them to s.seen.
 func (s *recursion) unseen(b *batch.Batch) (*batch.Batch, error) {
 	if len(s.numbers) < b.Rows {
 		s.numbers = make([]int32, max(b.Rows, batch.Size))
 	}
 	had, rows := s.seen.count, b.SelectedRows()
 	s.seen.lookup(b.Columns, rows, s.numbers, true)
-	if !s.seenMemory.fits(s.seen.bytesAfterBatch()) {
-		return nil, s.r.input.budget.full()
+	if !s.seenMemory.tryGrowTo(s.seen.bytesAfterBatch()) {
+		return nil, s.r.input.budget.outOfMemoryError()
 	}
 	s.pick = s.pick[:0]
 	first := make([]bool, s.seen.count-had)
@@ -177,13 +178,13 @@ func (w *workingRows) add(b *batch.Batch) error {
 		return w.spilled.add(b)
 	}
 	w.store.append(b.Columns, b.SelectedRows())
-	if w.fits(w.store.bytes) {
+	if w.tryGrowTo(w.store.bytes) {
 		return nil
 	}
-	w.spilled = w.stream(w.layout)
+	w.spilled = w.newStream(w.layout)
 	kept := w.store
 	w.store = nil
-	w.set(int64(w.blockBytes()))
+	w.setReserved(int64(w.blockBytes()))
 	return w.spilled.add(&batch.Batch{Rows: kept.rows, Columns: kept.columns})
 }
 
@@ -200,7 +201,7 @@ func (w *workingRows) cursor() cursor {
 	if w.spilled != nil {
 		return w.spilled.read()
 	}
-	return w.store.pages(w.layout, sequence(w.store.rows), len(w.layout.ids))
+	return w.store.cursorOf(w.layout, rowIndexes(w.store.rows), len(w.layout.ids))
 }
 
 // workingTable compiles a reference of a recursive query to itself.

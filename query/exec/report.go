@@ -101,8 +101,8 @@ func (r *Report) Of(rel plan.Rel) (c Counts, ok bool) {
 	return c, ok
 }
 
-// answered adds the reports in a fragment's answers, and removes them from the answers.
-func (r *Report) answered(o *gatherOp, buckets []int, answers [][][]byte) error {
+// extractFragmentReports removes the reports from a fragment's answers, and adds them to r.
+func (r *Report) extractFragmentReports(o *gatherOp, buckets []int, answers [][][]byte) error {
 	total := r.counts(o.program)
 	for i, list := range answers {
 		f := Fragment{Gather: o.Gather, Bucket: buckets[i], Parts: len(list)}
@@ -142,7 +142,8 @@ func (r *Report) answered(o *gatherOp, buckets []int, answers [][][]byte) error 
 	return nil
 }
 
-// withCounts adds an operator to the report, if there is one.
+// withCounts wraps an operator so that its rows, batches and time are counted at index at of the report, if there is
+// one.
 func withCounts(op operator, at int) operator {
 	return func(r *run) cursor {
 		next := op(r)

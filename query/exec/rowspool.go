@@ -24,7 +24,7 @@ func NewRowSpool(d *Disk) *RowSpool { return &RowSpool{file: d.file()} }
 func (s *RowSpool) Add(b *batch.Batch) error {
 	some := batch.Batch{Rows: b.Rows, Some: true, Columns: b.Columns}
 	for rows := b.SelectedRows(); len(rows) > 0; {
-		some.Pick = rows[:min(firstBatch, len(rows))] // texts can be long
+		some.Pick = rows[:min(firstBatchRows, len(rows))] // texts can be long
 		rows = rows[len(some.Pick):]
 		if s.pending = batch.Append(s.pending, &some); len(s.pending) < maxBlock {
 			continue
@@ -97,7 +97,7 @@ func (s *RowSpool) Empty() bool {
 // Rewind makes Take start again with the first row.
 func (s *RowSpool) Rewind() { s.next, s.undecoded, s.rows = 0, nil, nil }
 
-// Close removes all rows. The spool can be used again.
+// Close removes all rows and the temporary file. The spool can be used again.
 func (s *RowSpool) Close() {
 	s.file.Close()
 	*s = RowSpool{file: s.file}

@@ -39,10 +39,10 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 		}
 	}
 	t, d := s.Table, s.Table.Decoder(columns)
-	a, err := c.access(s, cond)
+	a, err := c.accessPath(s, cond)
 	c.scans = append(c.scans, compiledScan{s, a})
-	at, spare := len(c.rels)-1, c.spare() // its index in Report
-	skips, first := a.skips(), keyCutoff{}
+	at, spare := len(c.rels)-1, c.addReusable() // its index in Report
+	skips, first := a.zoneConditions(), keyCutoff{}
 	back := slices.ContainsFunc(c.filteredColumns, func(m filteredColumn) bool { return m.desc })
 	if t.Index == 0 {
 		first = c.keyCutoff(t, columns, &l, c.filteredColumns)
@@ -52,7 +52,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 		list = plan.Conjuncts(cond)
 	}
 	for _, x := range list {
-		if id, b, bad := c.bound(x, &l); b != nil {
+		if id, b, bad := c.integerBound(x, &l); b != nil {
 			skips = append(skips, zoneCondition{column: slices.Index(s.Columns, id), test: b.test, operands: []expr{b.value}})
 		} else if bad != nil {
 			return nil, l, bad
@@ -68,9 +68,9 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
 			s.nextFunc, s.visit, s.skip = s.next, s.addRow, s.skipGroup
-			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, vectors(&l), first, back, order
+			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
-		s.r, s.access, s.onlySpan, s.rows, s.mirrorRows, s.size, s.known, s.descent, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatch, false, nil, 0, ""
+		s.r, s.access, s.onlySpan, s.rows, s.mirrorRows, s.size, s.known, s.descent, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
 		if s.counts = nil; r.counts != nil {
 			s.counts = &r.counts[at]
 		}
@@ -78,8 +78,8 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	}, l, err
 }
 
-// firstBatch is how many rows the first batch has: a consumer may only want a few.
-const firstBatch = 64
+// firstBatchRows is how many rows the first batch has: a consumer may only want a few.
+const firstBatchRows = 64
 
 // batchBytes ends a batch early, after the row that reaches it.
 const batchBytes = 1 << 20
@@ -160,7 +160,7 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		}
 		return nil, nil
 	}
-	if s.size == firstBatch && s.rows != nil && !firstRows {
+	if s.size == firstBatchRows && s.rows != nil && !firstRows {
 		if s.mirrorRows = s.columnsInRange(); s.mirrorRows != nil {
 			return s.next()
 		}
@@ -228,11 +228,11 @@ func (s *scanIter) decode() (*batch.Batch, error) {
 		if err == nil {
 			continue
 		}
-		size, err := s.attach(key, i, err)
+		size, err := s.readLargeValues(key, i, err)
 		if err != nil {
 			return nil, err
 		}
-		if large += size; large > largeBytes && i < n-1 {
+		if large += size; large > maxBatchLargeBytes && i < n-1 {
 			for _, v := range s.out.Columns {
 				v.Truncate(i + 1)
 			}
@@ -263,7 +263,7 @@ func (s *scanIter) columnsOf(at span) cursor {
 	if start, end := s.table.Span(at.bucket); at.start != start || at.end != end {
 		return nil
 	}
-	if back, ok := c.(BackwardColumnar); ok && s.backward(back, at) {
+	if back, ok := c.(BackwardColumnar); ok && s.prefersBackward(back, at) {
 		return back.ColumnsBackward(s.table, at.start, at.end, s.columns, s.skip)
 	}
 	return c.Columns(s.table, at.start, at.end, s.columns, s.skip)

@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// series compiles set-returning functions: it repeats each input row for each row that they return.
-func (c *compiler) series(s *plan.ProjectSet, need needs) (operator, layout, error) {
+// projectSet compiles set-returning functions: it repeats each input row for each row that they return.
+func (c *compiler) projectSet(s *plan.ProjectSet, need needs) (operator, layout, error) {
 	exprs := make([][]*plan.Expr, len(s.Runs))
 	below := need
 	for i := range s.Runs {
@@ -59,8 +59,8 @@ type seriesCall struct {
 }
 
 func (o *seriesOp) begin(r *run) cursor {
-	s := &seriesIter{seriesOp: o, r: r, input: o.in(r), out: batch.Batch{Columns: vectors(&o.layout)}, generators: make([]seriesGenerator, len(o.calls))}
-	return s.rows
+	s := &seriesIter{seriesOp: o, r: r, input: o.in(r), out: batch.Batch{Columns: newVectors(&o.layout)}, generators: make([]seriesGenerator, len(o.calls))}
+	return s.next
 }
 
 // A seriesIter is a run of a seriesOp.
@@ -77,9 +77,9 @@ type seriesIter struct {
 	rowsOf     []int32 // by output row: its input row
 }
 
-// rows returns the next rows of the input, each repeated for the rows that its set-returning functions
+// next returns the next rows of the input, each repeated for the rows that its set-returning functions
 // return.
-func (s *seriesIter) rows() (*batch.Batch, error) {
+func (s *seriesIter) next() (*batch.Batch, error) {
 	if err := s.r.ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (s *seriesIter) rows() (*batch.Batch, error) {
 	}
 	s.rowsOf = s.rowsOf[:0]
 	for len(s.remaining) > 0 && len(s.rowsOf) < batch.Size {
-		if err := s.row(made); err != nil {
+		if err := s.expandRow(made); err != nil {
 			return nil, err
 		}
 	}
@@ -120,8 +120,8 @@ func (s *seriesIter) rows() (*batch.Batch, error) {
 	return &s.out, nil
 }
 
-// row generates rows for the first remaining input row, until the batch is full.
-func (s *seriesIter) row(made []*batch.Vector) error {
+// expandRow generates rows for the first remaining input row, until the batch is full.
+func (s *seriesIter) expandRow(made []*batch.Vector) error {
 	row := s.remaining[0]
 	if s.number == 0 {
 		for i := range s.generators {
@@ -142,7 +142,7 @@ func (s *seriesIter) row(made []*batch.Vector) error {
 		s.number++
 		made[0].Ints[n] = s.number
 		for i := range s.generators {
-			if err := s.generators[i].put(made[i+1], n); err != nil {
+			if err := s.generators[i].writeNext(made[i+1], n); err != nil {
 				return err
 			}
 		}
@@ -186,7 +186,7 @@ func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err e
 			s.add = args[2].Int()
 		}
 		s.descending, s.more = s.add < 0, s.add > 0 && s.x <= s.last || s.add < 0 && s.x >= s.last
-		return stepOf(s.add == 0)
+		return checkStep(s.add == 0)
 	}
 	zero := value.NewInterval(value.Period{})
 	if s.step = value.NewInt(value.Int4, 1); of.By != nil {
@@ -203,25 +203,26 @@ func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err e
 	}
 	order := value.Compare(s.step, zero)
 	s.descending = order < 0
-	s.within()
-	return stepOf(order == 0)
+	s.updateMore()
+	return checkStep(order == 0)
 }
 
-func stepOf(zero bool) error {
+// checkStep returns the error for a step of zero, if zero is true.
+func checkStep(zero bool) error {
 	if zero {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "step size cannot equal zero")
 	}
 	return nil
 }
 
-// within sets more: whether the next value is within the range.
-func (s *seriesGenerator) within() {
+// updateMore sets more: whether the next value is within the range.
+func (s *seriesGenerator) updateMore() {
 	c := value.Compare(s.current, s.to)
 	s.more = c <= 0 && !s.descending || c >= 0 && s.descending
 }
 
-// put writes the next value to row n of a vector, null after the last one.
-func (s *seriesGenerator) put(v *batch.Vector, n int) (err error) {
+// writeNext writes the next value to row n of a vector, null after the last one, and advances.
+func (s *seriesGenerator) writeNext(v *batch.Vector, n int) (err error) {
 	switch {
 	case !s.more:
 		v.SetNull(n)
@@ -242,7 +243,7 @@ func (s *seriesGenerator) put(v *batch.Vector, n int) (err error) {
 			s.current, err = value.Calculate(value.Add, s.current, s.step)
 		}
 		if err == nil {
-			s.within()
+			s.updateMore()
 		}
 	}
 	return err

@@ -5,8 +5,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// set compiles UNION ALL, INTERSECT or EXCEPT. The latter two are a setIter.
-func (c *compiler) set(s *plan.Set, need needs) (operator, layout, error) {
+// setOperation compiles UNION ALL, INTERSECT or EXCEPT. The latter two are a setIter.
+func (c *compiler) setOperation(s *plan.Set, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	var places []int
 	l := layout{}

@@ -61,9 +61,9 @@ func (m *slidingAggregate) restart(from int) {
 	m.state, m.included, m.known, m.texts = m.Agg.Begin(), [2]int{from, from}, false, 0
 }
 
-// step counts a row or a text. bytes is the memory in use. Now and then it reserves memory, and returns
-// an error if there is none or the statement was cancelled.
-func (m *slidingAggregate) step(bytes int64) error {
+// account counts a row or a text. bytes is the memory in use. After stepRows rows or stepBytes more bytes it adjusts
+// the reservation, and returns an error if there is no memory or the statement was cancelled.
+func (m *slidingAggregate) account(bytes int64) error {
 	if m.rowsAdded++; m.rowsAdded%stepRows != 0 && bytes < m.reservedBytes+stepBytes {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (m *slidingAggregate) fill(out *batch.Vector, at, from, to int) error {
 	}
 	plain := len(m.args) == 0 && m.Filter == nil // count(*)
 	for i := from; i < to; i++ {
-		if err := m.move(i); err != nil {
+		if err := m.moveTo(i); err != nil {
 			return err
 		}
 		if plain {
@@ -96,7 +96,7 @@ func (m *slidingAggregate) fill(out *batch.Vector, at, from, to int) error {
 			if m.known = true; m.gathers && m.Name != "string_agg" {
 				m.sent += int64(len(m.result.Text()))
 			}
-			if err := m.step(m.texts + m.sent); err != nil {
+			if err := m.account(m.texts + m.sent); err != nil {
 				return err
 			}
 		}
@@ -117,7 +117,7 @@ func (m *slidingAggregate) updateState() error {
 		}
 	}
 	for ; m.included[1] < m.frameEnd; m.included[1]++ {
-		counts, err := m.read(&m.entering, m.included[1])
+		counts, err := m.readArgs(&m.entering, m.included[1])
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (m *slidingAggregate) updateState() error {
 				m.texts += int64(len(v.Text()))
 			}
 		}
-		if err := m.step(m.texts + m.sent); err != nil {
+		if err := m.account(m.texts + m.sent); err != nil {
 			return err
 		}
 	}
@@ -146,7 +146,7 @@ func (m *slidingAggregate) removeRows() (bool, error) {
 		return false, nil
 	}
 	for ; m.included[0] < m.frameStart; m.included[0]++ {
-		counts, err := m.read(&m.leaving, m.included[0])
+		counts, err := m.readArgs(&m.leaving, m.included[0])
 		if err != nil {
 			return false, err
 		}
@@ -160,9 +160,9 @@ func (m *slidingAggregate) removeRows() (bool, error) {
 	return true, nil
 }
 
-// read reads the arguments of a row, and reports whether the aggregate adds it: the filter is true and
+// readArgs reads the arguments of a row into m.args, and reports whether the aggregate adds it: the filter is true and
 // no argument null.
-func (m *slidingAggregate) read(v *partitionView, i int) (bool, error) {
+func (m *slidingAggregate) readArgs(v *partitionView, i int) (bool, error) {
 	at, err := v.row(i)
 	if err != nil {
 		return false, err
@@ -204,23 +204,23 @@ func (m *slidingMinMax) fill(out *batch.Vector, at, from, to int) error {
 		m.sent = 0
 	}
 	for i := from; i < to; i++ {
-		if err := m.move(i); err != nil {
+		if err := m.moveTo(i); err != nil {
 			return err
 		}
 		for m.included[1] = max(m.included[1], m.frameStart); m.included[1] < m.frameEnd; m.included[1]++ {
-			counts, err := m.read(&m.entering, m.included[1])
+			counts, err := m.readArgs(&m.entering, m.included[1])
 			if err != nil {
 				return err
 			}
 			if counts {
 				m.add(candidate{m.included[1], m.args[0]})
 			}
-			if err := m.step(m.texts + m.sent + int64(96*cap(m.candidates))); err != nil {
+			if err := m.account(m.texts + m.sent + int64(96*cap(m.candidates))); err != nil {
 				return err
 			}
 		}
 		for len(m.candidates) > 0 && m.candidates[0].row < m.frameStart {
-			n := m.own(m.candidates[0].value)
+			n := m.clonedBytes(m.candidates[0].value)
 			m.texts, m.sent, m.candidates = m.texts-n, m.sent+n, m.candidates[1:]
 		}
 		if len(m.candidates) == 0 {
@@ -240,17 +240,18 @@ func (m *slidingMinMax) add(c candidate) {
 		if order := value.Compare(c.value, last); order == 0 || order < 0 != m.isMin {
 			break
 		}
-		m.texts -= m.own(last)
+		m.texts -= m.clonedBytes(last)
 	}
-	if m.own(c.value) > 0 {
+	if m.clonedBytes(c.value) > 0 {
 		c.value = value.NewText(strings.Clone(c.value.Text()))
 	}
-	m.texts += m.own(c.value)
+	m.texts += m.clonedBytes(c.value)
 	m.candidates = append(m.candidates[:n], c)
 }
 
-// own returns the size of a text that was copied, so as not to keep its page in memory.
-func (m *slidingMinMax) own(v value.Value) int64 {
+// clonedBytes returns the size of v if a candidate must clone it, so as not to keep its page in memory: a text of a
+// partition on disk. Otherwise it returns 0.
+func (m *slidingMinMax) clonedBytes(v value.Value) int64 {
 	if v.Kind() != value.Text || m.entering.partition.pages == nil {
 		return 0
 	}

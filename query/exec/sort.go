@@ -10,7 +10,7 @@ import (
 
 // sort compiles ORDER BY. With bounds (a LIMIT) it is a top-N sort, which keeps only a few times N
 // rows.
-func (c *compiler) sort(s *plan.Sort, most bounds, need needs) (operator, layout, error) {
+func (c *compiler) sort(s *plan.Sort, most limitBounds, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	exprs := make([]*plan.Expr, len(s.Keys))
 	for i, k := range s.Keys {
@@ -18,7 +18,7 @@ func (c *compiler) sort(s *plan.Sort, most bounds, need needs) (operator, layout
 	}
 	first := -1
 	if most != nil && len(exprs) > 0 {
-		first = c.boundary(s.Keys)
+		first = c.addBoundaryFilter(s.Keys)
 	}
 	in, below, err := c.rel(s.Input, need.with(exprs...))
 	if err != nil {
@@ -34,8 +34,8 @@ func (c *compiler) sort(s *plan.Sort, most bounds, need needs) (operator, layout
 	var keys []expr // keys that are not a result column
 	kept, keyed := layout{slices.Clone(l.ids), slices.Clone(l.kinds)}, make([]int, len(s.Keys))
 	for i, x := range exprs {
-		if x.Op == plan.Column && l.at(x.ID) >= 0 {
-			keyed[i] = l.at(x.ID)
+		if x.Op == plan.Column && l.index(x.ID) >= 0 {
+			keyed[i] = l.index(x.ID)
 			continue
 		}
 		k, err := c.expr(x, &below)
@@ -51,7 +51,7 @@ func (c *compiler) sort(s *plan.Sort, most bounds, need needs) (operator, layout
 	}
 	lists := c.rowLists
 	c.rowLists += 2 * len(exprs)
-	spare := c.spare()
+	spare := c.addReusable()
 	return func(r *run) cursor {
 		o := reuse[sortIter](r, spare)
 		if o.nextFunc == nil {
@@ -83,7 +83,7 @@ type sortIter struct {
 	rows         *columnStore
 	runs         []*spillStream
 	row          []*batch.Vector // the columns of the input batch, in layout
-	list         []int32         // buffer of order
+	list         []int32         // buffer of sortedRows
 	radix        radixSort       // likewise
 	compareKeys  []*batch.Vector // the keys that compare uses
 	inputKeys    []*batch.Vector // the keys of the input batch
@@ -108,15 +108,15 @@ func (s *sortIter) next() (*batch.Batch, error) {
 			s.limit = min(s.limit, skip+count)
 		}
 		var err error
-		if s.pages, err = s.read(s.child(s.r)); err != nil {
+		if s.pages, err = s.sortInput(s.child(s.r)); err != nil {
 			return nil, err
 		}
 	}
 	return s.pages()
 }
 
-// read reads all rows of a cursor, and returns a cursor of the sorted rows.
-func (s *sortIter) read(next cursor) (cursor, error) {
+// sortInput reads all rows of a cursor, and returns a cursor of the sorted rows.
+func (s *sortIter) sortInput(next cursor) (cursor, error) {
 	if s.rows == nil {
 		s.rows = newColumnStore(s.layout)
 	} else {
@@ -136,7 +136,7 @@ func (s *sortIter) read(next cursor) (cursor, error) {
 			s.row = append(s.row, b.Columns[at])
 		}
 		rows := b.SelectedRows()
-		if s.row, err = appendAll(s.row, s.keyExprs, s.r, b, rows); err != nil {
+		if s.row, err = appendEvaluated(s.row, s.keyExprs, s.r, b, rows); err != nil {
 			return nil, err
 		}
 		s.inputKeys = s.keyColumns(s.inputKeys, s.row)
@@ -147,9 +147,9 @@ func (s *sortIter) read(next cursor) (cursor, error) {
 			continue
 		}
 		s.rows.append(s.row, rows)
-		full := !s.fits(s.rows.bytes + int64((4+radixBytes)*s.rows.rows))
+		full := !s.tryGrowTo(s.rows.bytes + int64((4+radixBytes)*s.rows.rows))
 		if s.pruneToLimit() {
-			full = !s.fits(s.rows.bytes)
+			full = !s.tryGrowTo(s.rows.bytes)
 		}
 		if full {
 			if err := s.writeRun(); err != nil {
@@ -162,12 +162,12 @@ func (s *sortIter) read(next cursor) (cursor, error) {
 	}
 	if s.rows.rows <= batch.Size {
 		if s.out.Columns == nil {
-			s.out.Columns, s.singlePage = vectors(&layout{s.layout.ids[:s.width], s.layout.kinds[:s.width]}), s.page
+			s.out.Columns, s.singlePage = newVectors(&layout{s.layout.ids[:s.width], s.layout.kinds[:s.width]}), s.page
 		}
-		s.remaining = s.order()
+		s.remaining = s.sortedRows()
 		return s.singlePage, nil
 	}
-	rest := s.rows.pages(s.layout, s.order(), s.width)
+	rest := s.rows.cursorOf(s.layout, s.sortedRows(), s.width)
 	if s.rows.bytes > maxSpareBytes { // too much to keep for the next run
 		s.rows, s.list, s.radix = nil, nil, radixSort{}
 	}
@@ -183,7 +183,7 @@ func (s *sortIter) keyColumns(keys, columns []*batch.Vector) []*batch.Vector {
 	return keys
 }
 
-// page returns a result of at most one batch.
+// page returns the sorted rows if they are at most one batch. The next call returns nil, and releases their memory.
 func (s *sortIter) page() (*batch.Batch, error) {
 	s.out.Rows = len(s.remaining)
 	for i, v := range s.out.Columns {
@@ -191,14 +191,14 @@ func (s *sortIter) page() (*batch.Batch, error) {
 		v.Append(s.rows.columns[i], s.remaining)
 	}
 	if s.remaining = nil; s.out.Rows == 0 {
-		s.set(0)
+		s.setReserved(0)
 		return nil, nil
 	}
 	return &s.out, nil
 }
 
-// order returns the indexes of the rows in memory, sorted; with a LIMIT only the first N.
-func (s *sortIter) order() []int32 {
+// sortedRows returns the indexes of the rows in memory, sorted; with a LIMIT only the first N.
+func (s *sortIter) sortedRows() []int32 {
 	s.list = slices.Grow(s.list[:0], s.rows.rows)[:s.rows.rows]
 	for i := range s.list {
 		s.list[i] = int32(i)
@@ -211,28 +211,29 @@ func (s *sortIter) order() []int32 {
 
 // writeRun writes the rows in memory to disk as a sorted run.
 func (s *sortIter) writeRun() error {
-	run := s.stream(s.layout)
-	if err := run.add(&batch.Batch{Rows: s.rows.rows, Some: true, Pick: s.order(), Columns: s.rows.columns}); err != nil {
+	run := s.newStream(s.layout)
+	if err := run.add(&batch.Batch{Rows: s.rows.rows, Some: true, Pick: s.sortedRows(), Columns: s.rows.columns}); err != nil {
 		return err
 	}
 	s.runs, s.rows = append(s.runs, run), newColumnStore(s.layout)
-	s.set(0)
+	s.setReserved(0)
 	return run.finish()
 }
 
-// mergeRuns merges the runs, hashFanout at a time until that many or fewer are left.
+// mergeRuns returns a cursor that merges the runs. While there are more than hashFanout, it first merges that many at a
+// time into longer ones on disk.
 func (s *sortIter) mergeRuns() (cursor, error) {
 	if s.rows.rows > 0 {
 		if err := s.writeRun(); err != nil {
 			return nil, err
 		}
 	}
-	s.set(int64(3 * hashFanout * s.blockBytes()))
+	s.setReserved(int64(3 * hashFanout * s.blockBytes()))
 	for len(s.runs) > hashFanout {
 		var longer []*spillStream
 		for some := range slices.Chunk(s.runs, hashFanout) {
-			run, left := s.stream(s.layout), s.limit
-			for next := merge(cursors(some), s.keys, s.keyIndexes, s.layout); left > 0; {
+			run, left := s.newStream(s.layout), s.limit
+			for next := mergeSorted(cursors(some), s.keys, s.keyIndexes, s.layout); left > 0; {
 				b, err := next()
 				if err != nil {
 					return nil, err
@@ -256,7 +257,7 @@ func (s *sortIter) mergeRuns() (cursor, error) {
 	for i := range columns {
 		columns[i] = i
 	}
-	return s.releaseAtEnd(selectColumns(merge(cursors(s.runs), s.keys, s.keyIndexes, s.layout), columns)), nil
+	return s.releaseAtEnd(selectColumns(mergeSorted(cursors(s.runs), s.keys, s.keyIndexes, s.layout), columns)), nil
 }
 
 // cursors returns cursors of some streams.
@@ -268,8 +269,8 @@ func cursors(list []*spillStream) []cursor {
 	return next
 }
 
-// sequence returns a new slice with 0 to n-1.
-func sequence(n int) []int32 {
+// rowIndexes returns a new slice with 0 to n-1.
+func rowIndexes(n int) []int32 {
 	list := make([]int32, n)
 	for i := range list {
 		list[i] = int32(i)
@@ -282,19 +283,20 @@ func compareRows(keys []plan.Key, of []*batch.Vector) func(a, b int32) int {
 	return func(a, b int32) int { return compareRow(keys, of, a, b) }
 }
 
+// compareRow compares the rows a and b by key columns, and equal rows by their indexes.
 func compareRow(keys []plan.Key, of []*batch.Vector, a, b int32) int {
 	for i := range keys {
-		if c := order(&keys[i], of[i], int(a), of[i], int(b)); c != 0 {
+		if c := compareByKey(&keys[i], of[i], int(a), of[i], int(b)); c != 0 {
 			return c
 		}
 	}
 	return int(a) - int(b)
 }
 
-// order compares two values by a key of ORDER BY.
-func order(k *plan.Key, x *batch.Vector, i int, y *batch.Vector, j int) int {
+// compareByKey compares two values by a key of ORDER BY.
+func compareByKey(k *plan.Key, x *batch.Vector, i int, y *batch.Vector, j int) int {
 	if a, b := x.Null(i), y.Null(j); a || b {
-		return orderNulls(k, a, b)
+		return compareNulls(k, a, b)
 	}
 	c := batch.Compare(x, i, y, j)
 	if k.Desc {
@@ -303,10 +305,10 @@ func order(k *plan.Key, x *batch.Vector, i int, y *batch.Vector, j int) int {
 	return c
 }
 
-// orderValues is order for two values outside vectors.
-func orderValues(k *plan.Key, x, y value.Value) int {
+// compareValuesByKey is compareByKey for two values outside vectors.
+func compareValuesByKey(k *plan.Key, x, y value.Value) int {
 	if a, b := x.IsNull(), y.IsNull(); a || b {
-		return orderNulls(k, a, b)
+		return compareNulls(k, a, b)
 	}
 	c := value.Compare(x, y)
 	if k.Desc {
@@ -315,8 +317,8 @@ func orderValues(k *plan.Key, x, y value.Value) int {
 	return c
 }
 
-// orderNulls is order if one value is null, or both.
-func orderNulls(k *plan.Key, x, y bool) int {
+// compareNulls is compareByKey if one value is null, or both. x and y say which.
+func compareNulls(k *plan.Key, x, y bool) int {
 	if x == y {
 		return 0
 	}

@@ -34,8 +34,8 @@ type spillStream struct {
 	bytes   int64
 }
 
-func (s *spiller) stream(l *layout) *spillStream {
-	return &spillStream{spiller: s, layout: l, step: firstBatch}
+func (s *spiller) newStream(l *layout) *spillStream {
+	return &spillStream{spiller: s, layout: l, step: firstBatchRows}
 }
 
 // spillAndRead writes the rows of a cursor to disk, and returns a cursor that reads them again.
@@ -49,7 +49,7 @@ func (s *spiller) spillAndRead(next cursor, l *layout) (cursor, error) {
 
 // spillRows writes the rows of a cursor to disk.
 func (s *spiller) spillRows(next cursor, l *layout) (*spillStream, error) {
-	to := s.stream(l)
+	to := s.newStream(l)
 	for {
 		b, err := next()
 		if err != nil {
@@ -111,7 +111,7 @@ func (s *spiller) writeBlock(b []byte) (spill.Block, error) {
 	r := s.r
 	root := r.root()
 	if r.input.Disk == nil {
-		return spill.Block{}, r.input.budget.full()
+		return spill.Block{}, r.input.budget.outOfMemoryError()
 	}
 	if root.spill.FS == nil {
 		root.spill = r.input.Disk.file()
@@ -134,7 +134,7 @@ func (s *spillStream) finish() error {
 func (s *spillStream) read() cursor {
 	root, blocks := s.spiller.r.root(), s.blocks
 	var buffer, rest []byte
-	out, piece := batch.Batch{Columns: vectors(s.layout)}, batch.Batch{}
+	out, piece := batch.Batch{Columns: newVectors(s.layout)}, batch.Batch{}
 	return func() (*batch.Batch, error) {
 		out.Rows = 0
 		for i, v := range out.Columns {
@@ -179,13 +179,13 @@ type hashPartitions struct {
 	rows       [hashFanout][]int32
 }
 
-// partitionBy returns partitions for rows with a layout. times is how many times the rows have been
-// partitioned: each time other bits of their hashes decide.
-func (s *spiller) partitionBy(l *layout, times int) *hashPartitions {
+// newPartitions returns empty partitions for rows with a layout, and reserves memory for their blocks. times is how
+// many times the rows have been partitioned: each time other bits of their hashes decide.
+func (s *spiller) newPartitions(l *layout, times int) *hashPartitions {
 	d := &hashPartitions{shift: 60 - 4*(times%15)}
-	s.set(s.used + int64(hashFanout*s.blockBytes()))
+	s.setReserved(s.used + int64(hashFanout*s.blockBytes()))
 	for range hashFanout {
-		d.partitions = append(d.partitions, s.stream(l))
+		d.partitions = append(d.partitions, s.newStream(l))
 	}
 	return d
 }

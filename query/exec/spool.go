@@ -12,26 +12,26 @@ type spool struct {
 	layout layout
 }
 
-// spools reports whether an operator should be a spool.
-func (c *compiler) spools(r plan.Rel) bool {
-	if len(c.outer.ids) == 0 || c.spooled || !gathers(r) || plan.Volatile(r) || plan.ReadsWorkingTable(r) {
+// needsSpool reports whether an operator should be a spool.
+func (c *compiler) needsSpool(r plan.Rel) bool {
+	if len(c.outer.ids) == 0 || c.spooled || !hasGather(r) || plan.Volatile(r) || plan.ReadsWorkingTable(r) {
 		return false
 	}
 	for _, id := range plan.ReferencedColumns(r) {
-		if c.outer.at(id) >= 0 {
+		if c.outer.index(id) >= 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// gathers reports whether an operator runs fragments on other nodes.
-func gathers(r plan.Rel) bool {
+// hasGather reports whether an operator runs fragments on other nodes.
+func hasGather(r plan.Rel) bool {
 	if _, ok := r.(*plan.Gather); ok {
 		return true
 	}
 	for _, in := range r.Inputs() {
-		if gathers(in) {
+		if hasGather(in) {
 			return true
 		}
 	}
@@ -85,7 +85,7 @@ func (s *spool) begin(r *run) cursor {
 		return k.read()
 	}
 	k.rows = newColumnStore(&s.layout)
-	next := k.keep(s.in(r))
+	next := k.record(s.in(r))
 	if !k.started { // the first outer row: perhaps the query above only ever needs some of the rows
 		k.started = true
 		return next
@@ -107,27 +107,27 @@ func (s *spool) begin(r *run) cursor {
 	}
 }
 
-// keep returns the rows of a cursor, and keeps them.
-func (k *spooledRows) keep(next cursor) cursor {
+// record returns a cursor that passes on the rows of next and keeps a copy of them, until they exceed memory.
+func (k *spooledRows) record(next cursor) cursor {
 	return func() (*batch.Batch, error) {
 		b, err := next()
 		if err != nil || k.overflowed {
 			return b, err
 		}
 		if b == nil {
-			k.paged()
+			k.splitIntoPages()
 			return nil, nil
 		}
-		if k.rows.append(b.Columns, b.SelectedRows()); !k.fits(k.rows.bytes) {
+		if k.rows.append(b.Columns, b.SelectedRows()); !k.tryGrowTo(k.rows.bytes) {
 			k.overflowed, k.rows = true, nil
-			k.set(0)
+			k.setReserved(0)
 		}
 		return b, nil
 	}
 }
 
-// paged splits the rows into batches.
-func (k *spooledRows) paged() {
+// splitIntoPages splits the rows into batches.
+func (k *spooledRows) splitIntoPages() {
 	k.pages = make([]batch.Batch, 0, k.rows.rows/batch.Size+1)
 	for from := 0; from < k.rows.rows; from += batch.Size {
 		to := min(from+batch.Size, k.rows.rows)

@@ -20,7 +20,7 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 	if x.Op != plan.Exists {
 		result = x.Sub.Outputs()[:1]
 	}
-	q, err := c.inner(x.Sub, result, l)
+	q, err := c.compileSubquery(x.Sub, result, l)
 	if err != nil {
 		return expr{}, err
 	}
@@ -43,12 +43,12 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 		case plan.Scalar:
 			return q.scalar(r, outer)
 		}
-		return q.compare(r, outer, x, values[len(q.outerColumns)])
+		return q.anyOrAll(r, outer, x, values[len(q.outerColumns)])
 	}
 	k := kindOf(x.Type)
 	if fixed {
 		return c.fixedValue(k, func(r *run) (value.Value, error) {
-			of, err := evalAll(depends, r, &one, batch.All(1))
+			of, err := evalAll(depends, r, &oneRow, batch.All(1))
 			if err != nil {
 				return value.Value{}, err
 			}
@@ -62,7 +62,7 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 // depends on. ask runs the query for such values. If only the left operand of ANY or ALL depends on the row, it runs the query once, and
 // compares with the set of its values.
 func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr, ask func(*run, []value.Value) (value.Value, error)) expr {
-	k, to, place, volatile := kindOf(x.Type), c.vector(), c.once(), plan.Volatile(x.Sub)
+	k, to, place, volatile := kindOf(x.Type), c.addVector(), c.addMemo(), plan.Volatile(x.Sub)
 	at1 := len(q.outerColumns) // index of the left operand
 	among := (x.Op == plan.AnyOf || x.Op == plan.AllOf) && q.isConstant() && depends[at1].kind == q.kinds[0]
 	return expr{kind: k, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
@@ -101,9 +101,9 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 					continue
 				}
 				known.share.r = r
-				if size := int64(len(key)+len(v.Text())) + 100; !known.share.fits(known.share.used + size) {
+				if size := int64(len(key)+len(v.Text())) + 100; !known.share.tryGrowTo(known.share.used + size) {
 					clear(known.results) // out of memory: compute them again when needed
-					known.share.set(size)
+					known.share.setReserved(size)
 				}
 				known.results[string(key)] = v
 			}
@@ -113,6 +113,7 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 	}}
 }
 
+// exists reports whether the subquery has a row for an outer row.
 func (q *subquery) exists(r *run, outer []value.Value) (value.Value, error) {
 	err := q.run(r, outer, func(*batch.Batch) error { return errDecided })
 	if errors.Is(err, errDecided) {
@@ -135,8 +136,9 @@ func (q *subquery) scalar(r *run, outer []value.Value) (v value.Value, err error
 	return v, err
 }
 
-// compare is ANY or ALL. One row can decide; otherwise a null makes the result null.
-func (q *subquery) compare(r *run, outer []value.Value, x *plan.Expr, left value.Value) (value.Value, error) {
+// anyOrAll computes ANY or ALL for an outer row and the left operand. One row can decide; otherwise a null makes the
+// result null.
+func (q *subquery) anyOrAll(r *run, outer []value.Value, x *plan.Expr, left value.Value) (value.Value, error) {
 	decides, open := x.Op == plan.AnyOf, false
 	err := q.run(r, outer, func(b *batch.Batch) error {
 		for _, i := range b.SelectedRows() {

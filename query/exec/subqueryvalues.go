@@ -27,13 +27,13 @@ func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation)
 		rows := nonNull(all, b.Columns[0])
 		m.hasRows, m.hasNull = true, m.hasNull || len(rows) < len(all)
 		m.growNumbers(b.Rows)
-		if m.table.lookup(b.Columns[:1], rows, m.numbers, true); !keep.fits(m.table.bytesAfterBatch()) {
+		if m.table.lookup(b.Columns[:1], rows, m.numbers, true); !keep.tryGrowTo(m.table.bytesAfterBatch()) {
 			return errTooLarge
 		}
 		return nil
 	})
 	if err != nil {
-		keep.set(0)
+		keep.setReserved(0)
 		if err == errTooLarge { //nolint:errorlint // returned by visit, and not wrapped
 			return nil, nil
 		}
@@ -68,7 +68,7 @@ func (m *subqueryValues) compare(x *plan.Expr, v *batch.Vector, rows []int32, ou
 		}
 		return
 	}
-	some := nulls(out, rows, v)
+	some := propagateNulls(out, rows, v)
 	if m.growNumbers(out.Len()); m.table.count > 0 {
 		m.table.lookup([]*batch.Vector{v}, some, m.numbers, false)
 	}

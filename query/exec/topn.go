@@ -18,18 +18,18 @@ import (
 // possible row of a group does not come before the boundary, none does. "Pruning in Snowflake: Working
 // Smarter, Not Harder" (2025) calls this top-k pruning.
 type topN struct {
-	bounds       bounds       // nil without LIMIT
+	bounds       limitBounds  // nil without LIMIT
 	limit        int64        // N
 	boundary     *columnStore // sort keys of the boundary: one row, or none yet
 	filter       int          // number of the minMaxFilter for scans below, -1: none
 	firstRowList int          // index of the first row list; each key has two
-	heap         []int32      // buffer of first
+	heap         []int32      // buffer of selectTopN
 	other        *columnStore // buffer of pruneToLimit
 }
 
-// boundary adds a filter with the boundary for the operators compiled next, and returns its number. It
+// addBoundaryFilter adds a filter with the boundary for the operators compiled next, and returns its number. It
 // returns -1 if the first key is not a column.
-func (c *compiler) boundary(keys []plan.Key) int {
+func (c *compiler) addBoundaryFilter(keys []plan.Key) int {
 	id := columnOf(keys[0].Expr)
 	if id == 0 {
 		return -1
@@ -42,7 +42,7 @@ func (c *compiler) boundary(keys []plan.Key) int {
 // columnOf returns the column whose values an expression has, perhaps cast to a wider integer, and 0 if
 // there is none.
 func columnOf(x *plan.Expr) plan.ID {
-	if of := integralOf(x); of != nil {
+	if of := integralColumn(x); of != nil {
 		return of.ID
 	}
 	if x.Op == plan.Column {
@@ -65,7 +65,7 @@ func (s *sortIter) clearBoundary() {
 func (s *sortIter) setBoundary(keys []*batch.Vector, row int32) {
 	s.boundary.clear()
 	if s.boundary.append(keys, []int32{row}); s.filter >= 0 && integral(s.boundary.columns[0].Kind) {
-		m := upTo(&s.keys[0], s.boundary.columns[0])
+		m := filterUpTo(&s.keys[0], s.boundary.columns[0])
 		m.boundary, m.limit = s.boundary, s.limit
 		s.r.minMaxFilters[s.filter] = m
 	}
@@ -76,7 +76,7 @@ func (s *sortIter) setBoundary(keys []*batch.Vector, row int32) {
 func (s *sortIter) pruneToLimit() bool {
 	n := int64(s.rows.rows)
 	if n/4 > s.limit+maxPointReads {
-		first := s.order()
+		first := s.sortedRows()
 		if s.other == nil {
 			s.other = newColumnStore(s.layout)
 		}
@@ -90,13 +90,14 @@ func (s *sortIter) pruneToLimit() bool {
 		return true
 	}
 	if n >= s.limit && s.boundary.rows == 0 {
-		first := s.order()
+		first := s.sortedRows()
 		s.setBoundary(s.compareKeys, first[s.limit-1])
 	}
 	return false
 }
 
-// candidates returns the rows of the current batch that can be among the first N, in their order.
+// candidates returns the rows of the current batch that can be among the first N, in their order. It may advance the
+// boundary.
 func (s *sortIter) candidates(rows []int32) []int32 {
 	if int64(len(rows)) <= s.limit {
 		return rows
@@ -105,39 +106,39 @@ func (s *sortIter) candidates(rows []int32) []int32 {
 		return nil
 	}
 	s.compareKeys = append(s.compareKeys[:0], s.inputKeys...)
-	if n := max(2*int(s.limit), fewCompared); len(rows) >= 2*n {
+	if n := max(2*int(s.limit), minSampleRows); len(rows) >= 2*n {
 		// A loop over a column is faster than a heap. So a sample of rows sets the boundary for the
 		// others. If the input seems to be in reverse order, the sample is the end of the batch.
 		some, others, ties := rows[:n], rows[n:], false
 		if last := len(rows) - n; s.compare(rows[len(rows)-1], rows[0]) < 0 {
 			some, others, ties = rows[last:], rows[:last], true
 		}
-		first := s.first(some)
+		first := s.selectTopN(some)
 		if others = s.beforeBoundary(others, ties); len(others) > 0 {
 			s.heap = append(first, others...)
-			first = s.first(s.heap)
+			first = s.selectTopN(s.heap)
 		}
 		rows = first
 	} else {
-		rows = s.first(rows)
+		rows = s.selectTopN(rows)
 	}
 	slices.Sort(rows) // of equal rows, the first one wins
 	return rows
 }
 
-// fewCompared is the least size of the sample that sets the first boundary.
-const fewCompared = 64
+// minSampleRows is the least size of the sample that sets the first boundary.
+const minSampleRows = 64
 
-// first selects the first N rows with a heap, and makes the last of them the boundary.
-func (s *sortIter) first(rows []int32) []int32 {
+// selectTopN selects the first N rows with a heap, and makes the last of them the boundary.
+func (s *sortIter) selectTopN(rows []int32) []int32 {
 	h := append(s.heap[:0], rows[:s.limit]...) // max-heap: the last of them is h[0]
 	for i := len(h)/2 - 1; i >= 0; i-- {
-		s.down(h, i)
+		s.siftDown(h, i)
 	}
 	for _, i := range rows[len(h):] {
 		if s.compare(i, h[0]) < 0 {
 			h[0] = i
-			s.down(h, 0)
+			s.siftDown(h, 0)
 		}
 	}
 	s.setBoundary(s.inputKeys, h[0])
@@ -145,8 +146,8 @@ func (s *sortIter) first(rows []int32) []int32 {
 	return h
 }
 
-// down restores the heap after h[i] has changed.
-func (s *sortIter) down(h []int32, i int) {
+// siftDown restores the heap after h[i] has changed.
+func (s *sortIter) siftDown(h []int32, i int) {
 	for {
 		last := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(h); child++ {
@@ -199,8 +200,8 @@ func (s *sortIter) compareKey(k int, rows []int32) (some, tied []int32) {
 	key, v, last := &s.keys[k], s.inputKeys[k], s.boundary.columns[k]
 	some, tied = s.r.rowList(s.firstRowList+2*k, len(rows)), s.r.rowList(s.firstRowList+2*k+1, len(rows))
 	if integral(v.Kind) && integral(last.Kind) {
-		m := upTo(key, last)
-		some, m = m.matching(v, rows, some), equalTo(last)
+		m := filterUpTo(key, last)
+		some, m = m.matching(v, rows, some), filterEqualTo(last)
 		return some, m.matching(v, some, tied)
 	}
 	texts := v.Kind == value.Text && last.Kind == value.Text && len(v.Nulls) == 0 && !last.Null(0)
@@ -208,7 +209,7 @@ func (s *sortIter) compareKey(k int, rows []int32) (some, tied []int32) {
 	for _, i := range rows {
 		var c int
 		if !texts {
-			c = order(key, v, int(i), last, 0)
+			c = compareByKey(key, v, int(i), last, 0)
 		} else if c = strings.Compare(v.Texts[i], last.Texts[0]); key.Desc {
 			c = -c
 		}
@@ -224,8 +225,8 @@ func (s *sortIter) compareKey(k int, rows []int32) (some, tied []int32) {
 	return some[:n], tied[:ties]
 }
 
-// upTo returns a filter for the values that do not come after last[0] in the order of a key.
-func upTo(key *plan.Key, last *batch.Vector) minMaxFilter {
+// filterUpTo returns a filter for the values that do not come after last[0] in the order of a key.
+func filterUpTo(key *plan.Key, last *batch.Vector) minMaxFilter {
 	m := minMaxFilter{known: true, low: math.MinInt64, high: math.MaxInt64, nulls: key.First}
 	switch {
 	case last.Null(0) && key.First:
@@ -240,8 +241,8 @@ func upTo(key *plan.Key, last *batch.Vector) minMaxFilter {
 	return m
 }
 
-// equalTo returns a filter for the values equal to last[0].
-func equalTo(last *batch.Vector) minMaxFilter {
+// filterEqualTo returns a filter for the values equal to last[0].
+func filterEqualTo(last *batch.Vector) minMaxFilter {
 	if last.Null(0) {
 		return minMaxFilter{known: true, low: math.MaxInt64, high: math.MinInt64, nulls: true}
 	}
@@ -267,8 +268,8 @@ func (m *filteredColumn) sortedBy(s *plan.Scan) (list []sortedBy) {
 	return list
 }
 
-// first returns the value in a zone that the sort key puts first.
-func (k *sortedBy) first(zones []batch.Zone) value.Value {
+// bestInZone returns the value in a zone that the sort key puts first.
+func (k *sortedBy) bestInZone(zones []batch.Zone) value.Value {
 	z := &zones[k.column]
 	switch {
 	case k.key.First && z.Nulls > 0:
@@ -279,10 +280,10 @@ func (k *sortedBy) first(zones []batch.Zone) value.Value {
 	return z.Low
 }
 
-// compareFirst compares the best possible row of a group, by its zones, with other sort keys.
-func compareFirst(by []sortedBy, zones []batch.Zone, other func(i int) value.Value) int {
+// compareBestRow compares the best possible row of a group, by its zones, with other sort keys.
+func compareBestRow(by []sortedBy, zones []batch.Zone, other func(i int) value.Value) int {
 	for i := range by {
-		if c := orderValues(by[i].key, by[i].first(zones), other(i)); c != 0 {
+		if c := compareValuesByKey(by[i].key, by[i].bestInZone(zones), other(i)); c != 0 {
 			return c
 		}
 	}
@@ -294,25 +295,25 @@ func (l *minMaxFilter) excludes(by []sortedBy, zones []batch.Zone) bool {
 	if l.boundary.rows == 0 {
 		return false
 	}
-	c := compareFirst(by, zones, func(i int) value.Value { return l.boundary.columns[i].Value(0) })
+	c := compareBestRow(by, zones, func(i int) value.Value { return l.boundary.columns[i].Value(0) })
 	return c > 0 || c == 0 && len(by) == len(l.boundary.columns) // a row that ties comes later, and loses
 }
 
-// backward reports whether to read a table's columns from the last group of rows on. For a top-N sort
+// prefersBackward reports whether to read a table's columns from the last group of rows on. For a top-N sort
 // it compares the zone maps of the first and the last group: the sooner there is a good boundary, the
 // more groups are skipped.
-func (s *scanIter) backward(of BackwardColumnar, at span) bool {
+func (s *scanIter) prefersBackward(of BackwardColumnar, at span) bool {
 	for i := range s.skips {
 		by := s.skips[i].sortKeys
 		if len(by) == 0 {
 			continue
 		}
-		last := s.zones(of, at, true)
+		last := s.edgeZones(of, at, true)
 		if last == nil {
 			return s.greatestFirst
 		}
-		if first := s.zones(of, at, false); first != nil {
-			if c := compareFirst(by, last, func(i int) value.Value { return by[i].first(first) }); c != 0 {
+		if first := s.edgeZones(of, at, false); first != nil {
+			if c := compareBestRow(by, last, func(i int) value.Value { return by[i].bestInZone(first) }); c != 0 {
 				return c < 0
 			}
 		}
@@ -320,9 +321,9 @@ func (s *scanIter) backward(of BackwardColumnar, at span) bool {
 	return s.greatestFirst
 }
 
-// zones returns the zone maps of a table's first group of rows, or with back of the last. It returns
+// edgeZones returns the zone maps of a table's first group of rows, or with back of the last. It returns
 // nil if there are none.
-func (s *scanIter) zones(of BackwardColumnar, at span, back bool) (found []batch.Zone) {
+func (s *scanIter) edgeZones(of BackwardColumnar, at span, back bool) (found []batch.Zone) {
 	open := of.Columns
 	if back {
 		open = of.ColumnsBackward

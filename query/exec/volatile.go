@@ -12,7 +12,7 @@ import (
 
 // callSession compiles a call of a function that the session computes. One call of Input.Calls has all rows of a batch.
 func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
-	to, k := c.vector(), kindOf(x.Type)
+	to, k := c.addVector(), kindOf(x.Type)
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		of, err := evalAll(args, r, b, rows)
 		if err != nil {
@@ -21,7 +21,7 @@ func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
 		out := &r.scratch[to]
 		out.Reset(k, b.Rows)
 		if !x.Func.Nulls {
-			rows = nulls(out, rows, of...)
+			rows = propagateNulls(out, rows, of...)
 		}
 		if len(rows) == 0 {
 			return out, nil

@@ -77,7 +77,7 @@ func (c *compiler) window(w *plan.Window, need needs) (operator, layout, error) 
 	}
 	for i := range o.funcs {
 		if err == nil {
-			err = c.function(&o.funcs[i], w.Keys, &o.layout)
+			err = c.windowOperands(&o.funcs[i], w.Keys, &o.layout)
 		}
 	}
 	l := layout{slices.Clone(o.layout.ids), slices.Clone(o.layout.kinds)}
@@ -91,8 +91,8 @@ func (c *compiler) window(w *plan.Window, need needs) (operator, layout, error) 
 	return o.begin, l, err
 }
 
-// function compiles the operands of a window function.
-func (c *compiler) function(f *compiledWindowFunction, keys []plan.Key, l *layout) (err error) {
+// windowOperands compiles the operands of a window function.
+func (c *compiler) windowOperands(f *compiledWindowFunction, keys []plan.Key, l *layout) (err error) {
 	for _, e := range f.Args {
 		x, err := c.operand(e, l)
 		if err != nil {
@@ -126,7 +126,7 @@ func (c *compiler) operand(e *plan.Expr, l *layout) (x operand, err error) {
 	if e == nil {
 		return x, nil
 	}
-	if e.Op == plan.Column && (l.at(e.ID) >= 0 || c.outer.at(e.ID) < 0) {
+	if e.Op == plan.Column && (l.index(e.ID) >= 0 || c.outer.index(e.ID) < 0) {
 		x.column, err = l.find(e.ID)
 		return x, err
 	}

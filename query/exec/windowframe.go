@@ -13,7 +13,7 @@ type frameTracker struct {
 	row                  partitionView // the current row
 	start, end           frameBound
 	rows                 int // rows in the partition
-	frameStart, frameEnd int // the frame is [from, to)
+	frameStart, frameEnd int // the frame is [frameStart, frameEnd)
 }
 
 // A frameBound is the start of a frame, or its end, which is exclusive.
@@ -26,8 +26,8 @@ type frameBound struct {
 	position int
 }
 
-// frame returns the frames of a function.
-func (f *compiledWindowFunction) frame(r *run) (frameTracker, error) {
+// newFrameTracker returns a tracker of the function's frames, with their offsets evaluated.
+func (f *compiledWindowFunction) newFrameTracker(r *run) (frameTracker, error) {
 	c := frameTracker{compiledWindowFunction: f}
 	c.start, c.end = frameBound{Bound: &f.Frame.Start}, frameBound{Bound: &f.Frame.End, after: 1}
 	err := c.start.evalOffset(r, f.start, f.Frame.Unit, "starting")
@@ -42,7 +42,7 @@ func (e *frameBound) evalOffset(r *run, by expr, unit plan.Unit, name string) er
 	if by.eval == nil {
 		return nil
 	}
-	v, err := by.eval(r, &one, batch.All(1))
+	v, err := by.eval(r, &oneRow, batch.All(1))
 	if err != nil {
 		return err
 	}
@@ -72,19 +72,19 @@ func (f *frameTracker) begin(p *partition) {
 	}
 }
 
-// move finds the frame of the next row.
-func (f *frameTracker) move(row int) error {
-	if err := f.find(&f.start, row); err != nil {
+// moveTo sets frameStart and frameEnd for a row. Rows must come in ascending order.
+func (f *frameTracker) moveTo(row int) error {
+	if err := f.advanceBound(&f.start, row); err != nil {
 		return err
 	}
-	err := f.find(&f.end, row)
+	err := f.advanceBound(&f.end, row)
 	f.frameStart, f.frameEnd = f.start.position, f.end.position
 	return err
 }
 
-// find moves a bound of the frame to its position for the current row. Bounds only move forward, so each
+// advanceBound moves a bound of the frame to its position for the current row. Bounds only move forward, so each
 // partition is read once.
-func (f *frameTracker) find(e *frameBound, row int) error {
+func (f *frameTracker) advanceBound(e *frameBound, row int) error {
 	switch {
 	case e.Open:
 		return nil
@@ -92,22 +92,22 @@ func (f *frameTracker) find(e *frameBound, row int) error {
 		e.position = int(min(max(int64(row+e.after)+e.count, 0), int64(f.rows)))
 		return nil
 	case f.Frame.Unit == plan.Range && e.By != nil:
-		return f.findByOffset(e, row)
+		return f.advanceByOffset(e, row)
 	}
-	group, err := f.row.group(row)
+	group, err := f.row.peerGroup(row)
 	if err != nil {
 		return err
 	}
 	for group += e.count + int64(e.after); e.position < f.rows; e.position++ {
-		if g, err := e.view.group(e.position); err != nil || g >= group {
+		if g, err := e.view.peerGroup(e.position); err != nil || g >= group {
 			return err
 		}
 	}
 	return nil
 }
 
-// findByOffset finds a bound of RANGE with an offset: by the distance of the sort key.
-func (f *frameTracker) findByOffset(e *frameBound, row int) error {
+// advanceByOffset moves a bound of RANGE with an offset, by the distance of the sort key.
+func (f *frameTracker) advanceByOffset(e *frameBound, row int) error {
 	at, err := f.row.row(row)
 	if err != nil {
 		return err

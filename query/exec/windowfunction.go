@@ -31,7 +31,7 @@ func (f *compiledWindowFunction) begin(w *windowIter) (windowFunction, error) {
 		if o.fixed.eval == nil {
 			continue
 		}
-		v, err := o.fixed.eval(r, &one, batch.All(1))
+		v, err := o.fixed.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return nil, err
 		}
@@ -45,7 +45,7 @@ func (f *compiledWindowFunction) begin(w *windowIter) (windowFunction, error) {
 	case "lag", "lead":
 		return &lagFunction{compiledWindowFunction: &c, back: f.Name == "lag"}, nil
 	}
-	frame, err := c.frame(r)
+	frame, err := c.newFrameTracker(r)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (f *rankFunction) fill(out *batch.Vector, at, from, to int) error {
 			out.Ints[to] = int64(i + 1)
 			continue
 		}
-		group, err := f.row.group(i)
+		group, err := f.row.peerGroup(i)
 		if err != nil {
 			return err
 		}
@@ -103,7 +103,7 @@ func (f *rankFunction) fill(out *batch.Vector, at, from, to int) error {
 			out.Floats[to] = float64(f.first) / float64(max(f.rows-1, 1))
 		default:
 			for f.end < f.rows {
-				g, err := f.peerEnd.group(f.end)
+				g, err := f.peerEnd.peerGroup(f.end)
 				if err != nil {
 					return err
 				}
@@ -225,7 +225,7 @@ func (f *nthValueFunction) begin(p *partition) {
 
 func (f *nthValueFunction) fill(out *batch.Vector, at, from, to int) error {
 	for i := from; i < to; i++ {
-		if err := f.move(i); err != nil {
+		if err := f.moveTo(i); err != nil {
 			return err
 		}
 		n := f.frameStart

@@ -43,11 +43,11 @@ func (o *windowOp) begin(r *run) cursor {
 	for i := range w.space {
 		w.out.Columns = append(w.out.Columns, &w.space[i])
 	}
-	return w.releaseAtEnd(w.batch)
+	return w.releaseAtEnd(w.nextBatch)
 }
 
-// batch returns the next rows.
-func (w *windowIter) batch() (*batch.Batch, error) {
+// nextBatch returns the next rows.
+func (w *windowIter) nextBatch() (*batch.Batch, error) {
 	for {
 		switch {
 		case w.spilledComplete:
@@ -55,7 +55,7 @@ func (w *windowIter) batch() (*batch.Batch, error) {
 				return w.fromPage()
 			}
 			w.spilledPartition, w.spilledComplete, w.page = nil, false, 0
-			w.set(w.rows.bytes)
+			w.setReserved(w.rows.bytes)
 			continue
 		case w.sent < w.ready:
 			return w.fromMemory()
@@ -65,11 +65,11 @@ func (w *windowIter) batch() (*batch.Batch, error) {
 		if w.ready > 0 {
 			w.dropRows(w.ready)
 		}
-		if err := w.read(); err != nil {
+		if err := w.readPartitions(); err != nil {
 			return nil, err
 		}
 		if w.funcs == nil && w.rows.rows > 0 || w.spilledComplete {
-			if err := w.start(); err != nil {
+			if err := w.startFunctions(); err != nil {
 				return nil, err
 			}
 		}
@@ -91,11 +91,12 @@ func (w *windowIter) dropRows(n int) {
 		w.starts[i] -= n
 	}
 	w.rows, w.ready, w.sent = rest, 0, 0
-	w.set(rest.bytes)
+	w.setReserved(rest.bytes)
 }
 
-// read reads the input until a partition is complete. If partitions are short it reads several.
-func (w *windowIter) read() error {
+// readPartitions reads the input until a partition is complete. If partitions are short it reads several. It spills a
+// partition that exceeds memory.
+func (w *windowIter) readPartitions() error {
 	for {
 		b, err := w.next()
 		if err != nil {
@@ -103,7 +104,7 @@ func (w *windowIter) read() error {
 		}
 		if b == nil {
 			if w.next = nil; w.spilledPartition != nil {
-				return w.complete(w.rows.rows)
+				return w.finishSpilledPartition(w.rows.rows)
 			}
 			w.ready = w.rows.rows
 			return nil
@@ -114,12 +115,12 @@ func (w *windowIter) read() error {
 		}
 		w.add(b, rows)
 		if w.spilledPartition != nil && len(w.starts) > 0 {
-			return w.complete(w.starts[0])
+			return w.finishSpilledPartition(w.starts[0])
 		}
 		if w.spilledPartition == nil {
 			w.ready = w.starts[len(w.starts)-1]
 		}
-		full := !w.fits(w.rows.bytes)
+		full := !w.tryGrowTo(w.rows.bytes)
 		if w.ready >= batch.Size || w.ready > 0 && full {
 			return nil
 		}
@@ -156,7 +157,7 @@ func (w *windowIter) add(b *batch.Batch, rows []int32) {
 			if last >= 0 && !sameValue(before[at], last, v, old) {
 				w.marks[0] = byte(mark + 1)
 			}
-			differing(v, old, w.marks, byte(mark+1))
+			markChanges(v, old, w.marks, byte(mark+1))
 		}
 	}
 	groups := w.rows.columns[width].Ints
@@ -175,13 +176,14 @@ func (w *windowIter) add(b *batch.Batch, rows []int32) {
 	}
 }
 
+// sameValue reports whether a[i] and b[j] are equal or both null.
 func sameValue(a *batch.Vector, i int, b *batch.Vector, j int) bool {
 	x, y := a.Null(i), b.Null(j)
 	return x == y && (x || batch.Compare(a, i, b, j) == 0)
 }
 
-// differing marks the rows from index from+1 on whose value differs from that of the row before.
-func differing(v *batch.Vector, from int, marks []byte, mark byte) {
+// markChanges marks the rows from index from+1 on whose value differs from that of the row before.
+func markChanges(v *batch.Vector, from int, marks []byte, mark byte) {
 	if integral(v.Kind) && len(v.Nulls) == 0 {
 		of := v.Ints[from:][:len(marks)]
 		for i := 1; i < len(of); i++ {
@@ -201,7 +203,7 @@ func differing(v *batch.Vector, from int, marks []byte, mark byte) {
 // spill writes the rows in memory to disk. They belong to one incomplete partition.
 func (w *windowIter) spill() error {
 	if w.spilledPartition == nil {
-		w.spilledPartition = &partition{spiller: &w.spiller, layout: &w.layout, step: firstBatch}
+		w.spilledPartition = &partition{spiller: &w.spiller, layout: &w.layout, step: firstBatchRows}
 	}
 	n := w.rows.rows
 	if err := w.spilledPartition.write(w.rows.columns, n); err != nil {
@@ -210,12 +212,12 @@ func (w *windowIter) spill() error {
 	w.last = newColumnStore(&w.layout)
 	w.last.append(w.rows.columns, []int32{int32(n - 1)})
 	w.rows, w.starts = newColumnStore(&w.layout), w.starts[:0]
-	w.set(0)
+	w.setReserved(0)
 	return nil
 }
 
-// complete ends the partition on disk with the first n rows in memory.
-func (w *windowIter) complete(n int) error {
+// finishSpilledPartition ends the partition on disk with the first n rows in memory.
+func (w *windowIter) finishSpilledPartition(n int) error {
 	if err := w.spilledPartition.write(w.rows.columns, n); err != nil {
 		return err
 	}
@@ -225,8 +227,8 @@ func (w *windowIter) complete(n int) error {
 	return nil
 }
 
-// start starts the functions. If the partition on disk is complete they begin with it.
-func (w *windowIter) start() error {
+// startFunctions starts the functions. If the partition on disk is complete they begin with it.
+func (w *windowIter) startFunctions() error {
 	for i := len(w.funcs); i < len(w.windowOp.funcs); i++ {
 		f, err := w.windowOp.funcs[i].begin(w)
 		if err != nil {
@@ -235,7 +237,7 @@ func (w *windowIter) start() error {
 		w.funcs = append(w.funcs, f)
 	}
 	if w.spilledComplete {
-		w.set(w.rows.bytes + int64(maxPages*len(w.funcs)*w.blockBytes()))
+		w.setReserved(w.rows.bytes + int64(maxPages*len(w.funcs)*w.blockBytes()))
 		w.view.begin(w.spilledPartition)
 		for _, f := range w.funcs {
 			f.begin(w.spilledPartition)

@@ -19,9 +19,9 @@ type zoneCondition struct {
 	sortKeys     []sortedBy // the leading keys of the top-N sort that sets minMaxFilter; may be nil
 }
 
-// skips returns the conditions on columns that are not integral, and those on nulls. scan adds the
-// comparisons of integral columns.
-func (a *accessPath) skips() (list []zoneCondition) {
+// zoneConditions returns the conditions on columns that are not integral, lists of several values, and conditions on
+// nulls. scan adds the comparisons of integral columns.
+func (a *accessPath) zoneConditions() (list []zoneCondition) {
 	of := func(column int) bool { return !integral(a.table.Columns[column].Type.Kind) || len(a.equal[column]) > 1 }
 	for column := range a.table.Columns {
 		if len(a.equal[column]) > 0 && of(column) {
@@ -88,7 +88,7 @@ func (s *zoneCondition) values(r *run, list []value.Value) []value.Value {
 		list = make([]value.Value, 0, len(s.operands))
 	}
 	for _, e := range s.operands {
-		v, err := e.eval(r, &one, batch.All(1))
+		v, err := e.eval(r, &oneRow, batch.All(1))
 		if err != nil {
 			return nil
 		}

@@ -20,10 +20,10 @@ type interval struct {
 // integral reports whether vectors store values of a kind as integers.
 func integral(k value.Kind) bool { return k != value.Null && k.Layout() == value.LayoutInts }
 
-// integralOf returns the integral column whose values an expression has, perhaps cast to a wider
+// integralColumn returns the integral column whose values an expression has, perhaps cast to a wider
 // integer. Otherwise it returns nil.
-func integralOf(x *plan.Expr) *plan.Expr {
-	for x.Op == plan.Cast && wider(x.Args[0].Type.Kind, x.Type) && x.Type.Kind.Integer() {
+func integralColumn(x *plan.Expr) *plan.Expr {
+	for x.Op == plan.Cast && isWidening(x.Args[0].Type.Kind, x.Type) && x.Type.Kind.Integer() {
 		x = x.Args[0]
 	}
 	if x.Op != plan.Column || !integral(x.Type.Kind) {
@@ -35,7 +35,7 @@ func integralOf(x *plan.Expr) *plan.Expr {
 // intervals combines comparisons into intervals, and returns the other conditions as rest.
 func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval, rest []*plan.Expr, err error) {
 	for _, x := range list {
-		id, b, err := c.bound(x, l)
+		id, b, err := c.integerBound(x, l)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -50,7 +50,7 @@ func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval,
 			}
 		}
 		if of == nil {
-			of = &interval{id: id, column: l.at(id), resultList: c.list()}
+			of = &interval{id: id, column: l.index(id), resultList: c.addRowList()}
 			between = append(between, of)
 		}
 		of.bounds = append(of.bounds, *b)
@@ -58,21 +58,21 @@ func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval,
 	return between, rest, nil
 }
 
-// bound recognizes a comparison of an integral column with a value that is the same for all rows.
+// integerBound recognizes a comparison of an integral column with a value that is the same for all rows.
 // Otherwise it returns nil.
-func (c *compiler) bound(x *plan.Expr, l *layout) (plan.ID, *bound, error) {
+func (c *compiler) integerBound(x *plan.Expr, l *layout) (plan.ID, *bound, error) {
 	if x.Op != plan.Compare || x.Test == plan.NotEqual {
 		return 0, nil, nil
 	}
-	of, with, test, kind := integralOf(x.Args[0]), x.Args[1], x.Test, x.Args[0].Type.Kind
-	if of == nil || l.at(of.ID) < 0 {
-		of, with, test, kind = integralOf(x.Args[1]), x.Args[0], test.Mirror(), x.Args[1].Type.Kind
+	of, with, test, kind := integralColumn(x.Args[0]), x.Args[1], x.Test, x.Args[0].Type.Kind
+	if of == nil || l.index(of.ID) < 0 {
+		of, with, test, kind = integralColumn(x.Args[1]), x.Args[0], test.Mirror(), x.Args[1].Type.Kind
 	}
-	if of == nil || l.at(of.ID) < 0 {
+	if of == nil || l.index(of.ID) < 0 {
 		return 0, nil, nil
 	}
 	same := true
-	with.ReferencedColumns(func(id plan.ID) { same = same && l.at(id) < 0 })
+	with.ReferencedColumns(func(id plan.ID) { same = same && l.index(id) < 0 })
 	if !same || with.Sub != nil {
 		return 0, nil, nil
 	}
@@ -83,11 +83,11 @@ func (c *compiler) bound(x *plan.Expr, l *layout) (plan.ID, *bound, error) {
 	return of.ID, &bound{test, e}, nil
 }
 
-// ends returns the least and the greatest matching value. none reports that no value matches.
-func (in *interval) ends(r *run) (low, high int64, none bool, err error) {
+// evalRange returns the least and the greatest matching value. none reports that no value matches.
+func (in *interval) evalRange(r *run) (low, high int64, none bool, err error) {
 	low, high = math.MinInt64, math.MaxInt64
 	for _, b := range in.bounds {
-		v, err := b.value.eval(r, &one, batch.All(1))
+		v, err := b.value.eval(r, &oneRow, batch.All(1))
 		if err != nil || v.Null(0) {
 			return 0, 0, true, err
 		}
@@ -114,23 +114,23 @@ func (in *interval) ends(r *run) (low, high int64, none bool, err error) {
 	return low, high, low > high, nil
 }
 
-// pick returns the rows whose values are in the interval.
-func (in *interval) pick(r *run, b *batch.Batch, rows []int32) ([]int32, error) {
+// selectRows returns the rows whose values are in the interval.
+func (in *interval) selectRows(r *run, b *batch.Batch, rows []int32) ([]int32, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	low, high, none, err := in.ends(r)
+	low, high, none, err := in.evalRange(r)
 	if err != nil || none {
 		return nil, err
 	}
 	v := b.Columns[in.column]
 	rows = nonNull(rows, v)
-	return rangeOf(v.Ints, low, high, rows, r.rowList(in.resultList, len(rows))), nil
+	return rowsInRange(v.Ints, low, high, rows, r.rowList(in.resultList, len(rows))), nil
 }
 
-// rangeOf returns the rows with values in [low, high]. It writes them to out, which must be as long as
+// rowsInRange returns the rows with values in [low, high]. It writes them to out, which must be as long as
 // rows.
-func rangeOf(of []int64, low, high int64, rows, out []int32) []int32 {
+func rowsInRange(of []int64, low, high int64, rows, out []int32) []int32 {
 	// One unsigned comparison checks both ends: x - low wraps around if x < low. There is no branch, as
 	// the results cannot be predicted: each row is written, and the next one overwrites it unless it
 	// matches.

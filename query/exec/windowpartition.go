@@ -31,7 +31,7 @@ type page struct {
 // write appends rows to the pages on disk.
 func (p *partition) write(columns []*batch.Vector, rows int) error {
 	size := p.spiller.blockBytes()
-	for some := sequence(rows); len(some) > 0; {
+	for some := rowIndexes(rows); len(some) > 0; {
 		b := batch.Batch{Rows: rows, Some: true, Pick: some[:min(p.step, len(some))], Columns: columns}
 		some = some[len(b.Pick):]
 		at, err := p.spiller.writeBlock(batch.Append(nil, &b))
@@ -54,6 +54,7 @@ type partitionView struct {
 	batch     batch.Batch
 }
 
+// begin points the view at a partition.
 func (v *partitionView) begin(p *partition) {
 	v.partition, v.from, v.to = p, 0, 0
 	if p.pages == nil {
@@ -69,7 +70,7 @@ func (v *partitionView) row(i int) (int, error) {
 	return v.load(i)
 }
 
-// load loads the page that has a row.
+// load loads the page that has row i, and returns the row's index in columns.
 func (v *partitionView) load(i int) (int, error) {
 	p := v.partition
 	n, found := slices.BinarySearchFunc(p.pages, i, func(p page, i int) int { return cmp.Compare(p.first, i) })
@@ -88,8 +89,8 @@ func (v *partitionView) load(i int) (int, error) {
 	return v.first + i, nil
 }
 
-// group returns the number of a row's peer group.
-func (v *partitionView) group(i int) (int64, error) {
+// peerGroup returns the number of a row's peer group.
+func (v *partitionView) peerGroup(i int) (int64, error) {
 	at, err := v.row(i)
 	if err != nil {
 		return 0, err
