@@ -40,7 +40,7 @@ type AdvisoryCall struct {
 	Block               bool // the lock ends with the transaction
 }
 
-// AdvisoryCallOf returns what a function does, and false if it is none of advisory locks.
+// AdvisoryCallOf returns what a function does, and false if it is not an advisory lock function.
 func AdvisoryCallOf(name string) (c AdvisoryCall, is bool) {
 	rest, locks := strings.CutPrefix(name, advisoryPrefix)
 	if !locks {

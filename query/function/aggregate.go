@@ -16,7 +16,7 @@ type Aggregate struct {
 	Result value.Kind
 
 	begin  func() State
-	former bool // only fragments of nodes of older versions call it
+	legacy bool // only fragments of nodes of older versions call it
 }
 
 // A State is the state of an aggregate for one group. The caller skips rows with a null argument.
@@ -41,7 +41,7 @@ func (a *Aggregate) Begin() State { return a.begin() }
 // Aggregates returns the overloads of an aggregate, in the order in which they are tried.
 func Aggregates(name string) []*Aggregate {
 	list := aggregates[name]
-	for len(list) > 0 && list[len(list)-1].former {
+	for len(list) > 0 && list[len(list)-1].legacy {
 		list = list[:len(list)-1]
 	}
 	return list
@@ -77,8 +77,8 @@ var aggregates = func() map[string][]*Aggregate {
 	add("bool_or", kind{value.Bool}, value.Bool, func() State { return &minMax{sign: 1} })
 	add("string_agg", kind{text, text}, text, func() State { return new(stringAgg) })
 	add("array_agg", kind{value.Array}, value.Array, func() State { return new(arrayAgg) })
-	add("array_agg", kind{value.Null}, text, func() State { return new(formerArrayAgg) })
-	all["array_agg"][1].former = true
+	add("array_agg", kind{value.Null}, text, func() State { return new(legacyArrayAgg) })
+	all["array_agg"][1].legacy = true
 	for name, s := range varianceFunctions {
 		for _, k := range (kind{value.Int2, value.Int4, value.Int8, value.Numeric}) {
 			add(name, kind{k}, value.Numeric, func() State { return &exactVariance{varianceKind: s} })
@@ -143,18 +143,18 @@ type decimalSum struct {
 }
 
 func (s *decimalSum) Add(a []value.Value) error {
-	d := decimal(a[0])
+	d := toDecimal(a[0])
 	s.add(d.Big(), d.Scale())
 	return nil
 }
 
 func (s *decimalSum) Remove(a []value.Value) bool {
-	d := decimal(a[0])
+	d := toDecimal(a[0])
 	return s.remove(d.Big(), d.Scale())
 }
 
-// decimal converts an exact number to a Decimal.
-func decimal(v value.Value) value.Decimal {
+// toDecimal converts an exact number to a Decimal.
+func toDecimal(v value.Value) value.Decimal {
 	if v.Kind() != value.Numeric {
 		return value.DecimalOf(v.Int(), 0)
 	}
@@ -164,9 +164,9 @@ func decimal(v value.Value) value.Decimal {
 // add adds x / 10^scale. It may modify x.
 func (s *decimalSum) add(x *big.Int, scale int) {
 	if scale < s.scale {
-		x.Mul(x, power(s.scale-scale))
+		x.Mul(x, pow10(s.scale-scale))
 	} else if scale > s.scale {
-		s.sum.Mul(&s.sum, power(scale-s.scale))
+		s.sum.Mul(&s.sum, pow10(scale-s.scale))
 		s.scale, s.rowsAtScale = scale, 0
 	}
 	if scale == s.scale {
@@ -179,7 +179,7 @@ func (s *decimalSum) add(x *big.Int, scale int) {
 // remove subtracts x / 10^scale. It returns false if the scale of the remaining sum is unknown.
 func (s *decimalSum) remove(x *big.Int, scale int) bool {
 	if scale < s.scale {
-		x.Mul(x, power(s.scale-scale))
+		x.Mul(x, pow10(s.scale-scale))
 	} else if s.rowsAtScale--; s.rowsAtScale == 0 && scale > 0 {
 		return false
 	}
@@ -188,7 +188,7 @@ func (s *decimalSum) remove(x *big.Int, scale int) bool {
 	return true
 }
 
-func power(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
 func (s *decimalSum) Result() (value.Value, error) {
 	if s.rows == 0 {

@@ -34,15 +34,15 @@ func AnyTest(operator string, all bool) string {
 	return operator + " any"
 }
 
-// comparisons are the functions of AnyTest.
-var comparisons = func() (list []Scalar) {
+// anyAllComparisons are the functions of AnyTest.
+var anyAllComparisons = func() (list []Scalar) {
 	for operator, holds := range map[string]func(order int) bool{
 		"=": func(c int) bool { return c == 0 }, "<>": func(c int) bool { return c != 0 }, "<": func(c int) bool { return c < 0 },
 		"<=": func(c int) bool { return c <= 0 }, ">": func(c int) bool { return c > 0 }, ">=": func(c int) bool { return c >= 0 },
 	} {
 		for _, all := range []bool{false, true} {
 			list = append(list, Scalar{Name: AnyTest(operator, all), Args: kind{value.Null, value.Array}, Result: value.Bool, Nulls: true, call: func(a args) (value.Value, error) {
-				return anyOf(a[0], a[1], all, func(x, e value.Value) (value.Value, error) { return value.NewBool(holds(value.Compare(x, e))), nil })
+				return anyOrAll(a[0], a[1], all, func(x, e value.Value) (value.Value, error) { return value.NewBool(holds(value.Compare(x, e))), nil })
 			}})
 		}
 	}
@@ -52,11 +52,12 @@ var comparisons = func() (list []Scalar) {
 // AnyOf returns a function that applies an operator to a value and the elements of an array, as AnyTest does.
 func AnyOf(all bool, operator func(x, e value.Value) (value.Value, error)) *Scalar {
 	return Local(Scalar{Name: "any of array", Args: kind{value.Null, value.Array}, Result: value.Bool, Nulls: true}, func(a args) (value.Value, error) {
-		return anyOf(a[0], a[1], all, operator)
+		return anyOrAll(a[0], a[1], all, operator)
 	})
 }
 
-func anyOf(x, list value.Value, all bool, operator func(x, e value.Value) (value.Value, error)) (value.Value, error) {
+// anyOrAll computes x operator ANY (list), or with all x operator ALL (list), in three-valued logic.
+func anyOrAll(x, list value.Value, all bool, operator func(x, e value.Value) (value.Value, error)) (value.Value, error) {
 	if list.IsNull() {
 		return list, nil
 	}
@@ -88,7 +89,7 @@ var arrayFunctions = []Scalar{
 	{Name: VectorOf, Args: kind{text}, Result: value.Array, call: vectorOf},
 	{Name: "array_append", Args: kind{value.Array, value.Null}, Result: value.Array, Nulls: true, call: func(a args) (value.Value, error) { return insertElement(a[0], a[1], false) }},
 	{Name: "array_prepend", Args: kind{value.Null, value.Array}, Result: value.Array, Nulls: true, call: func(a args) (value.Value, error) { return insertElement(a[1], a[0], true) }},
-	{Name: "array_cat", Args: kind{value.Array, value.Array}, Result: value.Array, Nulls: true, call: joinArrays},
+	{Name: "array_cat", Args: kind{value.Array, value.Array}, Result: value.Array, Nulls: true, call: arrayCat},
 	{Name: "array_remove", Args: kind{value.Array, value.Null}, Result: value.Array, Nulls: true, call: removeElement},
 	{Name: "array_replace", Args: kind{value.Array, value.Null, value.Null}, Result: value.Array, Nulls: true, call: replaceElement},
 	{Name: "array_position", Args: kind{value.Array, value.Null}, Result: int4, Nulls: true, call: arrayPosition},
@@ -108,18 +109,19 @@ var arrayFunctions = []Scalar{
 	{Name: "array_fill", Args: kind{value.Null, value.Array}, Result: value.Array, Nulls: true, call: arrayFill},
 	{Name: "array_fill", Args: kind{value.Null, value.Array, value.Array}, Result: value.Array, Nulls: true, call: arrayFill},
 	{Name: "trim_array", Args: kind{value.Array, int4}, Result: value.Array, call: trimArray},
-	{Name: "string_to_array", Args: kind{text, text}, Result: value.Array, Nulls: true, call: splitText},
-	{Name: "string_to_array", Args: kind{text, text, text}, Result: value.Array, Nulls: true, call: splitText},
-	{Name: "array_to_string", Args: kind{value.Array, text}, Result: text, call: joinElements},
-	{Name: "array_to_string", Args: kind{value.Array, text, text}, Result: text, Nulls: true, call: joinElements},
+	{Name: "string_to_array", Args: kind{text, text}, Result: value.Array, Nulls: true, call: stringToArray},
+	{Name: "string_to_array", Args: kind{text, text, text}, Result: value.Array, Nulls: true, call: stringToArray},
+	{Name: "array_to_string", Args: kind{value.Array, text}, Result: text, call: arrayToString},
+	{Name: "array_to_string", Args: kind{value.Array, text, text}, Result: text, Nulls: true, call: arrayToString},
 	{Name: "@>", Args: kind{value.Array, value.Array}, Result: value.Bool, call: func(a args) (value.Value, error) { return value.NewBool(containsAll(a[0], a[1])), nil }},
 	{Name: "<@", Args: kind{value.Array, value.Array}, Result: value.Bool, call: func(a args) (value.Value, error) { return value.NewBool(containsAll(a[1], a[0])), nil }},
-	{Name: "&&", Args: kind{value.Array, value.Array}, Result: value.Bool, call: overlap},
+	{Name: "&&", Args: kind{value.Array, value.Array}, Result: value.Bool, call: arraysOverlap},
 }
 
-// one is the only dimension of an array whose subscripts begin at 1.
-func one(n int) value.Dimension { return value.Dimension{Lower: 1, Length: n} }
+// dimensionFrom1 returns a dimension of length n whose subscripts begin at 1.
+func dimensionFrom1(n int) value.Dimension { return value.Dimension{Lower: 1, Length: n} }
 
+// arrayOf implements ArrayOf.
 func arrayOf(a args) (value.Value, error) {
 	if !slices.ContainsFunc(a, func(v value.Value) bool { return v.Kind() == value.Array }) {
 		return value.NewArray(a), nil
@@ -139,13 +141,14 @@ func arrayOf(a args) (value.Value, error) {
 	if len(inner) == value.MaxDimensions {
 		return value.Value{}, errDimensions(len(inner) + 1)
 	}
-	return value.NewArray(items, append([]value.Dimension{one(len(a))}, inner...)...), nil
+	return value.NewArray(items, append([]value.Dimension{dimensionFrom1(len(a))}, inner...)...), nil
 }
 
 func errDimensions(n int) error {
 	return sqlstate.New(sqlstate.ProgramLimit, "number of array dimensions (%d) exceeds the maximum allowed (%d)", n, value.MaxDimensions)
 }
 
+// elementOf implements ElementOf.
 func elementOf(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) != len(a)-1 {
@@ -162,6 +165,7 @@ func elementOf(a args) (value.Value, error) {
 	return a[0].Elements()[at], nil
 }
 
+// sliceOf implements SliceOf.
 func sliceOf(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) == 0 || len(dimensions) < (len(a)-1)/2 {
@@ -209,7 +213,7 @@ func vectorOf(a args) (value.Value, error) {
 	return value.NewArray(items, value.Dimension{Length: len(items)}), nil
 }
 
-// insertElement adds an element to an array of at most one dimension.
+// insertElement appends an element to an array of at most one dimension, or with first prepends it.
 func insertElement(list, e value.Value, first bool) (value.Value, error) {
 	if list.IsNull() {
 		return value.NewArray(args{e}), nil
@@ -228,8 +232,8 @@ func insertElement(list, e value.Value, first bool) (value.Value, error) {
 	return value.NewArray(slices.Insert(items, at, e), value.Dimension{Lower: dimensions[0].Lower, Length: len(items) + 1}), nil
 }
 
-// joinArrays implements array_cat: an array and one of as many dimensions, or of one less, which is then an element of it.
-func joinArrays(a args) (value.Value, error) {
+// arrayCat implements array_cat: an array and one of as many dimensions, or of one less, which is then an element of it.
+func arrayCat(a args) (value.Value, error) {
 	x, y := a[0], a[1]
 	switch {
 	case x.IsNull() || !y.IsNull() && len(x.Dimensions()) == 0:
@@ -248,10 +252,10 @@ func joinArrays(a args) (value.Value, error) {
 		all = slices.Clone(p)
 		all[0].Length += q[0].Length
 	case 1:
-		all, q = slices.Clone(p), append([]value.Dimension{one(1)}, q...)
+		all, q = slices.Clone(p), append([]value.Dimension{dimensionFrom1(1)}, q...)
 		all[0].Length++
 	case -1:
-		all, p = slices.Clone(q), append([]value.Dimension{one(1)}, p...)
+		all, p = slices.Clone(q), append([]value.Dimension{dimensionFrom1(1)}, p...)
 		all[0].Length++
 	default:
 		return bad()
@@ -262,8 +266,8 @@ func joinArrays(a args) (value.Value, error) {
 	return value.NewArray(append(x.Elements(), y.Elements()...), all...), nil
 }
 
-// same reports whether two elements are equal. A null is equal to another one.
-func same(x, y value.Value) bool {
+// notDistinct reports whether two elements are equal. A null is equal to another one.
+func notDistinct(x, y value.Value) bool {
 	return x.IsNull() && y.IsNull() || !x.IsNull() && !y.IsNull() && value.Compare(x, y) == 0
 }
 
@@ -275,7 +279,7 @@ func removeElement(a args) (value.Value, error) {
 	if len(dimensions) > 1 {
 		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "removing elements from multidimensional arrays is not supported")
 	}
-	items := slices.DeleteFunc(a[0].Elements(), func(e value.Value) bool { return same(e, a[1]) })
+	items := slices.DeleteFunc(a[0].Elements(), func(e value.Value) bool { return notDistinct(e, a[1]) })
 	if len(items) == 0 {
 		return value.NewArray(nil), nil
 	}
@@ -288,14 +292,14 @@ func replaceElement(a args) (value.Value, error) {
 	}
 	items := a[0].Elements()
 	for i, e := range items {
-		if same(e, a[1]) {
+		if notDistinct(e, a[1]) {
 			items[i] = a[2]
 		}
 	}
 	return value.NewArray(items, a[0].Dimensions()...), nil
 }
 
-func errSearch() error {
+func errMultidimensionalSearch() error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "searching for elements in multidimensional arrays is not supported")
 }
 
@@ -306,13 +310,13 @@ func arrayPosition(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	switch {
 	case len(dimensions) > 1:
-		return value.Value{}, errSearch()
+		return value.Value{}, errMultidimensionalSearch()
 	case len(a) > 2 && a[2].IsNull():
 		return value.Value{}, sqlstate.New(sqlstate.NullNotAllowed, "initial position must not be null")
 	}
 	for i, e := range a[0].Elements() {
 		at := int64(dimensions[0].Lower + i)
-		if same(e, a[1]) && (len(a) < 3 || at >= a[2].Int()) {
+		if notDistinct(e, a[1]) && (len(a) < 3 || at >= a[2].Int()) {
 			return value.NewInt(int4, at), nil
 		}
 	}
@@ -325,11 +329,11 @@ func arrayPositions(a args) (value.Value, error) {
 	}
 	dimensions := a[0].Dimensions()
 	if len(dimensions) > 1 {
-		return value.Value{}, errSearch()
+		return value.Value{}, errMultidimensionalSearch()
 	}
 	var found []value.Value
 	for i, e := range a[0].Elements() {
-		if same(e, a[1]) {
+		if notDistinct(e, a[1]) {
 			found = append(found, value.NewInt(int4, int64(dimensions[0].Lower+i)))
 		}
 	}
@@ -405,8 +409,8 @@ func trimArray(a args) (value.Value, error) {
 	return sliceOf(args{a[0], value.NewInt(int4, MinSubscript), value.NewInt(int4, last)})
 }
 
-// splitText implements string_to_array. Without a delimiter the elements are the letters.
-func splitText(a args) (value.Value, error) {
+// stringToArray implements string_to_array. With a null delimiter the elements are the characters.
+func stringToArray(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
 	}
@@ -429,8 +433,8 @@ func splitText(a args) (value.Value, error) {
 	return value.NewArray(items), nil
 }
 
-// joinElements implements array_to_string.
-func joinElements(a args) (value.Value, error) {
+// arrayToString implements array_to_string.
+func arrayToString(a args) (value.Value, error) {
 	if a[0].IsNull() || a[1].IsNull() {
 		return value.Value{}, nil
 	}
@@ -445,17 +449,18 @@ func joinElements(a args) (value.Value, error) {
 	return value.NewText(strings.Join(texts, a[1].Text())), nil
 }
 
-// containsAll reports whether all elements of an array are in another one. Null is equal to nothing.
+// containsAll reports whether the array in has all elements of the array of. Null is equal to nothing.
 func containsAll(in, of value.Value) bool {
 	all := in.Elements()
 	return !slices.ContainsFunc(of.Elements(), func(e value.Value) bool { return !contains(all, e) })
 }
 
 func contains(all []value.Value, e value.Value) bool {
-	return !e.IsNull() && slices.ContainsFunc(all, func(o value.Value) bool { return same(o, e) })
+	return !e.IsNull() && slices.ContainsFunc(all, func(o value.Value) bool { return notDistinct(o, e) })
 }
 
-func overlap(a args) (value.Value, error) {
+// arraysOverlap implements &&: whether two arrays have a common element that is not null.
+func arraysOverlap(a args) (value.Value, error) {
 	all := a[0].Elements()
 	return value.NewBool(slices.ContainsFunc(a[1].Elements(), func(e value.Value) bool { return contains(all, e) })), nil
 }

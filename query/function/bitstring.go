@@ -42,6 +42,7 @@ var bitStringFunctions = func() []Scalar {
 	}
 }()
 
+// checkBitIndex returns an error unless the second argument is an index of the bit string in the first.
 func checkBitIndex(a args) error {
 	if n, size := a[1].Int(), int64(len(a[0].Text())); n < 0 || n >= size {
 		return sqlstate.New(sqlstate.ArraySubscriptError, "bit index %d out of valid range (0..%d)", n, size-1)
@@ -61,6 +62,7 @@ func setBitOfString(a args) (value.Value, error) {
 	return value.NewString(value.Bit, string(b)), nil
 }
 
+// combineBits returns a bitwise operator on two bit strings of equal length. name is the operator, for errors.
 func combineBits(name string, f func(x, y byte) byte) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		b, other := []byte(a[0].Text()), a[1].Text()

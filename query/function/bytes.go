@@ -35,7 +35,7 @@ func errNegativeLength() error {
 
 func overlayBytes(a args) (value.Value, error) {
 	s, with, from := a[0].Text(), a[1].Text(), a[2].Int()
-	n := optional(a, 3, int64(len(with)))
+	n := optionalInt(a, 3, int64(len(with)))
 	if from <= 0 {
 		return value.Value{}, errNegativeLength()
 	}
@@ -45,8 +45,9 @@ func overlayBytes(a args) (value.Value, error) {
 	return value.NewBytes(byteSlice(s, 0, from-1) + with + byteSlice(s, from-1+n, int64(len(s)))), nil
 }
 
-// part returns the index of a byte, or of a bit in it, if there is one. of is 1 for bytes and 8 for bits.
-func partOfBytes(a args, of int64) (i int64, err error) {
+// checkedByteaIndex returns the second argument, and an error unless it is an index within the bytea in the first. of
+// is the number of indexes per byte: 1 for bytes and 8 for bits.
+func checkedByteaIndex(a args, of int64) (i int64, err error) {
 	i, n := a[1].Int(), of*int64(len(a[0].Text()))
 	if i < 0 || i >= n {
 		return 0, sqlstate.New(sqlstate.ArraySubscript, "index %d out of valid range, 0..%d", i, n-1)
@@ -55,7 +56,7 @@ func partOfBytes(a args, of int64) (i int64, err error) {
 }
 
 func getByte(a args) (value.Value, error) {
-	i, err := partOfBytes(a, 1)
+	i, err := checkedByteaIndex(a, 1)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -63,7 +64,7 @@ func getByte(a args) (value.Value, error) {
 }
 
 func setByte(a args) (value.Value, error) {
-	i, err := partOfBytes(a, 1)
+	i, err := checkedByteaIndex(a, 1)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -73,7 +74,7 @@ func setByte(a args) (value.Value, error) {
 }
 
 func getBit(a args) (value.Value, error) {
-	i, err := partOfBytes(a, 8)
+	i, err := checkedByteaIndex(a, 8)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -81,7 +82,7 @@ func getBit(a args) (value.Value, error) {
 }
 
 func setBit(a args) (value.Value, error) {
-	i, err := partOfBytes(a, 8)
+	i, err := checkedByteaIndex(a, 8)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -121,11 +122,11 @@ var byteFunctions = []Scalar{
 	{Name: "bit_count", Args: kind{bytea}, Result: value.Int8, call: bitCount},
 	{Name: "convert_from", Args: kind{bytea, text}, Result: text, call: convertFrom},
 	{Name: "convert_to", Args: kind{text, text}, Result: bytea, call: func(a args) (value.Value, error) {
-		return value.NewBytes(a[0].Text()), checkUTF8(a[1].Text())
+		return value.NewBytes(a[0].Text()), checkEncodingName(a[1].Text())
 	}},
 }
 
-// trimBytes removes the bytes of a set from the sides of a text.
+// trimBytes returns a function that removes the bytes of a set from the chosen sides of a bytea.
 func trimBytes(left, right bool) func(a args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		s, set := a[0].Text(), a[1].Text()
@@ -140,15 +141,15 @@ func trimBytes(left, right bool) func(a args) (value.Value, error) {
 }
 
 func convertFrom(a args) (value.Value, error) {
-	if err := checkUTF8(a[1].Text()); err != nil {
+	if err := checkEncodingName(a[1].Text()); err != nil {
 		return value.Value{}, err
 	}
 	v := value.NewText(a[0].Text())
 	return v, value.Check(v)
 }
 
-// checkUTF8 returns an error for the name of another encoding.
-func checkUTF8(name string) error {
+// checkEncodingName returns an error unless name is a name of UTF-8.
+func checkEncodingName(name string) error {
 	if plain := strings.ToUpper(strings.NewReplacer("-", "", "_", "").Replace(name)); plain != "UTF8" && plain != "UNICODE" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the encoding %q is not supported: texts are in UTF8", name)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The functions of degrees are exact for multiples of 30 and 45. Like PostgreSQL's they relate a result to that of such an angle, and
-// compute it for the first quadrant alone.
+// The functions of degrees are exact for multiples of 30 and 45. Like PostgreSQL's, they reduce the angle to the first
+// quadrant, and scale the result by that of such an angle.
 
 // perDegree is a variable so that products with it are rounded, as PostgreSQL's are.
 var perDegree = math.Pi / 180
@@ -22,6 +22,7 @@ var (
 	atanOne       = libm.Atan(1)
 )
 
+// sineTo30, cosineTo60, sineTo90 and cosineTo90 take an angle from 0 up to that many degrees.
 func sineTo30(x float64) float64   { return libm.Sin(x*perDegree) / sin30 / 2 }
 func cosineTo60(x float64) float64 { return 1 - (1-libm.Cos(x*perDegree))/oneMinusCos60/2 }
 
@@ -39,7 +40,8 @@ func cosineTo90(x float64) float64 {
 	return sineTo30(90 - x)
 }
 
-// firstQuadrant returns the angle in the first quadrant with the same values but for their signs, which are returned too.
+// firstQuadrant reduces an angle in degrees to the first quadrant. sine and cosine are the signs (1 or -1) of these
+// functions at x.
 func firstQuadrant(x float64) (angle, sine, cosine float64) {
 	angle, sine, cosine = math.Mod(x, 360), 1, 1
 	if angle < 0 {
@@ -64,7 +66,7 @@ func cosd(x float64) float64 {
 	return sign * cosineTo90(angle)
 }
 
-// tand returns the tangent, or the cotangent if inverse is set.
+// tand returns the tangent function of degrees, or the cotangent if inverse is set.
 func tand(inverse bool) func(x float64) float64 {
 	ratio := func(x float64) float64 {
 		if inverse {
@@ -98,23 +100,23 @@ func acosd(x float64) float64 {
 	return libm.Acos(x) / acosHalf * 60
 }
 
-// unchecked converts a function on floats whose result may be infinite.
-func unchecked(f func(float64) float64) func(args) (value.Value, error) {
+// mayBeInfinite converts a function on floats to one on values. An infinite result is not an error.
+func mayBeInfinite(f func(float64) float64) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) { return value.NewFloat(f(a[0].Float())), nil }
 }
 
-// infinite is unchecked for finite arguments. Others are errors.
-func infinite(f func(float64) float64) func(args) (value.Value, error) {
+// rejectInfiniteArg is like mayBeInfinite, but returns an error for an infinite argument.
+func rejectInfiniteArg(f func(float64) float64) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		if math.IsInf(a[0].Float(), 0) {
-			return value.Value{}, errInput()
+			return value.Value{}, errInputOutOfRange()
 		}
-		return unchecked(f)(a)
+		return mayBeInfinite(f)(a)
 	}
 }
 
 func sinh(x float64) float64 {
-	if math.Abs(x) < 1e-8 { // where math.Sinh is not as near
+	if math.Abs(x) < 1e-8 { // math.Sinh is less accurate here
 		return x
 	}
 	return math.Sinh(x)
@@ -122,7 +124,8 @@ func sinh(x float64) float64 {
 
 func cotangent(x float64) float64 { return 1 / libm.Tan(x) }
 
-// widthBucket returns the number of the bucket in which a value is, of n equal ones between two bounds, which can be in either order.
+// widthBucket implements width_bucket: the number of a value's bucket, among n equal ones between two bounds in either
+// order. It is 0 or n+1 outside the bounds.
 func widthBucket(a args) (value.Value, error) {
 	x, low, high, n := a[0], a[1], a[2], a[3].Int()
 	bad := func(reason string) (value.Value, error) {
@@ -194,17 +197,17 @@ const float8 = value.Float8
 var degreeFunctions = []Scalar{
 	{Name: "sind", Args: kind{float8}, Result: float8, call: finiteOnly(sind)},
 	{Name: "cosd", Args: kind{float8}, Result: float8, call: finiteOnly(cosd)},
-	{Name: "tand", Args: kind{float8}, Result: float8, call: infinite(tand(false))},
-	{Name: "cotd", Args: kind{float8}, Result: float8, call: infinite(tand(true))},
-	{Name: "cot", Args: kind{float8}, Result: float8, call: infinite(cotangent)},
+	{Name: "tand", Args: kind{float8}, Result: float8, call: rejectInfiniteArg(tand(false))},
+	{Name: "cotd", Args: kind{float8}, Result: float8, call: rejectInfiniteArg(tand(true))},
+	{Name: "cot", Args: kind{float8}, Result: float8, call: rejectInfiniteArg(cotangent)},
 	{Name: "asind", Args: kind{float8}, Result: float8, call: withDomain(-1, 1, asind)},
 	{Name: "acosd", Args: kind{float8}, Result: float8, call: withDomain(-1, 1, acosd)},
 	{Name: "atand", Args: kind{float8}, Result: float8, call: floatFunction(func(x float64) float64 { return libm.Atan(x) / atanOne * 45 })},
 	{Name: "atan2d", Args: kind{float8, float8}, Result: float8, call: func(a args) (value.Value, error) {
 		return value.NewFloat(libm.Atan2(a[0].Float(), a[1].Float()) / atanOne * 45), nil
 	}},
-	{Name: "sinh", Args: kind{float8}, Result: float8, call: unchecked(sinh)},
-	{Name: "cosh", Args: kind{float8}, Result: float8, call: unchecked(math.Cosh)},
+	{Name: "sinh", Args: kind{float8}, Result: float8, call: mayBeInfinite(sinh)},
+	{Name: "cosh", Args: kind{float8}, Result: float8, call: mayBeInfinite(math.Cosh)},
 	{Name: "tanh", Args: kind{float8}, Result: float8, call: floatFunction(math.Tanh)},
 	{Name: "asinh", Args: kind{float8}, Result: float8, call: floatFunction(math.Asinh)},
 	{Name: "acosh", Args: kind{float8}, Result: float8, call: withDomain(1, math.Inf(1), math.Acosh)},

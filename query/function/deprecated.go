@@ -24,12 +24,12 @@ const (
 // Elements parses an array or a vector that is a text.
 //
 // Deprecated: Use the method Elements of a [value.Value].
-func Elements(list string) (all []value.Value, first int64, err error) { return formerElements(list) }
+func Elements(list string) (all []value.Value, first int64, err error) { return legacyElements(list) }
 
 // List writes values as the text of an array.
 //
 // Deprecated: Use [value.NewArray].
-func List(a []value.Value) (value.Value, error) { return formerList(a) }
+func List(a []value.Value) (value.Value, error) { return legacyArrayText(a) }
 
 // TypeJSON is the OID of the type json.
 //

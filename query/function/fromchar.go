@@ -12,11 +12,11 @@ import (
 
 // A timeReader reads a date or time in a format of to_char.
 type timeReader struct {
-	text, rest string
-	format     string
-	fields     map[string]int
-	pm, half   bool // hours are those of the afternoon; hours are of 12
-	bc         bool
+	text, rest  string
+	format      string
+	fields      map[string]int
+	pm, clock12 bool // PM was read; hours are on the 12-hour clock
+	bc          bool
 }
 
 // fieldWidths are the patterns of numbers that a text can have, with their digits.
@@ -26,7 +26,7 @@ var fieldWidths = map[string]int{
 	"W": 1, "WW": 2, "IW": 2, "CC": 2, "Q": 1, "J": 7,
 }
 
-// readTime reads a text in a format, and returns the timestamp that the clocks of a zone show.
+// readTime parses a text by a format of to_timestamp, and returns the local time as a timestamp without time zone.
 func readTime(text, format string) (value.Value, error) {
 	r := &timeReader{text: text, rest: text, format: format, fields: map[string]int{}}
 	for f := format; f != "" && r.rest != ""; { // fields that are missing at the end have their defaults
@@ -40,7 +40,7 @@ func readTime(text, format string) (value.Value, error) {
 			if f = rest; f == "" {
 				break
 			}
-			f = r.literal(f)
+			f = r.skipLiteral(f)
 			continue
 		}
 		f = rest[len(word):]
@@ -48,7 +48,7 @@ func readTime(text, format string) (value.Value, error) {
 		if th {
 			f = after
 		}
-		if err := r.field(strings.ToUpper(word), fill || !beginsWithDigit(f)); err != nil {
+		if err := r.readField(strings.ToUpper(word), fill || !beginsWithDigit(f)); err != nil {
 			return value.Value{}, err
 		}
 		if th && len(r.rest) >= 2 {
@@ -77,9 +77,9 @@ func beginsWithDigit(f string) bool {
 	return f != "" && f[0] >= '0' && f[0] <= '9'
 }
 
-// literal skips the input that matches a character of the format, or a quoted text, and returns the format after it. A
-// blank or separator matches any of them, or nothing.
-func (r *timeReader) literal(f string) string {
+// skipLiteral skips the input that corresponds to the first character or quoted text of the format f, and returns the
+// rest of f. A blank or separator in the format matches any one of them, or nothing.
+func (r *timeReader) skipLiteral(f string) string {
 	if f[0] == '"' {
 		var b strings.Builder
 		f = copyQuoted(&b, f[1:])
@@ -93,37 +93,38 @@ func (r *timeReader) literal(f string) string {
 	return f[1:]
 }
 
-// field reads the value of a pattern. A greedy one takes all digits.
-func (r *timeReader) field(name string, greedy bool) error {
+// readField reads the value of a pattern. A greedy one takes all digits.
+func (r *timeReader) readField(name string, greedy bool) error {
 	r.rest = strings.TrimLeft(r.rest, " \t\n")
 	switch name {
 	case "AM", "PM", "A.M.", "P.M.":
-		return r.word(name, []string{"AM", "PM", "A.M.", "P.M."}, func(i int) { r.pm, r.half = i%2 == 1, true })
+		return r.readWord(name, []string{"AM", "PM", "A.M.", "P.M."}, func(i int) { r.pm, r.clock12 = i%2 == 1, true })
 	case "BC", "AD", "B.C.", "A.D.":
-		return r.word(name, []string{"AD", "BC", "A.D.", "B.C."}, func(i int) { r.bc = i%2 == 1 })
+		return r.readWord(name, []string{"AD", "BC", "A.D.", "B.C."}, func(i int) { r.bc = i%2 == 1 })
 	case "MONTH", "MON":
 		var names []string
 		for m := time.January; m <= time.December; m++ {
 			names = append(names, m.String())
 		}
-		return r.name(name, names, func(i int) { r.fields["MM"] = i + 1 })
+		return r.readName(name, names, func(i int) { r.fields["MM"] = i + 1 })
 	case "DAY", "DY":
 		var names []string
 		for d := time.Sunday; d <= time.Saturday; d++ {
 			names = append(names, d.String())
 		}
-		return r.name(name, names, func(int) {})
+		return r.readName(name, names, func(int) {})
 	case "RM":
 		roman := strings.Fields("VIII VII III IV VI IX XII XI II I X V")
 		months := []int{8, 7, 3, 4, 6, 9, 12, 11, 2, 1, 10, 5}
-		return r.word(name, roman, func(i int) { r.fields["MM"] = months[i] })
+		return r.readWord(name, roman, func(i int) { r.fields["MM"] = months[i] })
 	case "TZ", "TZH", "TZM", "OF":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "formatting field %q is only supported in to_char", name)
 	}
-	return r.number(name, greedy)
+	return r.readNumber(name, greedy)
 }
 
-func (r *timeReader) number(name string, greedy bool) error {
+// readNumber reads the digits of a numeric pattern into its field: at most the pattern's width, unless greedy.
+func (r *timeReader) readNumber(name string, greedy bool) error {
 	width := fieldWidths[name]
 	if name == "Y,YYY" {
 		r.rest = strings.Replace(r.rest, ",", "", 1)
@@ -139,19 +140,19 @@ func (r *timeReader) number(name string, greedy bool) error {
 	}
 	x, err := strconv.Atoi(r.rest[:n])
 	if err != nil {
-		return r.invalid(name, r.rest[:min(max(width, 1), len(r.rest))], "Value must be an integer.")
+		return r.invalidValueError(name, r.rest[:min(max(width, 1), len(r.rest))], "Value must be an integer.")
 	}
 	digits := r.rest[sign:n]
 	r.rest = r.rest[n:]
-	r.set(name, x, digits)
+	r.setField(name, x, digits)
 	return nil
 }
 
-// set keeps the value of a number, as the field that it belongs to.
-func (r *timeReader) set(name string, x int, digits string) {
+// setField stores the number x, read from digits, in the field that the pattern name belongs to.
+func (r *timeReader) setField(name string, x int, digits string) {
 	switch name {
 	case "HH12", "HH":
-		r.half = true
+		r.clock12 = true
 		r.fields["HH24"] = x
 	case "MS", "FF1", "FF2", "FF3", "FF4", "FF5", "FF6", "US":
 		fraction, _ := strconv.Atoi((digits + "000000")[:6])
@@ -185,12 +186,12 @@ func nearestYear(year int) int {
 	return year
 }
 
-func (r *timeReader) invalid(name, found, detail string) error {
+func (r *timeReader) invalidValueError(name, found, detail string) error {
 	return sqlstate.New(sqlstate.InvalidDatetime, "invalid value %q for %q", found, name).With(detail, "")
 }
 
-// word reads one of some words.
-func (r *timeReader) word(name string, words []string, set func(i int)) error {
+// readWord reads one of some words, in any case, and calls set with its index. name is the pattern, for errors.
+func (r *timeReader) readWord(name string, words []string, set func(i int)) error {
 	for i, w := range words {
 		if len(r.rest) >= len(w) && strings.EqualFold(r.rest[:len(w)], w) {
 			r.rest = r.rest[len(w):]
@@ -198,13 +199,13 @@ func (r *timeReader) word(name string, words []string, set func(i int)) error {
 			return nil
 		}
 	}
-	return r.invalid(name, r.rest[:min(len(name), len(r.rest))], "The given value did not match any of the allowed values for this field.")
+	return r.invalidValueError(name, r.rest[:min(len(name), len(r.rest))], "The given value did not match any of the allowed values for this field.")
 }
 
-// name reads a name or its first three letters.
-func (r *timeReader) name(pattern string, names []string, set func(i int)) error {
+// readName is readWord for names of months and days. It also accepts their first three letters.
+func (r *timeReader) readName(pattern string, names []string, set func(i int)) error {
 	if len(pattern) > 3 {
-		if err := r.word(pattern, names, set); err == nil {
+		if err := r.readWord(pattern, names, set); err == nil {
 			return nil
 		}
 	}
@@ -212,14 +213,14 @@ func (r *timeReader) name(pattern string, names []string, set func(i int)) error
 	for i, n := range names {
 		short[i] = n[:3]
 	}
-	return r.word(pattern, short, set)
+	return r.readWord(pattern, short, set)
 }
 
-// timestamp puts the fields together.
+// timestamp returns the timestamp that the fields describe, or an error if they are out of range.
 func (r *timeReader) timestamp() (value.Value, error) {
 	f := r.fields
 	hour := f["HH24"]
-	if r.half {
+	if r.clock12 {
 		if hour < 1 || hour > 12 {
 			if _, given := f["HH24"]; given {
 				return value.Value{}, sqlstate.New(sqlstate.InvalidDatetime, "hour %q is invalid for the 12-hour clock", strconv.Itoa(hour)).
@@ -241,7 +242,7 @@ func (r *timeReader) timestamp() (value.Value, error) {
 	if _, julian := f["J"]; !julian && (r.bc || f["YYYY"] == 0 && f["IYYY"] == 0 && f["CC"] == 0) {
 		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "date out of range: %q", r.text)
 	}
-	day, ok := r.day()
+	day, ok := r.daysSinceEpoch()
 	if !ok || hour > 23 || minute > 59 || second > 59 || hour < 0 || minute < 0 || second < 0 {
 		return outOfRange()
 	}
@@ -249,8 +250,8 @@ func (r *timeReader) timestamp() (value.Value, error) {
 	return v, value.Check(v)
 }
 
-// day returns the day since 1970, and false if there is none.
-func (r *timeReader) day() (int64, bool) {
+// daysSinceEpoch returns the date of the fields as days since 1970, and false if it is invalid.
+func (r *timeReader) daysSinceEpoch() (int64, bool) {
 	f := r.fields
 	const julian1970 = 2_440_588
 	if j, ok := f["J"]; ok {
@@ -347,7 +348,7 @@ func toNumber(a args) (value.Value, error) {
 const TimestampOfText = "timestamp of text"
 
 var fromCharFunctions = []Scalar{
-	{Name: TimestampOfText, Args: kind{text, text}, Result: moment, call: func(a args) (value.Value, error) { return readTime(a[0].Text(), a[1].Text()) }},
+	{Name: TimestampOfText, Args: kind{text, text}, Result: timestamp, call: func(a args) (value.Value, error) { return readTime(a[0].Text(), a[1].Text()) }},
 	{Name: "to_date", Args: kind{text, text}, Result: value.Date, call: func(a args) (value.Value, error) {
 		v, err := readTime(a[0].Text(), a[1].Text())
 		if err != nil {

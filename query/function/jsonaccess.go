@@ -21,17 +21,17 @@ const (
 )
 
 var jsonAccessors = []Scalar{
-	{Name: JSONElements, Args: kind{value.JSONB, text}, Result: value.JSONB, call: elementsOf},
-	{Name: JSONElements, Args: kind{value.JSON, text}, Result: value.JSON, call: elementsOf},
-	{Name: JSONKeys, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return parts(a, true) }},
-	{Name: JSONKeys, Args: kind{value.JSON, text}, Result: value.JSON, call: func(a args) (value.Value, error) { return parts(a, true) }},
-	{Name: JSONValues, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return parts(a, false) }},
-	{Name: JSONValues, Args: kind{value.JSON, text}, Result: value.JSON, call: func(a args) (value.Value, error) { return parts(a, false) }},
-	{Name: PlainJSON, Args: kind{value.JSONB}, Result: text, call: func(a args) (value.Value, error) { return plainDocument(a[0].Document(), true) }},
-	{Name: PlainJSON, Args: kind{value.JSON}, Result: text, call: func(a args) (value.Value, error) { return plainText(jsonb.Text(a[0].Text()), true, nil) }},
+	{Name: JSONElements, Args: kind{value.JSONB, text}, Result: value.JSONB, call: requireJSONArray},
+	{Name: JSONElements, Args: kind{value.JSON, text}, Result: value.JSON, call: requireJSONArray},
+	{Name: JSONKeys, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, true) }},
+	{Name: JSONKeys, Args: kind{value.JSON, text}, Result: value.JSON, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, true) }},
+	{Name: JSONValues, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, false) }},
+	{Name: JSONValues, Args: kind{value.JSON, text}, Result: value.JSON, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, false) }},
+	{Name: PlainJSON, Args: kind{value.JSONB}, Result: text, call: func(a args) (value.Value, error) { return jsonbAsText(a[0].Document(), true) }},
+	{Name: PlainJSON, Args: kind{value.JSON}, Result: text, call: func(a args) (value.Value, error) { return jsonAsText(jsonb.Text(a[0].Text()), true, nil) }},
 
-	{Name: "jsonb_typeof", Args: kind{value.JSONB}, Result: text, call: typeOf},
-	{Name: "json_typeof", Args: kind{value.JSON}, Result: text, call: typeOf},
+	{Name: "jsonb_typeof", Args: kind{value.JSONB}, Result: text, call: jsonTypeOf},
+	{Name: "json_typeof", Args: kind{value.JSON}, Result: text, call: jsonTypeOf},
 	{Name: "jsonb_array_length", Args: kind{value.JSONB}, Result: int4, call: jsonArrayLength},
 	{Name: "json_array_length", Args: kind{value.JSON}, Result: int4, call: jsonArrayLength},
 	{Name: "jsonb_pretty", Args: kind{value.JSONB}, Result: text, call: func(a args) (value.Value, error) {
@@ -39,7 +39,7 @@ var jsonAccessors = []Scalar{
 	}},
 	{Name: "jsonb_strip_nulls", Args: kind{value.JSONB}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		n := a[0].Document().WithoutNulls()
-		return edited(n.Encode())
+		return jsonbOrError(n.Encode())
 	}},
 	{Name: "json_strip_nulls", Args: kind{value.JSON}, Result: value.JSON, call: func(a args) (value.Value, error) {
 		b, err := jsonb.Text(a[0].Text()).AppendWithoutNulls(nil)
@@ -53,16 +53,16 @@ var jsonAccessors = []Scalar{
 	{Name: "jsonb_insert", Args: kind{value.JSONB, texts, value.JSONB}, Result: value.JSONB, call: jsonInsert},
 	{Name: "jsonb_insert", Args: kind{value.JSONB, texts, value.JSONB, value.Bool}, Result: value.JSONB, call: jsonInsert},
 	{Name: "jsonb_extract_path", Args: kind{value.JSONB, text}, More: true, Result: value.JSONB, call: func(a args) (value.Value, error) {
-		return document(a[0].Document().Path(textsOf(a[1:])))
+		return jsonbOrNull(a[0].Document().Path(textsOf(a[1:])))
 	}},
 	{Name: "jsonb_extract_path_text", Args: kind{value.JSONB, text}, More: true, Result: text, call: func(a args) (value.Value, error) {
-		return plainDocument(a[0].Document().Path(textsOf(a[1:])))
+		return jsonbAsText(a[0].Document().Path(textsOf(a[1:])))
 	}},
 	{Name: "json_extract_path", Args: kind{value.JSON, text}, More: true, Result: value.JSON, call: func(a args) (value.Value, error) {
-		return jsonText(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
+		return jsonOrNull(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
 	}},
 	{Name: "json_extract_path_text", Args: kind{value.JSON, text}, More: true, Result: text, call: func(a args) (value.Value, error) {
-		return plainText(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
+		return jsonAsText(jsonb.Text(a[0].Text()).Path(textsOf(a[1:])))
 	}},
 }
 
@@ -74,7 +74,7 @@ func textsOf(a args) []string {
 	return all
 }
 
-// rootType returns the type of a json or a jsonb, without that of its parts.
+// rootType returns the type of the top-level value of a json or a jsonb.
 func rootType(v value.Value) (jsonb.Type, error) {
 	if v.Kind() == value.JSONB {
 		return v.Document().Type(), nil
@@ -82,7 +82,8 @@ func rootType(v value.Value) (jsonb.Type, error) {
 	return jsonb.Text(v.Text()).Type()
 }
 
-func typeOf(a args) (value.Value, error) {
+// jsonTypeOf implements json_typeof and jsonb_typeof.
+func jsonTypeOf(a args) (value.Value, error) {
 	t, err := rootType(a[0])
 	names := [...]string{jsonb.Null: "null", jsonb.String: "string", jsonb.Number: "number", jsonb.False: "boolean", jsonb.True: "boolean", jsonb.Array: "array", jsonb.Object: "object"}
 	if err != nil || int(t) >= len(names) {
@@ -122,7 +123,8 @@ func jsonArrayLength(a args) (value.Value, error) {
 	return value.NewInt(int4, int64(len(list))), err
 }
 
-func elementsOf(a args) (value.Value, error) {
+// requireJSONArray implements JSONElements: it returns its first argument if that is an array, and otherwise an error.
+func requireJSONArray(a args) (value.Value, error) {
 	t, err := rootType(a[0])
 	switch {
 	case err != nil:
@@ -137,11 +139,11 @@ func elementsOf(a args) (value.Value, error) {
 	return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "cannot extract elements from a scalar")
 }
 
-// parts returns the keys or the values of an object as an array.
-func parts(a args, keys bool) (value.Value, error) {
+// objectKeysOrValues returns the keys or the values of an object as an array.
+func objectKeysOrValues(a args, keys bool) (value.Value, error) {
 	t, err := rootType(a[0])
 	if err == nil && t != jsonb.Object {
-		err = errNoObject(a[1].Text(), t)
+		err = errNotObject(a[1].Text(), t)
 	}
 	if err != nil {
 		return value.Value{}, err
@@ -169,11 +171,11 @@ func parts(a args, keys bool) (value.Value, error) {
 		list[i].Key = ""
 	}
 	n := jsonb.ArrayOf(list)
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }
 
-// errNoObject returns the error of a function such as jsonb_each for a document that is no object.
-func errNoObject(name string, t jsonb.Type) error {
+// errNotObject returns the error of a function such as jsonb_each for a document that is not an object.
+func errNotObject(name string, t jsonb.Type) error {
 	switch {
 	case strings.HasPrefix(name, "jsonb_each"):
 		return sqlstate.New(sqlstate.InvalidParameterValue, "cannot call %s on a non-object", name)

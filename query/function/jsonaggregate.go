@@ -87,5 +87,5 @@ func (g *documentAgg) Result() (value.Value, error) {
 	if g.object {
 		n = jsonb.ObjectOf(list)
 	}
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }

@@ -33,18 +33,18 @@ var jsonBuilders = []Scalar{
 		return value.NewText(a[0].String()), checkKeyKind(a[0])
 	}},
 	{Name: RowAsJSON, Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: func(a args) (value.Value, error) { return jsonObject(a, ",", ":") }},
-	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildObject},
-	{Name: "json_build_object", Result: value.JSON, call: buildObject},
+	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildJSONObject},
+	{Name: "json_build_object", Result: value.JSON, call: buildJSONObject},
 	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: text, Nulls: true, Former: true, call: func(a args) (value.Value, error) {
-		v, err := buildObject(a)
+		v, err := buildJSONObject(a)
 		return value.NewText(v.Text()), err
 	}},
-	{Name: "jsonb_build_object", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildDocument},
-	{Name: "jsonb_build_object", Result: value.JSONB, call: buildDocument},
-	{Name: "json_build_array", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildArray},
-	{Name: "json_build_array", Result: value.JSON, call: buildArray},
-	{Name: "jsonb_build_array", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildDocumentArray},
-	{Name: "jsonb_build_array", Result: value.JSONB, call: buildDocumentArray},
+	{Name: "jsonb_build_object", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildJSONBObject},
+	{Name: "jsonb_build_object", Result: value.JSONB, call: buildJSONBObject},
+	{Name: "json_build_array", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildJSONArray},
+	{Name: "json_build_array", Result: value.JSON, call: buildJSONArray},
+	{Name: "jsonb_build_array", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildJSONBArray},
+	{Name: "jsonb_build_array", Result: value.JSONB, call: buildJSONBArray},
 	{Name: "json_object", Args: kind{texts}, Result: value.JSON, call: objectOfTexts},
 	{Name: "json_object", Args: kind{texts, texts}, Result: value.JSON, call: objectOfTexts},
 	{Name: "jsonb_object", Args: kind{texts}, Result: value.JSONB, call: documentOfTexts},
@@ -58,12 +58,12 @@ func toJSONB(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }
 
-// buildObject implements json_build_object.
-func buildObject(a args) (value.Value, error) {
-	if err := checkPairs("json_build_object", a); err != nil {
+// buildJSONObject implements json_build_object.
+func buildJSONObject(a args) (value.Value, error) {
+	if err := checkEvenArguments("json_build_object", a); err != nil {
 		return value.Value{}, err
 	}
 	for i := 0; i < len(a); i += 2 {
@@ -77,7 +77,7 @@ func buildObject(a args) (value.Value, error) {
 	return jsonObject(a, ", ", " : ")
 }
 
-func checkPairs(name string, a args) error {
+func checkEvenArguments(name string, a args) error {
 	if len(a)%2 != 0 {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "argument list must have even number of elements").
 			With("", "The arguments of "+name+"() must consist of alternating keys and values.")
@@ -85,7 +85,7 @@ func checkPairs(name string, a args) error {
 	return nil
 }
 
-// jsonObject returns a json with keys and values that follow each other in a.
+// jsonObject returns a json object of the alternating keys and values in a.
 func jsonObject(a args, separator, colon string) (value.Value, error) {
 	b := []byte{'{'}
 	for i := 0; i+1 < len(a); i += 2 {
@@ -115,9 +115,9 @@ func documentKey(key value.Value) string {
 	return key.String()
 }
 
-// buildDocument implements jsonb_build_object.
-func buildDocument(a args) (value.Value, error) {
-	if err := checkPairs("jsonb_build_object", a); err != nil {
+// buildJSONBObject implements jsonb_build_object.
+func buildJSONBObject(a args) (value.Value, error) {
+	if err := checkEvenArguments("jsonb_build_object", a); err != nil {
 		return value.Value{}, err
 	}
 	list := make([]jsonb.Member, len(a)/2)
@@ -136,10 +136,11 @@ func buildDocument(a args) (value.Value, error) {
 		list[i] = jsonb.Member{Key: documentKey(key), Value: n}
 	}
 	n := jsonb.ObjectOf(list)
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }
 
-func buildArray(a args) (value.Value, error) {
+// buildJSONArray implements json_build_array.
+func buildJSONArray(a args) (value.Value, error) {
 	b := []byte{'['}
 	for i, v := range a {
 		if i > 0 {
@@ -150,7 +151,8 @@ func buildArray(a args) (value.Value, error) {
 	return value.NewJSON(string(append(b, ']'))), nil
 }
 
-func buildDocumentArray(a args) (value.Value, error) {
+// buildJSONBArray implements jsonb_build_array.
+func buildJSONBArray(a args) (value.Value, error) {
 	list := make([]jsonb.Member, len(a))
 	for i, v := range a {
 		var err error
@@ -159,10 +161,11 @@ func buildDocumentArray(a args) (value.Value, error) {
 		}
 	}
 	n := jsonb.ArrayOf(list)
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }
 
-// pairsOfTexts returns keys and values that follow each other: from one array of them, or from one of each.
+// pairsOfTexts returns alternating keys and values: from one array that has both, or from an array of keys and one of
+// values.
 func pairsOfTexts(a args) (args, error) {
 	keys, err := ElementsOf(a[0])
 	switch {
@@ -171,7 +174,7 @@ func pairsOfTexts(a args) (args, error) {
 	case len(a) == 1 && len(keys)%2 != 0:
 		return nil, sqlstate.New(arraySubscript, "array must have even number of elements")
 	case len(a) == 1:
-		return keys, checkKeys(keys)
+		return keys, checkKeysNotNull(keys)
 	}
 	values, err := ElementsOf(a[1])
 	if err != nil {
@@ -184,12 +187,12 @@ func pairsOfTexts(a args) (args, error) {
 	for i, k := range keys {
 		pairs = append(pairs, k, values[i])
 	}
-	return pairs, checkKeys(pairs)
+	return pairs, checkKeysNotNull(pairs)
 }
 
 const arraySubscript sqlstate.Code = "2202E"
 
-func checkKeys(pairs args) error {
+func checkKeysNotNull(pairs args) error {
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i].IsNull() {
 			return sqlstate.New(sqlstate.NullNotAllowed, "null value not allowed for object key")
@@ -213,10 +216,10 @@ func documentOfTexts(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	return buildDocument(pairs)
+	return buildJSONBObject(pairs)
 }
 
-// TakesPairs reports whether a function that returns JSON takes keys and values in turn.
+// TakesPairs reports whether a function that returns JSON takes alternating keys and values.
 func TakesPairs(name string) bool {
 	return name == RowAsJSON || name == "json_build_object" || name == "jsonb_build_object"
 }
@@ -277,7 +280,7 @@ func appendJSONArray(b []byte, items *[]value.Value, dimensions []value.Dimensio
 	return append(b, ']')
 }
 
-// jsonString returns the string of JSON for a value that is no number. That of a time follows ISO 8601.
+// jsonString returns the string of JSON for a value that is not a number. That of a time follows ISO 8601.
 func jsonString(v value.Value) string {
 	switch v.Kind() {
 	case value.Timestamp:

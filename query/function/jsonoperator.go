@@ -23,10 +23,10 @@ func elementTexts(list value.Value) ([]string, bool, error) {
 }
 
 var jsonOperators = []Scalar{
-	{Name: "#>", Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) { return document(documentPath(a)) }},
-	{Name: "#>>", Args: kind{value.JSONB, texts}, Result: text, call: func(a args) (value.Value, error) { return plainDocument(documentPath(a)) }},
-	{Name: "#>", Args: kind{value.JSON, texts}, Result: value.JSON, call: func(a args) (value.Value, error) { return jsonText(jsonPath(a)) }},
-	{Name: "#>>", Args: kind{value.JSON, texts}, Result: text, call: func(a args) (value.Value, error) { return plainText(jsonPath(a)) }},
+	{Name: "#>", Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) { return jsonbOrNull(jsonbAtPath(a)) }},
+	{Name: "#>>", Args: kind{value.JSONB, texts}, Result: text, call: func(a args) (value.Value, error) { return jsonbAsText(jsonbAtPath(a)) }},
+	{Name: "#>", Args: kind{value.JSON, texts}, Result: value.JSON, call: func(a args) (value.Value, error) { return jsonOrNull(jsonAtPath(a)) }},
+	{Name: "#>>", Args: kind{value.JSON, texts}, Result: text, call: func(a args) (value.Value, error) { return jsonAsText(jsonAtPath(a)) }},
 	{Name: "@>", Args: kind{value.JSONB, value.JSONB}, Result: value.Bool, call: func(a args) (value.Value, error) {
 		return value.NewBool(a[0].Document().Contains(a[1].Document())), nil
 	}},
@@ -39,27 +39,27 @@ var jsonOperators = []Scalar{
 	{Name: "?|", Args: kind{value.JSONB, texts}, Result: value.Bool, call: func(a args) (value.Value, error) { return hasKeys(a, false) }},
 	{Name: "?&", Args: kind{value.JSONB, texts}, Result: value.Bool, call: func(a args) (value.Value, error) { return hasKeys(a, true) }},
 	{Name: "||", Args: kind{value.JSONB, value.JSONB}, Result: value.JSONB, call: func(a args) (value.Value, error) {
-		return edited(jsonb.Concat(a[0].Document(), a[1].Document()))
+		return jsonbOrError(jsonb.Concat(a[0].Document(), a[1].Document()))
 	}},
 	{Name: Without, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) {
-		return edited(a[0].Document().Without(a[1].Text()))
+		return jsonbOrError(a[0].Document().Without(a[1].Text()))
 	}},
 	{Name: Without, Args: kind{value.JSONB, int4}, Result: value.JSONB, call: func(a args) (value.Value, error) {
-		return edited(a[0].Document().WithoutElement(int(a[1].Int())))
+		return jsonbOrError(a[0].Document().WithoutElement(int(a[1].Int())))
 	}},
 	{Name: WithoutKeys, Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		keys, _, err := nonNullTexts(a[1])
 		if err != nil {
 			return value.Value{}, err
 		}
-		return edited(a[0].Document().Without(keys...))
+		return jsonbOrError(a[0].Document().Without(keys...))
 	}},
 	{Name: "#-", Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		return editPath(a[0].Document(), a[1], jsonb.Delete, jsonb.Node{})
 	}},
 }
 
-// jsonOperatorNames has the functions that do the same as an operator. Clients to which ? is a parameter call them.
+// jsonOperatorNames has the functions that do the same as an operator. Clients that treat ? as a parameter call them.
 var jsonOperatorNames = map[string]string{
 	"@>": "jsonb_contains", "<@": "jsonb_contained", "?": "jsonb_exists", "?|": "jsonb_exists_any", "?&": "jsonb_exists_all",
 	"||": "jsonb_concat", Without: "jsonb_delete", "#-": "jsonb_delete_path",
@@ -82,15 +82,16 @@ const (
 	WithoutKeys = "without keys"
 )
 
-func edited(d jsonb.Doc, err error) (value.Value, error) {
+// jsonbOrError returns d as a jsonb, unless err is set.
+func jsonbOrError(d jsonb.Doc, err error) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
 	return value.NewJSONB(d), nil
 }
 
-// documentPath returns the part of a jsonb at a path, which is the second argument.
-func documentPath(a args) (jsonb.Doc, bool) {
+// jsonbAtPath returns the part of a jsonb at a path, which is the second argument.
+func jsonbAtPath(a args) (jsonb.Doc, bool) {
 	path, ok, err := elementTexts(a[1])
 	if err != nil || !ok {
 		return "", false
@@ -98,7 +99,8 @@ func documentPath(a args) (jsonb.Doc, bool) {
 	return a[0].Document().Path(path)
 }
 
-func jsonPath(a args) (t jsonb.Text, ok bool, err error) {
+// jsonAtPath is jsonbAtPath for a json.
+func jsonAtPath(a args) (t jsonb.Text, ok bool, err error) {
 	path, ok, err := elementTexts(a[1])
 	if err != nil || !ok {
 		return "", false, err
@@ -106,7 +108,7 @@ func jsonPath(a args) (t jsonb.Text, ok bool, err error) {
 	return jsonb.Text(a[0].Text()).Path(path)
 }
 
-// nonNullTexts returns the elements of an array of texts that are not null, and how many there are with the others.
+// nonNullTexts returns the elements of an array of texts that are not null, and the number of all elements.
 func nonNullTexts(list value.Value) (all []string, n int, err error) {
 	items, err := ElementsOf(list)
 	for _, v := range items {
@@ -140,5 +142,5 @@ func editPath(d jsonb.Doc, path value.Value, edit jsonb.Edit, v jsonb.Node) (val
 	if err != nil {
 		return value.Value{}, err
 	}
-	return edited(d.Edit(steps, edit, v))
+	return jsonbOrError(d.Edit(steps, edit, v))
 }

@@ -56,6 +56,7 @@ type parsedPath struct {
 // lastPath is the last path that was parsed: all rows of a statement have the same one.
 var lastPath atomic.Pointer[parsedPath]
 
+// parsePath parses a jsonpath, or returns the cached last one.
 func parsePath(text string) (*jsonpath.Path, error) {
 	if p := lastPath.Load(); p != nil && p.text == text {
 		return p.path, nil
@@ -67,6 +68,7 @@ func parsePath(text string) (*jsonpath.Path, error) {
 	return p, err
 }
 
+// callPath calls f with the arguments of a jsonb_path function: target, path, and optionally vars and silent.
 func callPath(a args, f func(pathCall) (value.Value, error)) (value.Value, error) {
 	p, err := parsePath(a[1].Text())
 	if err != nil {
@@ -96,6 +98,7 @@ func (c pathCall) ignores(err error) bool {
 	return c.silent && strings.HasPrefix(string(sqlstate.Of(err)), "22")
 }
 
+// exists implements jsonb_path_exists and @?.
 func (c pathCall) exists() (value.Value, error) {
 	n := 1
 	if c.path.Strict() { // all values are looked at for errors
@@ -111,6 +114,7 @@ func (c pathCall) exists() (value.Value, error) {
 	return value.NewBool(len(list) > 0), nil
 }
 
+// match implements jsonb_path_match and @@.
 func (c pathCall) match() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) {
@@ -131,19 +135,21 @@ func (c pathCall) match() (value.Value, error) {
 	return value.Value{}, sqlstate.New("22038", "single boolean result is expected")
 }
 
+// first implements jsonb_path_query_first.
 func (c pathCall) first() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) || len(list) == 0 {
 		return value.Value{}, map[bool]error{false: err}[c.ignores(err)]
 	}
-	return edited(list[0].Value.Encode())
+	return jsonbOrError(list[0].Value.Encode())
 }
 
+// array implements jsonb_path_query_array.
 func (c pathCall) array() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) {
 		return value.Value{}, err
 	}
 	n := jsonb.ArrayOf(list)
-	return edited(n.Encode())
+	return jsonbOrError(n.Encode())
 }

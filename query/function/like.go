@@ -72,7 +72,7 @@ func NewPattern(pattern string, escape rune) (*Pattern, error) {
 func (p *Pattern) Match(s string) bool {
 	parts := p.parts
 	if p.first && len(parts) > 0 {
-		n := parts[0].prefix(s)
+		n := parts[0].matchPrefix(s)
 		if n < 0 {
 			return false
 		}
@@ -83,7 +83,7 @@ func (p *Pattern) Match(s string) bool {
 	}
 	for i := range parts {
 		if i == len(parts)-1 && p.last {
-			return parts[i].suffix(s)
+			return parts[i].matchesSuffix(s)
 		}
 		n := parts[i].find(s)
 		if n < 0 {
@@ -94,8 +94,8 @@ func (p *Pattern) Match(s string) bool {
 	return true
 }
 
-// prefix returns the length of the match at the beginning of a text, -1 if there is none.
-func (p *part) prefix(s string) int {
+// matchPrefix returns the length of the match at the beginning of a text, -1 if there is none.
+func (p *part) matchPrefix(s string) int {
 	if p.any == nil {
 		if strings.HasPrefix(s, p.text) {
 			return len(p.text)
@@ -128,7 +128,7 @@ func (p *part) find(s string) int {
 		return -1
 	}
 	for at := 0; ; {
-		if n := p.prefix(s[at:]); n >= 0 {
+		if n := p.matchPrefix(s[at:]); n >= 0 {
 			return at + n
 		}
 		if at == len(s) {
@@ -139,8 +139,8 @@ func (p *part) find(s string) int {
 	}
 }
 
-// suffix reports whether the end of a text matches.
-func (p *part) suffix(s string) bool {
+// matchesSuffix reports whether the end of a text matches.
+func (p *part) matchesSuffix(s string) bool {
 	if p.any == nil {
 		return strings.HasSuffix(s, p.text)
 	}
@@ -150,5 +150,5 @@ func (p *part) suffix(s string) bool {
 		_, n := utf8.DecodeLastRuneInString(s[:at])
 		at -= n
 	}
-	return runes == 0 && p.prefix(s[at:]) == len(s)-at
+	return runes == 0 && p.matchPrefix(s[at:]) == len(s)-at
 }

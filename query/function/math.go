@@ -57,7 +57,7 @@ func abs(a args) (value.Value, error) {
 	return a[0], nil
 }
 
-// checkLogarithm returns an error for arguments that have no logarithm.
+// checkLogarithm wraps a logarithm function so that it returns an error for zero and negative arguments.
 func checkLogarithm(log func(float64) float64) func(float64) (float64, error) {
 	return func(x float64) (float64, error) {
 		switch {
@@ -100,6 +100,7 @@ func trunc(a args) (value.Value, error) {
 	return value.NewDecimal(d.Trunc(n)), nil
 }
 
+// arithmetic returns the function that applies an operator to two arguments.
 func arithmetic(o value.Op) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) { return value.Calculate(o, a[0], a[1]) }
 }

@@ -35,13 +35,13 @@ var networkFunctions = func() []Scalar {
 			return value.Cast(a[0], value.Type{Kind: value.CIDR})
 		}},
 		{Name: "netmask", Args: kind{value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) {
-			return mapBits(a[0], 128, func(_, mask byte) byte { return mask }), nil
+			return mapAddressBytes(a[0], 128, func(_, mask byte) byte { return mask }), nil
 		}},
 		{Name: "hostmask", Args: kind{value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) {
-			return mapBits(a[0], 128, func(_, mask byte) byte { return ^mask }), nil
+			return mapAddressBytes(a[0], 128, func(_, mask byte) byte { return ^mask }), nil
 		}},
 		{Name: "broadcast", Args: kind{value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) {
-			return mapBits(a[0], -1, func(b, mask byte) byte { return b | ^mask }), nil
+			return mapAddressBytes(a[0], -1, func(b, mask byte) byte { return b | ^mask }), nil
 		}},
 		{Name: "inet_same_family", Args: kind{value.Inet, value.Inet}, Result: value.Bool, call: func(a args) (value.Value, error) {
 			x, _ := a[0].Network()
@@ -49,8 +49,8 @@ var networkFunctions = func() []Scalar {
 			return value.NewBool(x.Is4() == y.Is4()), nil
 		}},
 		{Name: "inet_merge", Args: kind{value.Inet, value.Inet}, Result: value.CIDR, call: mergeNetworks},
-		{Name: AddToAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return moveAddress(a[0], a[1].Int(), 1) }},
-		{Name: SubtractFromAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return moveAddress(a[0], a[1].Int(), -1) }},
+		{Name: AddToAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return offsetAddress(a[0], a[1].Int(), 1) }},
+		{Name: SubtractFromAddress, Args: kind{value.Inet, value.Int8}, Result: value.Inet, call: func(a args) (value.Value, error) { return offsetAddress(a[0], a[1].Int(), -1) }},
 		{Name: SubtractFromAddress, Args: kind{value.Inet, value.Inet}, Result: value.Int8, call: subtractAddresses},
 		{Name: "&", Args: kind{value.Inet, value.Inet}, Result: value.Inet, call: func(a args) (value.Value, error) {
 			return combineAddresses(a, "AND", func(x, y byte) byte { return x & y })
@@ -103,8 +103,9 @@ func abbreviateNetwork(a args) (value.Value, error) {
 	return value.NewText(string(strconv.AppendInt(append(b, '/'), int64(bits), 10))), nil
 }
 
-// mapBits returns an inet with the length of the netmask n. of returns each byte, from that of v and that of the netmask.
-func mapBits(v value.Value, n int, of func(b, mask byte) byte) value.Value {
+// mapAddressBytes returns an inet whose bytes of computes from those of v's address and netmask. n is its prefix
+// length; a negative n keeps that of v.
+func mapAddressBytes(v value.Value, n int, of func(b, mask byte) byte) value.Value {
 	addr, bits := v.Network()
 	b := addr.AsSlice()
 	for i := range b {
@@ -150,8 +151,8 @@ func errNetworkRange() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "result is out of range")
 }
 
-// moveAddress adds sign * n to an address.
-func moveAddress(v value.Value, n int64, sign int64) (value.Value, error) {
+// offsetAddress adds sign * n to an address.
+func offsetAddress(v value.Value, n int64, sign int64) (value.Value, error) {
 	addr, bits := v.Network()
 	sum := new(big.Int).SetBytes(addr.AsSlice())
 	sum.Add(sum, new(big.Int).Mul(big.NewInt(n), big.NewInt(sign)))

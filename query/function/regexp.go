@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// matchRegexp implements the operators ~, ~*, !~ and !~*.
+// matchRegexp returns the operator ~, ~*, !~ or !~*. letters are the flags of the regular expression.
 func matchRegexp(letters string, not bool) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		re, err := regex.Cached(a[1].Text(), letters)
@@ -20,7 +20,7 @@ func matchRegexp(letters string, not bool) func(args) (value.Value, error) {
 	}
 }
 
-// A search is what the functions below look for: a pattern from a character on.
+// A search is a regular expression with the text to search, and the offset to begin at.
 type search struct {
 	text string
 	from int // offset in bytes
@@ -28,7 +28,7 @@ type search struct {
 	all  bool // flag g
 }
 
-// newSearch reads a text, a pattern, the character at which to begin, from 1, and flags.
+// newSearch compiles a pattern with flags, to search s from the character start, counted from 1.
 func newSearch(s, pattern string, start int64, flags string) (*search, error) {
 	if start < 1 {
 		return nil, errParameter("start", start)
@@ -45,7 +45,8 @@ func errParameter(name string, n int64) error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %d", name, n)
 }
 
-// matches returns the first n matches, all for a negative n.
+// matches returns the first n matches, all for a negative n. Each has the start and end offsets of its groups in
+// s.text.
 func (s *search) matches(n int) ([][]int, error) {
 	found, err := s.re.All(s.text[s.from:], n)
 	for _, m := range found {
@@ -78,14 +79,15 @@ func (s *search) group(m []int, i int64) value.Value {
 	return value.NewText(s.text[m[2*i]:m[2*i+1]])
 }
 
-// optional returns argument i as an integer or a text, if there is one.
-func optional(a args, i int, standard int64) int64 {
+// optionalInt returns argument i as an integer, or standard if there is no such argument.
+func optionalInt(a args, i int, standard int64) int64 {
 	if i < len(a) {
 		return a[i].Int()
 	}
 	return standard
 }
 
+// optionalText returns argument i as a text, empty if there is no such argument.
 func optionalText(a args, i int) string {
 	if i < len(a) {
 		return a[i].Text()
@@ -93,8 +95,8 @@ func optionalText(a args, i int) string {
 	return ""
 }
 
-// noGlobal returns an error if flags have a g, for functions that decide themselves how many matches they want.
-func noGlobal(name, flags, instead string) error {
+// rejectGlobalFlag returns an error if flags have a g. name is the function, and instead the one to suggest, if any.
+func rejectGlobalFlag(name, flags, instead string) error {
 	if !strings.Contains(flags, "g") {
 		return nil
 	}
@@ -105,18 +107,18 @@ func noGlobal(name, flags, instead string) error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "%s() does not support the \"global\" option", name).With("", hint)
 }
 
-// searchOf returns the search of a function whose first arguments are a text and a pattern. start and flags are the places of others,
-// which can be missing. instead names the function for flag g, if there is one.
+// searchOf returns the search of a function whose first arguments are a text and a pattern. start and flags are the
+// indexes of optional arguments. It rejects the flag g, and then suggests the function instead, if there is one.
 func searchOf(name, instead string, a args, start, flags int) (*search, error) {
 	letters := optionalText(a, flags)
-	if err := noGlobal(name, letters, instead); err != nil {
+	if err := rejectGlobalFlag(name, letters, instead); err != nil {
 		return nil, err
 	}
-	return newSearch(a[0].Text(), a[1].Text(), optional(a, start, 1), letters)
+	return newSearch(a[0].Text(), a[1].Text(), optionalInt(a, start, 1), letters)
 }
 
 func regexpLike(a args) (value.Value, error) {
-	if err := noGlobal("regexp_like", optionalText(a, 2), ""); err != nil {
+	if err := rejectGlobalFlag("regexp_like", optionalText(a, 2), ""); err != nil {
 		return value.Value{}, err
 	}
 	return matchRegexp(optionalText(a, 2), false)(a)
@@ -137,11 +139,11 @@ func regexpSubstring(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	if optional(a, 5, 0) < 0 {
+	if optionalInt(a, 5, 0) < 0 {
 		return value.Value{}, errParameter("subexpr", a[5].Int())
 	}
-	m, err := s.nth(optional(a, 3, 1))
-	return s.group(m, optional(a, 5, 0)), err
+	m, err := s.nth(optionalInt(a, 3, 1))
+	return s.group(m, optionalInt(a, 5, 0)), err
 }
 
 // regexpPosition implements regexp_instr.
@@ -150,14 +152,14 @@ func regexpPosition(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	end, group := optional(a, 4, 0), optional(a, 6, 0)
+	end, group := optionalInt(a, 4, 0), optionalInt(a, 6, 0)
 	switch {
 	case end != 0 && end != 1:
 		return value.Value{}, errParameter("endoption", end)
 	case group < 0:
 		return value.Value{}, errParameter("subexpr", group)
 	}
-	m, err := s.nth(optional(a, 3, 1))
+	m, err := s.nth(optionalInt(a, 3, 1))
 	if err != nil || s.group(m, group).IsNull() {
 		return value.NewInt(int4, 0), err
 	}
@@ -197,7 +199,7 @@ func regexpReplaceFrom(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	n := optional(a, 4, 1)
+	n := optionalInt(a, 4, 1)
 	if n < 0 {
 		return value.Value{}, errParameter("n", n)
 	}
@@ -247,8 +249,8 @@ func (s *search) replace(found [][]int, with string) (value.Value, error) {
 	return value.NewText(b.String()), nil
 }
 
-// split returns the parts of the text between matches. An empty match at the beginning, at the end or right after another
-// match does not split.
+// split returns the parts of the text between matches. It ignores an empty match at the beginning, at the end or right
+// after another match.
 func (s *search) split() (parts []value.Value, err error) {
 	found, err := s.matches(-1)
 	at := 0
@@ -287,6 +289,7 @@ func regexpMatch(a args) (value.Value, error) {
 	return value.NewArray(s.capture(m)), nil
 }
 
+// allRegexpMatches implements RegexpMatches: all matches with the flag g, otherwise the first.
 func allRegexpMatches(a args) (value.Value, error) {
 	s, err := newSearch(a[0].Text(), a[1].Text(), 1, optionalText(a, 2))
 	if err != nil {

@@ -57,10 +57,10 @@ func (f *Scalar) Kind(i int) value.Kind { return f.Args[min(i, len(f.Args)-1)] }
 func (f *Scalar) Takes(n int) bool { return n == len(f.Args) || f.More && n >= len(f.Args) }
 
 // Scalars returns the overloads of a function, in the order in which they are tried.
-func Scalars(name string) []*Scalar { return current[name] }
+func Scalars(name string) []*Scalar { return callableScalars[name] }
 
-// current has the functions that statements can call.
-var current = func() map[string][]*Scalar {
+// callableScalars has the functions that statements can call.
+var callableScalars = func() map[string][]*Scalar {
 	all := make(map[string][]*Scalar, len(scalars))
 	for name, list := range scalars {
 		if list = slices.DeleteFunc(slices.Clone(list), func(f *Scalar) bool { return f.Former }); len(list) > 0 {
@@ -72,7 +72,7 @@ var current = func() map[string][]*Scalar {
 
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
-	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, comparisons, formerArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions} {
+	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions} {
 		for i := range list {
 			f := &list[i]
 			all[f.Name] = append(all[f.Name], f)
@@ -86,9 +86,10 @@ var scalars = func() map[string][]*Scalar {
 	return all
 }()
 
-// Names returns the names of all functions, without operators.
+// Names returns the sorted names of all functions, without operators. It includes internal names, which contain a
+// blank.
 func Names() (list []string) {
-	for name := range current {
+	for name := range callableScalars {
 		if name[0] >= 'a' && name[0] <= 'z' {
 			list = append(list, name)
 		}

@@ -9,7 +9,7 @@ const (
 	Lastval       = "lastval"
 	Setval        = "setval"
 	SequenceLast  = "pg_sequence_last_value"
-	SequenceState = "sequence state" // its last number and whether it was given out: see the columns of a sequence in FROM
+	SequenceState = "sequence state" // its last number and whether nextval has returned it: see the columns of a sequence in FROM
 )
 
 var sequenceFunctions = []Scalar{

@@ -96,6 +96,7 @@ func concatWS(a args) (value.Value, error) {
 	return value.NewText(strings.Join(list, a[0].Text())), nil
 }
 
+// ascii returns the code point of the first character, 0 for an empty text.
 func ascii(s string) int {
 	if s == "" {
 		return 0
@@ -141,6 +142,7 @@ func quoteLiteral(s string) string {
 	return quoted
 }
 
+// encode implements encode: a bytea as text in hex, base64 or escape format.
 func encode(a args) (value.Value, error) {
 	switch b := a[0].Text(); strings.ToLower(a[1].Text()) {
 	case "hex":
@@ -169,6 +171,7 @@ func encode(a args) (value.Value, error) {
 	return value.Value{}, errEncoding(a[1].Text())
 }
 
+// decode implements decode, the inverse of encode.
 func decode(a args) (value.Value, error) {
 	fields := strings.Fields(a[0].Text())
 	text := strings.Join(fields, "")
@@ -229,8 +232,8 @@ func format(a args) (value.Value, error) {
 	return value.NewText(b.String()), nil
 }
 
-// formatArgument formats the next argument. text is what follows the percent sign: position, flag, width and
-// type.
+// formatArgument formats one argument, and returns the format after its specifier. text is what follows the percent
+// sign: position, flag, width and type. It advances next, the index of the next argument.
 func formatArgument(a args, text string, next *int) (s, rest string, err error) {
 	bad := func(message string, args ...any) (string, string, error) {
 		return "", "", sqlstate.New(sqlstate.InvalidParameterValue, message, args...)

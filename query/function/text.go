@@ -22,6 +22,7 @@ func textFunction(f func(s string) string) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) { return value.NewText(f(a[0].Text())), nil }
 }
 
+// textToInt converts a function from strings to integers to one on values.
 func textToInt(f func(s string) int) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) { return value.NewInt(value.Int4, int64(f(a[0].Text()))), nil }
 }
@@ -73,6 +74,7 @@ func leftOrRight(right bool) func(args) (value.Value, error) {
 	}
 }
 
+// trimFunction converts a function like strings.Trim to one on values. The set of characters defaults to a blank.
 func trimFunction(f func(s, set string) string) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		set := " "
@@ -83,6 +85,7 @@ func trimFunction(f func(s, set string) string) func(args) (value.Value, error) 
 	}
 }
 
+// padFunction returns lpad, or rpad if left is false.
 func padFunction(left bool) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		s, fill := a[0].Text(), " "
@@ -116,6 +119,7 @@ func repeat(a args) (value.Value, error) {
 	return value.NewText(strings.Repeat(s, int(n))), nil
 }
 
+// position returns the index of the first character of part in s, from 1; 0 if it does not occur.
 func position(s, part string) int {
 	i := strings.Index(s, part)
 	if i < 0 {
@@ -284,7 +288,7 @@ func convertEscape(pattern, escape string) (string, error) {
 	return b.String(), nil
 }
 
-// countNulls returns how many arguments are null, or are not.
+// countNulls returns how many arguments are null, or if null is false how many are not.
 func countNulls(a args, null bool) (value.Value, error) {
 	n := int64(0)
 	for _, v := range a {

@@ -134,6 +134,7 @@ type parsedQuery struct {
 // lastQuery caches a parsed tsquery, as a scan matches all its rows with the same one.
 var lastQuery atomic.Pointer[parsedQuery]
 
+// queryOf parses a tsquery, or returns the cached last one.
 func queryOf(v value.Value) (*textsearch.Query, error) {
 	if last := lastQuery.Load(); last != nil && last.text == v.Text() {
 		return last.query, nil
@@ -150,6 +151,7 @@ func matchQuery(v textsearch.Vector, query value.Value) (value.Value, error) {
 	return value.NewBool(q.Matches(v)), err
 }
 
+// matchText implements text @@ tsquery, with the configuration english.
 func matchText(document, query value.Value) (value.Value, error) {
 	v, err := textsearch.English.Vector(document.Text())
 	if err != nil {

@@ -44,31 +44,31 @@ func intervalFunction(f func(p value.Period) (value.Period, error)) func(args) (
 	}
 }
 
-const moment, momentTZ, interval = value.Timestamp, value.TimestampTZ, value.Interval
+const timestamp, timestampTZ, interval = value.Timestamp, value.TimestampTZ, value.Interval
 
 // Overloads with a time zone come first, because they are preferred.
 var timeFunctions = []Scalar{
 	{Name: "extract", Args: kind{text, value.Date}, Result: value.Numeric, call: extract},
-	{Name: "extract", Args: kind{text, momentTZ}, Result: value.Numeric, call: extract},
-	{Name: "extract", Args: kind{text, moment}, Result: value.Numeric, call: extract},
+	{Name: "extract", Args: kind{text, timestampTZ}, Result: value.Numeric, call: extract},
+	{Name: "extract", Args: kind{text, timestamp}, Result: value.Numeric, call: extract},
 	{Name: "extract", Args: kind{text, interval}, Result: value.Numeric, call: extract},
 	{Name: "extract", Args: kind{text, value.Time}, Result: value.Numeric, call: extract},
-	{Name: "date_part", Args: kind{text, momentTZ}, Result: value.Float8, call: datePart},
-	{Name: "date_part", Args: kind{text, moment}, Result: value.Float8, call: datePart},
+	{Name: "date_part", Args: kind{text, timestampTZ}, Result: value.Float8, call: datePart},
+	{Name: "date_part", Args: kind{text, timestamp}, Result: value.Float8, call: datePart},
 	{Name: "date_part", Args: kind{text, interval}, Result: value.Float8, call: datePart},
 	{Name: "date_part", Args: kind{text, value.Time}, Result: value.Float8, call: datePart},
-	{Name: "date_trunc", Args: kind{text, momentTZ}, Result: momentTZ, call: dateTrunc},
-	{Name: "date_trunc", Args: kind{text, moment}, Result: moment, call: dateTrunc},
+	{Name: "date_trunc", Args: kind{text, timestampTZ}, Result: timestampTZ, call: dateTrunc},
+	{Name: "date_trunc", Args: kind{text, timestamp}, Result: timestamp, call: dateTrunc},
 	{Name: "date_trunc", Args: kind{text, interval}, Result: interval, call: dateTrunc},
-	{Name: "date_bin", Args: kind{interval, momentTZ, momentTZ}, Result: momentTZ, call: dateBin},
-	{Name: "date_bin", Args: kind{interval, moment, moment}, Result: moment, call: dateBin},
+	{Name: "date_bin", Args: kind{interval, timestampTZ, timestampTZ}, Result: timestampTZ, call: dateBin},
+	{Name: "date_bin", Args: kind{interval, timestamp, timestamp}, Result: timestamp, call: dateBin},
 	{Name: "make_date", Args: kind{int4, int4, int4}, Result: value.Date, call: makeDate},
-	{Name: "make_timestamp", Args: kind{int4, int4, int4, int4, int4, value.Float8}, Result: moment, call: makeTimestamp},
-	{Name: "to_timestamp", Args: kind{value.Float8}, Result: momentTZ, call: func(a args) (value.Value, error) { return value.Moment(a[0].Float()) }},
-	{Name: "age", Args: kind{momentTZ, momentTZ}, Result: interval, call: age},
-	{Name: "age", Args: kind{moment, moment}, Result: interval, call: age},
-	{Name: "to_char", Args: kind{momentTZ, text}, Result: text, call: timeToChar},
-	{Name: "to_char", Args: kind{moment, text}, Result: text, call: timeToChar},
+	{Name: "make_timestamp", Args: kind{int4, int4, int4, int4, int4, value.Float8}, Result: timestamp, call: makeTimestamp},
+	{Name: "to_timestamp", Args: kind{value.Float8}, Result: timestampTZ, call: func(a args) (value.Value, error) { return value.Moment(a[0].Float()) }},
+	{Name: "age", Args: kind{timestampTZ, timestampTZ}, Result: interval, call: age},
+	{Name: "age", Args: kind{timestamp, timestamp}, Result: interval, call: age},
+	{Name: "to_char", Args: kind{timestampTZ, text}, Result: text, call: timeToChar},
+	{Name: "to_char", Args: kind{timestamp, text}, Result: text, call: timeToChar},
 	{Name: "justify_hours", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.JustifyHours)},
 	{Name: "justify_days", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.JustifyDays)},
 	{Name: "justify_interval", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.Justify)},

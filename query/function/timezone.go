@@ -8,31 +8,32 @@ import (
 
 // timezone(zone, t) is t AT TIME ZONE zone. Overloads with a time zone come first, because they are preferred.
 var zoneFunctions = []Scalar{
-	{Name: "timezone", Args: kind{text, momentTZ}, Result: moment, call: zoned(func(at, offset int64) int64 { return at + offset })},
-	{Name: "timezone", Args: kind{text, moment}, Result: momentTZ, call: zoned(func(at, offset int64) int64 { return at - offset })},
-	{Name: "timezone", Args: kind{interval, momentTZ}, Result: moment, call: zoned(func(at, offset int64) int64 { return at + offset })},
-	{Name: "timezone", Args: kind{interval, moment}, Result: momentTZ, call: zoned(func(at, offset int64) int64 { return at - offset })},
+	{Name: "timezone", Args: kind{text, timestampTZ}, Result: timestamp, call: shiftByZone(func(at, offset int64) int64 { return at + offset })},
+	{Name: "timezone", Args: kind{text, timestamp}, Result: timestampTZ, call: shiftByZone(func(at, offset int64) int64 { return at - offset })},
+	{Name: "timezone", Args: kind{interval, timestampTZ}, Result: timestamp, call: shiftByZone(func(at, offset int64) int64 { return at + offset })},
+	{Name: "timezone", Args: kind{interval, timestamp}, Result: timestampTZ, call: shiftByZone(func(at, offset int64) int64 { return at - offset })},
 }
 
 const microsPerSecond = 1_000_000
 
-// zoned returns a function that moves a time by the offset of its zone, in microseconds.
-func zoned(move func(at, offset int64) int64) func(a args) (value.Value, error) {
+// shiftByZone returns a function that implements AT TIME ZONE. move applies the zone's offset to the time, both in
+// microseconds.
+func shiftByZone(move func(at, offset int64) int64) func(a args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		offset, err := zoneOffset(a[0], a[1])
 		if err != nil {
 			return value.Value{}, err
 		}
 		v := value.NewTimestampTZ(move(a[1].Int(), offset))
-		if a[1].Kind() == momentTZ {
+		if a[1].Kind() == timestampTZ {
 			v = value.NewTimestamp(v.Int())
 		}
 		return v, value.Check(v)
 	}
 }
 
-// zoneOffset returns how far a zone is ahead of UTC at a time, in microseconds. A timestamp without a zone is the time of
-// the zone's clocks.
+// zoneOffset returns how far a zone is ahead of UTC at a time, in microseconds. A timestamp without a zone is a local
+// time in that zone.
 func zoneOffset(zone, at value.Value) (int64, error) {
 	if zone.Kind() == interval {
 		p := zone.Period()
@@ -52,7 +53,7 @@ func zoneOffset(zone, at value.Value) (int64, error) {
 	if at.Int()%microsPerSecond < 0 {
 		seconds--
 	}
-	if at.Kind() == momentTZ {
+	if at.Kind() == timestampTZ {
 		return timezone.Offset(z, seconds) * microsPerSecond, nil
 	}
 	return timezone.OffsetOfLocal(z, seconds) * microsPerSecond, nil

@@ -9,22 +9,24 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// withDomain returns an error for arguments outside [low, high].
+// withDomain converts a function on floats to one on values that returns an error for arguments outside [low, high].
 func withDomain(low, high float64, f func(float64) float64) func(args) (value.Value, error) {
 	return fallibleFloatFunction(func(x float64) (float64, error) {
 		if x < low || x > high {
-			return 0, errInput()
+			return 0, errInputOutOfRange()
 		}
 		return f(x), nil
 	})
 }
 
-// finiteOnly returns an error for infinite arguments.
+// finiteOnly converts a function on floats to one on values that returns an error for infinite arguments.
 func finiteOnly(f func(float64) float64) func(args) (value.Value, error) {
 	return withDomain(-math.MaxFloat64, math.MaxFloat64, f)
 }
 
-func errInput() error { return sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range") }
+func errInputOutOfRange() error {
+	return sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range")
+}
 
 // integerQuotient implements div.
 func integerQuotient(a args) (value.Value, error) {

@@ -29,14 +29,14 @@ func (s *exactVariance) Add(a []value.Value) error {
 	if err := s.sum.Add(a); err != nil {
 		return err
 	}
-	d := decimal(a[0])
+	d := toDecimal(a[0])
 	x := d.Big()
 	s.squares.add(x.Mul(x, x), 2*d.Scale())
 	return nil
 }
 
 func (s *exactVariance) Remove(a []value.Value) bool {
-	d := decimal(a[0])
+	d := toDecimal(a[0])
 	x := d.Big()
 	return s.sum.Remove(a) && s.squares.remove(x.Mul(x, x), 2*d.Scale())
 }

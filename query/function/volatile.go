@@ -16,10 +16,10 @@ var volatileFunctions = []Scalar{
 	{Name: Sleep, Args: kind{value.Float8}, Result: text, OID: typeVoid, Volatile: true, Session: true},
 	{Name: "gen_random_uuid", Result: value.UUID, Volatile: true, call: func(args) (value.Value, error) { return value.RandomUUID(), nil }},
 	{Name: "uuid_generate_v4", Result: value.UUID, Volatile: true, call: func(args) (value.Value, error) { return value.RandomUUID(), nil }},
-	{Name: "clock_timestamp", Result: momentTZ, Volatile: true, Local: true, call: func(args) (value.Value, error) { return MomentOf(time.Now()) }},
+	{Name: "clock_timestamp", Result: timestampTZ, Volatile: true, Local: true, call: func(args) (value.Value, error) { return MomentOf(time.Now()) }},
 }
 
 // MomentOf returns a time as a timestamp with time zone.
 func MomentOf(t time.Time) (value.Value, error) {
-	return value.Cast(value.NewTimestamp(t.UnixMicro()), value.Type{Kind: momentTZ})
+	return value.Cast(value.NewTimestamp(t.UnixMicro()), value.Type{Kind: timestampTZ})
 }

@@ -79,6 +79,7 @@ func signature(args []value.Kind, result value.Kind, more bool) string {
 	return b.String()
 }
 
+// encodeFunction encodes f as its index among the overloads all, and its name.
 func encodeFunction[F any](f *F, name string, all []*F) ([]byte, error) {
 	if i := slices.Index(all, f); i >= 0 {
 		return append(binary.AppendUvarint(nil, uint64(i)), name...), nil
@@ -86,6 +87,7 @@ func encodeFunction[F any](f *F, name string, all []*F) ([]byte, error) {
 	return nil, fmt.Errorf("function: %s is none of those that have names", name)
 }
 
+// decodeFunction sets f to the overload that encodeFunction has encoded.
 func decodeFunction[F any](f *F, b []byte, all map[string][]*F) error {
 	i, n := binary.Uvarint(b)
 	name := string(b[max(n, 0):])

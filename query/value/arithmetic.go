@@ -164,7 +164,7 @@ func calculateInts(o Op, a, b Value) (Value, error) {
 	case Div, Mod:
 		switch {
 		case b.n == 0:
-			return Value{}, errDivision()
+			return Value{}, errDivisionByZero()
 		case o == Mod && b.n != -1:
 			n = a.n % b.n
 		case o == Div:
@@ -173,7 +173,7 @@ func calculateInts(o Op, a, b Value) (Value, error) {
 		}
 	}
 	if !ok || n != wrapTo(a.kind, n) {
-		return Value{}, errInteger(a.kind)
+		return Value{}, errIntegerRange(a.kind)
 	}
 	return NewInt(a.kind, n), nil
 }
@@ -188,27 +188,27 @@ func calculateFloats(o Op, a, b float64) (Value, error) {
 	case Mul:
 		f = a * b
 		if f == 0 && a != 0 && b != 0 {
-			return Value{}, errFloat("underflow")
+			return Value{}, errFloatRange("underflow")
 		}
 	case Div:
 		if b == 0 && !math.IsNaN(a) {
-			return Value{}, errDivision()
+			return Value{}, errDivisionByZero()
 		}
 		f = a / b
 		if f == 0 && a != 0 && !math.IsInf(b, 0) {
-			return Value{}, errFloat("underflow")
+			return Value{}, errFloatRange("underflow")
 		}
 	case Pow:
-		return powerOf(a, b)
+		return floatPower(a, b)
 	}
 	if math.IsInf(f, 0) && !math.IsInf(a, 0) && !math.IsInf(b, 0) {
-		return Value{}, errFloat("overflow")
+		return Value{}, errFloatRange("overflow")
 	}
 	return NewFloat(f), nil
 }
 
-// powerOf returns a to the power of b. The result is infinite only if an operand is.
-func powerOf(a, b float64) (Value, error) {
+// floatPower returns a to the power of b. The result is infinite only if an operand is.
+func floatPower(a, b float64) (Value, error) {
 	switch {
 	case math.IsNaN(a) || math.IsNaN(b): // 1^NaN and NaN^0 are 1
 		return NewFloat(math.Pow(a, b)), nil
@@ -221,14 +221,14 @@ func powerOf(a, b float64) (Value, error) {
 	switch {
 	case math.IsInf(a, 0) || math.IsInf(b, 0):
 	case math.IsInf(f, 0):
-		return Value{}, errFloat("overflow")
+		return Value{}, errFloatRange("overflow")
 	case f == 0 && a != 0:
-		return Value{}, errFloat("underflow")
+		return Value{}, errFloatRange("underflow")
 	}
 	return NewFloat(f), nil
 }
 
-func errFloat(what string) error {
+func errFloatRange(what string) error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value out of range: %s", what)
 }
 
@@ -258,7 +258,7 @@ func calculatePeriods(o Op, a Period, b Value) (Period, error) {
 		return a.Mul(b.Float())
 	}
 	if b.Float() == 0 {
-		return Period{}, errDivision()
+		return Period{}, errDivisionByZero()
 	}
 	return a.scale(func(part float64) float64 { return part / b.Float() })
 }

@@ -104,13 +104,13 @@ func (v Value) Dimensions() []Dimension {
 func (v Value) Elements() []Value {
 	r := arrayReader{v.s}
 	of, dimensions, nulls := r.header()
-	n := elementsOf(dimensions)
-	if n == 0 || n > 8*len(v.s) && of != Null { // as many are not in the bytes
+	n := elementCount(dimensions)
+	if n == 0 || n > 8*len(v.s) && of != Null { // corrupt: the bytes cannot hold that many
 		return nil
 	}
 	bitmap := ""
 	if nulls {
-		bitmap = r.take((n + 7) / 8)
+		bitmap = r.readBytes((n + 7) / 8)
 	}
 	items := make([]Value, n)
 	for i := range items {
@@ -121,8 +121,8 @@ func (v Value) Elements() []Value {
 	return items
 }
 
-// elementsOf returns the number of elements of an array, 0 if it has no dimensions.
-func elementsOf(dimensions []Dimension) int {
+// elementCount returns the number of elements of an array, 0 if it has no dimensions.
+func elementCount(dimensions []Dimension) int {
 	if len(dimensions) == 0 {
 		return 0
 	}
@@ -136,8 +136,9 @@ func elementsOf(dimensions []Dimension) int {
 // An arrayReader reads the bytes of an array. It returns zeros after their end.
 type arrayReader struct{ rest string }
 
+// header reads the kind of the elements, the dimensions, and whether a bitmap of nulls follows.
 func (r *arrayReader) header() (of Kind, dimensions []Dimension, nulls bool) {
-	h := r.take(2)
+	h := r.readBytes(2)
 	if h == "" {
 		return Null, nil, false
 	}
@@ -152,16 +153,16 @@ func (r *arrayReader) header() (of Kind, dimensions []Dimension, nulls bool) {
 func (r *arrayReader) element(k Kind) Value {
 	switch k.Layout() {
 	case LayoutFloats:
-		b := r.take(8)
+		b := r.readBytes(8)
 		if b == "" {
 			return NewFloatOf(k, 0)
 		}
 		return NewFloatOf(k, math.Float64frombits(binary.LittleEndian.Uint64([]byte(b))))
 	case LayoutDecimals:
-		d, _ := parseDecimal(r.take(int(r.uvarint()))) // which NewArray has written
+		d, _ := parseDecimal(r.readBytes(int(r.uvarint()))) // which NewArray has written
 		return NewDecimal(d)
 	case LayoutTexts:
-		return NewString(k, r.take(int(r.uvarint())))
+		return NewString(k, r.readBytes(int(r.uvarint())))
 	case LayoutPeriods:
 		p := Period{Months: int32(r.varint())}
 		p.Days = int32(r.varint())
@@ -171,7 +172,7 @@ func (r *arrayReader) element(k Kind) Value {
 	return NewInt(k, r.varint())
 }
 
-func (r *arrayReader) take(n int) string {
+func (r *arrayReader) readBytes(n int) string {
 	if n < 0 || n > len(r.rest) {
 		r.rest = ""
 		return ""

@@ -14,7 +14,7 @@ func parseArray(text string, t Type, in Locale) (Value, error) {
 	if err == nil {
 		err = p.level(0)
 	}
-	if p.blanks(); err == nil && p.rest != "" {
+	if p.skipBlanks(); err == nil && p.rest != "" {
 		err = p.malformed("Junk after closing right brace.")
 	}
 	if err != nil {
@@ -52,15 +52,15 @@ func (p *arrayParser) malformed(detail string) error {
 	return sqlstate.New(sqlstate.InvalidText, "malformed array literal: %q", p.text).With(detail, "")
 }
 
-func (p *arrayParser) blanks() {
+func (p *arrayParser) skipBlanks() {
 	for p.rest != "" && isArraySpace(p.rest[0]) {
 		p.rest = p.rest[1:]
 	}
 }
 
-// skip removes a character after blanks, and reports whether it was there.
-func (p *arrayParser) skip(c byte) bool {
-	if p.blanks(); p.rest == "" || p.rest[0] != c {
+// accept skips blanks, then consumes c if it comes next, and reports whether it did.
+func (p *arrayParser) accept(c byte) bool {
+	if p.skipBlanks(); p.rest == "" || p.rest[0] != c {
 		return false
 	}
 	p.rest = p.rest[1:]
@@ -69,7 +69,7 @@ func (p *arrayParser) skip(c byte) bool {
 
 // bounds parses explicit bounds, such as [0:1]=. It returns nil if there are none.
 func (p *arrayParser) bounds() (list []Dimension, err error) {
-	for p.skip('[') {
+	for p.accept('[') {
 		inside, rest, closed := strings.Cut(p.rest, "]")
 		if !closed {
 			return nil, p.malformed(`Missing "]" after array dimensions.`)
@@ -92,7 +92,7 @@ func (p *arrayParser) bounds() (list []Dimension, err error) {
 		}
 		list, p.rest = append(list, Dimension{int(lower), int(upper-lower) + 1}), rest
 	}
-	if list != nil && !p.skip('=') {
+	if list != nil && !p.accept('=') {
 		return nil, p.malformed(`Missing "=" after array dimensions.`)
 	}
 	return list, nil
@@ -106,9 +106,9 @@ func errTooManyDimensions(n int) error {
 	return sqlstate.New(sqlstate.ProgramLimit, "number of array dimensions (%d) exceeds the maximum allowed (%d)", n, MaxDimensions)
 }
 
-// level parses an array in braces, which is inside of as many others.
+// level parses an array in braces. outside is the number of arrays that enclose it.
 func (p *arrayParser) level(outside int) error {
-	if !p.skip('{') {
+	if !p.accept('{') {
 		return p.malformed(`Array value must start with "{" or dimension information.`)
 	}
 	if outside == MaxDimensions {
@@ -116,7 +116,7 @@ func (p *arrayParser) level(outside int) error {
 	}
 	n := 0
 	for {
-		p.blanks()
+		p.skipBlanks()
 		switch {
 		case p.rest == "":
 			return p.malformed("Unexpected end of input.")
@@ -142,16 +142,17 @@ func (p *arrayParser) level(outside int) error {
 			}
 		}
 		n++
-		if p.skip('}') {
+		if p.accept('}') {
 			return p.closeLevel(outside, n)
 		}
-		if !p.skip(',') {
+		if !p.accept(',') {
 			return p.malformed("Unexpected array element.")
 		}
 	}
 }
 
-// closeLevel notes the length of an array that has been parsed. All of one dimension must have the same.
+// closeLevel records the length n of a parsed array at depth outside. It returns an error if that differs from others
+// at this depth.
 func (p *arrayParser) closeLevel(outside, n int) error {
 	for len(p.lengths) <= outside {
 		p.lengths = append(p.lengths, -1)

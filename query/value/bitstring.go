@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// The bytes of a bit string are its digits, 0 and 1, which have PostgreSQL's order. Packed bits would need their number for that.
+// A bit string is stored as its digits, 0 and 1, so that byte order is PostgreSQL's order. Packed bits would also need a length.
 
 // MaxBits is the greatest length of a bit string type, as in PostgreSQL.
 const MaxBits = 83_886_080
@@ -68,7 +68,7 @@ func castToBits(v Value, t Type) (_ Value, err error) {
 // bitsAsInteger converts a bit string to an integer or a bigint.
 func (v Value) bitsAsInteger(k Kind) (Value, error) {
 	if len(v.s) > 64 || k == Int4 && len(v.s) > 32 {
-		return Value{}, errInteger(k)
+		return Value{}, errIntegerRange(k)
 	}
 	var n int64
 	for i := range len(v.s) {

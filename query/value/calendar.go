@@ -68,7 +68,7 @@ func (p Period) JustifyDays() (Period, error) {
 	return q, err
 }
 
-// Justify does both, and gives all fields the same sign.
+// Justify applies JustifyHours and JustifyDays, and gives all fields the same sign.
 func (p Period) Justify() (Period, error) {
 	total := int64(p.Days) + p.Micros/microsPerDay
 	q, err := checkedPeriod(int64(p.Months)+total/30, total%30, p.Micros%microsPerDay, true)

@@ -132,7 +132,7 @@ func (v Value) convertNumber(k Kind) (Value, error) {
 		n, ok = v.d.Int()
 	}
 	if !ok || n != wrapTo(k, n) {
-		return Value{}, errInteger(k)
+		return Value{}, errIntegerRange(k)
 	}
 	return NewInt(k, n), nil
 }
@@ -159,7 +159,9 @@ func wrapTo(k Kind, n int64) int64 {
 	return n
 }
 
-func errInteger(k Kind) error { return sqlstate.New(sqlstate.NumericOutOfRange, "%v out of range", k) }
+func errIntegerRange(k Kind) error {
+	return sqlstate.New(sqlstate.NumericOutOfRange, "%v out of range", k)
+}
 
 // Assign converts a value to the type of the column that stores it. It refuses a text that is too long,
 // unless only blanks exceed the length.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// clockWords are the words for a date or time that depends on the present, with the days that they are after today.
+// clockWords are the words for a date or time relative to the current time, with their offsets from today in days.
 var clockWords = map[string]int{"now": 0, "today": 0, "tomorrow": 1, "yesterday": -1}
 
 // ClockWord splits the text of a date or time that begins with now, today, tomorrow or yesterday into this word and the time of
@@ -22,11 +22,11 @@ func ClockWord(text string) (word, clock string) {
 	return word, strings.TrimSpace(clock)
 }
 
-// DaysFromToday returns the distance to today of a day that ClockWord has found.
+// DaysFromToday returns the offset from today, in days, of a word that ClockWord has found.
 func DaysFromToday(word string) int { return clockWords[word] }
 
-// parseClockWord parses a timestamp or date that begins with a clock word, as the clocks of a zone show it. A nil zone is UTC.
-// Literals of statements do not come here, because all of a transaction have the same time: see package plan.
+// parseClockWord parses a timestamp or date that begins with a clock word, as a local time in a zone. A nil zone is UTC.
+// It reads the system clock. Package plan resolves such literals itself, because a transaction has one time.
 func parseClockWord(text string, zone *time.Location) (micros int64, found bool, err error) {
 	word, clock := ClockWord(text)
 	if word == "" {

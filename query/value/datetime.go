@@ -144,7 +144,7 @@ func parseTime(text string) (micros int64, err error) {
 	case !ok, hours > 24, hours == 24 && (minutes != 0 || us != 0):
 		return 0, sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range: %q", strings.TrimSpace(text))
 	}
-	if hours, err = noon.hours(hours, clock); err != nil {
+	if hours, err = noon.to24Hours(hours, clock); err != nil {
 		return 0, err
 	}
 	return (int64(hours)*60+minutes)*60*microsPerSecond + us, nil
@@ -165,8 +165,8 @@ func cutMeridiem(clock string) (rest string, m meridiem, err error) {
 	return clock, m, nil
 }
 
-// hours converts hours of 12 to hours of 24.
-func (m meridiem) hours(h uint64, clock string) (uint64, error) {
+// to24Hours converts an hour of the 12-hour clock to the 24-hour clock. clock is the time's text, for errors.
+func (m meridiem) to24Hours(h uint64, clock string) (uint64, error) {
 	switch {
 	case m == "":
 		return h, nil
@@ -178,8 +178,8 @@ func (m meridiem) hours(h uint64, clock string) (uint64, error) {
 	return h % 12, nil
 }
 
-// appendMoment appends a date or timestamp.
-func (v Value) appendMoment(b []byte) []byte {
+// appendDateTime appends a date or timestamp.
+func (v Value) appendDateTime(b []byte) []byte {
 	switch {
 	case isInfinite(v.n):
 		return appendInfinity(b, v.n)

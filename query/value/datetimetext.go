@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A DateOrder says how the numbers of a date are meant that has no name of a month and does not begin with four digits.
+// A DateOrder is the order of day, month and year in an ambiguous date: one that has no month name and does not begin
+// with four digits.
 type DateOrder byte
 
 // The orders. The setting DateStyle chooses one.
@@ -29,7 +30,7 @@ var monthNames = map[string]int{
 
 func isMonth(word string) bool { return monthNames[word] > 0 }
 
-// ignoredWords are words in a date that mean nothing: days of the week and at, on.
+// ignoredWords are words in a date that are ignored: days of the week, "at" and "on".
 var ignoredWords = strings.Fields("at on sun sunday mon monday tue tues tuesday wed weds wednesday thu thur thurs thursday fri friday sat saturday")
 
 // A dateField is a set of fields of a date.
@@ -42,9 +43,9 @@ const (
 	wholeDate = yearField | monthField | dayField
 )
 
-// A momentText is a date and time as they are read from the parts of a text. The numbers of the date get their meaning from what
-// was read before, as in PostgreSQL.
-type momentText struct {
+// A dateTimeFields collects the fields of a date and time from the tokens of a text. Which field a number is depends on
+// the fields before it, as in PostgreSQL.
+type dateTimeFields struct {
 	order            DateOrder
 	has              dateField
 	year, month, day int
@@ -60,10 +61,10 @@ type momentText struct {
 	zoned            bool
 }
 
-// readMoment reads a date in any spelling that PostgreSQL accepts, perhaps with a time and a time zone.
-func readMoment(text string, order DateOrder) (*momentText, error) {
-	m := &momentText{order: order}
-	tokens, ok := tokensOfMoment(text)
+// readDateTime reads a date in any spelling that PostgreSQL accepts, perhaps with a time and a time zone.
+func readDateTime(text string, order DateOrder) (*dateTimeFields, error) {
+	m := &dateTimeFields{order: order}
+	tokens, ok := tokenizeDateTime(text)
 	if !ok || len(tokens) == 0 {
 		return nil, errSyntax
 	}
@@ -71,15 +72,15 @@ func readMoment(text string, order DateOrder) (*momentText, error) {
 		var err error
 		switch t.kind {
 		case numberToken:
-			err = m.number(t.text)
+			err = m.readNumber(t.text)
 		case dateToken:
-			err = m.date(t.text)
+			err = m.readDate(t.text)
 		case clockToken:
-			err = m.clock(t.text)
+			err = m.readClock(t.text)
 		case offsetToken:
-			err = m.offset(t.text)
+			err = m.readOffset(t.text)
 		case wordToken:
-			err = m.word(t.text)
+			err = m.readWord(t.text)
 		}
 		if err != nil {
 			return nil, err
@@ -88,7 +89,8 @@ func readMoment(text string, order DateOrder) (*momentText, error) {
 	return m, nil
 }
 
-func (m *momentText) clock(text string) error {
+// readClock reads a time of day, such as 04:05:06.789.
+func (m *dateTimeFields) readClock(text string) error {
 	if m.timed {
 		return errSyntax
 	}
@@ -97,7 +99,8 @@ func (m *momentText) clock(text string) error {
 	return err
 }
 
-func (m *momentText) offset(text string) error {
+// readOffset reads a numeric time zone, such as +05:30.
+func (m *dateTimeFields) readOffset(text string) error {
 	_, east, err := cutZone(text)
 	if m.zoned || !m.timed && m.has == 0 {
 		return errSyntax
@@ -106,7 +109,8 @@ func (m *momentText) offset(text string) error {
 	return err
 }
 
-func (m *momentText) word(text string) error {
+// readWord reads a month name, an era, AM or PM, a Julian day, a time after T, an ignored word or a zone name.
+func (m *dateTimeFields) readWord(text string) error {
 	switch {
 	case monthNames[text] > 0:
 		return m.setMonthName(monthNames[text])
@@ -119,14 +123,14 @@ func (m *momentText) word(text string) error {
 		m.julian, _ = strconv.Atoi(text[1:])
 		m.has = wholeDate
 	case text[0] == 't' && m.has == wholeDate && len(text) > 1 && isDigit(text[1]): // T040506
-		return m.concatenatedTime(text[1:])
+		return m.readConcatenatedTime(text[1:])
 	default:
 		return m.setZone(text)
 	}
 	return nil
 }
 
-func (m *momentText) setZone(name string) error {
+func (m *dateTimeFields) setZone(name string) error {
 	if m.zone = timezone.Find(name); m.zone == nil || m.zoned {
 		return errSyntax
 	}
@@ -134,7 +138,8 @@ func (m *momentText) setZone(name string) error {
 	return nil
 }
 
-func (m *momentText) setMonthName(month int) error {
+// setMonthName sets the month from its name. A number that was taken for the month becomes the day.
+func (m *dateTimeFields) setMonthName(month int) error {
 	if m.namedMonth {
 		return errSyntax
 	}
@@ -148,8 +153,8 @@ func (m *momentText) setMonthName(month int) error {
 	return nil
 }
 
-// date reads several parts with separators: a date, or the name of a time zone.
-func (m *momentText) date(text string) error {
+// readDate reads several parts with separators: a date, or the name of a time zone.
+func (m *dateTimeFields) readDate(text string) error {
 	if m.has == wholeDate || isLetter(text[0]) && strings.Contains(text, "/") && !isMonth(text[:strings.IndexByte(text, '/')]) {
 		return m.setZone(text)
 	}
@@ -157,7 +162,7 @@ func (m *momentText) date(text string) error {
 	if i := len(parts) - 1; i == 2 { // the time may follow the day or year: 2001-02-03t040506
 		if day, clock, found := strings.Cut(parts[i], "t"); found && allDigits(day) && allDigits(clock) && clock != "" {
 			parts[i] = day
-			defer func() { _ = m.concatenatedTime(clock) }()
+			defer func() { _ = m.readConcatenatedTime(clock) }()
 		}
 	}
 	for _, p := range parts { // names first, as they determine the meaning of the numbers
@@ -174,7 +179,7 @@ func (m *momentText) date(text string) error {
 		if !allDigits(p) {
 			return errSyntax
 		}
-		if err := m.dateNumber(p); err != nil {
+		if err := m.assignDateField(p); err != nil {
 			return err
 		}
 	}
@@ -184,28 +189,28 @@ func (m *momentText) date(text string) error {
 	return nil
 }
 
-// number reads digits: a number of a date, or several without separators.
-func (m *momentText) number(text string) error {
+// readNumber reads digits: a number of a date, or several without separators.
+func (m *dateTimeFields) readNumber(text string) error {
 	whole, fraction, point := strings.Cut(text, ".")
 	switch {
 	case point && m.has == wholeDate && !m.timed:
-		return m.concatenatedTime(text)
+		return m.readConcatenatedTime(text)
 	case point && m.has == 0 && len(whole) >= 4 && len(fraction) == 3: // 1999.008
-		if err := m.dateNumber(whole); err != nil {
+		if err := m.assignDateField(whole); err != nil {
 			return err
 		}
-		return m.dateNumber(fraction)
+		return m.assignDateField(fraction)
 	case point:
-		return m.date(text)
+		return m.readDate(text)
 	case m.has == 0 && (len(whole) == 8 || len(whole) == 6):
 		n := len(whole) - 4
 		m.year, m.shortYear = atoi(whole[:n]), n == 2
 		m.month, m.day, m.has = atoi(whole[n:n+2]), atoi(whole[n+2:]), wholeDate
 		return nil
 	case m.has == wholeDate && !m.timed && (len(whole) == 4 || len(whole) == 6):
-		return m.concatenatedTime(whole)
+		return m.readConcatenatedTime(whole)
 	}
-	return m.dateNumber(whole)
+	return m.assignDateField(whole)
 }
 
 func atoi(digits string) int {
@@ -213,17 +218,17 @@ func atoi(digits string) int {
 	return n
 }
 
-// concatenatedTime reads hhmm or hhmmss, perhaps with a fraction.
-func (m *momentText) concatenatedTime(text string) error {
+// readConcatenatedTime reads hhmm or hhmmss, perhaps with a fraction.
+func (m *dateTimeFields) readConcatenatedTime(text string) error {
 	whole, fraction, _ := strings.Cut(text, ".")
 	if len(whole) != 4 && len(whole) != 6 || m.timed {
 		return errSyntax
 	}
-	return m.clock(whole[:2] + ":" + whole[2:4] + ":0" + whole[4:] + "." + fraction + "0")
+	return m.readClock(whole[:2] + ":" + whole[2:4] + ":0" + whole[4:] + "." + fraction + "0")
 }
 
-// dateNumber gives a number of a date its meaning.
-func (m *momentText) dateNumber(digits string) error {
+// assignDateField stores a number as the year, month, day or day of the year, by the fields so far and the date order.
+func (m *dateTimeFields) assignDateField(digits string) error {
 	n := atoi(digits)
 	long := len(digits) > 2
 	setYear := func() { m.year, m.shortYear, m.has = n, !long, m.has|yearField }
@@ -258,11 +263,11 @@ func (m *momentText) dateNumber(digits string) error {
 	return nil
 }
 
-// errDateRange reports numbers that are no date.
+// errDateRange reports numbers that are not a valid date.
 var errDateRange = sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range")
 
 // dayNumber returns the date in days since 1970.
-func (m *momentText) dayNumber() (int64, error) {
+func (m *dateTimeFields) dayNumber() (int64, error) {
 	switch {
 	case m.julian > 0:
 		return int64(m.julian) - julian1970, nil
@@ -289,11 +294,11 @@ func (m *momentText) dayNumber() (int64, error) {
 }
 
 // timeOfDay returns the time in microseconds since midnight.
-func (m *momentText) timeOfDay() (int64, error) {
+func (m *dateTimeFields) timeOfDay() (int64, error) {
 	if m.noon == "" {
 		return m.us, nil
 	}
 	const hour = 3600 * microsPerSecond
-	h, err := m.noon.hours(uint64(m.us/hour), "")
+	h, err := m.noon.to24Hours(uint64(m.us/hour), "")
 	return int64(h)*hour + m.us%hour, err
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// A tokenKind is what a part of a date or time looks like.
+// A tokenKind is the lexical class of a token of a date or time.
 type tokenKind byte
 
 const (
@@ -22,9 +22,9 @@ type token struct {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// tokensOfMoment splits the text of a date or time as PostgreSQL does. Words are in lower case. Punctuation other than the
-// separators of dates only delimits tokens.
-func tokensOfMoment(text string) (all []token, ok bool) {
+// tokenizeDateTime splits the text of a date or time into tokens, as PostgreSQL does. Words are in lower case. Blanks,
+// commas and semicolons only separate tokens. ok is false if the text is malformed.
+func tokenizeDateTime(text string) (all []token, ok bool) {
 	text = strings.ToLower(text)
 	for i := 0; i < len(text); {
 		c, from := text[i], i

@@ -26,25 +26,25 @@ type Decimal struct {
 	scale uint8
 }
 
-// A wide is an unsigned integer of 128 bits.
-type wide struct{ hi, lo uint64 }
+// A uint128 is an unsigned integer of 128 bits.
+type uint128 struct{ hi, lo uint64 }
 
 // powersOfTen has the powers of ten up to 10^MaxDigits.
-var powersOfTen = func() (p [MaxDigits + 1]wide) {
+var powersOfTen = func() (p [MaxDigits + 1]uint128) {
 	p[0].lo = 1
 	for i := 1; i < len(p); i++ {
 		hi, lo := bits.Mul64(p[i-1].lo, 10)
-		p[i] = wide{p[i-1].hi*10 + hi, lo}
+		p[i] = uint128{p[i-1].hi*10 + hi, lo}
 	}
 	return p
 }()
 
-func (a wide) less(b wide) bool { return a.hi < b.hi || a.hi == b.hi && a.lo < b.lo }
+func (a uint128) less(b uint128) bool { return a.hi < b.hi || a.hi == b.hi && a.lo < b.lo }
 
 // times returns a*b, and false if that has more than MaxDigits digits.
-func (a wide) times(b wide) (wide, bool) {
+func (a uint128) times(b uint128) (uint128, bool) {
 	if a.hi != 0 && b.hi != 0 {
-		return wide{}, false
+		return uint128{}, false
 	}
 	if a.hi != 0 {
 		a, b = b, a
@@ -52,35 +52,35 @@ func (a wide) times(b wide) (wide, bool) {
 	over, mid := bits.Mul64(a.lo, b.hi)
 	hi, lo := bits.Mul64(a.lo, b.lo)
 	hi, carry := bits.Add64(hi, mid, 0)
-	p := wide{hi, lo}
+	p := uint128{hi, lo}
 	return p, over == 0 && carry == 0 && p.less(powersOfTen[MaxDigits])
 }
 
 // timesPowerOfTen returns a*10^n, and false if that has more than MaxDigits digits.
-func (a wide) timesPowerOfTen(n int) (wide, bool) {
+func (a uint128) timesPowerOfTen(n int) (uint128, bool) {
 	if n > MaxDigits {
-		return a, a == wide{}
+		return a, a == uint128{}
 	}
 	return a.times(powersOfTen[n])
 }
 
 // signAndMagnitude returns the sign of the coefficient and its absolute value.
-func (d Decimal) signAndMagnitude() (negative bool, m wide) {
+func (d Decimal) signAndMagnitude() (negative bool, m uint128) {
 	if d.hi >= 0 {
-		return false, wide{uint64(d.hi), d.lo}
+		return false, uint128{uint64(d.hi), d.lo}
 	}
 	lo, borrow := bits.Sub64(0, d.lo, 0)
 	hi, _ := bits.Sub64(0, uint64(d.hi), borrow)
-	return true, wide{hi, lo}
+	return true, uint128{hi, lo}
 }
 
 // signedDecimal returns the decimal with a sign and the absolute value of the coefficient, which must be in
 // range.
-func signedDecimal(negative bool, m wide, scale int) Decimal {
+func signedDecimal(negative bool, m uint128, scale int) Decimal {
 	if negative {
 		lo, borrow := bits.Sub64(0, m.lo, 0)
 		hi, _ := bits.Sub64(0, m.hi, borrow)
-		m = wide{hi, lo}
+		m = uint128{hi, lo}
 	}
 	return Decimal{int64(m.hi), m.lo, uint8(scale)}
 }
@@ -192,7 +192,7 @@ func (d Decimal) Mul(e Decimal) (Decimal, error) {
 // scales of d and e.
 func (d Decimal) Div(e Decimal) (Decimal, error) {
 	if e.Sign() == 0 {
-		return Decimal{}, errDivision()
+		return Decimal{}, errDivisionByZero()
 	}
 	return d.divTo(e, quotientScale(d, e))
 }
@@ -250,7 +250,7 @@ func Quotient(x *big.Int, scale int, y *big.Int) (Decimal, error) {
 // decimal point; that with weight 0 is the last one before it.
 func (d Decimal) leadingGroup() (weight, first int) {
 	_, m := d.signAndMagnitude()
-	if m == (wide{}) {
+	if m == (uint128{}) {
 		return 0, 0
 	}
 	return leadingGroupOf(d.Abs().Big(), m.digits(), int(d.scale))
@@ -278,7 +278,7 @@ func floorDiv(a, b int) int {
 }
 
 // digits returns the number of digits, 1 for zero.
-func (a wide) digits() int {
+func (a uint128) digits() int {
 	n := 1
 	for n < len(powersOfTen) && !a.less(powersOfTen[n]) {
 		n++
@@ -289,7 +289,7 @@ func (a wide) digits() int {
 // Mod returns the remainder of d/e, with the sign of d.
 func (d Decimal) Mod(e Decimal) (Decimal, error) {
 	if e.Sign() == 0 {
-		return Decimal{}, errDivision()
+		return Decimal{}, errDivisionByZero()
 	}
 	scale := max(d.scale, e.scale)
 	x := d.coefficientAt(scale)
@@ -305,7 +305,7 @@ func (d Decimal) Round(scale int) (Decimal, error) {
 		if r, ok := d.withScale(uint8(min(scale, MaxScale))); ok && scale <= MaxScale {
 			return r, nil
 		}
-		return Decimal{}, errNumeric()
+		return Decimal{}, errNumericOverflow()
 	case scale < 0:
 		// Round to a multiple of 10^-scale.
 		r, err := decimalOfCoefficient(divRounded(d.Big(), powerOfTen(int(d.scale)-scale)), 0)
@@ -320,7 +320,7 @@ func (d Decimal) Round(scale int) (Decimal, error) {
 // MaxScale returns the largest scale that the number can have.
 func (d Decimal) MaxScale() int {
 	_, m := d.signAndMagnitude()
-	if m == (wide{}) {
+	if m == (uint128{}) {
 		return MaxScale
 	}
 	return min(int(d.scale)+MaxDigits-m.digits(), MaxScale)
@@ -445,7 +445,7 @@ func decimalOfCoefficient(x *big.Int, scale int) (Decimal, error) {
 		digits := digitsOf(x)
 		over := max(scale-MaxScale, digits-MaxDigits)
 		if over > scale {
-			return Decimal{}, errNumeric()
+			return Decimal{}, errNumericOverflow()
 		}
 		if digits-over < significantDigits && new(big.Int).Rem(x, powerOfTen(over)).Sign() != 0 {
 			return Decimal{}, errUnderflow()
@@ -473,12 +473,12 @@ func (d Decimal) Within(scale int) (Decimal, error) {
 func digitsOf(x *big.Int) int { return len(new(big.Int).Abs(x).String()) }
 
 // magnitudeOf returns the absolute value, and false if it has more than MaxDigits digits.
-func magnitudeOf(x *big.Int) (wide, bool) {
+func magnitudeOf(x *big.Int) (uint128, bool) {
 	if x.BitLen() > 127 {
-		return wide{}, false
+		return uint128{}, false
 	}
 	y := new(big.Int).Abs(x)
-	m := wide{lo: new(big.Int).And(y, new(big.Int).SetUint64(math.MaxUint64)).Uint64()}
+	m := uint128{lo: new(big.Int).And(y, new(big.Int).SetUint64(math.MaxUint64)).Uint64()}
 	m.hi = y.Rsh(y, 64).Uint64()
 	return m, m.less(powersOfTen[MaxDigits])
 }
@@ -517,19 +517,19 @@ func (d Decimal) Append(b []byte) []byte {
 // DecimalOfFloat converts a double precision to a numeric with 15 significant digits, as PostgreSQL does.
 func DecimalOfFloat(f float64) (Decimal, error) { return decimalOfFloat(f, 15) }
 
-// decimalOfFloat returns the first digits of a float.
+// decimalOfFloat converts a float to a decimal with that many significant digits.
 func decimalOfFloat(f float64, digits int) (Decimal, error) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return Decimal{}, errNoNumeric(f)
+		return Decimal{}, errFloatNotFinite(f)
 	}
 	return parseDecimal(strconv.FormatFloat(f, 'g', digits, 64))
 }
 
-func errNoNumeric(f float64) error {
+func errFloatNotFinite(f float64) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot convert %s to numeric", formatFloat(f))
 }
 
-func errNumeric() error {
+func errNumericOverflow() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format").With("A numeric has at most 38 digits.", "")
 }
 
@@ -539,4 +539,4 @@ func errUnderflow() error {
 		With("A numeric has at most "+strconv.Itoa(MaxScale)+" digits after the decimal point.", "Cast to double precision if it may be approximate.")
 }
 
-func errDivision() error { return sqlstate.New(sqlstate.DivisionByZero, "division by zero") }
+func errDivisionByZero() error { return sqlstate.New(sqlstate.DivisionByZero, "division by zero") }

@@ -7,9 +7,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// precision is the precision in bits of intermediate results of roots, powers and logarithms. It far exceeds that of a
+// floatPrecisionBits is the precision in bits of intermediate results of roots, powers and logarithms. It far exceeds that of a
 // numeric, so that rounding errors hardly ever affect the result.
-const precision = 512
+const floatPrecisionBits = 512
 
 // significantDigits is the minimum number of significant digits of such results in PostgreSQL.
 const significantDigits = 16
@@ -25,13 +25,13 @@ func resultScale(before int, of ...Decimal) int {
 }
 
 func (d Decimal) bigFloat() *big.Float {
-	f := new(big.Float).SetPrec(precision).SetInt(d.Big())
-	return f.Quo(f, new(big.Float).SetPrec(precision).SetInt(powerOfTen(int(d.scale))))
+	f := new(big.Float).SetPrec(floatPrecisionBits).SetInt(d.Big())
+	return f.Quo(f, new(big.Float).SetPrec(floatPrecisionBits).SetInt(powerOfTen(int(d.scale))))
 }
 
 // roundFloat rounds a float to a decimal with a scale, half away from zero.
 func roundFloat(f *big.Float, scale int) (Decimal, error) {
-	f = new(big.Float).Mul(f, new(big.Float).SetPrec(precision).SetInt(powerOfTen(scale)))
+	f = new(big.Float).Mul(f, new(big.Float).SetPrec(floatPrecisionBits).SetInt(powerOfTen(scale)))
 	half := big.NewFloat(0.5)
 	if f.Sign() < 0 {
 		half.Neg(half)
@@ -51,7 +51,7 @@ func (d Decimal) Sqrt() (Decimal, error) {
 
 // SqrtTo returns the square root of a non-negative number with a scale.
 func (d Decimal) SqrtTo(scale int) (Decimal, error) {
-	return roundFloat(new(big.Float).SetPrec(precision).Sqrt(d.bigFloat()), scale)
+	return roundFloat(new(big.Float).SetPrec(floatPrecisionBits).Sqrt(d.bigFloat()), scale)
 }
 
 // Exp returns e to the power of d.
@@ -59,7 +59,7 @@ func (d Decimal) Exp() (Decimal, error) {
 	magnitude := d.Float() * math.Log10E
 	switch {
 	case magnitude > MaxDigits+1:
-		return d, errNumeric()
+		return d, errNumericOverflow()
 	case magnitude < -1000:
 		return Decimal{scale: MaxScale}, nil
 	}
@@ -88,7 +88,7 @@ func (d Decimal) Log(base Decimal) (Decimal, error) {
 	}
 	by := ln(base.bigFloat())
 	if by.Sign() == 0 {
-		return d, errDivision()
+		return d, errDivisionByZero()
 	}
 	return roundFloat(new(big.Float).Quo(ln(d.bigFloat()), by), resultScale(d.lnMagnitude()-base.lnMagnitude(), d, base))
 }
@@ -138,7 +138,7 @@ func (d Decimal) Pow(e Decimal) (Decimal, error) {
 	magnitude := math.Round(math.Round(math.Log(d.Abs().Float())*digits)/digits*e.Float()*digits) / digits * math.Log10E
 	switch {
 	case magnitude > MaxDigits+1:
-		return d, errNumeric()
+		return d, errNumericOverflow()
 	case magnitude < -1000 && whole && small:
 		return Decimal{scale: uint8(min(resultScale(0, d, e), MaxScale))}, nil
 	case magnitude < -1000:
@@ -167,10 +167,10 @@ func (d Decimal) Pow(e Decimal) (Decimal, error) {
 func exp(x *big.Float) *big.Float {
 	const halvings = 64
 	small := new(big.Float).SetMantExp(x, -halvings)
-	sum, term := big.NewFloat(1).SetPrec(precision), big.NewFloat(1).SetPrec(precision)
+	sum, term := big.NewFloat(1).SetPrec(floatPrecisionBits), big.NewFloat(1).SetPrec(floatPrecisionBits)
 	for n := 1.0; ; n++ {
 		term.Mul(term, small).Quo(term, big.NewFloat(n))
-		if term.Sign() == 0 || term.MantExp(nil) < -precision {
+		if term.Sign() == 0 || term.MantExp(nil) < -floatPrecisionBits {
 			break
 		}
 		sum.Add(sum, term)
@@ -187,7 +187,7 @@ func ln(x *big.Float) *big.Float {
 	mantissa := new(big.Float)
 	exponent := x.MantExp(mantissa)
 	m, _ := mantissa.Float64()
-	y := new(big.Float).SetPrec(precision).SetFloat64(math.Log(m) + float64(exponent)*math.Ln2)
+	y := new(big.Float).SetPrec(floatPrecisionBits).SetFloat64(math.Log(m) + float64(exponent)*math.Ln2)
 	for range 4 {
 		e := exp(y)
 		up, down := new(big.Float).Sub(x, e), new(big.Float).Add(x, e)

@@ -11,7 +11,7 @@ func NewJSON(text string) Value { return NewString(JSON, text) }
 // NewJSONB returns a jsonb.
 func NewJSONB(d jsonb.Doc) Value { return NewString(JSONB, string(d)) }
 
-// Document returns a jsonb.
+// Document returns the document of a jsonb.
 func (v Value) Document() jsonb.Doc { return jsonb.Doc(v.s) }
 
 // parseDocument parses a json or a jsonb.

@@ -16,7 +16,7 @@ const (
 	lastKeyDigit  = 'z'
 )
 
-// An EnumType is the name and the values of an enum type. It is a string, so that a [Type] is comparable, and takes its labels to the
+// An EnumType is the name and the values of an enum type. It is a string, so that a [Type] is comparable, and carries its labels to the
 // nodes that run parts of a plan:
 //
 //	schema | 0 | name | 0 | each value, in order, with a 0 after it
@@ -78,7 +78,7 @@ func (v Value) sortKey() string {
 	return key
 }
 
-// WithLabel returns an enum with the same place in the order, and another label.
+// WithLabel returns an enum with the same sort key, and another label.
 func (v Value) WithLabel(label string) Value { return Value{kind: Enum, s: v.sortKey() + " " + label} }
 
 // NewEnumBetween returns an enum that sorts between two others. Either is null at that end of the order.
@@ -102,7 +102,7 @@ func NewEnumBetween(before, after Value, label string) Value {
 	}
 }
 
-// Relabel returns an enum, or an array of enums, with the labels that the type has at their places in the order.
+// Relabel returns an enum, or an array of enums, with the labels that the type now has for their sort keys.
 func (t EnumType) Relabel(v Value) Value {
 	if v.kind == Array {
 		items := v.Elements()

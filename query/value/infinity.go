@@ -35,7 +35,7 @@ func appendInfinity(b []byte, n int64) []byte {
 	return append(b, "infinity"...)
 }
 
-// calculateInfinite adds or subtracts where a date or timestamp is infinite. What is added to it makes no difference.
+// calculateInfinite adds or subtracts where a date or timestamp is infinite. The result is a; a difference of two is an error.
 func calculateInfinite(a, b Value) (Value, error) {
 	if b.kind.Day() {
 		return Value{}, errInfiniteDifference()

@@ -24,13 +24,13 @@ type IntervalFields struct {
 
 // ParseInterval parses an interval with these fields.
 func ParseInterval(text string, of IntervalFields) (Period, error) {
-	p, err := parseFields(text, of)
+	p, err := parsePostgresInterval(text, of)
 	if errors.Is(err, errSyntax) {
-		if p, err = parseISO(strings.TrimSpace(text)); errors.Is(err, errSyntax) {
+		if p, err = parseISOInterval(strings.TrimSpace(text)); errors.Is(err, errSyntax) {
 			return p, sqlstate.New(sqlstate.InvalidDatetime, "invalid input syntax for type interval: %q", text)
 		}
 	}
-	if errors.Is(err, errField) {
+	if errors.Is(err, errFieldRange) {
 		return p, sqlstate.New(sqlstate.IntervalOutOfRange, "interval field value out of range: %q", text)
 	}
 	if err != nil {
@@ -47,8 +47,8 @@ func ParseInterval(text string, of IntervalFields) (Period, error) {
 	return p, nil
 }
 
-// errField says that a field of an interval is out of range.
-var errField = errors.New("field")
+// errFieldRange says that a field of an interval is out of range.
+var errFieldRange = errors.New("field")
 
 // An accumulator adds up the fields of an interval.
 type accumulator struct {
@@ -105,9 +105,10 @@ func (a *accumulator) addNumber(n int64, part float64, u unit) {
 	}
 }
 
+// period returns the sum as an interval, or an error if it is out of range.
 func (a *accumulator) period() (Period, error) {
 	if a.overflow || a.days != int64(int32(a.days)) {
-		return Period{}, errField
+		return Period{}, errFieldRange
 	}
 	return checkedPeriod(a.months, a.days, a.micros, true)
 }
@@ -115,8 +116,8 @@ func (a *accumulator) period() (Period, error) {
 // intervalTokens matches the tokens of an interval: a number, a time of day, or a word. Other characters separate them.
 var intervalTokens = regexp.MustCompile(`[+-]?\s*[0-9][0-9:.\-]*|\.[0-9]+|[a-zA-Z]+`)
 
-// parseFields parses an interval in PostgreSQL's own formats.
-func parseFields(text string, of IntervalFields) (Period, error) {
+// parsePostgresInterval parses an interval in PostgreSQL's own formats.
+func parsePostgresInterval(text string, of IntervalFields) (Period, error) {
 	fields := intervalTokens.FindAllString(text, -1)
 	if rest := intervalTokens.ReplaceAllString(text, " "); strings.Trim(rest, " \t\n\r\v\f@,;!#$%&()*<=>?[]^_`{|}~\"'") != "" || len(fields) == 0 {
 		return Period{}, errSyntax
@@ -156,8 +157,8 @@ func parseFields(text string, of IntervalFields) (Period, error) {
 	return p, err
 }
 
-// addField adds a time of day, or a number whose unit is named; the zero unit if the text names none. It returns the field's unit, zero
-// for a time of day, and the unit of a bare number before the field.
+// addField adds a time of day, or a number of the unit named, which is zero if the text names none. It returns the
+// field's unit (zero for a time of day), and the unit of a bare number before the field.
 func (a *accumulator) addField(f string, named unit, of IntervalFields) (u, before unit, err error) {
 	if strings.Contains(f, ":") {
 		us, err := parseClock(f, of.MinuteToSecond)
@@ -199,7 +200,7 @@ func parseNumber(f string) (n int64, part float64, months bool, err error) {
 	}
 	if digits := strings.TrimLeft(f[:end], "+-"); digits != "" {
 		if n, err = strconv.ParseInt(f[:end], 10, 64); err != nil {
-			return 0, 0, false, errField
+			return 0, 0, false, errFieldRange
 		}
 	}
 	rest := f[end:]
@@ -212,7 +213,7 @@ func parseNumber(f string) (n int64, part float64, months bool, err error) {
 		}
 		n, months = n*12, true
 		if err != nil || m > 11 || n > math.MaxInt32 || n < math.MinInt32 {
-			return 0, 0, false, errField
+			return 0, 0, false, errFieldRange
 		}
 		if f[0] == '-' {
 			m = -m
@@ -248,14 +249,14 @@ func parseClock(f string, minutes bool) (int64, error) {
 	for i, s := range parts {
 		var err error
 		if n[i], err = strconv.ParseInt("0"+s, 10, 64); err != nil {
-			return 0, errField
+			return 0, errFieldRange
 		}
 	}
 	part, _ := strconv.ParseFloat("0."+fraction+"0", 64)
 	hours, ok := mulInts(n[0], 3600*microsPerSecond)
 	us, fits := addInts(hours, (n[1]*60+n[2])*microsPerSecond+int64(math.RoundToEven(part*microsPerSecond)))
 	if n[1] > 59 || n[2] > 60 || !ok || !fits && us != hours {
-		return 0, errField
+		return 0, errFieldRange
 	}
 	if f[0] == '-' {
 		us = -us
@@ -270,8 +271,8 @@ var (
 	isoUnits       = [2]map[string]string{{"Y": "year", "M": "month", "W": "week", "D": "day"}, {"H": "hour", "M": "minute", "S": "second"}}
 )
 
-// parseISO parses an interval in the formats of ISO 8601: P1Y2M3DT4H5M6S or P0001-02-03T04:05:06.
-func parseISO(text string) (Period, error) {
+// parseISOInterval parses an interval in the formats of ISO 8601: P1Y2M3DT4H5M6S or P0001-02-03T04:05:06.
+func parseISOInterval(text string) (Period, error) {
 	var a accumulator
 	add := func(number, unit string) error {
 		n, part, months, err := parseNumber(number + map[bool]string{true: "0"}[number == "" || strings.HasSuffix(number, "-") || strings.HasSuffix(number, "+")])

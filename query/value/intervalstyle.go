@@ -31,27 +31,28 @@ func (p Period) Format(style IntervalStyle) string {
 	f := p.parts()
 	switch style {
 	case ISOInterval:
-		return f.iso()
+		return f.formatISO()
 	case StandardInterval:
-		return f.standard()
+		return f.formatStandard()
 	case VerboseInterval:
-		return f.verbose()
+		return f.formatVerbose()
 	}
 	return p.String()
 }
 
-func magnitude(n int64) int64 { return max(n, -n) }
+func absInt(n int64) int64 { return max(n, -n) }
 
-// clockSeconds returns the seconds without a sign, with as many digits of their fraction as there are.
+// clockSeconds returns the seconds without a sign in a printf format, followed by their fraction without trailing
+// zeros.
 func (f intervalParts) clockSeconds(format string) string {
-	text := fmt.Sprintf(format, magnitude(f.seconds))
+	text := fmt.Sprintf(format, absInt(f.seconds))
 	if f.micros != 0 {
-		text += strings.TrimRight(fmt.Sprintf(".%06d", magnitude(f.micros)), "0")
+		text += strings.TrimRight(fmt.Sprintf(".%06d", absInt(f.micros)), "0")
 	}
 	return text
 }
 
-func (f intervalParts) iso() string {
+func (f intervalParts) formatISO() string {
 	if f == (intervalParts{}) {
 		return "PT0S"
 	}
@@ -78,9 +79,9 @@ func (f intervalParts) iso() string {
 	return b
 }
 
-// standard writes an interval of years and months, or one of days and times, as in the SQL standard. For others it
+// formatStandard writes an interval of years and months, or one of days and times, as in the SQL standard. For others it
 // writes all parts with their signs.
-func (f intervalParts) standard() string {
+func (f intervalParts) formatStandard() string {
 	negative, positive := false, false
 	for _, n := range []int64{f.years, f.months, f.days, f.hours, f.minutes, f.seconds, f.micros} {
 		negative, positive = negative || n < 0, positive || n > 0
@@ -97,8 +98,8 @@ func (f intervalParts) standard() string {
 		return "+"
 	}
 	if negative && positive || date && (f.days != 0 || clock) {
-		return fmt.Sprintf("%s%d-%d %s%d %s%d:%02d:%s", sign(f.years < 0 || f.months < 0), magnitude(f.years), magnitude(f.months), sign(f.days < 0), magnitude(f.days),
-			sign(f.hours < 0 || f.minutes < 0 || f.seconds < 0 || f.micros < 0), magnitude(f.hours), magnitude(f.minutes), f.clockSeconds("%02d"))
+		return fmt.Sprintf("%s%d-%d %s%d %s%d:%02d:%s", sign(f.years < 0 || f.months < 0), absInt(f.years), absInt(f.months), sign(f.days < 0), absInt(f.days),
+			sign(f.hours < 0 || f.minutes < 0 || f.seconds < 0 || f.micros < 0), absInt(f.hours), absInt(f.minutes), f.clockSeconds("%02d"))
 	}
 	b := ""
 	if negative {
@@ -106,15 +107,15 @@ func (f intervalParts) standard() string {
 	}
 	switch {
 	case date:
-		return b + fmt.Sprintf("%d-%d", magnitude(f.years), magnitude(f.months))
+		return b + fmt.Sprintf("%d-%d", absInt(f.years), absInt(f.months))
 	case f.days != 0:
-		b += fmt.Sprintf("%d ", magnitude(f.days))
+		b += fmt.Sprintf("%d ", absInt(f.days))
 	}
-	return b + fmt.Sprintf("%d:%02d:%s", magnitude(f.hours), magnitude(f.minutes), f.clockSeconds("%02d"))
+	return b + fmt.Sprintf("%d:%02d:%s", absInt(f.hours), absInt(f.minutes), f.clockSeconds("%02d"))
 }
 
-// verbose writes an interval in words. The first part decides whether it ends with "ago", which changes all signs.
-func (f intervalParts) verbose() string {
+// formatVerbose writes an interval in words. The first part decides whether it ends with "ago", which changes all signs.
+func (f intervalParts) formatVerbose() string {
 	b, first, ago := "@", true, false
 	add := func(n int64, unit string) {
 		if n == 0 {
@@ -145,7 +146,7 @@ func (f intervalParts) verbose() string {
 		if negative != ago {
 			b += "-"
 		}
-		if b += f.clockSeconds("%d") + " sec"; magnitude(f.seconds) != 1 || f.micros != 0 {
+		if b += f.clockSeconds("%d") + " sec"; absInt(f.seconds) != 1 || f.micros != 0 {
 			b += "s"
 		}
 		first = false

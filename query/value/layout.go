@@ -32,14 +32,14 @@ func (k Kind) Layout() Layout { return layouts[k] }
 // Bytes reports whether values are strings of bytes, which [Value.Text] returns.
 func (k Kind) Bytes() bool { return layouts[k] == LayoutTexts }
 
-// Exact reports whether values are equal only if they are the same, and are in the order of their integers or bytes. 0 and -0,
-// 1.0 and 1.00, a month and 30 days are equal and not the same.
+// Exact reports whether values compare as their integers or bytes do, so that equal values have the same
+// representation. Counterexamples are 0 and -0, 1.0 and 1.00, a month and 30 days.
 func (k Kind) Exact() bool {
 	return layouts[k] == LayoutInts || layouts[k] == LayoutTexts && k != JSONB && k != Array
 }
 
-// Digits returns how many digits a float of the kind is written with where a double precision is written with some: a real has nine
-// fewer.
+// Digits returns the significant digits to print for a float of the kind, given those for a double precision: a real
+// has nine fewer.
 func (k Kind) Digits(ofDouble int) int {
 	if k == Float4 {
 		return max(ofDouble-9, 1)

@@ -101,7 +101,8 @@ func parseNetwork(text string, k Kind) (Value, error) {
 	return NewNetwork(k, addr, bits), nil
 }
 
-// parseIPv4 parses an address of up to four numbers. Without a netmask, which is -1, that of a cidr follows from its class.
+// parseIPv4 parses an address of up to four numbers. It returns the address, its prefix length and whether it is valid.
+// bits is -1 without a netmask: the prefix length of a cidr then follows from its class.
 func parseIPv4(text string, bits int, k Kind) (netip.Addr, int, bool) {
 	var b [4]byte
 	parts := strings.Split(text, ".")

@@ -47,6 +47,7 @@ func (p Period) Add(o Period) (Period, error) { return p.add(o, 1) }
 // Sub returns p-o.
 func (p Period) Sub(o Period) (Period, error) { return p.add(o, -1) }
 
+// add returns p + sign*o. sign is 1 or -1.
 func (p Period) add(o Period, sign int64) (Period, error) {
 	us, ok := addInts(p.Micros, sign*o.Micros)
 	if o.Micros == math.MinInt64 && sign < 0 {

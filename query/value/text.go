@@ -57,7 +57,7 @@ func (v Value) Append(b []byte) []byte {
 	case JSONB:
 		return v.Document().Append(b)
 	case Date, Timestamp, TimestampTZ:
-		return v.appendMoment(b)
+		return v.appendDateTime(b)
 	case Inet, CIDR:
 		return appendNetwork(b, v, v.kind == CIDR)
 	case Interval:
@@ -179,7 +179,7 @@ func parse(text string, k Kind) (Value, error) {
 		d, err := parseDecimal(strings.TrimSpace(text))
 		if errors.Is(err, errSyntax) {
 			if f, err := parseFloat(text); err == nil { // NaN or infinity
-				return Value{}, errNoNumeric(f.Float())
+				return Value{}, errFloatNotFinite(f.Float())
 			}
 			return Value{}, errInvalidText(text, k)
 		}
@@ -273,9 +273,9 @@ func parseReal(text string) (Value, error) {
 func toReal(f float64) (Value, error) {
 	switch v := NewFloatOf(Float4, f); {
 	case math.IsInf(v.Float(), 0) && !math.IsInf(f, 0):
-		return Value{}, errFloat("overflow")
+		return Value{}, errFloatRange("overflow")
 	case v.Float() == 0 && f != 0:
-		return Value{}, errFloat("underflow")
+		return Value{}, errFloatRange("underflow")
 	default:
 		return v, nil
 	}
@@ -338,7 +338,7 @@ func decimalParts(text string) (digits string, scale int, negative bool, err err
 	}
 	switch {
 	case shift > maxExponent:
-		return "", 0, false, errNumeric()
+		return "", 0, false, errNumericOverflow()
 	case shift < -maxExponent:
 		return "", 0, false, errUnderflow()
 	}

@@ -20,7 +20,7 @@ func parseTimeOfDay(text string) (Value, error) {
 	}
 	us, err := parseZonedClock(" " + strings.TrimPrefix(trimmed, "T"))
 	if errors.Is(err, errSyntax) {
-		if m, dateErr := parseMoment(trimmed, MonthDayYear); dateErr == nil {
+		if m, dateErr := parseDateTime(trimmed, MonthDayYear); dateErr == nil {
 			us, err = m.us, nil
 		}
 	}
@@ -49,7 +49,8 @@ func parseZonedClock(text string) (int64, error) {
 	return parseTime(before)
 }
 
-// resultOfTimes is Result where an operand is a time of day. Other operators than those below have it as an interval.
+// resultOfTimes is Result where an operand is a time of day. Operators without an overload for times treat it as an
+// interval.
 func resultOfTimes(o Op, a, b Kind) (left, right, result Kind, ok bool) {
 	switch {
 	case a == Time && b == Interval && (o == Add || o == Sub):
@@ -117,7 +118,8 @@ func extractFromTime(name string, us int64) (Value, error) {
 	return Value{}, errUnit(name, Time)
 }
 
-// extractFromInfinity returns null for the periodic fields. Others would be infinite, which a numeric cannot be.
+// extractFromInfinity returns null for cyclic fields, such as the month. Others would be infinite, which a numeric
+// cannot be: they are an error.
 func extractFromInfinity(name string, k Kind) (Value, error) {
 	switch fieldName(name) {
 	case "microsecond", "millisecond", "second", "minute", "hour", "day", "month", "quarter", "week", "dow", "isodow", "doy",

@@ -70,7 +70,7 @@ func (k Kind) Integer() bool { return k >= Int2 && k <= Int8 }
 // Number reports whether the kind is a numeric type.
 func (k Kind) Number() bool { return k >= Int2 && k <= Float8 || k == Float4 }
 
-// Widens reports whether the kind is a number that is converted to another kind of numbers where that is expected.
+// Widens reports whether both kinds are numbers, and k is implicitly converted to the wider kind to.
 func (k Kind) Widens(to Kind) bool {
 	switch {
 	case !k.Number() || !to.Number():

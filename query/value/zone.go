@@ -10,7 +10,7 @@ import (
 
 // The functions of this file are for sessions whose time zone is not UTC. A nil zone is UTC everywhere.
 
-// ParseIn is Parse for a session with settings of its own.
+// ParseIn is Parse with the time zone and date order of a session.
 func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 	switch t.Kind {
 	case Array:
@@ -28,16 +28,17 @@ func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 	return v.applyModifier(t)
 }
 
-// NamesZone reports whether the text of a timestamp says of which time zone it is, so that it means the same in all sessions.
+// NamesZone reports whether the text of a timestamp has a time zone or is infinite, so that it means the same in all
+// sessions.
 func NamesZone(text string) bool {
 	if _, infinite := parseInfinity(text); infinite {
 		return true
 	}
-	m, err := parseMoment(text, MonthDayYear)
+	m, err := parseDateTime(text, MonthDayYear)
 	return err == nil && m.zoned
 }
 
-// AppendIn appends a value as Append does, but a timestamp with time zone as the clocks of a zone show it.
+// AppendIn appends a value as Append does, but a timestamp with time zone in the local time of a zone.
 func (v Value) AppendIn(b []byte, zone *time.Location) []byte {
 	switch {
 	case zone == nil:
@@ -62,8 +63,8 @@ func (v Value) AppendIn(b []byte, zone *time.Location) []byte {
 	return b
 }
 
-// AddIn adds an interval to a timestamp with time zone. Its months and days are counted by the clocks of a zone, so that a day has
-// 23 or 25 hours when they are changed.
+// AddIn adds an interval to a timestamp with time zone. It adds months and days in the local time of a zone, so a day
+// has 23 or 25 hours when daylight saving time changes.
 func AddIn(v Value, p Period, zone *time.Location) (Value, error) {
 	for _, part := range []Period{{Months: p.Months}, {Days: p.Days}} {
 		if zone == nil || part == (Period{}) {
@@ -86,18 +87,19 @@ func offsetAt(zone *time.Location, at int64) int64 {
 	if isInfinite(at) {
 		return 0
 	}
-	return timezone.Offset(zone, wholeSeconds(at)) * microsPerSecond
+	return timezone.Offset(zone, floorSeconds(at)) * microsPerSecond
 }
 
-// offsetOfLocal is likewise for a time that the clocks of the zone show.
+// offsetOfLocal is offsetAt for a local time of the zone.
 func offsetOfLocal(zone *time.Location, local int64) int64 {
 	if isInfinite(local) {
 		return 0
 	}
-	return timezone.OffsetOfLocal(zone, wholeSeconds(local)) * microsPerSecond
+	return timezone.OffsetOfLocal(zone, floorSeconds(local)) * microsPerSecond
 }
 
-func wholeSeconds(us int64) int64 {
+// floorSeconds converts microseconds to seconds, rounded down.
+func floorSeconds(us int64) int64 {
 	day, rest := splitTimestamp(us)
 	return day*86_400 + rest/microsPerSecond
 }

@@ -16,8 +16,8 @@ type Locale struct {
 	Order DateOrder
 }
 
-// A moment is a date and time as a text has them.
-type moment struct {
+// A parsedDateTime is a parsed date and time, before its time zone is applied.
+type parsedDateTime struct {
 	day, us int64
 	// zoned says that the text names a time zone: zone, or, if that is nil, one that is some microseconds east of UTC.
 	zoned bool
@@ -25,13 +25,13 @@ type moment struct {
 	east  int64
 }
 
-// parseMoment parses a date that can have a time and a time zone.
-func parseMoment(text string, order DateOrder) (m moment, err error) {
+// parseDateTime parses a date that can have a time and a time zone.
+func parseDateTime(text string, order DateOrder) (m parsedDateTime, err error) {
 	text = strings.TrimSpace(text)
-	if m, err = parseISOMoment(text); err == nil || !errors.Is(err, errSyntax) && len(text) > 4 && text[4] == '-' {
+	if m, err = parseISODateTime(text); err == nil || !errors.Is(err, errSyntax) && len(text) > 4 && text[4] == '-' {
 		return m, err
 	}
-	r, err := readMoment(text, order)
+	r, err := readDateTime(text, order)
 	if err != nil {
 		return m, err
 	}
@@ -42,8 +42,8 @@ func parseMoment(text string, order DateOrder) (m moment, err error) {
 	return m, err
 }
 
-// parseISOMoment parses ISO 8601, which nearly all texts have, and the only spelling that must be fast.
-func parseISOMoment(text string) (m moment, err error) {
+// parseISODateTime is the fast path of parseDateTime for ISO 8601, which nearly all texts use.
+func parseISODateTime(text string) (m parsedDateTime, err error) {
 	day, rest, err := parseDay(text)
 	if err != nil || rest == "" {
 		m.day, m.zoned = day, strings.EqualFold(text, "epoch")
@@ -61,8 +61,8 @@ func parseISOMoment(text string) (m moment, err error) {
 	return m, err
 }
 
-// errMoment completes an error of parseMoment.
-func errMoment(err error, text string, k Kind) error {
+// dateTimeError converts an error of parseDateTime to the SQL error for a text and a kind.
+func dateTimeError(err error, text string, k Kind) error {
 	switch {
 	case errors.Is(err, errSyntax):
 		return sqlstate.New(sqlstate.InvalidDatetime, "invalid input syntax for type %v: %q", k, text)
@@ -81,9 +81,9 @@ func parseDate(text string, in Locale) (Value, error) {
 		day, _ := splitTimestamp(us)
 		return NewDate(day), err
 	}
-	m, err := parseMoment(text, in.Order)
+	m, err := parseDateTime(text, in.Order)
 	if err != nil {
-		return Value{}, errMoment(err, text, Date)
+		return Value{}, dateTimeError(err, text, Date)
 	}
 	return checkedDate(m.day)
 }
@@ -100,9 +100,9 @@ func parseTimestamp(text string, k Kind, in Locale) (Value, error) {
 		}
 		return NewInt(k, us), err
 	}
-	m, err := parseMoment(text, in.Order)
+	m, err := parseDateTime(text, in.Order)
 	if err != nil {
-		return Value{}, errMoment(err, text, k)
+		return Value{}, dateTimeError(err, text, k)
 	}
 	us := m.day*microsPerDay + m.us
 	if !m.zoned {
@@ -118,15 +118,15 @@ func parseTimestamp(text string, k Kind, in Locale) (Value, error) {
 	return checkedTimestamp(us, k)
 }
 
-// DependsOnOrder reports whether the text of a date means another one, or none, in another order of day, month and year.
+// DependsOnOrder reports whether the DateOrder affects which date a text means, or whether it is valid.
 func DependsOnOrder(text string) bool {
 	text = strings.TrimSpace(text)
-	if _, err := parseISOMoment(text); err == nil {
+	if _, err := parseISODateTime(text); err == nil {
 		return false
 	}
-	first, err := parseMoment(text, MonthDayYear)
+	first, err := parseDateTime(text, MonthDayYear)
 	for _, o := range []DateOrder{DayMonthYear, YearMonthDay} {
-		if m, other := parseMoment(text, o); m.day != first.day || (err == nil) != (other == nil) {
+		if m, other := parseDateTime(text, o); m.day != first.day || (err == nil) != (other == nil) {
 			return true
 		}
 	}

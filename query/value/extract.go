@@ -10,18 +10,20 @@ import (
 // fieldName returns the full name of a date or time field, such as "hour" for "hrs".
 func fieldName(name string) string { return cmp.Or(fieldNames[name], name) }
 
+// errUnit returns the error for a field that a kind does not have: not supported if the name is known, otherwise not
+// recognized.
 func errUnit(name string, k Kind) error {
 	if fieldNames[name] != "" {
-		return errNoUnit(name, k)
+		return errUnitNotSupported(name, k)
 	}
 	return sqlstate.New(sqlstate.InvalidParameterValue, "unit %q not recognized for type %v", name, k)
 }
 
-func errNoUnit(name string, k Kind) error {
+func errUnitNotSupported(name string, k Kind) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "unit %q not supported for type %v", name, k)
 }
 
-func seconds(micros int64) Value { return NewDecimal(DecimalOf(micros, 6)) }
+func secondsAsNumeric(micros int64) Value { return NewDecimal(DecimalOf(micros, 6)) }
 
 // Extract returns a field of a date, timestamp or interval, as EXTRACT does. Seconds have six digits after
 // the decimal point.
@@ -45,7 +47,7 @@ func Extract(name string, v Value) (Value, error) {
 	switch f := fieldName(name); f {
 	case "epoch":
 		if v.kind != Date {
-			return seconds(v.n), nil
+			return secondsAsNumeric(v.n), nil
 		}
 		return NewDecimal(DecimalOf(day*86_400, 0)), nil
 	case "julian":
@@ -62,10 +64,10 @@ func Extract(name string, v Value) (Value, error) {
 		if v.kind == TimestampTZ {
 			return NewDecimal(Decimal{}), nil
 		}
-		return Value{}, errNoUnit(name, v.kind)
+		return Value{}, errUnitNotSupported(name, v.kind)
 	case "hour", "minute", "second", "millisecond", "microsecond":
 		if v.kind == Date {
-			return Value{}, errNoUnit(name, v.kind)
+			return Value{}, errUnitNotSupported(name, v.kind)
 		}
 		return extractFromPeriod(f, Period{Micros: rest})
 	}
@@ -111,6 +113,7 @@ func extractFromDay(f string, day int64) (n int, ok bool) {
 	return n, true
 }
 
+// extractFromPeriod is Extract for an interval.
 func extractFromPeriod(name string, p Period) (Value, error) {
 	n := int64(0)
 	years, months := int64(p.Months/12), int64(p.Months%12)
@@ -134,7 +137,7 @@ func extractFromPeriod(name string, p Period) (Value, error) {
 	case "minute":
 		n = p.Micros / microsPerSecond / 60 % 60
 	case "second":
-		return seconds(p.Micros % (60 * microsPerSecond)), nil
+		return secondsAsNumeric(p.Micros % (60 * microsPerSecond)), nil
 	case "millisecond":
 		return NewDecimal(DecimalOf(p.Micros%(60*microsPerSecond), 3)), nil
 	case "microsecond":
@@ -192,6 +195,7 @@ var clockUnits = map[string]int64{"hour": 3600 * microsPerSecond, "minute": 60 *
 // monthUnits has the lengths of date fields in months.
 var monthUnits = map[string]int32{"millennium": 12_000, "century": 1200, "decade": 120, "year": 12, "quarter": 3, "month": 1}
 
+// truncatePeriod is TruncateTime for an interval.
 func truncatePeriod(name string, p Period) (Value, error) {
 	f := fieldName(name)
 	if unit := monthUnits[f]; unit > 0 {

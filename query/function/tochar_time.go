@@ -28,8 +28,8 @@ type timePattern struct {
 var timePatterns = map[string]timePattern{
 	"HH24": {number: func(c clock) int { return c.Hour() }, digits: 2}, "HH12": {number: hour12, digits: 2}, "HH": {number: hour12, digits: 2},
 	"MI": {number: func(c clock) int { return c.Minute() }, digits: 2}, "SS": {number: func(c clock) int { return c.Second() }, digits: 2},
-	"MS": {text: fraction(3)}, "US": {text: fraction(6)},
-	"FF1": {text: fraction(1)}, "FF2": {text: fraction(2)}, "FF3": {text: fraction(3)}, "FF4": {text: fraction(4)}, "FF5": {text: fraction(5)}, "FF6": {text: fraction(6)},
+	"MS": {text: fractionOfSecond(3)}, "US": {text: fractionOfSecond(6)},
+	"FF1": {text: fractionOfSecond(1)}, "FF2": {text: fractionOfSecond(2)}, "FF3": {text: fractionOfSecond(3)}, "FF4": {text: fractionOfSecond(4)}, "FF5": {text: fractionOfSecond(5)}, "FF6": {text: fractionOfSecond(6)},
 	"SSSS": {number: secondOfDay}, "SSSSS": {number: secondOfDay},
 	"AM": {text: meridiem("AM", "PM")}, "PM": {text: meridiem("AM", "PM")}, "A.M.": {text: meridiem("A.M.", "P.M.")}, "P.M.": {text: meridiem("A.M.", "P.M.")},
 	"Y,YYY": {text: func(c clock) string { return fmt.Sprintf("%d,%03d", c.Year()/1000, c.Year()%1000) }},
@@ -47,7 +47,7 @@ var timePatterns = map[string]timePattern{
 	"CC": {number: func(c clock) int { return (c.Year() + 99) / 100 }, digits: 2}, "Q": {number: func(c clock) int { return (int(c.Month()) + 2) / 3 }},
 	"J":  {number: func(c clock) int { return int((c.Unix() + 2_440_588*86_400) / 86_400) }},
 	"RM": {text: func(c clock) string { return strings.Fields("I II III IV V VI VII VIII IX X XI XII")[c.Month()-1] }, width: 4},
-	"TZ": {text: func(c clock) string { return c.zone }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offset},
+	"TZ": {text: func(c clock) string { return c.zone }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offsetText},
 }
 
 // patternsByLength are the names of the patterns, the longest first.
@@ -67,7 +67,7 @@ func isoDay(c clock) int      { return int(c.Weekday()+6)%7 + 1 }
 
 func constantText(s string) func(clock) string { return func(clock) string { return s } }
 
-func fraction(digits int) func(clock) string {
+func fractionOfSecond(digits int) func(clock) string {
 	return func(c clock) string { return fmt.Sprintf("%06d", c.Nanosecond()/1000)[:digits] }
 }
 
@@ -80,11 +80,12 @@ func meridiem(am, pm string) func(clock) string {
 	}
 }
 
-// The offset of the clock from UTC, as a format shows it.
+// offsetHours and offsetMinutes return the parts of the offset from UTC, for the patterns TZH and TZM.
 func offsetHours(c clock) string   { return c.Format("-07") }
 func offsetMinutes(c clock) string { return c.Format("-0700")[3:] }
 
-func offset(c clock) string {
+// offsetText returns the offset from UTC for the pattern OF: with minutes only if they are not zero.
+func offsetText(c clock) string {
 	if offsetMinutes(c) == "00" {
 		return offsetHours(c)
 	}
@@ -93,7 +94,7 @@ func offset(c clock) string {
 
 func timeToChar(a args) (value.Value, error) { return TimeToChar(a[0], a[1].Text(), time.UTC) }
 
-// TimeToChar implements to_char for times. Those with a time zone are shown in the given one. Quoted text and characters that are no
+// TimeToChar implements to_char for times. Those with a time zone are shown in the given one. Quoted text and characters that are not a
 // pattern are copied.
 func TimeToChar(v value.Value, format string, zone *time.Location) (value.Value, error) {
 	c := clock{Time: time.UnixMicro(v.Int()).UTC()}

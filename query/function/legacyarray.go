@@ -7,20 +7,20 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// In clusters of format 1 arrays are texts, such as {a,"b c",NULL}, whose subscripts begin at 1. The functions of this file are
-// Former: fragments of older nodes call them, and no statement does.
+// In clusters of format 1 arrays are texts, such as {a,"b c",NULL}, whose subscripts begin at 1. The functions of this file
+// have Scalar.Former set: fragments of older nodes call them, and no statement does.
 
 // ElementsOf returns the elements of an array, which is a text in fragments of older nodes.
 func ElementsOf(list value.Value) ([]value.Value, error) {
 	if list.Kind() == value.Array {
 		return list.Elements(), nil
 	}
-	items, _, err := formerElements(list.Text())
+	items, _, err := legacyElements(list.Text())
 	return items, err
 }
 
-// formerElements parses an array or a vector. It returns the elements as text, and the first subscript.
-func formerElements(list string) (all []value.Value, first int64, err error) {
+// legacyElements parses an array or a vector. It returns the elements as text, and the first subscript.
+func legacyElements(list string) (all []value.Value, first int64, err error) {
 	body, array := strings.CutPrefix(strings.TrimSpace(list), "{")
 	if !array {
 		for f := range strings.FieldsSeq(list) {
@@ -37,7 +37,7 @@ func formerElements(list string) (all []value.Value, first int64, err error) {
 	if strings.TrimSpace(body) == "" {
 		return nil, 1, nil
 	}
-	all, ok, err := splitFormerElements(body)
+	all, ok, err := splitLegacyElements(body)
 	switch {
 	case err != nil:
 		return nil, 0, err
@@ -47,8 +47,8 @@ func formerElements(list string) (all []value.Value, first int64, err error) {
 	return all, 1, nil
 }
 
-// splitFormerElements splits the text between the braces of an array. ok is false if a quote is not closed or an element is missing.
-func splitFormerElements(body string) (all []value.Value, ok bool, err error) {
+// splitLegacyElements splits the text between the braces of an array. ok is false if a quote is not closed or an element is missing.
+func splitLegacyElements(body string) (all []value.Value, ok bool, err error) {
 	var text strings.Builder
 	quoted, inside, missing := false, false, false
 	endElement := func() {
@@ -101,8 +101,8 @@ func quoteElement(v value.Value) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
 }
 
-// formerList writes values as an array.
-func formerList(a []value.Value) (value.Value, error) {
+// legacyArrayText returns the text of an array with these values.
+func legacyArrayText(a []value.Value) (value.Value, error) {
 	items := make([]string, len(a))
 	for i, v := range a {
 		items[i] = quoteElement(v)
@@ -110,13 +110,13 @@ func formerList(a []value.Value) (value.Value, error) {
 	return value.NewText("{" + strings.Join(items, ",") + "}"), nil
 }
 
-// isAny implements x = ANY (array). The elements are parsed as the kind of x. If no element is equal but one is
+// legacyEqualsAny implements x = ANY (array). The elements are parsed as the kind of x. If no element is equal but one is
 // null, the result is null. It is false for an empty array, even if x is null.
-func isAny(a args) (value.Value, error) {
+func legacyEqualsAny(a args) (value.Value, error) {
 	if a[1].IsNull() {
 		return value.Value{}, nil
 	}
-	list, _, err := formerElements(a[1].Text())
+	list, _, err := legacyElements(a[1].Text())
 	if err != nil || len(list) > 0 && a[0].IsNull() {
 		return value.Value{}, err
 	}
@@ -137,28 +137,28 @@ func isAny(a args) (value.Value, error) {
 	return none, nil
 }
 
-// concatArrays concatenates two arrays. A null counts as an empty array.
-func concatArrays(a args) (value.Value, error) {
+// legacyArrayCat concatenates two arrays. A null counts as an empty array.
+func legacyArrayCat(a args) (value.Value, error) {
 	if a[0].IsNull() || a[1].IsNull() {
 		return a[map[bool]int{true: 1}[a[0].IsNull()]], nil
 	}
-	first, _, err := formerElements(a[0].Text())
+	first, _, err := legacyElements(a[0].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	second, _, err := formerElements(a[1].Text())
+	second, _, err := legacyElements(a[1].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	return formerList(append(first, second...))
+	return legacyArrayText(append(first, second...))
 }
 
-// arrayRemove implements array_remove. The elements are parsed as the kind of the one to remove.
-func arrayRemove(a args) (value.Value, error) {
+// legacyArrayRemove implements array_remove. The elements are parsed as the kind of the one to remove.
+func legacyArrayRemove(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return value.Value{}, nil
 	}
-	list, _, err := formerElements(a[0].Text())
+	list, _, err := legacyElements(a[0].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -176,15 +176,15 @@ func arrayRemove(a args) (value.Value, error) {
 			left = append(left, e)
 		}
 	}
-	return formerList(left)
+	return legacyArrayText(left)
 }
 
-// arrayToString implements array_to_string.
-func arrayToString(a args) (value.Value, error) {
+// legacyArrayToString implements array_to_string.
+func legacyArrayToString(a args) (value.Value, error) {
 	if a[0].IsNull() || a[1].IsNull() {
 		return value.Value{}, nil
 	}
-	list, _, err := formerElements(a[0].Text())
+	list, _, err := legacyElements(a[0].Text())
 	var texts []string
 	for _, e := range list {
 		if !e.IsNull() {
@@ -196,16 +196,16 @@ func arrayToString(a args) (value.Value, error) {
 	return value.NewText(strings.Join(texts, a[1].Text())), err
 }
 
-// elementAt returns the element with a subscript, null if there is none.
-func elementAt(a args) (value.Value, error) {
-	list, first, err := formerElements(a[0].Text())
+// legacyElementAt returns the element with a subscript, null if there is none.
+func legacyElementAt(a args) (value.Value, error) {
+	list, first, err := legacyElements(a[0].Text())
 	if i := a[1].Int() - first; err == nil && i >= 0 && i < int64(len(list)) {
 		return list[i], nil
 	}
 	return value.Value{}, err
 }
 
-// seriesStep returns the n-th number of a series, null after the last one.
+// seriesStep returns number n, from 0, of the series between the first two arguments; null after the last one.
 func seriesStep(a args) (value.Value, error) {
 	from, to, n := a[0].Int(), a[1].Int(), a[2].Int()
 	switch {
@@ -217,11 +217,11 @@ func seriesStep(a args) (value.Value, error) {
 	return value.NewInt(value.Int8, from+n), nil
 }
 
-// formerBound returns a function of an array and a dimension. It passes the length and the first subscript to f.
+// legacyArrayBound returns a function of an array and a dimension. It passes the length and the first subscript to f.
 // The result is null for an empty array, and for any dimension other than 1.
-func formerBound(f func(n, first int64) int64) func(args) (value.Value, error) {
+func legacyArrayBound(f func(n, first int64) int64) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
-		list, first, err := formerElements(a[0].Text())
+		list, first, err := legacyElements(a[0].Text())
 		if err != nil || len(list) == 0 || a[1].Int() != 1 {
 			return value.Value{}, err
 		}
@@ -229,48 +229,49 @@ func formerBound(f func(n, first int64) int64) func(args) (value.Value, error) {
 	}
 }
 
-func formerCardinality(a args) (value.Value, error) {
-	list, _, err := formerElements(a[0].Text())
+func legacyCardinality(a args) (value.Value, error) {
+	list, _, err := legacyElements(a[0].Text())
 	return value.NewInt(int4, int64(len(list))), err
 }
 
-var formerArrayFunctions = former([]Scalar{
-	{Name: "list of", Result: text, call: formerList},
-	{Name: "list of", Args: kind{value.Null}, More: true, Result: text, Nulls: true, call: formerList},
+var legacyArrayFunctions = markLegacy([]Scalar{
+	{Name: "list of", Result: text, call: legacyArrayText},
+	{Name: "list of", Args: kind{value.Null}, More: true, Result: text, Nulls: true, call: legacyArrayText},
 	{Name: "list in", Args: kind{text}, Result: text, call: func(a args) (value.Value, error) {
-		list, _, err := formerElements(a[0].Text())
+		list, _, err := legacyElements(a[0].Text())
 		if err != nil {
 			return value.Value{}, err
 		}
-		return formerList(list)
+		return legacyArrayText(list)
 	}},
-	{Name: "is any", Args: kind{value.Null, text}, Result: value.Bool, Nulls: true, call: isAny},
-	{Name: "element", Args: kind{text, value.Int8}, Result: text, call: elementAt},
+	{Name: "is any", Args: kind{value.Null, text}, Result: value.Bool, Nulls: true, call: legacyEqualsAny},
+	{Name: "element", Args: kind{text, value.Int8}, Result: text, call: legacyElementAt},
 	{Name: "item", Args: kind{value.Null}, Result: text, Nulls: true, call: func(a args) (value.Value, error) { return value.NewText(quoteElement(a[0])), nil }},
 	{Name: "step", Args: kind{value.Int8, value.Int8, value.Int8}, Result: value.Int8, call: seriesStep},
-	{Name: "join lists", Args: kind{text, text}, Result: text, Nulls: true, call: concatArrays},
-	{Name: "array_remove", Args: kind{text, value.Null}, Result: text, Nulls: true, call: arrayRemove},
-	{Name: "array_to_string", Args: kind{text, text}, Result: text, call: arrayToString},
-	{Name: "array_to_string", Args: kind{text, text, text}, Result: text, Nulls: true, call: arrayToString},
-	{Name: "array_length", Args: kind{text, int4}, Result: int4, call: formerBound(func(n, _ int64) int64 { return n })},
-	{Name: "array_lower", Args: kind{text, int4}, Result: int4, call: formerBound(func(_, first int64) int64 { return first })},
-	{Name: "array_upper", Args: kind{text, int4}, Result: int4, call: formerBound(func(n, first int64) int64 { return first + n - 1 })},
-	{Name: "cardinality", Args: kind{text}, Result: int4, call: formerCardinality},
+	{Name: "join lists", Args: kind{text, text}, Result: text, Nulls: true, call: legacyArrayCat},
+	{Name: "array_remove", Args: kind{text, value.Null}, Result: text, Nulls: true, call: legacyArrayRemove},
+	{Name: "array_to_string", Args: kind{text, text}, Result: text, call: legacyArrayToString},
+	{Name: "array_to_string", Args: kind{text, text, text}, Result: text, Nulls: true, call: legacyArrayToString},
+	{Name: "array_length", Args: kind{text, int4}, Result: int4, call: legacyArrayBound(func(n, _ int64) int64 { return n })},
+	{Name: "array_lower", Args: kind{text, int4}, Result: int4, call: legacyArrayBound(func(_, first int64) int64 { return first })},
+	{Name: "array_upper", Args: kind{text, int4}, Result: int4, call: legacyArrayBound(func(n, first int64) int64 { return first + n - 1 })},
+	{Name: "cardinality", Args: kind{text}, Result: int4, call: legacyCardinality},
 })
 
-func former(list []Scalar) []Scalar {
+// markLegacy sets Former in all functions of list, and returns it.
+func markLegacy(list []Scalar) []Scalar {
 	for i := range list {
 		list[i].Former = true
 	}
 	return list
 }
 
-// A formerArrayAgg is array_agg of elements that the function "item" has written. The result is null without rows.
-type formerArrayAgg struct {
+// A legacyArrayAgg is array_agg of elements that the function "item" has written. The result is null without rows.
+type legacyArrayAgg struct {
 	text strings.Builder
 }
 
-func (g *formerArrayAgg) Add(a []value.Value) error {
+func (g *legacyArrayAgg) Add(a []value.Value) error {
 	if g.text.Len() > MaxTextBytes {
 		return errTooLong()
 	}
@@ -279,7 +280,7 @@ func (g *formerArrayAgg) Add(a []value.Value) error {
 	return nil
 }
 
-func (g *formerArrayAgg) Result() (value.Value, error) {
+func (g *legacyArrayAgg) Result() (value.Value, error) {
 	if g.text.Len() == 0 {
 		return value.Value{}, nil
 	}

@@ -68,7 +68,7 @@ func parseNumberFormat(format string) (*numberFormat, error) {
 	return p, nil
 }
 
-// addDigit counts a digit position.
+// addDigit counts a digit position, "9" or "0". behind says that it follows the decimal point.
 func (p *numberFormat) addDigit(word string, behind bool) {
 	switch {
 	case behind:
@@ -106,7 +106,7 @@ func numberToChar(a args) (value.Value, error) {
 	return value.NewText(p.format(d.Sign() < 0, whole, behind)), nil
 }
 
-// format writes the digits into the format.
+// format returns the formatted number. whole and behind are its digits before and after the point.
 func (p *numberFormat) format(negative bool, whole, behind string) string {
 	var b strings.Builder
 	begun, place := false, 0 // whether a digit or the point was written; digit positions so far
