@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A Zone is the zone map of a column: its minimum and maximum, and whether there are nulls.
+// A Zone is the zone map of a column: its minimum and maximum, and the number of nulls.
 type Zone struct {
 	// Low and High are the minimum and maximum, or null if all values are null.
 	Low, High value.Value
@@ -21,15 +21,15 @@ type Packed struct {
 	rows  int
 	zone  Zone
 	nulls []bool
-	// Integers are encoded as differences to base, in the narrowest of one, two and four that fits, or in none of
+	// Integers are encoded as differences to base, in the narrowest of the three slices that fits, or in none of
 	// them if all are equal (frame of reference). Texts with few distinct values are encoded as indexes into words
-	// (dictionary), in one.
-	base  int64
-	one   []uint8
-	two   []uint16
-	four  []uint32
-	words []string
-	plain *Vector // the uncompressed values, if compression does not save memory
+	// (dictionary), in offsets8.
+	base      int64
+	offsets8  []uint8
+	offsets16 []uint16
+	offsets32 []uint32
+	words     []string
+	plain     *Vector // the uncompressed values, if compression does not save memory
 }
 
 // Pack compresses a vector. The result keeps no reference to it.
@@ -87,11 +87,11 @@ func (p *Packed) packInts(v *Vector) {
 	switch width := uint64(high) - uint64(low); {
 	case width == 0:
 	case width <= math.MaxUint8:
-		p.one = packOffsets[uint8](v, low)
+		p.offsets8 = packOffsets[uint8](v, low)
 	case width <= math.MaxUint16:
-		p.two = packOffsets[uint16](v, low)
+		p.offsets16 = packOffsets[uint16](v, low)
 	case width <= math.MaxUint32:
-		p.four = packOffsets[uint32](v, low)
+		p.offsets32 = packOffsets[uint32](v, low)
 	default:
 		p.plain = new(Vector)
 		p.plain.Append(v, All(p.rows))
@@ -109,8 +109,8 @@ func packOffsets[T uint8 | uint16 | uint32](v *Vector, base int64) []T {
 	return out
 }
 
-// packTexts compresses texts with a dictionary if there are at most 256 distinct ones. It returns the texts as
-// a vector that shares no memory with v.
+// packTexts compresses texts with a dictionary if there are at most 256 distinct ones, and otherwise copies them. It
+// returns the texts as a vector that shares no memory with v.
 func (p *Packed) packTexts(v *Vector) *Vector {
 	own := &Vector{Kind: v.Kind, Nulls: p.nulls, Texts: make([]string, p.rows)}
 	places, codes := map[string]uint8{}, make([]uint8, p.rows)
@@ -139,7 +139,7 @@ func (p *Packed) packTexts(v *Vector) *Vector {
 				own.Texts[i] = p.words[at]
 			}
 		}
-		p.one = codes
+		p.offsets8 = codes
 		return own
 	}
 	var all strings.Builder
@@ -172,16 +172,16 @@ func (p *Packed) Unpack(buffer *Vector) *Vector {
 	switch {
 	case p.kind.Bytes():
 		if len(p.words) > 0 {
-			for i, at := range p.one {
+			for i, at := range p.offsets8 {
 				buffer.Texts[i] = p.words[at]
 			}
 		}
-	case p.one != nil:
-		unpackOffsets(buffer.Ints, p.one, p.base)
-	case p.two != nil:
-		unpackOffsets(buffer.Ints, p.two, p.base)
-	case p.four != nil:
-		unpackOffsets(buffer.Ints, p.four, p.base)
+	case p.offsets8 != nil:
+		unpackOffsets(buffer.Ints, p.offsets8, p.base)
+	case p.offsets16 != nil:
+		unpackOffsets(buffer.Ints, p.offsets16, p.base)
+	case p.offsets32 != nil:
+		unpackOffsets(buffer.Ints, p.offsets32, p.base)
 	default:
 		for i := range buffer.Ints {
 			buffer.Ints[i] = p.base
@@ -200,7 +200,7 @@ func unpackOffsets[T uint8 | uint16 | uint32](out []int64, of []T, base int64) {
 
 // Bytes returns the approximate memory in bytes.
 func (p *Packed) Bytes() int64 {
-	n := 256 + len(p.nulls) + len(p.one) + 2*len(p.two) + 4*len(p.four)
+	n := 256 + len(p.nulls) + len(p.offsets8) + 2*len(p.offsets16) + 4*len(p.offsets32)
 	for _, s := range p.words {
 		n += 16 + len(s)
 	}

@@ -29,15 +29,15 @@ func (v *Vector) Reset(k value.Kind, n int) {
 	v.Kind, v.Nulls = k, v.Nulls[:0]
 	switch k.Layout() {
 	case value.LayoutFloats:
-		v.Floats = resize(v.Floats, n)
+		v.Floats = setLength(v.Floats, n)
 	case value.LayoutDecimals:
-		v.Decimals = resize(v.Decimals, n)
+		v.Decimals = setLength(v.Decimals, n)
 	case value.LayoutTexts:
-		v.Texts = resize(v.Texts, n)
+		v.Texts = setLength(v.Texts, n)
 	case value.LayoutPeriods:
-		v.Periods = resize(v.Periods, n)
+		v.Periods = setLength(v.Periods, n)
 	default:
-		v.Ints = resize(v.Ints, n)
+		v.Ints = setLength(v.Ints, n)
 	}
 	if k == value.Null {
 		v.setAllNull(n)
@@ -45,13 +45,14 @@ func (v *Vector) Reset(k value.Kind, n int) {
 }
 
 func (v *Vector) setAllNull(n int) {
-	v.Nulls = resize(v.Nulls, n)
+	v.Nulls = setLength(v.Nulls, n)
 	for i := range v.Nulls {
 		v.Nulls[i] = true
 	}
 }
 
-func resize[T any](s []T, n int) []T {
+// setLength returns a slice of length n with undefined elements. It reuses s if that has the capacity.
+func setLength[T any](s []T, n int) []T {
 	if n <= cap(s) {
 		return s[:n]
 	}
@@ -79,7 +80,7 @@ func (v *Vector) Null(i int) bool { return len(v.Nulls) > 0 && v.Nulls[i] }
 // SetNull sets a value to null.
 func (v *Vector) SetNull(i int) {
 	if len(v.Nulls) == 0 {
-		v.Nulls = resize(v.Nulls, v.Len())
+		v.Nulls = setLength(v.Nulls, v.Len())
 		clear(v.Nulls)
 	}
 	v.Nulls[i] = true

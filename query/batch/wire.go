@@ -28,6 +28,7 @@ func Append(b []byte, from *Batch) []byte {
 	return b
 }
 
+// appendWire encodes the values of some rows as one column: see Append.
 func (v *Vector) appendWire(b []byte, rows []int32) []byte {
 	b = append(b, byte(v.Kind))
 	if len(v.Nulls) == 0 {
@@ -144,7 +145,7 @@ func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 			return int64(lo)
 		})
 	}
-	b = append(b, mixed)
+	b = append(b, mixedScales)
 	for _, r := range rows {
 		var d value.Decimal
 		if !v.Null(int(r)) {
@@ -157,8 +158,8 @@ func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 	return b
 }
 
-// mixed replaces the common scale of the decimals if each has its own.
-const mixed = 0xff
+// mixedScales replaces the common scale of the decimals if each has its own.
+const mixedScales = 0xff
 
 // Read decodes a batch into the vectors of another one, and returns the bytes after it. Texts are copied.
 func Read(b []byte, into *Batch) (rest []byte, err error) {
@@ -173,7 +174,7 @@ func Read(b []byte, into *Batch) (rest []byte, err error) {
 	}
 	into.Columns = into.Columns[:columns]
 	for _, v := range into.Columns {
-		r.vector(v, int(rows))
+		r.readVector(v, int(rows))
 		if r.bad {
 			return nil, ErrMalformed
 		}
@@ -186,7 +187,8 @@ type batchReader struct {
 	bad  bool
 }
 
-func (r *batchReader) cut(n int) []byte {
+// next returns the next n bytes. If there are fewer, or n is negative, it marks the input as malformed and returns nil.
+func (r *batchReader) next(n int) []byte {
 	if n < 0 || n > len(r.rest) {
 		r.bad, r.rest = true, nil
 		return nil
@@ -197,7 +199,7 @@ func (r *batchReader) cut(n int) []byte {
 }
 
 func (r *batchReader) byte() byte {
-	if b := r.cut(1); b != nil {
+	if b := r.next(1); b != nil {
 		return b[0]
 	}
 	return 0
@@ -206,19 +208,20 @@ func (r *batchReader) byte() byte {
 func (r *batchReader) uvarint() uint64 {
 	u, n := binary.Uvarint(r.rest)
 	if n <= 0 {
-		r.cut(-1)
+		r.next(-1)
 		return 0
 	}
 	r.rest = r.rest[n:]
 	return u
 }
 
-func (r *batchReader) vector(v *Vector, n int) {
+// readVector decodes a column of n rows into v.
+func (r *batchReader) readVector(v *Vector, n int) {
 	kind := value.Kind(r.byte())
 	flags := r.byte()
 	var nulls []byte
 	if flags == 1 {
-		nulls = r.cut((n + 7) / 8)
+		nulls = r.next((n + 7) / 8)
 	}
 	if r.bad || !kind.Known() || flags > 1 || kind == value.Null && nulls == nil && n > 0 {
 		r.bad = true
@@ -232,7 +235,7 @@ func (r *batchReader) vector(v *Vector, n int) {
 	}
 	v.Reset(kind, n)
 	if kind != value.Null && nulls != nil {
-		v.Nulls = resize(v.Nulls, n)
+		v.Nulls = setLength(v.Nulls, n)
 	}
 	for i := range v.Nulls {
 		v.Nulls[i] = nulls[i/8]>>(i%8)&1 == 1
@@ -242,16 +245,16 @@ func (r *batchReader) vector(v *Vector, n int) {
 	}
 	switch layout {
 	case value.LayoutFloats:
-		b := r.cut(8 * n)
+		b := r.next(8 * n)
 		for i := range v.Floats {
 			v.Floats[i] = math.Float64frombits(binary.LittleEndian.Uint64(b[8*i:]))
 		}
 	case value.LayoutDecimals:
-		r.decimals(v)
+		r.readDecimals(v)
 	case value.LayoutTexts:
-		r.texts(v)
+		r.readTexts(v)
 	case value.LayoutPeriods:
-		b := r.cut(16 * n)
+		b := r.next(16 * n)
 		for i := range v.Periods {
 			p := b[16*i:]
 			v.Periods[i] = value.Period{
@@ -259,29 +262,30 @@ func (r *batchReader) vector(v *Vector, n int) {
 			}
 		}
 	default:
-		r.ints(v.Ints)
+		r.readInts(v.Ints)
 	}
 }
 
 // maxRows bounds the rows of a batch. The length of the message does not, because equal integers take no bytes.
 const maxRows = 1 << 22
 
-func (r *batchReader) ints(to []int64) {
+// readInts decodes what appendInts has written into to.
+func (r *batchReader) readInts(to []int64) {
 	if len(to) == 0 {
 		return
 	}
 	low, n := binary.Varint(r.rest)
 	if n <= 0 {
-		r.cut(-1)
+		r.next(-1)
 		return
 	}
-	r.cut(n)
+	r.next(n)
 	width := int(r.byte())
 	if width > 8 {
-		r.cut(-1)
+		r.next(-1)
 		return
 	}
-	b := r.cut(width * len(to))
+	b := r.next(width * len(to))
 	if r.bad {
 		return
 	}
@@ -298,11 +302,11 @@ func (r *batchReader) ints(to []int64) {
 	}
 }
 
-func (r *batchReader) decimals(v *Vector) {
+func (r *batchReader) readDecimals(v *Vector) {
 	scale := r.byte()
-	if scale != mixed {
-		v.Ints = resize(v.Ints, len(v.Decimals))
-		r.ints(v.Ints)
+	if scale != mixedScales {
+		v.Ints = setLength(v.Ints, len(v.Decimals))
+		r.readInts(v.Ints)
 		if r.bad || scale > value.MaxScale {
 			r.bad = true
 			return
@@ -313,7 +317,7 @@ func (r *batchReader) decimals(v *Vector) {
 		v.Ints = v.Ints[:0]
 		return
 	}
-	b := r.cut(17 * len(v.Decimals))
+	b := r.next(17 * len(v.Decimals))
 	if r.bad {
 		return
 	}
@@ -325,23 +329,23 @@ func (r *batchReader) decimals(v *Vector) {
 	}
 }
 
-func (r *batchReader) texts(v *Vector) {
-	v.Ints = resize(v.Ints, len(v.Texts))
+func (r *batchReader) readTexts(v *Vector) {
+	v.Ints = setLength(v.Ints, len(v.Texts))
 	defer func() { v.Ints = v.Ints[:0] }()
-	r.ints(v.Ints)
+	r.readInts(v.Ints)
 	total := int64(0)
 	for _, n := range v.Ints {
 		if n < 0 || n > int64(len(r.rest)) {
-			r.cut(-1)
+			r.next(-1)
 			return
 		}
 		total += n
 	}
 	if total > int64(len(r.rest)) {
-		r.cut(-1)
+		r.next(-1)
 		return
 	}
-	s := string(r.cut(int(total))) // one copy for all
+	s := string(r.next(int(total))) // one copy for all
 	for i, n := range v.Ints {
 		if v.Kind == value.UUID && n != value.UUIDBytes && !v.Null(i) {
 			r.bad = true

@@ -44,7 +44,8 @@ func (c *Cache) OpenBackward(rows *txn.Rows, t *catalog.Table, start, end string
 	return c.open(rows, t, start, end, columns, skip, true)
 }
 
-// OpenKnown is Open for a transaction that may read only a part of the range. It does not build a mirror.
+// OpenKnown is Open for a transaction that may read only a part of the range. It returns nil unless the mirror exists
+// already.
 func (c *Cache) OpenKnown(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	if !rows.Complete() {
 		return nil
@@ -94,7 +95,8 @@ func (c *Cache) drop(at mirrorKey, m *mirror) {
 	}
 }
 
-// evictFor evicts the least recently read mirrors until half of the limit is free, and returns the free bytes.
+// evictFor evicts the least recently read mirrors other than m until half of the limit is free, and returns the free
+// bytes.
 func (c *Cache) evictFor(m *mirror) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

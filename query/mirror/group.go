@@ -21,6 +21,7 @@ type group struct {
 	lastChange hlc.Timestamp   // the latest timestamp in validFrom and validTo
 }
 
+// newGroup returns an empty group whose columns have the kinds of like.
 func newGroup(like []*batch.Vector) *group {
 	g := &group{}
 	for _, c := range like {
@@ -93,15 +94,16 @@ func (g *group) latestChange(at, horizon hlc.Timestamp) (latest hlc.Timestamp) {
 	return latest
 }
 
-// A keys has the sorted keys of a group's rows, without their common prefix.
-type keys struct {
+// A keyIndex has the sorted keys of a group's rows, without their common prefix.
+type keyIndex struct {
 	common string // common prefix
 	rest   string // the remainders of all keys, concatenated
 	ends   []uint32
 }
 
-func newKeys(list []string) keys {
-	k, last := keys{common: list[0]}, list[len(list)-1]
+// newKeyIndex returns the index of a list of keys, which must be sorted and not empty.
+func newKeyIndex(list []string) keyIndex {
+	k, last := keyIndex{common: list[0]}, list[len(list)-1]
 	for !strings.HasPrefix(last, k.common) {
 		k.common = k.common[:len(k.common)-1]
 	}
@@ -117,7 +119,7 @@ func newKeys(list []string) keys {
 }
 
 // at returns the key of a row without the common prefix.
-func (k *keys) at(row int) string {
+func (k *keyIndex) at(row int) string {
 	if row == 0 {
 		return k.rest[:k.ends[0]]
 	}
@@ -125,7 +127,7 @@ func (k *keys) at(row int) string {
 }
 
 // find returns the row with a key, -1 if there is none.
-func (k *keys) find(key string) int {
+func (k *keyIndex) find(key string) int {
 	rest, ok := strings.CutPrefix(key, k.common)
 	if !ok {
 		return -1
@@ -138,7 +140,7 @@ func (k *keys) find(key string) int {
 }
 
 // startsAtOrBefore reports whether the first key is less than or equal to key.
-func (k *keys) startsAtOrBefore(key string) bool {
+func (k *keyIndex) startsAtOrBefore(key string) bool {
 	if rest, ok := strings.CutPrefix(key, k.common); ok {
 		return k.at(0) <= rest
 	}
@@ -146,4 +148,4 @@ func (k *keys) startsAtOrBefore(key string) bool {
 }
 
 // bytes returns the memory that the keys take.
-func (k *keys) bytes() int64 { return int64(len(k.common) + len(k.rest) + 4*len(k.ends)) }
+func (k *keyIndex) bytes() int64 { return int64(len(k.common) + len(k.rest) + 4*len(k.ends)) }

@@ -36,7 +36,7 @@ type mirror struct {
 	groups      []*group      // guarded by mu; all but the last one are sealed
 	// The latest version of each row. built has the keys of the first groups, whose versions existed when the mirror
 	// was built. latest has the position of later versions.
-	built            []keys           // guarded by mu
+	built            []keyIndex       // guarded by mu
 	latest           map[string]int32 // guarded by mu
 	liveRows         int              // guarded by mu; number of current rows
 	changesSinceRead int              // guarded by mu; changes since the last read
@@ -98,7 +98,8 @@ func (m *mirror) abandonForRebuild() {
 
 var errFull = errors.New("mirror: the memory limit is exceeded")
 
-// build starts to observe the store and reads the existing rows.
+// build starts to observe the store and reads the existing rows. It abandons the mirror if that fails, or if the rows
+// take more than room bytes.
 func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
 	err := errUnread
 	defer func() { m.finishBuild(err) }() // also after a panic: otherwise pending would grow forever
@@ -163,7 +164,7 @@ func (m *mirror) addSealedGroup(rows *catalog.BatchDecoder) error {
 	if err != nil || b.Rows == 0 {
 		return err
 	}
-	g, k := &group{rows: b.Rows, columns: b.Columns}, newKeys(list)
+	g, k := &group{rows: b.Rows, columns: b.Columns}, newKeyIndex(list)
 	m.groups, m.built, m.liveRows = append(m.groups, g), append(m.built, k), m.liveRows+b.Rows
 	m.size.Add(k.bytes() + g.seal())
 	return nil
@@ -275,7 +276,8 @@ func (m *mirror) Reset(uint64) {
 	m.abandonForRebuild()
 }
 
-// open returns a cursor of the rows that a transaction sees, nil if the mirror cannot answer.
+// open returns a cursor of the rows that a transaction sees, nil if the mirror cannot answer. It reports the latest
+// version in the uncertainty interval to the transaction. It abandons a mirror that has mostly dead versions.
 func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
 	at, horizon := rows.At()
 	m.lastRead.Store(time.Now().UnixNano())
@@ -352,9 +354,9 @@ func (r *scan) next() (*batch.Batch, error) {
 	return nil, nil
 }
 
-// loadGroup loads a group into out. It returns false if the group can be skipped.
+// loadGroup loads a group into out. It returns false if the zone maps exclude the group.
 func (r *scan) loadGroup(g *group) bool {
-	packed, zones := r.columnsOf(g)
+	packed, zones := r.selectVisible(g)
 	if packed == nil {
 		return true
 	}
@@ -367,9 +369,9 @@ func (r *scan) loadGroup(g *group) bool {
 	return true
 }
 
-// columnsOf selects the visible rows of a group. It loads the columns of an open group into out, and returns
+// selectVisible selects the visible rows of a group. It loads the columns of an open group into out, and returns
 // those of a sealed group, which are still packed.
-func (r *scan) columnsOf(g *group) ([]*batch.Packed, []batch.Zone) {
+func (r *scan) selectVisible(g *group) ([]*batch.Packed, []batch.Zone) {
 	r.m.mu.RLock()
 	defer r.m.mu.RUnlock()
 	if g.packed == nil {

@@ -135,7 +135,7 @@ func TestKeys(t *testing.T) {
 	list := slices.Sorted(maps.Keys(seen))
 	for from := 0; from < len(list); from += 1 + rng.IntN(50) {
 		some := list[from:min(from+1+rng.IntN(50), len(list))]
-		k := newKeys(some)
+		k := newKeyIndex(some)
 		for i, key := range list {
 			want := i - from
 			if want >= len(some) {

@@ -5,8 +5,8 @@ import (
 )
 
 // appendArray encodes an array as a text that has the keys of its elements, a zero, the number of dimensions with the length and the
-// lower bound of each, and the kind of the elements. No key begins with a zero, so an array sorts before longer ones that begin
-// alike.
+// lower bound of each, and the kind of the elements. No key begins with a zero, so an array sorts before longer ones with the
+// same first elements.
 func appendArray(b []byte, v value.Value) []byte {
 	var inside []byte
 	for _, e := range v.Elements() {

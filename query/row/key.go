@@ -80,6 +80,7 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	return value.NewInt(k, n), rest, err
 }
 
+// appendInt appends the order-preserving encoding of an integer: see the package comment.
 func appendInt(b []byte, n int64) []byte {
 	u, tag, size := uint64(n), byte(middle), 0
 	if n >= 0 {
@@ -143,6 +144,7 @@ func decodeFloat(b string, k value.Kind) (value.Value, string, error) {
 	return value.NewFloatOf(k, math.Float64frombits(u)), b[9:], nil
 }
 
+// appendEscaped appends a text with its zero bytes escaped, and a terminator.
 func appendEscaped(b []byte, s string) []byte {
 	for {
 		i := strings.IndexByte(s, 0)
@@ -253,6 +255,7 @@ func decodeDecimal(b string) (value.Value, string, error) {
 	return v, b[2+end+1:], nil
 }
 
+// appendExponent appends n in decimal digits.
 func appendExponent(b []byte, n int) []byte {
 	return append(b, value.NewInt(value.Int4, int64(n)).String()...)
 }

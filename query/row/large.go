@@ -65,7 +65,7 @@ func ParseLarge(s string) (l Large, err error) {
 
 // AppendLarge is Append with references in place of some values, by column index.
 func AppendLarge(b []byte, values []value.Value, large map[int]Large) []byte {
-	b, start := appendNulls(b, len(values))
+	b, start := appendHeader(b, len(values))
 	for i := range values {
 		b = appendColumn(b, start, i, &values[i], large, i)
 	}
@@ -74,7 +74,7 @@ func AppendLarge(b []byte, values []value.Value, large map[int]Large) []byte {
 
 // AppendColumns is AppendLarge for some of the values. columns and the keys of large are indexes in values.
 func AppendColumns(b []byte, values []value.Value, columns []int, large map[int]Large) []byte {
-	b, start := appendNulls(b, len(columns))
+	b, start := appendHeader(b, len(columns))
 	for i, c := range columns {
 		b = appendColumn(b, start, i, &values[c], large, c)
 	}
@@ -95,8 +95,8 @@ func appendColumn(b []byte, start, i int, v *value.Value, large map[int]Large, c
 	return appendValue(b, v)
 }
 
-// appendNulls encodes the number of values, and reserves space for the bitmap of nulls.
-func appendNulls(b []byte, values int) (_ []byte, start int) {
+// appendHeader encodes the number of values, and reserves space for the bitmap of nulls.
+func appendHeader(b []byte, values int) (_ []byte, start int) {
 	b = binary.AppendUvarint(b, uint64(values))
 	start = len(b)
 	for range (values + 7) / 8 {

@@ -99,7 +99,7 @@ func (r *Reader) Next(k value.Kind) value.Value {
 	case value.LayoutFloats:
 		return value.NewFloatOf(k, r.float(k))
 	case value.LayoutDecimals:
-		tag := r.take(1)
+		tag := r.readBytes(1)
 		if tag == "" {
 			return value.Value{}
 		}
@@ -109,8 +109,8 @@ func (r *Reader) Next(k value.Kind) value.Value {
 			n := r.varint()
 			hi, lo = n>>63, uint64(n)
 		} else {
-			lo = r.fixed()
-			hi = int64(r.fixed())
+			lo = r.fixed64()
+			hi = int64(r.fixed64())
 		}
 		d, ok := value.DecimalOfBits(hi, lo, int(tag[0]>>1))
 		r.bad = r.bad || !ok
@@ -134,8 +134,9 @@ func (r *Reader) End() error {
 	return nil
 }
 
-// take returns the next n bytes, or none if there are fewer.
-func (r *Reader) take(n int) string {
+// readBytes returns the next n bytes. If there are fewer, or n is negative, it marks the row as malformed and returns
+// none.
+func (r *Reader) readBytes(n int) string {
 	if n < 0 || n > len(r.rest) {
 		r.bad, r.rest = true, ""
 		return ""
@@ -145,8 +146,8 @@ func (r *Reader) take(n int) string {
 	return s
 }
 
-func (r *Reader) fixed() uint64 {
-	s := r.take(8)
+func (r *Reader) fixed64() uint64 {
+	s := r.readBytes(8)
 	if s == "" {
 		return 0
 	}
@@ -162,7 +163,7 @@ func (r *Reader) uvarint() (u uint64) {
 			return u
 		}
 	}
-	r.take(-1)
+	r.readBytes(-1)
 	return 0
 }
 
@@ -174,9 +175,9 @@ func (r *Reader) varint() int64 {
 // float decodes a value of a kind with LayoutFloats.
 func (r *Reader) float(k value.Kind) float64 {
 	if k != value.Float4 {
-		return math.Float64frombits(r.fixed())
+		return math.Float64frombits(r.fixed64())
 	}
-	s := r.take(4)
+	s := r.readBytes(4)
 	if s == "" {
 		return 0
 	}
@@ -186,22 +187,22 @@ func (r *Reader) float(k value.Kind) float64 {
 // bytes decodes a value of a kind with LayoutTexts.
 func (r *Reader) bytes(k value.Kind) string {
 	if k == value.UUID {
-		return r.take(value.UUIDBytes)
+		return r.readBytes(value.UUIDBytes)
 	}
 	n := r.uvarint()
 	if n > uint64(len(r.rest)) {
 		return r.largeReference(n)
 	}
-	return r.take(int(n))
+	return r.readBytes(int(n))
 }
 
 // largeReference decodes a text whose length exceeds the row: either a reference to a large value, or an error.
 func (r *Reader) largeReference(n uint64) string {
 	if n != largeMark {
-		return r.take(-1)
+		return r.readBytes(-1)
 	}
 	r.large = append(r.large, r.at)
-	return r.take(largeBytes)
+	return r.readBytes(largeBytes)
 }
 
 // NextInto is Next with the result in a vector of that kind at index i, which must not be null yet. A nil

@@ -14,7 +14,7 @@ const (
 	Exclusive
 )
 
-// An Owner is a session of a node that has run since an epoch of the node began.
+// An Owner identifies a session: its node, the epoch of that node in which it began, and its number.
 type Owner struct {
 	Node, Epoch, Session uint64
 }
@@ -37,18 +37,18 @@ func (l *Lock) Free() bool { return len(l.Holders)+len(l.Waiters) == 0 }
 // Holds reports whether a claim was granted.
 func (l *Lock) Holds(c Claim) bool { return slices.Contains(l.Holders, c) }
 
-// Acquire grants a claim if it conflicts with no holder or earlier waiter. Otherwise the claim waits, if wait is set.
-// Repeating it changes nothing.
+// Acquire grants a claim if no holder conflicts and no other session waits. Otherwise it queues the claim, if wait is
+// set. A session that holds the lock already goes before the waiters. Repeating a call changes nothing.
 func (l *Lock) Acquire(c Claim, wait bool) (granted bool) {
 	switch {
 	case l.Holds(c):
 		return true
 	case slices.Contains(l.Waiters, c):
 		return false
-	case l.admits(c) && (len(l.Waiters) == 0 || l.has(c.Owner)):
+	case l.admits(c) && (len(l.Waiters) == 0 || l.isHeldBy(c.Owner)):
 		l.Holders = append(l.Holders, c)
 		return true
-	case wait && l.has(c.Owner): // others wait for the session
+	case wait && l.isHeldBy(c.Owner): // others wait for the session
 		l.Waiters = append([]Claim{c}, l.Waiters...)
 	case wait:
 		l.Waiters = append(l.Waiters, c)
@@ -89,7 +89,7 @@ func (l *Lock) Blockers(c Claim) (list []Owner) {
 	return list
 }
 
-func (l *Lock) has(o Owner) bool {
+func (l *Lock) isHeldBy(o Owner) bool {
 	return slices.ContainsFunc(l.Holders, func(h Claim) bool { return h.Owner == o })
 }
 
@@ -102,8 +102,8 @@ func conflict(a, b Claim) bool {
 	return a.Owner != b.Owner && (a.Mode == Exclusive || b.Mode == Exclusive)
 }
 
-// Deadlocked reports whether a session is the victim of a deadlock: it is in a cycle of the wait-for graph, and the
-// greatest session of that cycle.
+// Deadlocked reports whether a session is the victim of a deadlock: it is on a cycle of the wait-for graph. Of the
+// sessions that wait for each other, the greatest is the victim.
 func Deadlocked(locks []Lock, who Owner) bool {
 	blockers := map[Owner][]Owner{}
 	for i := range locks {
@@ -111,20 +111,20 @@ func Deadlocked(locks []Lock, who Owner) bool {
 			blockers[c.Owner] = append(blockers[c.Owner], locks[i].Blockers(c)...)
 		}
 	}
-	others := awaited(blockers, who)
+	others := transitiveBlockers(blockers, who)
 	if !others[who] {
 		return false
 	}
 	for o := range others {
-		if o.compare(who) > 0 && awaited(blockers, o)[who] {
+		if o.compare(who) > 0 && transitiveBlockers(blockers, o)[who] {
 			return false
 		}
 	}
 	return true
 }
 
-// awaited returns the sessions for which a session waits, directly or transitively.
-func awaited(blockers map[Owner][]Owner, who Owner) map[Owner]bool {
+// transitiveBlockers returns the sessions for which a session waits, directly or through other waiters.
+func transitiveBlockers(blockers map[Owner][]Owner, who Owner) map[Owner]bool {
 	seen := map[Owner]bool{}
 	for todo := slices.Clone(blockers[who]); len(todo) > 0; {
 		o := todo[len(todo)-1]

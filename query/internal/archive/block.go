@@ -38,14 +38,14 @@ type Block struct {
 
 // A packer builds a block of rows.
 type packer struct {
-	raw  []byte
-	most int
-	b    Block
+	raw      []byte
+	maxBytes int
+	b        Block
 }
 
-// add adds a row. It returns false if the block is full.
+// add adds a row. If the block is full, it returns false and records the key as the block's Next.
 func (p *packer) add(key string, value []byte) bool {
-	if len(p.raw) >= p.most {
+	if len(p.raw) >= p.maxBytes {
 		p.b.Next = []byte(key)
 		return false
 	}
@@ -58,7 +58,7 @@ func (p *packer) add(key string, value []byte) bool {
 	return true
 }
 
-// pack ends the block. If its digest is known and it has the whole range, it omits the rows.
+// pack ends and compresses the block. If its digest equals known and it has the whole range, it omits the rows.
 func (p *packer) pack(known []byte) (*Block, error) {
 	if p.b.Rows == 0 {
 		return &p.b, nil

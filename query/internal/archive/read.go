@@ -17,7 +17,7 @@ const (
 	readFormat  = 2
 )
 
-// Program builds a block of the rows of a span, on a node that stores them.
+// Program builds a block of the rows of a span, on a node that stores them. arg is Read.Known.
 func Program(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	p := newPacker(arg)
 	start, end := rows.Span()
@@ -31,18 +31,20 @@ func Program(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	return Encode(b, b.Data)
 }
 
+// newPacker returns a packer whose blocks are larger if an earlier backup has the range, which known then is the digest
+// of.
 func newPacker(known []byte) *packer {
 	if len(known) > 0 {
-		return &packer{most: knownBytes}
+		return &packer{maxBytes: knownBytes}
 	}
-	return &packer{most: blockBytes}
+	return &packer{maxBytes: blockBytes}
 }
 
 func timestamp(at uint64) hlc.Timestamp { return hlc.Timestamp(at) }
 
 // read returns a block with the first rows of a span.
 func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
-	span := q.keys()
+	span := q.metaSpan()
 	if span.End != "" && span.End <= span.Start {
 		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "span %v: expected an end after its start", span)
 	}
@@ -57,10 +59,10 @@ func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 	defer tx.Rollback(ctx)
 	var b *Block
 	if view, _ := s.Node.View(); view.Format >= readFormat {
-		b, err = s.compute(ctx, tx, span, q.Known)
+		b, err = s.buildBlockAtReplica(ctx, tx, span, q.Known)
 	}
 	if b == nil && (err == nil || errors.Is(err, cluster.ErrSplit)) {
-		b, err = scan(ctx, tx, span, q.Known)
+		b, err = buildBlockByScan(ctx, tx, span, q.Known)
 	}
 	if errors.Is(err, txn.ErrSnapshotTooOld) {
 		return nil, sqlstate.New(sqlstate.SnapshotTooOld, "the snapshot has expired, because its hold was not renewed: %w", err)
@@ -68,9 +70,9 @@ func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 	return b, err
 }
 
-// compute has a node that stores the rows build the block. It returns nil if the rows are in several shards and
+// buildBlockAtReplica has a node that stores the rows build the block. It returns nil if the rows are in several shards and
 // must stay in one range, because an earlier backup has it.
-func (s *Server) compute(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
+func (s *Server) buildBlockAtReplica(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
 	parts := s.Node.Parts(span)
 	switch {
 	case len(parts) == 0:
@@ -93,8 +95,8 @@ func (s *Server) compute(ctx context.Context, tx *txn.Tx, span meta.Span, known 
 	return b, nil
 }
 
-// scan builds a block from rows that it reads from other nodes, some hundred KiB at a time.
-func scan(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
+// buildBlockByScan builds a block from rows that it reads from other nodes, some hundred KiB at a time.
+func buildBlockByScan(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
 	p := newPacker(known)
 	for limit := 16; ; {
 		rows, err := tx.Scan(ctx, span.Start, span.End, limit)

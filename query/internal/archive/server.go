@@ -28,16 +28,16 @@ const maxHold = 10 * time.Minute
 func (s *Server) Do(ctx context.Context, command string, message []byte) ([]byte, error) {
 	switch command {
 	case CommandBegin:
-		return answer(message, func(q *Begin, _ []byte) (*Snapshot, []byte, error) {
+		return serveCommand(message, func(q *Begin, _ []byte) (*Snapshot, []byte, error) {
 			a, err := s.begin(ctx, q)
 			return a, nil, err
 		})
 	case CommandHold:
-		return answer(message, func(q *Hold, _ []byte) (*struct{}, []byte, error) {
+		return serveCommand(message, func(q *Hold, _ []byte) (*struct{}, []byte, error) {
 			return nil, nil, s.hold(ctx, q)
 		})
 	case CommandRead:
-		return answer(message, func(q *Read, _ []byte) (*Block, []byte, error) {
+		return serveCommand(message, func(q *Read, _ []byte) (*Block, []byte, error) {
 			b, err := s.read(ctx, q)
 			if err != nil {
 				return nil, nil, err
@@ -45,28 +45,28 @@ func (s *Server) Do(ctx context.Context, command string, message []byte) ([]byte
 			return b, b.Data, nil
 		})
 	case CommandPrepare:
-		return answer(message, func(q *Prepare, rows []byte) (*Prepared, []byte, error) {
+		return serveCommand(message, func(q *Prepare, rows []byte) (*Prepared, []byte, error) {
 			a, err := s.prepare(ctx, q, rows)
 			return a, nil, err
 		})
 	case CommandWrite:
-		return answer(message, func(q *Write, block []byte) (*struct{}, []byte, error) {
+		return serveCommand(message, func(q *Write, block []byte) (*struct{}, []byte, error) {
 			return nil, nil, s.write(ctx, q, block)
 		})
 	case CommandFinish:
-		return answer(message, func(q *Prepare, rows []byte) (*struct{}, []byte, error) {
+		return serveCommand(message, func(q *Prepare, rows []byte) (*struct{}, []byte, error) {
 			return nil, nil, s.finish(ctx, q, rows)
 		})
 	case CommandCancel:
-		return answer(message, func(q *Prepare, rows []byte) (*struct{}, []byte, error) {
+		return serveCommand(message, func(q *Prepare, rows []byte) (*struct{}, []byte, error) {
 			return nil, nil, s.cancel(ctx, q, rows)
 		})
 	}
 	return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "command %q: this node knows those of version %d: use its own version of phantom", command, Version)
 }
 
-// answer decodes a command, runs it and encodes the result.
-func answer[Q, A any](message []byte, do func(*Q, []byte) (*A, []byte, error)) ([]byte, error) {
+// serveCommand decodes a command, runs it and encodes the result.
+func serveCommand[Q, A any](message []byte, do func(*Q, []byte) (*A, []byte, error)) ([]byte, error) {
 	q := new(Q)
 	data, err := Decode(message, q)
 	if err != nil {
@@ -86,7 +86,8 @@ func checkVersion(v int) error {
 	return nil
 }
 
-// begin chooses the timestamp of a snapshot.
+// begin chooses the timestamp of a snapshot, waits out the clock uncertainty, protects the snapshot from garbage
+// collection, and lists the spans to read.
 func (s *Server) begin(ctx context.Context, q *Begin) (*Snapshot, error) {
 	if err := checkVersion(q.Version); err != nil {
 		return nil, err
@@ -131,7 +132,7 @@ func (s *Server) begin(ctx context.Context, q *Begin) (*Snapshot, error) {
 
 func spanOf(s meta.Span) Span { return Span{Start: []byte(s.Start), End: []byte(s.End)} }
 
-func (s Span) keys() meta.Span { return meta.Span{Start: string(s.Start), End: string(s.End)} }
+func (s Span) metaSpan() meta.Span { return meta.Span{Start: string(s.Start), End: string(s.End)} }
 
 // hold protects the versions at the timestamp of a backup from garbage collection for a while.
 func (s *Server) hold(ctx context.Context, q *Hold) error {

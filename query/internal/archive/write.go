@@ -52,8 +52,8 @@ type Part struct {
 	Prefix []byte `json:",omitempty"`
 }
 
-// keyOf returns the new key of a row, "" if the row is omitted.
-func (p *Plan) keyOf(key []byte) string {
+// mapKey returns the new key of a row, "" if the row is omitted.
+func (p *Plan) mapKey(key []byte) string {
 	i := sort.Search(len(p.Parts), func(i int) bool { return bytes.Compare(p.Parts[i].Start, key) > 0 }) - 1
 	if i < 0 {
 		return ""
@@ -75,7 +75,7 @@ type Relocated struct {
 func (p *Plan) Relocate(span Span, raw []byte) (list []Relocated, err error) {
 	for i := range p.Parts {
 		part := &p.Parts[i]
-		from := span.keys()
+		from := span.metaSpan()
 		from.Start = max(from.Start, string(part.Start))
 		if end := string(part.End); from.End == "" || end != "" && end < from.End {
 			from.End = end
@@ -84,9 +84,9 @@ func (p *Plan) Relocate(span Span, raw []byte) (list []Relocated, err error) {
 			continue
 		}
 		only := Plan{Parts: []Part{*part}}
-		rows := packer{most: maxBlockBytes}
+		rows := packer{maxBytes: maxBlockBytes}
 		err := Each(raw, func(key, value []byte) error {
-			if to := only.keyOf(key); to != "" {
+			if to := only.mapKey(key); to != "" {
 				rows.add(to, value)
 			}
 			return nil
@@ -94,11 +94,11 @@ func (p *Plan) Relocate(span Span, raw []byte) (list []Relocated, err error) {
 		if err != nil {
 			return nil, err
 		}
-		to := Relocated{Span: Span{Start: []byte(only.keyOf([]byte(from.Start))), End: []byte(from.End)}}
+		to := Relocated{Span: Span{Start: []byte(only.mapKey([]byte(from.Start))), End: []byte(from.End)}}
 		if part.Strip > 0 && from.End == string(part.End) {
 			to.End = []byte(prefixEnd(string(part.Prefix)))
 		} else if part.Strip > 0 {
-			to.End = []byte(only.keyOf([]byte(from.End)))
+			to.End = []byte(only.mapKey([]byte(from.End)))
 		}
 		if rows.b.Rows > 0 {
 			sum := sha256.Sum256(rows.raw)
@@ -115,10 +115,12 @@ const ProgressKeys = "\x01restore/"
 
 func progressKey(id string) string { return ProgressKeys + id }
 
-func allDoneKeys(id string) string { return ProgressKeys + id + "/" }
+// donePrefix returns the key prefix of the records of written ranges, for all attempts of a restore.
+func donePrefix(id string) string { return ProgressKeys + id + "/" }
 
-func doneKeys(id string, attempt uint64) string {
-	return fmt.Sprintf("%s%016x/", allDoneKeys(id), attempt)
+// attemptDonePrefix is donePrefix for one attempt.
+func attemptDonePrefix(id string, attempt uint64) string {
+	return fmt.Sprintf("%s%016x/", donePrefix(id), attempt)
 }
 
 // A progress is the stored state of a restore.
@@ -130,6 +132,7 @@ type progress struct {
 	Finished bool `json:",omitempty"` // makes CommandFinish idempotent
 }
 
+// loadProgress returns the state of a restore, nil if there is none.
 func loadProgress(ctx context.Context, tx *txn.Tx, id string) (*progress, error) {
 	b, there, err := tx.Get(ctx, progressKey(id))
 	if err != nil || !there {
@@ -150,7 +153,7 @@ func (p *progress) save(tx *txn.Tx, id string) error {
 	return tx.Put(progressKey(id), b)
 }
 
-// check returns an error for an id that could be the prefix of another one's keys.
+// check returns an error for an unsupported version, or an ID that could be the prefix of another one's keys.
 func (q *Prepare) check() error {
 	if err := checkVersion(q.Version); err != nil {
 		return err
@@ -181,7 +184,8 @@ func (s *Server) catalogRows(packed []byte) (rows []txn.Row, err error) {
 	return rows, err
 }
 
-// prepare starts a restore, or returns the state of one that was interrupted.
+// prepare starts a restore, or returns the state of one that was interrupted. It creates the shards for the rows.
+// packed has the compressed rows of the backup's catalog.
 func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepared, error) {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {
@@ -222,7 +226,7 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 		}
 	}
 	err = s.Client.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		keys := doneKeys(q.ID, p.Attempt)
+		keys := attemptDonePrefix(q.ID, p.Attempt)
 		done, err := tx.Scan(ctx, keys, prefixEnd(keys), 0)
 		a.Done = nil
 		for _, r := range done {
@@ -240,11 +244,11 @@ func (s *Server) splitShards(ctx context.Context, p *Plan, shard Span) error {
 		return err
 	}
 	for _, to := range list {
-		if err := s.Cover(ctx, to.keys()); err != nil {
+		if err := s.Cover(ctx, to.metaSpan()); err != nil {
 			return err
 		}
 	}
-	start := p.keyOf(shard.Start)
+	start := p.mapKey(shard.Start)
 	if start == "" {
 		return nil
 	}
@@ -273,7 +277,7 @@ const (
 	writeBytes = 3 << 19
 )
 
-// write writes the rows of a block. Repeating it has no further effect.
+// write writes the rows of a block, and records the ranges in q.Done as written. Repeating it has no further effect.
 func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 	raw, err := Unpack(block, q.Digest)
 	if err != nil {
@@ -297,10 +301,10 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 			return nil
 		}
 		slices.SortFunc(rows, func(a, b txn.Row) int { return strings.Compare(a.Key, b.Key) }) // new keys can have another order
-		return s.put(ctx, q, rows)
+		return s.putRows(ctx, q, rows)
 	}
 	err = Each(raw, func(key, value []byte) error {
-		to := p.Plan.keyOf(key)
+		to := p.Plan.mapKey(key)
 		if to == "" {
 			return nil
 		}
@@ -319,7 +323,7 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 		return err
 	}
 	for _, start := range q.Done {
-		some = append(some, txn.Row{Key: doneKeys(q.ID, q.Attempt) + string(start)})
+		some = append(some, txn.Row{Key: attemptDonePrefix(q.ID, q.Attempt) + string(start)})
 	}
 	return flush()
 }
@@ -333,8 +337,8 @@ func activeRestore(ctx context.Context, tx *txn.Tx, q *Write) (*progress, error)
 	return p, err
 }
 
-// put writes rows in ascending order of key: packed, or one by one if an earlier attempt may have written some.
-func (s *Server) put(ctx context.Context, q *Write, rows []txn.Row) error {
+// putRows writes rows in ascending order of key: packed, or one by one if an earlier attempt may have written some.
+func (s *Server) putRows(ctx context.Context, q *Write, rows []txn.Row) error {
 	for n := -1; n != 0 && len(rows) > 0; rows = rows[n:] {
 		err := s.runWhileActive(ctx, q, func(tx *txn.Tx) (err error) {
 			n, err = tx.Fill(rows)
@@ -360,8 +364,9 @@ func (s *Server) put(ctx context.Context, q *Write, rows []txn.Row) error {
 	})
 }
 
-// runWhileActive runs a transaction unless the restore has ended, until its outcome is known. The transaction conflicts with the end
-// of the restore, so that a delayed block cannot overwrite later changes of clients.
+// runWhileActive runs a transaction unless the restore has ended, and repeats it until its outcome is known.
+// The transaction conflicts with the end of the restore, so that a delayed block cannot overwrite later changes of
+// clients.
 func (s *Server) runWhileActive(ctx context.Context, q *Write, fn func(tx *txn.Tx) error) error {
 	for {
 		err := s.Client.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
@@ -401,7 +406,7 @@ func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 	if err != nil {
 		return err
 	}
-	return s.forget(ctx, q.ID)
+	return s.deleteDoneRecords(ctx, q.ID)
 }
 
 // cancel ends a restore, and starts the removal of what it has written.
@@ -420,14 +425,14 @@ func (s *Server) cancel(ctx context.Context, q *Prepare, packed []byte) error {
 	if err != nil {
 		return err
 	}
-	return s.forget(ctx, q.ID)
+	return s.deleteDoneRecords(ctx, q.ID)
 }
 
-// forget deletes the records of written ranges.
-func (s *Server) forget(ctx context.Context, id string) error {
+// deleteDoneRecords deletes the records of written ranges.
+func (s *Server) deleteDoneRecords(ctx context.Context, id string) error {
 	for more := true; more; {
 		err := s.Client.Run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) error {
-			rows, err := tx.Scan(ctx, allDoneKeys(id), prefixEnd(allDoneKeys(id)), writeRows)
+			rows, err := tx.Scan(ctx, donePrefix(id), prefixEnd(donePrefix(id)), writeRows)
 			for _, r := range rows {
 				err = errors.Join(err, tx.Delete(r.Key))
 			}

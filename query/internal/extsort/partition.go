@@ -53,7 +53,8 @@ func (p *partition) sort(pairs []pair) {
 	})
 }
 
-// endBatch sorts the pairs of the present batch if that keeps the partition in order.
+// endBatch ends the present batch. If the partition is in order so far, it sorts the batch and checks whether the
+// partition still is.
 func (p *partition) endBatch() {
 	batch := p.pairs[p.batchStart:]
 	if p.batchStart = len(p.pairs); !p.inOrder {

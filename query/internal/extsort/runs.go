@@ -14,7 +14,7 @@ import (
 // 64 MiB.
 const chunkBytes = 32 << 10
 
-// spillRun writes the pairs in memory as a run.
+// spillRun sorts the pairs in memory and writes them as a run. It does not remove them.
 func (p *partition) spillRun(to *spill.File) error {
 	if len(p.pairs) == 0 {
 		return nil

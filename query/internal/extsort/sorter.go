@@ -56,7 +56,7 @@ func (s *Sorter) EndBatch() error {
 	for _, p := range s.inBatch {
 		added += len(p.pairs) - p.batchStart
 		p.endBatch()
-		if p.inOrder && s.fills(p, 1) && !slices.Contains(s.full, p) {
+		if p.inOrder && s.fillsBlock(p, 1) && !slices.Contains(s.full, p) {
 			s.full = append(s.full, p)
 		}
 	}
@@ -64,7 +64,7 @@ func (s *Sorter) EndBatch() error {
 	// Hashed partitions all fill at once. Emitting no more than was added keeps the input and the writers busy at the same time.
 	for added > 0 && len(s.full) > 0 {
 		p := s.full[0]
-		if s.full = s.full[1:]; p.inOrder && s.fills(p, 1) {
+		if s.full = s.full[1:]; p.inOrder && s.fillsBlock(p, 1) {
 			added -= len(p.pairs)
 			if err := s.emitAlone(p); err != nil {
 				return err
@@ -77,8 +77,8 @@ func (s *Sorter) EndBatch() error {
 	return nil
 }
 
-// fills reports whether the pairs of a partition in memory fill a block, or the given fraction of one.
-func (s *Sorter) fills(p *partition, fraction int) bool {
+// fillsBlock reports whether the pairs of a partition in memory fill at least 1/fraction of a block.
+func (s *Sorter) fillsBlock(p *partition, fraction int) bool {
 	return s.isFull(fraction*len(p.pairs), fraction*(len(p.data)+len(p.pairs)*len(p.prefix)))
 }
 
@@ -102,18 +102,19 @@ func (s *Sorter) emitAlone(p *partition) error {
 	return nil
 }
 
+// emit passes the current block to Options.Emit, unless it is empty.
 func (s *Sorter) emit() error {
 	if len(s.block.ends) == 0 {
 		return nil
 	}
-	return s.o.Emit(s.block.take())
+	return s.o.Emit(s.block.finish())
 }
 
 // freeMemory empties all partitions: into blocks if they are in order and not too short, else into runs.
 func (s *Sorter) freeMemory() error {
-	for _, p := range s.sorted() {
+	for _, p := range s.sortedPartitions() {
 		var err error
-		if p.inOrder && s.fills(p, 2) {
+		if p.inOrder && s.fillsBlock(p, 2) {
 			err = s.emitAlone(p)
 		} else {
 			err = p.spillRun(s.o.File)
@@ -127,8 +128,8 @@ func (s *Sorter) freeMemory() error {
 	return nil
 }
 
-// sorted returns the partitions in the order of their keys.
-func (s *Sorter) sorted() (list []*partition) {
+// sortedPartitions returns the partitions in the order of their keys.
+func (s *Sorter) sortedPartitions() (list []*partition) {
 	for _, prefix := range slices.Sorted(maps.Keys(s.partitions)) {
 		list = append(list, s.partitions[prefix])
 	}
@@ -140,8 +141,8 @@ func (s *Sorter) Finish(ctx context.Context) error {
 	if err := s.EndBatch(); err != nil {
 		return err
 	}
-	for _, p := range s.sorted() {
-		if s.fills(p, 2) || len(p.runs) > 0 { // small partitions share blocks
+	for _, p := range s.sortedPartitions() {
+		if s.fillsBlock(p, 2) || len(p.runs) > 0 { // small partitions share blocks
 			if err := s.emit(); err != nil {
 				return err
 			}
@@ -155,7 +156,7 @@ func (s *Sorter) Finish(ctx context.Context) error {
 			}
 			return s.emit()
 		})
-		if err == nil && (s.fills(p, 2) || len(p.runs) > 0) {
+		if err == nil && (s.fillsBlock(p, 2) || len(p.runs) > 0) {
 			err = s.emit()
 		}
 		if err != nil {
@@ -180,8 +181,8 @@ func (b *blockBuilder) add(prefix string, key, value []byte) {
 
 func (b *blockBuilder) bytes() int { return len(b.keys) + len(b.values) }
 
-// take returns the block, with three allocations for all its pairs, and begins the next.
-func (b *blockBuilder) take() []txn.Row {
+// finish returns the block, with three allocations for all its pairs, and begins the next.
+func (b *blockBuilder) finish() []txn.Row {
 	keys, values := string(b.keys), append(make([]byte, 0, len(b.values)), b.values...)
 	rows, from := make([]txn.Row, len(b.ends)), [2]int{}
 	for i, to := range b.ends {

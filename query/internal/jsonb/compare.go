@@ -24,6 +24,7 @@ func btoi(b bool) int {
 	return 0
 }
 
+// compare is Compare without the rule for an empty array at the top level.
 func (d Doc) compare(other Doc) int {
 	t := d.Type()
 	if t != other.Type() {
@@ -54,10 +55,10 @@ func (d Doc) compare(other Doc) int {
 	return 0
 }
 
-// A parsedNumber is a number without zeros at its ends, so equal numbers have the same one.
+// A parsedNumber is a normalized number: without leading and trailing zeros, so equal numbers are the same.
 type parsedNumber struct {
 	sign   int // -1, 0 or 1
-	point  int // the place of the decimal point before, or in, digits
+	point  int // position of the decimal point, relative to the first digit
 	digits string
 	rest   string // further digits, after the decimal point
 }
@@ -103,6 +104,7 @@ func (d Doc) AppendKey(b []byte) []byte {
 	return d.appendKey(b)
 }
 
+// appendKey is AppendKey without the rule for an empty array at the top level.
 func (d Doc) appendKey(b []byte) []byte {
 	t := d.Type()
 	b = append(b, 1+byte(t))
@@ -136,7 +138,7 @@ func appendKeyText(b []byte, s string) []byte {
 	return append(b, 0)
 }
 
-// appendKeyNumber appends the sign, the place of the decimal point and the digits, inverted for negative numbers.
+// appendKeyNumber appends the sign, the position of the decimal point and the digits, inverted for negative numbers.
 func appendKeyNumber(b []byte, text string) []byte {
 	n := parseNumber(text)
 	b = append(b, byte(1+n.sign))

@@ -11,6 +11,7 @@ func (d Doc) Contains(part Doc) bool {
 	return d.contains(part)
 }
 
+// contains is Contains below the top level, where an array does not contain a bare scalar.
 func (d Doc) contains(part Doc) bool {
 	if d.Type() != part.Type() {
 		return false
@@ -47,7 +48,8 @@ func (d Doc) hasElement(e Doc) bool {
 	return false
 }
 
-// Has reports whether the document has a key, an element that is this string, or is this string.
+// Has implements the operator ?. It reports whether key is a key of an object, a string in an array, or the whole
+// document.
 func (d Doc) Has(key string) bool {
 	switch d.Type() {
 	case Object:

@@ -54,8 +54,8 @@ func (d Doc) Text() string {
 	return string(d[1:])
 }
 
-// number returns the i-th integer after the first byte.
-func (d Doc) number(i int) int {
+// headerInt returns the i-th integer after the first byte, 0 if the document is too short.
+func (d Doc) headerInt(i int) int {
 	width := 1 << (d[0] >> widthBits & 3)
 	at := 1 + i*width
 	if at+width > len(d) {
@@ -75,46 +75,46 @@ func (d Doc) Len() int {
 	if !d.IsContainer() {
 		return 0
 	}
-	return min(d.number(0), len(d))
+	return min(d.headerInt(0), len(d))
 }
 
-// part returns bytes of d; none if there are no such bytes.
-func (d Doc) part(from, to int) Doc {
+// slice returns d[from:to], or the empty Doc if that is out of range.
+func (d Doc) slice(from, to int) Doc {
 	if from < 0 || from > to || to > len(d) {
 		return ""
 	}
 	return d[from:to]
 }
 
-// start returns where the bytes after the first n integers begin.
-func (d Doc) start(n int) int { return 1 + n<<(d[0]>>widthBits&3) }
+// dataOffset returns the offset of the data that follows a header of n integers.
+func (d Doc) dataOffset(n int) int { return 1 + n<<(d[0]>>widthBits&3) }
 
 // Value returns the i-th element of an array, or the i-th value of an object. i must be less than Len.
 func (d Doc) Value(i int) Doc {
 	n, first, base := d.Len(), 1, 0
 	if d.Type() == Object {
-		first, base = 1+n, d.number(n)
-		base += d.start(1 + 2*n)
+		first, base = 1+n, d.headerInt(n)
+		base += d.dataOffset(1 + 2*n)
 	} else {
-		base = d.start(1 + n)
+		base = d.dataOffset(1 + n)
 	}
 	from := 0
 	if i > 0 {
-		from = d.number(first + i - 1)
+		from = d.headerInt(first + i - 1)
 	}
-	return d.part(base+from, base+d.number(first+i))
+	return d.slice(base+from, base+d.headerInt(first+i))
 }
 
 // Key returns the i-th key of an object, in the order of the encoding.
 func (d Doc) Key(i int) string {
-	base, from := d.start(1+2*d.Len()), 0
+	base, from := d.dataOffset(1+2*d.Len()), 0
 	if i > 0 {
-		from = d.number(i)
+		from = d.headerInt(i)
 	}
-	return string(d.part(base+from, base+d.number(1+i)))
+	return string(d.slice(base+from, base+d.headerInt(1+i)))
 }
 
-// Find returns the place of a key in an object, and whether the object has it.
+// Find returns the index of a key in an object, and whether the object has it.
 func (d Doc) Find(key string) (int, bool) {
 	if d.Type() != Object {
 		return 0, false

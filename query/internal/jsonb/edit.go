@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-func invalid(format string, args ...any) *sqlstate.Error {
+func invalidParameterError(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, format, args...)
 }
 
@@ -45,8 +45,8 @@ func Concat(a, b Doc) (Doc, error) {
 	return n.Encode()
 }
 
-// keep returns the container with the members for which keep returns true.
-func (d Doc) keep(keep func(i int) bool) (Doc, error) {
+// filterMembers returns the container with only the members for whose index keep returns true.
+func (d Doc) filterMembers(keep func(i int) bool) (Doc, error) {
 	all := d.Members()
 	list := all[:0]
 	for i := range all {
@@ -67,13 +67,13 @@ func (d Doc) keep(keep func(i int) bool) (Doc, error) {
 // Without removes keys from an object, or strings from an array.
 func (d Doc) Without(keys ...string) (Doc, error) {
 	if !d.IsContainer() {
-		return "", invalid("cannot delete from scalar")
+		return "", invalidParameterError("cannot delete from scalar")
 	}
 	names := make(map[string]bool, len(keys))
 	for _, k := range keys {
 		names[k] = true
 	}
-	return d.keep(func(i int) bool {
+	return d.filterMembers(func(i int) bool {
 		if d.Type() == Object {
 			return !names[d.Key(i)]
 		}
@@ -85,13 +85,13 @@ func (d Doc) Without(keys ...string) (Doc, error) {
 func (d Doc) WithoutElement(at int) (Doc, error) {
 	switch {
 	case !d.IsContainer():
-		return "", invalid("cannot delete from scalar")
+		return "", invalidParameterError("cannot delete from scalar")
 	case d.Type() == Object:
-		return "", invalid("cannot delete from object using integer index")
+		return "", invalidParameterError("cannot delete from object using integer index")
 	case at < 0:
 		at += d.Len()
 	}
-	return d.keep(func(i int) bool { return i != at })
+	return d.filterMembers(func(i int) bool { return i != at })
 }
 
 // WithoutNulls removes all members whose value is null, at each level.
@@ -147,41 +147,43 @@ const (
 	Delete
 )
 
-// Edit returns the document with another value at a path.
+// Edit returns the document after an edit at a path. v is the new value, unless the edit is Delete.
 func (d Doc) Edit(path []string, edit Edit, v Node) (Doc, error) {
 	switch {
 	case !d.IsContainer() && edit == Delete:
-		return "", invalid("cannot delete path in scalar")
+		return "", invalidParameterError("cannot delete path in scalar")
 	case !d.IsContainer():
-		return "", invalid("cannot set path in scalar")
+		return "", invalidParameterError("cannot set path in scalar")
 	case len(path) == 0, d.Len() == 0 && (edit == Replace || edit == Delete):
 		return d, nil
 	}
 	e := editor{path, edit, v}
-	n, err := e.container(d, 0)
+	n, err := e.apply(d, 0)
 	if err != nil {
 		return "", err
 	}
 	return n.Encode()
 }
 
+// An editor applies one Edit at the end of a path.
 type editor struct {
 	path []string
 	edit Edit
 	v    Node
 }
 
-func (e *editor) container(d Doc, level int) (Node, error) {
+// apply applies the edit to d, following the path from index level on. It leaves a scalar unchanged.
+func (e *editor) apply(d Doc, level int) (Node, error) {
 	switch d.Type() {
 	case Object:
-		return e.object(d, level)
+		return e.applyToObject(d, level)
 	case Array:
-		return e.array(d, level)
+		return e.applyToArray(d, level)
 	}
 	return d.Node(), nil
 }
 
-func (e *editor) object(d Doc, level int) (n Node, err error) {
+func (e *editor) applyToObject(d Doc, level int) (n Node, err error) {
 	list, last := d.Members(), level == len(e.path)-1
 	at, ok := d.Find(e.path[level])
 	switch {
@@ -189,13 +191,13 @@ func (e *editor) object(d Doc, level int) (n Node, err error) {
 		list = append(list, Member{e.path[level], e.v})
 	case !ok:
 	case !last:
-		list[at].Value, err = e.container(d.Value(at), level+1)
+		list[at].Value, err = e.apply(d.Value(at), level+1)
 	case e.edit == Delete:
 		list = append(list[:at], list[at+1:]...)
 	case e.edit == Set || e.edit == Replace:
 		list[at].Value = e.v
 	default:
-		err = invalid("cannot replace existing key").With("", "Try using the function jsonb_set to replace key value.")
+		err = invalidParameterError("cannot replace existing key").With("", "Try using the function jsonb_set to replace key value.")
 	}
 	if err != nil {
 		return n, err
@@ -203,7 +205,7 @@ func (e *editor) object(d Doc, level int) (n Node, err error) {
 	return ObjectOf(list), nil
 }
 
-func (e *editor) array(d Doc, level int) (n Node, err error) {
+func (e *editor) applyToArray(d Doc, level int) (n Node, err error) {
 	at, err := strconv.ParseInt(strings.TrimLeft(e.path[level], " "), 10, 32)
 	if err != nil {
 		return n, sqlstate.New(sqlstate.InvalidText, "path element at position %d is not an integer: %q", level+1, e.path[level])
@@ -225,7 +227,7 @@ func (e *editor) array(d Doc, level int) (n Node, err error) {
 		case int64(i) != at:
 			list = append(list, m)
 		case !last:
-			if m.Value, err = e.container(d.Value(i), level+1); err != nil {
+			if m.Value, err = e.apply(d.Value(i), level+1); err != nil {
 				return n, err
 			}
 			list = append(list, m)
@@ -239,7 +241,7 @@ func (e *editor) array(d Doc, level int) (n Node, err error) {
 	return ArrayOf(list), nil
 }
 
-// replacement returns the elements that take the place of one.
+// replacement returns the elements that replace m, the array element at the end of the path.
 func (e *editor) replacement(m Member) []Member {
 	v := Member{Value: e.v}
 	switch e.edit {

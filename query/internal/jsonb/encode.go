@@ -112,6 +112,7 @@ func (n *Node) Encode() (Doc, error) {
 	return Doc(n.append(make([]byte, 0, n.size))), nil
 }
 
+// append appends the encoding of the node.
 func (n *Node) append(b []byte) []byte {
 	if n.encoded {
 		return append(b, n.text...)
@@ -142,6 +143,7 @@ func (n *Node) append(b []byte) []byte {
 	return b
 }
 
+// appendInt appends an integer of the header, in the node's width.
 func (n *Node) appendInt(b []byte, i int) []byte {
 	switch n.width {
 	case 0:

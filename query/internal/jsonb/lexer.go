@@ -49,10 +49,10 @@ func (l *lexer) next() error {
 		return nil
 	case c == '"':
 		l.token = stringToken
-		return l.string()
+		return l.readString()
 	case c == '-' || c >= '0' && c <= '9':
 		l.token = numberToken
-		return l.number()
+		return l.readNumber()
 	}
 	l.end = l.wordEnd(at)
 	switch l.text[at:l.end] {
@@ -62,10 +62,10 @@ func (l *lexer) next() error {
 	case "":
 		l.end++
 	}
-	return l.invalid()
+	return l.invalidTokenError()
 }
 
-// wordEnd returns where the letters and digits end that begin at a place.
+// wordEnd returns the offset after the letters, digits and underscores that begin at offset at.
 func (l *lexer) wordEnd(at int) int {
 	for at < len(l.text) {
 		c := l.text[at]
@@ -79,22 +79,22 @@ func (l *lexer) wordEnd(at int) int {
 	return at
 }
 
-func (l *lexer) digits(at int) int {
+func (l *lexer) digitsEnd(at int) int {
 	for at < len(l.text) && l.text[at] >= '0' && l.text[at] <= '9' {
 		at++
 	}
 	return at
 }
 
-func (l *lexer) number() error {
+func (l *lexer) readNumber() error {
 	at := l.start
 	if l.text[at] == '-' {
 		at++
 	}
-	whole := l.digits(at)
+	whole := l.digitsEnd(at)
 	bad := whole == at || whole > at+1 && l.text[at] == '0'
 	if at = whole; at < len(l.text) && l.text[at] == '.' {
-		fraction := l.digits(at + 1)
+		fraction := l.digitsEnd(at + 1)
 		bad = bad || fraction == at+1
 		at = fraction
 	}
@@ -102,18 +102,18 @@ func (l *lexer) number() error {
 		if at++; at < len(l.text) && (l.text[at] == '-' || l.text[at] == '+') {
 			at++
 		}
-		exponent := l.digits(at)
+		exponent := l.digitsEnd(at)
 		bad = bad || exponent == at
 		at = exponent
 	}
 	if l.end = l.wordEnd(at); bad || l.end > at {
-		return l.invalid()
+		return l.invalidTokenError()
 	}
 	return nil
 }
 
-// string reads a string. One without escapes is a part of the text.
-func (l *lexer) string() error {
+// readString reads a string. One without escapes shares memory with the text.
+func (l *lexer) readString() error {
 	var b []byte // the string up to from
 	from := l.start + 1
 	for at := from; at < len(l.text); at++ {
@@ -130,7 +130,7 @@ func (l *lexer) string() error {
 			return l.syntaxError(fmt.Sprintf("Character with value 0x%02x must be escaped.", c))
 		case c == '\\':
 			b = append(b, l.text[from:at]...)
-			r, end, err := l.escape(at)
+			r, end, err := l.readEscape(at)
 			if err != nil {
 				return err
 			}
@@ -141,16 +141,16 @@ func (l *lexer) string() error {
 		}
 	}
 	l.end = len(l.text)
-	return l.invalid()
+	return l.invalidTokenError()
 }
 
 const escapes, escaped = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
 
-// escape reads the escape sequence at a place, and returns where it ends.
-func (l *lexer) escape(at int) (r rune, end int, err error) {
+// readEscape returns the character of the escape sequence at an offset, and the offset after it.
+func (l *lexer) readEscape(at int) (r rune, end int, err error) {
 	if at+1 >= len(l.text) {
 		l.end = len(l.text)
-		return 0, 0, l.invalid()
+		return 0, 0, l.invalidTokenError()
 	}
 	if l.text[at+1] == 'u' {
 		return l.unicodeEscape(at)
@@ -166,7 +166,7 @@ func (l *lexer) escape(at int) (r rune, end int, err error) {
 
 // unicodeEscape reads \uXXXX, or two of them that are a surrogate pair.
 func (l *lexer) unicodeEscape(at int) (rune, int, error) {
-	r, err := l.hex(at + 2)
+	r, err := l.readHex4(at + 2)
 	at += 6
 	if err != nil || !l.decode {
 		return r, at, err
@@ -175,7 +175,7 @@ func (l *lexer) unicodeEscape(at int) (rune, int, error) {
 	const high, low, last = 0xd800, 0xdc00, 0xdfff
 	switch {
 	case r == 0:
-		return 0, 0, l.in(sqlstate.New(untranslatable, "unsupported Unicode escape sequence").With(`\u0000 cannot be converted to text.`, ""))
+		return 0, 0, l.withContext(sqlstate.New(untranslatable, "unsupported Unicode escape sequence").With(`\u0000 cannot be converted to text.`, ""))
 	case r >= low && r <= last:
 		return 0, 0, l.syntaxError("Unicode low surrogate must follow a high surrogate.")
 	case r < high || r > last:
@@ -184,7 +184,7 @@ func (l *lexer) unicodeEscape(at int) (rune, int, error) {
 	if !strings.HasPrefix(l.text[at:], `\u`) {
 		return 0, 0, l.syntaxError("Unicode low surrogate must follow a high surrogate.")
 	}
-	next, err := l.hex(at + 2)
+	next, err := l.readHex4(at + 2)
 	l.end = min(at+6, len(l.text))
 	switch {
 	case err != nil:
@@ -200,12 +200,12 @@ func (l *lexer) unicodeEscape(at int) (rune, int, error) {
 // untranslatable is the code of characters that a text cannot have.
 const untranslatable sqlstate.Code = "22P05"
 
-// hex reads four hexadecimal digits.
-func (l *lexer) hex(at int) (r rune, err error) {
+// readHex4 reads four hexadecimal digits.
+func (l *lexer) readHex4(at int) (r rune, err error) {
 	for i := at; i < at+4; i++ {
 		if i >= len(l.text) {
 			l.end = len(l.text)
-			return 0, l.invalid()
+			return 0, l.invalidTokenError()
 		}
 		n := strings.IndexByte("0123456789abcdef", l.text[i]|0x20)
 		if n < 0 || l.text[i] < '0' {
@@ -218,11 +218,11 @@ func (l *lexer) hex(at int) (r rune, err error) {
 	return r, nil
 }
 
-func (l *lexer) invalid() error {
+func (l *lexer) invalidTokenError() error {
 	return l.syntaxError(fmt.Sprintf(`Token "%s" is invalid.`, l.text[l.start:l.end]))
 }
 
-// unexpected returns the error for the token in a place where expected should be.
+// unexpected returns the syntax error for the current token. expected describes what should be there.
 func (l *lexer) unexpected(expected string) error {
 	if l.token == endToken {
 		return l.syntaxError("The input string ended unexpectedly.")
@@ -231,11 +231,11 @@ func (l *lexer) unexpected(expected string) error {
 }
 
 func (l *lexer) syntaxError(detail string) error {
-	return l.in(sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type json").With(detail, ""))
+	return l.withContext(sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type json").With(detail, ""))
 }
 
-// in returns an error with the line up to the end of the token, or its last 50 bytes.
-func (l *lexer) in(err *sqlstate.Error) error {
+// withContext adds a context to an error: the line up to the end of the token, or its last 50 bytes.
+func (l *lexer) withContext(err *sqlstate.Error) error {
 	const most, least = 50, 3
 	before, after := l.text[:l.end], l.text[l.end:]
 	line := 1 + strings.Count(before, "\n")

@@ -29,7 +29,7 @@ func Parse(text string) (Doc, error) {
 	return n.Encode()
 }
 
-// Check returns an error if a text is no json.
+// Check returns an error if a text is not valid JSON.
 func Check(text string) error {
 	p := parser{lexer: lexer{text: text}}
 	_, err := p.document()
@@ -49,6 +49,7 @@ const maxPooled = 1 << 10
 
 var parsers = sync.Pool{New: func() any { return new(parser) }}
 
+// document parses the whole text as one value.
 func (p *parser) document() (Node, error) {
 	err := p.next()
 	if err != nil {
@@ -92,7 +93,7 @@ func (p *parser) value() (n Node, err error) {
 // container parses an array or an object.
 func (p *parser) container(t Type) (n Node, err error) {
 	if p.depth++; p.depth > MaxDepth {
-		return n, tooDeep()
+		return n, errTooDeep()
 	}
 	end := token(']')
 	if t == Object {
@@ -144,7 +145,7 @@ func (p *parser) container(t Type) (n Node, err error) {
 	return ArrayOf(list), nil
 }
 
-func tooDeep() error {
+func errTooDeep() error {
 	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").
 		With("Arrays and objects of JSON can be nested "+strconv.Itoa(MaxDepth)+" levels deep.", "")
 }
@@ -192,11 +193,11 @@ func plainNumber(text string) (string, error) {
 		}
 		return sign + mantissa, nil
 	}
-	return shifted(sign, whole, fraction, exponent)
+	return applyExponent(sign, whole, fraction, exponent)
 }
 
-// shifted returns whole.fraction times a power of ten.
-func shifted(sign, whole, fraction string, exponent int) (string, error) {
+// applyExponent returns whole.fraction times 10^exponent, with the sign and without an exponent.
+func applyExponent(sign, whole, fraction string, exponent int) (string, error) {
 	digits := strings.TrimLeft(whole+fraction, "0")
 	scale := len(fraction) - exponent // digits after the decimal point
 	if scale > maxFraction || digits != "" && len(digits)-scale > maxWhole {

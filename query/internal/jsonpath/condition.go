@@ -64,6 +64,7 @@ func (r *run) compareItems(e *expr, at jsonb.Doc) truth {
 	return result
 }
 
+// compareItem applies the comparison, like_regex or starts with of e to one pair of values.
 func compareItem(e *expr, x, y jsonb.Doc) truth {
 	switch e.op {
 	case "like_regex":

@@ -23,10 +23,10 @@ const (
 	operator = '+'
 )
 
-// operators has those of several characters before those with which they begin.
+// operators lists longer operators before their prefixes.
 var operators = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "$", "@", ".", "[", "]", "{", "}", "(", ")", "?", ",", "*", "/", "%", "+", "-", "<", ">", "!", "="}
 
-func split(text string) (list []token, err error) {
+func tokenize(text string) (list []token, err error) {
 	for at := 0; at < len(text); {
 		c := text[at]
 		rest := text[at:]
@@ -52,15 +52,15 @@ func split(text string) (list []token, err error) {
 			t.kind = variable
 			t.text, size, err = unquote(rest[1:])
 			size++
-		case c == '$' && len(rest) > 1 && isWord(rest[1]):
+		case c == '$' && len(rest) > 1 && isWordByte(rest[1]):
 			t.kind, size = variable, 1+wordSize(rest[1:])
 			t.text = rest[1:size]
 		case isDigit(c) || c == '.' && len(rest) > 1 && isDigit(rest[1]) && !endsValue(list):
 			t.kind, size = number, numberSize(rest)
-			if t.text = rest[:size]; size < len(rest) && isWord(rest[size]) {
+			if t.text = rest[:size]; size < len(rest) && isWordByte(rest[size]) {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "trailing junk after numeric literal at or near %q of jsonpath input", rest[:size+1])
 			}
-		case isWord(c):
+		case isWordByte(c):
 			t.kind, size = word, wordSize(rest)
 			t.text = rest[:size]
 		default:
@@ -91,19 +91,19 @@ func endsValue(list []token) bool {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-func isWord(c byte) bool {
+func isWordByte(c byte) bool {
 	return c|0x20 >= 'a' && c|0x20 <= 'z' || isDigit(c) || c == '_' || c >= utf8.RuneSelf || c == '\\'
 }
 
 func wordSize(s string) int {
 	n := 0
-	for n < len(s) && isWord(s[n]) {
+	for n < len(s) && isWordByte(s[n]) {
 		n++
 	}
 	return n
 }
 
-func digits(s string, at int) int {
+func digitsEnd(s string, at int) int {
 	for at < len(s) && isDigit(s[at]) {
 		at++
 	}
@@ -111,16 +111,16 @@ func digits(s string, at int) int {
 }
 
 func numberSize(s string) int {
-	n := digits(s, 0)
+	n := digitsEnd(s, 0)
 	if n < len(s) && s[n] == '.' {
-		n = digits(s, n+1)
+		n = digitsEnd(s, n+1)
 	}
 	if n < len(s) && s[n]|0x20 == 'e' {
 		e := n + 1
 		if e < len(s) && (s[e] == '+' || s[e] == '-') {
 			e++
 		}
-		if end := digits(s, e); end > e {
+		if end := digitsEnd(s, e); end > e {
 			n = end
 		}
 	}

@@ -28,8 +28,8 @@ type expr struct {
 	steps       []step
 }
 
-// predicate reports whether the expression is a condition.
-func (e *expr) predicate() bool {
+// isPredicate reports whether the expression is a condition.
+func (e *expr) isPredicate() bool {
 	switch e.op {
 	case "&&", "||", "!", "==", "!=", "<", "<=", ">", ">=", "exists", "is unknown", "starts with", "like_regex":
 		return len(e.steps) == 0
@@ -60,7 +60,7 @@ type parser struct {
 
 // Parse parses a path expression.
 func Parse(text string) (*Path, error) {
-	list, err := split(text)
+	list, err := tokenize(text)
 	if err != nil {
 		return nil, err
 	}
@@ -68,11 +68,11 @@ func Parse(text string) (*Path, error) {
 		return nil, sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type jsonpath: %q", text)
 	}
 	p := &parser{text: text, rest: list}
-	path := &Path{strict: p.takeWord("strict")}
+	path := &Path{strict: p.acceptWord("strict")}
 	if !path.strict {
-		p.takeWord("lax")
+		p.acceptWord("lax")
 	}
-	if path.root, err = p.or(); err == nil && len(p.rest) > 0 {
+	if path.root, err = p.parseOr(); err == nil && len(p.rest) > 0 {
 		err = p.unexpected()
 	}
 	return path, err
@@ -87,8 +87,8 @@ func (p *parser) peek() token {
 
 func (p *parser) unexpected() error { return syntaxError(p.text, p.peek()) }
 
-// take skips an operator, and reports whether it was there.
-func (p *parser) take(o string) bool {
+// accept consumes the operator o if it comes next, and reports whether it did.
+func (p *parser) accept(o string) bool {
 	if t := p.peek(); t.kind != operator || t.text != o {
 		return false
 	}
@@ -96,7 +96,7 @@ func (p *parser) take(o string) bool {
 	return true
 }
 
-func (p *parser) takeWord(w string) bool {
+func (p *parser) acceptWord(w string) bool {
 	if t := p.peek(); t.kind != word || t.text != w {
 		return false
 	}
@@ -105,7 +105,7 @@ func (p *parser) takeWord(w string) bool {
 }
 
 func (p *parser) expect(o string) error {
-	if !p.take(o) {
+	if !p.accept(o) {
 		return p.unexpected()
 	}
 	return nil
@@ -117,7 +117,7 @@ func (p *parser) binary(operand func() (*expr, error), operators ...string) (*ex
 	for err == nil {
 		o := ""
 		for _, name := range operators {
-			if p.take(name) {
+			if p.accept(name) {
 				o = name
 				break
 			}
@@ -132,27 +132,27 @@ func (p *parser) binary(operand func() (*expr, error), operators ...string) (*ex
 	return left, err
 }
 
-func (p *parser) or() (*expr, error) { return p.binary(p.and, "||") }
+func (p *parser) parseOr() (*expr, error) { return p.binary(p.parseAnd, "||") }
 
-func (p *parser) and() (*expr, error) { return p.binary(p.not, "&&") }
+func (p *parser) parseAnd() (*expr, error) { return p.binary(p.parseNot, "&&") }
 
-func (p *parser) not() (*expr, error) {
+func (p *parser) parseNot() (*expr, error) {
 	if p.depth++; p.depth > maxDepth {
 		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
 	}
 	defer func() { p.depth-- }()
-	if p.take("!") {
-		of, err := p.not()
-		if err == nil && !of.predicate() {
+	if p.accept("!") {
+		of, err := p.parseNot()
+		if err == nil && !of.isPredicate() {
 			err = p.unexpected()
 		}
 		return &expr{op: "!", left: of}, err
 	}
-	return p.comparison()
+	return p.parseComparison()
 }
 
-func (p *parser) comparison() (*expr, error) {
-	left, err := p.sum()
+func (p *parser) parseComparison() (*expr, error) {
+	left, err := p.parseSum()
 	if err != nil {
 		return nil, err
 	}
@@ -164,21 +164,21 @@ func (p *parser) comparison() (*expr, error) {
 		if e.op == "<>" {
 			e.op = "!="
 		}
-		e.right, err = p.sum()
+		e.right, err = p.parseSum()
 		return e, err
-	case left.predicate() && p.takeWord("is"):
-		if !p.takeWord("unknown") {
+	case left.isPredicate() && p.acceptWord("is"):
+		if !p.acceptWord("unknown") {
 			return nil, p.unexpected()
 		}
 		return &expr{op: "is unknown", left: left}, nil
-	case p.takeWord("starts"):
-		if !p.takeWord("with") || p.peek().kind != quoted && p.peek().kind != variable {
+	case p.acceptWord("starts"):
+		if !p.acceptWord("with") || p.peek().kind != quoted && p.peek().kind != variable {
 			return nil, p.unexpected()
 		}
 		e := &expr{op: "starts with", left: left}
-		e.right, err = p.primary()
+		e.right, err = p.parsePrimary()
 		return e, err
-	case p.takeWord("like_regex"):
+	case p.acceptWord("like_regex"):
 		return p.likeRegex(left)
 	}
 	return left, nil
@@ -192,7 +192,7 @@ func (p *parser) likeRegex(of *expr) (*expr, error) {
 	}
 	p.rest = p.rest[1:]
 	text, flags := pattern.text, ""
-	if p.takeWord("flag") {
+	if p.acceptWord("flag") {
 		t := p.peek()
 		if t.kind != quoted {
 			return nil, p.unexpected()
@@ -221,17 +221,17 @@ func (p *parser) likeRegex(of *expr) (*expr, error) {
 	return &expr{op: "like_regex", left: of, match: match}, nil
 }
 
-func (p *parser) sum() (*expr, error) { return p.binary(p.product, "+", "-") }
+func (p *parser) parseSum() (*expr, error) { return p.binary(p.parseProduct, "+", "-") }
 
-func (p *parser) product() (*expr, error) { return p.binary(p.unary, "*", "/", "%") }
+func (p *parser) parseProduct() (*expr, error) { return p.binary(p.parseUnary, "*", "/", "%") }
 
-func (p *parser) unary() (*expr, error) {
+func (p *parser) parseUnary() (*expr, error) {
 	for _, o := range []string{"+", "-"} {
-		if p.take(o) {
+		if p.accept(o) {
 			if p.depth++; p.depth > maxDepth {
 				return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
 			}
-			of, err := p.unary()
+			of, err := p.parseUnary()
 			p.depth--
 			return &expr{op: "unary " + o, left: of}, err
 		}
@@ -241,13 +241,13 @@ func (p *parser) unary() (*expr, error) {
 
 // path parses a primary with its accessors.
 func (p *parser) path() (*expr, error) {
-	e, err := p.primary()
+	e, err := p.parsePrimary()
 	for err == nil {
 		var s *step
 		if s, err = p.step(); s == nil {
 			break
 		}
-		if e.predicate() {
+		if e.isPredicate() {
 			e = &expr{op: "()", left: e}
 		}
 		e.steps = append(e.steps, *s)
@@ -255,19 +255,19 @@ func (p *parser) path() (*expr, error) {
 	return e, err
 }
 
-func literal(n jsonb.Node) (*expr, error) {
+func literalExpr(n jsonb.Node) (*expr, error) {
 	d, err := n.Encode()
 	return &expr{op: "literal", value: d}, err
 }
 
-func (p *parser) primary() (*expr, error) {
+func (p *parser) parsePrimary() (*expr, error) {
 	t := p.peek()
 	if len(p.rest) > 0 {
 		p.rest = p.rest[1:]
 	}
 	switch {
 	case t.kind == quoted:
-		return literal(jsonb.StringOf(t.text))
+		return literalExpr(jsonb.StringOf(t.text))
 	case t.kind == number:
 		text := t.text
 		if strings.HasPrefix(text, ".") {
@@ -285,25 +285,25 @@ func (p *parser) primary() (*expr, error) {
 	case t.kind == operator && t.text == "@":
 		return nil, sqlstate.New(sqlstate.SyntaxError, "@ is not allowed in root expressions")
 	case t.kind == operator && t.text == "(":
-		e, err := p.or()
+		e, err := p.parseOr()
 		if err == nil {
 			err = p.expect(")")
 		}
-		if err == nil && !e.predicate() {
+		if err == nil && !e.isPredicate() {
 			e = &expr{op: "()", left: e}
 		}
 		return e, err
 	case t.kind != word:
 	case t.text == "true" || t.text == "false":
-		return literal(jsonb.Bool(t.text == "true"))
+		return literalExpr(jsonb.Bool(t.text == "true"))
 	case t.text == "null":
-		return literal(jsonb.Scalar(jsonb.Null))
+		return literalExpr(jsonb.Scalar(jsonb.Null))
 	case t.text == "last" && p.inIndex > 0:
 		return &expr{op: "last"}, nil
 	case t.text == "last":
 		return nil, sqlstate.New(sqlstate.SyntaxError, "LAST is allowed only in array subscripts")
-	case t.text == "exists" && p.take("("):
-		e, err := p.sum()
+	case t.text == "exists" && p.accept("("):
+		e, err := p.parseSum()
 		if err == nil {
 			err = p.expect(")")
 		}
@@ -315,27 +315,27 @@ func (p *parser) primary() (*expr, error) {
 // step parses an accessor, nil if there is none.
 func (p *parser) step() (*step, error) {
 	switch {
-	case p.take("["):
-		return p.subscripts()
-	case p.take("?"):
+	case p.accept("["):
+		return p.parseSubscripts()
+	case p.accept("?"):
 		if err := p.expect("("); err != nil {
 			return nil, err
 		}
 		p.inFilter++
-		e, err := p.or()
+		e, err := p.parseOr()
 		p.inFilter--
-		if err == nil && !e.predicate() {
+		if err == nil && !e.isPredicate() {
 			err = p.unexpected()
 		}
 		if err == nil {
 			err = p.expect(")")
 		}
 		return &step{op: "?", filter: e}, err
-	case !p.take("."):
+	case !p.accept("."):
 		return nil, nil
-	case p.take("*"):
+	case p.accept("*"):
 		return &step{op: ".*"}, nil
-	case p.take("**"):
+	case p.accept("**"):
 		return p.levels()
 	}
 	t := p.peek()
@@ -343,8 +343,8 @@ func (p *parser) step() (*step, error) {
 		return nil, p.unexpected()
 	}
 	p.rest = p.rest[1:]
-	if t.kind == word && p.take("(") {
-		return p.method(t)
+	if t.kind == word && p.accept("(") {
+		return p.parseMethod(t)
 	}
 	if t.kind == variable {
 		t.text = "$" + t.text
@@ -352,7 +352,8 @@ func (p *parser) step() (*step, error) {
 	return &step{op: ".", key: t.text}, nil
 }
 
-func (p *parser) method(t token) (*step, error) {
+// parseMethod parses the rest of a call of the item method t, after the opening parenthesis.
+func (p *parser) parseMethod(t token) (*step, error) {
 	switch t.text {
 	case "type", "size", "abs", "floor", "ceiling", "double":
 		return &step{op: t.text}, p.expect(")")
@@ -365,11 +366,11 @@ func (p *parser) method(t token) (*step, error) {
 // levels parses the levels of **, as in **{1 to last}.
 func (p *parser) levels() (*step, error) {
 	s := &step{op: "**", to: -1}
-	if !p.take("{") {
+	if !p.accept("{") {
 		return s, nil
 	}
 	level := func() (int, error) {
-		if p.takeWord("last") {
+		if p.acceptWord("last") {
 			return -1, nil
 		}
 		t := p.peek()
@@ -384,7 +385,7 @@ func (p *parser) levels() (*step, error) {
 	if s.from, err = level(); err != nil {
 		return nil, err
 	}
-	if s.to = s.from; p.takeWord("to") {
+	if s.to = s.from; p.acceptWord("to") {
 		if s.to, err = level(); err != nil {
 			return nil, err
 		}
@@ -392,8 +393,9 @@ func (p *parser) levels() (*step, error) {
 	return s, p.expect("}")
 }
 
-func (p *parser) subscripts() (*step, error) {
-	if p.take("*") {
+// parseSubscripts parses the subscripts after an opening bracket, up to the closing one.
+func (p *parser) parseSubscripts() (*step, error) {
+	if p.accept("*") {
 		return &step{op: "[*]"}, p.expect("]")
 	}
 	s := &step{op: "[]"}
@@ -402,13 +404,13 @@ func (p *parser) subscripts() (*step, error) {
 	for {
 		var pair [2]*expr
 		var err error
-		if pair[0], err = p.sum(); err == nil && p.takeWord("to") {
-			pair[1], err = p.sum()
+		if pair[0], err = p.parseSum(); err == nil && p.acceptWord("to") {
+			pair[1], err = p.parseSum()
 		}
 		if err != nil {
 			return nil, err
 		}
-		if s.indexes = append(s.indexes, pair); !p.take(",") {
+		if s.indexes = append(s.indexes, pair); !p.accept(",") {
 			return s, p.expect("]")
 		}
 	}

@@ -25,7 +25,7 @@ const (
 type run struct {
 	*Path
 	root, vars jsonb.Doc
-	// lenient says that missing members and elements are no errors, as they are not in lax mode.
+	// lenient says that missing members and elements are not errors: in lax mode, and after **.
 	lenient bool
 	failure error // of a variable that is missing, which no condition hides
 	last    int   // the last index of the array whose subscripts are evaluated
@@ -37,7 +37,7 @@ var errStop = errors.New("jsonpath: enough")
 // Values calls visit for each value that the path finds, until that returns false. vars is an object with the variables.
 func (p *Path) Values(d, vars jsonb.Doc, visit func(jsonb.Doc) bool) error {
 	r := &run{Path: p, root: d, vars: vars, lenient: !p.strict}
-	err := r.expr(p.root, d, !p.strict, func(d jsonb.Doc) error {
+	err := r.evalExpr(p.root, d, !p.strict, func(d jsonb.Doc) error {
 		if !visit(d) {
 			return errStop
 		}
@@ -52,6 +52,7 @@ func (p *Path) Values(d, vars jsonb.Doc, visit func(jsonb.Doc) bool) error {
 	return err
 }
 
+// An emit receives each value that an expression finds.
 type emit func(jsonb.Doc) error
 
 // A truth is the value of a condition.
@@ -70,11 +71,11 @@ func truthOf(b bool) truth {
 	return no
 }
 
-// expr evaluates an expression. at is the item that @ means.
-func (r *run) expr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
-	next := func(d jsonb.Doc) error { return r.steps(e.steps, d, found) }
+// evalExpr evaluates an expression, and calls found for each value. at is the item that @ means.
+func (r *run) evalExpr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
+	next := func(d jsonb.Doc) error { return r.evalSteps(e.steps, d, found) }
 	switch {
-	case e.predicate():
+	case e.isPredicate():
 		t := r.test(e, at)
 		n := jsonb.Bool(t == yes)
 		if t == unknown {
@@ -86,7 +87,7 @@ func (r *run) expr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
 		}
 		return next(d)
 	case e.op == "()":
-		return r.expr(e.left, at, unwrap, next)
+		return r.evalExpr(e.left, at, unwrap, next)
 	case e.op == "literal":
 		return next(e.value)
 	case e.op == "$":
@@ -94,7 +95,7 @@ func (r *run) expr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
 	case e.op == "@":
 		return next(at)
 	case e.op == "last":
-		return next(numberOf(int64(r.last)))
+		return next(intToDoc(int64(r.last)))
 	case e.op == "variable":
 		d, ok := r.vars.Member(e.name)
 		if !ok {
@@ -108,17 +109,17 @@ func (r *run) expr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
 	return r.calculate(e, at, next)
 }
 
-func numberOf(n int64) jsonb.Doc { return decimal(value.DecimalOf(n, 0)) }
+func intToDoc(n int64) jsonb.Doc { return decimalToDoc(value.DecimalOf(n, 0)) }
 
-func decimal(d value.Decimal) jsonb.Doc {
+func decimalToDoc(d value.Decimal) jsonb.Doc {
 	n := jsonb.NumberOf(d.String())
 	doc, _ := n.Encode() // a number is not too large
 	return doc
 }
 
-// items returns the values of an expression, and with unwrap the elements of arrays in their place.
+// items returns the values of an expression. With unwrap, in lax mode, it replaces arrays by their elements.
 func (r *run) items(e *expr, at jsonb.Doc, unwrap bool) (list []jsonb.Doc, err error) {
-	err = r.expr(e, at, !r.strict, func(d jsonb.Doc) error {
+	err = r.evalExpr(e, at, !r.strict, func(d jsonb.Doc) error {
 		if unwrap && !r.strict && d.Type() == jsonb.Array {
 			for i := range d.Len() {
 				list = append(list, d.Value(i))
@@ -138,7 +139,7 @@ func (r *run) sign(e *expr, at jsonb.Doc, next emit) error {
 		return err
 	}
 	for _, d := range list {
-		n, err := decimalOf(d)
+		n, err := docToDecimal(d)
 		if err != nil {
 			return err
 		}
@@ -152,14 +153,15 @@ func (r *run) sign(e *expr, at jsonb.Doc, next emit) error {
 			}
 			n = v.Decimal()
 		}
-		if err := next(decimal(n)); err != nil {
+		if err := next(decimalToDoc(n)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func decimalOf(d jsonb.Doc) (value.Decimal, error) {
+// docToDecimal returns the value of a number, and zero for any other document.
+func docToDecimal(d jsonb.Doc) (value.Decimal, error) {
 	if d.Type() != jsonb.Number {
 		return value.Decimal{}, nil
 	}
@@ -179,7 +181,7 @@ func (r *run) calculate(e *expr, at jsonb.Doc, next emit) error {
 			side := [2]string{"left", "right"}[i]
 			return sqlstate.New(singletonRequired, "%s operand of jsonpath operator %s is not a single numeric value", side, e.op)
 		}
-		n, err := decimalOf(list[0])
+		n, err := docToDecimal(list[0])
 		if err != nil {
 			return err
 		}
@@ -189,25 +191,25 @@ func (r *run) calculate(e *expr, at jsonb.Doc, next emit) error {
 	if err != nil {
 		return err
 	}
-	return next(decimal(v.Decimal()))
+	return next(decimalToDoc(v.Decimal()))
 }
 
-// steps evaluates accessors.
-func (r *run) steps(list []step, d jsonb.Doc, found emit) error {
-	return r.step(list, d, !r.strict, found)
+// evalSteps applies accessors to d, and calls found for each result.
+func (r *run) evalSteps(list []step, d jsonb.Doc, found emit) error {
+	return r.evalStep(list, d, !r.strict, found)
 }
 
-// step evaluates the first accessor. With unwrap it also looks into the elements of an array.
-func (r *run) step(list []step, d jsonb.Doc, unwrap bool, found emit) error {
+// evalStep is evalSteps with a choice for the first accessor: with unwrap it applies that to each element of an array.
+func (r *run) evalStep(list []step, d jsonb.Doc, unwrap bool, found emit) error {
 	if len(list) == 0 {
 		return found(d)
 	}
 	s, rest := &list[0], list[1:]
-	next := func(d jsonb.Doc) error { return r.steps(rest, d, found) }
+	next := func(d jsonb.Doc) error { return r.evalSteps(rest, d, found) }
 	elements := unwrap && d.Type() == jsonb.Array && s.op != "[*]" && s.op != "[]" && s.op != "**" && s.op != "type" && s.op != "size"
 	if elements {
 		for i := range d.Len() {
-			if err := r.step(list, d.Value(i), false, found); err != nil {
+			if err := r.evalStep(list, d.Value(i), false, found); err != nil {
 				return err
 			}
 		}
@@ -227,17 +229,17 @@ func (r *run) step(list []step, d jsonb.Doc, unwrap bool, found emit) error {
 		if d.Type() != jsonb.Object {
 			return r.missing(objectNotFound, "jsonpath wildcard member accessor can only be applied to an object")
 		}
-		return each(d, next)
+		return eachValue(d, next)
 	case "[*]":
 		if d.Type() == jsonb.Array {
-			return each(d, next)
+			return eachValue(d, next)
 		}
 		if r.strict {
 			return r.missing(arrayNotFound, "jsonpath wildcard array accessor can only be applied to an array")
 		}
 		return next(d)
 	case "[]":
-		return r.subscripts(s, d, next)
+		return r.evalSubscripts(s, d, next)
 	case "**":
 		return r.levels(s, d, 0, next)
 	case "?":
@@ -246,7 +248,7 @@ func (r *run) step(list []step, d jsonb.Doc, unwrap bool, found emit) error {
 		}
 		return next(d)
 	}
-	v, err := r.method(s.op, d)
+	v, err := r.evalMethod(s.op, d)
 	if err != nil {
 		return err
 	}
@@ -261,7 +263,8 @@ func (r *run) missing(code sqlstate.Code, format string, args ...any) error {
 	return sqlstate.New(code, format, args...)
 }
 
-func each(d jsonb.Doc, next emit) error {
+// eachValue calls next for each element of an array or value of an object.
+func eachValue(d jsonb.Doc, next emit) error {
 	for i := range d.Len() {
 		if err := next(d.Value(i)); err != nil {
 			return err
@@ -284,10 +287,12 @@ func (r *run) levels(s *step, d jsonb.Doc, level int, next emit) error {
 	if s.to >= 0 && level >= s.to {
 		return nil
 	}
-	return each(d, func(v jsonb.Doc) error { return r.levels(s, v, level+1, next) })
+	return eachValue(d, func(v jsonb.Doc) error { return r.levels(s, v, level+1, next) })
 }
 
-func (r *run) subscripts(s *step, d jsonb.Doc, next emit) error {
+// evalSubscripts calls next for the elements of d that the subscripts of s select. In lax mode another value counts as
+// an array of one element.
+func (r *run) evalSubscripts(s *step, d jsonb.Doc, next emit) error {
 	size := 1
 	if d.Type() == jsonb.Array {
 		size = d.Len()
@@ -340,7 +345,8 @@ func (r *run) index(e *expr, d jsonb.Doc, size int) (int, error) {
 	return int(n.Int()), nil
 }
 
-func (r *run) method(name string, d jsonb.Doc) (jsonb.Doc, error) {
+// evalMethod applies an item method, such as size or floor, to d.
+func (r *run) evalMethod(name string, d jsonb.Doc) (jsonb.Doc, error) {
 	switch name {
 	case "type":
 		names := [...]string{jsonb.Null: "null", jsonb.String: "string", jsonb.Number: "number", jsonb.False: "boolean", jsonb.True: "boolean", jsonb.Array: "array", jsonb.Object: "object"}
@@ -348,25 +354,25 @@ func (r *run) method(name string, d jsonb.Doc) (jsonb.Doc, error) {
 		return n.Encode()
 	case "size":
 		if d.Type() == jsonb.Array {
-			return numberOf(int64(d.Len())), nil
+			return intToDoc(int64(d.Len())), nil
 		}
 		if r.strict && !r.lenient {
 			return "", sqlstate.New(arrayNotFound, "jsonpath item method .size() can only be applied to an array")
 		}
-		return numberOf(1), nil
+		return intToDoc(1), nil
 	case "double":
-		return double(d)
+		return evalDouble(d)
 	}
 	if d.Type() != jsonb.Number {
 		return "", sqlstate.New(nonNumericItem, "jsonpath item method .%s() can only be applied to a numeric value", name)
 	}
-	n, err := decimalOf(d)
+	n, err := docToDecimal(d)
 	if err != nil {
 		return "", err
 	}
 	negative := strings.HasPrefix(d.Text(), "-")
 	if name == "abs" {
-		return decimal(n.Abs()), nil
+		return decimalToDoc(n.Abs()), nil
 	}
 	whole, fraction, _ := strings.Cut(d.Text(), ".")
 	v, err := value.Parse(whole, value.Type{Kind: value.Numeric})
@@ -374,10 +380,11 @@ func (r *run) method(name string, d jsonb.Doc) (jsonb.Doc, error) {
 		by := value.NewDecimal(value.DecimalOf(map[bool]int64{true: 1, false: -1}[up], 0))
 		v, err = value.Calculate(value.Add, v, by)
 	}
-	return decimal(v.Decimal()), err
+	return decimalToDoc(v.Decimal()), err
 }
 
-func double(d jsonb.Doc) (jsonb.Doc, error) {
+// evalDouble implements the item method double.
+func evalDouble(d jsonb.Doc) (jsonb.Doc, error) {
 	if d.Type() != jsonb.Number && d.Type() != jsonb.String {
 		return "", sqlstate.New(nonNumericItem, "jsonpath item method .double() can only be applied to a string or numeric value")
 	}

@@ -1,2 +1,3 @@
-// Package plpgsql reads functions in PL/pgSQL as trees of statements. PostgreSQL's own parser splits them. The SQL in them stays text.
+// Package plpgsql parses PL/pgSQL functions into trees of statements, with PostgreSQL's own parser. The SQL in them stays
+// text.
 package plpgsql

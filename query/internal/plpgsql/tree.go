@@ -23,7 +23,7 @@ type Datum struct {
 	Default  *Expr         `json:"default_val"`
 	Constant bool          `json:"isconst"`
 	NotNull  bool          `json:"notnull"`
-	Number   int           `json:"dno"` // of a record: its place in Function.Datums
+	Number   int           `json:"dno"` // of a record: its index in Function.Datums
 	Field    string        `json:"fieldname"`
 	Parent   int           `json:"recparentno"`
 	Fields   []struct {
@@ -164,10 +164,10 @@ func (w *Wrapped[T]) UnmarshalJSON(b []byte) error {
 }
 
 // ParseBlock parses the code of a DO statement.
-func ParseBlock(code string) (*Function, error) { return parseOne("do " + quoted(code)) }
+func ParseBlock(code string) (*Function, error) { return parseOne("do " + dollarQuoted(code)) }
 
-// quoted returns a text between dollar signs.
-func quoted(text string) string {
+// dollarQuoted returns a text as a dollar-quoted literal, with a tag that the text does not contain.
+func dollarQuoted(text string) string {
 	tag := "$body$"
 	for i := 0; strings.Contains(text, tag); i++ {
 		tag = fmt.Sprintf("$body%d$", i)
@@ -175,6 +175,7 @@ func quoted(text string) string {
 	return tag + text + tag
 }
 
+// parseOne parses a DO or CREATE FUNCTION statement, and returns the tree of its body.
 func parseOne(sql string) (*Function, error) {
 	text, err := parse.Procedures(sql)
 	if err != nil {
@@ -192,5 +193,5 @@ func parseOne(sql string) (*Function, error) {
 
 // ParseFunction parses a function. args are its parameters as SQL, such as "a integer".
 func ParseFunction(args []string, returns, body string) (*Function, error) {
-	return parseOne("create function f(" + strings.Join(args, ", ") + ") returns " + returns + " language plpgsql as " + quoted(body))
+	return parseOne("create function f(" + strings.Join(args, ", ") + ") returns " + returns + " language plpgsql as " + dollarQuoted(body))
 }

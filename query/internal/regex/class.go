@@ -41,7 +41,7 @@ func (t *translator) bracket() (p preference, quantifiable bool, err error) {
 	for first := true; ; first = false {
 		switch {
 		case t.rest == "":
-			return 0, false, invalid("brackets [] not balanced")
+			return 0, false, invalidPatternError("brackets [] not balanced")
 		case t.rest[0] == ']' && !first:
 			t.rest = t.rest[1:]
 			t.out.WriteByte(']')
@@ -58,10 +58,10 @@ func (t *translator) bracketItem() error {
 	if strings.HasPrefix(t.rest, "[:") {
 		name, rest, closed := strings.Cut(t.rest[2:], ":]")
 		if !closed {
-			return invalid("brackets [] not balanced")
+			return invalidPatternError("brackets [] not balanced")
 		}
 		if classNames[name] == "" {
-			return invalid("invalid character class")
+			return invalidPatternError("invalid character class")
 		}
 		t.rest = rest
 		t.out.WriteString(classNames[name])
@@ -85,7 +85,7 @@ func (t *translator) bracketItem() error {
 			return err
 		}
 		if high < low {
-			return invalid("invalid character range")
+			return invalidPatternError("invalid character range")
 		}
 	}
 	t.out.WriteString(classRune(low))
@@ -102,7 +102,7 @@ func (t *translator) bracketRune() (rune, error) {
 			name, rest, closed := strings.Cut(t.rest[2:], mark+"]")
 			r, n := utf8.DecodeRuneInString(name)
 			if !closed || n != len(name) {
-				return 0, invalid("invalid collating element")
+				return 0, invalidPatternError("invalid collating element")
 			}
 			t.rest = rest
 			return r, nil
@@ -116,7 +116,7 @@ func (t *translator) bracketRune() (rune, error) {
 	return r, nil
 }
 
-// classRune writes a character of a class.
+// classRune returns a character as it is written in a class, escaped if necessary.
 func classRune(r rune) string {
 	if r < utf8.RuneSelf && strings.IndexByte(`\]^-[&~`, byte(r)) >= 0 {
 		return `\` + string(r)
@@ -127,7 +127,7 @@ func classRune(r rune) string {
 // escape reads an escape outside of brackets.
 func (t *translator) escape() (p preference, quantifiable bool, err error) {
 	if len(t.rest) < 2 {
-		return 0, false, invalid(`invalid escape \ sequence`)
+		return 0, false, invalidPatternError(`invalid escape \ sequence`)
 	}
 	c := t.rest[1]
 	constraints := map[byte]string{'A': `\A`, 'Z': `\z`, 'm': wordBegins, 'M': wordEnds, 'y': `\b`, 'Y': `\B`}
@@ -152,7 +152,7 @@ func (t *translator) escape() (p preference, quantifiable bool, err error) {
 			break // an octal character
 		}
 		if group > t.closed {
-			return 0, false, invalid("invalid backreference number")
+			return 0, false, invalidPatternError("invalid backreference number")
 		}
 		t.rest, t.backtracks = t.rest[1+n:], true
 		t.out.WriteString(`(?:\` + strconv.Itoa(group) + `)`)
@@ -165,7 +165,7 @@ func (t *translator) escape() (p preference, quantifiable bool, err error) {
 
 // escapedRune reads a character escape.
 func (t *translator) escapedRune() (rune, error) {
-	bad := invalid(`invalid escape \ sequence`)
+	bad := invalidPatternError(`invalid escape \ sequence`)
 	if len(t.rest) < 2 {
 		return 0, bad
 	}

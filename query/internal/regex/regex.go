@@ -19,11 +19,11 @@ type Regex struct {
 	// Groups is the number of groups in parentheses.
 	Groups int
 
-	// fast has the same syntax but for what backtracks. It is nil if slow is needed for all.
+	// fast is the pattern as an automaton, nil if it needs backtracking. slow compiles it for regexp2 on first use.
 	fast *regexp.Regexp
 	slow func() (*regexp2.Regexp, error)
-	// exact matches an entire text. It is nil if the search finds the right end, as it does without quantifiers that are not
-	// greedy.
+	// exact is the pattern anchored at both ends. It is nil if all quantifiers are greedy: fast then finds the right
+	// end of a match.
 	exact  *regexp.Regexp
 	prefer preference
 	empty  bool // it can match an empty text
@@ -77,10 +77,11 @@ func (r *Regex) Match(s string) (bool, error) {
 		return false, err
 	}
 	found, err := re.MatchString(s)
-	return found, tooComplex(err)
+	return found, wrapSearchError(err)
 }
 
-func tooComplex(err error) error {
+// wrapSearchError converts an error of regexp2, such as a timeout, to an SQL error. It returns nil for nil.
+func wrapSearchError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -91,7 +92,7 @@ func tooComplex(err error) error {
 // of its groups, -1 for a group that took no part. After an empty match the search continues after the next character.
 func (r *Regex) All(s string, n int) ([][]int, error) {
 	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match right after another one
-		return r.allSlowly(s, n)
+		return r.allByBacktracking(s, n)
 	}
 	if r.exact != nil && r.prefer == shortest && !r.begins {
 		return r.allShortest(s, n), nil
@@ -108,8 +109,8 @@ func (r *Regex) All(s string, n int) ([][]int, error) {
 // maxShortened is the length up to which preferred looks for a shorter match, by trying all.
 const maxShortened = 1000
 
-// preferred returns the match at the same place that PostgreSQL chooses: of the right length, and then its groups as a search that
-// backtracks finds them.
+// preferred returns the match that PostgreSQL chooses at the start offset of m: of the preferred length, with its
+// groups as a backtracking search finds them.
 func (r *Regex) preferred(s string, m []int) []int {
 	at, end := m[0], m[1]
 	first := end
@@ -148,8 +149,8 @@ func (r *Regex) allShortest(s string, n int) (all [][]int) {
 	return all
 }
 
-// allSlowly is All by a search that backtracks.
-func (r *Regex) allSlowly(s string, n int) (all [][]int, err error) {
+// allByBacktracking is All by a search that backtracks.
+func (r *Regex) allByBacktracking(s string, n int) (all [][]int, err error) {
 	re, err := r.slow()
 	if err != nil {
 		return nil, err
@@ -157,7 +158,7 @@ func (r *Regex) allSlowly(s string, n int) (all [][]int, err error) {
 	for at := 0; n != 0 && at <= len(s); n-- {
 		m, err := re.FindStringMatchStartingAt(s, at)
 		if err != nil {
-			return nil, tooComplex(err)
+			return nil, wrapSearchError(err)
 		}
 		if m == nil {
 			break

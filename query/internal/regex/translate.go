@@ -21,7 +21,7 @@ type Flags struct {
 	Literal, Expanded bool
 }
 
-// A preference says which of several matches at a place PostgreSQL chooses.
+// A preference says which of several matches at one offset PostgreSQL chooses.
 type preference byte
 
 const (
@@ -42,7 +42,7 @@ type translator struct {
 	begins       bool // it has a constraint on what is before it
 }
 
-func invalid(reason string) error {
+func invalidPatternError(reason string) error {
 	return sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %s", reason)
 }
 
@@ -61,12 +61,12 @@ func (t *translator) translate(pattern string) (p preference, err error) {
 	}
 	p, err = t.alternatives()
 	if err == nil && t.rest != "" { // a closing parenthesis
-		err = invalid("parentheses () not balanced")
+		err = invalidPatternError("parentheses () not balanced")
 	}
 	return p, err
 }
 
-// directors reads the directors and embedded options at the beginning of a pattern.
+// directors reads the directors (***= and ***:) and the embedded options, such as (?i), at the beginning of a pattern.
 func (t *translator) directors() error {
 	if rest, ok := strings.CutPrefix(t.rest, "***="); ok {
 		t.rest, t.flags.Literal = rest, true
@@ -78,13 +78,13 @@ func (t *translator) directors() error {
 	}
 	letters, rest, closed := strings.Cut(t.rest[2:], ")")
 	if !closed || !t.flags.add(letters) {
-		return invalid("invalid embedded option")
+		return invalidPatternError("invalid embedded option")
 	}
 	t.rest = rest
 	return nil
 }
 
-// add sets the flags of some letters, and reports false if there is another one.
+// add sets the flags of some option letters. It returns false if a letter is unknown.
 func (f *Flags) add(letters string) bool {
 	for _, c := range letters {
 		switch c {
@@ -184,7 +184,7 @@ func (t *translator) quantifier(from int, p preference, quantifiable bool) (pref
 	case c == '{' && len(t.rest) > 1 && t.rest[1] >= '0' && t.rest[1] <= '9':
 		bound, rest, closed := strings.Cut(t.rest, "}")
 		if !closed {
-			return 0, invalid("braces {} not balanced")
+			return 0, invalidPatternError("braces {} not balanced")
 		}
 		low, high, isRange := strings.Cut(bound[1:], ",")
 		n, err := strconv.Atoi(low)
@@ -193,21 +193,21 @@ func (t *translator) quantifier(from int, p preference, quantifiable bool) (pref
 			m, err = strconv.Atoi(high)
 		}
 		if err != nil || n > m || m > maxRepeat {
-			return 0, invalid("invalid repetition count(s)")
+			return 0, invalidPatternError("invalid repetition count(s)")
 		}
 		text, t.rest, fixed = bound+"}", rest, !isRange
 	default:
 		return p, nil
 	}
 	if !quantifiable {
-		return 0, invalid("quantifier operand invalid")
+		return 0, invalidPatternError("quantifier operand invalid")
 	}
 	next := longest
 	if strings.HasPrefix(t.rest, "?") {
 		t.rest, text, next, t.lazy = t.rest[1:], text+"?", shortest, true
 	}
 	if t.rest != "" && strings.IndexByte("*+?", t.rest[0]) >= 0 {
-		return 0, invalid("quantifier operand invalid")
+		return 0, invalidPatternError("quantifier operand invalid")
 	}
 	// A group of its own, as the atom may be written with a quantifier or as several.
 	atom := t.out.String()[from:]
@@ -253,7 +253,7 @@ func (t *translator) atom() (p preference, quantifiable bool, err error) {
 		t.out.WriteString(`(?s:.)`)
 		return 0, true, nil
 	case r == '*' || r == '+' || r == '?':
-		return 0, false, invalid("quantifier operand invalid")
+		return 0, false, invalidPatternError("quantifier operand invalid")
 	default:
 		t.out.WriteString(regexp.QuoteMeta(string(r)))
 		return 0, true, nil
@@ -264,6 +264,7 @@ func (t *translator) atom() (p preference, quantifiable bool, err error) {
 // lookarounds are the groups that match nothing but constrain what is around them.
 var lookarounds = []string{"(?=", "(?!", "(?<=", "(?<!"}
 
+// group reads a group in parentheses or a lookaround constraint.
 func (t *translator) group() (p preference, quantifiable bool, err error) {
 	begin, capturing, constraint := "(", true, false
 	if i := slices.IndexFunc(lookarounds, func(s string) bool { return strings.HasPrefix(t.rest, s) }); i >= 0 {
@@ -271,7 +272,7 @@ func (t *translator) group() (p preference, quantifiable bool, err error) {
 	} else if strings.HasPrefix(t.rest, "(?:") {
 		begin, capturing = "(?:", false
 	} else if strings.HasPrefix(t.rest, "(?") {
-		return 0, false, invalid("quantifier operand invalid")
+		return 0, false, invalidPatternError("quantifier operand invalid")
 	}
 	t.rest = t.rest[len(begin):]
 	t.out.WriteString(begin)
@@ -282,7 +283,7 @@ func (t *translator) group() (p preference, quantifiable bool, err error) {
 		return 0, false, err
 	}
 	if t.rest == "" {
-		return 0, false, invalid("parentheses () not balanced")
+		return 0, false, invalidPatternError("parentheses () not balanced")
 	}
 	t.rest = t.rest[1:]
 	t.out.WriteByte(')')

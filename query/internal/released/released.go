@@ -18,7 +18,7 @@ type list struct {
 	latest uint64
 }
 
-var read = sync.OnceValue(func() *list {
+var loadList = sync.OnceValue(func() *list {
 	l := &list{since: map[string]uint64{}}
 	for format := uint64(1); ; format++ {
 		text, err := files.ReadFile(fmt.Sprintf("%d.txt", format))
@@ -35,9 +35,10 @@ var read = sync.OnceValue(func() *list {
 	}
 })
 
-// Since returns the format that introduced the part described by a line.
+// Since returns the format that introduced the part described by a line. For an unreleased part that is the format
+// after the latest released one.
 func Since(line string) uint64 {
-	l := read()
+	l := loadList()
 	if format, ok := l.since[line]; ok {
 		return format
 	}
@@ -46,7 +47,7 @@ func Since(line string) uint64 {
 
 // Lines returns the lines with a prefix, without that, in the order of their release.
 func Lines(prefix string) (found []string) {
-	for _, line := range read().lines {
+	for _, line := range loadList().lines {
 		if rest, ok := strings.CutPrefix(line, prefix); ok {
 			found = append(found, rest)
 		}

@@ -38,7 +38,7 @@ func (f *File) Write(b []byte) (Block, error) {
 		path := f.FS.PathJoin(f.Dir, fmt.Sprintf("phantomdb-%016x.rows", rand.Uint64()))
 		file, err := f.FS.Create(path, vfs.WriteCategoryUnspecified)
 		if err != nil {
-			return Block{}, failed("create", err)
+			return Block{}, fileError("create", err)
 		}
 		f.file, f.path = file, path
 		f.unlinked = f.FS.Remove(path) == nil // so it disappears even if the process dies
@@ -46,11 +46,11 @@ func (f *File) Write(b []byte) (Block, error) {
 	at := Block{int64(len(b)), f.size, xxhash.Sum64(b)}
 	if f.size/checkBytes != (f.size+at.Bytes)/checkBytes {
 		if free, enough := mvcc.HasRoom(f.FS, f.Dir); !enough {
-			return Block{}, exceedsMemory(sqlstate.New(sqlstate.DiskFull, "could not write to a temporary file: the disk has %d MB left", free>>20))
+			return Block{}, withMemoryDetail(sqlstate.New(sqlstate.DiskFull, "could not write to a temporary file: the disk has %d MB left", free>>20))
 		}
 	}
 	if _, err := f.file.Write(b); err != nil {
-		return Block{}, failed("write to", err)
+		return Block{}, fileError("write to", err)
 	}
 	f.size += at.Bytes
 	return at, nil
@@ -63,7 +63,7 @@ func (f *File) Read(at Block, into []byte) ([]byte, error) {
 	}
 	into = into[:at.Bytes]
 	if _, err := f.file.ReadAt(into, at.offset); err != nil {
-		return nil, failed("read", err)
+		return nil, fileError("read", err)
 	}
 	if xxhash.Sum64(into) != at.sum {
 		return nil, sqlstate.New(sqlstate.DataCorrupted, "temporary file is corrupt")
@@ -83,14 +83,16 @@ func (f *File) Close() {
 	*f = File{FS: f.FS, Dir: f.Dir}
 }
 
-func failed(what string, err error) error {
+// fileError returns the SQL error for a failed operation on a temporary file. what is its verb.
+func fileError(what string, err error) error {
 	code := sqlstate.IOError
 	if vfs.IsNoSpaceError(err) {
 		code = sqlstate.DiskFull
 	}
-	return exceedsMemory(sqlstate.New(code, "could not %s a temporary file: %w", what, err))
+	return withMemoryDetail(sqlstate.New(code, "could not %s a temporary file: %w", what, err))
 }
 
-func exceedsMemory(err *sqlstate.Error) error {
+// withMemoryDetail adds to an error the detail that the statement exceeds its memory limit.
+func withMemoryDetail(err *sqlstate.Error) error {
 	return err.With("The statement exceeds its memory limit.", "")
 }

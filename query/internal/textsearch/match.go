@@ -20,7 +20,7 @@ func (q *Query) Matches(v Vector) bool {
 		return !q.right.Matches(v)
 	case Phrase:
 		o := q.occurrences(v)
-		return !o.unknown && o.found()
+		return !o.unknown && o.mayMatch()
 	}
 	for positions := range q.lexemesIn(v) {
 		if q.weights == 0 || positions == "" || slices.ContainsFunc(positions.decode(), q.allowsWeight) {
@@ -54,8 +54,9 @@ type occurrences struct {
 	unknown bool  // a lexeme has no positions
 }
 
-func (o *occurrences) found() bool { return o.unknown || o.negated || len(o.ends) > 0 }
+func (o *occurrences) mayMatch() bool { return o.unknown || o.negated || len(o.ends) > 0 }
 
+// occurrences returns where in a vector the query matches, as a part of a phrase.
 func (q *Query) occurrences(v Vector) (o occurrences) {
 	switch q.op {
 	case operand:
@@ -77,13 +78,13 @@ func (q *Query) occurrences(v Vector) (o occurrences) {
 	}
 	left, right := q.left.occurrences(v), q.right.occurrences(v)
 	switch {
-	case !left.found() && !right.found(), q.op != Or && !(left.found() && right.found()):
+	case !left.mayMatch() && !right.mayMatch(), q.op != Or && !(left.mayMatch() && right.mayMatch()):
 		return o
 	case left.unknown || right.unknown:
 		return occurrences{unknown: true}
-	case !left.found():
+	case !left.mayMatch():
 		left.width = 0
-	case !right.found():
+	case !right.mayMatch():
 		right.width = 0
 	}
 	return q.combine(&left, &right)

@@ -35,7 +35,7 @@ func errDistance() error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "distance in phrase operator must be an integer value between zero and %d inclusive", maxDistance)
 }
 
-// Join combines two queries by And or Or.
+// Join combines two queries by And, Or, or Phrase with a distance of 1. It ignores an empty query.
 func Join(op Operator, left, right *Query) *Query {
 	switch {
 	case left == nil:

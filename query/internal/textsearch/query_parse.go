@@ -50,6 +50,7 @@ func (p *queryParser) parse() (*Query, error) {
 	return p.finish(q)
 }
 
+// finish removes the stop words from a parsed query. It returns an error if the query is too large.
 func (p *queryParser) finish(q *Query) (*Query, error) {
 	if p.nodes > maxQueryNodes {
 		return nil, errQueryTooLarge()
@@ -62,8 +63,8 @@ func errQueryTooLarge() error {
 	return sqlstate.New(sqlstate.ProgramLimit, "tsquery is too large: it has more than %d operands and operators", maxQueryNodes)
 }
 
-// node counts an operator, and returns it.
-func (p *queryParser) node(op Operator, left, right *Query, distance int) *Query {
+// newNode returns a new operator node, and counts it towards maxQueryNodes.
+func (p *queryParser) newNode(op Operator, left, right *Query, distance int) *Query {
 	p.nodes++
 	return &Query{op: op, left: left, right: right, distance: distance}
 }
@@ -84,7 +85,7 @@ func (p *queryParser) binary(op Operator) (*Query, error) {
 		}
 		var right *Query
 		right, err = p.binary(op + 1)
-		left = p.node(op, left, right, distance)
+		left = p.newNode(op, left, right, distance)
 	}
 	return left, err
 }
@@ -104,6 +105,7 @@ func (p *queryParser) operator(op Operator) (distance int, found bool) {
 	return 0, false
 }
 
+// unary parses a negation, a query in parentheses or an operand.
 func (p *queryParser) unary() (*Query, error) {
 	if p.nodes++; p.nodes > maxQueryNodes {
 		return nil, errQueryTooLarge()
@@ -154,14 +156,14 @@ func (p *queryParser) normalize(of Query, op Operator) (all *Query) {
 	for position, w := range p.configuration.lexemes(of.word) {
 		q := &Query{op: operand, word: w, weights: of.weights, prefix: of.prefix}
 		if all != nil {
-			q = p.node(op, all, q, position-last)
+			q = p.newNode(op, all, q, position-last)
 		}
 		all, last = q, position
 	}
 	return all
 }
 
-// WebQuery implements websearch_to_tsquery: words, "phrases", or, and - for not. No text is a syntax error.
+// WebQuery implements websearch_to_tsquery: words, "phrases", or, and - for not. It accepts any text.
 func (c *Configuration) WebQuery(text string) (*Query, error) {
 	p := newQueryParser(text, c)
 	var alternatives, all *Query
@@ -169,11 +171,11 @@ func (c *Configuration) WebQuery(text string) (*Query, error) {
 		if q := p.webOperand(); first {
 			all = q
 		} else {
-			all = p.node(And, all, q, 1)
+			all = p.newNode(And, all, q, 1)
 		}
 		p.skipWebOperators()
 		if first, more = p.skipOr(), p.rest != ""; first || !more {
-			alternatives = p.node(Or, alternatives, all, 1)
+			alternatives = p.newNode(Or, alternatives, all, 1)
 		}
 	}
 	return p.finish(alternatives)
@@ -181,23 +183,25 @@ func (c *Configuration) WebQuery(text string) (*Query, error) {
 
 // skipWebOperators skips blanks and the operators of to_tsquery, which mean nothing in a web search.
 func (p *queryParser) skipWebOperators() {
-	p.rest = strings.TrimLeftFunc(p.rest, or(isSpace, operatorCharacters))
+	p.rest = strings.TrimLeftFunc(p.rest, classOr(isSpace, operatorCharacters))
 }
 
+// webOperand parses a word or a quoted phrase of a web search, perhaps negated. It returns nil at the end, and for stop
+// words.
 func (p *queryParser) webOperand() *Query {
 	var text string
 	switch p.skipWebOperators(); {
 	case p.rest == "" || p.nodes > maxQueryNodes:
 		return nil
 	case p.skip("-"):
-		q := p.node(Not, nil, nil, 0)
+		q := p.newNode(Not, nil, nil, 0)
 		q.right = p.webOperand()
 		return q
 	case p.skip(`"`):
 		text, p.rest, _ = strings.Cut(p.rest, `"`)
 	default:
 		_, end := utf8.DecodeRuneInString(p.rest)
-		if i := strings.IndexFunc(p.rest[end:], or(isSpace, operatorCharacters+`":`)); i >= 0 {
+		if i := strings.IndexFunc(p.rest[end:], classOr(isSpace, operatorCharacters+`":`)); i >= 0 {
 			end += i
 		} else {
 			end = len(p.rest)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Weights are what an occurrence of the weights D, C, B and A counts.
+// Weights are the factors in a rank for occurrences with the weights D, C, B and A.
 type Weights [4]float32
 
 // DefaultWeights are those of ts_rank without an array.

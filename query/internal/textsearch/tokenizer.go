@@ -115,7 +115,7 @@ func (t *tokenizer) allows(x *transition, r rune, size int, c *choice) bool {
 	return x.on == nil || size > 0 && x.on(r)
 }
 
-// noteScript notes the beginning or the end of an element whose content is no text. tag is the tag up to the end of its name.
+// noteScript notes the beginning or the end of an element whose content is not indexed. tag is the tag up to the end of its name.
 func (t *tokenizer) noteScript(tag string) {
 	switch strings.ToLower(tag) {
 	case "<script", "<style":

@@ -123,7 +123,7 @@ func isDigit(r rune) bool       { return r >= '0' && r <= '9' }
 func isASCIIAlnum(r rune) bool  { return isASCIILetter(r) || isDigit(r) }
 func isAlnum(r rune) bool       { return isLetter(r) || isDigit(r) }
 func isAny(rune) bool           { return true }
-func isURL(r rune) bool         { return r > ' ' && r < 0x7f && !strings.ContainsRune("\"<>\\^`{|}", r) }
+func isURLRune(r rune) bool     { return r > ' ' && r < 0x7f && !strings.ContainsRune("\"<>\\^`{|}", r) }
 
 // isLetter follows the C library, which counts the digits of other scripts as letters.
 func isLetter(r rune) bool {
@@ -133,7 +133,7 @@ func isLetter(r rune) bool {
 	return unicode.In(r, unicode.L, unicode.Nl, unicode.Nd, unicode.Other_Alphabetic)
 }
 
-// isSpace follows the C library, for which no-break spaces are none.
+// isSpace follows the C library, which does not count no-break spaces.
 func isSpace(r rune) bool {
 	return unicode.IsSpace(r) && r != 0x85 && r != 0xa0 && r != 0x2007 && r != 0x202f
 }
@@ -143,92 +143,101 @@ func continuesWord(r rune) bool {
 	return isLetter(r) || r >= utf8.RuneSelf && unicode.In(r, unicode.Mn, unicode.Me)
 }
 
-func in(set string) func(rune) bool {
+// oneOf returns the class of the characters in set.
+func oneOf(set string) func(rune) bool {
 	return func(r rune) bool { return strings.ContainsRune(set, r) }
 }
 
-func or(class func(rune) bool, set string) func(rune) bool {
+// classOr returns a class extended by the characters in set.
+func classOr(class func(rune) bool, set string) func(rune) bool {
 	return func(r rune) bool { return class(r) || strings.ContainsRune(set, r) }
 }
 
+// on returns a transition that reads a character of a class.
 func on(class func(rune) bool, to stateID) transition { return transition{on: class, to: to} }
+
+// maybe is on with backtracking: if no token follows, the automaton tries the next transition.
 func maybe(class func(rune) bool, to stateID) transition {
 	return transition{on: class, action: try, to: to}
 }
-func token(kind tokenKind) transition { return transition{action: accept, kind: kind} }
-func compound(kind tokenKind) transition {
+
+// acceptAs returns a transition that ends a token of a kind before the next character.
+func acceptAs(kind tokenKind) transition { return transition{action: accept, kind: kind} }
+
+// acceptWithParts returns a transition that ends a hyphenated word, and then reads it again for its parts.
+func acceptWithParts(kind tokenKind) transition {
 	return transition{action: acceptCompound, to: parts, kind: kind}
 }
 
 var (
-	dot, hyphen, slash, atSign = in("."), in("-"), in("/"), in("@")
-	hostJoiner, letterE        = in("-_"), in("eE")
-	fileStart                  = or(isASCIIAlnum, "_")
-	nameStart, nameRest        = or(isASCIILetter, ":_"), or(isAlnum, ":_.-")
-	hexDigit                   = or(isDigit, "abcdefABCDEF")
+	dot, hyphen, slash, atSign = oneOf("."), oneOf("-"), oneOf("/"), oneOf("@")
+	hostJoiner, letterE        = oneOf("-_"), oneOf("eE")
+	fileStart                  = classOr(isASCIIAlnum, "_")
+	nameStart, nameRest        = classOr(isASCIILetter, ":_"), classOr(isAlnum, ":_.-")
+	hexDigit                   = classOr(isDigit, "abcdefABCDEF")
 	hostBeforePath             = transition{lookahead: hostWanted, action: accept, to: urlPathFirst, kind: host}
 )
 
 var states = [...][]transition{
 	base: {
-		maybe(in("<"), tagFirst), {lookahead: inScript, to: space}, on(isASCIILetter, asciiWord), on(isLetter, anyWord), on(isDigit, unsigned),
-		maybe(in("-+"), signedFirst), maybe(in("&"), entityFirst), maybe(in("~"), fileTilde), maybe(slash, fileFirst), maybe(dot, pathStart), on(isAny, space),
+		maybe(oneOf("<"), tagFirst), {lookahead: inScript, to: space}, on(isASCIILetter, asciiWord), on(isLetter, anyWord), on(isDigit, unsigned),
+		maybe(oneOf("-+"), signedFirst), maybe(oneOf("&"), entityFirst), maybe(oneOf("~"), fileTilde), maybe(slash, fileFirst), maybe(dot, pathStart), on(isAny, space),
 	},
 	space: {
-		{on: in("<"), action: accept}, {lookahead: inScript, to: space}, {on: or(isAlnum, "-+&/"), action: accept}, on(isAny, space), token(blank),
+		{on: oneOf("<"), action: accept}, {lookahead: inScript, to: space}, {on: classOr(isAlnum, "-+&/"), action: accept}, on(isAny, space), acceptAs(blank),
 	},
 	asciiWord: {
 		on(isASCIILetter, asciiWord), maybe(dot, domainFirst), maybe(dot, fileDot), maybe(hostJoiner, hostHyphen), maybe(hyphen, asciiHyphen), maybe(atSign, email),
-		maybe(in(":"), protocolFirst), maybe(slash, fileFirst), maybe(isDigit, hostLabel), on(isDigit, numberWord), on(continuesWord, anyWord), token(word),
+		maybe(oneOf(":"), protocolFirst), maybe(slash, fileFirst), maybe(isDigit, hostLabel), on(isDigit, numberWord), on(continuesWord, anyWord), acceptAs(word),
 	},
-	anyWord: {on(continuesWord, anyWord), on(isDigit, numberWord), maybe(hyphen, wordHyphen), token(word)},
+	anyWord: {on(continuesWord, anyWord), on(isDigit, numberWord), maybe(hyphen, wordHyphen), acceptAs(word)},
 	numberWord: {
-		on(isDigit, numberWord), on(continuesWord, numberWord), maybe(atSign, email), maybe(slash, fileFirst), maybe(dot, fileDot), maybe(hyphen, numberHyphen), token(verbatim),
+		on(isDigit, numberWord), on(continuesWord, numberWord), maybe(atSign, email), maybe(slash, fileFirst), maybe(dot, fileDot), maybe(hyphen, numberHyphen), acceptAs(verbatim),
 	},
 
 	unsigned: {
 		on(isDigit, unsigned), maybe(dot, domainFirst), maybe(dot, decimalFirst), maybe(letterE, exponentFirst), maybe(hostJoiner, hostHyphen), maybe(atSign, email),
-		maybe(isASCIILetter, hostLabel), on(continuesWord, numberWord), maybe(slash, fileFirst), token(verbatim),
+		maybe(isASCIILetter, hostLabel), on(continuesWord, numberWord), maybe(slash, fileFirst), acceptAs(verbatim),
 	},
 	signedFirst:        {on(isDigit, signed)},
-	signed:             {on(isDigit, signed), maybe(dot, signedDecimalFirst), maybe(letterE, exponentFirst), token(verbatim)},
+	signed:             {on(isDigit, signed), maybe(dot, signedDecimalFirst), maybe(letterE, exponentFirst), acceptAs(verbatim)},
 	decimalFirst:       {on(isDigit, decimal)},
-	decimal:            {on(isDigit, decimal), maybe(dot, versionFirst), maybe(letterE, exponentFirst), token(verbatim)},
+	decimal:            {on(isDigit, decimal), maybe(dot, versionFirst), maybe(letterE, exponentFirst), acceptAs(verbatim)},
 	signedDecimalFirst: {on(isDigit, signedDecimal)},
-	signedDecimal:      {on(isDigit, signedDecimal), maybe(dot, signedVersion), maybe(letterE, exponentFirst), token(verbatim)},
+	signedDecimal:      {on(isDigit, signedDecimal), maybe(dot, signedVersion), maybe(letterE, exponentFirst), acceptAs(verbatim)},
 	signedVersion:      {{on: isDigit, action: restart, to: versionSign}}, // a version has no sign
 	versionSign:        {on(isAny, blankEnd)},
 	versionFirst:       {on(isDigit, version)},
-	version:            {on(isDigit, version), maybe(dot, versionFirst), token(verbatim)},
-	exponentFirst:      {on(isDigit, exponent), on(in("+-"), exponentSigned)},
+	version:            {on(isDigit, version), maybe(dot, versionFirst), acceptAs(verbatim)},
+	exponentFirst:      {on(isDigit, exponent), on(oneOf("+-"), exponentSigned)},
 	exponentSigned:     {on(isDigit, exponent)},
-	exponent:           {on(isDigit, exponent), token(verbatim)},
+	exponent:           {on(isDigit, exponent), acceptAs(verbatim)},
 
-	entityFirst:       {on(in("#"), entityNumberFirst), on(nameStart, entity)},
-	entity:            {on(nameRest, entity), on(in(";"), blankEnd)},
-	entityNumberFirst: {on(in("xX"), entityHexFirst), on(isDigit, entityNumber)},
-	entityNumber:      {on(isDigit, entityNumber), on(in(";"), blankEnd)},
+	entityFirst:       {on(oneOf("#"), entityNumberFirst), on(nameStart, entity)},
+	entity:            {on(nameRest, entity), on(oneOf(";"), blankEnd)},
+	entityNumberFirst: {on(oneOf("xX"), entityHexFirst), on(isDigit, entityNumber)},
+	entityNumber:      {on(isDigit, entityNumber), on(oneOf(";"), blankEnd)},
 	entityHexFirst:    {on(hexDigit, entityHex)},
-	entityHex:         {on(hexDigit, entityHex), on(in(";"), blankEnd)},
+	entityHex:         {on(hexDigit, entityHex), on(oneOf(";"), blankEnd)},
 
-	tagFirst: {on(slash, tagClose), on(in("!"), commentFirst), on(in("?"), tagXML), on(nameStart, tagName)},
-	tagXML:   {on(in("x"), tag)},
+	tagFirst: {on(slash, tagClose), on(oneOf("!"), commentFirst), on(oneOf("?"), tagXML), on(nameStart, tagName)},
+	tagXML:   {on(oneOf("x"), tag)},
 	tagClose: {on(isASCIILetter, tagName)},
-	tagName:  {on(slash, tagEmpty), {on: in(">"), action: endTagName, to: blankEnd}, {on: isSpace, action: endTagName, to: tag}, on(nameRest, tagName)},
-	tagEmpty: {on(in(">"), blankEnd)},
+	tagName:  {on(slash, tagEmpty), {on: oneOf(">"), action: endTagName, to: blankEnd}, {on: isSpace, action: endTagName, to: tag}, on(nameRest, tagName)},
+	tagEmpty: {on(oneOf(">"), blankEnd)},
 	tag: {
-		on(in(">"), blankEnd), on(in("'"), tagSingleQuoted), on(in(`"`), tagDoubleQuoted), on(or(isASCIIAlnum, "=-_#/:.&?%~"), tag), on(isSpace, tag),
+		on(oneOf(">"), blankEnd), on(oneOf("'"), tagSingleQuoted), on(oneOf(`"`), tagDoubleQuoted), on(classOr(isASCIIAlnum, "=-_#/:.&?%~"), tag), on(isSpace, tag),
 	},
-	tagSingleQuoted:  {on(in(`\`), tagSingleEscaped), on(in("'"), tag), on(isAny, tagSingleQuoted)},
+	tagSingleQuoted:  {on(oneOf(`\`), tagSingleEscaped), on(oneOf("'"), tag), on(isAny, tagSingleQuoted)},
 	tagSingleEscaped: {on(isAny, tagSingleQuoted)},
-	tagDoubleQuoted:  {on(in(`\`), tagDoubleEscaped), on(in(`"`), tag), on(isAny, tagDoubleQuoted)},
+	tagDoubleQuoted:  {on(oneOf(`\`), tagDoubleEscaped), on(oneOf(`"`), tag), on(isAny, tagDoubleQuoted)},
 	tagDoubleEscaped: {on(isAny, tagDoubleQuoted)},
-	commentFirst:     {on(hyphen, commentSecond), on(in("dD"), tag)},
+	commentFirst:     {on(hyphen, commentSecond), on(oneOf("dD"), tag)},
 	commentSecond:    {on(hyphen, comment)},
 	comment:          {on(hyphen, commentDash), on(isAny, comment)},
 	commentDash:      {on(hyphen, commentDashes), on(isAny, comment)},
-	commentDashes:    {on(hyphen, commentDashes), on(in(">"), blankEnd), on(isAny, comment)},
-	blankEnd:         {token(blank)},
+	commentDashes:    {on(hyphen, commentDashes), on(oneOf(">"), blankEnd), on(isAny, comment)},
+	blankEnd:         {acceptAs(blank)},
 
 	hostLabel:   {on(isASCIIAlnum, hostLabel), maybe(atSign, email), maybe(dot, domainFirst), maybe(hostJoiner, hostHyphen)},
 	domainFirst: {on(isASCIILetter, domainSecond), on(isDigit, hostLabel)},
@@ -236,37 +245,37 @@ var states = [...][]transition{
 		on(isASCIILetter, domain), maybe(isDigit, hostLabel), maybe(hostJoiner, hostHyphen), maybe(dot, domainFirst), maybe(atSign, email),
 	},
 	domain: {
-		on(isASCIILetter, domain), on(isDigit, hostLabel), maybe(in(":"), portFirst), maybe(hostJoiner, hostHyphen), maybe(dot, domainFirst), maybe(atSign, email),
-		hostBeforePath, maybe(slash, url), token(host),
+		on(isASCIILetter, domain), on(isDigit, hostLabel), maybe(oneOf(":"), portFirst), maybe(hostJoiner, hostHyphen), maybe(dot, domainFirst), maybe(atSign, email),
+		hostBeforePath, maybe(slash, url), acceptAs(host),
 	},
 	hostHyphen:     {on(isASCIIAlnum, hostLabel)},
 	portFirst:      {on(isDigit, port)},
-	port:           {on(isDigit, port), hostBeforePath, maybe(slash, url), token(host)},
+	port:           {on(isDigit, port), hostBeforePath, maybe(slash, url), acceptAs(host)},
 	email:          {{lookahead: aHost, action: accept, kind: verbatim}},
 	url:            {{lookahead: aURLPath, action: acceptCompound, kind: verbatim}},
-	urlPathFirst:   {on(isURL, urlPath)},
-	urlPath:        {on(isURL, urlPath), token(verbatim)},
+	urlPathFirst:   {on(isURLRune, urlPath)},
+	urlPath:        {on(isURLRune, urlPath), acceptAs(verbatim)},
 	protocolFirst:  {on(slash, protocolSecond)},
 	protocolSecond: {on(slash, blankEnd)},
 
-	fileFirst: {on(fileStart, file), on(dot, pathDot), maybe(in("~"), fileTilde)},
+	fileFirst: {on(fileStart, file), on(dot, pathDot), maybe(oneOf("~"), fileTilde)},
 	fileTilde: {on(fileStart, file), on(slash, fileFirst)},
 	fileDot:   {on(fileStart, file)},
-	file:      {on(or(fileStart, "-"), file), maybe(dot, fileDot), maybe(slash, fileFirst), token(verbatim)},
+	file:      {on(classOr(fileStart, "-"), file), maybe(dot, fileDot), maybe(slash, fileFirst), acceptAs(verbatim)},
 	pathStart: {on(dot, pathDots), on(slash, fileFirst)},
 	pathDot:   {on(fileStart, file), on(dot, pathDots), on(slash, fileFirst)},
 	pathDots: {
-		{lookahead: atEnd, action: accept, kind: verbatim}, maybe(slash, fileFirst), {on: or(isSpace, "/"), action: accept, kind: verbatim},
+		{lookahead: atEnd, action: accept, kind: verbatim}, maybe(slash, fileFirst), {on: classOr(isSpace, "/"), action: accept, kind: verbatim},
 	},
 
 	asciiHyphen: {on(isASCIILetter, asciiHyphenated), on(isLetter, wordHyphenated), on(isDigit, hyphenDigits)},
 	asciiHyphenated: {
-		on(isASCIILetter, asciiHyphenated), on(continuesWord, wordHyphenated), on(isDigit, numberHyphenated), maybe(hyphen, asciiHyphen), compound(word),
+		on(isASCIILetter, asciiHyphenated), on(continuesWord, wordHyphenated), on(isDigit, numberHyphenated), maybe(hyphen, asciiHyphen), acceptWithParts(word),
 	},
 	wordHyphen:       {on(isLetter, wordHyphenated), on(isDigit, hyphenDigits)},
-	wordHyphenated:   {on(continuesWord, wordHyphenated), on(isDigit, numberHyphenated), maybe(hyphen, wordHyphen), compound(word)},
+	wordHyphenated:   {on(continuesWord, wordHyphenated), on(isDigit, numberHyphenated), maybe(hyphen, wordHyphen), acceptWithParts(word)},
 	numberHyphen:     {on(isLetter, numberHyphenated), on(isDigit, hyphenDigits)},
-	numberHyphenated: {on(isDigit, numberHyphenated), on(continuesWord, numberHyphenated), maybe(hyphen, numberHyphen), compound(verbatim)},
+	numberHyphenated: {on(isDigit, numberHyphenated), on(continuesWord, numberHyphenated), maybe(hyphen, numberHyphen), acceptWithParts(verbatim)},
 	hyphenDigits:     {on(isDigit, hyphenDigits), on(continuesWord, numberHyphenated)},
 	parts:            {on(isLetter, wordPart), maybe(isDigit, digitsPart), maybe(hyphen, partHyphen), {action: restart, to: base}},
 	partHyphen:       {{on: isDigit, action: accept, to: parts}, {on: continuesWord, action: accept, to: parts}},

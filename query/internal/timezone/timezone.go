@@ -57,7 +57,7 @@ func Find(name string) *time.Location {
 	}
 	f := files()[name]
 	if f == nil {
-		return fixed(name)
+		return parseFixedZone(name)
 	}
 	r, err := f.Open()
 	if err != nil {
@@ -76,8 +76,9 @@ func Find(name string) *time.Location {
 	return z
 }
 
-// fixed parses an offset after an optional name: +3, -03:30, UTC+3 or <+03>-3.
-func fixed(text string) *time.Location {
+// parseFixedZone parses an offset after an optional name: +3, -03:30, UTC+3 or <+03>-3. It returns nil if the text is
+// malformed.
+func parseFixedZone(text string) *time.Location {
 	offset := strings.TrimLeft(text, "abcdefghijklmnopqrstuvwxyz")
 	if quoted, ok := strings.CutPrefix(text, "<"); ok {
 		_, offset, _ = strings.Cut(quoted, ">")
@@ -101,14 +102,14 @@ func fixed(text string) *time.Location {
 	return time.FixedZone(text, sign*seconds)
 }
 
-// Offset returns how many seconds the clocks of a zone are ahead of UTC, at a time in Unix seconds.
+// Offset returns how many seconds a zone is ahead of UTC, at a time in Unix seconds.
 func Offset(z *time.Location, at int64) int64 {
 	_, seconds := time.Unix(at, 0).In(z).Zone()
 	return int64(seconds)
 }
 
-// OffsetOfLocal is like Offset for a time that the clocks of the zone show, in seconds since they showed 1970. If they
-// never show it, the offset is that of before the clocks were changed. If they show it twice, it is the later one.
+// OffsetOfLocal is like Offset for a local time of the zone, in seconds since 1970-01-01 00:00 local time. For a time
+// that a transition skips, it returns the offset before the transition; for one that occurs twice, the offset after it.
 func OffsetOfLocal(z *time.Location, local int64) int64 {
 	before := time.Unix(local-24*3600, 0).In(z)
 	_, first := before.Zone()
