@@ -27,7 +27,7 @@ func commandLine() *cli.CommandLine {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version = info.Main.Version
 	}
-	program.Set(program.Program{Name: "benchgate", Call: "benchgate", Go: []string{"run", importPath + "@" + published(version)}})
+	program.Set(program.Program{Name: "benchgate", Call: "benchgate", Go: []string{"run", importPath + "@" + publishedVersion(version)}})
 	return &cli.CommandLine{
 		About: "benchgate decides whether a change made the benchmarks of a Go module slower, and why.",
 		Start: `  {program} gate                      the working tree against the default branch
@@ -38,9 +38,9 @@ func commandLine() *cli.CommandLine {
 	}
 }
 
-// published returns the version by which others get this program: the latest, if it was built from files that may have no
-// version.
-func published(version string) string {
+// publishedVersion returns the version with which others can run this program: the given one, or "latest" for a
+// development build.
+func publishedVersion(version string) string {
 	if version == "" || version == "(devel)" || strings.Contains(version, "+dirty") {
 		return "latest"
 	}

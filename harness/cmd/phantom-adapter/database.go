@@ -70,6 +70,7 @@ const (
 	queryCanceled        = "57014"
 )
 
+// errorf returns a *sqlError with a SQLSTATE.
 func errorf(code, format string, args ...any) error {
 	return &sqlError{code, fmt.Sprintf(format, args...)}
 }

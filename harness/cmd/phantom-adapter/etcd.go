@@ -17,6 +17,7 @@ import (
 // An etcdStore keeps a record in one key. Reads are linearizable, which is etcd's default.
 type etcdStore struct{ client *clientv3.Client }
 
+// connectEtcd connects to a running cluster at an address such as etcd://user:password@db1:2379,db2:2379.
 func connectEtcd(_ context.Context, address string) (database, error) {
 	var config clientv3.Config
 	hosts := strings.TrimPrefix(address, "etcd://")
@@ -38,6 +39,7 @@ func openEtcd(config clientv3.Config) (database, error) {
 	return &keyValueDB{store: etcdStore{client}}, nil
 }
 
+// startEtcd starts the installed etcd in the sandbox and connects to it.
 func startEtcd(ctx context.Context, box *sandbox) (database, error) {
 	program, err := findProgram("etcd", "etcd-server")
 	if err != nil {
@@ -63,7 +65,8 @@ func startEtcd(ctx context.Context, box *sandbox) (database, error) {
 
 func (s etcdStore) close() { _ = s.client.Close() }
 
-// describe takes commits for durable: etcd syncs them, and does not report its test switch --unsafe-no-fsync.
+// describe returns the version and the number of voters. It assumes durable commits: etcd syncs them, and does not
+// report its test switch --unsafe-no-fsync.
 func (s etcdStore) describe(ctx context.Context) (serverInfo, error) {
 	members, err := s.client.MemberList(ctx)
 	if err != nil {
@@ -164,7 +167,7 @@ func (s etcdStore) drop(ctx context.Context, table string) error {
 	return err
 }
 
-// encodeRecord writes names and values in turns, each behind its length.
+// encodeRecord encodes the names and values alternately, each with a length prefix.
 func encodeRecord(r record) string {
 	var b []byte
 	for name, value := range r {

@@ -11,7 +11,7 @@ import (
 // A record has the values of a row by column name, without those that are NULL.
 type record = map[string]string
 
-// A store is a key-value server with the operations of YCSB. Each is atomic, but for load and drop. A store is safe for concurrent use.
+// A store is a key-value server with the operations of YCSB. Each is atomic, except load and drop. A store is safe for concurrent use.
 type store interface {
 	describe(ctx context.Context) (serverInfo, error)
 	// read returns nil if the key is missing.
@@ -114,6 +114,7 @@ func (t *schema) check(op *operation) error {
 	return nil
 }
 
+// lookUp returns the schema of a table, from the cache or the catalog.
 func (db *keyValueDB) lookUp(ctx context.Context, table string) (*schema, error) {
 	if t, ok := db.schemas.Load(table); ok {
 		return t.(*schema), nil
@@ -172,6 +173,8 @@ func (db *keyValueDB) selectRows(ctx context.Context, t *schema, op *operation) 
 	return r, err
 }
 
+// findRecords returns the records that a SELECT reads, by a point read or a scan. A table that is being loaded has
+// none.
 func (db *keyValueDB) findRecords(ctx context.Context, t *schema, op *operation) ([]record, error) {
 	switch {
 	case t.loading || op.limit == 0:
@@ -202,7 +205,7 @@ func (db *keyValueDB) insertRow(ctx context.Context, t *schema, op *operation) e
 	return err
 }
 
-// newRecord reports false unless there is a value for each column.
+// newRecord returns the record of a row, without its NULLs. It reports false unless there is a value for each column.
 func newRecord(columns []string, values row) (record, bool) {
 	if len(values) != len(columns) {
 		return nil, false
@@ -228,7 +231,8 @@ func (t *schema) keyedRecord(columns []string, values row) (key string, r record
 	return key, r, nil
 }
 
-// copyRows cannot be atomic. The catalog marks the table until the last row is there, so that an interrupted load begins again.
+// copyRows writes the rows in batches, which cannot be atomic. The catalog marks the table as loading until the last
+// row is written, so that an interrupted load begins again.
 func (db *keyValueDB) copyRows(ctx context.Context, table string, next func() (row, error)) error {
 	t, err := db.lookUp(ctx, table)
 	if err != nil {
@@ -259,6 +263,7 @@ func (db *keyValueDB) copyRows(ctx context.Context, table string, next func() (r
 	}
 }
 
+// setLoading sets or clears the table's loading flag in the catalog, and drops its cached schema.
 func (db *keyValueDB) setLoading(ctx context.Context, table string, loading bool) error {
 	defer db.schemas.Delete(table)
 	return db.update(ctx, catalogTable, table, record{"loading": strconv.FormatBool(loading)})

@@ -21,7 +21,7 @@ type operation struct {
 	verb, table string
 	columns     []string // none: all of the table
 	values      row
-	keyColumn   string // that the statement takes for the primary key
+	keyColumn   string // the column that the statement uses as the primary key
 	key         string
 	isRange     bool   // from key on
 	limit       int    // of a scan; -1 for one row by its key
@@ -100,6 +100,7 @@ func (p *parser) parseSelect() {
 	}
 }
 
+// parseRange parses the optional lower bound and the limit of a scan.
 func (p *parser) parseRange() {
 	if p.op.isRange = p.accept("where"); p.op.isRange {
 		p.op.keyColumn = p.identifier()
@@ -156,8 +157,10 @@ func (p *parser) accept(words ...string) bool {
 	return ok
 }
 
+// expect consumes the words, or marks the parse as failed.
 func (p *parser) expect(words ...string) { p.failed = !p.accept(words...) || p.failed }
 
+// next consumes a token. At the end of the statement it marks the parse as failed.
 func (p *parser) next() token {
 	if len(p.rest) == 0 {
 		p.failed = true
@@ -203,6 +206,7 @@ func (p *parser) literal() []byte {
 	return nil
 }
 
+// keyLiteral returns a constant that must not be NULL.
 func (p *parser) keyLiteral() string {
 	key := p.literal()
 	p.failed = p.failed || key == nil

@@ -68,7 +68,7 @@ func isWordByte(c byte) bool {
 	return isDigit(c) || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
 }
 
-// is reports whether the token is a keyword or punctuation.
+// is reports whether the token equals a keyword or punctuation, ignoring case.
 func (t token) is(word string) bool { return strings.EqualFold(t.text, word) }
 
 // name returns the token as an identifier.
@@ -92,7 +92,7 @@ func (s statement) hasPrefix(words ...string) bool {
 	return len(s) >= len(words) && slices.EqualFunc(s[:len(words)], words, token.is)
 }
 
-// index returns the position of the first words outside parentheses, or -1.
+// index returns the position of the first occurrence of words outside parentheses, or -1.
 func (s statement) index(words ...string) int {
 	depth := 0
 	for i, t := range s {

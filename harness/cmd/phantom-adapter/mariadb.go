@@ -41,6 +41,7 @@ func openMariaDB(config *mysql.Config) (database, error) {
 	return &mariaDB{pool}, nil
 }
 
+// startMariaDB creates an empty database in the sandbox, starts the installed MariaDB on it and connects.
 func startMariaDB(ctx context.Context, box *sandbox) (database, error) {
 	server, err := findProgram("mariadbd", "mariadb-server-core")
 	if err != nil {
@@ -119,6 +120,7 @@ func (m *mariaDB) openSession(ctx context.Context, level string) (session, error
 	return s, nil
 }
 
+// setIsolation sets the session's isolation level unless level is "", and records the effective level in s.level.
 func (s *mariaDBSession) setIsolation(ctx context.Context, level string) error {
 	if level != "" {
 		if _, err := s.query(ctx, "set session tx_isolation = "+quote(strings.ReplaceAll(level, " ", "-"), "'")); err != nil {
@@ -173,11 +175,13 @@ func (s *mariaDBSession) translateAndRun(ctx context.Context, st statement) (r r
 	return r, err
 }
 
+// endTransaction runs how, which is "commit" or "rollback".
 func (s *mariaDBSession) endTransaction(ctx context.Context, how string) (result, error) {
 	s.state = 'I'
 	return s.query(ctx, how)
 }
 
+// query runs a statement in MariaDB's dialect and returns all its rows. It ignores the cancellation of ctx.
 func (s *mariaDBSession) query(ctx context.Context, text string) (result, error) {
 	// A context that can be canceled costs the driver two switches of goroutines for each statement.
 	rows, err := s.conn.QueryContext(context.WithoutCancel(ctx), text)

@@ -103,7 +103,7 @@ func (c *client) execAll(ctx context.Context, query string) error {
 	return nil
 }
 
-// exec answers the questions about the server itself, and passes other statements to the session.
+// exec answers version() and SHOW itself, receives the data of COPY, and passes other statements to the session.
 func (c *client) exec(ctx context.Context, s statement) (result, error) {
 	switch {
 	case len(s) == 4 && s.hasPrefix("select", "version", "(", ")"):
@@ -137,6 +137,7 @@ func (c *client) show(name string) (result, error) {
 	return singleValue(name, value), nil
 }
 
+// singleValue returns a result with one row and one column.
 func singleValue(column, value string) result {
 	return result{[]string{column}, []row{{[]byte(value)}}}
 }

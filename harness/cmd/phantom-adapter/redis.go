@@ -30,6 +30,7 @@ func openRedis(options *redis.Options) database {
 	return &keyValueDB{store: redisStore{redis.NewClient(options)}}
 }
 
+// startRedis starts the installed Redis in the sandbox, with a sync for each write, and connects to it.
 func startRedis(ctx context.Context, box *sandbox) (database, error) {
 	program, err := findProgram("redis-server", "redis-server")
 	if err != nil {
@@ -44,7 +45,8 @@ func startRedis(ctx context.Context, box *sandbox) (database, error) {
 
 func (s redisStore) close() { _ = s.client.Close() }
 
-// describe reports one copy: a write does not wait for replicas.
+// describe returns the version and the durability of writes. It reports one copy, because a write does not wait for
+// replicas.
 func (s redisStore) describe(ctx context.Context) (serverInfo, error) {
 	server := s.client.InfoMap(ctx, "server")
 	if server.Err() != nil {
@@ -67,7 +69,7 @@ func redisKeys(table, key string) []string {
 	return []string{keyPrefix + table + "/" + key, keyPrefix + table}
 }
 
-// appendFields appends the names and values of a record in turns.
+// appendFields appends the names and values of a record alternately.
 func appendFields(args []any, r record) []any {
 	for name, value := range r {
 		args = append(args, name, value)

@@ -44,6 +44,7 @@ type nodeReading struct {
 	elections, flushes, compactions uint64
 }
 
+// readActivity returns the current values of the counters behind the status page's charts.
 func (n *server) readActivity() nodeReading {
 	user, system, _ := measure.CPU()
 	t := n.node.Participant().Stats()
@@ -57,7 +58,8 @@ type activity struct {
 	marks  []mark  // guarded by mu
 }
 
-func (a *activity) list() ([]point, []mark) {
+// snapshot returns copies of the points and marks.
+func (a *activity) snapshot() ([]point, []mark) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return append([]point{}, a.points...), append([]mark{}, a.marks...) // never null
@@ -118,10 +120,10 @@ func newPoint(last, next nodeReading, at time.Time, length time.Duration) point 
 	for i := range now.Latency {
 		now.Latency[i] -= before.Latency[i]
 	}
-	if d, ok := quantile(now.Latency[:], 0.5); ok {
+	if d, ok := latencyQuantile(now.Latency[:], 0.5); ok {
 		p.P50 = &d
 	}
-	if d, ok := quantile(now.Latency[:], 0.99); ok {
+	if d, ok := latencyQuantile(now.Latency[:], 0.99); ok {
 		p.P99 = &d
 	}
 	if done := now.Statements - before.Statements; done > 0 {
@@ -130,8 +132,9 @@ func newPoint(last, next nodeReading, at time.Time, length time.Duration) point 
 	return p
 }
 
-// quantile returns a latency quantile in milliseconds. It interpolates linearly within a bucket.
-func quantile(classes []uint64, share float64) (float64, bool) {
+// latencyQuantile returns a quantile in milliseconds of a histogram with the buckets of pgwire.Bounds, false if it is
+// empty. It interpolates linearly within a bucket.
+func latencyQuantile(classes []uint64, share float64) (float64, bool) {
 	total := uint64(0)
 	for _, n := range classes {
 		total += n

@@ -76,7 +76,7 @@ func readAuthority(dir string) (*authority, error) {
 	if !isOurs || err != nil || !pair.Leaf.IsCA {
 		return nil, fmt.Errorf("%s belongs to %q, expected one created by phantom cert authority", file, pair.Leaf.Subject.CommonName)
 	}
-	return &authority{cluster, pair.Leaf, pair.PrivateKey, encode("CERTIFICATE", pair.Leaf.Raw)}, nil
+	return &authority{cluster, pair.Leaf, pair.PrivateKey, encodePEM("CERTIFICATE", pair.Leaf.Raw)}, nil
 }
 
 // sign issues a certificate. It returns the certificate and its key in PEM format.
@@ -108,7 +108,8 @@ func newCertificate(name string, length time.Duration) *x509.Certificate {
 	}
 }
 
-// issueCertificate signs a certificate with a new key. It is self-signed if by is nil.
+// issueCertificate generates a key and a certificate for it, signed by the certificate by and its private key with, or
+// self-signed if by is nil. It returns both in PEM format.
 func issueCertificate(template, by *x509.Certificate, with any) (cert, key []byte, err error) {
 	own, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -119,9 +120,9 @@ func issueCertificate(template, by *x509.Certificate, with any) (cert, key []byt
 	}
 	der, err1 := x509.CreateCertificate(rand.Reader, template, by, own.Public(), with)
 	secret, err2 := x509.MarshalPKCS8PrivateKey(own)
-	return encode("CERTIFICATE", der), encode("PRIVATE KEY", secret), errors.Join(err1, err2)
+	return encodePEM("CERTIFICATE", der), encodePEM("PRIVATE KEY", secret), errors.Join(err1, err2)
 }
 
-func encode(kind string, der []byte) []byte {
+func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }

@@ -69,9 +69,9 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	case s.list:
 		err = listBackups(c, rest[0])
 	case s.verify:
-		err = s.check(ctx, c, rest[0])
+		err = s.verifyBackup(ctx, c, rest[0])
 	default:
-		err = s.run(ctx, c, rest[0], rest[1])
+		err = s.create(ctx, c, rest[0], rest[1])
 	}
 	if err != nil {
 		cli.Complain(c, "backup", err)
@@ -80,7 +80,9 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	return cli.StatusOK
 }
 
-func (s *backupSpec) run(ctx context.Context, c *cli.Console, address, folder string) error {
+// create takes a backup and prints its size. It streams to standard output if folder is "-", and otherwise prunes old
+// backups as --keep says.
+func (s *backupSpec) create(ctx context.Context, c *cli.Console, address, folder string) error {
 	n, err := openBackupNode(address)
 	if err != nil {
 		return err
@@ -111,7 +113,8 @@ func (s *backupSpec) run(ctx context.Context, c *cli.Console, address, folder st
 	return nil
 }
 
-func (s *backupSpec) check(ctx context.Context, c *cli.Console, folder string) error {
+// verifyBackup verifies the checksums of a backup and prints the result.
+func (s *backupSpec) verifyBackup(ctx context.Context, c *cli.Console, folder string) error {
 	f, err := backup.Open(folder)
 	if err != nil {
 		return err

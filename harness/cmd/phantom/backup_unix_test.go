@@ -224,7 +224,7 @@ func TestBackupReportsWhyItWaits(t *testing.T) {
 	n, err := openBackupNode(l.Addr().String())
 	require.NoError(t, err)
 	var why error
-	n.waits = func(err error) {
+	n.onRetry = func(err error) {
 		why = err
 		cancel()
 	}

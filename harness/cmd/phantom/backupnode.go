@@ -14,22 +14,23 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 )
 
-// backupTries is how long a command of a backup or a restore is retried at all addresses, while nodes restart or
+// backupRetryTimeout is how long a command of a backup or a restore is retried at all addresses, while nodes restart or
 // shards elect leaders.
-const backupTries = time.Minute
+const backupRetryTimeout = time.Minute
 
 // A backupNode sends the commands of package backup to nodes over SQL connections.
 type backupNode struct {
 	config *pgconn.Config
-	// waits is called once with the error if a command is retried for more than a second.
-	waits func(error)
-	once  sync.Once
+	// onRetry is called once with the error if a command is retried for more than a second.
+	onRetry func(error)
+	once    sync.Once
 
 	mu    sync.Mutex
 	idle  []*pgconn.PgConn // guarded by mu
 	turns int              // guarded by mu
 }
 
+// openBackupNode returns a backupNode for an SQL address. It connects on first use.
 func openBackupNode(address string) (*backupNode, error) {
 	config, err := sqladdress.Parse(address)
 	if err != nil {
@@ -41,16 +42,16 @@ func openBackupNode(address string) (*backupNode, error) {
 	return &backupNode{config: config}, nil
 }
 
-// Backup implements backup.Node.
+// Backup implements backup.Node. It retries transient errors with exponential backoff, for up to backupRetryTimeout.
 func (n *backupNode) Backup(ctx context.Context, command string, message []byte) ([]byte, error) {
-	deadline := time.Now().Add(backupTries)
+	deadline := time.Now().Add(backupRetryTimeout)
 	for rest := 50 * time.Millisecond; ; rest = min(2*rest, 2*time.Second) {
 		b, err := n.send(ctx, command, message)
 		if err == nil || isPermanent(err) || ctx.Err() != nil || time.Now().After(deadline) {
 			return b, err
 		}
-		if rest > time.Second && n.waits != nil {
-			n.once.Do(func() { n.waits(err) })
+		if rest > time.Second && n.onRetry != nil {
+			n.once.Do(func() { n.onRetry(err) })
 		}
 		select {
 		case <-time.After(rest):
@@ -62,9 +63,9 @@ func (n *backupNode) Backup(ctx context.Context, command string, message []byte)
 
 // reportRetries makes p report why a command is retried.
 func (n *backupNode) reportRetries(p *cli.Progress, command string) {
-	n.waits = func(err error) {
+	n.onRetry = func(err error) {
 		text := strings.Join(strings.Fields(err.Error()), " ")
-		p.Remark(fmt.Sprintf("phantom %s: retrying for up to %v: %s", command, backupTries, text))
+		p.Remark(fmt.Sprintf("phantom %s: retrying for up to %v: %s", command, backupRetryTimeout, text))
 	}
 }
 
@@ -89,6 +90,7 @@ func isPermanent(err error) bool {
 	return true
 }
 
+// send makes one attempt at a command, over a pooled connection.
 func (n *backupNode) send(ctx context.Context, command string, message []byte) ([]byte, error) {
 	conn, err := n.connection(ctx)
 	if err != nil {

@@ -30,7 +30,7 @@ func flagsOnly(t *testing.T, args ...string) string {
 	t.Helper()
 	require.Equal(t, "serve", args[0])
 	c := &cli.Console{Out: &clitest.Buffer{}, Err: &clitest.Buffer{}, Getenv: func(string) string { return "" }}
-	_, err := readServe(c, serveCommand(), args[1:])
+	_, err := readServeConfig(c, serveCommand(), args[1:])
 	if err == nil {
 		return ""
 	}

@@ -62,7 +62,7 @@ func TestLimitsAreAsStated(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/limits.md")
 	require.NoError(t, err)
 	c := &cli.Console{Out: new(bytes.Buffer), Err: new(bytes.Buffer), Getenv: func(string) string { return "" }}
-	s, err := readServe(c, serveCommand(), []string{"--data", t.TempDir(), "--memory", "8GiB"})
+	s, err := readServeConfig(c, serveCommand(), []string{"--data", t.TempDir(), "--memory", "8GiB"})
 	require.NoError(t, err)
 	flags := map[string]int64{"--connections": int64(s.maxConnections), "--message-size": s.maxMessageBytes, "--transaction-size": 256 << 20, "--max-snapshot-age": int64(s.node.MaxSnapshotAge.Hours())}
 	row := regexp.MustCompile("(?m)^\\| [^|]+ \\| ([0-9,]+)( MiB)?[^|]* \\| `([^`]+)` \\| [0-9A-Z]{5} \\| [^|]+ \\|$")

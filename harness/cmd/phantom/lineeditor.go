@@ -19,8 +19,8 @@ type lineEditor struct {
 	lines *term.Terminal
 }
 
-// openKeyboard returns nil if standard input is not a terminal.
-func openKeyboard(c *cli.Console) *lineEditor {
+// newLineEditor returns an editor for the console, nil if standard input is not a terminal.
+func newLineEditor(c *cli.Console) *lineEditor {
 	in, ok := c.In.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
 		return nil
@@ -31,9 +31,9 @@ func openKeyboard(c *cli.Console) *lineEditor {
 	}{in, c.Out}, "")}
 }
 
-// line reads one line. The terminal is only in raw mode meanwhile, so that an interrupt reaches the process
+// readLine reads one line. The terminal is only in raw mode meanwhile, so that an interrupt reaches the process
 // while a statement runs.
-func (k *lineEditor) line(ctx context.Context, prompt string) (string, error) {
+func (k *lineEditor) readLine(ctx context.Context, prompt string) (string, error) {
 	before, err := term.MakeRaw(int(k.file.Fd()))
 	if err != nil {
 		return "", err
@@ -61,7 +61,7 @@ func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 		if text != "" {
 			prompt = "      -> "
 		}
-		line, err := k.line(ctx, prompt)
+		line, err := k.readLine(ctx, prompt)
 		if err != nil {
 			return cli.StatusOK // the end of the input, or of ctx
 		}
@@ -69,7 +69,7 @@ func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 			line = plainCommands[word]
 		}
 		if text == "" && isCommand(line) {
-			end, err := s.command(ctx, strings.TrimSpace(line))
+			end, err := s.runCommand(ctx, strings.TrimSpace(line))
 			if end {
 				return cli.StatusOK
 			}
@@ -78,8 +78,8 @@ func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 		}
 		if text += line + "\n"; strings.TrimSpace(text) == "" {
 			text = ""
-		} else if complete(text) {
-			s.printError(s.script(ctx, text))
+		} else if endsWithStatement(text) {
+			s.printError(s.runScript(ctx, text))
 			text = ""
 		}
 	}

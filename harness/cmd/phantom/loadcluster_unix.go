@@ -26,7 +26,8 @@ type loadCluster struct {
 	affected int   // since the last call of Affected
 }
 
-// startLoadClusterWith starts nodes with more flags of phantom serve.
+// startLoadClusterWith starts a cluster in a temporary folder, and passes flags to each phantom serve. faulty enables
+// fault injection in the nodes.
 func startLoadClusterWith(nodes int, faulty bool, flags ...string) (loadtool.Cluster, error) {
 	dir, err := os.MkdirTemp(os.Getenv("PHANTOM_DIR"), "phantom-load")
 	if err != nil {
@@ -42,6 +43,7 @@ func startLoadClusterWith(nodes int, faulty bool, flags ...string) (loadtool.Clu
 	return c, nil
 }
 
+// Addresses returns the SQL address of each node, including the last address of a node that is down.
 func (c *loadCluster) Addresses() (all []string) {
 	for _, m := range c.nodes {
 		m.mu.Lock()
@@ -51,12 +53,14 @@ func (c *loadCluster) Addresses() (all []string) {
 	return all
 }
 
+// Close kills the nodes and deletes their data.
 func (c *loadCluster) Close() {
 	c.close()
 	_ = os.RemoveAll(c.dir)
 }
 
-// Recover implements loadtool.Cluster.
+// Recover implements loadtool.Cluster. It restarts the nodes that have exited unexpectedly, returns their last log
+// lines as errors, and waits until the cluster is healthy.
 func (c *loadCluster) Recover(ctx context.Context) error {
 	var errs []error
 	for i, m := range c.nodes {
@@ -71,7 +75,7 @@ func (c *loadCluster) Recover(ctx context.Context) error {
 	return errors.Join(append(errs, c.awaitHealthy(ctx))...)
 }
 
-// Affected implements loadtool.Cluster.
+// Affected implements loadtool.Cluster. It returns how often faults took effect since the last call.
 func (c *loadCluster) Affected() int {
 	n := c.affected + c.links.takeBlockedCount()
 	c.affected = 0
@@ -93,10 +97,10 @@ func (c *loadCluster) Restart(node uint64) error { return c.start(int(node)) }
 
 func (c *loadCluster) Pause(node uint64) error {
 	c.affected++
-	return c.pause(int(node), true)
+	return c.setPaused(int(node), true)
 }
 
-func (c *loadCluster) Resume(node uint64) error { return c.pause(int(node), false) }
+func (c *loadCluster) Resume(node uint64) error { return c.setPaused(int(node), false) }
 
 func (c *loadCluster) Cut(from, to uint64) error {
 	c.links.setCut(from, to, true)
@@ -122,7 +126,8 @@ func (c *loadCluster) injectFault(node int, what string) error {
 // clockAhead exceeds the maximum clock offset (--clock-bound).
 const clockAhead = time.Second
 
-// Begin implements fault.Injector.
+// Begin implements fault.Injector. It skews a clock, fills a disk, restarts all nodes in turn, adds or removes a node,
+// or takes a backup.
 func (c *loadCluster) Begin(ctx context.Context, e fault.Event) error {
 	switch e.Kind {
 	case loadtool.Clock:
@@ -139,7 +144,8 @@ func (c *loadCluster) Begin(ctx context.Context, e fault.Event) error {
 	return c.backup(ctx)
 }
 
-// End implements fault.Injector. A node whose disk was full has stopped, or is about to.
+// End implements fault.Injector. It resets a skewed clock or frees a full disk. If the full disk failed a write, the
+// node has stopped or is about to, so End restarts it.
 func (c *loadCluster) End(e fault.Event) error {
 	node := int(e.Nodes[0])
 	switch e.Kind {
@@ -168,7 +174,7 @@ func (c *loadCluster) fillDisk(ctx context.Context, node int) error {
 		return err
 	}
 	began := time.Now()
-	at, err := c.address(node%3 + 1)
+	at, err := c.sqlAddress(node%3 + 1)
 	if err != nil {
 		return err
 	}
@@ -201,7 +207,7 @@ func (c *loadCluster) restartAll(ctx context.Context) error {
 	return nil
 }
 
-// addNode adds a node, and waits until it has its part of the data.
+// addNode adds a node, and waits until it has replicas and no move is in progress.
 func (c *loadCluster) addNode(ctx context.Context) error {
 	if err := c.add(); err != nil {
 		return err
@@ -231,7 +237,7 @@ func (c *loadCluster) removeNode(ctx context.Context) error {
 		return errors.New("no node was added")
 	}
 	node := c.added[len(c.added)-1]
-	at, err := c.web()
+	at, err := c.httpAddress()
 	if err != nil {
 		return err
 	}
@@ -244,9 +250,9 @@ func (c *loadCluster) removeNode(ctx context.Context) error {
 	return nil
 }
 
-// backup takes a full backup.
+// backup takes a full backup, as background load, and deletes it again.
 func (c *loadCluster) backup(ctx context.Context) error {
-	at, err := c.address(1)
+	at, err := c.sqlAddress(1)
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func (f *localCluster) add() error {
 	return f.start(len(f.nodes))
 }
 
-// close kills the nodes that run.
+// close kills the running nodes and closes the proxy.
 func (f *localCluster) close() {
 	for i, m := range f.nodes {
 		if m.process != nil {
@@ -176,7 +176,8 @@ func (f *localCluster) serveCommandOf(i int, listen string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// awaitServing waits until a process serves clients. It returns false if the start fails.
+// awaitServing waits until the process of node i serves clients, and records its addresses. If the start fails, it
+// reaps the process and returns false.
 func (f *localCluster) awaitServing(i int) bool {
 	m, addresses := f.nodes[i-1], map[string]string{}
 	for line := range m.lines {
@@ -254,10 +255,10 @@ func (m *localNode) hasEnded() bool {
 	}
 }
 
-// pause suspends or resumes a node.
-func (f *localCluster) pause(i int, still bool) error {
+// setPaused suspends a node with SIGSTOP, or resumes it.
+func (f *localCluster) setPaused(i int, paused bool) error {
 	s := syscall.SIGCONT
-	if still {
+	if paused {
 		s = syscall.SIGSTOP
 	}
 	return f.nodes[i-1].process.Process.Signal(s)
@@ -284,8 +285,8 @@ func (f *localCluster) awaitReplicated(ctx context.Context) error {
 	}
 }
 
-// web returns where the first node that serves answers HTTP.
-func (f *localCluster) web() (address string, err error) {
+// httpAddress returns the HTTP address of the first node that is up.
+func (f *localCluster) httpAddress() (address string, err error) {
 	for _, m := range f.nodes {
 		m.mu.Lock()
 		address = m.http
@@ -297,9 +298,9 @@ func (f *localCluster) web() (address string, err error) {
 	return "", errors.New("no node serves")
 }
 
-// status returns the content of a node's status page.
+// status returns the status page's content, from the first node that is up.
 func (f *localCluster) status(ctx context.Context) (s status, err error) {
-	at, err := f.web()
+	at, err := f.httpAddress()
 	if err != nil {
 		return s, err
 	}
@@ -313,7 +314,7 @@ func (f *localCluster) status(ctx context.Context) (s status, err error) {
 	return s, json.Unmarshal(text, &s)
 }
 
-// readPage reads a page of a node.
+// readPage sends an HTTP GET to a node and returns the status code and the body.
 func readPage(ctx context.Context, address, path string) (code int, text []byte, err error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
@@ -359,8 +360,8 @@ func (f *localCluster) awaitHealthy(ctx context.Context) error {
 	}
 }
 
-// address returns the SQL address of a node, if it is up.
-func (f *localCluster) address(i int) (string, error) {
+// sqlAddress returns the connection URL of a node, or an error if it is down.
+func (f *localCluster) sqlAddress(i int) (string, error) {
 	m := f.nodes[i-1]
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -42,7 +42,7 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	n.exposeClock(e)
 	exposeSQL(e, n.sql.Stats())
 	n.exposeReplicas(e)
-	exposeWire(e, n.node.Cluster().Traffic())
+	exposeTraffic(e, n.node.Cluster().Traffic())
 }
 
 // exposeClock writes the metrics of clock skew.
@@ -175,8 +175,8 @@ func (n *server) exposeReplicas(e exposition.Writer) {
 	)
 }
 
-// exposeWire writes the metrics of network traffic between nodes.
-func exposeWire(e exposition.Writer, s transport.Stats) {
+// exposeTraffic writes the metrics of network traffic between nodes.
+func exposeTraffic(e exposition.Writer, s transport.Stats) {
 	var bytes, messages []exposition.Sample
 	for class := range transport.Classes {
 		for way, t := range map[string]transport.Traffic{"in": s.In[class], "out": s.Out[class]} {

@@ -56,7 +56,7 @@ func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 	n := &server{config: s, began: time.Now(), meters: measure.OpenMeters()}
 	n.level.Set(s.level)
 	n.drain.Store(int64(s.drain))
-	n.logger = slog.New(s.logTo(c.Err, &n.level))
+	n.logger = slog.New(s.newLogHandler(c.Err, &n.level))
 	n.reading = n.meters.NewSnapshot()
 	defer func() { err = errors.Join(err, n.meters.Close()) }()
 	pages := "none"
@@ -85,7 +85,7 @@ func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 	defer cancel()
 	var work sync.WaitGroup
 	if s.strict != nil && !n.setStrict(ctx) {
-		work.Go(func() { n.keepSettingStrict(background) })
+		work.Go(func() { n.retrySetStrict(background) })
 	}
 	ended, err := n.openSQL()
 	if err != nil {
@@ -110,8 +110,8 @@ func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 	return errors.Join(err, n.stop())
 }
 
-// logTo returns the log handler for the configuration.
-func (s *serveConfig) logTo(w io.Writer, level slog.Leveler) slog.Handler {
+// newLogHandler returns a text or JSON log handler that writes to w.
+func (s *serveConfig) newLogHandler(w io.Writer, level slog.Leveler) slog.Handler {
 	o := &slog.HandlerOptions{Level: level}
 	if s.json {
 		return slog.NewJSONHandler(w, o)
@@ -126,7 +126,7 @@ const reservedFiles = 2_000
 func (n *server) openSQL() (<-chan error, error) {
 	o := n.config.sqlOptions()
 	o.Logger = n.logger
-	if most, need := openFiles(), uint64(o.MaxConnections)+reservedFiles; most < need {
+	if most, need := openFileLimit(), uint64(o.MaxConnections)+reservedFiles; most < need {
 		n.logger.Warn("phantom: --connections exceeds the limit of open files: raise the limit (ulimit -n, LimitNOFILE)", "limit", most, "needed", need)
 	}
 	var err error

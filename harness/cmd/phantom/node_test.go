@@ -378,7 +378,7 @@ func TestPoints(t *testing.T) {
 	require.Nil(t, quiet.CPU)
 	long := make([]uint64, len(pgwire.Bounds)+1)
 	long[len(pgwire.Bounds)] = 1
-	ms, ok := quantile(long, 0.5)
+	ms, ok := latencyQuantile(long, 0.5)
 	require.True(t, ok)
 	require.InDelta(t, float64(pgwire.Bounds[len(pgwire.Bounds)-1].Milliseconds()), ms, 1e-9)
 }
@@ -392,10 +392,10 @@ func TestMarksOfTheStatusPage(t *testing.T) {
 		at = at.Add(2 * time.Second)
 	}
 	a.add(nodeReading{}, nodeReading{flushes: 1}, at, at.Add(2*time.Second))
-	_, marks := a.list()
+	_, marks := a.snapshot()
 	require.Equal(t, []mark{{"event", "elections: won 2", 8000, 8000}, {"work", "flushes", 6000, 10000}}, marks)
 	a.add(nodeReading{}, nodeReading{}, at, at.Add(activityRetention+time.Second))
-	points, marks := a.list()
+	points, marks := a.snapshot()
 	require.Len(t, points, 6)
 	require.Equal(t, "flushes", marks[0].Text)
 	require.Len(t, marks, 1)
@@ -406,6 +406,6 @@ func TestComplete(t *testing.T) {
 		"select 1;": true, "select 1; ": true, "select 1": false, "select ';": false, "select ';';": true, "select 1; -- done": true,
 		"select 1; select": false, "select $a$;": false, "/* ;": false, `select ";";`: true,
 	} {
-		require.Equal(t, want, complete(text), text)
+		require.Equal(t, want, endsWithStatement(text), text)
 	}
 }

@@ -4,5 +4,5 @@ package main
 
 import "math"
 
-// openFiles returns the limit of open files, as far as it is known.
-func openFiles() uint64 { return math.MaxUint64 }
+// openFileLimit returns the limit of open files, as far as it is known.
+func openFileLimit() uint64 { return math.MaxUint64 }

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// openFiles is how many files the process may have open. The Go runtime has raised the soft limit to the hard one.
-func openFiles() uint64 {
+// openFileLimit returns how many files the process may have open. The Go runtime has raised the soft limit to the hard one.
+func openFileLimit() uint64 {
 	var l syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {
 		return math.MaxUint64

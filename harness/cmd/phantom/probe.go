@@ -72,7 +72,7 @@ type probeConfig struct {
 }
 
 func runProbe(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
-	config, err := readProbe(c, self, args)
+	config, err := readProbeConfig(c, self, args)
 	if errors.Is(err, cli.ErrHelp) || errors.Is(err, errReported) {
 		return cli.StatusOf(err)
 	} else if err != nil {
@@ -100,8 +100,8 @@ func runProbe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	return f.Status
 }
 
-// readProbe reads the configuration from flags, variables and a file. It returns all errors together.
-func readProbe(c *cli.Console, self *cli.Command, args []string) (*probeConfig, error) {
+// readProbeConfig reads the configuration from flags, variables and a file. It returns all errors together.
+func readProbeConfig(c *cli.Console, self *cli.Command, args []string) (*probeConfig, error) {
 	p := &probeConfig{}
 	var listed []string
 	fs := flag.NewFlagSet("probe", flag.ContinueOnError)

@@ -33,7 +33,7 @@ const patient = "--timeout=1m --p99=1h --lag=1h --errors=1"
 func proberOf(t *testing.T, args ...string) *prober {
 	t.Helper()
 	c := &cli.Console{Out: &clitest.Buffer{}, Err: &clitest.Buffer{}, Getenv: func(string) string { return "" }}
-	config, err := readProbe(c, probeCommand(), args)
+	config, err := readProbeConfig(c, probeCommand(), args)
 	require.NoError(t, err)
 	return newProber(config)
 }

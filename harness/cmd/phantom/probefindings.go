@@ -33,7 +33,7 @@ type kindFinding struct {
 	Max   time.Duration `json:"max-ns"`
 }
 
-// errorClasses returns the errors sorted by class. The caller holds mu.
+// errorClasses returns the error counts sorted by class. The caller holds mu.
 func (t *tally) errorClasses() []classTally {
 	list := []classTally{}
 	for _, class := range slices.Sorted(maps.Keys(t.errors)) {

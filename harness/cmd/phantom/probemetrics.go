@@ -65,7 +65,8 @@ func (t *tally) expose(e exposition.Writer) {
 	}
 }
 
-// buckets returns the latency histogram of a kind, with the bucket bounds that nodes use for statements.
+// buckets returns the latency histogram of a kind, with the bucket bounds that nodes use for statements. The caller
+// holds mu.
 func (t *tally) buckets(kind probeKind) (list []exposition.Sample) {
 	h := &t.latency[kind]
 	counts := make([]int64, len(pgwire.Bounds)+1)

@@ -34,7 +34,7 @@ func BenchmarkProcesses(b *testing.B) {
 		f := launchIn(b, harness.DurableDir(b), nil, nodes)
 		s := shop.System{Buckets: 4, Spec: harness.Spec{Elsewhere: true, Counters: f.counters}}
 		for i := range nodes {
-			at, err := f.address(i + 1)
+			at, err := f.sqlAddress(i + 1)
 			require.NoError(b, err)
 			s.Addresses = append(s.Addresses, at)
 		}

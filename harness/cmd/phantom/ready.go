@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// catchUpFor is how long a started node is not ready at most because its replicas are catching up. A shard without
-	// a quorum must not delay it forever.
-	catchUpFor = 5 * time.Minute
-	// readyWithin is the time limit of a readiness check. Probes usually time out after a second or two.
-	readyWithin = 900 * time.Millisecond
+	// catchUpTimeout bounds how long a started node waits for its replicas to catch up before it is ready. A shard
+	// without a quorum must not delay it forever.
+	catchUpTimeout = 5 * time.Minute
+	// readyTimeout is the time limit of a readiness check. Probes usually time out after a second or two.
+	readyTimeout = 900 * time.Millisecond
 )
 
 // readinessError returns the reason why clients should use other nodes, nil if the node is ready.
@@ -27,7 +27,7 @@ func (n *server) readinessError(ctx context.Context) error {
 	if !n.caughtUp.Load() {
 		return errors.New("the node's replicas are catching up with writes since its last run")
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	return n.node.Ready(ctx)
 }
@@ -41,13 +41,13 @@ func (n *server) serveReady(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "ready")
 }
 
-// catchUp marks the node as ready when its replicas have caught up. A rolling update waits for that: otherwise
-// it could stop all replicas with the latest writes.
+// catchUp waits up to catchUpTimeout for the node's replicas to catch up, and then lets the readiness check pass. A
+// rolling update waits for that: otherwise it could stop all replicas with the latest writes.
 func (n *server) catchUp(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpFor)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	if err := n.node.Cluster().CatchUp(ctx); errors.Is(err, context.DeadlineExceeded) {
-		n.logger.Warn("ready for clients, but some replicas have not caught up", "err", err, "after", catchUpFor)
+		n.logger.Warn("ready for clients, but some replicas have not caught up", "err", err, "after", catchUpTimeout)
 	}
 	n.caughtUp.Store(true)
 }

@@ -40,14 +40,14 @@ func (n *server) reload() error {
 	n.level.Set(s.level)
 	n.drain.Store(int64(s.drain))
 	n.logger.Info("configuration, users and certificates reloaded", "users", len(s.secrets))
-	if names := n.config.needRestart(s); len(names) > 0 {
+	if names := n.config.flagsNeedingRestart(s); len(names) > 0 {
 		n.logger.Warn("changed settings need a restart of the node", "settings", strings.Join(names, ", "))
 	}
 	return nil
 }
 
-// needRestart returns the flags that differ in other and only take effect at a restart.
-func (s *serveConfig) needRestart(other *serveConfig) (names []string) {
+// flagsNeedingRestart returns the flags that differ in other and only take effect at a restart.
+func (s *serveConfig) flagsNeedingRestart(other *serveConfig) (names []string) {
 	was, is := reflect.ValueOf(s.node), reflect.ValueOf(other.node)
 	for field, name := range optionFlags {
 		if !reflect.DeepEqual(was.FieldByName(field).Interface(), is.FieldByName(field).Interface()) {

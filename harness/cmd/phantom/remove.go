@@ -109,7 +109,7 @@ type removal struct {
 // requestRemovalStep asks a node for the next step of a removal, or to cancel it.
 func requestRemovalStep(ctx context.Context, address string, node uint64, cancel bool) (left int, err error) {
 	var r removal
-	err = askNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), &r)
+	err = callNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), &r)
 	return r.Left, err
 }
 
@@ -124,9 +124,9 @@ func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), upgradeFor)
+	ctx, cancel := context.WithTimeout(r.Context(), adminTimeout)
 	defer cancel()
-	left, err := n.remove(ctx, consensus.NodeID(id), r.FormValue("cancel") == "true")
+	left, err := n.advanceRemoval(ctx, consensus.NodeID(id), r.FormValue("cancel") == "true")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
@@ -135,8 +135,9 @@ func (n *server) serveRemove(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(removal{left}) // an error means that the reader has gone
 }
 
-// remove returns how many replicas a decommissioned node still has, and removes the node if there are none.
-func (n *server) remove(ctx context.Context, id consensus.NodeID, cancel bool) (left int, err error) {
+// advanceRemoval decommissions a node and returns how many replicas it still has. If there are none, it removes the
+// node from the cluster. With cancel it recommissions the node instead.
+func (n *server) advanceRemoval(ctx context.Context, id consensus.NodeID, cancel bool) (left int, err error) {
 	at := n.node.Cluster()
 	if cancel {
 		return 0, at.Recommission(ctx, id)

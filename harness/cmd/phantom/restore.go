@@ -59,6 +59,8 @@ func runRestore(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	return cli.StatusOK
 }
 
+// restore restores a backup from folder to the cluster at address, and shows the progress. With cancel it discards an
+// interrupted restore instead.
 func restore(ctx context.Context, c *cli.Console, folder, address string, o backup.RestoreOptions, cancel bool) (err error) {
 	f, err := backup.Open(folder)
 	if err != nil {

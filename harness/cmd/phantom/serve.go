@@ -72,7 +72,7 @@ type serveConfig struct {
 	maxMessageBytes int64         // maximum size of a client's message in bytes
 	httpOpen        bool          // serves HTTP to other machines
 	drain           time.Duration // time limit of a graceful stop
-	faults          bool          // tests have the disk and the clock fail
+	faults          bool          // --test-faults: accepts injected disk and clock faults
 	strict          *bool         // cluster setting: refuse databases that were never created; nil: unchanged
 	level           slog.Level
 	json            bool
@@ -92,7 +92,7 @@ var optionFlags = map[string]string{
 }
 
 func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
-	read := func() (*serveConfig, error) { return readServe(c, self, args) }
+	read := func() (*serveConfig, error) { return readServeConfig(c, self, args) }
 	s, err := read()
 	if errors.Is(err, cli.ErrHelp) || errors.Is(err, errReported) {
 		return cli.StatusOf(err)
@@ -114,8 +114,8 @@ func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 // errReported stands for an error that has been printed already.
 var errReported = errors.New("already reported")
 
-// readServe reads the configuration from flags, variables and a file. It returns all errors together.
-func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {
+// readServeConfig reads the configuration from flags, variables and a file. It returns all errors together.
+func readServeConfig(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {
 	s := &serveConfig{node: phantomdb.Options{}}
 	fs, config, level := s.newFlagSet()
 	rest, err := self.Parse(c, fs, args)
@@ -143,7 +143,7 @@ func readServe(c *cli.Console, self *cli.Command, args []string) (*serveConfig, 
 	if s.certs != "" {
 		s.node.Authority, s.node.Certificate, s.node.Key = filepath.Join(s.certs, "ca.crt"), filepath.Join(s.certs, "node.crt"), filepath.Join(s.certs, "node.key")
 	}
-	errs = append(errs, checkAddress("sql", s.sql), s.checkSQL(), checkHTTP(s.http, s.httpOpen), s.checkNodes(), asFlags(s.node.Validate()))
+	errs = append(errs, checkAddress("sql", s.sql), s.loadSQLAccess(), checkHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
 	return s, errors.Join(errs...)
 }
 
@@ -170,18 +170,18 @@ func (s *serveConfig) newFlagSet() (fs *flag.FlagSet, config, level *string) {
 	fs.DurationVar(&s.node.Lease, "lease", 400*time.Millisecond, "`duration` of leader leases; after a failure, no other node can lead before it is over")
 	fs.DurationVar(&s.node.DeadAfter, "dead-after", 5*time.Minute, "`duration` after which an unreachable node is dead, and its replicas are replaced")
 	fs.IntVar(&s.node.Buckets, "buckets", 0, "default `number` of shards of a new table; default: tables share a shard until it grows too large")
-	fs.Func("shard-size", "`size` above which a shard is split; default: 256MiB", size(&s.node.ShardBytes))
-	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the machine's", size(&s.node.MemoryBytes))
+	fs.Func("shard-size", "`size` above which a shard is split; default: 256MiB", sizeFlag(&s.node.ShardBytes))
+	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the machine's", sizeFlag(&s.node.MemoryBytes))
 	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist; applies to the whole cluster until a node starts with --strict-databases=false", func(text string) error {
 		strict, err := strconv.ParseBool(text)
 		s.strict = &strict
 		return err
 	})
-	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", size(&s.node.TransactionBytes))
+	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", sizeFlag(&s.node.TransactionBytes))
 	fs.DurationVar(&s.node.MaxSnapshotAge, "max-snapshot-age", 12*time.Hour, "maximum `duration` for which old row versions are kept for open transactions")
 	fs.IntVar(&s.maxConnections, "connections", 10_000, "maximum `number` of SQL connections")
 	s.maxMessageBytes = 256 << 20
-	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", size(&s.maxMessageBytes))
+	fs.Func("message-size", "maximum `size` of a client's message: a statement, its parameters or a row of COPY; default: 256MiB", sizeFlag(&s.maxMessageBytes))
 	fs.DurationVar(&s.drain, "drain", 30*time.Second, "maximum `duration` of a graceful shutdown, for clients to finish and leaderships to be transferred")
 	fs.TextVar(&s.level, "log-level", slog.LevelInfo, "minimum log `level`: debug, info, warn or error")
 	fs.BoolVar(&s.json, "log-json", false, "log as JSON")
@@ -199,9 +199,9 @@ func parseLevel(name string) (txn.Level, error) {
 	return 0, fmt.Errorf("--level is %q, expected read-committed, snapshot, serializable or strict", name)
 }
 
-// checkNodes returns an error if any machine could join the cluster without a certificate, or if other nodes
+// checkListen returns an error if any machine could join the cluster without a certificate, or if other nodes
 // could not reach this one.
-func (s *serveConfig) checkNodes() error {
+func (s *serveConfig) checkListen() error {
 	if !isAddress(s.node.Listen) {
 		return nil // reported by Options.Validate
 	}
@@ -215,8 +215,9 @@ func (s *serveConfig) checkNodes() error {
 	return nil
 }
 
-// checkSQL reads users and certificates. It returns an error if other machines could connect without a password.
-func (s *serveConfig) checkSQL() (err error) {
+// loadSQLAccess loads the users and the TLS configuration of SQL. It returns an error if other machines could connect
+// without a password.
+func (s *serveConfig) loadSQLAccess() (err error) {
 	if s.users == "" && !localhttp.IsLoopback(s.sql) {
 		return fmt.Errorf("--sql is %s, expected a loopback address such as 127.0.0.1:5432, or --users", s.sql)
 	}
@@ -259,8 +260,8 @@ func checkAddress(flag, text string) error {
 	return nil
 }
 
-// asFlags replaces option names in errors by the names of their flags.
-func asFlags(err error) error {
+// withFlagNames replaces option names in errors by the names of their flags.
+func withFlagNames(err error) error {
 	var list interface{ Unwrap() []error }
 	if !errors.As(err, &list) {
 		return err

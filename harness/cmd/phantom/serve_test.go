@@ -21,7 +21,7 @@ func serveWith(t *testing.T, env map[string]string, lines string, args ...string
 		args = append(args, "--config", file)
 	}
 	c := &cli.Console{Out: &clitest.Buffer{}, Err: &clitest.Buffer{}, Getenv: func(name string) string { return env[name] }}
-	return readServe(c, serveCommand(), args)
+	return readServeConfig(c, serveCommand(), args)
 }
 
 func TestServeReadsFlagsVariablesAndLines(t *testing.T) {

@@ -44,7 +44,8 @@ func setFromEnvironment(fs *flag.FlagSet, getenv func(string) string, file *stri
 	return errors.Join(errs...)
 }
 
-// setFromFile sets flags from lines such as "listen = 10.0.0.1:7400". Lines that begin with # are comments.
+// setFromFile sets the flags that are not in given from lines such as "listen = 10.0.0.1:7400". Lines that begin with #
+// are comments.
 func setFromFile(fs *flag.FlagSet, file string, given map[string]bool) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -80,8 +81,8 @@ func setFromFile(fs *flag.FlagSet, file string, given map[string]bool) error {
 	return errors.Join(errs...)
 }
 
-// size returns a flag parser for sizes such as 512MiB.
-func size(to *int64) func(string) error {
+// sizeFlag returns a flag parser for sizes such as 512MiB.
+func sizeFlag(to *int64) func(string) error {
 	return func(text string) error {
 		digits, shift := text, 0
 		for i, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {

@@ -71,7 +71,7 @@ type shell struct {
 	conn   *pgconn.PgConn
 	timing bool
 	rows   io.Reader // for COPY FROM STDIN; nil: there are none
-	inline bool      // they follow the statement in the script, as pg_dump writes them
+	inline bool      // the rows follow the statement in the script, as pg_dump writes them
 }
 
 func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
@@ -104,7 +104,7 @@ func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []strin
 		return cli.StatusBadInput
 	}
 	defer func() { _ = s.conn.Close(context.WithoutCancel(ctx)) }() // nothing depends on it
-	if keyboard := openKeyboard(c); keyboard != nil && *statement == "" {
+	if keyboard := newLineEditor(c); keyboard != nil && *statement == "" {
 		s.timing = true
 		return s.interact(asked, keyboard)
 	}
@@ -114,7 +114,7 @@ func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []strin
 	}
 	text, err := readUntil(ctx, func() ([]byte, error) { return io.ReadAll(in) })
 	if err == nil {
-		err = s.script(ctx, string(text))
+		err = s.runScript(ctx, string(text))
 	}
 	if err != nil {
 		s.printError(err)
@@ -153,22 +153,22 @@ func (s *shell) connect(ctx context.Context) error {
 	return err
 }
 
-// script runs statements and commands up to the first error.
-func (s *shell) script(ctx context.Context, text string) error {
+// runScript runs statements and commands up to the first error.
+func (s *shell) runScript(ctx context.Context, text string) error {
 	for len(text) > 0 {
 		end := strings.IndexByte(text, '\n') + 1
 		if end == 0 {
 			end = len(text)
 		}
 		if isCommand(text) {
-			if last, err := s.command(ctx, strings.TrimSpace(text[:end])); last || err != nil {
+			if last, err := s.runCommand(ctx, strings.TrimSpace(text[:end])); last || err != nil {
 				return err
 			}
 			text = text[end:]
 			continue
 		}
 		// Read up to the next command, which is a line with a backslash outside a statement.
-		for end < len(text) && !(isCommand(text[end:]) && complete(text[:end])) {
+		for end < len(text) && !(isCommand(text[end:]) && endsWithStatement(text[:end])) {
 			if next := strings.IndexByte(text[end:], '\n') + 1; next > 0 {
 				end += next
 			} else {
@@ -178,13 +178,13 @@ func (s *shell) script(ctx context.Context, text string) error {
 		rest := text[end:]
 		for _, p := range parse.Split(text[:end]) {
 			statement := text[p.Start:p.End]
-			in, copies := copyOf(statement)
+			in, copies := isClientCopy(statement)
 			if copies = copies && in && s.inline; copies {
 				var rows string
 				rows, rest = cutCopyData(text[p.End:])
 				s.rows = strings.NewReader(rows)
 			}
-			if err := s.run(ctx, statement); err != nil {
+			if err := s.runStatement(ctx, statement); err != nil {
 				return err
 			}
 			if copies { // the following lines were COPY data, not statements
@@ -199,11 +199,13 @@ func (s *shell) script(ctx context.Context, text string) error {
 // isCommand reports whether a text begins with a command of the shell, such as \d.
 func isCommand(text string) bool { return strings.HasPrefix(strings.TrimLeft(text, " \t"), `\`) }
 
-// complete reports whether a text ends with a complete statement.
-func complete(text string) bool { return len(parse.Split(text+"\nx")) > len(parse.Split(text)) }
+// endsWithStatement reports whether a text ends with a complete statement.
+func endsWithStatement(text string) bool {
+	return len(parse.Split(text+"\nx")) > len(parse.Split(text))
+}
 
-// command runs a command of the shell. It returns true for \q.
-func (s *shell) command(ctx context.Context, line string) (end bool, err error) {
+// runCommand runs a command of the shell. It returns true for \q.
+func (s *shell) runCommand(ctx context.Context, line string) (end bool, err error) {
 	name, arg, _ := strings.Cut(line, " ")
 	arg = strings.Trim(arg, " ;")
 	switch {
@@ -213,7 +215,7 @@ func (s *shell) command(ctx context.Context, line string) (end bool, err error) 
 		fmt.Fprint(s.c.Out, "Statements end with a semicolon. Other commands:\n\n"+shellCommands)
 		return false, nil
 	case name == `\l`:
-		return false, s.run(ctx, "select datname as name from pg_database order by 1")
+		return false, s.runStatement(ctx, "select datname as name from pg_database order by 1")
 	case name == `\c` && arg != "":
 		return false, s.switchDatabase(ctx, arg)
 	case name == `\copy`:
@@ -222,7 +224,7 @@ func (s *shell) command(ctx context.Context, line string) (end bool, err error) 
 		s.timing = !s.timing
 		return false, nil
 	case name == `\dt`, name == `\d` && arg == "":
-		return false, s.run(ctx, `select table_schema as schema, table_name as name from information_schema.tables
+		return false, s.runStatement(ctx, `select table_schema as schema, table_name as name from information_schema.tables
 			where table_schema not in ('pg_catalog', 'information_schema') order by 1, 2`)
 	case name == `\d`:
 		return false, s.describe(ctx, arg)
@@ -243,12 +245,12 @@ func (s *shell) describe(ctx context.Context, table string) error {
 		err = fmt.Errorf("did not find any relation named %q", table)
 	}
 	if err == nil {
-		err = s.run(ctx, `select a.attname as column, format_type(a.atttypid, a.atttypmod) as type, not a.attnotnull as nullable, pg_get_expr(d.adbin, d.adrelid) as default
+		err = s.runStatement(ctx, `select a.attname as column, format_type(a.atttypid, a.atttypmod) as type, not a.attnotnull as nullable, pg_get_expr(d.adbin, d.adrelid) as default
 			from pg_attribute a left join pg_attrdef d on d.adrelid = a.attrelid and d.adnum = a.attnum
 			where a.attrelid = `+relation+` and a.attnum > 0 and not a.attisdropped order by a.attnum`)
 	}
 	if err == nil {
-		err = s.run(ctx, `select c.relname as index, pg_get_indexdef(c.oid) as definition
+		err = s.runStatement(ctx, `select c.relname as index, pg_get_indexdef(c.oid) as definition
 			from pg_index i join pg_class c on c.oid = i.indexrelid where i.indrelid = `+relation+" order by 1")
 	}
 	return err
@@ -268,9 +270,9 @@ func (s *shell) switchDatabase(ctx context.Context, database string) error {
 	return nil
 }
 
-// run runs a statement and prints its result.
-func (s *shell) run(ctx context.Context, statement string) error {
-	switch in, copies := copyOf(statement); {
+// runStatement runs a statement and prints its result.
+func (s *shell) runStatement(ctx context.Context, statement string) error {
+	switch in, copies := isClientCopy(statement); {
 	case copies && in && s.rows == nil:
 		return errors.New(`COPY FROM STDIN: expected the rows in a file: \copy TABLE from FILE`)
 	case copies && in:
@@ -283,15 +285,15 @@ func (s *shell) run(ctx context.Context, statement string) error {
 		all := conn.Exec(running, statement)
 		for all.NextResult() {
 			hide()
-			s.print(all.ResultReader(), began)
+			s.printResult(all.ResultReader(), began)
 		}
 		hide()
 		return withDetails(all.Close(), statement)
 	})
 }
 
-// whileRunning calls fn, which runs a statement and calls hide before it prints. Meanwhile the progress is shown. An interrupt or
-// the end of ctx cancels the statement.
+// whileRunning calls fn, which runs a statement and calls hide before it prints. Meanwhile the progress is shown. An
+// interrupt or the end of ctx cancels the statement. If the connection is closed, whileRunning reconnects first.
 func (s *shell) whileRunning(ctx context.Context, fn func(running context.Context, conn *pgconn.PgConn, hide func()) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -307,15 +309,15 @@ func (s *shell) whileRunning(ctx context.Context, fn func(running context.Contex
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	conn := s.conn
-	defer context.AfterFunc(interrupted, func() { cancel(running, conn) })()
+	defer context.AfterFunc(interrupted, func() { cancelStatement(running, conn) })()
 	hide := sync.OnceFunc(s.showProgress(running))
 	defer hide()
 	return fn(running, conn, hide)
 }
 
-// cancel requests the cancellation of a statement until it ends. It repeats the request, because one that
+// cancelStatement requests the cancellation of a statement until it ends. It repeats the request, because one that
 // arrives before the statement has no effect.
-func cancel(running context.Context, conn *pgconn.PgConn) {
+func cancelStatement(running context.Context, conn *pgconn.PgConn) {
 	for running.Err() == nil {
 		_ = conn.CancelRequest(running) // the statement's result shows whether it worked
 		select {
@@ -325,8 +327,8 @@ func cancel(running context.Context, conn *pgconn.PgConn) {
 	}
 }
 
-// print prints the rows of a result, or the command tag.
-func (s *shell) print(r *pgconn.ResultReader, began time.Time) {
+// printResult prints the rows of a result, or the command tag.
+func (s *shell) printResult(r *pgconn.ResultReader, began time.Time) {
 	var t cli.Table
 	for _, f := range r.FieldDescriptions() {
 		t.Head = append(t.Head, f.Name)

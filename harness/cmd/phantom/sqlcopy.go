@@ -23,8 +23,8 @@ type copyCommand struct {
 	to   io.Writer
 }
 
-// copyOf reports whether a statement is a COPY from standard input, or one to standard output.
-func copyOf(statement string) (in, copies bool) {
+// isClientCopy sets copies if a statement is a COPY FROM STDIN or a COPY TO STDOUT. in says that it is a COPY FROM.
+func isClientCopy(statement string) (in, copies bool) {
 	if word, _, _ := strings.Cut(strings.TrimSpace(statement), " "); !strings.EqualFold(word, "copy") {
 		return false, false
 	}
@@ -142,7 +142,7 @@ func cutCopyData(text string) (rows, rest string) {
 	return rows + "\n", rest
 }
 
-// printDone prints a command tag, with the time if that is wanted.
+// printDone prints a command tag, with the elapsed time if timing is on.
 func (s *shell) printDone(done string, began time.Time) {
 	if s.timing {
 		done += " " + time.Since(began).Round(10*time.Microsecond).String()

@@ -30,6 +30,7 @@ var (
 
 var statusPage = sync.OnceValue(func() *template.Template { return template.Must(template.New("status").Parse(statusHTML)) })
 
+// servePage serves the HTML of the status page.
 func servePage(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	_ = statusPage().Execute(w, struct {
@@ -68,6 +69,7 @@ type statusCache struct {
 	last *cluster.Status // guarded by mu
 }
 
+// status returns the cluster status, and asks the nodes for it if the cached one is older than statusTimeout.
 func (p *statusCache) status(ctx context.Context, n *cluster.Node) *cluster.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +83,7 @@ func (p *statusCache) status(ctx context.Context, n *cluster.Node) *cluster.Stat
 
 // serveStatus returns the data of the status page as JSON.
 func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
-	points, marks := n.activity.list()
+	points, marks := n.activity.snapshot()
 	s := status{Series: points, Marks: marks, Facts: []string{}, Verdict: assessment{State: "open", Sentence: "The node is starting or stopping."}}
 	if n.ready.Load() {
 		at := n.node.Cluster()
@@ -188,6 +190,7 @@ func assess(s *cluster.Status) assessment {
 	return j
 }
 
+// plural returns n followed by one if n is 1, and otherwise by many.
 func plural(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one

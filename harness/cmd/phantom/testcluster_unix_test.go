@@ -126,7 +126,7 @@ func (f *testCluster) stopGracefully(i int) {
 // pause suspends or resumes a node.
 func (f *testCluster) pause(i int, still bool) {
 	f.t.Helper()
-	require.NoError(f.t, f.localCluster.pause(i, still))
+	require.NoError(f.t, f.localCluster.setPaused(i, still))
 	if !still {
 		return
 	}
@@ -149,7 +149,7 @@ func (m *localNode) web() string {
 
 // connect connects a client to a node, if that is up.
 func (f *testCluster) connect(ctx context.Context, i int) (*pgconn.PgConn, error) {
-	at, err := f.address(i)
+	at, err := f.sqlAddress(i)
 	if err != nil {
 		return nil, err
 	}

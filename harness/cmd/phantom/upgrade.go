@@ -40,8 +40,8 @@ cannot be raised yet; 2 if the node does not answer.
 	}
 }
 
-// upgradeFor is the timeout of a request to a node.
-const upgradeFor = 15 * time.Second
+// adminTimeout is the timeout of an HTTP request that upgrades the cluster or removes a node.
+const adminTimeout = 15 * time.Second
 
 func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("upgrade", flag.ContinueOnError)
@@ -55,9 +55,9 @@ func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 		cli.Complain(c, "upgrade", fmt.Errorf("%q: expected one address, that of a node's --http", rest))
 		return cli.StatusBadInput
 	}
-	u, err := askUpgrade(ctx, http.MethodGet, address)
+	u, err := requestUpgrade(ctx, http.MethodGet, address)
 	if err == nil && *raise && !u.Done() {
-		if u, err = askUpgrade(ctx, http.MethodPost, address); err != nil {
+		if u, err = requestUpgrade(ctx, http.MethodPost, address); err != nil {
 			cli.Complain(c, "upgrade", err)
 			return cli.StatusMiss
 		}
@@ -73,18 +73,18 @@ func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	return cli.StatusOK
 }
 
-// askUpgrade requests the state of the upgrade from a node. With POST it raises the format.
-func askUpgrade(ctx context.Context, method, address string) (*cluster.Upgrade, error) {
+// requestUpgrade requests the state of the upgrade from a node. With POST it raises the format.
+func requestUpgrade(ctx context.Context, method, address string) (*cluster.Upgrade, error) {
 	u := new(cluster.Upgrade)
-	if err := askNode(ctx, method, address, "/upgrade", u); err != nil {
+	if err := callNode(ctx, method, address, "/upgrade", u); err != nil {
 		return nil, err
 	}
 	return u, nil
 }
 
-// askNode sends a request to the --http of a node, and reads its answer.
-func askNode(ctx context.Context, method, address, path string, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, upgradeFor)
+// callNode sends a request to the --http address of a node, and decodes the JSON reply into answer.
+func callNode(ctx context.Context, method, address, path string, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
@@ -138,6 +138,7 @@ func remainingSteps(u *cluster.Upgrade) string {
 	return fmt.Sprintf("All nodes support format %d: check that the cluster is healthy, then finish the upgrade with phantom upgrade --raise.", u.Latest)
 }
 
+// serveUpgrade serves the state of the upgrade as JSON.
 func (n *server) serveUpgrade(w http.ResponseWriter, _ *http.Request) {
 	if !n.ready.Load() {
 		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
@@ -155,7 +156,7 @@ func (n *server) serveRaise(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	at := n.node.Cluster()
-	ctx, cancel := context.WithTimeout(r.Context(), upgradeFor)
+	ctx, cancel := context.WithTimeout(r.Context(), adminTimeout)
 	defer cancel()
 	if err := at.Raise(ctx, meta.Format); err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)

@@ -130,7 +130,7 @@ func TestUpgrade(t *testing.T) {
 	f.requireSameAnswers(want, "before")
 	f.restartWith(3, "")
 	f.requireSameAnswers(want, "one node is new")
-	u, err := askUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
+	u, err := requestUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
 	require.Nil(t, u)
 	require.ErrorContains(t, err, "knows formats 1 to 1, not 2: upgrade it")
 
@@ -148,7 +148,7 @@ func TestUpgrade(t *testing.T) {
 
 	var last *cluster.Upgrade
 	require.Eventually(t, func() bool {
-		last, err = askUpgrade(t.Context(), http.MethodPost, f.nodes[0].web())
+		last, err = requestUpgrade(t.Context(), http.MethodPost, f.nodes[0].web())
 		return err == nil && last.Done()
 	}, time.Minute, 100*time.Millisecond, "%v", err)
 	f.requireSameAnswers(want, "the format is raised")

@@ -44,8 +44,8 @@ func localOnly(h http.HandlerFunc) http.Handler {
 	})
 }
 
-// operatorOnly serves requests that change the cluster: from this machine, and neither from a web page nor by way of a proxy, which may
-// forward those of other machines.
+// operatorOnly guards a handler that changes the cluster. It only accepts requests from this machine, and refuses those
+// from a web page or through a proxy, which may forward requests of other machines.
 func operatorOnly(h http.HandlerFunc) http.Handler {
 	return http.NewCrossOriginProtection().Handler(localOnly(func(w http.ResponseWriter, r *http.Request) {
 		for _, by := range []string{"Forwarded", "X-Forwarded-For", "Via"} {

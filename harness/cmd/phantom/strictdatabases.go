@@ -8,8 +8,8 @@ import (
 const (
 	// strictTimeout is how long a starting node waits for --strict-databases to take effect.
 	strictTimeout = 5 * time.Second
-	// strictAgain is the interval between retries.
-	strictAgain = 5 * time.Second
+	// strictRetryInterval is the interval between retries.
+	strictRetryInterval = 5 * time.Second
 )
 
 // setStrict applies --strict-databases to the cluster. It returns false if that is not possible yet, because
@@ -30,18 +30,18 @@ func (n *server) setStrict(ctx context.Context) bool {
 	_, err := s.Run(ctx, change)
 	if err != nil && err.Error() != n.strictErr { // logged once: it may persist during an upgrade
 		n.strictErr = err.Error()
-		n.logger.Warn("--strict-databases has no effect yet", "err", err, "again", strictAgain)
+		n.logger.Warn("--strict-databases has no effect yet", "err", err, "again", strictRetryInterval)
 	}
 	return err == nil
 }
 
-// keepSettingStrict calls setStrict until it succeeds.
-func (n *server) keepSettingStrict(ctx context.Context) {
+// retrySetStrict calls setStrict at intervals until it succeeds or ctx ends.
+func (n *server) retrySetStrict(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(strictAgain):
+		case <-time.After(strictRetryInterval):
 		}
 		if n.setStrict(ctx) {
 			return
