@@ -110,7 +110,8 @@ func (l *Log) Next() (*Entry, error) {
 // Broken returns how many records were truncated or malformed so far, and how many were longer than MaxRecordBytes.
 func (l *Log) Broken() (broken, tooLong int) { return l.broken + l.objects.broken, l.objects.tooLong }
 
-// nextRecord returns the next record, and sets the time to that of it.
+// nextRecord returns the next valid record of the files, and advances the log's clock to its time. It counts malformed
+// records and skips them.
 func (l *Log) nextRecord() (*record, error) {
 	for {
 		if l.file == nil {
@@ -162,16 +163,17 @@ func (l *Log) open(path string) error {
 	return nil
 }
 
-// clock is the form of times in a log, without the trailing zone.
-const clock = "2006-01-02 15:04:05.999"
+// timeLayout is the form of times in a log, without the trailing zone.
+const timeLayout = "2006-01-02 15:04:05.999"
 
-// setTime sets the time to that of a record. The time stays continuous when the zone changes, as for daylight saving time.
+// setTime advances the log's clock to a record's timestamp, and reports whether that is valid. The clock stays
+// continuous when the zone changes, as for daylight saving time.
 func (l *Log) setTime(text string) bool {
 	i := strings.LastIndexByte(text, ' ')
 	if i < 0 {
 		return false
 	}
-	at, err := time.Parse(clock, text[:i])
+	at, err := time.Parse(timeLayout, text[:i])
 	if err != nil {
 		return false
 	}
@@ -189,6 +191,6 @@ func (l *Log) setTime(text string) bool {
 // isOlder reports whether a session began before the log. The log has its start time only to the second.
 func (l *Log) isOlder(start string) bool {
 	i := max(strings.LastIndexByte(start, ' '), 0)
-	at, err := time.Parse(clock, start[:i])
+	at, err := time.Parse(timeLayout, start[:i])
 	return err == nil && at.Before(l.begin.Truncate(time.Second))
 }

@@ -8,13 +8,14 @@ const MaxRecordBytes = 16 << 20
 // objects reads flat JSON objects, which are the records of a log. It does not depend on line breaks.
 type objects struct {
 	in      *bufio.Reader
-	most    int    // bytes of an object
+	most    int    // maximum size of an object in bytes
 	text    []byte // of the object
 	broken  int    // objects without an end
 	tooLong int
 }
 
-// next returns the text of an object until the next call, or io.EOF.
+// next returns the text of the next object, or io.EOF. The text is valid until the next call. It counts and skips
+// objects that are truncated or too long.
 func (o *objects) next() ([]byte, error) {
 	o.text = o.text[:0]
 	isOpen, isQuoted, isEscaped, length := false, false, false, 0
@@ -29,7 +30,7 @@ func (o *objects) next() ([]byte, error) {
 		switch {
 		case isEscaped:
 			isEscaped = false
-		case isQuoted && c == '\n': // a text has none
+		case isQuoted && c == '\n': // a JSON string has no raw newline
 			o.broken++
 			isOpen, isQuoted = false, false
 		case c == '\\' && isQuoted:

@@ -61,13 +61,13 @@ func parseStatement(message, detail string) *Statement {
 		s.SQL, s.IsExtended, s.Name = sql, true, name
 		s.readParameters(detail)
 	}
-	if readsData(s.SQL) {
+	if hasCopyFromStdin(s.SQL) {
 		s.Lacks = CopyData
 	}
 	return s
 }
 
-// readParameters reads the detail of a statement.
+// readParameters parses the parameters in the detail of a log record. It sets Lacks if they are missing or malformed.
 func (s *Statement) readParameters(detail string) {
 	var err error
 	if _, list, ok := strings.Cut(detail, "arameters: "); ok { // Parameters since PostgreSQL 16
@@ -115,7 +115,7 @@ func parseParameters(text string) (all [][]byte, mayBeCut bool, err error) {
 	return all, mayBeCut, nil
 }
 
-// cutQuoted reads a text in quotes, in which a doubled one stands for one.
+// cutQuoted parses an SQL string literal at the start of text, and returns its value and the rest.
 func cutQuoted(text string) (value []byte, rest string, ok bool) {
 	if !strings.HasPrefix(text, "'") {
 		return nil, text, false
@@ -153,8 +153,8 @@ func FirstWord(sql string) string {
 	}
 }
 
-// readsData reports whether one of the statements of a text is COPY FROM STDIN.
-func readsData(sql string) bool {
+// hasCopyFromStdin reports whether one of the statements of a text is COPY FROM STDIN.
+func hasCopyFromStdin(sql string) bool {
 	for part := range strings.SplitSeq(sql, ";") {
 		if FirstWord(part) == "copy" {
 			words := strings.Fields(strings.ToLower(part))

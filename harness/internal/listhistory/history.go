@@ -34,7 +34,7 @@ type Recorder struct {
 	acknowledged map[uint64]string // lists by committed element; guarded by mu
 }
 
-// Create creates the table, and replaces an existing one.
+// Create creates the table of lists, replacing an existing one, and returns its recorder.
 func Create(ctx context.Context, conn *pgconn.PgConn, table string) (*Recorder, error) {
 	for _, sql := range []string{
 		"drop table if exists " + table,
@@ -53,8 +53,8 @@ func (r *Recorder) firstActive() int {
 	return min(int(r.next.Load()/(activeLists*listElements))*activeLists, maxLists-activeLists)
 }
 
-// Edit runs a random transaction that reads lists and appends to others. It returns an error unless the transaction is known to be
-// committed.
+// Edit runs a random transaction that reads lists and appends to others, and adds it to the history. It returns an
+// error unless the transaction is known to be committed.
 func (r *Recorder) Edit(ctx context.Context, conn *pgconn.PgConn, client int, rng *rand.Rand) error {
 	t := isolation.Txn{Client: client, Begin: time.Since(r.began)}
 	var statements []string
@@ -71,7 +71,7 @@ func (r *Recorder) Edit(ctx context.Context, conn *pgconn.PgConn, client int, rn
 	}
 	read := make([]bool, len(t.Ops))
 	var err error
-	t.Outcome, err = Do(ctx, conn, statements, func(i int, value string) { read[i], t.Ops[i].List = true, listOf(value) })
+	t.Outcome, err = Do(ctx, conn, statements, func(i int, value string) { read[i], t.Ops[i].List = true, parseList(value) })
 	t.End = time.Since(r.began)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -117,7 +117,7 @@ func Do(ctx context.Context, conn *pgconn.PgConn, statements []string, visit fun
 	return isolation.Unknown, err
 }
 
-func listOf(text string) (list []uint64) {
+func parseList(text string) (list []uint64) {
 	for f := range strings.FieldsSeq(text) {
 		v, _ := strconv.ParseUint(f, 10, 64) // 0 if it is malformed: no element is 0
 		list = append(list, v)
@@ -140,7 +140,7 @@ func (r *Recorder) Check(ctx context.Context, conn *pgconn.PgConn, level isolati
 	}
 	there := map[string][]uint64{}
 	for _, row := range all[0].Rows {
-		there[string(row[0])] = listOf(string(row[1]))
+		there[string(row[0])] = parseList(string(row[1]))
 		last.Ops = append(last.Ops, isolation.Op{Kind: isolation.ReadList, Key: string(row[0]), List: there[string(row[0])]})
 	}
 	last.End = time.Since(r.began)
@@ -156,11 +156,12 @@ func (r *Recorder) Check(ctx context.Context, conn *pgconn.PgConn, level isolati
 	if err != nil {
 		return 0, err
 	}
-	return report.Txns, r.explain(report)
+	return report.Txns, r.violationError(report)
 }
 
-// explain returns the error of a report, together with the transactions in its anomalies.
-func (r *Recorder) explain(report *isolation.Report) error {
+// violationError returns the error of a report, together with the transactions in its anomalies. It returns nil if
+// there are none.
+func (r *Recorder) violationError(report *isolation.Report) error {
 	err := report.Err()
 	if err == nil {
 		return nil

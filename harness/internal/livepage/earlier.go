@@ -37,14 +37,14 @@ func ReadEarlier(path string) (*Earlier, error) {
 		return nil, err
 	}
 	var u update
-	if err := decode(text, &u); err != nil {
+	if err := decodePage(text, &u); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return &Earlier{*u.About, u.Points}, nil
 }
 
-// decode reads the data in a page.
-func decode(page []byte, u *update) error {
+// decodePage extracts the JSON data from the HTML of a page into u, and validates it.
+func decodePage(page []byte, u *update) error {
 	if len(page) > maxPageBytes {
 		return fmt.Errorf("more than %d bytes: expected the page of a run", maxPageBytes)
 	}
@@ -86,7 +86,7 @@ func (e *Earlier) Around(phase int, after time.Duration) *Range {
 	for _, x := range e.points {
 		if x.At > begin && x.At <= end && math.Abs(x.At-begin-after.Seconds()) <= aroundSeconds {
 			both := func(list artifact.Floats) artifact.Floats { return artifact.Floats{list[0], list[0]} }
-			r = r.with(&Range{both(x.Done), both(x.P50), both(x.P99)})
+			r = r.union(&Range{both(x.Done), both(x.P50), both(x.P99)})
 		}
 	}
 	return r

@@ -143,16 +143,16 @@ func New(a About) *Page {
 	return p
 }
 
-// Start begins the time axis, unless that has begun.
+// Start begins the time axis, unless it has already begun.
 func (p *Page) Start() { p.now() }
 
-// now returns a moment on the time axis, in seconds.
+// now returns the current time on the time axis, in seconds. The first call begins the axis.
 func (p *Page) now() float64 {
 	p.begin.Do(func() { p.start = time.Now() })
 	return float64(time.Since(p.start).Milliseconds()) / 1000
 }
 
-// change calls f, and wakes all readers.
+// change applies f to the page's texts under the lock, and wakes all readers.
 func (p *Page) change(f func(*About)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -170,7 +170,7 @@ func (p *Page) wake() {
 // SetStatus changes the sentence at the top.
 func (p *Page) SetStatus(s Status) { p.change(func(a *About) { a.Status = s }) }
 
-// Begin marks something that begins now. end says that it is over.
+// Begin adds a mark that begins now. The returned function ends it.
 func (p *Page) Begin(kind, text string) (end func()) {
 	m := Mark{Kind: kind, Text: text, From: p.now()}
 	p.addMark(m)
@@ -191,7 +191,7 @@ func (p *Page) BeginPhase(text string, ago, length time.Duration) {
 	p.addMark(m)
 }
 
-// EndPhase ends the phase.
+// EndPhase ends the mark of the current phase.
 func (p *Page) EndPhase() { p.endMarks(p.now(), isPhase) }
 
 func isPhase(m Mark) bool { return m.Kind == Phase }
@@ -240,7 +240,8 @@ func (p *Page) addMark(m Mark) {
 	})
 }
 
-// Add adds the figures of the interval that ends now, and replaces the tables.
+// Add adds the figures of the interval that ends now, and replaces the tables. At maxPoints it merges neighbouring
+// points.
 func (p *Page) Add(x Point, tables []Table) {
 	x.At = p.now()
 	p.mu.Lock()
@@ -248,12 +249,12 @@ func (p *Page) Add(x Point, tables []Table) {
 	p.about.Tables = tables
 	p.revision++
 	if p.tail = append(p.tail, x); len(p.tail) == p.group {
-		p.points, p.tail = append(p.points, join(p.tail)), nil
+		p.points, p.tail = append(p.points, mergePoints(p.tail)), nil
 	}
 	if len(p.points) == maxPoints {
 		points := make([]Point, 0, maxPoints)
 		for i := 0; i < maxPoints; i += 2 {
-			points = append(points, join(p.points[i:i+2]))
+			points = append(points, mergePoints(p.points[i:i+2]))
 		}
 		p.points, p.group = points, 2*p.group
 	}

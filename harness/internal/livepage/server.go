@@ -74,6 +74,7 @@ func (p *Page) Finish(s Status, tables []Table) {
 // Write writes the page as it is now, as one file.
 func (p *Page) Write(w io.Writer) error { return p.write(w, false) }
 
+// write writes the HTML of the page. If live is set, the page subscribes to updates.
 func (p *Page) write(w io.Writer, live bool) error {
 	u, _, _ := p.since(position{})
 	err := pageForm().Execute(w, struct {

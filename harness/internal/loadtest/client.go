@@ -39,6 +39,7 @@ func (c *client) switchPhase(p *phaseState) {
 	}
 }
 
+// flush publishes the buffered values of the client's recorders to their phase.
 func (c *client) flush() {
 	if c.phase == nil {
 		return

@@ -62,7 +62,8 @@ type phaseState struct {
 	errors errorkinds.Counts // guarded by mu
 }
 
-// beginPhase begins a phase.
+// beginPhase makes a new phase the current one. begin is its start on the run's clock. The first call starts the
+// goroutine that cuts slices.
 func (r *run) beginPhase(begin time.Duration) {
 	p := &phaseState{begin: begin, sliceEnd: begin, result: &Result{}}
 	for range r.Mix.Len() {
@@ -81,7 +82,8 @@ func (r *run) beginPhase(begin time.Duration) {
 	r.phases, r.current = append(r.phases, p), p
 }
 
-// generateArrivals puts the operations of a phase on the queue when they are due. It returns false if the run ends.
+// generateArrivals puts the operations of a phase on the queue when they are due. It returns false if ctx has ended or
+// the system is overloaded.
 func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bool {
 	p, waiter := r.current, pace.NewSharing(r.clock)
 	next := phase.Schedule.Starts(phase.Length, seed)
@@ -99,7 +101,8 @@ func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bo
 // uninterruptibleWait is how long before an operation is due the generator can no longer be interrupted.
 const uninterruptibleWait = 10 * time.Millisecond
 
-// enqueue puts an operation on a queue. It returns false if those before it have waited too long.
+// enqueue puts an operation on a queue. If the oldest one there has waited longer than MaxWait, it records an overload
+// instead and returns false.
 func (r *run) enqueue(q *queue, a arrival) bool {
 	result := r.current.result
 	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > cmp.Or(r.MaxWait, defaultMaxWait) {
@@ -120,7 +123,8 @@ func (r *run) enqueue(q *queue, a arrival) bool {
 // defaultMaxWait is the longest wait for a client in a system that is not overloaded.
 const defaultMaxWait = 10 * time.Second
 
-// checkBacklog reports an overload if too many operations are queued at the end of a phase.
+// checkBacklog records an overload in the current phase's result if too many operations are queued at its end. If the
+// oldest has waited longer than defaultMaxWait, the queued ones are dropped when the run ends.
 func (r *run) checkBacklog(waiting, clients int64, longest time.Duration) {
 	result := r.current.result
 	r.dropsQueued = false

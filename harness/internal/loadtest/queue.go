@@ -54,7 +54,7 @@ func (q *queue) pop() (arrival, bool) {
 	return a, true
 }
 
-// waiting returns how many arrivals there are, and since when the oldest is due.
+// waiting returns the number of queued arrivals, and the due time of the oldest.
 func (q *queue) waiting() (n int, due time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 type Result struct {
 	Offered    int64         // operations that were due
 	Dropped    int64         // those among them that no client began, because the run ended before
-	MaxWaiting int64         // how many waited for a client at most
+	MaxWaiting int64         // the longest queue of operations that waited for a client
 	Elapsed    time.Duration // until the last operation was over
 	Kinds      []KindResult
 	Latency    *measure.Histogram // of all kinds
@@ -40,14 +40,14 @@ func (r *Result) Rate() float64 { return float64(r.Done()) / max(r.Elapsed.Secon
 
 // A Slice is a part of a run, with the operations that ended in it.
 type Slice struct {
-	Begin, End time.Duration // from the start of the run, or of the phase if it is one of its result
+	Begin, End time.Duration // since the start of the run; in a phase's result, since that of the phase
 	Kinds      []SliceKind
-	Waiting    int           // for a client, at the end
+	Waiting    int           // operations that waited for a client at the end
 	Oldest     time.Duration // how long the first of them has waited
 	Retries    int64
 }
 
-// All returns the slice for operations of any kind.
+// All returns the sum of the slice's measurements over all kinds.
 func (s Slice) All() (all SliceKind) {
 	for _, k := range s.Kinds {
 		all.Add(k.Capture)

@@ -120,6 +120,7 @@ func (r *run) cutSlices() {
 	}
 }
 
+// countRetries returns the workload's number of retries so far.
 func (r *run) countRetries() int64 {
 	if r.Retries == nil {
 		return 0

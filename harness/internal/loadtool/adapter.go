@@ -91,7 +91,7 @@ func (p *plan) connectThroughAdapter(ctx context.Context, server string) (stop f
 	return a.stop, nil
 }
 
-// findStandardAdapter looks beside this program, and then on the path.
+// findStandardAdapter returns the path of phantom-adapter. It looks beside this program, and then on the path.
 func findStandardAdapter() (string, error) {
 	self, _ := os.Executable()
 	for _, candidate := range []string{filepath.Join(filepath.Dir(self), standardAdapter), standardAdapter} {
@@ -139,6 +139,7 @@ func startAdapter(ctx context.Context, command []string, cacheBytes int64) (a *a
 // adapterExitTimeout is how long an adapter has to remove its server.
 const adapterExitTimeout = 30 * time.Second
 
+// stop closes the adapter's standard input and waits for it to exit. It kills the adapter after adapterExitTimeout.
 func (a *adapter) stop() {
 	_ = a.stdin.Close()
 	kill := time.AfterFunc(adapterExitTimeout, func() { _ = a.process.Process.Kill() })

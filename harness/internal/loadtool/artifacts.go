@@ -26,12 +26,13 @@ func (r *summary) writeArtifacts(folder string) error {
 	})
 	for i, run := range r.runs {
 		dir := filepath.Join(folder, fmt.Sprintf("load-%d", i+1))
-		err = errors.Join(err, os.MkdirAll(dir, 0o750), r.writeRun(dir, process, i, run))
+		err = errors.Join(err, os.MkdirAll(dir, 0o750), r.writeRunArtifacts(dir, process, i, run))
 	}
 	return err
 }
 
-func (r *summary) writeRun(dir, process string, order int, run measurement) error {
+// writeRunArtifacts writes the sample, the series and the latency log of one measurement to dir.
+func (r *summary) writeRunArtifacts(dir, process string, order int, run measurement) error {
 	x := run.result
 	s := artifact.Sample{
 		Package: textPackage, Name: r.benchmarkName(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Errors.Total(), Values: valuesOf(x, x.Latency, x.Errors.Total()),

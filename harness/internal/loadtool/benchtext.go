@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// writeText writes benchmark text.
+// writeText writes benchmark text to the file path, or to standard output if path is "-".
 func (r *summary) writeText(c *cli.Console, path string) error {
 	if path == "-" {
 		r.writeBenchmarkText(c.Out)
@@ -30,12 +30,13 @@ func (r *summary) writeText(c *cli.Console, path string) error {
 // textPackage is the package line of the benchmark text. Baselines expect the form of an import path.
 const textPackage = "github.com/phantomdb/phantomdb/load"
 
-func beginText(w io.Writer) {
+func writeTextHeader(w io.Writer) {
 	fmt.Fprintf(w, "goos: %s\ngoarch: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, textPackage)
 }
 
-// endText writes the last line of go test, so that tools know that the results are complete. If the database has lost data, it is FAIL.
-func endText(w io.Writer, passed bool) {
+// writeTextTrailer writes the last line of go test, so that tools know that the results are complete. If the database
+// has lost data, it is FAIL.
+func writeTextTrailer(w io.Writer, passed bool) {
 	if passed {
 		fmt.Fprintln(w, "PASS")
 	} else {
@@ -44,7 +45,7 @@ func endText(w io.Writer, passed bool) {
 }
 
 func (r *summary) writeBenchmarkText(w io.Writer) {
-	beginText(w)
+	writeTextHeader(w)
 	fmt.Fprintf(w, "server: %s\n", r.server.version)
 	for _, name := range slices.Sorted(maps.Keys(r.server.settings)) {
 		fmt.Fprintf(w, "server-%s: %s\n", strings.ReplaceAll(name, "_", "-"), r.server.settings[name])
@@ -66,7 +67,7 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 	for _, f := range r.plan.growth.findings() {
 		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.benchmarkName(r.runs[len(r.runs)-1]), f.Text)
 	}
-	endText(w, len(r.correctnessErrors()) == 0)
+	writeTextTrailer(w, len(r.correctnessErrors()) == 0)
 }
 
 // benchmarkName returns the name of a measurement in benchmark text.
@@ -86,7 +87,7 @@ func (r *summary) benchmarkName(run measurement) string {
 
 // caseName returns the name of the plan's benchmark, followed by more parameters.
 func (r *summary) caseName(parameters string) string {
-	what := strings.ReplaceAll(r.scripts(), " ", "+")
+	what := strings.ReplaceAll(r.scriptNames(), " ", "+")
 	if rec := r.plan.recording; rec != nil {
 		what = kindName(strings.TrimSuffix(rec.paths[0], ".gz"), nil)
 	} else if w := r.plan.workload; w != nil {

@@ -85,7 +85,7 @@ type checker struct {
 	next   int
 }
 
-// newChecker reads the numbers as they are before the run.
+// newChecker returns a checker, after it has read the initial value of each check.
 func (l *clientPool) newChecker(ctx context.Context) (*checker, error) {
 	c := &checker{plan: l.plan, counts: l.counts}
 	for _, check := range l.plan.checks {
@@ -134,7 +134,8 @@ func (c *checker) evaluateFinal(ctx context.Context) {
 	}
 }
 
-// evaluate compares a check with its bounds, unless it has failed before.
+// evaluate runs a check's query and records a violation if the result is outside its bounds. It skips a check that has
+// failed before. A failed query only counts as a violation if last is set.
 func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 	if check.violation != "" {
 		return
@@ -184,6 +185,8 @@ func (c *checker) termCounts(check *check, count func(*outcomeCounts) int64) []i
 	return all
 }
 
+// bounds returns the range of the number's growth, given for each term how many transactions were acknowledged and how
+// many may have been committed.
 func (check *check) bounds(acknowledged, possible []int64) (low, high int64) {
 	for i, t := range check.terms {
 		least, most := t.factor*acknowledged[i], t.factor*possible[i]

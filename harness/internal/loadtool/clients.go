@@ -65,7 +65,7 @@ func (p *plan) dial(ctx context.Context, from int) (conn *pgconn.PgConn, node in
 	return nil, from, errors.Join(errs...)
 }
 
-// reconnect connects a client, to its node if that answers.
+// reconnect connects a client to its node, or else to the next one that answers.
 func (p *plan) reconnect(ctx context.Context, c *client) error {
 	conn, node, err := p.dial(ctx, c.node)
 	if err != nil {
@@ -142,7 +142,7 @@ func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbe
 	}
 }
 
-// runOnce runs a script once, with the timeout of the client.
+// runOnce calls once for a script, with the time limit of --try-timeout.
 func (l *clientPool) runOnce(ctx context.Context, once func(context.Context, *pgbench.Script) error, script *pgbench.Script) error {
 	if l.plan.tryTimeout > 0 {
 		var cancel context.CancelFunc
@@ -152,6 +152,7 @@ func (l *clientPool) runOnce(ctx context.Context, once func(context.Context, *pg
 	return once(ctx, script)
 }
 
+// reconnectIfClosed connects a client to the next node if its connection is closed.
 func (l *clientPool) reconnectIfClosed(ctx context.Context, c *client) error {
 	if !c.conn.IsClosed() {
 		return nil

@@ -85,21 +85,21 @@ func Command(start Start) *cli.Command {
 	return &cli.Command{
 		Name: "load", Usage: "SCRIPT...|WORKLOAD[/MIX]|LOG... ADDRESS... [flags]",
 		Run: func(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
-			return run(ctx, c, self, args, start)
+			return runLoad(ctx, c, self, args, start)
 		},
 		Summary: "load a database with your own transactions, and measure their latency",
 		Help:    loadHelp,
 	}
 }
 
-func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, start Start) int {
+func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []string, start Start) int {
 	p, err := parsePlan(c, self, args)
 	if err != nil {
 		return cli.StatusOf(err)
 	}
 	stop, err := p.startProcesses(ctx, start)
 	if err != nil {
-		return fail(ctx, c, err)
+		return reportFailure(ctx, c, err)
 	}
 	defer stop()
 	server, err := p.inspect(ctx)
@@ -107,7 +107,7 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 		err = p.readLog(ctx, c)
 	}
 	if err != nil {
-		return fail(ctx, c, err)
+		return reportFailure(ctx, c, err)
 	}
 	r := &summary{plan: p, server: server}
 	if err := p.openPage(c, r); err != nil {
@@ -116,7 +116,7 @@ func run(ctx context.Context, c *cli.Console, self *cli.Command, args []string, 
 	}
 	defer p.watcher.finish(livepage.Status{State: "open", Sentence: "Nothing was measured."}, nil)
 	if err := p.prepareAndMeasure(ctx, c, r); err != nil {
-		return fail(ctx, c, err)
+		return reportFailure(ctx, c, err)
 	}
 	if p.drop {
 		return cli.StatusOK
@@ -153,8 +153,8 @@ func (p *plan) startProcesses(ctx context.Context, start Start) (stop func(), er
 	return p.cluster.Close, nil
 }
 
-// fail prints why nothing was measured, unless the user interrupted it.
-func fail(ctx context.Context, c *cli.Console, err error) int {
+// reportFailure prints why nothing was measured, unless the user interrupted the run, and returns the exit status.
+func reportFailure(ctx context.Context, c *cli.Console, err error) int {
 	if ctx.Err() != nil {
 		return cli.StatusInterrupted
 	}
@@ -184,7 +184,7 @@ func (p *plan) printResults(c *cli.Console, r *summary) {
 	r.writeTable(c)
 	r.writeSpikes(c)
 	if p.recording != nil {
-		p.recording.write(c)
+		p.recording.printCaveats(c)
 	}
 	r.writeFaults(c)
 	r.writeHistoryResult(c)

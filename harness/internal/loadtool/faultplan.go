@@ -42,7 +42,8 @@ func (p *plan) phaseFaults() (all []fault.Kind) {
 	return all
 }
 
-// checkFaults returns an error if the database does not support a fault, or if the run is too short for it.
+// checkFaults returns an error if the database does not support a fault, or if the run is too short for it. If no
+// faults are named, it first sets p.faults to the kinds that have hooks.
 func (p *plan) checkFaults() error {
 	ofPhases := p.phaseFaults()
 	switch {
@@ -63,6 +64,7 @@ func (p *plan) checkFaults() error {
 	return errors.Join(p.checkKinds(kinds), p.checkAddRemovePairs(kinds))
 }
 
+// checkKinds returns an error for a kind of fault that the database and the hooks do not support.
 func (p *plan) checkKinds(kinds []fault.Kind) error {
 	can := append(p.hookKinds(), analyze)
 	if p.workload != nil && len(p.workload.Tables) > 0 {
@@ -128,7 +130,8 @@ func (p *plan) faultPlan() *faultPlan {
 	return f
 }
 
-// next returns the next fault, which begins at earliest or later. It returns false if there is none, or not enough time for it.
+// next removes the next fault from the plan, or rotates to it, and returns it. It begins at earliest or later. next
+// returns false if there is none, or not enough time for it.
 func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) {
 	switch {
 	case len(f.rotation) > 0:

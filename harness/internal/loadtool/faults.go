@@ -26,7 +26,8 @@ const (
 	slowDiskDelay = 100 * time.Millisecond
 )
 
-// An injectedFault lasts until it was healed: a node that crashed serves again.
+// An injectedFault is a fault that took place, from its start until it was healed, for example until a crashed node
+// serves again.
 type injectedFault struct {
 	kind     fault.Kind
 	node     uint64 // 0: all nodes
@@ -60,7 +61,8 @@ type faultRecorder struct {
 	quietFrom, quietTo time.Duration
 }
 
-func (r *faultRecorder) add(due, end time.Duration, err error) {
+// recordOutcome records the outcome of a transaction, unless it was due in the quiet period.
+func (r *faultRecorder) recordOutcome(due, end time.Duration, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if due < r.quietFrom || due >= r.quietTo {
@@ -68,7 +70,8 @@ func (r *faultRecorder) add(due, end time.Duration, err error) {
 	}
 }
 
-// setQuietPeriod drops the outcomes of transactions that were due between two times, to bound the memory of long runs.
+// setQuietPeriod sets the period in which no fault is near. Outcomes of transactions that are due in it are not
+// recorded, to bound the memory of long runs.
 func (r *faultRecorder) setQuietPeriod(from, to time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,6 +111,7 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 // recoveryTimeout is how long nodes may take to become healthy before the next fault.
 const recoveryTimeout = 30 * time.Second
 
+// awaitRecovery waits up to recoveryTimeout until all nodes are healthy. It returns nil if ctx ends.
 func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
@@ -117,7 +121,7 @@ func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
 	return nil
 }
 
-// injectOne injects one fault and heals it.
+// injectOne injects one fault, heals it and records it.
 func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uint64) {
 	p, e := fault.Plan{Own: r.customKinds, Safety: faultDuration}, fault.Event{Kind: kind, For: faultDuration, Nodes: []uint64{node}}
 	for i := range r.nodes {
@@ -159,7 +163,7 @@ func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w 
 	target := &faultTarget{Cluster: p.cluster, plan: p}
 	recorder := &faultRecorder{target: target, customKinds: target.customKinds(), clock: measure.StartClock(), nodes: len(p.nodes), watcher: p.watcher}
 	history.start(ctx, recorder.isQuiet)
-	w.Ended = recorder.add
+	w.Ended = recorder.recordOutcome
 	w.MaxWait = p.timeout // long waits during a fault are what this measures
 	injecting, stop := context.WithCancel(ctx)
 	defer stop()

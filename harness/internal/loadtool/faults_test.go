@@ -25,17 +25,17 @@ func TestFaultEffects(t *testing.T) {
 	for due := 0; due < 25_000; due += 10 {
 		switch end := due + 2; {
 		case due >= 5000 && due < 5400: // none until 5.4 s, and a queue then
-			r.add(ms(due), ms(5400+(due-5000)/2), nil)
+			r.recordOutcome(ms(due), ms(5400+(due-5000)/2), nil)
 		case due == 4990:
-			r.add(ms(due), ms(5010), errUnknown) // under way when the node crashed
+			r.recordOutcome(ms(due), ms(5010), errUnknown) // under way when the node crashed
 		case due == 6000:
-			r.add(ms(due), ms(6500), errUnknown)
+			r.recordOutcome(ms(due), ms(6500), errUnknown)
 		case due == 16000:
-			r.add(ms(due), ms(16100), errors.New("conflict"))
+			r.recordOutcome(ms(due), ms(16100), errors.New("conflict"))
 		case due >= 17100 && due < 17120: // two of a hundred
-			r.add(ms(due), ms(due+200), nil)
+			r.recordOutcome(ms(due), ms(due+200), nil)
 		default:
-			r.add(ms(due), ms(end), nil)
+			r.recordOutcome(ms(due), ms(end), nil)
 		}
 	}
 	effects := r.effects(25*time.Second, faultLevel{share: 0.01})
@@ -138,7 +138,7 @@ func TestFaultsOfPhases(t *testing.T) {
 		plan := p.faultPlan()
 		r := &faultRecorder{target: &fakeTarget{began: time.Now()}, customKinds: []fault.Kind{Backup}, clock: measure.StartClock(), nodes: 3}
 		for due := 0; due < 360; due++ {
-			time.AfterFunc(time.Duration(due)*time.Second+time.Millisecond, func() { r.add(time.Duration(due)*time.Second, time.Duration(due)*time.Second+1, nil) })
+			time.AfterFunc(time.Duration(due)*time.Second+time.Millisecond, func() { r.recordOutcome(time.Duration(due)*time.Second, time.Duration(due)*time.Second+1, nil) })
 		}
 		r.inject(t.Context(), plan, 7)
 		time.Sleep(time.Minute)

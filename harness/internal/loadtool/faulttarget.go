@@ -20,7 +20,7 @@ func (t *faultTarget) customKinds() []fault.Kind {
 	return slices.Concat(t.plan.hookKinds(), statementKinds, clusterKinds)
 }
 
-// Affected implements Cluster.
+// Affected implements Cluster. It returns how often faults took effect since the last call.
 func (t *faultTarget) Affected() int {
 	n := t.affected
 	t.affected = 0
@@ -38,7 +38,7 @@ func (t *faultTarget) Recover(ctx context.Context) error {
 	return t.Cluster.Recover(ctx)
 }
 
-// Begin implements fault.Injector.
+// Begin implements fault.Injector. It runs the fault's hook or statement, or passes the fault to the cluster.
 func (t *faultTarget) Begin(ctx context.Context, e fault.Event) error {
 	if h := t.plan.hooks[e.Kind]; h != nil {
 		t.affected++
@@ -53,7 +53,7 @@ func (t *faultTarget) Begin(ctx context.Context, e fault.Event) error {
 	return t.Cluster.Begin(ctx, e)
 }
 
-// End implements fault.Injector.
+// End implements fault.Injector. It runs the heal hook, drops the built index, or passes the end to the cluster.
 func (t *faultTarget) End(e fault.Event) error {
 	if h := t.plan.hooks[e.Kind]; h != nil {
 		return h.heal.run(context.Background(), t.plan, e.Nodes[0]) // also after an interrupt

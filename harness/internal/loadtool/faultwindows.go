@@ -24,7 +24,8 @@ type faultLevel struct {
 	share float64
 }
 
-// faultLevel returns the level that the user has asked for, if it is about the latency of all transactions.
+// faultLevel returns the user's first percentile level that applies to all transactions and phases. Without one, 1 % of
+// the transactions may exceed a limit that is derived from the baseline latency.
 func (p *plan) faultLevel() faultLevel {
 	for _, l := range p.levels {
 		if l.phase == "" && l.script == "" && l.quantile > 0 {
@@ -131,7 +132,8 @@ func affectedTransactions(due outcomes, from, next, until time.Duration) (all []
 	return all
 }
 
-// measureViolations counts the seconds after the fault that violate the level, and finds the recovery time.
+// measureViolations counts the transactions that the fault affected and the seconds that violate the level, and finds
+// the recovery time.
 func (e *faultEffect) measureViolations(all []outcome, until time.Duration, level faultLevel) {
 	type second struct{ begun, beyond int }
 	seconds := make([]second, max(until-e.from, 0)/time.Second+1)

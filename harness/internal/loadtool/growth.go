@@ -91,17 +91,17 @@ func (p *plan) nodesWithMetrics() (all []node) {
 func (p *plan) findGrowthSources(ctx context.Context) {
 	g := &p.growth
 	for _, n := range p.nodesWithMetrics() {
-		s := g.add(n.name, func(ctx context.Context) map[string]float64 { return scrapeSizes(ctx, n.address()) })
+		s := g.addServer(n.name, func(ctx context.Context) map[string]float64 { return scrapeSizes(ctx, n.address()) })
 		s.profile = func(ctx context.Context, name string) (*profile.Profile, error) {
 			return nodemetrics.Profile(ctx, n.address(), name)
 		}
 	}
 	if len(g.servers) == 0 && len(p.queryDatabaseSize(ctx)) > 0 {
-		g.add("database", p.queryDatabaseSize)
+		g.addServer("database", p.queryDatabaseSize)
 	}
 }
 
-func (g *growthMonitor) add(name string, read func(context.Context) map[string]float64) *serverSeries {
+func (g *growthMonitor) addServer(name string, read func(context.Context) map[string]float64) *serverSeries {
 	s := &serverSeries{name: name, read: read}
 	for _, c := range growthColumns {
 		c.Kind = artifact.Gauge
@@ -171,6 +171,7 @@ func (g *growthMonitor) sampleUntilDone(ctx context.Context, length time.Duratio
 	}
 }
 
+// addValues appends a sample to all columns, and notes if the process has restarted. It ignores an empty sample.
 func (s *serverSeries) addValues(at time.Duration, values map[string]float64) {
 	if len(values) == 0 {
 		return
@@ -222,7 +223,7 @@ func (g *growthMonitor) write(c *cli.Console) {
 	}
 }
 
-// formatSI formats a number with three digits.
+// formatSI formats a number with three digits and an SI prefix, such as "1.5 M".
 func formatSI(v float64) string {
 	for _, u := range []struct {
 		size float64
@@ -237,7 +238,8 @@ func formatSI(v float64) string {
 
 const day = 24 * 60 * 60
 
-// forecast returns when the disk will be full at the current rate of growth.
+// forecast returns a clause on the daily growth of the data and on when the disk will be full, "" if the run was too
+// short.
 func (s *serverSeries) forecast() string {
 	data, _ := s.Column(dataColumn)
 	mean, margin, ok := growthRate(s.Ends, data.Values)

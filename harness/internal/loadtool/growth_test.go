@@ -25,7 +25,7 @@ func growthWithProfiles(t *testing.T, read func(seconds float64) map[string]floa
 		defer cancel()
 		var g growthMonitor
 		begin := time.Now()
-		s := g.add("db1", func(context.Context) map[string]float64 { return read(time.Since(begin).Seconds()) })
+		s := g.addServer("db1", func(context.Context) map[string]float64 { return read(time.Since(begin).Seconds()) })
 		if profiles != nil {
 			s.profile = func(_ context.Context, name string) (*profile.Profile, error) {
 				return profiles(time.Since(begin).Seconds(), name), nil

@@ -109,7 +109,7 @@ func (w *historyChecker) runClient(ctx context.Context, client int, random *rand
 	}
 }
 
-// check stops the clients, and checks their history.
+// check stops the clients and checks their history. It drops the table of lists if the check passes.
 func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	w.stop()
 	w.clients.Wait()
@@ -126,7 +126,7 @@ func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	}
 	defer conn.Close(ctx)
 	t.transactions, t.err = w.lists.Check(ctx, conn, w.level)
-	if t.err == nil { // else the lists are evidence
+	if t.err == nil { // otherwise the lists stay for inspection
 		// The check of a long history can take all of the timeout. A table that stays is no anomaly, and the next run replaces it.
 		dropping, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.plan.timeout)
 		defer cancel()

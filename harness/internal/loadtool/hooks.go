@@ -20,7 +20,8 @@ type faultHook struct{ begin, heal commandLine }
 // A commandLine is a program and its arguments. It runs without a shell, so that no argument is expanded.
 type commandLine []string
 
-// addHook reads "crash=./stop.sh {node}".
+// addHook parses a hook such as "crash=./stop.sh {node}" and adds it to the plan. heals says that it is the heal
+// command.
 func (p *plan) addHook(text string, heals bool) error {
 	name, command, ok := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
@@ -99,7 +100,8 @@ func splitWords(text string) (words commandLine, err error) {
 // hookTimeout is how long a command may take.
 const hookTimeout = time.Minute
 
-// run runs the command for a node, whose number and address it can name.
+// run runs the command, with {node}, {host} and {address} replaced by those of a node. It does nothing for a nil
+// command.
 func (h commandLine) run(ctx context.Context, p *plan, node uint64) error {
 	if h == nil {
 		return nil

@@ -59,7 +59,7 @@ func parseServiceLevel(text string) (serviceLevel, error) {
 	return l, nil
 }
 
-// levelsOf returns the levels of a phase.
+// levelsOf returns the service levels that apply to a phase.
 func (p *plan) levelsOf(phase string) (all []serviceLevel) {
 	for _, l := range p.levels {
 		if p.levelApplies(l, phase) {

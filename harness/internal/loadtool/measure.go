@@ -102,6 +102,7 @@ var curveShares = []float64{0.1, 0.3, 0.5, 0.7, 0.9}
 // minCurveRate is the least rate of the curve, in transactions a second. Below, a measurement has a handful of them.
 const minCurveRate = 0.5
 
+// runWarmUp runs the load for --warmup without measuring it. A nil schedule means a closed loop.
 func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Schedule) {
 	if p.warmUp > 0 {
 		w.Watch = p.watcher.beginWarmUp()
@@ -109,7 +110,7 @@ func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Sched
 	}
 }
 
-// showProgress updates the progress line and the live page during a measurement.
+// showProgress sets w.Watch so that the next measurement updates the progress line and the live page.
 func (p *plan) showProgress(progress *cli.Progress, w *loadtest.Workload, phases ...phase) {
 	p.watcher.beginMeasurement(phases[0], 0)
 	length, now := sumDurations(phases), 0 // the phase

@@ -97,13 +97,13 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 		return nil, err
 	}
 	err = p.parseLoad()
-	log.paths, rest = cutLogs(rest)
+	log.paths, rest = splitLogArgs(rest)
 	if len(log.paths) > 0 {
 		p.recording = log
 		err = errors.Join(err, p.checkReplay(&w, rest))
 	} else {
 		var wrong error
-		rest, wrong = w.read(fs, p, rest)
+		rest, wrong = w.readScriptsOrWorkload(fs, p, rest)
 		err = errors.Join(err, wrong)
 	}
 	if err := errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.validate()); err != nil {
@@ -150,8 +150,9 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	fs.StringVar(&p.page, "page", "", "`file` for a page with the latencies")
 }
 
-// read reads the scripts or the workload, and returns the arguments that are neither.
-func (w *workloadFlags) read(fs *flag.FlagSet, p *plan, args []string) (addresses []string, err error) {
+// readScriptsOrWorkload reads the scripts or the workload into p, and returns the arguments that are neither. It also
+// copies the parsed flags to p.
+func (w *workloadFlags) readScriptsOrWorkload(fs *flag.FlagSet, p *plan, args []string) (addresses []string, err error) {
 	fs.Visit(func(f *flag.Flag) {
 		p.hasScale = p.hasScale || f.Name == "s"
 		p.hasLength = p.hasLength || f.Name == "for"
@@ -184,6 +185,7 @@ func isScript(arg string) bool {
 	return err == nil && !info.IsDir() || strings.HasSuffix(name, ".sql") && !strings.Contains(name, "://")
 }
 
+// parseAddresses sets the plan's nodes, or p.adapted for a server behind an adapter.
 func (p *plan) parseAddresses(addresses []string) error {
 	if p.localNodes > 0 && len(addresses) == 0 {
 		return nil // until they are started
@@ -206,6 +208,7 @@ func (p *plan) parseAddresses(addresses []string) error {
 	return p.addNodes(addresses)
 }
 
+// addNodes parses SQL addresses and appends them to the plan's nodes.
 func (p *plan) addNodes(addresses []string) error {
 	var errs []error
 	for _, a := range addresses {
@@ -215,6 +218,7 @@ func (p *plan) addNodes(addresses []string) error {
 	return errors.Join(errs...)
 }
 
+// validate returns the errors of all flags together. It also resolves the script names in the terms of checks.
 func (p *plan) validate() error {
 	var errs []error
 	if !slices.Contains([]pgbench.Protocol{pgbench.Simple, pgbench.Extended, pgbench.Prepared}, p.options.Protocol) {

@@ -39,7 +39,8 @@ func (p *plan) defineLoadFlags(fs *flag.FlagSet) *recording {
 	return log
 }
 
-// checkLoad returns an error for flags that conflict with phases, or that need a log.
+// checkLoad returns an error for flags that conflict with phases, or that need a log. With --for it also scales the
+// phases.
 func (p *plan) checkLoad(log *recording) error {
 	var errs []error
 	if p.recording == nil && (log.speed != 1 || log.database != "") {

@@ -32,7 +32,7 @@ func newRelay() (*relay, error) {
 	return &relay{dir: dir, listener: l}, nil
 }
 
-// close leaves open connections alone: each ends with its client or its server.
+// close closes the listener and removes its socket. Open connections stay: each ends with its client or its server.
 func (r *relay) close() {
 	_ = r.listener.Close()
 	_ = os.RemoveAll(r.dir)
@@ -55,6 +55,7 @@ func (r *relay) wrap(dial pgconn.DialFunc) pgconn.DialFunc {
 	}
 }
 
+// socketPair returns both ends of a new connection through the relay's socket.
 func (r *relay) socketPair() (a, b net.Conn, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

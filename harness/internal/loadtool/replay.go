@@ -50,7 +50,7 @@ type recordedSession struct {
 	last       string       // the text of the last one
 }
 
-// kindOf returns the kind of a statement, by its first word.
+// kindOf returns the index of a statement's kind, by its first word. It adds the kind if it is new.
 func (rec *recording) kindOf(sql string) int {
 	name := "other"
 	switch word := jsonlog.FirstWord(sql); word {
@@ -66,8 +66,8 @@ func (rec *recording) kindOf(sql string) int {
 	return i
 }
 
-// cutLogs divides arguments into logs, by their names, and others.
-func cutLogs(args []string) (logs, rest []string) {
+// splitLogArgs separates the arguments that name logs (.json or .json.gz) from the others.
+func splitLogArgs(args []string) (logs, rest []string) {
 	for _, a := range args {
 		if strings.HasSuffix(strings.TrimSuffix(a, ".gz"), ".json") && !strings.Contains(a, "://") {
 			logs = append(logs, a)
@@ -260,8 +260,8 @@ func (rec *recording) String() string {
 	return fmt.Sprintf("%s of %s: %d statements in %d sessions", (rec.end - rec.begin).Round(time.Second), rec.database, rec.statements, len(rec.order))
 }
 
-// write prints what was not replayed, and how the replay may differ from the original.
-func (rec *recording) write(c *cli.Console) {
+// printCaveats prints what was not replayed, and how the replay may differ from the original.
+func (rec *recording) printCaveats(c *cli.Console) {
 	say := func(n int, what string) {
 		if n > 0 {
 			fmt.Fprintf(c.Out, "%8d %s\n", n, what)

@@ -46,6 +46,7 @@ type replayedSession struct {
 	isLost      bool // its connection broke; its remaining statements are skipped
 }
 
+// newSessions returns an unconnected session for each one in the recording.
 func (p *plan) newSessions() *replayedSessions {
 	r := &replayedSessions{plan: p}
 	for i, s := range p.recording.order {
@@ -57,7 +58,7 @@ func (p *plan) newSessions() *replayedSessions {
 // connectEarly is how long before its first statement a session connects. The log does not have the time.
 const connectEarly = time.Second
 
-// connectFirst connects the sessions that begin at once, and begins the time of the replay.
+// connectFirst connects the sessions that begin within the first second, and starts the replay's clock.
 func (r *replayedSessions) connectFirst(ctx context.Context) {
 	var first sync.WaitGroup
 	for _, s := range r.all {
@@ -84,11 +85,13 @@ func (r *replayedSessions) connectAhead(ctx context.Context) {
 	}
 }
 
+// connect makes the first attempt to connect, and then closes s.ready.
 func (s *replayedSession) connect(ctx context.Context) {
 	defer close(s.ready)
 	_ = s.reconnect(ctx) // the first statement tries again, and reports the error
 }
 
+// reconnect opens a new connection unless the current one is open.
 func (s *replayedSession) reconnect(ctx context.Context) error {
 	if s.conn != nil && !s.conn.IsClosed() {
 		return nil

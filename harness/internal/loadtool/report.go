@@ -36,10 +36,12 @@ type measurement struct {
 	spike  *spikeEffect // nil: there was none
 }
 
+// add adds the measurement of a load that has just ended.
 func (r *summary) add(load string, result *loadtest.Result) {
 	r.addMeasurement(measurement{load: load, result: result, begin: time.Now().Add(-result.Elapsed)})
 }
 
+// addMeasurement checks a measurement against the service levels, adds it, and updates the live page.
 func (r *summary) addMeasurement(run measurement) {
 	if run.result.Lag != nil { // the latency of a closed loop is that of its number of clients
 		for _, l := range r.plan.levelsOf(run.phase) {
@@ -52,7 +54,7 @@ func (r *summary) addMeasurement(run measurement) {
 	r.plan.watcher.endMeasurement(r)
 }
 
-// status is the exit status.
+// status returns the exit status. For a curve the levels must hold at one load at least, otherwise at all loads.
 func (r *summary) status() int {
 	measured, good := 0, 0
 	for _, run := range r.runs {
@@ -82,11 +84,11 @@ func (p *plan) isCurve() bool { return p.rate == nil && len(p.phases) == 0 && p.
 
 // writeTable prints the measurements for people.
 func (r *summary) writeTable(c *cli.Console) {
-	what := fmt.Sprintf("%d clients, %s", r.plan.clients, r.scripts())
+	what := fmt.Sprintf("%d clients, %s", r.plan.clients, r.scriptNames())
 	if r.plan.recording != nil {
 		what = r.plan.recording.String()
 	}
-	fmt.Fprintf(c.Out, "%s%s, %s\n\n", r.server.version, r.settings(), what)
+	fmt.Fprintf(c.Out, "%s%s, %s\n\n", r.server.version, r.settingsText(), what)
 	r.table().Write(c, c.Out)
 	if len(r.skipped) > 0 {
 		fmt.Fprintf(c.Out, "\nnot begun: %s\n", strings.Join(r.skipped, ", "))
@@ -110,7 +112,8 @@ func (r *summary) table() *cli.Table {
 	return t
 }
 
-func (r *summary) settings() string {
+// settingsText returns the server's settings, each after a comma.
+func (r *summary) settingsText() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(r.server.settings)) {
 		fmt.Fprintf(&b, ", %s %s", name, r.server.settings[name])
@@ -118,7 +121,8 @@ func (r *summary) settings() string {
 	return b.String()
 }
 
-func (r *summary) scripts() string {
+// scriptNames returns the names of the scripts, with their weights if there are several.
+func (r *summary) scriptNames() string {
 	var names []string
 	for i := range r.plan.mix.Len() {
 		k := r.plan.mix.Kind(i)
@@ -131,6 +135,7 @@ func (r *summary) scripts() string {
 	return strings.Join(names, " ")
 }
 
+// rowName returns the label of a measurement in tables.
 func (r *summary) rowName(run measurement) string {
 	switch {
 	case r.plan.recording != nil:
@@ -145,6 +150,7 @@ func (r *summary) rowName(run measurement) string {
 	return fmt.Sprintf("%.0f %% of that", 100*share)
 }
 
+// addRows adds a row for a measurement, and one for each kind of transaction if there are several.
 func (r *summary) addRows(t *cli.Table, run measurement) {
 	x := run.result
 	remark, paint := strings.Join(run.missed, "; "), cli.Red

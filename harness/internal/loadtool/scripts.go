@@ -63,7 +63,7 @@ func (p *plan) readScripts(files, builtins []string) error {
 	return err
 }
 
-// cutWeight divides script@weight.
+// cutWeight splits an argument of the form script@weight. weight is "" if there is none.
 func cutWeight(arg string) (name, weight string) {
 	if i := strings.LastIndexByte(arg, '@'); i >= 0 && !strings.Contains(arg, "://") {
 		if _, err := strconv.Atoi(arg[i+1:]); err == nil {

@@ -11,7 +11,7 @@ import (
 
 // A spikeEffect is how a server recovers from a spike.
 type spikeEffect struct {
-	maxQueued int64         // for a client, at most
+	maxQueued int64         // the most transactions that waited for a client
 	baseline  time.Duration // the median latency before the spike, in its slowest second
 	recovery  time.Duration // from the end of the spike until transactions were as fast as before, or until the end of the run
 	// diagnosis says why the server did not recover, and is empty if it did.
@@ -49,13 +49,13 @@ func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 		return e
 	}
 	limit := recoveredFactor*e.baseline + recoveredSlack
-	baseline := 0
+	streak := 0
 	for i, s := range after {
-		if baseline++; !isRecovered(s, limit) {
-			baseline = 0
+		if streak++; !isRecovered(s, limit) {
+			streak = 0
 		}
-		if baseline == recoveredSeconds {
-			e.recovery = after[i+1-baseline].Begin - to
+		if streak == recoveredSeconds {
+			e.recovery = after[i+1-streak].Begin - to
 			return e
 		}
 	}
@@ -65,6 +65,8 @@ func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 	return e
 }
 
+// isRecovered reports whether the median latency of a slice is within limit and few of its transactions failed. A slice
+// without transactions is recovered if none waits.
 func isRecovered(s loadtest.Slice, limit time.Duration) bool {
 	all := s.All()
 	if all.Count()+all.Failed == 0 {

@@ -41,7 +41,7 @@ func (r *summary) correctnessErrors() (all []string) {
 	return all
 }
 
-// problems returns all violations. Missed service levels at the end of a latency curve are none.
+// problems returns all violations. Missed service levels and overloads in a latency curve do not count.
 func (r *summary) problems() []string {
 	all := r.correctnessErrors()
 	for _, run := range r.runs {

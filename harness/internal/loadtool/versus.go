@@ -56,7 +56,7 @@ measured, 130 after an interrupt.
 
 // A comparison has the parsed command line of phantom versus, and its results.
 type comparison struct {
-	plan        *plan // of all contenders
+	plan        *plan // common to all servers
 	isolation   string
 	rounds      int
 	servers     []string
@@ -97,7 +97,7 @@ func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		cli.Complain(c, "versus", err)
 		return cli.StatusMissing
 	}
-	if err := v.write(c); err != nil {
+	if err := v.writeResults(c); err != nil {
 		cli.Complain(c, "versus", err)
 		return cli.StatusBadInput
 	}
@@ -131,7 +131,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 	if err != nil {
 		return nil, err
 	}
-	v.servers, err = w.read(fs, v.plan, rest)
+	v.servers, err = w.readScriptsOrWorkload(fs, v.plan, rest)
 	if err := errors.Join(err, v.plan.validate(), v.validate()); err != nil {
 		cli.Complain(c, "versus", err)
 		return nil, err
@@ -373,7 +373,8 @@ func (x *comparedServer) medianCapacity() float64 {
 	return measure.Median(slices.Sorted(slices.Values(x.capacities)))
 }
 
-// latency returns a quantile at a rate: the median of the rounds. It reports false if the server was not measured there.
+// latency returns a latency quantile at the rate with the given index: the median of the rounds. It reports false if
+// there is no valid measurement.
 func (x *comparedServer) latency(rate int, q float64) (time.Duration, bool) {
 	var all []float64
 	for _, r := range x.runs[rate] {

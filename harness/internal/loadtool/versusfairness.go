@@ -26,7 +26,7 @@ func parseAssumption(text string) (assumption, error) {
 	return assumption{m[1], m[2], m[3]}, nil
 }
 
-// assume fills in a guarantee. It does not overrule a server.
+// assume sets a guarantee that the server does not report. It returns an error if the server reports another value.
 func (x *comparedServer) assume(a assumption) error {
 	known := x.server.settings[a.setting]
 	if a.setting == "copies" && x.server.copies > 0 {

@@ -35,11 +35,12 @@ type versusRow struct {
 // title returns the name of the workload or of its scripts.
 func (p *plan) title() string {
 	if p.workload == nil {
-		return (&summary{plan: p}).scripts()
+		return (&summary{plan: p}).scriptNames()
 	}
 	return strings.TrimSuffix(p.workload.Name+" "+p.mixName, " ")
 }
 
+// row returns a table row with a cell for each server.
 func (v *comparison) row(name string, cell func(*comparedServer) string) versusRow {
 	r := versusRow{Name: name}
 	for _, x := range v.compared {
@@ -136,7 +137,7 @@ func (v *comparison) invalidRuns() (all []string) {
 	return all
 }
 
-// failures counts the failed transactions of each server by error. No latency has them.
+// failures returns a line for each server with its failed transactions by error. The latencies do not include them.
 func (v *comparison) failures() (all []string) {
 	for _, x := range v.compared {
 		var counts errorkinds.Counts
@@ -168,8 +169,8 @@ func (v *comparison) ratios() (all []string) {
 	return all
 }
 
-// write prints the table, and writes the files that the user asked for.
-func (v *comparison) write(c *cli.Console) error {
+// writeResults prints the table, and writes the files that the user asked for.
+func (v *comparison) writeResults(c *cli.Console) error {
 	t := v.table()
 	var errs []error
 	if v.plan.out == "-" {
@@ -211,7 +212,7 @@ func (t versusTable) print(c *cli.Console) {
 
 // writeBenchmarkText writes benchmark text, in which the server is a part of each name: benchstat -col /server compares them.
 func (v *comparison) writeBenchmarkText(w io.Writer) {
-	beginText(w)
+	writeTextHeader(w)
 	_ = measure.WriteUnits(w)
 	for _, x := range v.compared {
 		name := (&summary{plan: x.plan}).caseName("server=" + strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
@@ -226,9 +227,11 @@ func (v *comparison) writeBenchmarkText(w io.Writer) {
 			}
 		}
 	}
-	endText(w, v.status() != cli.StatusMiss)
+	writeTextTrailer(w, v.status() != cli.StatusMiss)
 }
 
+// status returns the exit status: StatusMiss if a check failed, and StatusMissing if a measured rate has no valid
+// result.
 func (v *comparison) status() int {
 	for _, x := range v.compared {
 		for _, check := range x.plan.checks {

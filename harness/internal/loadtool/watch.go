@@ -61,7 +61,7 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	}
 	w := &watcher{plan: p, phase: -1, isWarmUp: true, checks: map[*check]livepage.Cell{}}
 	about := livepage.About{
-		Title: "phantom load", Facts: append([]string{r.server.version + r.settings()}, fmt.Sprintf("%d clients", p.clients), r.scripts()),
+		Title: "phantom load", Facts: append([]string{r.server.version + r.settingsText()}, fmt.Sprintf("%d clients", p.clients), r.scriptNames()),
 		Status: livepage.Status{State: "none", Sentence: "The load begins."},
 	}
 	if w.drawsKinds() {
@@ -162,7 +162,7 @@ func (w *watcher) markFault(f injectedFault) (healed func()) {
 	return w.page.Begin(livepage.Fault, text)
 }
 
-// countError counts an error.
+// countError counts an error for the page, except during a warm-up.
 func (w *watcher) countError(err error) {
 	if w == nil || err == nil {
 		return
@@ -195,7 +195,7 @@ func (w *watcher) showCheck(c *check) {
 	}
 }
 
-// addSlice adds the last second.
+// addSlice adds the slice of the last second to the charts, evaluates the service levels and refreshes the tables.
 func (w *watcher) addSlice(s loadtest.Slice) {
 	if w == nil {
 		return

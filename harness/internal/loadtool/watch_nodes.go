@@ -131,7 +131,8 @@ func (w *watcher) recordNodeMetrics(at time.Time, answers []map[string]float64) 
 	}
 }
 
-// increase returns the increase of a counter since the last call. The counters of a restarted node begin at 0. The first call returns 0.
+// increase returns the increase of a counter between the last two answers of the node, 0 after the first. The counters
+// of a restarted node begin at 0.
 func (n *watchedNode) increase(metric string) float64 {
 	before, known := n.previous[metric]
 	now := n.current[metric]
@@ -162,7 +163,8 @@ func (w *watcher) markWork(n *watchedNode, what string, isBusy bool) {
 	}
 }
 
-// nodeValues returns the values of nodeCharts, by the transactions a second of the last slices. The caller holds w.mu.
+// nodeValues returns the current values of the lines of nodeCharts. rate is the recent throughput in transactions a
+// second. The caller holds w.mu.
 func (w *watcher) nodeValues(rate float64) (values artifact.Floats) {
 	charts := nodeCharts(w.nodes)
 	if charts == nil {

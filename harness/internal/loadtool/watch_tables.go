@@ -38,7 +38,8 @@ func (w *watcher) tables() (all []livepage.Table) {
 	return slices.DeleteFunc(all, func(t livepage.Table) bool { return len(t.Rows) == 0 })
 }
 
-// drawsKinds reports whether each kind of transactions has a line. Many have a table.
+// drawsKinds reports whether the charts have a line for each kind of transaction. If there are too many kinds, a table
+// shows them.
 func (w *watcher) drawsKinds() bool {
 	return w.plan.mix.Len() > 1 && w.plan.mix.Len() <= livepage.MaxKinds
 }
@@ -59,7 +60,7 @@ func (w *watcher) kindTable() livepage.Table {
 	return t
 }
 
-// pageTable returns a table of the terminal for the page.
+// pageTable converts a terminal table to one for the page.
 func pageTable(title string, t *cli.Table) livepage.Table {
 	states := map[cli.Paint]string{cli.Red: "missed", cli.Green: "kept"}
 	all := livepage.Table{Title: title, Head: t.Head, Right: t.Right}

@@ -14,7 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// cutWorkload divides WORKLOAD/MIX, if an argument is one: a file, or the name of a standard workload.
+// cutWorkload splits an argument of the form WORKLOAD/MIX. ok is false unless it names a workload file or a standard
+// workload.
 func cutWorkload(arg string) (name, mix string, ok bool) {
 	if strings.Contains(arg, "://") {
 		return "", "", false

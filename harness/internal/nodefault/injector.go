@@ -63,7 +63,7 @@ func Mark(dir string) error {
 	return os.WriteFile(mark, []byte("The node in the folder of this name loses data when a test says so: phantom serve --test-faults.\n"), 0o600)
 }
 
-// Wall is the wall clock of the node.
+// Wall returns the node's wall-clock time, including the injected offset.
 func (j *Injector) Wall() time.Time {
 	ahead := time.Duration(j.ahead.Load())
 	if ahead != 0 {
@@ -117,6 +117,7 @@ func (j *Injector) inject(line string) (err error) {
 	return nil
 }
 
+// healSyncs ends the faults of syncs: failures, hangs and delays.
 func (j *Injector) healSyncs() {
 	j.broken.Store(nil)
 	j.hung.Store(nil)
@@ -143,7 +144,7 @@ func (j *Injector) Active() string {
 	return strings.Join(all, ", ")
 }
 
-// disturbSync fails or delays a sync.
+// disturbSync delays, blocks or fails a sync, according to the active faults. It ignores other operations.
 func (j *Injector) disturbSync(op errorfs.Op) error {
 	switch op.Kind {
 	case errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo:

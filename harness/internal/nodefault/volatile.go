@@ -33,7 +33,7 @@ func newVolatileFS(fs vfs.FS) *volatileFS {
 // Unwrap implements vfs.FS.
 func (v *volatileFS) Unwrap() vfs.FS { return v.FS }
 
-// move renames the buffered writes of a file. If to is empty, it discards them.
+// move moves the buffered writes of a file to another name. If to is empty, it discards them.
 func (v *volatileFS) move(from, to string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -74,8 +74,8 @@ func (d *volatileData) flush(f vfs.File) error {
 	return nil
 }
 
-// open wraps a file so that its writes are buffered.
-func (v *volatileFS) open(name string, f vfs.File, err error) (vfs.File, error) {
+// wrap wraps the result of opening a file so that its writes are buffered. It passes err through.
+func (v *volatileFS) wrap(name string, f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -91,23 +91,23 @@ func (v *volatileFS) open(name string, f vfs.File, err error) (vfs.File, error) 
 func (v *volatileFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	v.move(name, "")
 	f, err := v.FS.Create(name, c)
-	return v.open(name, f, err)
+	return v.wrap(name, f, err)
 }
 
 // OpenReadWrite implements vfs.FS.
 func (v *volatileFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := v.FS.OpenReadWrite(name, c, o...)
-	return v.open(name, f, err)
+	return v.wrap(name, f, err)
 }
 
 // ReuseForWrite implements vfs.FS.
 func (v *volatileFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	v.move(from, to)
 	f, err := v.FS.ReuseForWrite(from, to, c)
-	return v.open(to, f, err)
+	return v.wrap(to, f, err)
 }
 
-// Open implements vfs.FS.
+// Open implements vfs.FS. It first flushes the file's buffered writes, so that the reader sees them.
 func (v *volatileFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if err := v.flush(name); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (v *volatileFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return v.FS.Open(name, o...)
 }
 
-// Stat implements vfs.FS.
+// Stat implements vfs.FS. It first flushes the file's buffered writes.
 func (v *volatileFS) Stat(name string) (vfs.FileInfo, error) {
 	if err := v.flush(name); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (v *volatileFS) Stat(name string) (vfs.FileInfo, error) {
 	return v.FS.Stat(name)
 }
 
-// Link implements vfs.FS.
+// Link implements vfs.FS. It first flushes the file's buffered writes.
 func (v *volatileFS) Link(from, to string) error {
 	if err := v.flush(from); err != nil {
 		return err
@@ -150,7 +150,7 @@ type volatileFile struct {
 	end  int64 // where the next Write begins
 }
 
-// WriteAt implements vfs.File.
+// WriteAt implements vfs.File. It only buffers the write.
 func (f *volatileFile) WriteAt(b []byte, at int64) (int, error) {
 	f.data.mu.Lock()
 	defer f.data.mu.Unlock()
@@ -164,7 +164,7 @@ func (f *volatileFile) Write(b []byte) (int, error) {
 	return f.WriteAt(b, f.end-int64(len(b)))
 }
 
-// ReadAt implements vfs.File.
+// ReadAt implements vfs.File. It first flushes the buffered writes.
 func (f *volatileFile) ReadAt(b []byte, at int64) (int, error) {
 	if err := f.Sync(); err != nil {
 		return 0, err
@@ -172,7 +172,7 @@ func (f *volatileFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-// Stat implements vfs.File.
+// Stat implements vfs.File. It first flushes the buffered writes.
 func (f *volatileFile) Stat() (vfs.FileInfo, error) {
 	if err := f.Sync(); err != nil {
 		return nil, err
@@ -180,11 +180,12 @@ func (f *volatileFile) Stat() (vfs.FileInfo, error) {
 	return f.File.Stat()
 }
 
-// Sync implements vfs.File. It need not sync the real file, because the operating system keeps the data when the process is killed.
+// Sync implements vfs.File. It flushes the buffered writes. It need not sync the real file, because the operating
+// system keeps the data when the process is killed.
 func (f *volatileFile) Sync() error { return f.data.flush(f.File) }
 
 // SyncData implements vfs.File.
 func (f *volatileFile) SyncData() error { return f.Sync() }
 
-// SyncTo implements vfs.File.
+// SyncTo implements vfs.File. It does nothing, and reports that no full sync took place.
 func (f *volatileFile) SyncTo(int64) (bool, error) { return false, nil }

@@ -12,7 +12,8 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// Read returns the metrics without labels by their names. It is nil if the node does not answer.
+// Read returns the values of a node's metrics, keyed by name and labels as printed. It returns nil if the node does not
+// answer.
 func Read(ctx context.Context, address string) map[string]float64 {
 	body, err := get(ctx, address, "/metrics")
 	if err != nil {

@@ -4,5 +4,5 @@ package pace
 
 import "time"
 
-// nap does nothing: the waiter looks at the clock until the moment has come.
+// nap does nothing: the waiter polls the clock instead.
 func nap(time.Duration) {}

@@ -30,7 +30,7 @@ var builtins = []struct{ name, text string }{
 	{"select-only", accounts + "SELECT abalance FROM pgbench_accounts WHERE aid = :aid;\n"},
 }
 
-// Builtin returns a script that pgbench has built in. The name may be cut off where that is clear.
+// Builtin returns a script that pgbench has built in. name may be an unambiguous prefix.
 func Builtin(name string) (*Script, error) {
 	var names []string
 	var found *Script

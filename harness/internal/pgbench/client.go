@@ -83,7 +83,7 @@ func (c *Client) Evaluate(text string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return c.integer(e)
+	return c.evaluateInteger(e)
 }
 
 // Define runs a script without statements, which sets variables.
@@ -94,7 +94,7 @@ func (c *Client) Define(s *Script) error {
 	return err
 }
 
-// Share gives a client the variables of another one that it does not have.
+// Share copies the variables of another client that c does not have yet.
 func (c *Client) Share(from *Client) {
 	for name, v := range from.variables {
 		if c.variables[name] == nil {
@@ -107,6 +107,7 @@ func (c *Client) Share(from *Client) {
 // Connect gives the client a connection, its first or a replacement. The client does not close it.
 func (c *Client) Connect(conn *pgconn.PgConn) { c.conn, c.prepared = conn, map[*statement]string{} }
 
+// set assigns a value to a variable, and creates the variable if necessary.
 func (c *Client) set(name string, v value) {
 	if old := c.variables[name]; old != nil {
 		*old = variable{value: v, hasValue: true}
@@ -115,6 +116,7 @@ func (c *Client) set(name string, v value) {
 	c.variables[name] = &variable{value: v, hasValue: true}
 }
 
+// value returns the value of a variable, parsed from its text if necessary.
 func (c *Client) value(name string) (value, error) {
 	v := c.variables[name]
 	if v == nil {
@@ -127,6 +129,7 @@ func (c *Client) value(name string) (value, error) {
 	return parsed, nil
 }
 
+// debug prints a value to Options.Debug, for the function debug().
 func (c *Client) debug(v value) {
 	if c.out != nil {
 		kind := v.kind.String() + " "
@@ -157,32 +160,33 @@ func (c *Client) run(ctx context.Context, s *Script) error {
 		status := c.conn.TxStatus()
 		next, err := c.runStep(ctx, s, i)
 		if err != nil {
-			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && s.steps[i].decides(status)
+			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && s.steps[i].mayCommit(status)
 			return &Error{s.Name, s.steps[i].line, unknown || serverIsUnsure(err), c.abandon(ctx, err)}
 		}
 		i = next - 1
 	}
 	if c.pipeline != nil {
-		return c.unfinished(ctx, s, "a pipeline")
+		return c.unfinishedError(ctx, s, "a pipeline")
 	}
 	if c.conn.TxStatus() != 'I' {
-		return c.unfinished(ctx, s, "a transaction")
+		return c.unfinishedError(ctx, s, "a transaction")
 	}
 	return nil
 }
 
-func (c *Client) unfinished(ctx context.Context, s *Script, what string) error {
+// unfinishedError rolls back, and returns the error for a script that ends within a pipeline or a transaction.
+func (c *Client) unfinishedError(ctx context.Context, s *Script, what string) error {
 	return &Error{s.Name, s.steps[len(s.steps)-1].line, false, c.abandon(ctx, errors.New("the script ends within "+what))}
 }
 
-// decides reports whether a transaction may have been committed if the connection breaks in the step. status is that of the
+// mayCommit reports whether a transaction may have been committed if the connection breaks in the step. status is that of the
 // connection before.
-func (s *step) decides(status byte) bool {
+func (s *step) mayCommit(status byte) bool {
 	switch s.action {
 	case endPipeline:
 		return true
 	case send:
-		return Decides(s.statement.word(), status)
+		return Decides(s.statement.firstWord(), status)
 	}
 	return false
 }
@@ -202,7 +206,8 @@ func serverIsUnsure(err error) bool {
 	return errors.As(err, &e) && (e.Code == "40003" || e.Code == "08007") // statement_completion_unknown, transaction_resolution_unknown
 }
 
-// abandon makes the connection ready for the next transaction. It returns err.
+// abandon closes an open pipeline and rolls back an open transaction, so that the connection can be used again. It
+// returns err.
 func (c *Client) abandon(ctx context.Context, err error) error {
 	if p := c.pipeline; p != nil {
 		c.pipeline = nil
@@ -242,11 +247,12 @@ func (c *Client) runStep(ctx context.Context, s *Script, i int) (next int, err e
 	case endPipeline:
 		err = c.endPipeline()
 	default:
-		return c.extend(&s.steps[i], next)
+		return c.runExtension(&s.steps[i], next)
 	}
 	return next, err
 }
 
+// sleep runs \sleep.
 func (c *Client) sleep(ctx context.Context, s sleep) error {
 	count := s.count
 	if s.variable != "" {
@@ -276,20 +282,20 @@ func (c *Client) send(ctx context.Context, s *statement) error {
 	}
 	switch c.protocol {
 	case Extended:
-		kept, err := read(s, c.conn.ExecParams(ctx, s.extended, s.parameters(c), nil, nil, nil))
+		kept, err := readResult(s, c.conn.ExecParams(ctx, s.extended, s.parameters(c), nil, nil, nil))
 		return c.storeResult(s, kept, true, err)
 	case Prepared:
 		if err := c.prepare(ctx, s); err != nil {
 			return err
 		}
-		kept, err := read(s, c.conn.ExecPrepared(ctx, c.prepared[s], s.parameters(c), nil, nil))
+		kept, err := readResult(s, c.conn.ExecPrepared(ctx, c.prepared[s], s.parameters(c), nil, nil))
 		return c.storeResult(s, kept, true, err)
 	}
-	results := c.conn.Exec(ctx, s.simple(c))
+	results := c.conn.Exec(ctx, s.simpleText(c))
 	var err error
 	for more := results.NextResult(); more && err == nil; {
 		var kept result
-		kept, err = read(s, results.ResultReader())
+		kept, err = readResult(s, results.ResultReader())
 		more = results.NextResult()
 		err = c.storeResult(s, kept, !more, err)
 	}
@@ -316,8 +322,8 @@ type result struct {
 	last  []string // the last row
 }
 
-// read reads a result to its end.
-func read(s *statement, r *pgconn.ResultReader) (kept result, err error) {
+// readResult reads a result to its end. It keeps the column names and the last row if the statement has \gset or \aset.
+func readResult(s *statement, r *pgconn.ResultReader) (kept result, err error) {
 	for r.NextRow() {
 		kept.rows++
 		if s.keeps == nothing {

@@ -25,6 +25,7 @@ func parseExpression(l *lexer) (expression, error) {
 	return e, nil
 }
 
+// unexpected returns the error for an unexpected current token.
 func (l *lexer) unexpected() error {
 	if l.token.text == "" {
 		return errors.New("unexpected end of the line")
@@ -69,7 +70,7 @@ func (l *lexer) expression(level int) (expression, error) {
 			return left, nil
 		}
 		if o.binding == bindIs {
-			left, err = l.is(left)
+			left, err = l.isTest(left)
 		} else {
 			left, err = l.binary(left, o.binding, o.function, o.swapped)
 		}
@@ -94,17 +95,17 @@ func (l *lexer) binary(left expression, binding int, function string, swapped bo
 	}
 	switch {
 	case function == "and":
-		return both(left, right, false), nil
+		return logicalOperator(left, right, false), nil
 	case function == "or":
-		return both(left, right, true), nil
+		return logicalOperator(left, right, true), nil
 	case swapped:
-		return call(function, right, left)
+		return newCall(function, right, left)
 	}
-	return call(function, left, right)
+	return newCall(function, left, right)
 }
 
-// both returns AND or OR, with short-circuit evaluation.
-func both(left, right expression, decides bool) expression {
+// logicalOperator returns OR if decides is true and AND otherwise, with short-circuit evaluation.
+func logicalOperator(left, right expression, decides bool) expression {
 	return func(c *Client) (value, error) {
 		for _, e := range [...]expression{left, right} {
 			v, err := e(c)
@@ -119,8 +120,8 @@ func both(left, right expression, decides bool) expression {
 	}
 }
 
-// is parses IS [NOT] NULL, TRUE or FALSE, ISNULL and NOTNULL.
-func (l *lexer) is(left expression) (expression, error) {
+// isTest parses IS [NOT] NULL, TRUE or FALSE, ISNULL and NOTNULL.
+func (l *lexer) isTest(left expression) (expression, error) {
 	operator := l.token.text
 	if err := l.next(); err != nil {
 		return nil, err
@@ -155,18 +156,18 @@ func (l *lexer) operand() (expression, error) {
 		return nil, err
 	}
 	if constant, ok := constants[t.text]; ok {
-		return always(constant), nil
+		return constantExpression(constant), nil
 	}
 	switch {
 	case t.isNumber:
 		if t.number.kind == integer && t.number.int < 0 {
 			return nil, fmt.Errorf("%s is out of the range of an integer", t.text)
 		}
-		return always(t.number), nil
+		return constantExpression(t.number), nil
 	case t.variable != "":
 		return func(c *Client) (value, error) { return c.value(t.variable) }, nil
 	case t.text == "case":
-		return l.choice()
+		return l.caseExpression()
 	case t.text == "(":
 		e, err := l.expression(loosest)
 		if err != nil {
@@ -174,7 +175,7 @@ func (l *lexer) operand() (expression, error) {
 		}
 		return e, l.expect(")")
 	case t.text == "+", t.text == "-", t.text == "~", t.text == "not":
-		return l.prefixed(t.text)
+		return l.unary(t.text)
 	case t.text != "" && isLetter(t.text[0]) && l.token.text == "(":
 		return l.function(t.text)
 	}
@@ -182,8 +183,9 @@ func (l *lexer) operand() (expression, error) {
 	return nil, l.unexpected()
 }
 
-func always(v value) expression { return func(*Client) (value, error) { return v, nil } }
+func constantExpression(v value) expression { return func(*Client) (value, error) { return v, nil } }
 
+// expect consumes the current token if it is text, and otherwise returns an error.
 func (l *lexer) expect(text string) error {
 	if l.token.text != text {
 		return fmt.Errorf("%w: expected %q", l.unexpected(), text)
@@ -191,10 +193,10 @@ func (l *lexer) expect(text string) error {
 	return l.next()
 }
 
-// prefixed parses the operand of a unary operator, and returns the operation.
-func (l *lexer) prefixed(operator string) (expression, error) {
+// unary parses the operand of a unary operator, and returns the operation.
+func (l *lexer) unary(operator string) (expression, error) {
 	if l.token.number == newInteger(math.MinInt64) && operator == "-" {
-		return always(newInteger(math.MinInt64)), l.next()
+		return constantExpression(newInteger(math.MinInt64)), l.next()
 	}
 	binding := map[string]int{"not": bindNot, "~": bindBits}[operator]
 	if binding == 0 {
@@ -206,15 +208,15 @@ func (l *lexer) prefixed(operator string) (expression, error) {
 	}
 	switch operator {
 	case "-":
-		return call("-", always(newInteger(0)), e)
+		return newCall("-", constantExpression(newInteger(0)), e)
 	case "~":
-		return call("#", always(newInteger(-1)), e)
+		return newCall("#", constantExpression(newInteger(-1)), e)
 	}
-	return call("not", e)
+	return newCall("not", e)
 }
 
-// choice parses CASE after its keyword.
-func (l *lexer) choice() (expression, error) {
+// caseExpression parses CASE after its keyword.
+func (l *lexer) caseExpression() (expression, error) {
 	var conditions, results []expression
 	for l.token.text == "when" {
 		for _, list := range []*[]expression{&conditions, &results} {
@@ -230,7 +232,7 @@ func (l *lexer) choice() (expression, error) {
 			}
 		}
 	}
-	otherwise := always(value{})
+	otherwise := constantExpression(value{})
 	if l.token.text == "else" && len(conditions) > 0 {
 		if err := l.next(); err != nil {
 			return nil, err
@@ -277,17 +279,18 @@ func (l *lexer) function(name string) (expression, error) {
 	if err := l.expect(")"); err != nil {
 		return nil, err
 	}
-	return call(name, args...)
+	return newCall(name, args...)
 }
 
-// call returns the call of a function, or of an operator by its name.
-func call(name string, args ...expression) (expression, error) {
+// newCall returns an expression that calls a function, or an operator by its name. It checks the number of arguments.
+// The result is null if an argument is null, except for debug.
+func newCall(name string, args ...expression) (expression, error) {
 	f, ok := functions[name]
 	if !ok {
 		return nil, fmt.Errorf("there is no function %s", name)
 	}
 	if len(args) < f.least || len(args) > f.most {
-		return nil, fmt.Errorf("%s has %d arguments: expected %s", name, len(args), f.expected())
+		return nil, fmt.Errorf("%s has %d arguments: expected %s", name, len(args), f.expectedArguments())
 	}
 	if f.seeded && len(args) < f.most {
 		args = append(slices.Clip(args), func(c *Client) (value, error) { return c.value("default_seed") })

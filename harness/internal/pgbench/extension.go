@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// extension parses the commands that pgbench does not have.
-func (p *parser) extension(name string, l *lexer, s *step) error {
+// parseExtension parses the commands that pgbench does not have.
+func (p *parser) parseExtension(name string, l *lexer, s *step) error {
 	switch name {
 	case "text", "letters", "pick", "date", "time", "repeat":
 		if s.variable = l.word(); !isName(s.variable) {
@@ -56,7 +56,7 @@ func (p *parser) extension(name string, l *lexer, s *step) error {
 	return err
 }
 
-// rest returns the rest of the line, without blanks around it.
+// rest consumes the rest of the line and returns it, without surrounding blanks.
 func (l *lexer) rest() string {
 	end := strings.IndexByte(l.src[l.pos:], '\n')
 	if end < 0 {
@@ -89,11 +89,11 @@ func (p *parser) endRepeat(s *step) error {
 	return nil
 }
 
-// extend executes a step that pgbench does not have, and returns the next one.
-func (c *Client) extend(s *step, next int) (int, error) {
+// runExtension executes a step that pgbench does not have, and returns the index of the next step.
+func (c *Client) runExtension(s *step, next int) (int, error) {
 	switch s.action {
 	case setText:
-		c.setText(s.variable, s.text.fill(c, (*variable).asText))
+		c.setText(s.variable, s.text.substitute(c, (*variable).asText))
 	case setLetters:
 		return next, c.setRandomLetters(s)
 	case setPick:
@@ -101,7 +101,7 @@ func (c *Client) extend(s *step, next int) (int, error) {
 	case setDate, setTime:
 		return next, c.setTimestamp(s)
 	case repeat:
-		times, err := c.integer(s.expression)
+		times, err := c.evaluateInteger(s.expression)
 		if err != nil || times < 1 {
 			return s.target, err
 		}
@@ -126,11 +126,11 @@ func (c *Client) extend(s *step, next int) (int, error) {
 
 // setRandomLetters runs \letters.
 func (c *Client) setRandomLetters(s *step) error {
-	least, err := c.integer(s.expression)
+	least, err := c.evaluateInteger(s.expression)
 	if err != nil {
 		return err
 	}
-	most, err := c.integer(s.most)
+	most, err := c.evaluateInteger(s.most)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (c *Client) setRandomLetters(s *step) error {
 
 // setChoice runs \pick.
 func (c *Client) setChoice(s *step) error {
-	i, err := c.integer(s.expression)
+	i, err := c.evaluateInteger(s.expression)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (c *Client) setChoice(s *step) error {
 
 // setTimestamp runs \date and \time.
 func (c *Client) setTimestamp(s *step) error {
-	n, err := c.integer(s.expression)
+	n, err := c.evaluateInteger(s.expression)
 	if err != nil {
 		return err
 	}
@@ -178,6 +178,7 @@ const (
 	maxSeconds = 60_000_000_000
 )
 
+// setText assigns a string to a variable. Statements of the simple protocol get it in quotes.
 func (c *Client) setText(name, text string) {
 	if v := c.variables[name]; v != nil {
 		*v = variable{text: text, hasText: true, isString: true}
@@ -186,7 +187,7 @@ func (c *Client) setText(name, text string) {
 	c.variables[name] = &variable{text: text, hasText: true, isString: true}
 }
 
-func (c *Client) integer(e expression) (int64, error) {
+func (c *Client) evaluateInteger(e expression) (int64, error) {
 	v, err := e(c)
 	if err != nil {
 		return 0, err
@@ -213,10 +214,10 @@ type keyRange struct {
 	latest bool
 }
 
-// popular returns random_popular, or random_latest.
-func popular(latest bool) function {
+// popularFunction returns the function random_popular, or random_latest if latest is set.
+func popularFunction(latest bool) function {
 	return function{3, 3, false, func(c *Client, args []value) (value, error) {
-		n, err := integers(args[:2])
+		n, err := asIntegers(args[:2])
 		if err != nil {
 			return value{}, err
 		}
@@ -244,7 +245,7 @@ var ycsbRanks, _ = load.NewZipfian(10_000_000_000, load.Theta)
 
 // randomYCSB is random_ycsb. As YCSB does, it hashes a rank into the range, so that several ranks share a number.
 var randomYCSB = function{2, 2, false, func(c *Client, args []value) (value, error) {
-	n, err := integers(args)
+	n, err := asIntegers(args)
 	if err != nil {
 		return value{}, err
 	}
@@ -256,8 +257,8 @@ var randomYCSB = function{2, 2, false, func(c *Client, args []value) (value, err
 	return newInteger(n[0] + max(place, -place)), nil
 }}
 
-// distribution returns the ranks of a range, which are scattered over it unless the latest are the popular ones. The last few are
-// kept: a table that grows has another range each time.
+// distribution returns the Zipfian distribution of a range. The popular ranks are scattered over the range unless
+// r.latest is set. It caches the last few, because a growing table has another range each time.
 func (c *Client) distribution(r keyRange) (load.Keys, error) {
 	if k := c.keys[r]; k != nil {
 		return k, nil

@@ -6,14 +6,15 @@ import (
 	"math"
 )
 
-// A function of expressions. Its arguments are not null, but for debug.
+// A function is a built-in function or an operator. Its arguments are never null, except those of debug.
 type function struct {
 	least, most int  // arguments
 	seeded      bool // the last argument is a seed, by default the variable default_seed
 	compute     func(c *Client, args []value) (value, error)
 }
 
-func (f function) expected() string {
+// expectedArguments describes the number of arguments, for an error message.
+func (f function) expectedArguments() string {
 	switch {
 	case f.least == f.most:
 		return fmt.Sprint(f.least)
@@ -33,16 +34,16 @@ func init() { // functions refer to themselves through the client
 		"-":   arithmetic(func(a, b float64) float64 { return a - b }, subtractIntegers),
 		"*":   arithmetic(func(a, b float64) float64 { return a * b }, multiplyIntegers),
 		"/":   arithmetic(func(a, b float64) float64 { return a / b }, divideIntegers),
-		"mod": ofIntegers(moduloIntegers),
+		"mod": integerOperator(moduloIntegers),
 		"=":   comparison(func(order int) bool { return order == 0 }),
 		"<>":  comparison(func(order int) bool { return order != 0 }),
 		"<":   comparison(func(order int) bool { return order == -1 }),
 		"<=":  comparison(func(order int) bool { return order == 0 || order == -1 }),
-		"&":   ofIntegers(func(a, b int64) (int64, error) { return a & b, nil }),
-		"|":   ofIntegers(func(a, b int64) (int64, error) { return a | b, nil }),
-		"#":   ofIntegers(func(a, b int64) (int64, error) { return a ^ b, nil }),
-		"<<":  ofIntegers(func(a, b int64) (int64, error) { return a << (uint64(b) & 63), nil }),
-		">>":  ofIntegers(func(a, b int64) (int64, error) { return a >> (uint64(b) & 63), nil }),
+		"&":   integerOperator(func(a, b int64) (int64, error) { return a & b, nil }),
+		"|":   integerOperator(func(a, b int64) (int64, error) { return a | b, nil }),
+		"#":   integerOperator(func(a, b int64) (int64, error) { return a ^ b, nil }),
+		"<<":  integerOperator(func(a, b int64) (int64, error) { return a << (uint64(b) & 63), nil }),
+		">>":  integerOperator(func(a, b int64) (int64, error) { return a >> (uint64(b) & 63), nil }),
 		"not": {1, 1, false, func(_ *Client, args []value) (value, error) {
 			b, err := args[0].asBoolean()
 			return newBoolean(!b), err
@@ -52,10 +53,10 @@ func init() { // functions refer to themselves through the client
 			i, err := args[0].asInteger()
 			return newInteger(i), err
 		}},
-		"double": ofDouble(func(f float64) float64 { return f }),
-		"sqrt":   ofDouble(math.Sqrt),
-		"ln":     ofDouble(math.Log),
-		"exp":    ofDouble(math.Exp),
+		"double": doubleFunction(func(f float64) float64 { return f }),
+		"sqrt":   doubleFunction(math.Sqrt),
+		"ln":     doubleFunction(math.Log),
+		"exp":    doubleFunction(math.Exp),
 		"pi":     {0, 0, false, func(*Client, []value) (value, error) { return newDouble(math.Pi), nil }},
 		"pow":    power, "power": power,
 		"least":    extremum(math.Min, func(a, b int64) int64 { return min(a, b) }),
@@ -64,12 +65,12 @@ func init() { // functions refer to themselves through the client
 			c.debug(args[0])
 			return args[0], nil
 		}},
-		"random":             random(0, 0, 0, "", func(r *Rand, low, high int64, _ float64) int64 { return r.uniform(low, high) }),
-		"random_exponential": random(1, math.SmallestNonzeroFloat64, math.Inf(1), "more than 0", (*Rand).exponential),
-		"random_gaussian":    random(1, 2, math.Inf(1), "2 or more", (*Rand).gaussian),
-		"random_zipfian":     random(1, 1.001, 1000, "1.001 to 1000", (*Rand).zipfian),
-		"hash":               hash(hashMurmur2), "hash_murmur2": hash(hashMurmur2), "hash_fnv1a": hash(hashFNV1a),
-		"random_popular": popular(false), "random_latest": popular(true), "random_ycsb": randomYCSB,
+		"random":             randomFunction(0, 0, 0, "", func(r *Rand, low, high int64, _ float64) int64 { return r.uniform(low, high) }),
+		"random_exponential": randomFunction(1, math.SmallestNonzeroFloat64, math.Inf(1), "more than 0", (*Rand).exponential),
+		"random_gaussian":    randomFunction(1, 2, math.Inf(1), "2 or more", (*Rand).gaussian),
+		"random_zipfian":     randomFunction(1, 1.001, 1000, "1.001 to 1000", (*Rand).zipfian),
+		"hash":               hashFunction(hashMurmur2), "hash_murmur2": hashFunction(hashMurmur2), "hash_fnv1a": hashFunction(hashFNV1a),
+		"random_popular": popularFunction(false), "random_latest": popularFunction(true), "random_ycsb": randomYCSB,
 		"next_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Add(1)), nil }},
 		"last_id": {0, 0, false, func(c *Client, _ []value) (value, error) { return newInteger(c.ids.Load()), nil }},
 		"permute": {2, 3, true, permuteValue},
@@ -89,8 +90,9 @@ func absoluteValue(_ *Client, args []value) (value, error) {
 	return newDouble(math.Abs(f)), err
 }
 
+// permuteValue computes permute(value, size, seed).
 func permuteValue(_ *Client, args []value) (value, error) {
-	n, err := integers(args)
+	n, err := asIntegers(args)
 	if err == nil && n[1] <= 0 {
 		err = fmt.Errorf("a size of %d: expected 1 or more", n[1])
 	}
@@ -142,7 +144,7 @@ func divideIntegers(a, b int64) (int64, error) {
 	return a / b, nil
 }
 
-func integers(args []value) ([]int64, error) {
+func asIntegers(args []value) ([]int64, error) {
 	all := make([]int64, len(args))
 	for i, a := range args {
 		var err error
@@ -153,7 +155,7 @@ func integers(args []value) ([]int64, error) {
 	return all, nil
 }
 
-func doubles(args []value) ([]float64, error) {
+func asDoubles(args []value) ([]float64, error) {
 	all := make([]float64, len(args))
 	for i, a := range args {
 		var err error
@@ -173,9 +175,10 @@ func hasDouble(args []value) bool {
 	return false
 }
 
-func ofIntegers(f func(a, b int64) (int64, error)) function {
+// integerOperator returns a function of two integers that computes f.
+func integerOperator(f func(a, b int64) (int64, error)) function {
 	return function{2, 2, false, func(_ *Client, args []value) (value, error) {
-		n, err := integers(args)
+		n, err := asIntegers(args)
 		if err != nil {
 			return value{}, err
 		}
@@ -184,21 +187,22 @@ func ofIntegers(f func(a, b int64) (int64, error)) function {
 	}}
 }
 
-func ofDouble(f func(float64) float64) function {
+// doubleFunction returns a function of one double that computes f.
+func doubleFunction(f func(float64) float64) function {
 	return function{1, 1, false, func(_ *Client, args []value) (value, error) {
 		x, err := args[0].asDouble()
 		return newDouble(f(x)), err
 	}}
 }
 
-// arithmetic computes with doubles if one of its operands is one.
+// arithmetic returns a binary operator that computes f if an operand is a double, and otherwise g.
 func arithmetic(f func(a, b float64) float64, g func(a, b int64) (int64, error)) function {
-	whole := ofIntegers(g)
+	whole := integerOperator(g)
 	return function{2, 2, false, func(c *Client, args []value) (value, error) {
 		if !hasDouble(args) {
 			return whole.compute(c, args)
 		}
-		x, err := doubles(args)
+		x, err := asDoubles(args)
 		if err != nil {
 			return value{}, err
 		}
@@ -206,17 +210,18 @@ func arithmetic(f func(a, b float64) float64, g func(a, b int64) (int64, error))
 	}}
 }
 
-// comparison passes the order of two numbers to accept: -1, 0, 1, or 2 if one is NaN.
+// comparison returns a comparison operator. It passes the order of its operands to accept: -1, 0, 1, or 2 if one is
+// NaN.
 func comparison(accept func(order int) bool) function {
 	return function{2, 2, false, func(_ *Client, args []value) (value, error) {
 		if hasDouble(args) {
-			x, err := doubles(args)
+			x, err := asDoubles(args)
 			if err != nil {
 				return value{}, err
 			}
 			return newBoolean(accept(order(x[0], x[1]))), nil
 		}
-		n, err := integers(args)
+		n, err := asIntegers(args)
 		if err != nil {
 			return value{}, err
 		}
@@ -224,6 +229,7 @@ func comparison(accept func(order int) bool) function {
 	}}
 }
 
+// order returns -1, 0 or 1 if a is less than, equal to or greater than b, and 2 if one is NaN.
 func order[T int64 | float64](a, b T) int {
 	switch {
 	case a < b:
@@ -237,17 +243,19 @@ func order[T int64 | float64](a, b T) int {
 }
 
 var power = function{2, 2, false, func(_ *Client, args []value) (value, error) {
-	x, err := doubles(args)
+	x, err := asDoubles(args)
 	if err != nil {
 		return value{}, err
 	}
 	return newDouble(math.Pow(x[0], x[1])), nil
 }}
 
+// extremum returns least or greatest: a function that folds its arguments with f if one is a double, and otherwise with
+// g.
 func extremum(f func(a, b float64) float64, g func(a, b int64) int64) function {
 	return function{1, maxArguments, false, func(_ *Client, args []value) (value, error) {
 		if hasDouble(args) {
-			x, err := doubles(args)
+			x, err := asDoubles(args)
 			if err != nil {
 				return value{}, err
 			}
@@ -256,7 +264,7 @@ func extremum(f func(a, b float64) float64, g func(a, b int64) int64) function {
 			}
 			return newDouble(x[0]), nil
 		}
-		n, err := integers(args)
+		n, err := asIntegers(args)
 		if err != nil {
 			return value{}, err
 		}
@@ -267,10 +275,11 @@ func extremum(f func(a, b float64) float64, g func(a, b int64) int64) function {
 	}}
 }
 
-// random returns a function that draws from a range, with as many more parameters, from least to most.
-func random(parameters int, least, most float64, expected string, draw func(r *Rand, low, high int64, parameter float64) int64) function {
+// randomFunction returns a function that draws from the range of its first two arguments. If parameters is 1, a third
+// argument shapes the distribution; it must lie from least to most, which expected says in words.
+func randomFunction(parameters int, least, most float64, expected string, draw func(r *Rand, low, high int64, parameter float64) int64) function {
 	return function{2 + parameters, 2 + parameters, false, func(c *Client, args []value) (value, error) {
-		n, err := integers(args[:2])
+		n, err := asIntegers(args[:2])
 		if err != nil {
 			return value{}, err
 		}
@@ -293,9 +302,10 @@ func random(parameters int, least, most float64, expected string, draw func(r *R
 	}}
 }
 
-func hash(f func(v int64, seed uint64) int64) function {
+// hashFunction returns a function that hashes an integer with an optional seed.
+func hashFunction(f func(v int64, seed uint64) int64) function {
 	return function{1, 2, true, func(_ *Client, args []value) (value, error) {
-		n, err := integers(args)
+		n, err := asIntegers(args)
 		if err != nil {
 			return value{}, err
 		}

@@ -10,7 +10,7 @@ import (
 // continues it on the next.
 type lexer struct {
 	src string
-	pos int // of what was not read yet
+	pos int // offset of the first unread byte
 	// The last token of an expression, and where it begins.
 	token token
 	start int
@@ -26,10 +26,11 @@ type token struct {
 }
 
 const (
-	blanks    = " \t\r\f\v"
-	minusLess = 1 << 63 // the minimum integer, valid only after a minus
+	blanks              = " \t\r\f\v"
+	minIntegerMagnitude = 1 << 63 // valid only after a minus sign
 )
 
+// isLetter reports whether c can begin a name: a letter, an underscore or a byte outside ASCII.
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c >= 0x80 }
 func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 
@@ -109,6 +110,7 @@ func (l *lexer) next() error {
 	return fmt.Errorf("unexpected character %q", []rune(rest)[0])
 }
 
+// name consumes letters and digits, and returns them.
 func (l *lexer) name() string {
 	begin := l.pos
 	for l.pos < len(l.src) && (isLetter(l.src[l.pos]) || isDigit(l.src[l.pos])) {
@@ -117,7 +119,7 @@ func (l *lexer) name() string {
 	return l.src[begin:l.pos]
 }
 
-func (l *lexer) digits() {
+func (l *lexer) skipDigits() {
 	for l.pos < len(l.src) && isDigit(l.src[l.pos]) {
 		l.pos++
 	}
@@ -126,25 +128,25 @@ func (l *lexer) digits() {
 // number reads digits, which may have a fraction and an exponent.
 func (l *lexer) number() error {
 	begin := l.pos
-	l.digits()
+	l.skipDigits()
 	whole := true
 	if l.pos < len(l.src) && l.src[l.pos] == '.' {
 		whole = false
 		l.pos++
-		l.digits()
+		l.skipDigits()
 	}
 	if rest := l.src[l.pos:]; rest != "" && rest[0]|0x20 == 'e' {
 		digits := strings.TrimLeft(rest[1:min(len(rest), 2)], "+-") + rest[min(len(rest), 2):]
 		if digits != "" && isDigit(digits[0]) {
 			whole = false
 			l.pos += len(rest) - len(digits)
-			l.digits()
+			l.skipDigits()
 		}
 	}
 	l.token.text, l.token.isNumber = l.src[begin:l.pos], true
 	if whole {
 		u, err := strconv.ParseUint(l.token.text, 10, 64)
-		if err != nil || u > minusLess {
+		if err != nil || u > minIntegerMagnitude {
 			return fmt.Errorf("%s is out of the range of an integer", l.token.text)
 		}
 		l.token.number = newInteger(int64(u))

@@ -18,6 +18,7 @@ func NewRand(seed uint64) Rand {
 	return r
 }
 
+// splitMix advances a SplitMix64 state and returns its next number.
 func splitMix(state *uint64) uint64 {
 	*state += 0x9E3779B97F4A7C15
 	v := *state
@@ -37,8 +38,8 @@ func (r *Rand) Uint64() uint64 {
 // float returns a number in [0, 1).
 func (r *Rand) float() float64 { return math.Ldexp(float64(r.Uint64()>>12), -52) }
 
-// below returns a number from 0 to most, by rejection.
-func (r *Rand) below(most uint64) uint64 {
+// upTo returns a uniform number from 0 to most inclusive, by rejection.
+func (r *Rand) upTo(most uint64) uint64 {
 	if most == 0 {
 		return 0
 	}
@@ -52,7 +53,7 @@ func (r *Rand) below(most uint64) uint64 {
 
 // The distributions return a number from low to high. high-low+1 must not overflow.
 
-func (r *Rand) uniform(low, high int64) int64 { return low + int64(r.below(uint64(high-low))) }
+func (r *Rand) uniform(low, high int64) int64 { return low + int64(r.upTo(uint64(high-low))) }
 
 // exponential has a density at high that is exp(-parameter) times that at low.
 func (r *Rand) exponential(low, high int64, parameter float64) int64 {
@@ -61,7 +62,8 @@ func (r *Rand) exponential(low, high int64, parameter float64) int64 {
 	return low + int64(float64(high-low+1)*x)
 }
 
-// gaussian is cut off parameter deviations to both sides of the middle.
+// gaussian draws from a normal distribution that is truncated at parameter standard deviations on both sides of the
+// middle.
 func (r *Rand) gaussian(low, high int64, parameter float64) int64 {
 	for {
 		// Box and Muller's transform.
@@ -133,7 +135,7 @@ func permute(v, size, seed int64) int64 {
 	for range 6 {
 		x = mix(x)
 		x = n - 1 - mix(n-1-x)
-		x = (x + r.below(n-1)) % n
+		x = (x + r.upTo(n-1)) % n
 	}
 	return int64(x)
 }

@@ -41,7 +41,7 @@ func ParseRows(name, text string, line int) (*Script, error) {
 			return nil, &Error{Script: name, Line: s.line, Err: errors.New("rows are made without the server")}
 		}
 	}
-	return p.finished()
+	return p.result()
 }
 
 // Generate appends the rows that a script makes for i, in the text format of COPY. They follow from the seed and i alone.
@@ -61,7 +61,7 @@ func (c *Client) Generate(to []byte, s *Script, seed uint64, i int64) ([]byte, e
 
 var copyEscapes = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)
 
-// emit appends a row.
+// emit appends a row to c.rows, with its variables substituted and escaped for COPY.
 func (c *Client) emit(row *statement) {
 	b := c.rows
 	for i, name := range row.variables {

@@ -71,7 +71,7 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %v", e.Script, e.Line, e.Err) }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Parse reads a script. Names of files in errors are that of the script.
+// Parse parses a script. Errors refer to it as name.
 func Parse(name, text string) (*Script, error) { return ParseAt(name, text, 1) }
 
 // ParseAt reads a script that begins at a line of a larger file.
@@ -80,7 +80,7 @@ func ParseAt(name, text string, line int) (*Script, error) {
 	if err := p.statements(); err != nil {
 		return nil, err
 	}
-	return p.finished()
+	return p.result()
 }
 
 // statements parses statements and the commands between them.
@@ -101,8 +101,8 @@ func (p *parser) statements() error {
 	return nil
 }
 
-// finished returns the script if nothing in it is unfinished.
-func (p *parser) finished() (*Script, error) {
+// result returns the script, or an error if it is empty or a block is not closed.
+func (p *parser) result() (*Script, error) {
 	if n := len(p.conditions); n > 0 {
 		err := errors.New(`\if without \endif`)
 		if p.conditions[n-1].repeats {
@@ -151,7 +151,7 @@ func (p *parser) command() error {
 	var err error
 	switch name {
 	case "":
-		return p.finish(&l)
+		return p.finishLine(&l)
 	case "set":
 		s.action = set
 		if s.variable = l.word(); !isName(s.variable) {
@@ -171,11 +171,11 @@ func (p *parser) command() error {
 	case "gset", "aset":
 		err = p.parseGset(name, l.word())
 	case "startpipeline", "syncpipeline", "endpipeline":
-		err = p.pipe(name, &s)
+		err = p.parsePipelineCommand(name, &s)
 	case "shell", "setshell":
 		err = errors.New("a workload does not run programs: expected SQL, or a variable that -D sets")
 	default:
-		err = p.extension(name, &l, &s)
+		err = p.parseExtension(name, &l, &s)
 	}
 	if err != nil {
 		return fmt.Errorf(`\%s: %w`, name, err)
@@ -183,14 +183,14 @@ func (p *parser) command() error {
 	if s.action != send && name != "if" && name != "elif" {
 		p.add(s)
 	}
-	if err := p.finish(&l); err != nil {
+	if err := p.finishLine(&l); err != nil {
 		return fmt.Errorf(`\%s: %w`, name, err)
 	}
 	return nil
 }
 
-// finish advances to the next line. The rest of this one must be empty.
-func (p *parser) finish(l *lexer) error {
+// finishLine advances to the next line. The rest of this one must be empty.
+func (p *parser) finishLine(l *lexer) error {
 	if word := l.word(); word != "" {
 		return fmt.Errorf("unexpected %q", word)
 	}
@@ -199,6 +199,7 @@ func (p *parser) finish(l *lexer) error {
 	return nil
 }
 
+// isName reports whether s is a valid variable name.
 func isName(s string) bool {
 	for i := range len(s) {
 		if !isLetter(s[i]) && (i == 0 || !isDigit(s[i])) {
@@ -208,7 +209,7 @@ func isName(s string) bool {
 	return s != ""
 }
 
-// branch begins or ends a branch of a condition.
+// branch parses \if, \elif, \else and \endif: it adds their jumps and patches the targets of earlier ones.
 func (p *parser) branch(name string, s step) error {
 	if name == "if" {
 		p.conditions = append(p.conditions, condition{line: s.line, untaken: len(p.script.steps)})
@@ -260,8 +261,8 @@ func (p *parser) parseGset(name, prefix string) error {
 	return nil
 }
 
-// pipe parses \startpipeline, \syncpipeline and \endpipeline.
-func (p *parser) pipe(name string, s *step) error {
+// parsePipelineCommand parses \startpipeline, \syncpipeline and \endpipeline.
+func (p *parser) parsePipelineCommand(name string, s *step) error {
 	if p.pipeline == (name == "startpipeline") {
 		return errors.New(map[bool]string{true: "the pipeline before has not ended", false: `there is no \startpipeline before it`}[p.pipeline])
 	}

@@ -8,18 +8,18 @@ type sqlLexer struct {
 	src string
 	pos int
 
-	text      strings.Builder // of the statement
-	begin     int             // where it begins
-	depth     int             // of parentheses
-	words     []string        // the first ones of the statement, in lower case
-	beginning int             // BEGIN and CASE in the body of a function that wait for their END
+	text       strings.Builder // of the statement
+	begin      int             // where it begins
+	depth      int             // of parentheses
+	words      []string        // the first ones of the statement, in lower case
+	openBlocks int             // BEGIN and CASE in the body of a function that wait for their END
 }
 
-// statement returns the next one with its semicolon. Without one it ends at a backslash, which starts a command, or
-// at the end of the script. Comments and blanks before a statement are not part of it.
+// statement returns the next statement with its semicolon. Without one it ends at the end of the script, or at a
+// backslash, which starts a command and sets backslash. Comments and blanks before a statement are not part of it.
 func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.text.Reset()
-	l.depth, l.words, l.beginning = 0, l.words[:0], 0
+	l.depth, l.words, l.openBlocks = 0, l.words[:0], 0
 	for l.pos < len(l.src) {
 		rest := l.src[l.pos:]
 		switch c := rest[0]; {
@@ -45,7 +45,7 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 		case c == '\\':
 			l.pos++
 			return l.text.String(), true
-		case c == ';' && l.depth == 0 && l.beginning == 0:
+		case c == ';' && l.depth == 0 && l.openBlocks == 0:
 			l.consume(1)
 			return l.text.String(), false
 		default:
@@ -61,6 +61,7 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 	return l.text.String(), false
 }
 
+// consume appends the next n bytes to the statement.
 func (l *sqlLexer) consume(n int) {
 	if l.text.Len() == 0 {
 		l.begin = l.pos
@@ -69,7 +70,7 @@ func (l *sqlLexer) consume(n int) {
 	l.pos += n
 }
 
-// space consumes blanks and comments, but not before the statement.
+// space consumes n bytes of blanks or a comment. It drops them if the statement has not begun.
 func (l *sqlLexer) space(n int) {
 	if l.text.Len() == 0 {
 		l.pos += n
@@ -78,7 +79,8 @@ func (l *sqlLexer) space(n int) {
 	}
 }
 
-// word consumes a name, or the first letters of a string such as E'...', whose backslashes escape.
+// word consumes a name, or a whole string such as E'...', in which backslashes escape. It tracks BEGIN, CASE and END in
+// the body of a function.
 func (l *sqlLexer) word(rest string) {
 	n := 1
 	for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n]) || rest[n] == '$') {
@@ -92,19 +94,19 @@ func (l *sqlLexer) word(rest string) {
 	if len(l.words) < 4 {
 		l.words = append(l.words, word)
 	}
-	if l.depth == 0 && l.makesFunction() {
+	if l.depth == 0 && l.createsFunction() {
 		switch {
-		case word == "begin", word == "case" && l.beginning > 0:
-			l.beginning++
-		case word == "end" && l.beginning > 0:
-			l.beginning--
+		case word == "begin", word == "case" && l.openBlocks > 0:
+			l.openBlocks++
+		case word == "end" && l.openBlocks > 0:
+			l.openBlocks--
 		}
 	}
 	l.consume(n)
 }
 
-// makesFunction reports whether the statement is CREATE [OR REPLACE] FUNCTION or PROCEDURE.
-func (l *sqlLexer) makesFunction() bool {
+// createsFunction reports whether the statement is CREATE [OR REPLACE] FUNCTION or PROCEDURE.
+func (l *sqlLexer) createsFunction() bool {
 	w := l.words
 	if len(w) >= 4 && w[1] == "or" && w[2] == "replace" {
 		w = append([]string{w[0]}, w[3])

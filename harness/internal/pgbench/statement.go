@@ -25,6 +25,7 @@ const (
 	allRows
 )
 
+// newStatement splits a text at its :name variables, and prepares its form for the extended protocol.
 func newStatement(text string) *statement {
 	s := &statement{}
 	begin := 0
@@ -56,11 +57,12 @@ func newStatement(text string) *statement {
 	return s
 }
 
-// simple returns the statement with its variables in it. Undefined names are left unchanged.
-func (s *statement) simple(c *Client) string { return s.fill(c, (*variable).literal) }
+// simpleText returns the text for the simple protocol, with the variables as literals. Undefined names are left
+// unchanged.
+func (s *statement) simpleText(c *Client) string { return s.substitute(c, (*variable).literal) }
 
-// fill returns the text with the texts of its variables.
-func (s *statement) fill(c *Client, textOf func(*variable) string) string {
+// substitute returns the text with each variable replaced by textOf. Undefined names are left unchanged.
+func (s *statement) substitute(c *Client, textOf func(*variable) string) string {
 	if len(s.variables) == 0 {
 		return s.parts[0]
 	}
@@ -88,8 +90,8 @@ func (s *statement) parameters(c *Client) [][]byte {
 	return all
 }
 
-// word returns the first word of the statement, in lower case.
-func (s *statement) word() string {
+// firstWord returns the first word of the statement, in lower case.
+func (s *statement) firstWord() string {
 	text := strings.TrimLeft(s.parts[0], " (\t\r\n")
 	end := 0
 	for end < len(text) && isLetter(text[end]) {

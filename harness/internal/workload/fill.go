@@ -17,11 +17,11 @@ import (
 // interrupted load resumes at the first empty table, since each is filled by one COPY. All statements are simple queries by primary
 // key, which the adapters of other systems can run too.
 const (
-	noteTable = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
-	readNote  = `select scale, seed, filled from phantom_workload where name = %s`
-	beginNote = `insert into phantom_workload (name, scale, seed, filled) values (%s, %s, %s, false)`
-	endNote   = `update phantom_workload set filled = true where name = %s`
-	dropNote  = `delete from phantom_workload where name = %s`
+	createStateSQL = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
+	readStateSQL   = `select scale, seed, filled from phantom_workload where name = %s`
+	markBegunSQL   = `insert into phantom_workload (name, scale, seed, filled) values (%s, %s, %s, false)`
+	markFilledSQL  = `update phantom_workload set filled = true where name = %s`
+	deleteStateSQL = `delete from phantom_workload where name = %s`
 )
 
 // A Filler makes the tables of a workload.
@@ -38,11 +38,11 @@ type Filler struct {
 
 // Fill creates and fills the tables that are missing or incomplete.
 func (f *Filler) Fill(ctx context.Context) error {
-	if err := f.exec(ctx, noteTable); err != nil {
+	if err := f.exec(ctx, createStateSQL); err != nil {
 		return err
 	}
 	name, scale, seed := f.Name, fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))
-	results, err := f.Conn.Exec(ctx, fmt.Sprintf(readNote, f.quotedName())).ReadAll()
+	results, err := f.Conn.Exec(ctx, fmt.Sprintf(readStateSQL, f.quotedName())).ReadAll()
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (f *Filler) Fill(ctx context.Context) error {
 		if err := f.run(ctx, f.Setup); err != nil {
 			return err
 		}
-		if err := f.exec(ctx, fmt.Sprintf(beginNote, f.quotedName(), scale, seed)); err != nil {
+		if err := f.exec(ctx, fmt.Sprintf(markBegunSQL, f.quotedName(), scale, seed)); err != nil {
 			return err
 		}
 	}
@@ -70,7 +70,7 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.run(ctx, f.Finish); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(endNote, f.quotedName()))
+	return f.exec(ctx, fmt.Sprintf(markFilledSQL, f.quotedName()))
 }
 
 // Drop removes the tables.
@@ -80,16 +80,17 @@ func (f *Filler) Drop(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.exec(ctx, noteTable); err != nil {
+	if err := f.exec(ctx, createStateSQL); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(dropNote, f.quotedName()))
+	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, f.quotedName()))
 }
 
 func (f *Filler) quotedName() string { return "'" + strings.ReplaceAll(f.Name, "'", "''") + "'" }
 
 func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
 
+// run runs a script, unless it is nil.
 func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
 	if s == nil {
 		return nil
@@ -97,6 +98,7 @@ func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
 	return f.Client.Run(ctx, s)
 }
 
+// fillTable generates the rows of a table and loads them with one COPY. It skips a table that has rows.
 func (f *Filler) fillTable(ctx context.Context, t Table) error {
 	rows, err := f.Conn.Exec(ctx, "select * from "+t.Name+" limit 1").ReadAll()
 	if err != nil || len(rows) > 0 && len(rows[0].Rows) > 0 {

@@ -77,10 +77,10 @@ type section struct {
 // Parse reads a workload. Errors name the file and the line.
 func Parse(file, text string) (*Workload, error) {
 	w := &Workload{Name: strings.TrimSuffix(path.Base(strings.ReplaceAll(file, `\`, "/")), Ending)}
-	about, sections := divide(strings.ReplaceAll(text, "\r\n", "\n"))
+	about, sections := splitSections(strings.ReplaceAll(text, "\r\n", "\n"))
 	w.About = about
 	for _, s := range sections {
-		if err := w.add(file, s); err != nil {
+		if err := w.addSection(file, s); err != nil {
 			var placed *pgbench.Error
 			if errors.As(err, &placed) {
 				return nil, err
@@ -100,8 +100,8 @@ func Parse(file, text string) (*Workload, error) {
 	return w, nil
 }
 
-// divide returns the first paragraph and the sections.
-func divide(text string) (about string, all []section) {
+// splitSections returns the text before the first section, and the sections.
+func splitSections(text string) (about string, all []section) {
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -129,8 +129,8 @@ func divide(text string) (about string, all []section) {
 	return about, all
 }
 
-// add reads a section.
-func (w *Workload) add(file string, s section) (err error) {
+// addSection reads a section.
+func (w *Workload) addSection(file string, s section) (err error) {
 	once := func(to **pgbench.Script) error {
 		if *to != nil {
 			return errors.New("there was one before")
@@ -155,7 +155,7 @@ func (w *Workload) add(file string, s section) (err error) {
 		w.Tables = append(w.Tables, Table{s.name, s.rest, rows})
 		return err
 	case "script":
-		if s.name == "" || s.rest != "" || w.index(s.name) >= 0 {
+		if s.name == "" || s.rest != "" || w.scriptIndex(s.name) >= 0 {
 			return errors.New("expected a name that no other script has")
 		}
 		script, err := pgbench.ParseAt(file, s.text, s.line)
@@ -167,28 +167,28 @@ func (w *Workload) add(file string, s section) (err error) {
 	case "mix":
 		return w.addMix(s)
 	case "phases":
-		w.Phases = append(w.Phases, lines(s.text)...)
+		w.Phases = append(w.Phases, logicalLines(s.text)...)
 	case "levels":
-		w.Levels = append(w.Levels, lines(s.text)...)
+		w.Levels = append(w.Levels, logicalLines(s.text)...)
 	case "checks":
-		w.Checks = append(w.Checks, lines(s.text)...)
+		w.Checks = append(w.Checks, logicalLines(s.text)...)
 	default:
 		return errors.New("expected define, setup, rows, finish, start, script, mix, phases, levels or checks")
 	}
 	return nil
 }
 
-// index returns the index of the script with a name, or -1.
-func (w *Workload) index(name string) int {
+// scriptIndex returns the index of the script with a name, or -1.
+func (w *Workload) scriptIndex(name string) int {
 	return slices.IndexFunc(w.Scripts, func(s *pgbench.Script) bool { return s.Title == name })
 }
 
 // addMix reads one script and its weight per line.
 func (w *Workload) addMix(s section) error {
 	m := Mix{s.name, make([]int, len(w.Scripts))}
-	for _, line := range lines(s.text) {
+	for _, line := range logicalLines(s.text) {
 		name, weight, _ := strings.Cut(line, " ")
-		i := w.index(name)
+		i := w.scriptIndex(name)
 		n, err := strconv.Atoi(strings.TrimSpace(weight))
 		if i < 0 || err != nil || n < 0 {
 			return fmt.Errorf("%q: expected the name of a script above and a weight, such as order 90", line)
@@ -214,8 +214,8 @@ func (w *Workload) Mix(name string) (Mix, error) {
 	return Mix{}, fmt.Errorf("%s has no mix %s: expected one of %s", w.Name, name, strings.Join(names, ", "))
 }
 
-// lines returns the non-empty lines, without comments. An indented line continues the previous one.
-func lines(text string) (all []string) {
+// logicalLines returns the non-empty lines, without comments. An indented line continues the previous one.
+func logicalLines(text string) (all []string) {
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)
 		switch {

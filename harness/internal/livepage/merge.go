@@ -6,9 +6,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
-// join merges adjacent points into one: the mean of rates, the maximum of latencies, because charts are read for peaks, and the last value
-// of server metrics.
-func join(list []Point) Point {
+// mergePoints merges adjacent points into one: the mean of rates, the maximum of latencies, because charts are read for
+// peaks, and the last value of server metrics.
+func mergePoints(list []Point) Point {
 	if len(list) == 1 {
 		return list[0]
 	}
@@ -31,7 +31,7 @@ func join(list []Point) Point {
 	all.More = of(func(x Point) artifact.Floats { return x.More }, func(_, b float64) float64 { return b })
 	for _, x := range list {
 		all.Waiting = max(all.Waiting, x.Waiting)
-		all.Earlier = all.Earlier.with(x.Earlier)
+		all.Earlier = all.Earlier.union(x.Earlier)
 	}
 	return all
 }
@@ -52,8 +52,8 @@ func fold(columns []artifact.Floats, merge func(a, b float64) float64) artifact.
 	return all
 }
 
-// with returns the union of two ranges.
-func (r *Range) with(o *Range) *Range {
+// union returns the union of two ranges, either of which may be nil.
+func (r *Range) union(o *Range) *Range {
 	if r == nil || o == nil {
 		if r == nil {
 			return o
