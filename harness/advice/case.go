@@ -28,12 +28,13 @@ func (c *Case) median(unit string) float64 { return c.Row.Median(unit) }
 // key returns the value of a key in the benchmark's name, "" if there is none.
 func (c *Case) key(name string) string { return keyOf(c.Row, name) }
 
+// keyOf returns the value of a key in the name of a row's benchmark, "" if there is none.
 func keyOf(row *results.Row, name string) string {
 	v, _ := row.Samples[0].Key(name)
 	return v
 }
 
-// number returns the value of a key as a number, 0 if it is not one.
+// number returns the value of a key as a number, 0 if it is not one. The key "cpu" is the number of processors.
 func (c *Case) number(name string) int { return sizeOf(c.Row, name) }
 
 // sizeOf returns the number of processors for "cpu", otherwise the value of a key as a number, 0 if it is not

@@ -127,7 +127,7 @@ func worstScaling(cases []*Case) *Path {
 	return nil
 }
 
-// steps returns the rows of a case for all values of a key, in ascending order.
+// steps returns the measured rows of a case for all numeric values of a key, in ascending order of the value.
 func (c *Case) steps(key string) []*results.Row {
 	list := append(c.variants(key), c.Row)
 	list = slices.DeleteFunc(list, func(r *results.Row) bool { return sizeOf(r, key) == 0 || r.Median("ops/s") == 0 })

@@ -17,13 +17,13 @@ const module = "github.com/phantomdb/phantomdb"
 
 // A Profile has the functions that took most of a run's time.
 type Profile struct {
-	// Total is in nanoseconds: of processors, or of goroutines that waited.
+	// Total is the profile's CPU time or wait time, in nanoseconds.
 	Total float64 `json:"total_ns"`
-	// Samples is how many stacks were caught. A share of few is a guess.
+	// Samples is the number of sampled stacks. With few samples the shares are imprecise.
 	Samples int64 `json:"samples"`
 	// Top are the functions with the largest shares, at most MaxFunctions.
 	Top []Function `json:"top"`
-	// Collector is the share of collecting garbage, of a profile of processors.
+	// Collector is the garbage collector's share of a CPU profile.
 	Collector float64 `json:"collector,omitempty"`
 }
 

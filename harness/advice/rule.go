@@ -81,8 +81,8 @@ func (a *Advice) Size() float64 {
 	return max(a.Gain.Factor(), 1/a.Gain.Factor())
 }
 
-// Disturbance returns evidence against any bottleneck in the system: other processes used the processors, so
-// operations may just have waited for those. It returns nil if they did not.
+// Disturbance returns evidence against any bottleneck in the system: other processes used at least 15 % of the
+// processors, so operations may just have waited for those. It returns nil otherwise.
 func (c *Case) Disturbance() []Fact {
 	n, ok := c.otherProcessors()
 	if !ok || n < 0.15*float64(c.Machine.Cores) {

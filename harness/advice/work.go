@@ -7,14 +7,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// Shares from which a rule speaks.
+// Thresholds from which a rule applies.
 const (
 	busyShare    = 0.85 // of the processors
 	waitShare    = 0.25 // of latency, for one cause
 	sameShare    = 0.9  // throughputs above this ratio count as equal
 	garbageShare = 0.1  // of processor time
 	unevenShare  = 0.2  // standard deviation over mean
-	againShare   = 0.1  // operations done again, for each that is done
+	retryShare   = 0.1  // retries per operation
 )
 
 // adviseProcessorUse detects a process that uses nearly all of its processors.
@@ -95,7 +95,7 @@ func adviseElections(c *Case) *Advice {
 // or with a uniform access pattern.
 func adviseConflicts(c *Case) *Advice {
 	retries, rate := c.median("retries/op"), c.median("ops/s")
-	if retries < againShare || rate == 0 {
+	if retries < retryShare || rate == 0 {
 		return nil
 	}
 	a := &Advice{Evidence: []Fact{{"begun again", retries, "retries/op"}}}
@@ -135,7 +135,7 @@ func adviseQueueing(c *Case) *Advice {
 		case n > clients && v > 1.2*rate:
 			more = append(more, Fact{fmt.Sprintf("throughput with clients=%d", n), v, "ops/s"})
 		case n > clients/2 || v < sameShare*rate || !isSaturatedClosedLoop(r):
-			// It is no smaller, or does less.
+			// It has more than half of the clients, a lower throughput, or idle clients.
 		case enough == nil || n < sizeOf(enough, "clients"):
 			enough = r
 		}

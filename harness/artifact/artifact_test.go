@@ -172,7 +172,7 @@ func TestWriterChecks(t *testing.T) {
 		{Series{Ends: Floats{math.NaN()}}, "want times in order"},
 		{Series{Ends: Floats{1}, Columns: []Column{{Name: "a", Kind: Gauge}}}, "column a has 0 values: want 1"},
 		{Series{Columns: []Column{{Name: "a", Kind: Gauge}, {Name: "a", Kind: Gauge}}}, "twice"},
-		{Series{Ends: make(Floats, maxInterval+1)}, "16385 intervals of 0 columns: want at most"},
+		{Series{Ends: make(Floats, maxIntervals+1)}, "16385 intervals of 0 columns: want at most"},
 		{Series{Columns: make([]Column, maxColumns+1)}, "0 intervals of 257 columns: want at most"},
 		{Series{Columns: []Column{{Name: strings.Repeat("x", 101), Kind: Gauge}}}, "want a name and a unit of at most 100 bytes"},
 	} {
@@ -196,7 +196,7 @@ func TestHostileFiles(t *testing.T) {
 	// Sparse, so that it costs nothing to make.
 	require.NoError(t, os.WriteFile(filepath.Join(dir, SeriesFile), nil, 0o600))
 	require.NoError(t, os.Truncate(filepath.Join(dir, SeriesFile), maxSeriesBytes+1))
-	long := `{"schema":1,"ends_s":[` + strings.Repeat("0,", maxInterval) + `0]}`
+	long := `{"schema":1,"ends_s":[` + strings.Repeat("0,", maxIntervals) + `0]}`
 	require.NoError(t, os.WriteFile(filepath.Join(dir, MetersFile), []byte(`{"schema":1,"meters":[{"name":""}]}`), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, LatencyFile), []byte("0,1,2,HISTFAAA\n"), 0o600))
 	tree, err := Load(root)
@@ -231,13 +231,13 @@ func TestHostileFiles(t *testing.T) {
 
 func TestManyBadFilesAreNamed(t *testing.T) {
 	root := t.TempDir()
-	for i := range 2 * maxComplaints {
+	for i := range 2 * maxReportedErrors {
 		dir := filepath.Join(root, fmt.Sprint(i))
 		require.NoError(t, os.Mkdir(dir, 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, SampleFile), []byte("{}"), 0o600))
 	}
 	_, err := Load(root)
-	require.Equal(t, maxComplaints, strings.Count(err.Error(), "want 1"))
+	require.Equal(t, maxReportedErrors, strings.Count(err.Error(), "want 1"))
 }
 
 func TestBind(t *testing.T) {

@@ -19,7 +19,7 @@ type boundLine struct {
 // lines.
 func (t *Tree) Bind(pkg, name string, values map[string]float64) (f *Folder, kind *Kind, ok bool) {
 	if t.lines == nil {
-		t.index()
+		t.indexLines()
 	}
 	for _, l := range t.lines[name] {
 		s := &l.folder.Sample
@@ -36,9 +36,9 @@ func (t *Tree) Bind(pkg, name string, values map[string]float64) (f *Folder, kin
 	return nil, nil, false
 }
 
-// index notes the lines of all folders by their names. A text has as many lines
-// as a tree has folders, and thousands of either are usual.
-func (t *Tree) index() {
+// indexLines indexes the lines of all folders by name. A text has as many lines as a tree has folders, and thousands of
+// either are usual.
+func (t *Tree) indexLines() {
 	t.lines = map[string][]boundLine{}
 	for _, f := range t.Folders {
 		own := f.Sample.Line()
@@ -50,6 +50,7 @@ func (t *Tree) index() {
 	}
 }
 
+// bindLine marks l as bound if it is still unbound and its values match the printed ones. It reports whether it did.
 func (t *Tree) bindLine(l boundLine, values, printed map[string]float64) bool {
 	if t.bound[l] || !valuesMatch(values, printed) {
 		return false

@@ -16,11 +16,11 @@ import (
 
 // Limits of Load, in bytes and in files. The sizes are several times those of this project's largest run.
 const (
-	maxRecordBytes = 4 << 20
-	maxSeriesBytes = 32 << 20
-	maxLogBytes    = 256 << 20
-	maxRecords     = 1 << 18
-	maxComplaints  = 20
+	maxRecordBytes    = 4 << 20
+	maxSeriesBytes    = 32 << 20
+	maxLogBytes       = 256 << 20
+	maxRecords        = 1 << 18
+	maxReportedErrors = 20
 )
 
 // A Tree is the content of a directory of artifacts.
@@ -47,6 +47,7 @@ type Folder struct {
 // thousands. If a record is unreadable, Load returns no tree and an error that names the first twenty such files.
 func Load(dir string) (*Tree, error) { return load(dir, maxRecords) }
 
+// load is Load with a limit on the number of records.
 func load(dir string, limit int) (*Tree, error) {
 	t := &Tree{Environments: map[string]Environment{}, bound: map[boundLine]bool{}}
 	var problems []error
@@ -55,8 +56,8 @@ func load(dir string, limit int) (*Tree, error) {
 		if err != nil {
 			return err
 		}
-		// Symbolic links are not followed: WalkDir does not descend into them, and readFile only accepts regular
-		// files.
+		// Symbolic links are not followed: WalkDir does not descend into them, and readRegularFile only accepts
+		// regular files.
 		if d.IsDir() || d.Name() != SampleFile && d.Name() != MissingFile && d.Name() != EnvironmentFile {
 			return nil
 		}
@@ -64,7 +65,7 @@ func load(dir string, limit int) (*Tree, error) {
 			return fmt.Errorf("more than %d records: want a directory of artifacts", limit)
 		}
 		if err := t.add(path); err != nil {
-			if problems = append(problems, err); len(problems) == maxComplaints {
+			if problems = append(problems, err); len(problems) == maxReportedErrors {
 				return fs.SkipAll
 			}
 		}
@@ -142,12 +143,13 @@ func (f *Folder) Latency() (l measure.Log, ok bool, err error) {
 	}
 	path := filepath.Join(f.Dir, LatencyFile)
 	err = readRegularFile(path, maxLogBytes, func(r io.Reader) (err error) {
-		l, err = measure.ReadLog(r, maxInterval*8)
+		l, err = measure.ReadLog(r, maxIntervals*8)
 		return err
 	})
 	return l, err == nil, err
 }
 
+// readRecord decodes a JSON file of at most limit bytes and validates the record.
 func readRecord(path string, limit int64, into record) error {
 	return readRegularFile(path, limit, func(r io.Reader) error {
 		d := json.NewDecoder(r)

@@ -89,6 +89,7 @@ func (s *Sample) Line() string { return printedName(s.Name, s.Procs) }
 // Line returns the name as the text would have printed it.
 func (m *Missing) Line() string { return printedName(m.Name, m.Procs) }
 
+// printedName returns a name as in benchmark text, with the suffix -procs unless procs is 1.
 func printedName(name string, procs int) string {
 	if procs == 1 {
 		return name
@@ -98,10 +99,10 @@ func printedName(name string, procs int) string {
 
 // Limits of a record, far above any run of this project.
 const (
-	maxText     = 4 << 10 // of a name or a sentence, in bytes
-	maxEntries  = 1 << 10 // values, parameters, kinds or findings
-	maxColumns  = 256
-	maxInterval = 1 << 14 // intervals of a series
+	maxText      = 4 << 10 // of a name or a sentence, in bytes
+	maxEntries   = 1 << 10 // values, parameters, kinds or findings
+	maxColumns   = 256
+	maxIntervals = 1 << 14 // intervals of a series
 )
 
 func (s *Sample) check() error {
@@ -139,6 +140,7 @@ func (m *Missing) check() error {
 	return nil
 }
 
+// checkCase validates the fields that Sample and Missing have in common.
 func checkCase(schema int, pkg, name string, procs int) error {
 	if err := checkSchema(schema); err != nil {
 		return err

@@ -52,9 +52,9 @@ func (s *Series) check() error {
 	if err := checkSchema(s.Schema); err != nil {
 		return err
 	}
-	if len(s.Ends) > maxInterval || len(s.Columns) > maxColumns {
+	if len(s.Ends) > maxIntervals || len(s.Columns) > maxColumns {
 		return fmt.Errorf("%d intervals of %d columns: want at most %d and %d",
-			len(s.Ends), len(s.Columns), maxInterval, maxColumns)
+			len(s.Ends), len(s.Columns), maxIntervals, maxColumns)
 	}
 	for i, end := range s.Ends {
 		if math.IsNaN(end) || end < 0 || i > 0 && end < s.Ends[i-1] {
@@ -164,8 +164,8 @@ func (f *Floats) UnmarshalJSON(data []byte) error {
 		*f = nil
 		return nil
 	}
-	if n := bytes.Count(data, []byte{','}) + 1; n > maxInterval {
-		return fmt.Errorf("artifact: column of %d values: want at most %d", n, maxInterval)
+	if n := bytes.Count(data, []byte{','}) + 1; n > maxIntervals {
+		return fmt.Errorf("artifact: column of %d values: want at most %d", n, maxIntervals)
 	}
 	var values []*float64
 	if err := json.Unmarshal(data, &values); err != nil {

@@ -59,15 +59,16 @@ func WriteEnvironment(dir string, e Environment) error {
 
 // WriteLatency writes the intervals into dir.
 func WriteLatency(dir string, l measure.Log) error {
-	return writeWhole(dir, LatencyFile, func(w io.Writer) error { return l.Write(w) })
+	return writeAtomically(dir, LatencyFile, func(w io.Writer) error { return l.Write(w) })
 }
 
-// writeRecord validates a record as the reader does, so that a defect is reported by the process that caused it.
+// writeRecord validates a record and writes it as JSON. It validates as the reader does, so that a defect is reported
+// by the process that caused it.
 func writeRecord(dir, name string, r record) error {
 	if err := r.check(); err != nil {
 		return fmt.Errorf("artifact: %s: %w", name, err)
 	}
-	return writeWhole(dir, name, func(w io.Writer) error {
+	return writeAtomically(dir, name, func(w io.Writer) error {
 		e := json.NewEncoder(w)
 		e.SetEscapeHTML(false)
 		e.SetIndent("", "\t")
@@ -75,8 +76,8 @@ func writeRecord(dir, name string, r record) error {
 	})
 }
 
-// writeWhole writes a file of dir, which readers see when it is complete.
-func writeWhole(dir, name string, write func(io.Writer) error) error {
+// writeAtomically writes a file in dir. Readers see it only when it is complete.
+func writeAtomically(dir, name string, write func(io.Writer) error) error {
 	if err := wholefile.Write(filepath.Join(dir, name), write); err != nil {
 		return fmt.Errorf("artifact: %s: %w", name, err)
 	}

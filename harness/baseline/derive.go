@@ -17,8 +17,8 @@ var counters = []string{
 	"fsyncs/op", "msgs/op", "proposals/op", "wire-B/op", "disk-B/op", "B/op", "mallocs/op", "allocs/op",
 }
 
-// A band allows half as much again as the samples deviated, and never less than
-// a fiftieth: a run of the same code on another day must stay inside.
+// A band's tolerance is 1.5 times the largest deviation of the samples, and at least
+// 2 %: a run of the same code on another day must stay inside.
 const (
 	allowFactor = 1.5
 	allowLeast  = 0.02
@@ -63,7 +63,8 @@ func Derive(w io.Writer, set *results.Set) (bands int, err error) {
 	return bands, nil
 }
 
-// deriveBand returns the baseline entry of one counter, or a comment that says why there is none.
+// deriveBand returns the baseline entry of one counter, or a comment that says why there is none. It returns "" if too
+// few samples have the counter.
 func deriveBand(row *results.Row, unit string) string {
 	values := row.Values(unit)
 	if len(values) < minRuns {
@@ -71,7 +72,7 @@ func deriveBand(row *results.Row, unit string) string {
 	}
 	value := results.Summarize(values).Median
 	off := max(slices.Max(values)-value, value-slices.Min(values))
-	shortest := shortestOf(row)
+	shortest := minIterations(row)
 	if unit == "mallocs/op" && value+off <= strayMallocs {
 		if shortest < strayLeast {
 			return fmt.Sprintf("# %s: %s is about 0, in samples of %d operations: expected at least %d: no band\n\n", row.Name, unit, shortest, strayLeast)
@@ -103,8 +104,8 @@ func deriveBand(row *results.Row, unit string) string {
 	return bandText(row, unit, value, fmt.Sprintf("%.0f%%", math.Ceil(100*share)), len(values), shortest)
 }
 
-// shortestOf returns the number of operations in the shortest sample.
-func shortestOf(row *results.Row) int {
+// minIterations returns the number of operations in the shortest sample.
+func minIterations(row *results.Row) int {
 	shortest := row.Samples[0].Iterations
 	for _, s := range row.Samples {
 		shortest = min(shortest, s.Iterations)
@@ -112,8 +113,8 @@ func shortestOf(row *results.Row) int {
 	return shortest
 }
 
-// bandText formats the baseline entry of a counter. A least of 0 selects the default. The value has all digits:
-// a rounded one could exclude the samples that it was derived from.
+// bandText formats the baseline entry of a counter. least is the entry's minimum number of operations; 0 selects the
+// default. The value has all digits: a rounded one could exclude the samples that it was derived from.
 func bandText(row *results.Row, unit string, value float64, allow string, runs, least int) string {
 	short := strings.TrimPrefix(row.Package, module+"/")
 	field := ""
@@ -124,7 +125,7 @@ func bandText(row *results.Row, unit string, value float64, allow string, runs, 
 		slug(row.Name), slug(unit), short, row.Name, unit, strconv.FormatFloat(value, 'f', -1, 64), allow, runs, field)
 }
 
-// slug converts a name to one word of letters and digits.
+// slug converts a name to lower case, with hyphens for slashes and equals signs.
 func slug(name string) string {
 	return strings.ToLower(strings.NewReplacer("/", "-", "=", "-").Replace(name))
 }

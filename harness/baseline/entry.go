@@ -70,12 +70,13 @@ func (l Limit) isMetBy(v float64) bool {
 	}
 }
 
-func (l Limit) upper() bool { return l.Op == "<" || l.Op == "<=" }
+func (l Limit) isUpperBound() bool { return l.Op == "<" || l.Op == "<=" }
 
-// margin returns the distance of v from the limit as a share of the limit. It is positive if v keeps the limit.
+// margin returns the distance of v from the limit as a share of the limit, or the absolute distance if the limit is 0.
+// It is positive if v meets the limit.
 func (l Limit) margin(v float64) float64 {
 	d := v - l.Value
-	if l.upper() {
+	if l.isUpperBound() {
 		d = -d
 	}
 	if l.Value == 0 {
@@ -101,7 +102,7 @@ const defaultMinOps = 100
 // minRuns is the minimum number of samples for a band.
 const minRuns = 20
 
-// check returns an error if the fields of an entry contradict each other.
+// check returns an error if a required field is missing or the fields contradict each other.
 func (e *Entry) check() error {
 	switch {
 	case e.Bench == "":
@@ -113,7 +114,7 @@ func (e *Entry) check() error {
 	case strings.Count(e.Bench, "=*") > 1:
 		return fmt.Errorf("bench %s: expected at most one key with the value *", e.Bench)
 	}
-	if k := e.Known; k.Op != "" && (k.upper() != e.Limit.upper() || e.Limit.isMetBy(k.Value)) {
+	if k := e.Known; k.Op != "" && (k.isUpperBound() != e.Limit.isUpperBound() || e.Limit.isMetBy(k.Value)) {
 		return fmt.Errorf("known %s: expected a bound that is easier to keep than %s", k.Text, e.Limit.Text)
 	}
 	switch e.Kind {
@@ -133,7 +134,7 @@ func (e *Entry) checkLevel() error {
 	if measure.Timed(e.Unit) && strings.HasSuffix(e.Limit.Text, "%") {
 		return fmt.Errorf("limit %s of %s: expected a time or a rate, of which there is no percentage", e.Limit.Text, e.Unit)
 	}
-	if measure.HigherIsBetter(e.Unit) == e.Limit.upper() {
+	if measure.HigherIsBetter(e.Unit) == e.Limit.isUpperBound() {
 		return fmt.Errorf("limit %s of %s: expected a bound on the side where it gets worse", e.Limit.Text, e.Unit)
 	}
 	return nil
@@ -167,7 +168,7 @@ func (e *Entry) checkScaling() error {
 		return fmt.Errorf("law %q: expected efficiency or loss", e.Law)
 	case e.From < 1 || e.To <= e.From:
 		return fmt.Errorf("from %d to %d: expected two growing numbers of at least 1", e.From, e.To)
-	case e.Limit.upper() != (e.Law == LawLoss):
+	case e.Limit.isUpperBound() != (e.Law == LawLoss):
 		return fmt.Errorf("limit %s: expected >= of an efficiency and < of a loss", e.Limit.Text)
 	}
 	return nil

@@ -171,7 +171,7 @@ func (p *parser) beginEntry(text string) {
 	p.entry.Kind, p.entry.Name = Kind(words[0]), words[1]
 }
 
-// finishEntry creates the entry from the collected fields.
+// finishEntry parses and validates the collected fields. It adds the entry to p.entries, or records its errors.
 func (p *parser) finishEntry() {
 	e := p.entry
 	if e == nil {
@@ -299,6 +299,7 @@ func splitList(value string) []string {
 	return strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
+// parseCounts parses a list of positive integers.
 func parseCounts(s string) (counts []int, err error) {
 	for _, word := range splitList(s) {
 		n, err := parseCount(word)
@@ -313,6 +314,7 @@ func parseCounts(s string) (counts []int, err error) {
 	return counts, nil
 }
 
+// parseCount parses a positive integer.
 func parseCount(s string) (int, error) {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 {

@@ -35,7 +35,7 @@ func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 	var list []Finding
 	for _, c := range curves {
 		f := Finding{Entry: e, Row: e.Bench, Procs: c.procs, Mode: c.mode}
-		points, note := e.points(members[c], set)
+		points, note := e.perNodeThroughput(members[c], set)
 		if note == "" {
 			note = e.missingPoints(points)
 		}
@@ -52,8 +52,8 @@ func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 	return list
 }
 
-// points returns the throughput per node by number of nodes, or a note why that cannot be derived.
-func (e *Entry) points(rows []*results.Row, set *results.Set) (points []point, note string) {
+// perNodeThroughput returns the throughput per node by number of nodes, or a note why that cannot be derived.
+func (e *Entry) perNodeThroughput(rows []*results.Row, set *results.Set) (points []point, note string) {
 	before, after, _ := strings.Cut(e.Bench, "=*")
 	for _, row := range rows {
 		text := strings.TrimSuffix(strings.TrimPrefix(row.Name, before+"="), after)
@@ -92,7 +92,7 @@ func (e *Entry) missingPoints(points []point) string {
 	want = slices.Compact(want)
 	for _, n := range want {
 		if !slices.ContainsFunc(points, func(p point) bool { return p.n == n }) {
-			return fmt.Sprintf("measured at %s: expected %s", nodeCounts(points), join(want))
+			return fmt.Sprintf("measured at %s: expected %s", nodeCounts(points), joinInts(want))
 		}
 	}
 	return ""
@@ -138,9 +138,10 @@ func nodeCounts(points []point) string {
 	for _, p := range points {
 		list = append(list, p.n)
 	}
-	return join(list)
+	return joinInts(list)
 }
 
-func join(list []int) string {
+// joinInts returns the numbers separated by commas.
+func joinInts(list []int) string {
 	return strings.Trim(strings.Join(strings.Fields(fmt.Sprint(list)), ", "), "[]")
 }

@@ -59,9 +59,9 @@ func (e *Entry) Expected() string {
 	return e.Limit.Text
 }
 
-// maxErrors is the share of failed operations up to which a level can be kept:
-// latency and throughput count successes alone, so a system that fails fast
-// would keep them all.
+// maxErrors is the share of failed operations up to which a level can be met:
+// latency and throughput count only successes, so a system that fails fast
+// would meet all levels.
 const maxErrors = 0.01
 
 // electionsUnit counts the elections during a sample.
@@ -124,11 +124,11 @@ func (f *Finding) checkElections(row *results.Row) {
 	if f.Verdict == Pass {
 		f.Verdict = Noise
 	}
-	f.remark(fmt.Sprintf("%d of %d samples had unplanned elections", n, len(row.Samples)))
+	f.addNote(fmt.Sprintf("%d of %d samples had unplanned elections", n, len(row.Samples)))
 }
 
-// checkMissingSamples lowers a kept expectation to missing if some samples of the row are missing or invalid.
-// The others are biased: a system that saturates in five of six runs would pass by the sixth.
+// checkMissingSamples changes any verdict except Miss to Missing if some samples of the row were skipped or are
+// invalid. The remaining samples are biased: a system that saturates in five of six runs would pass by the sixth.
 func (f *Finding) checkMissingSamples(row *results.Row, set *results.Set) {
 	note := missingSamples(row, set)
 	if note == "" {
@@ -137,10 +137,10 @@ func (f *Finding) checkMissingSamples(row *results.Row, set *results.Set) {
 	if f.Verdict != Miss {
 		f.Verdict = Missing
 	}
-	f.remark(note)
+	f.addNote(note)
 }
 
-// missingSamples says how many samples of a row are missing, "" if none are.
+// missingSamples returns a note on how many samples of a row were skipped or are invalid, "" if there are none.
 func missingSamples(row *results.Row, set *results.Set) string {
 	skips, why := 0, ""
 	for _, s := range set.Skips {
@@ -162,8 +162,8 @@ func missingSamples(row *results.Row, set *results.Set) string {
 	return fmt.Sprintf("%d of %d samples are missing%s", lost, len(row.Samples)-invalid+lost, why)
 }
 
-// remark adds a sentence to the note that explains the verdict.
-func (f *Finding) remark(text string) {
+// addNote adds a sentence to the note that explains the verdict.
+func (f *Finding) addNote(text string) {
 	if f.Note != "" {
 		text = f.Note + "; " + text
 	}
@@ -203,7 +203,7 @@ func (e *Entry) findingWithoutRow(v Verdict, note string) Finding {
 	return Finding{Entry: e, Verdict: v, Row: e.Bench, Note: note}
 }
 
-// whyMissing returns the reason why the harness skipped the benchmark, if the results have one.
+// whyMissing returns the reason why the harness skipped the benchmark, or else a note that the results lack it.
 func (e *Entry) whyMissing(set *results.Set) string {
 	for _, s := range set.Skips {
 		if e.matches(s.Name) && s.Of(e.Package, s.Name) {
@@ -237,7 +237,8 @@ func (e *Entry) usableSamples(row *results.Row) (*results.Row, string) {
 	return kept, fmt.Sprintf("%d of %d samples have fewer than %d operations", valid-len(kept.Samples), valid, e.Least)
 }
 
-// judgeRow compares the results of a single benchmark with the entry's expectation.
+// judgeRow compares the results of a single benchmark with the entry's expectation. A level is also missed if more than
+// maxErrors of the operations failed.
 func (e *Entry) judgeRow(row *results.Row) Finding {
 	f := Finding{Entry: e, Row: row.Name, Procs: row.Procs, Mode: row.Mode}
 	kept, note := e.usableSamples(row)
@@ -294,7 +295,7 @@ func (f *Finding) judgeBand() {
 	f.Verdict = Pass
 	if s.Median < low || s.Median > high {
 		f.Verdict = Miss
-		f.improvementNote(s.Median > high)
+		f.noteImprovement(s.Median > high)
 	}
 	if s.Low < s.High && (s.Covers(low) || s.Covers(high)) {
 		f.Verdict = Noise
@@ -312,16 +313,17 @@ func (f *Finding) judgeExact(kept *results.Row) {
 			continue
 		}
 		f.Verdict, f.Margin = Miss, -1
-		f.remark(fmt.Sprintf("%s:%d: %.10g: every sample must be %.10g", s.File, s.Line, v, e.Value))
-		f.improvementNote(v > e.Value)
+		f.addNote(fmt.Sprintf("%s:%d: %.10g: every sample must be %.10g", s.File, s.Line, v, e.Value))
+		f.noteImprovement(v > e.Value)
 		return
 	}
 }
 
-// improvementNote explains what to do if a value is better than its band.
-func (f *Finding) improvementNote(above bool) {
+// noteImprovement adds advice to the note if the value is on the better side of its band. above says whether the value
+// is above the band.
+func (f *Finding) noteImprovement(above bool) {
 	if above == measure.HigherIsBetter(f.Entry.Unit) {
-		f.remark("better than the band: if that is intended, update the value")
+		f.addNote("better than the band: if that is intended, update the value")
 	}
 }
 

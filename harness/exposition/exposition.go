@@ -35,16 +35,16 @@ type Sample struct {
 	labels []string
 }
 
-// Of returns a value with its labels, which are names and values in turn.
+// Of returns a sample. labels are alternating names and values.
 func Of(value float64, labels ...string) Sample { return Sample{"", value, labels} }
 
-// Sum returns the sum of a summary or a histogram.
+// Sum returns the _sum sample of a summary or a histogram.
 func Sum(value float64, labels ...string) Sample { return Sample{"_sum", value, labels} }
 
-// Count returns the count of a summary or a histogram.
+// Count returns the _count sample of a summary or a histogram.
 func Count(value float64, labels ...string) Sample { return Sample{"_count", value, labels} }
 
-// Bucket returns the number of a histogram's values that are at most bound.
+// Bucket returns the _bucket sample of a histogram. value is the number of observations that are at most bound.
 func Bucket(value, bound float64, labels ...string) Sample {
 	return Sample{"_bucket", value, append([]string{"le", formatValue(bound)}, labels...)}
 }

@@ -18,7 +18,7 @@ func (u unit) adjustedMedians(pairs []Pair, effect float64) (ofBase, ofHead floa
 		b, inBase := p.Base[u.name]
 		h, inHead := p.Head[u.name]
 		if inBase && inHead {
-			middles = append(middles, (math.Log(max(b, u.least))+math.Log(max(h, u.least)))/2)
+			middles = append(middles, (math.Log(max(b, u.resolution))+math.Log(max(h, u.resolution)))/2)
 		}
 	}
 	ofBase, ofHead = u.median(pairs, base), u.median(pairs, head)
@@ -30,7 +30,7 @@ func (u unit) adjustedMedians(pairs []Pair, effect float64) (ofBase, ofHead floa
 	level := func(log, median float64) float64 {
 		v := math.Exp(log)
 		switch {
-		case v <= u.least*(1+1e-9):
+		case v <= u.resolution*(1+1e-9):
 			return 0 // below the resolution
 		case math.Abs(v-median) < 1e-9*median: // 1000, and not 999.9999999999998
 			return median
@@ -55,9 +55,10 @@ func (u unit) median(pairs []Pair, side func(Pair) Values) float64 {
 }
 
 // Change formats the effect for a reader who sees Base and Head. A ratio to 0 has no meaningful number.
-func (r *Row) Change() string { return changeOf(r.Base, r.Head, r.Effect) }
+func (r *Row) Change() string { return formatChange(r.Base, r.Head, r.Effect) }
 
-func changeOf(ofBase, ofHead float64, effect Share) string {
+// formatChange formats an effect, or says that one side is 0.
+func formatChange(ofBase, ofHead float64, effect Share) string {
 	switch {
 	case ofBase == 0 && ofHead > 0:
 		return "from 0"

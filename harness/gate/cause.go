@@ -61,7 +61,7 @@ func Moves(s *Series) []Move {
 			if !isJudged && s.Settled() {
 				continue // an exact counter regressed, so times are irrelevant
 			}
-			e := signedRankEstimate(s.ratios(u, pairs))
+			e := signedRankEstimate(s.logRatios(u, pairs))
 			if (e.P < movedAlpha || u.class == Exact || s.hasConstantCount(u)) && math.Abs(e.Center) > math.Log1p(float64(s.floor(u))) {
 				before, after := u.adjustedMedians(pairs, e.Center)
 				moves = append(moves, Move{name, before, after, shareOf(e.Center)})
@@ -87,9 +87,9 @@ type Profile struct {
 
 // Limits of the comparison of two profiles.
 const (
-	mostCosts  = 6
-	leastShare = 0.01 // of all that the side with more costs
-	leastSigma = 3    // deviations of a count of samples
+	maxCosts     = 6
+	minCostShare = 0.01 // smallest listed difference, as a share of the costlier side's total
+	minSigmas    = 3    // smallest listed difference, in standard deviations of the sampling error
 )
 
 // Costs compares one value, such as cpu or alloc_space, in the profiles of two sides. It
@@ -105,20 +105,20 @@ func Costs(base, head Profile, value, module string) ([]Cost, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := max(before.all(), after.all())
+	all := max(before.total(), after.total())
 	var list []Cost
-	for name := range union(before, after) {
+	for name := range functionNames(before, after) {
 		b, h := before[name], after[name]
 		d := h.sum - b.sum
 		// The number of samples is random: the standard deviation of a count n is sqrt(n).
-		if math.Abs(d) >= leastShare*all && d*d > leastSigma*leastSigma*(b.variance+h.variance) {
+		if math.Abs(d) >= minCostShare*all && d*d > minSigmas*minSigmas*(b.variance+h.variance) {
 			list = append(list, Cost{name, b.sum, h.sum})
 		}
 	}
 	slices.SortFunc(list, func(a, b Cost) int {
 		return cmp.Or(-cmp.Compare(math.Abs(a.Head-a.Base), math.Abs(b.Head-b.Base)), cmp.Compare(a.Function, b.Function))
 	})
-	return list[:min(len(list), mostCosts)], nil
+	return list[:min(len(list), maxCosts)], nil
 }
 
 // A charge is the cost per operation, with the variance of its estimate.
@@ -126,14 +126,15 @@ type charge struct{ sum, variance float64 }
 
 type charges map[string]charge
 
-func (c charges) all() (sum float64) {
+func (c charges) total() (sum float64) {
 	for _, one := range c {
 		sum += one.sum
 	}
 	return sum
 }
 
-func union(a, b charges) map[string]bool {
+// functionNames returns the functions that either side has.
+func functionNames(a, b charges) map[string]bool {
 	names := map[string]bool{}
 	for name := range a {
 		names[name] = true

@@ -101,7 +101,7 @@ func (r *Row) NeedsConfirmation() bool { return r.flagged && r.Class != Exact &&
 
 // Worse returns how much worse the head was in the screen, as the logarithm of a ratio. It is negative if the
 // head was better.
-func (r *Row) Worse() float64 { return r.screenedEffect * r.unit.worse() }
+func (r *Row) Worse() float64 { return r.screenedEffect * r.unit.worseSign() }
 
 // alpha is the probability that the screen flags one row of equal sides. confirmAlpha is the
 // probability that any row of equal sides is confirmed.
@@ -124,7 +124,7 @@ func Judge(list []Series) []*Row {
 			case len(s.Confirm) == 0:
 				r.Verdict, r.Unconfirmed, r.Note = Inconclusive, r.Worse() > 0, "may differ, and there was no time to measure it again"
 			default:
-				x := &retest{row: r, ratios: s.ratios(r.unit, s.Confirm)}
+				x := &retest{row: r, ratios: s.logRatios(r.unit, s.Confirm)}
 				r.Base, r.Head = r.unit.adjustedMedians(s.Confirm, signedRankEstimate(x.ratios).Center)
 				again = append(again, x)
 			}
@@ -180,20 +180,20 @@ func (s *Series) screen() []*Row {
 func base(p Pair) Values { return p.Base }
 func head(p Pair) Values { return p.Head }
 
-// has reports whether a side has a unit in any of the Screen pairs.
-func (s *Series) has(name string, side func(Pair) Values) bool {
+// hasUnit reports whether a side has a unit in any of the Screen pairs.
+func (s *Series) hasUnit(name string, side func(Pair) Values) bool {
 	return slices.ContainsFunc(s.Screen, func(p Pair) bool { _, ok := side(p)[name]; return ok })
 }
 
-// ratios returns the log ratios of the pairs in which both sides have the unit. A line only has a
+// logRatios returns the log ratios of the pairs in which both sides have the unit. A line only has a
 // percentile if there were enough operations.
-func (s *Series) ratios(u unit, pairs []Pair) []float64 {
+func (s *Series) logRatios(u unit, pairs []Pair) []float64 {
 	var d []float64
 	for _, p := range pairs {
 		b, inBase := p.Base[u.name]
 		h, inHead := p.Head[u.name]
 		if inBase && inHead {
-			d = append(d, u.ratio(b, h))
+			d = append(d, u.logRatio(b, h))
 		}
 	}
 	return d
@@ -206,14 +206,14 @@ func (s *Series) judgeUnit(u unit) *Row {
 		Base: u.median(s.Screen, base), Head: u.median(s.Screen, head), Floor: s.floor(u),
 	}
 	switch {
-	case !s.has(u.name, base):
+	case !s.hasUnit(u.name, base):
 		r.Verdict = New
 		return r
-	case !s.has(u.name, head):
+	case !s.hasUnit(u.name, head):
 		r.Verdict = Gone
 		return r
 	}
-	d := s.ratios(u, s.Screen)
+	d := s.logRatios(u, s.Screen)
 	if u.class == Exact {
 		r.judgeExactCounter(d, s.Screen)
 		return r
@@ -226,15 +226,15 @@ func (s *Series) judgeUnit(u unit) *Row {
 	e := signedRankEstimate(d)
 	r.setEstimate(e)
 	r.Base, r.Head = u.adjustedMedians(s.Screen, e.Center)
-	r.Detectable = detectable(e, r.floor())
-	r.flagged = e.P < alpha && math.Abs(e.Center) > r.floor()
+	r.Detectable = detectableEffect(e, r.logFloor())
+	r.flagged = e.P < alpha && math.Abs(e.Center) > r.logFloor()
 	r.screenedEffect = e.Center
 	r.setUnflaggedVerdict(e)
 	return r
 }
 
-// hasConstantCount reports whether each side allocates the same in every run. Any difference is then real,
-// without statistics.
+// hasConstantCount reports whether u is allocs/op or B/op and has the same value in every run of each side. Any
+// difference is then real, without statistics.
 func (s *Series) hasConstantCount(u unit) bool {
 	if !slices.Contains(memory, u) {
 		return false
@@ -249,13 +249,14 @@ func (s *Series) hasConstantCount(u unit) bool {
 func (r *Row) judgeConstantCount(ratio float64) {
 	r.setEstimate(Estimate{Center: ratio, Low: ratio, High: ratio, P: 1})
 	r.Detectable, r.steady = r.Floor, true
-	if r.Verdict = Equivalent; math.Abs(ratio) > r.floor() {
+	if r.Verdict = Equivalent; math.Abs(ratio) > r.logFloor() {
 		r.P, r.flagged, r.Confirmed, r.screenedEffect = 0, true, true, ratio
 		r.Verdict = r.direction(ratio)
 	}
 }
 
-// floor returns the threshold of a unit: the smallest effect of practical significance.
+// floor returns the threshold of a unit: the smallest effect of practical significance. For a counter it is at least
+// its band and the variation of the base.
 func (s *Series) floor(u unit) Share {
 	if u.class != Counter {
 		return Share(floors[u.class])
@@ -264,19 +265,19 @@ func (s *Series) floor(u unit) Share {
 	middle := u.median(s.Screen, base)
 	for _, p := range s.Screen {
 		if v, ok := p.Base[u.name]; ok {
-			off = append(off, math.Abs(u.ratio(middle, v)))
+			off = append(off, math.Abs(u.logRatio(middle, v)))
 		}
 	}
 	slices.Sort(off)
 	own := 0.0
 	if len(off) > 1 {
-		own = math.Expm1(off[len(off)-2]) // the last one may be an accident
+		own = math.Expm1(off[len(off)-2]) // the largest deviation may be an outlier
 	}
 	return Share(max(floors[Counter], s.Bands[u.name], own))
 }
 
-// floor returns the row's floor as the logarithm of a ratio.
-func (r *Row) floor() float64 { return math.Log1p(float64(r.Floor)) }
+// logFloor returns the row's floor as the logarithm of a ratio.
+func (r *Row) logFloor() float64 { return math.Log1p(float64(r.Floor)) }
 
 // setEstimate copies an estimate to the row.
 func (r *Row) setEstimate(e Estimate) {
@@ -285,31 +286,32 @@ func (r *Row) setEstimate(e Estimate) {
 
 // setUnflaggedVerdict sets the verdict of a row that neither regressed nor improved, by its interval.
 func (r *Row) setUnflaggedVerdict(e Estimate) {
-	switch floor := r.floor(); {
+	switch floor := r.logFloor(); {
 	case e.N < MinPairs:
 		r.Verdict, r.Note = Invalid, fmt.Sprintf("%s with both sides: expected at least %d", plural.Of(e.N, "pair"), MinPairs)
 	case -floor <= e.Low && e.High <= floor:
 		r.Verdict = Equivalent
-	case e.half() > 2*floor:
+	case e.halfWidth() > 2*floor:
 		r.Verdict = Unstable // four times the pairs make the interval half as wide
 	default:
 		r.Verdict = Inconclusive
 	}
 }
 
-// judgeExactCounter judges a counter that does not vary: all pairs must agree.
+// judgeExactCounter judges a counter that must not vary. If it varies, the row is unstable, or a regression if every
+// run of the head is worse than every run of the base.
 func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 	r.setEstimate(Estimate{N: len(d), Center: d[0], Low: d[0], High: d[0], P: 1})
 	steady, gap := true, math.Inf(1) // gap: how much worse the best head is than the worst base
 	for _, p := range pairs {
 		steady = steady && p.Base[r.Unit] == r.Base && p.Head[r.Unit] == r.Head
 		for _, q := range pairs {
-			gap = min(gap, (q.Head[r.Unit]-p.Base[r.Unit])*r.unit.worse())
+			gap = min(gap, (q.Head[r.Unit]-p.Base[r.Unit])*r.unit.worseSign())
 		}
 	}
 	if !steady {
 		r.Verdict, r.Unconfirmed, r.Note = Unstable, true, "deviates from run to run, which an exact counter must not"
-		r.Effect = shareOf(r.unit.ratio(r.Base, r.Head))
+		r.Effect = shareOf(r.unit.logRatio(r.Base, r.Head))
 		r.Low, r.High = shareOf(slices.Min(d)), shareOf(slices.Max(d))
 		if gap > 0 {
 			r.Verdict, r.Unconfirmed, r.Confirmed, r.flagged, r.P = Regress, false, true, true, 0
@@ -326,7 +328,7 @@ func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 
 // direction returns the verdict for a real effect.
 func (r *Row) direction(effect float64) Verdict {
-	if effect*r.unit.worse() > 0 {
+	if effect*r.unit.worseSign() > 0 {
 		return Regress
 	}
 	return Improve
@@ -355,7 +357,7 @@ func confirm(list []*retest, rows int) {
 		switch {
 		case sure && e.Center*r.screenedEffect < 0:
 			r.Verdict, r.Note = Unstable, "the confirmation pairs show the opposite effect"
-		case sure && math.Abs(e.Center) > r.floor():
+		case sure && math.Abs(e.Center) > r.logFloor():
 			r.Verdict, r.Confirmed = r.direction(e.Center), true
 		default:
 			r.setUnflaggedVerdict(e)
@@ -364,22 +366,22 @@ func confirm(list []*retest, rows int) {
 	}
 }
 
-// rejectUnconfirmed prevents a row from passing that was not confirmed but may have regressed: there were too
-// few pairs to confirm any effect, or the whole interval is a regression.
+// rejectUnconfirmed marks a row as Unconfirmed if it was not confirmed but may have regressed: there were too few pairs
+// to confirm any effect, or the whole interval is a regression. Such a row does not pass.
 func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
-	worst := min(e.Low*r.unit.worse(), e.High*r.unit.worse())
+	worst := min(e.Low*r.unit.worseSign(), e.High*r.unit.worseSign())
 	switch {
 	case r.Verdict == Equivalent || r.Verdict == Invalid:
-	case !confirms(e.N, rows):
-		r.Unconfirmed = r.Worse() > 0 || worst > r.floor()
+	case !canConfirm(e.N, rows):
+		r.Unconfirmed = r.Worse() > 0 || worst > r.logFloor()
 		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", plural.Of(e.N, "pair"), plural.Of(rows, "row"))
-	case worst > r.floor():
+	case worst > r.logFloor():
 		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, but not significantly: more pairs would decide"
 	}
 }
 
-// confirms reports whether that number of pairs can confirm any of the rows. All ratios have the same sign by chance
+// canConfirm reports whether that number of pairs can confirm any of the rows. All ratios have the same sign by chance
 // with a probability of 2^(1-pairs).
-func confirms(pairs, rows int) bool {
+func canConfirm(pairs, rows int) bool {
 	return math.Ldexp(1, 1-pairs) < confirmAlpha/float64(rows)
 }

@@ -284,8 +284,8 @@ func TestTooFewPairsDoNotPass(t *testing.T) {
 		require.Equal(t, "it takes more than 9 pairs to confirm one of 2 rows", r.Note)
 	}
 	for rows, pairs := range map[int]int{1: 9, 2: 10, 5: 11, 10: 12, 20: 13} {
-		require.True(t, confirms(pairs, rows), "%d rows", rows)
-		require.False(t, confirms(pairs-1, rows), "%d rows", rows)
+		require.True(t, canConfirm(pairs, rows), "%d rows", rows)
+		require.False(t, canConfirm(pairs-1, rows), "%d rows", rows)
 	}
 	// The first pairs were worse, and the few further ones say both.
 	mixed := steps(9, 150, 0.001)
@@ -354,7 +354,7 @@ func TestDetectable(t *testing.T) {
 			for i := range d {
 				d[i] = noise * random.NormFloat64()
 			}
-			sum += float64(detectable(signedRankEstimate(d), math.Log1p(0.05)))
+			sum += float64(detectableEffect(signedRankEstimate(d), math.Log1p(0.05)))
 		}
 		effect, flagged := math.Log1p(sum/200), 0
 		for range trials {
@@ -413,7 +413,7 @@ func TestDirections(t *testing.T) {
 	for _, u := range append(judged, speeds...) {
 		for _, m := range measure.Units() {
 			if m.Name == u.name {
-				require.Equal(t, m.Better == "higher", u.worse() < 0, u.name)
+				require.Equal(t, m.Better == "higher", u.worseSign() < 0, u.name)
 			}
 		}
 		require.True(t, measure.Known(u.name), u.name)

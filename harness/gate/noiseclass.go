@@ -28,9 +28,9 @@ var floors = map[Class]float64{Exact: 0, Counter: results.CounterFloor, Time: re
 type unit struct {
 	name  string
 	class Class
-	// least is the resolution. Smaller values count as this one, so that a ratio exists if one side
+	// resolution is the smallest distinct value. Smaller ones count as this one, so that a ratio exists if one side
 	// is zero, and tiny values do not produce large ratios.
-	least float64
+	resolution float64
 }
 
 // judged are the units that the gate judges. They are few, because each adds a chance of a false
@@ -60,7 +60,7 @@ var speeds = []unit{{"ops/s", Rate, 1e-9}, {"MB/s", Rate, 1e-9}, {"entries/s", R
 // units returns the units to judge for a benchmark.
 func (s *Series) units() []unit {
 	var list []unit
-	has := func(name string) bool { return s.has(name, base) || s.has(name, head) }
+	has := func(name string) bool { return s.hasUnit(name, base) || s.hasUnit(name, head) }
 	exact := slices.ContainsFunc(judged, func(u unit) bool { return u.class == Exact && has(u.name) })
 	for _, u := range speeds {
 		// A benchmark that counts exact steps does not measure speed.
@@ -100,7 +100,8 @@ func (s *Series) customUnit(name string) unit {
 	return unit{name, Time, 1e-9}
 }
 
-// unit returns how a unit is judged.
+// unit returns the class and resolution of a unit. isJudged is false if it is not in the lists judged and memory; it
+// then counts as a time.
 func (s *Series) unit(name string) (u unit, isJudged bool) {
 	for _, list := range [][]unit{judged, memory} {
 		if i := slices.IndexFunc(list, func(u unit) bool { return u.name == name }); i >= 0 {
@@ -110,13 +111,13 @@ func (s *Series) unit(name string) (u unit, isJudged bool) {
 	return unit{name, Time, 0.001}, false
 }
 
-// ratio returns the logarithm of head/base: 0.05 is about 5 % more.
-func (u unit) ratio(base, head float64) float64 {
-	return math.Log(max(head, u.least) / max(base, u.least))
+// logRatio returns the logarithm of head/base: 0.05 is about 5 % more.
+func (u unit) logRatio(base, head float64) float64 {
+	return math.Log(max(head, u.resolution) / max(base, u.resolution))
 }
 
-// worse returns 1 if more of the unit is worse, and -1 if less is.
-func (u unit) worse() float64 {
+// worseSign returns 1 if more of the unit is worse, and -1 if less is.
+func (u unit) worseSign() float64 {
 	if u.class == Rate {
 		return -1
 	}

@@ -73,9 +73,8 @@ func (p Plan) Order(stage Stage, pair, benchmarks int) []int {
 // RunSeed returns the workload seed for both runs of a pair.
 func (p Plan) RunSeed(stage Stage, pair int) uint64 { return p.random(stage, pair, 1<<21).Uint64N(1e9) }
 
-// Within adapts the number of pairs to the remaining time. round is the time for one pair of each
-// benchmark. It reserves a third for the confirmation, and returns an error if there is not enough
-// time for a verdict.
+// Within adapts the number of screening pairs to the remaining time. round is the time for one pair of each benchmark.
+// It reserves a third for the confirmation, and returns an error if there is not enough time for a verdict.
 func (p Plan) Within(left, round time.Duration) (Plan, error) {
 	pairs := int(left * 2 / 3 / max(round, 1))
 	if pairs < MinPairs {
@@ -86,14 +85,15 @@ func (p Plan) Within(left, round time.Duration) (Plan, error) {
 	return p, nil
 }
 
-// MustStop reports whether the screen must end, because the remaining time is needed for the
-// confirmation.
+// MustStop reports whether the screen must end after that many pairs, because the remaining time is needed for the
+// confirmation. reserve is the least time to leave for that, and pair the time of one pair.
 func (p Plan) MustStop(pairs int, left, reserve, pair time.Duration) bool {
 	return pairs >= MinPairs && left < max(reserve, (enoughConfirm+1)*pair)
 }
 
-// ConfirmWithin adapts the number of additional pairs to the remaining time. If there is not enough
-// time for all flagged benchmarks, the first ones get it.
+// ConfirmWithin adapts the number of additional pairs to the remaining time. pair is the time of one pair, and flagged
+// has the number of flagged rows of each benchmark. If there is not enough time for all benchmarks, the first ones get
+// it.
 func (p Plan) ConfirmWithin(left, pair time.Duration, flagged []int) (Plan, error) {
 	rows := 0
 	for _, n := range flagged {
@@ -101,7 +101,7 @@ func (p Plan) ConfirmWithin(left, pair time.Duration, flagged []int) (Plan, erro
 	}
 	for n := len(flagged); n > 0; n-- {
 		pairs := min(int(left/max(pair*time.Duration(n), 1)), p.Confirm)
-		if pairs >= minConfirm && (n == 1 || pairs == p.Confirm || confirms(pairs, rows)) {
+		if pairs >= minConfirm && (n == 1 || pairs == p.Confirm || canConfirm(pairs, rows)) {
 			p.Confirm, p.Again = pairs, n
 			return p, nil
 		}

@@ -39,7 +39,7 @@ func TestTimeDecidesThePairs(t *testing.T) {
 	require.False(t, p.MustStop(6, 2*time.Minute, time.Minute, time.Second))
 	require.True(t, p.MustStop(6, time.Minute-1, time.Minute, time.Second))
 	require.True(t, p.MustStop(6, time.Minute, time.Second, 5*time.Second), "time for 12 pairs is not enough for 12 and a cause")
-	require.True(t, confirms(enoughConfirm, 8))
+	require.True(t, canConfirm(enoughConfirm, 8))
 
 	for _, c := range []struct {
 		left           time.Duration

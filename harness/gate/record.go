@@ -50,8 +50,8 @@ func (r *Record) WriteJSON(w io.Writer) error {
 	return nil
 }
 
-// signs precede the verdicts in the summary.
-var signs = map[Verdict]string{
+// verdictIcons precede the verdicts in the summary.
+var verdictIcons = map[Verdict]string{
 	Regress: "❌", Improve: "🚀", Equivalent: "✅", Inconclusive: "❔", Unstable: "🌊", Invalid: "⚠️", New: "🆕", Gone: "⚠️",
 }
 
@@ -78,7 +78,7 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 			open = append(open, row)
 		}
 	}
-	table(&s, open)
+	writeMarkdownTable(&s, open)
 	for i := range r.Causes {
 		s.WriteString(r.Causes[i].markdown())
 	}
@@ -87,7 +87,7 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	}
 	if len(folded) > 0 {
 		fmt.Fprintf(&s, "<details><summary>%d equivalent</summary>\n\n", len(folded))
-		table(&s, folded)
+		writeMarkdownTable(&s, folded)
 		s.WriteString("</details>\n\n")
 	}
 	for _, line := range r.Calibration.Sentences() {
@@ -104,15 +104,15 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
-func table(s *strings.Builder, rows []*Row) {
+func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	if len(rows) == 0 {
 		return
 	}
 	s.WriteString("| | benchmark | unit | base | head | effect | would notice | pairs |\n|---|---|---|--:|--:|--:|--:|--:|\n")
 	for _, r := range rows {
-		sign, note := signs[r.Verdict], ""
+		sign, note := verdictIcons[r.Verdict], ""
 		if r.Unconfirmed {
-			sign = signs[Invalid] // it fails the gate as well
+			sign = verdictIcons[Invalid] // it fails the gate as well
 		}
 		if r.Accepted != "" {
 			sign, note = "☑️", ", accepted: "+markdown.Escape(r.Accepted)
@@ -146,22 +146,23 @@ func (r *Row) DetectableEffect() string {
 	return strings.TrimPrefix(r.Detectable.String(), "+")
 }
 
-// mostSuspects bounds the listed files.
-const mostSuspects = 12
+// maxSuspects bounds the listed files.
+const maxSuspects = 12
 
-// Suspects describes in a sentence where the cause must be, "" if that is unknown.
+// Suspects returns a sentence that lists the changed files on which the regressed benchmarks depend, "" if there are
+// none.
 func (r *Record) Suspects() string {
 	if len(r.Changed) == 0 {
 		return ""
 	}
-	text := "Changed files that these benchmarks depend on: " + strings.Join(r.Changed[:min(len(r.Changed), mostSuspects)], ", ")
-	if more := len(r.Changed) - mostSuspects; more > 0 {
+	text := "Changed files that these benchmarks depend on: " + strings.Join(r.Changed[:min(len(r.Changed), maxSuspects)], ", ")
+	if more := len(r.Changed) - maxSuspects; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return text + "."
 }
 
-// markdown formats what else differs.
+// markdown formats the cause as a Markdown list.
 func (c *Cause) markdown() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "**Why %s**\n\n", markdown.Escape(c.Benchmark))
@@ -176,10 +177,10 @@ func (c *Cause) markdown() string {
 func (c *Cause) Sentences() []string {
 	var list []string
 	for _, m := range c.Moved {
-		list = append(list, fmt.Sprintf("%s %s: %s to %s", m.Unit, changeOf(m.Base, m.Head, m.Effect), measure.Human(m.Base, m.Unit), measure.Human(m.Head, m.Unit)))
+		list = append(list, fmt.Sprintf("%s %s: %s to %s", m.Unit, formatChange(m.Base, m.Head, m.Effect), measure.Human(m.Base, m.Unit), measure.Human(m.Head, m.Unit)))
 	}
 	for _, x := range c.CPU {
-		list = append(list, fmt.Sprintf("CPU of %s: %v to %v an operation", x.Function, duration(x.Base), duration(x.Head)))
+		list = append(list, fmt.Sprintf("CPU of %s: %v to %v an operation", x.Function, roundedDuration(x.Base), roundedDuration(x.Head)))
 	}
 	for _, x := range c.Allocations {
 		list = append(list, fmt.Sprintf("allocations of %s: %.0f to %.0f bytes an operation", x.Function, x.Base, x.Head))
@@ -190,7 +191,8 @@ func (c *Cause) Sentences() []string {
 	return list
 }
 
-func duration(ns float64) time.Duration {
+// roundedDuration converts nanoseconds to a duration for display.
+func roundedDuration(ns float64) time.Duration {
 	d := time.Duration(ns)
 	if d > 10*time.Microsecond {
 		return d.Round(100 * time.Nanosecond)

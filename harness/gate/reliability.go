@@ -22,7 +22,7 @@ func (c *Calibration) Sentences() []string {
 		for ; i < len(c.Power) && c.Power[i].Class == class; i++ {
 			p := c.Power[i]
 			sizes = append(sizes, fmt.Sprintf("by %.0f %% in %.0f %%", 100*p.Effect, 100*p.Caught))
-			if sure == 0 && p.Caught >= mostOfThem {
+			if sure == 0 && p.Caught >= targetPower {
 				sure = p.Effect
 			}
 		}
@@ -41,5 +41,5 @@ func (c *Calibration) Sentences() []string {
 	return list
 }
 
-// mostOfThem is the share from which a regression counts as one that gates catch.
-const mostOfThem = 0.8
+// targetPower is the share of gates that must detect a regression for it to count as detectable.
+const targetPower = 0.8

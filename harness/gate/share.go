@@ -19,7 +19,7 @@ func shareOf(log float64) Share {
 	return Share(math.Expm1(log))
 }
 
-// MarshalJSON writes the significant digits.
+// MarshalJSON writes six significant digits, or null if the share is not finite.
 func (s Share) MarshalJSON() ([]byte, error) {
 	v := float64(s)
 	if math.IsInf(v, 0) || math.IsNaN(v) {
@@ -28,7 +28,7 @@ func (s Share) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, v, 'g', 6, 64), nil
 }
 
-// String formats the share in percent, with its sign.
+// String formats the share in percent with its sign, as a factor from tenfold on, and as "?" if it is not finite.
 func (s Share) String() string {
 	switch v := float64(s); {
 	case math.IsInf(v, 0) || math.IsNaN(v):

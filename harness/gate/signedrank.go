@@ -46,8 +46,8 @@ func signedRankEstimate(d []float64) Estimate {
 	return e
 }
 
-// half returns half the width of the interval.
-func (e Estimate) half() float64 { return (e.High - e.Low) / 2 }
+// halfWidth returns half the width of the interval.
+func (e Estimate) halfWidth() float64 { return (e.High - e.Low) / 2 }
 
 // walshAverages returns the sorted Walsh averages: the means of all pairs of values, including each value
 // with itself.

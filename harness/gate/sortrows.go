@@ -14,7 +14,7 @@ func WorstFirst(rows []*Row) []*Row {
 		place          int
 		pkg, benchmark string
 	}
-	of := func(r *Row) group { return group{r.readingGroup(), r.Package, r.Benchmark} }
+	of := func(r *Row) group { return group{r.sortGroup(), r.Package, r.Benchmark} }
 	worst := map[group]float64{}
 	for _, r := range rows {
 		if most, ok := worst[of(r)]; !ok || r.severity() > most {
@@ -23,13 +23,13 @@ func WorstFirst(rows []*Row) []*Row {
 	}
 	list := slices.Clone(rows)
 	slices.SortStableFunc(list, func(a, b *Row) int {
-		return cmp.Or(a.readingGroup()-b.readingGroup(), cmp.Compare(worst[of(b)], worst[of(a)]), cmp.Compare(a.Package, b.Package), cmp.Compare(a.Benchmark, b.Benchmark))
+		return cmp.Or(a.sortGroup()-b.sortGroup(), cmp.Compare(worst[of(b)], worst[of(a)]), cmp.Compare(a.Package, b.Package), cmp.Compare(a.Benchmark, b.Benchmark))
 	})
 	return list
 }
 
-// readingGroup returns the group of a row in WorstFirst.
-func (r *Row) readingGroup() int {
+// sortGroup returns the rank of a row's group in WorstFirst. Lower ranks come first.
+func (r *Row) sortGroup() int {
 	switch {
 	case r.Accepted != "":
 		return 2
@@ -42,14 +42,14 @@ func (r *Row) readingGroup() int {
 	case r.Verdict == Equivalent:
 		return 6
 	case r.Pairs == 0:
-		return 5 // new, or left out for want of time
+		return 5 // new, or dropped for lack of time
 	}
 	return 4
 }
 
 // severity returns how much worse the head is, or for an improvement how much better.
 func (r *Row) severity() float64 {
-	worse := math.Log1p(float64(r.Effect)) * unit{class: r.Class}.worse()
+	worse := math.Log1p(float64(r.Effect)) * unit{class: r.Class}.worseSign()
 	if r.Verdict == Improve {
 		return -worse
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// detectable returns the smallest effect that the same number of pairs with the same noise would flag with a
+// detectableEffect returns the smallest effect that the same number of pairs with the same noise would flag with a
 // probability of 80 % (the statistical power). The interval is 1.96 standard deviations wide on each side: the
 // effect must be 1.96 away from zero and reach the floor, and another 0.84 for four of five cases.
-func detectable(e Estimate, floor float64) Share {
-	deviation := e.half() / 1.96
+func detectableEffect(e Estimate, floor float64) Share {
+	deviation := e.halfWidth() / 1.96
 	return shareOf(max(1.96*deviation, floor) + 0.84*deviation)
 }
 
@@ -88,11 +88,11 @@ func Calibrate(list []Series, p Plan, equal bool, relabellings int) Calibration 
 		}
 	}
 	c.Flagged, c.False = Share(float64(flagged)/float64(relabellings*rows)), Share(float64(failed)/float64(relabellings))
-	c.Power = power(all, random, p)
+	c.Power = estimatePower(all, random, p)
 	return c
 }
 
-// noiseOf returns the ratios of a series without its effect.
+// noiseOf returns the log ratios of a series. Unless equal is set, it subtracts the effect from them.
 func noiseOf(s *Series, equal bool) noiseModel {
 	var n noiseModel
 	if s.Same || s.Verdict != "" {
@@ -103,7 +103,7 @@ func noiseOf(s *Series, equal bool) noiseModel {
 		if r.Unit == "" || r.Class == Exact || r.steady {
 			continue // there is no noise
 		}
-		d := s.ratios(r.unit, pairs)
+		d := s.logRatios(r.unit, pairs)
 		if len(d) < len(pairs) {
 			continue // pairs would not be those of the other rows
 		}
@@ -150,14 +150,15 @@ func (n *noiseModel) simulateGate(random *rand.Rand, p Plan) []*retest {
 	return again
 }
 
-// rescreen screens other ratios of a row. If they are flagged it returns the row with them, otherwise nil.
+// rescreen applies the screen to the first p.Screen of the simulated log ratios d. If it flags them, rescreen returns a
+// copy of the row with the remaining ratios, otherwise nil.
 func (r *Row) rescreen(d []float64, p Plan) *retest {
 	first := d[:p.Screen]
 	if signedRankP(first) >= alpha {
 		return nil
 	}
 	center := measure.Median(walshAverages(first))
-	if math.Abs(center) <= r.floor() {
+	if math.Abs(center) <= r.logFloor() {
 		return nil
 	}
 	copied := *r
@@ -168,8 +169,9 @@ func (r *Row) rescreen(d []float64, p Plan) *retest {
 // trials is the number of simulated gates for one size and class.
 const trials = 400
 
-// power adds effects to the noise, and counts how many are found.
-func power(all []noiseModel, random *rand.Rand, p Plan) []Power {
+// estimatePower adds regressions of each size to the noise, and returns for each class the share that simulated gates
+// find.
+func estimatePower(all []noiseModel, random *rand.Rand, p Plan) []Power {
 	var list []Power
 	for _, class := range []Class{Counter, Time, Rate, Tail} {
 		type place struct {
@@ -195,7 +197,7 @@ func power(all []noiseModel, random *rand.Rand, p Plan) []Power {
 				pairs, signs := at.n.sample(random, p.Screen+p.Confirm)
 				d := make([]float64, len(pairs))
 				for i, pair := range pairs {
-					d[i] = signs[i]*at.n.ratios[at.row][pair] + r.unit.worse()*math.Log1p(effect)
+					d[i] = signs[i]*at.n.ratios[at.row][pair] + r.unit.worseSign()*math.Log1p(effect)
 				}
 				if s := r.rescreen(d, p); s != nil {
 					// A slowdown usually affects all rows of a benchmark.

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// namedPower is how many deviations beyond leastSigma a difference must lie for Costs to name its function in four of five cases.
-const namedPower = 0.84
+// powerSigmas is how many standard deviations beyond minSigmas a difference must lie for Costs to name its function in
+// four of five cases.
+const powerSigmas = 0.84
 
 // contention is the factor by which other programs can slow an operation down. If an operation takes longer relative
 // to its processor time, it waits for something else.
@@ -31,19 +32,19 @@ func (s *Series) Unexplained(base, head Profile, module string) (why string, lon
 	}
 	// The additional processor time if the slowdown is one of computation. If other programs use the processor too,
 	// an operation takes longer than its processor time.
-	expected := share * max(before.all(), took/contention)
-	more := after.all() - before.all()
+	expected := share * max(before.total(), took/contention)
+	more := after.total() - before.total()
 	// If a profile has no samples of a function, the expected number can still be up to three (95 % confidence).
 	sample := max(base.costOfSample(), head.costOfSample())
 	deviation := math.Sqrt(before.variance() + after.variance() + sample*sample)
 	switch {
-	case more > leastSigma*deviation:
-		return fmt.Sprintf("CPU of all functions: %v to %v an operation, and no single one costs clearly more", duration(before.all()), duration(after.all())), 0, nil
-	case more+leastSigma*deviation < expected:
+	case more > minSigmas*deviation:
+		return fmt.Sprintf("CPU of all functions: %v to %v an operation, and no single one costs clearly more", roundedDuration(before.total()), roundedDuration(after.total())), 0, nil
+	case more+minSigmas*deviation < expected:
 		return "processor time does not explain the slowdown: check what operations wait for", 0, nil
 	}
-	taken := before.all() / sample
-	sigma := leastSigma + namedPower
+	taken := before.total() / sample
+	sigma := minSigmas + powerSigmas
 	needed := sigma * sigma * (2 + share) / (share * share)
 	return fmt.Sprintf("%.0f samples of processor time are too few to name the function that costs more", taken), max(needed/max(taken, 1), 1), nil
 }
@@ -55,7 +56,7 @@ func (s *Series) slowdown() (took, share float64) {
 	pairs := append(append([]Pair{}, s.Screen...), s.Confirm...)
 	for _, name := range []string{"cpu-ns/op", "ns/op"} {
 		u, _ := s.unit(name)
-		if d := s.ratios(u, pairs); len(d) > 0 {
+		if d := s.logRatios(u, pairs); len(d) > 0 {
 			e := signedRankEstimate(d)
 			if e.P >= alpha || e.Center < math.Log1p(float64(s.floor(u))) {
 				return 0, 0
@@ -76,6 +77,7 @@ func (p Profile) costOfSample() float64 {
 	return float64(period) / float64(max(p.Operations, 1))
 }
 
+// variance returns the variance of the total.
 func (c charges) variance() (sum float64) {
 	for _, one := range c {
 		sum += one.variance

@@ -34,11 +34,11 @@ func (a *Adder) Add(r Run, text []byte) (id string, added bool, err error) {
 		}
 		a.runs = map[string][]runLocation{}
 		for _, k := range all {
-			a.runs[sumOf(k.id)] = append(a.runs[sumOf(k.id)], k)
+			a.runs[checksumOf(k.id)] = append(a.runs[checksumOf(k.id)], k)
 		}
 	}
 	r.ID = r.id(text)
-	sum := sumOf(r.ID)
+	sum := checksumOf(r.ID)
 	for _, k := range a.runs[sum] {
 		_, _, err := a.store.readRun(k)
 		if err == nil {
@@ -53,15 +53,15 @@ func (a *Adder) Add(r Run, text []byte) (id string, added bool, err error) {
 		return "", false, err
 	}
 	path := filepath.Join(a.store.dir, runsDir, r.ID+".txt")
-	if err := writeWhole(path, file); err != nil {
+	if err := writeAtomically(path, file); err != nil {
 		return "", false, err
 	}
 	a.runs[sum] = append(a.runs[sum], runLocation{id: r.ID, file: path})
 	return r.ID, true, nil
 }
 
-// sumOf returns the checksum in a run's ID. It depends only on text and commit.
-func sumOf(id string) string {
+// checksumOf returns the checksum in a run's ID. It depends only on text and commit.
+func checksumOf(id string) string {
 	_, sum, _ := strings.Cut(id, "-")
 	return sum
 }

@@ -51,8 +51,8 @@ func (a *Annotation) check() error {
 	return nil
 }
 
-// changeOf returns the annotated change of a series. Runs of a fixed level do not count up to the time
-// To.
+// changeOf returns the annotated change of a series, with the annotation's verdict and reason. For a fixed change, To
+// is the time of the annotation: the runs up to then are ignored.
 func (a *Annotation) changeOf(k Key) (c Change, ok bool) {
 	i := slices.IndexFunc(a.Changes, func(c Change) bool { return c.Key == k })
 	if i < 0 {
@@ -76,7 +76,7 @@ func (s *Store) Annotate(a Annotation) error {
 		return fmt.Errorf("history: annotation: %w", err)
 	}
 	text = append(text, '\n')
-	return writeWhole(filepath.Join(s.dir, annotationsDir, a.Time.Format(timeForm)+"-"+checksum(text)[:12]+".json"), text)
+	return writeAtomically(filepath.Join(s.dir, annotationsDir, a.Time.Format(timeForm)+"-"+checksum(text)[:12]+".json"), text)
 }
 
 // Annotations returns all annotations by time. An unreadable file is an error: without its

@@ -13,7 +13,7 @@ import (
 const minLevelPoints = 4
 
 // A permutation test asks how often random orders of the points split as clearly as the real one. A
-// split is significant if the fraction is at most doubt.
+// split is significant if the fraction is at most significanceLevel.
 const (
 	permutations      = 999
 	significanceLevel = 0.001
@@ -23,7 +23,7 @@ const (
 // approach for multiple change point analysis of multivariate data, 2014) with an exponent of 1.
 type divider struct {
 	random *rand.Rand
-	// Buffers of divide: the distance of each point to those before it, and to the first ones.
+	// Buffers of maxEnergySplit: the distance of each point to those before it, and to the first ones.
 	before, first []float64
 	inverse       []float64 // 1/i at index i: a division takes as long as the rest of a step
 }
@@ -44,8 +44,8 @@ func (d *divider) changePoints(xs []float64, may []bool) []int {
 
 // bestSplit finds the best split of xs, and reports whether it is significant.
 func (d *divider) bestSplit(xs []float64, may []bool) (at int, ok bool) {
-	clipped := clip(xs)
-	at, score := d.divide(clipped, may)
+	clipped := clipOutliers(xs)
+	at, score := d.maxEnergySplit(clipped, may)
 	if at == 0 || score <= 0 {
 		return 0, false
 	}
@@ -57,7 +57,7 @@ func (d *divider) bestSplit(xs []float64, may []bool) (at int, ok bool) {
 	mixed, above := slices.Clone(clipped), 0
 	for range permutations {
 		d.random.Shuffle(len(mixed), func(i, j int) { mixed[i], mixed[j] = mixed[j], mixed[i] })
-		if _, s := d.divide(mixed, may); s >= score {
+		if _, s := d.maxEnergySplit(mixed, may); s >= score {
 			above++
 		}
 		// The real order counts as one of the permutations.
@@ -68,9 +68,9 @@ func (d *divider) bestSplit(xs []float64, may []bool) (at int, ok bool) {
 	return at, true
 }
 
-// divide returns the split with the largest energy distance: the distance between both sets, minus
+// maxEnergySplit returns the split with the largest energy distance: the distance between both sets, minus
 // the distances within them, scaled by their sizes. It returns 0 if no split is allowed.
-func (d *divider) divide(xs []float64, may []bool) (at int, score float64) {
+func (d *divider) maxEnergySplit(xs []float64, may []bool) (at int, score float64) {
 	n := len(xs)
 	d.before, d.first = append(d.before[:0], make([]float64, n)...), append(d.first[:0], make([]float64, n)...)
 	for i := range xs {
@@ -111,9 +111,9 @@ func (d *divider) divide(xs []float64, may []bool) (at int, score float64) {
 // outlierDeviations is how many standard deviations from the median a point still has its full weight.
 const outlierDeviations = 4
 
-// clip limits the distance of outliers, so that a single point cannot cause a split.
-func clip(xs []float64) []float64 {
-	reach := outlierDeviations * deviation(xs)
+// clipOutliers limits the distance of outliers, so that a single point cannot cause a split.
+func clipOutliers(xs []float64) []float64 {
+	reach := outlierDeviations * robustStdDev(xs)
 	if reach == 0 {
 		return xs
 	}
@@ -125,9 +125,9 @@ func clip(xs []float64) []float64 {
 	return out
 }
 
-// deviation estimates the standard deviation by the median distance of neighbours. A new level only
+// robustStdDev estimates the standard deviation by the median distance of neighbours. A new level only
 // affects one of these.
-func deviation(xs []float64) float64 {
+func robustStdDev(xs []float64) float64 {
 	steps := make([]float64, 0, len(xs))
 	for i := 1; i < len(xs); i++ {
 		steps = append(steps, math.Abs(xs[i]-xs[i-1]))

@@ -67,7 +67,7 @@ func (s *Store) packMonth(month string, all []runLocation) (int, error) {
 		return 0, nil
 	}
 	path := filepath.Join(s.dir, packsDir, month+"-"+checksum(b.Bytes())[:12]+".zip")
-	if err := writeWhole(path, b.Bytes()); err != nil {
+	if err := writeAtomically(path, b.Bytes()); err != nil {
 		return 0, err
 	}
 	// The folder of the packs may be new itself.
@@ -80,7 +80,7 @@ func (s *Store) packMonth(month string, all []runLocation) (int, error) {
 		if !ok {
 			continue
 		}
-		got, err := readEntry(runLocation{file: path, entry: k.id + ".txt"})
+		got, err := readPackEntry(runLocation{file: path, entry: k.id + ".txt"})
 		if err == nil && !bytes.Equal(got, want) {
 			err = errors.New("other bytes: expected those of the file, which is kept")
 		}

@@ -7,15 +7,14 @@ import (
 	"golang.org/x/perf/benchmath"
 )
 
-// minRankDistance is the least difference of the ranks of two levels in standard deviations. Equal levels
-// exceed it in one of a hundred cases.
-const minRankDistance = 2.58
+// minRankZ is the smallest z-score of a rank test for two levels to differ. Equal levels exceed it in one of a
+// hundred cases.
+const minRankZ = 2.58
 
-// effectiveDistance compares two adjacent levels by the Mann-Whitney test (1947), and returns the difference of
-// their ranks in standard deviations. The test assumes independent points. If neighbours are
-// correlated, for example because a machine is slow for days, the result shrinks to that of fewer
-// independent points.
-func effectiveDistance(before, after []float64) float64 {
+// rankZScore compares two adjacent levels by the Mann-Whitney test (1947), and returns the absolute z-score. The
+// test assumes independent points. If neighbours are correlated, for example because a machine is slow for days, the
+// result shrinks to that of fewer independent points.
+func rankZScore(before, after []float64) float64 {
 	sample := func(xs []float64) *benchmath.Sample {
 		return benchmath.NewSample(append([]float64(nil), xs...), &benchmath.DefaultThresholds)
 	}
@@ -42,7 +41,7 @@ func autocorrelation(levels ...[]float64) float64 {
 	n := 0
 	for _, xs := range levels {
 		last := 0.0
-		for i, x := range detrend(clip(xs)) {
+		for i, x := range detrend(clipOutliers(xs)) {
 			if squares += x * x; i > 0 {
 				products += x * last
 			}

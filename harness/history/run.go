@@ -77,6 +77,7 @@ func (r *Run) id(text []byte) string {
 	return r.Environment.Start.UTC().Format(timeForm) + "-" + checksum(slices.Concat([]byte(r.Environment.Commit+"\n"), text))[:12]
 }
 
+// checksum returns the SHA-256 of b in hexadecimal.
 func checksum(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
@@ -157,6 +158,7 @@ func NewRun(processes map[string]artifact.Environment) (Run, error) {
 	return Run{Environment: e}, nil
 }
 
+// diskOf returns the disk probe of an environment, which is empty if it was not measured.
 func diskOf(e *artifact.Environment) artifact.DiskProbe {
 	if e.Disk == nil {
 		return artifact.DiskProbe{}

@@ -138,7 +138,7 @@ func unitsOf(row *results.Row, match *regexp.Regexp) []string {
 	return units
 }
 
-// references returns the parts of the reference that affect the series and that every run has.
+// references returns the parts of the reference that can affect the series and that every run has.
 func (s *Series) references() (parts []string) {
 	if !measure.Timed(s.Unit) {
 		return nil
@@ -160,11 +160,11 @@ const maxNoiseRatio = 0.9
 // scaleByReference scales the values by the part of the reference that reduces the noise most, if one reduces
 // it enough. It also sets Noise.
 func (s *Series) scaleByReference() {
-	s.Noise = noise(s.values())
+	s.Noise = relativeNoise(s.values())
 	raw := s.Noise
 	for _, part := range s.references() {
 		scaled := s.scaledBy(part)
-		if n := noise(scaled); n < maxNoiseRatio*raw && n < s.Noise {
+		if n := relativeNoise(scaled); n < maxNoiseRatio*raw && n < s.Noise {
 			s.Noise, s.By = n, part
 			for i := range scaled {
 				s.Points[i].Value = scaled[i]
@@ -196,6 +196,7 @@ func (s *Series) scaledBy(part string) []float64 {
 	return times
 }
 
+// values returns the value of each point, scaled if By is set.
 func (s *Series) values() []float64 {
 	list := make([]float64, 0, len(s.Points))
 	for _, p := range s.Points {
@@ -204,7 +205,8 @@ func (s *Series) values() []float64 {
 	return list
 }
 
-func (s *Series) measured() []float64 {
+// measuredValues returns the unscaled value of each point.
+func (s *Series) measuredValues() []float64 {
 	list := make([]float64, 0, len(s.Points))
 	for _, p := range s.Points {
 		list = append(list, p.Measured)
@@ -212,18 +214,19 @@ func (s *Series) measured() []float64 {
 	return list
 }
 
-// noise estimates the standard deviation relative to the median. It uses the distances of neighbours, which a
+// relativeNoise estimates the standard deviation relative to the median. It uses the distances of neighbours, which a
 // change of the level hardly affects.
-func noise(xs []float64) float64 {
+func relativeNoise(xs []float64) float64 {
 	middle := math.Abs(median(xs))
 	if middle == 0 {
 		return 0
 	}
-	return deviation(xs) / middle
+	return robustStdDev(xs) / middle
 }
 
-// differences lists how the environments of two runs differ, except for the commit.
-func differences(a, b *artifact.Environment) (list []string) {
+// environmentDifferences lists the differences of two runs in Go version, kernel, virtualization and number of
+// processors.
+func environmentDifferences(a, b *artifact.Environment) (list []string) {
 	for _, one := range []struct{ name, before, after string }{
 		{"Go", a.Go, b.Go}, {"kernel", a.Kernel, b.Kernel}, {"virtual machine", a.Virtualization, b.Virtualization},
 		{"processors", strconv.Itoa(a.Cores), strconv.Itoa(b.Cores)},

@@ -35,7 +35,7 @@ func Create(dir string) (*Store, error) {
 	// Git must not change line ends, as the checksums cover them.
 	attributes := filepath.Join(dir, ".gitattributes")
 	if _, err := os.Stat(attributes); errors.Is(err, fs.ErrNotExist) {
-		if err := writeWhole(attributes, []byte("* -text\n")); err != nil {
+		if err := writeAtomically(attributes, []byte("* -text\n")); err != nil {
 			return nil, err
 		}
 	}
@@ -65,8 +65,8 @@ type Stored struct {
 	Results *results.Set
 }
 
-// Load reads up to last runs, in the order of time. It reports damaged files as problems and reads
-// the others. An error means that the folder cannot be read.
+// Load reads the latest runs, at most last, in the order of time. It reports damaged files as problems and reads the
+// others. An error means that the folder cannot be read.
 func (s *Store) Load(last int) ([]Stored, []results.Problem, error) {
 	all, problems, err := s.list()
 	if err != nil {
@@ -170,14 +170,14 @@ func (s *Store) readRun(k runLocation) (*Run, []byte, error) {
 // read returns the content of a run's file.
 func (s *Store) read(k runLocation) ([]byte, error) {
 	if k.entry != "" {
-		return readEntry(k)
+		return readPackEntry(k)
 	}
 	f, err := os.Open(k.file)
 	if errors.Is(err, fs.ErrNotExist) {
 		// It has been packed since the list was made.
 		all, _, err := s.list()
 		if i := slices.IndexFunc(all, func(x runLocation) bool { return x.id == k.id && x.entry != "" }); err == nil && i >= 0 {
-			return readEntry(all[i])
+			return readPackEntry(all[i])
 		}
 	}
 	if err != nil {
@@ -187,7 +187,8 @@ func (s *Store) read(k runLocation) ([]byte, error) {
 	return readBounded(f)
 }
 
-func readEntry(k runLocation) ([]byte, error) {
+// readPackEntry returns the content of a run's file in a pack.
+func readPackEntry(k runLocation) ([]byte, error) {
 	z, err := zip.OpenReader(k.file)
 	if err != nil {
 		return nil, fmt.Errorf("%w: expected a pack of runs", err)
@@ -204,6 +205,7 @@ func readEntry(k runLocation) ([]byte, error) {
 // maxFile allows for the largest text that package results reads, and its header.
 const maxFile = results.MaxFileBytes + 1<<20
 
+// readBounded reads all of r. It returns an error if there are more than maxFile bytes.
 func readBounded(r io.Reader) ([]byte, error) {
 	file, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {
@@ -215,8 +217,8 @@ func readBounded(r io.Reader) ([]byte, error) {
 	return file, nil
 }
 
-// writeWhole writes a file durably, and creates its folder.
-func writeWhole(path string, content []byte) error {
+// writeAtomically writes a file atomically and durably, and creates its folder.
+func writeAtomically(path string, content []byte) error {
 	err := os.MkdirAll(filepath.Dir(path), 0o777)
 	if err == nil {
 		err = wholefile.Write(path, func(w io.Writer) error {

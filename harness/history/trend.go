@@ -84,7 +84,7 @@ type Change struct {
 	To   string `json:"to"`
 }
 
-// New reports whether the change is a confirmed regression without an annotation.
+// New reports whether the change is a regression that still holds and has no annotation.
 func (c *Change) New() bool { return c.State == StateRegressed }
 
 // maxCauses bounds the commands that Causes returns.
@@ -132,7 +132,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 				}
 			}
 		}
-		for _, c := range s.changes(about) {
+		for _, c := range s.unannotatedChanges(about) {
 			if c.New() && s.Points[len(s.Points)-1].Run < runs[max(0, len(runs)-LeastPoints)].ID {
 				c.State = StateGone
 			}
@@ -145,8 +145,8 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 	return t
 }
 
-// changes finds the changes of a series that annotations do not cover.
-func (s *Series) changes(annotated []Change) (list []Change) {
+// unannotatedChanges finds the changes of a series that annotations do not cover.
+func (s *Series) unannotatedChanges(annotated []Change) (list []Change) {
 	part := *s
 	part.Points = nil
 	for _, p := range s.Points {
@@ -166,8 +166,8 @@ func (s *Series) changes(annotated []Change) (list []Change) {
 	return append(list, part.findChanges(true)...)
 }
 
-// findChanges looks for changes in points between two annotations. today says whether these include the
-// latest points.
+// findChanges returns the steps and drifts of a series that has the points between two annotations. today says whether
+// these include the latest points.
 func (s *Series) findChanges(today bool) (list []Change) {
 	n := len(s.Points)
 	if n < LeastPoints {
@@ -217,7 +217,8 @@ func (s *Series) stepChanges(xs []float64, edges []int, may []bool, now []float6
 	return list
 }
 
-// drift returns one change for all levels between the edges, if a line fits them better.
+// drift returns a single change for all levels between the edges, if a straight line fits the points better than these
+// levels.
 func (s *Series) drift(xs []float64, edges []int) (Change, bool) {
 	if !isDrift(xs, edges, classOf(s.Unit).floor()) {
 		return Change{}, false
@@ -235,7 +236,7 @@ func (s *Series) newChange(before, after float64, at, early, late int) Change {
 		Key: s.Key, Machine: s.Machine, By: s.By, Before: before, After: after, Effect: effect(before, after),
 		Worse: s.better != 0 && (after < before) == (s.better > 0),
 		Good:  s.Points[early-1].Commit, Bad: s.Points[late].Commit, Time: p.run.Environment.Start, From: p.Run, To: p.Run,
-		Also: differences(&s.Points[at-1].run.Environment, &p.run.Environment),
+		Also: environmentDifferences(&s.Points[at-1].run.Environment, &p.run.Environment),
 	}
 	c.ID = "t" + checksum(fmt.Appendf(nil, "%+v %s %s", s.Key, s.Machine, p.Run))[:7]
 	return c
@@ -246,14 +247,14 @@ func (s *Series) newChange(before, after float64, at, early, late int) Change {
 func (s *Series) classify(c *Change, edges []int, now []float64) State {
 	of := func(xs []float64) (before, after []float64) { return xs[edges[0]:edges[1]], xs[edges[1]:edges[2]] }
 	for _, part := range s.references() {
-		if before, after := of(s.referenceTimes(part)); effectiveDistance(before, after) < minRankDistance {
+		if before, after := of(s.referenceTimes(part)); rankZScore(before, after) < minRankZ {
 			continue
 		}
 		// The reference changed as well. Compare the values with and without division by it: if the
 		// change is less than half as large in one of them, the machine is the cause.
 		other := s.scaledBy(part)
 		if s.By == part {
-			other = s.measured()
+			other = s.measuredValues()
 		}
 		before, after := of(other)
 		if e := effect(median(before), median(after)); e*c.Effect <= 0 || math.Abs(e) < math.Abs(c.Effect)/2 {
@@ -276,10 +277,10 @@ func (s *Series) classify(c *Change, edges []int, now []float64) State {
 // differ by rank and by the floor.
 func confirmedEdges(xs []float64, edges []int, floor float64) []int {
 	for {
-		weakest, least := 0, minRankDistance
+		weakest, least := 0, minRankZ
 		for i := 1; i < len(edges)-1; i++ {
 			before, after := xs[edges[i-1]:edges[i]], xs[edges[i]:edges[i+1]]
-			sure := effectiveDistance(before, after)
+			sure := rankZScore(before, after)
 			if math.Abs(effect(median(before), median(after))) < floor {
 				sure = 0
 			}

@@ -16,6 +16,7 @@ const (
 	counterClass              // counts per operation
 )
 
+// floor returns the smallest relative change that counts.
 func (c class) floor() float64 {
 	return [...]float64{results.SpeedFloor, results.TailFloor, results.CounterFloor}[c]
 }

@@ -64,10 +64,11 @@ func (c *FS) restore(name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append([]byte(nil), data...)) // which may scribble on it
+	_, err = f.Write(append([]byte(nil), data...)) // Write may modify its argument
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+// clean returns the key of a path in FS.files.
 func clean(name string) string { return strings.TrimPrefix(path.Clean(name), "/") }
 
 // openForWriting wraps the result of opening a file for writing, so that its writes are durable only after a sync. created says that
@@ -106,7 +107,8 @@ func (c *FS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs
 	return c.OpenReadWrite(to, category)
 }
 
-// changeNames applies a change of file names to the cache and to the disk.
+// changeNames repeats a change of file names on the disk, by calling disk, if it has succeeded in the cache. cache is
+// the error of that change, which it returns.
 func (c *FS) changeNames(cache error, disk func()) error {
 	if cache == nil {
 		c.mu.Lock()
@@ -176,6 +178,7 @@ func (f *openFile) WriteAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
+// markDirty marks the pages of n bytes from the offset at as dirty.
 func (f *openFile) markDirty(at int64, n int) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
@@ -188,6 +191,7 @@ func (f *openFile) SyncData() error { return f.Sync() }
 
 func (f *openFile) SyncTo(int64) (bool, error) { return true, f.Sync() }
 
+// Sync copies the dirty pages to the disk. If the sync fails, the pages become clean without being copied, as on Linux.
 func (f *openFile) Sync() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()

@@ -18,13 +18,13 @@ type Capacity struct {
 	Rate results.Summary
 	// Vain is the number of further searches that found no load within the service level.
 	Vain int
-	// Broke is the lowest load that did not keep it, 0 if none was tried.
+	// Broke is the lowest load that missed the service level, 0 if none was tried.
 	Broke float64
 	// Level is the service level in words.
 	Level string
 	// Uneven is the coefficient of variation of the load of the nodes, 0 if unknown.
 	Uneven float64
-	// Processors is how many were busy at Rate, 0 if it is not known.
+	// Processors is the number of busy processors at Rate, 0 if it is not known.
 	Processors float64
 }
 
@@ -70,6 +70,7 @@ func Capacities(set *results.Set, p99 time.Duration) (list []Capacity) {
 	return list
 }
 
+// capacityOf returns the capacity of a row whose samples reached these rates.
 func capacityOf(row *results.Row, rates []float64) Capacity {
 	c := Capacity{Package: row.Package, Name: row.Name, Procs: row.Procs, Rate: results.Summarize(rates), Uneven: row.Median("load-cv")}
 	c.Processors = c.Rate.Median * row.Median("cpu-ns/op") / 1e9
@@ -99,7 +100,7 @@ func (c *Capacity) LowerBound() float64 {
 // Headroom returns the share of the capacity that a load leaves free. It is negative if the load is too high.
 func (c *Capacity) Headroom(load float64) float64 { return 1 - load/c.LowerBound() }
 
-// minNodes can lose one and still have a majority of three replicas.
+// minNodes is the smallest cluster that survives the loss of a node.
 const minNodes = 3
 
 // Nodes returns how many machines a load needs if one of them can fail. The capacity is that of the given

@@ -85,7 +85,7 @@ func NewForecast(loads []Load) (*Forecast, error) {
 	return f, nil
 }
 
-// fit fits a line to the loads by linear regression, with the deviation from it.
+// fit fits a line to the loads by least squares, and computes the standard deviation of the residuals.
 func fit(loads []Load) (*Forecast, error) {
 	if len(loads) < MinLoads {
 		return nil, fmt.Errorf("%d loads: expected %d at least for a forecast", len(loads), MinLoads)
@@ -114,8 +114,10 @@ func fit(loads []Load) (*Forecast, error) {
 	return f, nil
 }
 
+// day returns the days from the first load to t.
 func (f *Forecast) day(t time.Time) float64 { return t.Sub(f.origin).Hours() / 24 }
 
+// valueAt returns the fitted load at t.
 func (f *Forecast) valueAt(t time.Time) float64 { return f.start + f.PerDay*(f.day(t)-f.mean) }
 
 // backtest returns the error of the method on this history: it predicts the last third of the loads from the

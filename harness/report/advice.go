@@ -78,7 +78,8 @@ var profileTitles = map[string]string{
 	"cpu.pprof": "Where processor time goes", "block.pprof": "Where goroutines wait", "mutex.pprof": "Which functions hold contended locks",
 }
 
-// addAdvice adds the bottlenecks that the rules of package advice find.
+// addAdvice adds the bottlenecks that the rules of package advice find, and the questions of its guide. chosen are the
+// cases whose artifacts are read.
 func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 	type family struct {
 		pkg, base string
@@ -212,12 +213,12 @@ func (b *builder) evidenceOf(r row) *Evidence {
 // factNumber formats the value of a fact.
 func factNumber(f advice.Fact) Number {
 	if f.Unit == "1" {
-		return Number{scale3(f.Value), ""}
+		return Number{threeDigits(f.Value), ""}
 	}
-	return number(f.Value, f.Unit)
+	return formatNumber(f.Value, f.Unit)
 }
 
-// blocks draw a line of text, the lowest first.
+// blocks are the characters of a sparkline, the lowest first.
 var blocks = []rune("▁▂▃▄▅▆▇█")
 
 // sparkline draws values over time as a line of text, for reports without charts.

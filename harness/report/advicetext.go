@@ -48,7 +48,7 @@ func listFacts(list []advice.Fact) string {
 }
 
 func changeText(c advice.Change) string {
-	return fmt.Sprintf("%s %v → %v (%s)", escape(unitTitle(c.Unit)), number(c.From, c.Unit), number(c.To, c.Unit), escape(c.How))
+	return fmt.Sprintf("%s %v → %v (%s)", escape(unitTitle(c.Unit)), formatNumber(c.From, c.Unit), formatNumber(c.To, c.Unit), escape(c.How))
 }
 
 // text describes the result of the what-if run, "" if there was none.
@@ -59,9 +59,10 @@ func (o *Outcome) text(unit string) string {
 	case o.Pairs == 0:
 		return "; " + escape(o.Verdict)
 	}
-	return fmt.Sprintf("; measured %v → %v in %s: %s", number(o.From, unit), number(o.To, unit), plural.Of(o.Pairs, "pair"), escape(o.Verdict))
+	return fmt.Sprintf("; measured %v → %v in %s: %s", formatNumber(o.From, unit), formatNumber(o.To, unit), plural.Of(o.Pairs, "pair"), escape(o.Verdict))
 }
 
+// markdown writes the question with its facts, steps, sparklines and profiles as Markdown.
 func (p *Path) markdown(s *strings.Builder) {
 	fmt.Fprintf(s, "**%s** %s", escape(p.Question), escape(p.Name))
 	if len(p.Facts) > 0 {
@@ -71,7 +72,7 @@ func (p *Path) markdown(s *strings.Builder) {
 	if len(p.Steps) > 0 {
 		s.WriteString("| size | throughput | over the first | mean latency |\n|---|--:|--:|--:|\n")
 		for _, x := range p.Steps {
-			fmt.Fprintf(s, "| %s | %v | %v | %v |\n", escape(x.Size), number(x.Rate, "ops/s"), number(x.Factor, "1"), number(x.Latency, "ns"))
+			fmt.Fprintf(s, "| %s | %v | %v | %v |\n", escape(x.Size), formatNumber(x.Rate, "ops/s"), formatNumber(x.Factor, "1"), formatNumber(x.Latency, "ns"))
 		}
 		s.WriteByte('\n')
 	}
@@ -80,15 +81,15 @@ func (p *Path) markdown(s *strings.Builder) {
 		for _, c := range p.Charts {
 			panel := p.evidence.Series[c.Panel]
 			for _, l := range panel.Lines {
-				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", escape(panel.Title), escape(l.Name), sparkline(l.Values), number(joinIntervals(l.Values, "gauge"), panel.Unit))
+				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", escape(panel.Title), escape(l.Name), sparkline(l.Values), formatNumber(joinIntervals(l.Values, "gauge"), panel.Unit))
 			}
 		}
 		s.WriteByte('\n')
 	}
 	for _, x := range p.Profiles {
-		fmt.Fprintf(s, "| %s | %v |\n|---|--:|\n", escape(x.Title), number(x.Total, "ns"))
+		fmt.Fprintf(s, "| %s | %v |\n|---|--:|\n", escape(x.Title), formatNumber(x.Total, "ns"))
 		for _, f := range x.Top {
-			fmt.Fprintf(s, "| %s | %v |\n", escape(f.Name), number(f.Share, "share"))
+			fmt.Fprintf(s, "| %s | %v |\n", escape(f.Name), formatNumber(f.Share, "share"))
 		}
 		s.WriteByte('\n')
 	}

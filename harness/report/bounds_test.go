@@ -183,6 +183,6 @@ func TestNumbers(t *testing.T) {
 		{768, "disk-B/op", "768 B"}, {2048, "B/op", "2.05 kB"}, {1e10, "peak-heap-B", "10.0 GB"},
 		{576.5, "exact-wire-B/op", "576.5 B"}, {8, "exact-msgs/op", "8"}, {205, "allocs/op", "205"}, {0.16, "fsyncs/op", "0.16"}, {0.1046, "load-cv", "10.5 %"}, {6e-7, "load-cv", "< 0.1 %"}, {0, "dip", "0.0 %"}, {12345, "allocs/op", "12.3 k"},
 	} {
-		require.Equal(t, c.want, strings.ReplaceAll(number(c.v, c.unit).String(), "\u202f", " "), "%v %s", c.v, c.unit)
+		require.Equal(t, c.want, strings.ReplaceAll(formatNumber(c.v, c.unit).String(), "\u202f", " "), "%v %s", c.v, c.unit)
 	}
 }

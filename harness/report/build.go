@@ -21,7 +21,7 @@ type Input struct {
 	Set *results.Set
 	// Entries are the baselines to judge by; none gives no verdict.
 	Entries []*baseline.Entry
-	// Artifacts has the artifacts of the same runs, nil if there are none. Build removes its samples: see
+	// Artifacts has the artifacts of the same runs, nil if there are none. Build marks its samples as bound: see
 	// artifact.Tree.Bind.
 	Artifacts *artifact.Tree
 	// Sources name the files of results.
@@ -35,8 +35,8 @@ func Build(in Input) (*Model, error) {
 	m := &Model{Schema: Schema, Made: in.Made.UTC().Truncate(time.Second), Sources: in.Sources, Modes: []string{}, Samples: len(in.Set.Samples)}
 	in.Set = withMissing(in.Set, in.Artifacts)
 	b := &builder{in: in, model: m, machines: map[results.Machine]int{}, ids: map[rowID]string{}}
-	rows := b.rows()
-	b.machineFacts()
+	rows := b.groupRows()
+	b.addMachineFacts()
 	b.judge()
 	b.bindArtifacts()
 	chosen := b.chooseCharts(rows)
@@ -52,7 +52,7 @@ func Build(in Input) (*Model, error) {
 		}
 	}
 	b.sortSubsystems()
-	b.notices()
+	b.addNotices()
 	m.Noise = precisionNotice(m)
 	m.Evidence = b.evidenceText(len(chosen))
 	return m, nil
@@ -93,8 +93,9 @@ type row struct {
 	id      string
 }
 
-// rows groups the samples by machine and benchmark. Samples of different machines must not share a median.
-func (b *builder) rows() []row {
+// groupRows groups the samples by machine and benchmark, and gives each row its ID. It also sets the machines, the
+// modes and the number of cases in the model. Samples of different machines must not share a median.
+func (b *builder) groupRows() []row {
 	var sets []*results.Set
 	for _, s := range b.in.Set.Samples {
 		i, ok := b.machines[s.Machine]
@@ -146,7 +147,7 @@ func (b *builder) judge() {
 		return cmp.Or(slices.Index(verdictOrder, x.Verdict)-slices.Index(verdictOrder, y.Verdict),
 			slices.Index(kindOrder, x.Kind)-slices.Index(kindOrder, y.Kind))
 	})
-	b.model.Verdict = verdict(findings)
+	b.model.Verdict = summarizeFindings(findings)
 }
 
 // The order of expectations: missed, inconclusive, then met ones; service levels before counters.
@@ -155,8 +156,8 @@ var (
 	kindOrder    = []baseline.Kind{baseline.Level, baseline.Scaling, baseline.Band}
 )
 
-// verdict summarizes findings in a sentence.
-func verdict(findings []baseline.Finding) Verdict {
+// summarizeFindings summarizes findings in a sentence.
+func summarizeFindings(findings []baseline.Finding) Verdict {
 	count := map[baseline.Verdict]int{}
 	for _, f := range findings {
 		count[f.Verdict]++
@@ -213,8 +214,8 @@ func countsInWords(count map[baseline.Verdict]int) string {
 	return strings.Join(parts, "; ") + "."
 }
 
-// quantity converts a summary. Values that JSON cannot represent become absent.
-func quantity(unit string, s results.Summary) Quantity {
+// newQuantity converts a summary. An unbounded interval is left out, because JSON cannot represent it.
+func newQuantity(unit string, s results.Summary) Quantity {
 	q := Quantity{Unit: unit, N: s.N, Median: s.Median}
 	if s.Bounded() {
 		q.Low, q.High = &s.Low, &s.High
@@ -249,7 +250,7 @@ func (b *builder) addRow(r row, charts bool) error {
 		}
 	}
 	for _, u := range units {
-		q := quantity(u, results.Summarize(values[u]))
+		q := newQuantity(u, results.Summarize(values[u]))
 		if b.in.Set.Declares(u) && !measure.Known(u) {
 			q.Better = map[int]string{1: "higher", -1: "lower"}[b.in.Set.Better(u)]
 		}
@@ -260,7 +261,7 @@ func (b *builder) addRow(r row, charts bool) error {
 	}
 	c.Command = r.RerunCommand(seed).String()
 	if charts {
-		e, err := b.evidence(r)
+		e, err := b.readEvidence(r)
 		if err != nil {
 			return fmt.Errorf("report: %w", err)
 		}

@@ -75,8 +75,8 @@ func (b *builder) chooseCharts(rows []row) map[string]bool {
 	return chosen
 }
 
-// evidence reads the artifacts of a case.
-func (b *builder) evidence(r row) (*Evidence, error) {
+// readEvidence reads the artifacts of a case.
+func (b *builder) readEvidence(r row) (*Evidence, error) {
 	sample, ordinal := b.medianSample(r)
 	f := b.bound[sample]
 	e := &Evidence{Start: f.Sample.Start.UTC(), Seed: f.Sample.Seed, Commit: f.Sample.Commit, Sample: "the only sample"}

@@ -32,7 +32,7 @@ func Style() string { return string(webpage.Style()) }
 var page = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("page").Funcs(template.FuncMap{
 		"sign": verdictSign, "title": unitTitle,
-		"number":   number,
+		"number":   formatNumber,
 		"fact":     factNumber,
 		"grids":    grids,
 		"plain":    func(n Number) string { return n.String() },
@@ -44,8 +44,8 @@ var page = sync.OnceValue(func() *template.Template {
 		"bar":      marginBar,
 		"meter":    meterCell,
 		"plural":   plural.Of,
-		"interval": func(e Expectation) string { return e.interval() },
-		"margin":   func(e Expectation) string { return e.margin() },
+		"interval": func(e Expectation) string { return e.intervalText() },
+		"margin":   func(e Expectation) string { return e.marginText() },
 		"span":     Quantity.intervalEnds,
 		"inc":      func(i int) int { return i + 1 },
 	}).Parse(pageText))
@@ -132,12 +132,13 @@ type bar struct {
 	Kept, Over  bool    // Over: longer than the available width
 }
 
+// marginBar returns the bar of an expectation's margin, nil if there is none to draw.
 func marginBar(e Expectation) *bar {
 	if e.Margin == nil {
 		return nil
 	}
 	if e.Kind == baseline.Band && *e.Margin == 0 && e.Verdict == baseline.Pass {
-		return nil // a band without width is kept or not
+		return nil // an exact band has no margin
 	}
 	share := math.Max(-1, math.Min(1, *e.Margin))
 	b := &bar{Kept: *e.Margin >= 0, Over: math.Abs(*e.Margin) > 1, Left: 50, Width: math.Round(500*math.Abs(share)) / 10}
@@ -152,5 +153,5 @@ func meterCell(v *float64, unit string) Number {
 	if v == nil {
 		return Number{"–", ""}
 	}
-	return number(*v, unit)
+	return formatNumber(*v, unit)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
 
-// machineFacts adds a description of the machines from the artifacts.
-func (b *builder) machineFacts() {
+// addMachineFacts adds a description of the machines from the artifacts.
+func (b *builder) addMachineFacts() {
 	if b.in.Artifacts == nil {
 		return
 	}
@@ -102,8 +102,8 @@ func valueRange(list []artifact.Environment, unit string, of func(artifact.Envir
 	switch {
 	case low > high:
 		return ""
-	case number(low, unit) == number(high, unit):
-		return number(low, unit).String()
+	case formatNumber(low, unit) == formatNumber(high, unit):
+		return formatNumber(low, unit).String()
 	}
-	return number(low, unit).String() + " to " + number(high, unit).String()
+	return formatNumber(low, unit).String() + " to " + formatNumber(high, unit).String()
 }

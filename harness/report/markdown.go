@@ -75,6 +75,7 @@ func (m *Model) markdownBaselines(s *strings.Builder) {
 	}
 }
 
+// markdownExpectations writes a table of expectations, truncated at half of maxMarkdown.
 func markdownExpectations(s *strings.Builder, list []*Expectation) {
 	if len(list) == 0 {
 		return
@@ -90,7 +91,7 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 			note = ": " + e.Note
 		}
 		fmt.Fprintf(s, "| %s %s | %s%s | %s | %s | %s | %s | %d |\n", verdictSign(string(e.Verdict)), e.Verdict, escape(e.Baseline), escape(note),
-			escape(e.measured()), escape(e.Expected), escape(e.Unit), e.margin(), e.Samples)
+			escape(e.measuredText()), escape(e.Expected), escape(e.Unit), e.marginText(), e.Samples)
 	}
 	s.WriteByte('\n')
 }
@@ -123,6 +124,7 @@ func (m *Model) markdownSubsystems(s *strings.Builder) (left int) {
 	return left
 }
 
+// markdown writes the table as Markdown.
 func (g *grid) markdown(s *strings.Builder) {
 	s.WriteString(strings.TrimRight("| "+g.Title, " "))
 	line := "|---"
@@ -159,6 +161,7 @@ func (g *grid) markdown(s *strings.Builder) {
 	s.WriteByte('\n')
 }
 
+// markdownMachines writes the machines, and the sentences on noise and charts.
 func (m *Model) markdownMachines(s *strings.Builder) {
 	s.WriteString("### Machine\n\n")
 	for _, x := range m.Machines {

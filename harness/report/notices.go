@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// notices collects the problems that a reader must know before any result.
-func (b *builder) notices() {
+// addNotices collects the problems that a reader must know before any result.
+func (b *builder) addNotices() {
 	add := func(kind, where, format string, args ...any) {
 		b.model.Notices = append(b.model.Notices, Notice{Kind: kind, Where: where, Text: fmt.Sprintf(format, args...)})
 	}
@@ -41,11 +41,11 @@ func (b *builder) notices() {
 		}
 		add("skipped", where, "A sample of %s is missing: %s", s.Name, s.Why)
 	}
-	b.findings(add)
+	b.addFindings(add)
 }
 
-// findings adds the findings of the harness. Equal findings of several samples are added once.
-func (b *builder) findings(add func(kind, where, format string, args ...any)) {
+// addFindings adds the findings of the harness. Equal findings of several samples are added once.
+func (b *builder) addFindings(add func(kind, where, format string, args ...any)) {
 	type finding struct{ reason, text string }
 	var order []finding
 	samples := map[finding][]*results.Sample{}
@@ -70,9 +70,9 @@ func (b *builder) findings(add func(kind, where, format string, args ...any)) {
 	}
 }
 
-// spread returns half the width of the confidence interval relative to the median. ok is false if there is no
+// relativeSpread returns half the width of the confidence interval relative to the median. ok is false if there is no
 // interval.
-func (q Quantity) spread() (share float64, ok bool) {
+func (q Quantity) relativeSpread() (share float64, ok bool) {
 	if q.Low == nil || q.High == nil || q.Median == 0 {
 		return 0, false
 	}
@@ -96,7 +96,7 @@ func precisionNotice(m *Model) string {
 				if !ok {
 					continue
 				}
-				if s, bounded := q.spread(); bounded {
+				if s, bounded := q.relativeSpread(); bounded {
 					spreads = append(spreads, s)
 				} else {
 					few++

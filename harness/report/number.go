@@ -15,7 +15,7 @@ type Number struct{ Digits, Unit string }
 
 // NumberOf formats a value with three significant digits, and a count exactly.
 func NumberOf(v float64, unit string) Number {
-	n := number(v, unit)
+	n := formatNumber(v, unit)
 	if v == math.Trunc(v) && math.Abs(v) < 1000 && !isNanoseconds(unit) && !slices.Contains(shares, unit) {
 		n.Digits = strconv.FormatFloat(v, 'f', -1, 64)
 	}
@@ -36,37 +36,37 @@ var prefixes = []struct {
 	name string
 }{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e3, "k"}}
 
-// number formats a value with three significant digits, in a suitable multiple of its unit. Shares are in
+// formatNumber formats a value with three significant digits, in a suitable multiple of its unit. Shares are in
 // percent.
-func number(v float64, unit string) Number {
+func formatNumber(v float64, unit string) Number {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return Number{"?", ""}
 	}
 	switch {
 	case strings.HasPrefix(unit, "exact-") && math.Abs(v) < 1e6:
-		// Every digit of these counts.
+		// Exact counters keep all digits.
 		n := Number{strconv.FormatFloat(v, 'f', -1, 64), ""}
 		if isBytes(unit) {
 			n.Unit = "B"
 		}
 		return n
 	case isNanoseconds(unit):
-		return duration(v)
+		return formatNanoseconds(v)
 	case slices.Contains(shares, unit):
 		if v > 0 && v < 5e-4 {
 			return Number{"< 0.1", "%"}
 		}
 		return Number{fmt.Sprintf("%.1f", 100*v), "%"}
 	case unit == "MB/s":
-		return Number{scale3(v), "MB/s"}
+		return Number{threeDigits(v), "MB/s"}
 	case isBytes(unit):
-		return prefixed(v, "B")
+		return withSIPrefix(v, "B")
 	case strings.HasSuffix(unit, "/s"):
-		return prefixed(v, "/s")
+		return withSIPrefix(v, "/s")
 	case math.Abs(v) >= 1e4:
-		return prefixed(v, "")
+		return withSIPrefix(v, "")
 	}
-	return Number{scale3(v), ""}
+	return Number{threeDigits(v), ""}
 }
 
 // shares are units that are read in percent, like the limits on them.
@@ -82,30 +82,31 @@ func isBytes(unit string) bool {
 	return unit == "B" || strings.HasSuffix(unit, "-B") || strings.HasPrefix(unit, "B/") || strings.Contains(unit, "-B/")
 }
 
-// duration formats nanoseconds.
-func duration(ns float64) Number {
+// formatNanoseconds formats nanoseconds.
+func formatNanoseconds(ns float64) Number {
 	for _, u := range []struct {
 		size float64
 		name string
 	}{{1e9, "s"}, {1e6, "ms"}, {1e3, "µs"}} {
 		if math.Abs(ns) >= u.size*0.9995 {
-			return Number{scale3(ns / u.size), u.name}
+			return Number{threeDigits(ns / u.size), u.name}
 		}
 	}
-	return Number{scale3(ns), "ns"}
+	return Number{threeDigits(ns), "ns"}
 }
 
-func prefixed(v float64, unit string) Number {
+// withSIPrefix formats a value with three significant digits and a decimal prefix before its unit.
+func withSIPrefix(v float64, unit string) Number {
 	for _, p := range prefixes {
 		if math.Abs(v) >= p.size*0.9995 {
-			return Number{scale3(v / p.size), p.name + unit}
+			return Number{threeDigits(v / p.size), p.name + unit}
 		}
 	}
-	return Number{scale3(v), unit}
+	return Number{threeDigits(v), unit}
 }
 
-// scale3 formats three significant digits without an exponent.
-func scale3(v float64) string {
+// threeDigits formats three significant digits without an exponent.
+func threeDigits(v float64) string {
 	a := math.Abs(v)
 	switch {
 	case v == 0:

@@ -23,7 +23,8 @@ func (m *Model) Project() string {
 	return Project(packages)
 }
 
-// Project returns the common folder of some packages, or the name of this database.
+// Project returns the name of the project that has these packages: "PhantomDB" for this module, otherwise their common
+// path, or "Benchmarks" if they have none.
 func Project(packages []string) string {
 	var common []string
 	for i, pkg := range packages {
@@ -44,7 +45,7 @@ func Project(packages []string) string {
 	return cmp.Or(name, "Benchmarks")
 }
 
-// facts describes what was measured and where, without unknown facts.
+// facts returns the facts of the report's headline: the modes, and the numbers of cases and samples.
 func (m *Model) facts() []string {
 	var list []string
 	if !m.Plain() {
@@ -53,7 +54,7 @@ func (m *Model) facts() []string {
 	return append(list, plural.Of(m.Cases, "case"), plural.Of(m.Samples, "sample"))
 }
 
-// Where describes a machine, without unknown facts.
+// Where describes a machine in one line, without unknown facts.
 func (m Machine) Where() string {
 	var list []string
 	for _, one := range []struct{ before, text string }{{"", strings.TrimSpace(m.CPU)}, {"", strings.Trim(m.OS+"/"+m.Arch, "/")}, {"data on ", m.FileSystem}} {

@@ -57,8 +57,7 @@ func subsystemTitle(name string) string {
 	return name
 }
 
-// sortSubsystems sorts the subsystems in a fixed order, unknown ones last, and shortens the names of their
-// cases.
+// sortSubsystems sorts the subsystems in a fixed order, unknown ones last, and shortens the names of their cases.
 func (b *builder) sortSubsystems() {
 	place := func(name string) int {
 		i := slices.IndexFunc(subsystems, func(f struct{ name, title string }) bool { return f.name == name })

@@ -111,7 +111,7 @@ func newGrid(x *Benchmark, name string, units []string, first bool) grid {
 		for i, u := range units {
 			var one gridCell
 			if q, ok := c.Get(u); ok {
-				one = gridCell{Number: number(q.Median, u), Note: q.intervalText()}
+				one = gridCell{Number: formatNumber(q.Median, u), Note: q.intervalText()}
 				if q.N < c.Samples {
 					one.Few = fmt.Sprintf("n = %d", q.N)
 				}
@@ -138,7 +138,7 @@ func (q Quantity) intervalText() string {
 	if q.Low == nil || q.High == nil {
 		return fmt.Sprintf("n = %d", q.N)
 	}
-	return fmt.Sprintf("%v to %v, n = %d", number(*q.Low, q.Unit), number(*q.High, q.Unit), q.N)
+	return fmt.Sprintf("%v to %v, n = %d", formatNumber(*q.Low, q.Unit), formatNumber(*q.High, q.Unit), q.N)
 }
 
 // intervalEnds formats the ends of the confidence interval.
@@ -149,7 +149,7 @@ func (q Quantity) intervalEnds() string {
 	case *q.Low == *q.High:
 		return "no spread"
 	}
-	return fmt.Sprintf("%v to %v", number(*q.Low, q.Unit), number(*q.High, q.Unit))
+	return fmt.Sprintf("%v to %v", formatNumber(*q.Low, q.Unit), formatNumber(*q.High, q.Unit))
 }
 
 // noiseText describes the relative width of the main quantity's confidence interval.
@@ -158,7 +158,7 @@ func (c *Case) noiseText() string {
 	if !ok {
 		q, ok = c.Get("ns/op")
 	}
-	if s, bounded := q.spread(); ok && bounded {
+	if s, bounded := q.relativeSpread(); ok && bounded {
 		return fmt.Sprintf("±%.2g %%", 100*s)
 	}
 	return "–"
@@ -200,7 +200,7 @@ func (g *grid) drawLatencyRanges() {
 		}
 	}
 	g.RangeAt = slices.IndexFunc(g.Columns, func(c column) bool { return unitGroup(c.Unit) == latencyGroup })
-	g.Axis = fmt.Sprintf("%v to %v", duration(math.Pow(10, from)), duration(math.Pow(10, to)))
+	g.Axis = fmt.Sprintf("%v to %v", formatNanoseconds(math.Pow(10, from)), formatNanoseconds(math.Pow(10, to)))
 }
 
 // verdictSign returns the symbol of a verdict, because colours alone are not accessible.
@@ -216,32 +216,32 @@ func verdictSign(v string) string {
 	return "–"
 }
 
-// measured formats the value that was compared with the expectation.
-func (e *Expectation) measured() string {
+// measuredText formats the value that was compared with the expectation.
+func (e *Expectation) measuredText() string {
 	if e.Value == nil {
 		return "–"
 	}
-	s := number(*e.Value, e.Unit).String()
-	if i := e.interval(); i != "" {
+	s := formatNumber(*e.Value, e.Unit).String()
+	if i := e.intervalText(); i != "" {
 		s += " (" + i + ")"
 	}
 	return s
 }
 
-// interval formats the ends of the confidence interval, if they differ.
-func (e *Expectation) interval() string {
+// intervalText formats the ends of the confidence interval, if they differ.
+func (e *Expectation) intervalText() string {
 	if e.Low == nil || e.High == nil {
 		return ""
 	}
-	low, high := number(*e.Low, e.Unit), number(*e.High, e.Unit)
+	low, high := formatNumber(*e.Low, e.Unit), formatNumber(*e.High, e.Unit)
 	if low == high {
 		return ""
 	}
 	return fmt.Sprintf("%v to %v", low, high)
 }
 
-// margin formats the margin with its sign.
-func (e *Expectation) margin() string {
+// marginText formats the margin with its sign.
+func (e *Expectation) marginText() string {
 	if marginBar(*e) == nil {
 		return "–"
 	}

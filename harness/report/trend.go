@@ -95,7 +95,7 @@ var (
 	trendText string
 	trendPage = sync.OnceValue(func() *template.Template {
 		return template.Must(template.New("trend").Funcs(template.FuncMap{
-			"css": webpage.Style, "sign": verdictSign, "number": number, "short": shortPackage, "title": unitTitle,
+			"css": webpage.Style, "sign": verdictSign, "number": formatNumber, "short": shortPackage, "title": unitTitle,
 			"effect": signedPercent, "share": func(v float64) string { return fmt.Sprintf("%.1f %%", 100*v) }, "day": func(t time.Time) string { return t.Format(time.DateOnly) },
 			"mark": stateClass, "line": func(s *history.Series) trendLine { return drawTrend(s.Points, nil) }, "last": func(s *history.Series) float64 { return s.Points[len(s.Points)-1].Value },
 		}).Parse(trendText))
@@ -134,7 +134,7 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 		if c.Reason != "" {
 			state += ": " + c.Reason
 		}
-		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", escape(state), signedPercent(c.Effect), number(c.Before, c.Unit), number(c.After, c.Unit),
+		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", escape(state), signedPercent(c.Effect), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit),
 			escape(unitBy(c.Unit, c.By)), escape(shortPackage(c.Package)), escape(c.Benchmark), escape(c.Good), escape(c.Bad), c.ID)
 	}
 	if list := p.Trend.Causes(); len(list) > 0 {
@@ -183,7 +183,7 @@ type trendLine struct {
 
 const trendWidth, trendHeight = 260, 44
 
-// Line draws the series of a change.
+// Line returns the drawing of the series that has a change.
 func (p trendView) Line(c history.Change) trendLine {
 	i := slices.IndexFunc(p.Trend.Series, func(s *history.Series) bool { return s.Key == c.Key && (s.Machine == c.Machine) })
 	if i < 0 {

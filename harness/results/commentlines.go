@@ -51,7 +51,7 @@ func (p *parser) parseMessages() {
 		case strings.HasPrefix(line, "```"):
 			p.fences = append(p.fences, n)
 		case strings.HasPrefix(line, settingsMark):
-			s.given = settings(line)
+			s.given = parseSettings(line)
 		case line == "PASS", line == "FAIL":
 			s.given, s.open = nil, 0
 		case strings.HasPrefix(line, "ok  "), strings.HasPrefix(line, "ok\t"):
@@ -107,7 +107,7 @@ func (p *parser) reportFailure(s *packageOutput, line, results int) {
 	pkg := textAfter(strings.TrimLeft(strings.TrimPrefix(p.text(line), "FAIL"), " \t"), "")
 	switch {
 	case s.panic != "" && results > 0:
-		p.addProblem(Failed, line, "package %s failed after %s, which count: %s", pkg, count(results, "result"), s.panic)
+		p.addProblem(Failed, line, "package %s failed after %s, which count: %s", pkg, countText(results, "result"), s.panic)
 	case s.panic != "":
 		p.addProblem(Failed, line, "package %s failed without a result: %s", pkg, s.panic)
 	default:
@@ -115,15 +115,15 @@ func (p *parser) reportFailure(s *packageOutput, line, results int) {
 	}
 }
 
-// count formats a number of things.
-func count(n int, thing string) string {
+// countText formats a number of things.
+func countText(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
 	}
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// checkEnd reports results of a package without the final line of package testing. The process was then
+// checkEnd records a problem if a package's results lack the final line of package testing. The process was then
 // killed: all lines are whole, but some are missing.
 func (p *parser) checkEnd(s *packageOutput) {
 	if s.open > 0 && s.pkg != "" {
@@ -152,10 +152,10 @@ func (p *parser) isBenchmarkName(n int) bool {
 	return false
 }
 
-// failedInSample reports a name without a result, if the benchmark failed in that sample. Package
-// testing prints the name before the second and later samples, so the failure message follows on the
-// same line. If the process died, the package fails before another result. In both cases the other
-// results are valid.
+// failedInSample reports whether line n has a name without a result because the benchmark failed in that sample, and
+// records that as a problem. Package testing prints the name before the second and later samples, so the failure
+// message follows on the same line. If the process died, the package fails before another result. In both cases the
+// other results are valid.
 func (p *parser) failedInSample(n int) bool {
 	row := p.text(n)
 	name := strings.TrimPrefix(textAfter(row, ""), "Benchmark")
@@ -175,8 +175,8 @@ func (p *parser) failedInSample(n int) bool {
 	return false
 }
 
-// settings parses the parameters in a line with settingsMark.
-func settings(line string) (given []Key) {
+// parseSettings returns the parameters that were set explicitly, as name!=value, in a line with settingsMark.
+func parseSettings(line string) (given []Key) {
 	for word := range strings.FieldsSeq(line) {
 		if name, value, ok := strings.Cut(word, "!="); ok {
 			given = append(given, Key{Name: name, Value: value})
@@ -231,9 +231,9 @@ func truncate(s string) string {
 	return s
 }
 
-// compareBlocks reports a benchmark that occurs in two Markdown blocks, or in two sources of a log.
+// checkRepeatedBenchmarks records a problem if a benchmark occurs in two Markdown blocks, or in two sources of a log.
 // These usually are the results before and after a change, which must not be combined.
-func (p *parser) compareBlocks() {
+func (p *parser) checkRepeatedBenchmarks() {
 	type id struct {
 		pkg, name string
 		procs     int

@@ -109,6 +109,8 @@ func (p *parser) reportTruncated(line int) {
 // could be taken for a count and a value.
 var benchcmpDelta = regexp.MustCompile(`^[+-][0-9.]+%$`)
 
+// addSample adds a result line as a sample. It records a problem instead for the output of benchcmp or a truncated
+// line, and drops values that are not finite.
 func (p *parser) addSample(r *benchfmt.Result) {
 	_, line := r.Pos()
 	if benchcmpDelta.MatchString(r.Values[0].Unit) {
@@ -149,7 +151,8 @@ func (p *parser) addSample(r *benchfmt.Result) {
 	p.set.Samples = append(p.set.Samples, s)
 }
 
-// isUnitPrefix reports whether a unit at the end of the file is the beginning of another unit.
+// isUnitPrefix reports whether an unknown unit at the end of the file is the beginning of a longer one, and so was
+// probably cut off.
 func (p *parser) isUnitPrefix(unit string) bool {
 	longer := func(u string) bool { return len(u) > len(unit) && strings.HasPrefix(u, unit) }
 	if measure.Known(unit) {
@@ -167,7 +170,7 @@ func (p *parser) isUnitPrefix(unit string) bool {
 		slices.ContainsFunc([]string{"ns/op", "MB/s", "B/op", "allocs/op"}, longer)
 }
 
-// checkUnits reports results of other benchmarks than this harness's, and units of the harness's
+// checkUnits records problems for results of other benchmarks than this harness's, and for units of the harness's
 // results whose better direction is not declared.
 func (p *parser) checkUnits() {
 	foreign, reported := false, map[string]bool{}

@@ -35,7 +35,7 @@ func ReadFiles(paths ...string) *Set {
 	for _, path := range paths {
 		s.readFile(path)
 	}
-	s.compareMachines()
+	s.checkMachines()
 	return s
 }
 
@@ -43,7 +43,7 @@ func ReadFiles(paths ...string) *Set {
 func Read(name string, r io.Reader) *Set {
 	s := &Set{}
 	s.read(name, r)
-	s.compareMachines()
+	s.checkMachines()
 	return s
 }
 
@@ -110,7 +110,7 @@ func (s *Set) OfFile(name string) *Set {
 			part.Problems = append(part.Problems, p)
 		}
 	}
-	part.compareMachines()
+	part.checkMachines()
 	return part
 }
 
@@ -128,6 +128,7 @@ func (s *Set) readFile(path string) {
 	s.read(path, f)
 }
 
+// read parses one file, and adds its samples, skips and problems to the set.
 func (s *Set) read(name string, r io.Reader) {
 	file, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
 	switch {
@@ -151,15 +152,15 @@ func (s *Set) read(name string, r io.Reader) {
 	p.parseResults()
 	p.parseMessages()
 	p.resolveNames()
-	p.compareBlocks()
+	p.checkRepeatedBenchmarks()
 	p.checkUnits()
 	if len(p.samples) == 0 {
 		s.addProblem(Empty, name, 0, "no benchmark results: %s", p.whyEmpty(len(bytes.TrimSpace(file)) == 0))
 	}
 }
 
-// compareMachines reports each machine that differs from the first one.
-func (s *Set) compareMachines() {
+// checkMachines records a problem for each machine that differs from the first one.
+func (s *Set) checkMachines() {
 	seen := map[Machine]bool{}
 	for _, sample := range s.Samples {
 		if seen[sample.Machine] {

@@ -30,9 +30,9 @@ func (s Skip) String() string {
 	return fmt.Sprintf("skipped (%s:%d): %s", s.File, s.Line, s.Why)
 }
 
-// AddMissing adds records of samples that were not measured. from is the file for those without one.
-// The harness writes both a comment line and a record for a skipped case, and the text may have the
-// line or not. So it leaves out as many records of a case as there are lines.
+// AddMissing adds a Skip for each record of a sample that was not measured, with from as its file. The harness writes
+// both a comment line and a record for a skipped case, and the text may have the line or not. So it leaves out as many
+// records of a case as there are lines.
 func (s *Set) AddMissing(list []artifact.Missing, from string) {
 	matched := make([]bool, len(s.Skips))
 	for _, m := range list {

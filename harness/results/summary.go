@@ -42,7 +42,7 @@ func SummarizeAt(values []float64, confidence float64) Summary {
 // Bounded reports whether both ends of the interval are finite.
 func (s Summary) Bounded() bool { return !math.IsInf(s.Low, 0) && !math.IsInf(s.High, 0) }
 
-// Covers reports whether v lies in the interval. The samples then do not show on which side of it the
+// Covers reports whether the interval is bounded and contains v. The samples then do not show on which side of v the
 // median is.
 func (s Summary) Covers(v float64) bool { return s.Bounded() && s.Low <= v && v <= s.High }
 

@@ -34,7 +34,8 @@ const (
 	hardSpace     = "\u00a0" // in text copied from a web page
 )
 
-// Decode converts a file to UTF-8 without byte-order marks.
+// Decode converts a file to UTF-8 without byte-order marks and non-breaking spaces. It returns an *Error for a
+// compressed or binary file.
 func Decode(file []byte) (string, error) {
 	for _, p := range containerFormats {
 		if bytes.HasPrefix(file, []byte(p.begin)) {
@@ -86,8 +87,8 @@ func utf16Order(file []byte) binary.ByteOrder {
 	return nil
 }
 
-// MaxLines bounds the lines of a file that are not empty. A benchmark line is a hundred bytes, and results.MaxFileBytes
-// of these are a third of it.
+// MaxLines bounds the non-empty lines of a file. It is three times the number of benchmark lines, of 100 bytes each,
+// that fit into results.MaxFileBytes.
 const MaxLines = 2 << 20
 
 // splitLines returns the non-empty lines of a text, with any kind of line ends. The parts of a line that was

@@ -32,7 +32,7 @@ type partialLine struct {
 	source string
 }
 
-// line returns the complete line.
+// line returns the text so far as a Line. cut says that its newline is missing.
 func (p *partialLine) line(cut bool) Line {
 	return Line{Text: cutBeforeResult(stripEscapes(p.text.String())), Number: p.number, Cut: cut, Source: p.source}
 }

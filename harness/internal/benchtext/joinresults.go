@@ -10,7 +10,7 @@ import (
 var (
 	valuesForm = regexp.MustCompile(`^\s*\d+\s+[0-9.eE+-]+ [^\s\d]\S*(?:\s+[0-9.eE+-]+ [^\s\d]\S*)*\s*$`)
 	// After a log message without a newline, only the tab of package testing shows where the values begin.
-	figuresAfterLogForm = regexp.MustCompile(`\s(\d+\t *[0-9.]+ ns/op(?:\t.*)?)$`)
+	valuesAfterLogForm = regexp.MustCompile(`\s(\d+\t *[0-9.]+ ns/op(?:\t.*)?)$`)
 	// The same for a name after such a message.
 	nameAfterLogForm = regexp.MustCompile(`Benchmark[^a-z\s]\S* *\t *\d+\t *[0-9.]+ ns/op(?:\t.*)?$`)
 	continuationForm = regexp.MustCompile(`^\s*[0-9.]+ [^\s\d]\S*/\S+(?:\s+[0-9.]+ [^\s\d]\S*)*\s*$`)
@@ -44,7 +44,7 @@ func joinResults(lines []Line) []Line {
 			name, result = -1, -1
 			whole := isResult(line.Text)
 			if !whole {
-				if m := figuresAfterLogForm.FindStringSubmatch(line.Text); m != nil {
+				if m := valuesAfterLogForm.FindStringSubmatch(line.Text); m != nil {
 					line.Text, whole = firstWord(line.Text)+"\t"+m[1], true
 				}
 			}
@@ -84,7 +84,7 @@ func valuesIn(line string) string {
 	if valuesForm.MatchString(line) {
 		return strings.TrimSpace(line)
 	}
-	if m := figuresAfterLogForm.FindStringSubmatch(line); m != nil {
+	if m := valuesAfterLogForm.FindStringSubmatch(line); m != nil {
 		return m[1]
 	}
 	return ""

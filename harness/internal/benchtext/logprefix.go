@@ -14,7 +14,7 @@ func isEvent(line string) bool {
 	return strings.HasPrefix(line, `{"Time":`) || strings.HasPrefix(line, `{"Action":`) || strings.HasPrefix(line, `{"ImportPath":`)
 }
 
-// isHeader reports whether a line describes where the results below it were measured.
+// isHeader reports whether a line has the form of a header, such as "goos: linux": a key and a value of one word.
 func isHeader(line string) bool {
 	_, value, ok := strings.Cut(line, ": ")
 	return ok && value != "" && !strings.ContainsAny(value, " \t")
@@ -49,7 +49,8 @@ const minLineBytes = len("pkg: a")
 // maxTries bounds the occurrences of each token that are checked in a line, so that the time is linear.
 const maxTries = 4
 
-// findTestLine returns the index at which a line of go test begins within a line, or -1.
+// findTestLine returns the index at which a line of go test begins within a line, or -1, and whether that is a header
+// such as "goos: linux".
 func findTestLine(line string) (at int, header bool) {
 	if len(line) < minLineBytes {
 		return -1, false

@@ -76,7 +76,7 @@ func (m *gateRun) acceptRows(a *acceptance, rows []*gate.Row) {
 		if !a.matches(r, m.moduleName()) {
 			continue
 		}
-		if named = true; a.reason != "" && fails(r, m.spec.strict) && r.Verdict != gate.Invalid {
+		if named = true; a.reason != "" && failsGate(r, m.spec.strict) && r.Verdict != gate.Invalid {
 			r.Accepted = a.reason
 		}
 	}

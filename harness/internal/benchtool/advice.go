@@ -109,8 +109,8 @@ func valueIn(set *results.Set, unit, kind string) (float64, error) {
 	return 0, errors.New("no valid sample: the harness has no such case, or skipped it")
 }
 
-// compareAdvice compares the measured change with the predicted one. It compares factors, because the machine
-// or its load can differ from those of the results.
+// compareAdvice compares the measured change with the predicted one, and returns the verdict as text. It compares
+// factors, because the machine or its load can differ from those of the results.
 func compareAdvice(want advice.Change, from, to []float64) string {
 	if want.To == 0 {
 		if results.Summarize(to).Median == 0 && results.Summarize(from).Median > 0 {
@@ -118,7 +118,7 @@ func compareAdvice(want advice.Change, from, to []float64) string {
 		}
 		return "not shown: the cause did not recur, or persists"
 	}
-	var got []float64 // in factors of e
+	var got []float64 // log ratios
 	for i := range from {
 		if from[i] <= 0 || to[i] <= 0 {
 			return "not shown: nothing was measured in some of the runs"

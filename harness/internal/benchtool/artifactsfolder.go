@@ -9,7 +9,7 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// createIgnoredFolder creates a folder that git ignores. made is its topmost folder that did not exist, "" if all
+// createIgnoredFolder creates a folder that git ignores. created is its topmost folder that did not exist, "" if all
 // existed.
 func createIgnoredFolder(dir string) (created string, err error) {
 	for parent := dir; !exists(parent); parent = filepath.Dir(parent) {
@@ -36,8 +36,8 @@ type gateLock struct {
 	file            *flock.Flock
 }
 
-// lockFolder prevents other gates in the module, which would disturb the measurement and overwrite the
-// checked-out trees.
+// lockFolder locks the module's gate folder, and fails if another gate holds it. Two gates would disturb each other's
+// measurements and overwrite the checked-out trees.
 func (m *gateRun) lockFolder() error {
 	dir := filepath.Join(m.root, gateFolder)
 	for {
@@ -64,7 +64,7 @@ func (m *gateRun) lockFolder() error {
 	}
 }
 
-// isCurrent reports whether the locked file still has its name.
+// isCurrent reports whether the locked file is still the one at its path. Another gate may have removed it.
 func (l *gateLock) isCurrent() bool {
 	held, err := l.file.Stat()
 	if err != nil {
@@ -82,7 +82,7 @@ func (m *gateRun) unlockFolder() error {
 		return errors.Join(err, l.file.Close())
 	}
 	// The file is removed before it is unlocked, by which the next gate sees that it needs another one.
-	err = errors.Join(os.Remove(filepath.Join(l.dir, ignoreFile)), removeOpen(l.file))
+	err = errors.Join(os.Remove(filepath.Join(l.dir, ignoreFile)), removeAndUnlock(l.file))
 	for dir := l.dir; err == nil; dir = filepath.Dir(dir) {
 		if os.Remove(dir) != nil || dir == l.createdDir {
 			break // there are other files
@@ -91,8 +91,8 @@ func (m *gateRun) unlockFolder() error {
 	return err
 }
 
-// removeOpen removes a locked file and closes it. On Windows it must be closed first.
-func removeOpen(f *flock.Flock) error {
+// removeAndUnlock removes a locked file and closes it. On Windows it must be closed first.
+func removeAndUnlock(f *flock.Flock) error {
 	err := os.Remove(f.Path())
 	if closed := f.Close(); closed != nil {
 		return closed

@@ -10,7 +10,7 @@ import (
 
 func bandsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "bands", Usage: "RESULTS...", Run: bands,
+		Name: "bands", Usage: "RESULTS...", Run: runBands,
 		Summary: "derive bands of counters from 20 runs and more",
 		Help: `Bands prints a band for every counter (syncs, messages, bytes and allocations
 per operation) of every benchmark with at least 20 samples: its median, and half
@@ -31,7 +31,7 @@ benchmark with enough samples and a steady counter, or a run is not complete.
 	}
 }
 
-func bands(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runBands(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("bands", flag.ContinueOnError)
 	files, err := self.Parse(c, fs, args)
 	if err != nil {

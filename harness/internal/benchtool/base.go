@@ -20,7 +20,7 @@ func (m *gateRun) forkPoint(ctx context.Context, base string) (string, error) {
 		tip = "HEAD"
 	}
 	for _, one := range [][2]string{{"base", base}, {"head", tip}} {
-		if _, err := m.commit(ctx, one[1]); err != nil {
+		if _, err := m.resolveCommit(ctx, one[1]); err != nil {
 			return "", fmt.Errorf("%s %s: expected a revision, a folder with a module, or a test binary%s", one[0], one[1], m.shallowHint(ctx))
 		}
 	}
@@ -28,17 +28,17 @@ func (m *gateRun) forkPoint(ctx context.Context, base string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("base %s: %s has no ancestor in common with it: expected a base that it comes from%s", base, tip, m.shallowHint(ctx))
 	}
-	head, err := m.commit(ctx, tip)
+	head, err := m.resolveCommit(ctx, tip)
 	if err != nil || head != fork {
 		return fork, err
 	}
 	if m.spec.head == "" {
 		// Compare uncommitted changes with the fork point.
-		if changes, err := m.uncommitted(ctx); err != nil || changes {
+		if changes, err := m.hasUncommittedChanges(ctx); err != nil || changes {
 			return fork, err
 		}
 	}
-	newer, err := m.commit(ctx, base)
+	newer, err := m.resolveCommit(ctx, base)
 	if err == nil && newer != head {
 		m.progress.Remark(fmt.Sprintf("%s gate: %s is newer than %s: both are compared as they are", program.Name(), base, tip))
 	}
@@ -57,13 +57,13 @@ func (m *gateRun) defaultBase(ctx context.Context) (string, error) {
 		}
 		return "", fmt.Errorf("%w: expected one, or two folders or test binaries to compare", err)
 	}
-	head, err := m.commit(ctx, "HEAD")
+	head, err := m.resolveCommit(ctx, "HEAD")
 	if err != nil {
 		return "", errors.New("the repository has no commit: expected one to compare the working tree with")
 	}
 	fork, known := head, ""
 	for _, branch := range defaultBranches {
-		if _, err := m.commit(ctx, branch); err != nil {
+		if _, err := m.resolveCommit(ctx, branch); err != nil {
 			continue
 		}
 		known = branch
@@ -83,10 +83,10 @@ func (m *gateRun) defaultBase(ctx context.Context) (string, error) {
 	if fork != head {
 		return fork, nil
 	}
-	if changes, err := m.uncommitted(ctx); err != nil || changes {
+	if changes, err := m.hasUncommittedChanges(ctx); err != nil || changes {
 		return head, err
 	}
-	before, err := m.commit(ctx, "HEAD~1")
+	before, err := m.resolveCommit(ctx, "HEAD~1")
 	if err != nil {
 		return "", fmt.Errorf("nothing has changed since the only commit: expected changes in the working tree, or a base%s", m.shallowHint(ctx))
 	}
@@ -94,14 +94,14 @@ func (m *gateRun) defaultBase(ctx context.Context) (string, error) {
 	return before, nil
 }
 
-// commit returns the hash of a revision.
-func (m *gateRun) commit(ctx context.Context, rev string) (string, error) {
+// resolveCommit returns the hash of a revision.
+func (m *gateRun) resolveCommit(ctx context.Context, rev string) (string, error) {
 	return m.git(ctx, "rev-parse", "--verify", "--quiet", rev+"^{commit}")
 }
 
-// uncommitted reports whether the working tree differs from its last commit. New files count only if programs
+// hasUncommittedChanges reports whether the working tree differs from its last commit. New files count only if programs
 // are built from them.
-func (m *gateRun) uncommitted(ctx context.Context) (bool, error) {
+func (m *gateRun) hasUncommittedChanges(ctx context.Context) (bool, error) {
 	changes, err := m.git(ctx, "status", "--porcelain", "--untracked-files=all", "--", ":/", ":(exclude)_artifacts")
 	for line := range strings.Lines(changes) {
 		name, untracked := strings.CutPrefix(strings.TrimSpace(line), "?? ")

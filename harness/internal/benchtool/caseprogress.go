@@ -32,7 +32,7 @@ func (p *caseProgress) begin(cases []benchCase, times int) {
 	p.Follow(p.line)
 }
 
-// countSample counts a benchmark line.
+// countSample advances the progress by one result line. Additional lines of a mix do not count.
 func (p *caseProgress) countSample(pkg, name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -22,8 +22,8 @@ const caseLinePrefix = "# case "
 // maxOutputBytes bounds the output of go test that is kept for an error message, in bytes.
 const maxOutputBytes = 1 << 20
 
-// listCases returns the cases of the test binaries in the order in which they will run. This takes as long as linking the
-// binaries. If go test fails, status is not zero, and text has its output.
+// listCases returns the cases of the test binaries in the order in which they will run. This takes as long as linking
+// the binaries. If go test fails, status is not zero, and text has its output.
 func listCases(ctx context.Context, run cli.GoTest, args, env []string) (cases []benchCase, status int, text string, err error) {
 	var output strings.Builder
 	var open []benchCase // cases whose package is not known yet

@@ -27,13 +27,14 @@ const (
 	processStartTime           = 100 * time.Millisecond
 )
 
-// hasNoCases reports whether neither the user nor the module has selected benchmarks. The gate then measures
-// packages that differ.
-func (m *gateRun) hasNoCases() bool {
+// selectsCasesItself reports whether the gate must select the benchmarks, because neither the user nor the module has.
+// It then measures the packages that differ.
+func (m *gateRun) selectsCasesItself() bool {
 	return m.spec.bench == "" && m.spec.packages == "" && m.sides[0].dir+m.sides[1].dir != "" && !exists(m.casesPath())
 }
 
-// dropUnchanged drops packages that are the same on both sides.
+// dropUnchanged drops packages that are the same on both sides, and those for which a side that is a test binary has no
+// counterpart. It returns an error if no package has benchmarks.
 func (m *gateRun) dropUnchanged() error {
 	base, head := m.sides[0], m.sides[1]
 	if len(base.binaries)+len(head.binaries) == 0 {
@@ -198,8 +199,8 @@ func (m *gateRun) dropSlow(plan gate.Plan, left, round time.Duration) (time.Dura
 	return round, nil
 }
 
-// printNeededTime prints how much time would be needed to judge the times that are inconclusive. An interval
-// of a quarter of the width takes sixteen times as long.
+// printNeededTime prints the budget that would decide the times and rates that are inconclusive or unstable. An
+// interval of a quarter of the width takes sixteen times as long.
 func (m *gateRun) printNeededTime(rows []*gate.Row) {
 	open, sum := 0, 0.0
 	for _, r := range rows {
@@ -232,7 +233,7 @@ func formatDuration(d time.Duration) string {
 	return text
 }
 
-// dropCase drops a benchmark because there is no time for it.
+// dropCase marks benchmark i as inconclusive because there is no time for it, and records that in the journal.
 func (m *gateRun) dropCase(i int, why string) error {
 	m.series[i].Verdict, m.series[i].Note = gate.Inconclusive, why
 	return m.journal.appendLine(&journalLine{Package: m.cases[i].pkg, Benchmark: m.cases[i].name, LeftOut: why})

@@ -24,7 +24,7 @@ import (
 
 func checkCommand() *cli.Command {
 	return &cli.Command{
-		Name: "check", Usage: "RESULTS... [flags]", Run: check,
+		Name: "check", Usage: "RESULTS... [flags]", Run: runCheck,
 		Summary: "judge results against service levels, counter bands and scaling",
 		Help: `Check reads benchmark text and compares it with written expectations:
 service levels (of the standard mode; not applicable to quick runs), bands of
@@ -50,7 +50,7 @@ to be missed, or none applies.
 	}
 }
 
-func check(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
 	where := fs.String("baselines", "", "`file or folder` of baselines; default: testdata/baselines of the module")
 	match := fs.String("match", "", "judge only baselines whose name matches this `regexp`")
@@ -133,7 +133,8 @@ func reportMissing(c *cli.Console, findings []baseline.Finding) (found bool) {
 	return found
 }
 
-// addMissing adds the records of cases that were not measured, unless the text already mentions them.
+// addMissing adds the cases that the artifacts in dir record as not measured, unless the text already mentions them. It
+// does nothing if dir is "".
 func addMissing(set *results.Set, dir string) error {
 	if dir == "" {
 		return nil
@@ -218,8 +219,8 @@ func writeFindings(c *cli.Console, findings []baseline.Finding) {
 			order = append(order, f.Verdict)
 		}
 		count[f.Verdict]++
-		t.Add(cli.Text(string(f.Verdict), verdictPaint[f.Verdict]), cli.Text(f.Entry.Name, cli.Plain), cli.Text(measured(f), cli.Plain),
-			cli.Text(f.Entry.Expected(), cli.Plain), cli.Text(margin(f), cli.Plain), cli.Text(samples(f), cli.Plain), cli.Text(f.Row, cli.Dim))
+		t.Add(cli.Text(string(f.Verdict), verdictPaint[f.Verdict]), cli.Text(f.Entry.Name, cli.Plain), cli.Text(formatMeasured(f), cli.Plain),
+			cli.Text(f.Entry.Expected(), cli.Plain), cli.Text(formatMargin(f), cli.Plain), cli.Text(formatSampleCount(f), cli.Plain), cli.Text(f.Row, cli.Dim))
 	}
 	t.Write(c, c.Out)
 	fmt.Fprintln(c.Out)
@@ -238,8 +239,8 @@ func writeFindings(c *cli.Console, findings []baseline.Finding) {
 	fmt.Fprintln(c.Out, strings.Join(parts, ", "))
 }
 
-// measured formats the median with its interval.
-func measured(f baseline.Finding) string {
+// formatMeasured formats the median with its interval.
+func formatMeasured(f baseline.Finding) string {
 	s, unit := f.Summary, f.Entry.Unit
 	if f.Entry.Kind == baseline.Scaling {
 		unit = "" // a ratio
@@ -265,14 +266,14 @@ func countSmallSamples(findings []baseline.Finding) (n int) {
 	return n
 }
 
-func samples(f baseline.Finding) string {
+func formatSampleCount(f baseline.Finding) string {
 	if f.Summary.N == 0 {
 		return "-"
 	}
 	return strconv.Itoa(f.Summary.N)
 }
 
-func margin(f baseline.Finding) string {
+func formatMargin(f baseline.Finding) string {
 	if f.Summary.N == 0 {
 		return "-"
 	}

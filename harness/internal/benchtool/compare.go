@@ -16,7 +16,7 @@ import (
 
 func compareCommand() *cli.Command {
 	return &cli.Command{
-		Name: "compare", Usage: "OLD NEW [flags]", Run: compareFiles,
+		Name: "compare", Usage: "OLD NEW [flags]", Run: runCompare,
 		Summary: "compare the results of two versions",
 		Help: `Compare reads two files of benchmark output, as benchstat does, and says whether the
 new one is worse. They may come from any Go benchmark and be saved in any way: plain,
@@ -49,7 +49,7 @@ compared; 3 if results are missing, or too few to confirm a large change.
 	}
 }
 
-func compareFiles(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	o := compare.Options{Thresholds: compare.Thresholds{}}
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
 	fs.Var(o.Thresholds, "threshold", "smallest `change` that counts, such as 10%, or ns/op=10%,allocs/op=0%")
@@ -73,7 +73,7 @@ func compareFiles(_ context.Context, c *cli.Console, self *cli.Command, args []s
 		cli.Complain(c, "compare", err)
 		return cli.StatusBadInput
 	}
-	result, status := comparison(c, "compare", [2]string(files), results.ReadFiles(slices.Compact(slices.Clone(files))...), o)
+	result, status := buildComparison(c, "compare", [2]string(files), results.ReadFiles(slices.Compact(slices.Clone(files))...), o)
 	if status != cli.StatusOK {
 		return status
 	}
@@ -92,9 +92,9 @@ func compareFiles(_ context.Context, c *cli.Console, self *cli.Command, args []s
 	return result.Status
 }
 
-// comparison compares two files of a set. Problems of the files are among the notices of the result and in its
+// buildComparison compares two files of a set. Problems of the files are among the notices of the result and in its
 // status. The returned status is not 0 if they cannot be compared.
-func comparison(c *cli.Console, command string, files [2]string, set *results.Set, o compare.Options) (*compare.Comparison, int) {
+func buildComparison(c *cli.Console, command string, files [2]string, set *results.Set, o compare.Options) (*compare.Comparison, int) {
 	var sets [2]*results.Set
 	var notices []string
 	bad := false

@@ -229,6 +229,7 @@ func newFigure(v, low, high float64, samples int) *figureJSON {
 	return &figureJSON{v, finite(low), finite(high), samples}
 }
 
+// summaryFigure returns the JSON form of a median with its interval, nil without samples.
 func summaryFigure(s results.Summary) *figureJSON {
 	if s.N == 0 {
 		return nil

@@ -170,7 +170,7 @@ func gateStatus(rows []*gate.Row, strict bool) (status int, sentence string) {
 		switch {
 		case r.Unconfirmed:
 			doubtful++
-		case fails(r, strict):
+		case failsGate(r, strict):
 			failed++
 		case r.NeedsConfirmation() && r.Worse() < 0:
 			better++ // probably better, which is no failure
@@ -196,8 +196,8 @@ func gateStatus(rows []*gate.Row, strict bool) (status int, sentence string) {
 	return cli.StatusOK, "nothing regressed"
 }
 
-// fails reports whether a row prevents the gate from passing.
-func fails(r *gate.Row, strict bool) bool {
+// failsGate reports whether a row prevents the gate from passing.
+func failsGate(r *gate.Row, strict bool) bool {
 	if r.Accepted != "" {
 		return false
 	}
@@ -215,7 +215,7 @@ func fails(r *gate.Row, strict bool) bool {
 func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	var list []*baseline.Entry
 	for _, r := range rows {
-		if r.Verdict != gate.Gone && fails(r, m.spec.strict) {
+		if r.Verdict != gate.Gone && failsGate(r, m.spec.strict) {
 			list = append(list, &baseline.Entry{Package: r.Package, Bench: r.Benchmark})
 		}
 	}

@@ -50,7 +50,7 @@ type gateCase struct{ pkg, name string }
 
 // run measures and judges the benchmarks.
 func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
-	if err := m.prepareWithin(ctx); err != nil {
+	if err := m.prepareWithTimeout(ctx); err != nil {
 		return nil, err
 	}
 	plan, err := m.screenCases(ctx)
@@ -89,11 +89,11 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	return r, ctx.Err()
 }
 
-// buildTimeout is how long a gate with a budget may take to build both sides, if that is longer.
+// buildTimeout is the least time that a gate with a budget has to build both sides. A longer budget extends it.
 const buildTimeout = 10 * time.Minute
 
-// prepareWithin runs prepare with its own time limit, which is not part of the budget.
-func (m *gateRun) prepareWithin(ctx context.Context) error {
+// prepareWithTimeout runs prepare, with its own time limit if there is a budget. The budget begins when it returns.
+func (m *gateRun) prepareWithTimeout(ctx context.Context) error {
 	defer func() { m.measuringSince = time.Now() }()
 	if m.spec.budget == 0 {
 		return m.prepare(ctx)
@@ -128,7 +128,7 @@ func (m *gateRun) prepare(ctx context.Context) (err error) {
 	if err := m.configureBuild(ctx); err != nil {
 		return err
 	}
-	if m.selectsChanged = m.hasNoCases(); m.selectsChanged && !m.spec.given["pairs"] && !m.spec.given["confirm"] && !m.spec.given["budget"] {
+	if m.selectsChanged = m.selectsCasesItself(); m.selectsChanged && !m.spec.given["pairs"] && !m.spec.given["confirm"] && !m.spec.given["budget"] {
 		m.spec.budget = defaultBudget
 	}
 	if m.casesAreFixed() {
@@ -182,7 +182,7 @@ func (m *gateRun) printBuild() {
 	}
 }
 
-// cleanUp removes temporary files and trees.
+// cleanUp removes temporary files and trees, closes the journal and releases the lock.
 func (m *gateRun) cleanUp() error {
 	var errs []error
 	for _, tree := range m.worktrees {
@@ -206,7 +206,7 @@ func (m *gateRun) seriesWithPairs() []gate.Series {
 	for i, b := range m.cases {
 		if list[i].Verdict == "" {
 			list[i].Screen, list[i].Confirm = m.journal.pairs(gate.Screening, b), m.journal.pairs(gate.Confirming, b)
-			list[i].Better = m.journal.better(b)
+			list[i].Better = m.journal.betterDirections(b)
 		}
 	}
 	return list
@@ -257,12 +257,12 @@ func (m *gateRun) screenCases(ctx context.Context) (gate.Plan, error) {
 	return plan, nil
 }
 
-// timeLeft returns the remaining time.
+// timeLeft returns the rest of the budget.
 func (m *gateRun) timeLeft() time.Duration { return m.spec.budget - time.Since(m.measuringSince) }
 
 // confirmFlagged measures flagged benchmarks again with new pairs, as far as the budget allows.
 func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan, error) {
-	again, rows := m.flagged()
+	again, rows := m.flaggedCases()
 	if m.spec.budget > 0 && len(again) > 0 && m.measuredPairs > 0 {
 		p, err := plan.ConfirmWithin(m.timeLeft(), m.measuringTime/time.Duration(m.measuredPairs), rows)
 		if err != nil {
@@ -285,9 +285,9 @@ func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan
 	return plan, nil
 }
 
-// flagged returns the cases that the first pairs flag, worst first, and the number of flagged rows of each. It
+// flaggedCases returns the cases that the first pairs flag, worst first, and the number of flagged rows of each. It
 // ignores later pairs, so that a resumed gate flags the same ones.
-func (m *gateRun) flagged() (again, rows []int) {
+func (m *gateRun) flaggedCases() (again, rows []int) {
 	list := m.seriesWithPairs()
 	count, worst := make([]int, len(list)), make([]float64, len(list))
 	for i := range list {
@@ -309,11 +309,11 @@ func (m *gateRun) flagged() (again, rows []int) {
 	return again, rows
 }
 
-// valuesOf returns the values of a benchmark from the output of a run. why is the reason if the run is invalid.
-func valuesOf(text, name string) (v gate.Values, why string, err error) {
+// parseRunOutput returns the values of a benchmark from the output of a run. why is the reason if the run is invalid.
+func parseRunOutput(text, name string) (v gate.Values, why string, err error) {
 	set := results.Read(name, strings.NewReader(text))
 	for _, p := range set.Problems {
-		// One without a result is found below.
+		// An empty output is handled below.
 		if !p.Kind.IsForeign() && p.Kind != results.Empty {
 			return nil, p.Text, nil
 		}

@@ -16,7 +16,7 @@ var gatePaint = map[gate.Verdict]cli.Paint{
 func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 	rows, others := selectRows(gate.WorstFirst(r.Rows), s.all,
 		func(r *gate.Row) gate.Verdict { return r.Verdict },
-		func(r *gate.Row) bool { return fails(r, s.strict) || r.Accepted != "" })
+		func(r *gate.Row) bool { return failsGate(r, s.strict) || r.Accepted != "" })
 	t := cli.Table{Head: []string{"verdict", "unit", "base", "head", "effect", "would notice", "pairs", "benchmark"}, Right: []bool{false, false, true, true, true, true, true, false}}
 	for _, row := range rows {
 		verdict := cli.Text(string(row.Verdict), gatePaint[row.Verdict])

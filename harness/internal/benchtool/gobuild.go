@@ -41,7 +41,7 @@ func (m *gateRun) configureBuild(ctx context.Context) error {
 			if err := m.resolveModules(ctx, s, own.GOWORK, filepath.Join(m.buildDir, fmt.Sprint(i))); err != nil {
 				return fmt.Errorf("%s: %w", s.title, err)
 			}
-			if err := m.prepareSide(ctx, s); err != nil {
+			if err := m.runPrepareCommand(ctx, s); err != nil {
 				return fmt.Errorf("%s: --prepare: %w", s.title, err)
 			}
 		}
@@ -54,8 +54,8 @@ func (m *gateRun) configureBuild(ctx context.Context) error {
 	return nil
 }
 
-// prepareSide runs the user's preparation command in a checked-out tree. It does not change the working tree.
-func (m *gateRun) prepareSide(ctx context.Context, s *side) error {
+// runPrepareCommand runs the user's preparation command in a checked-out tree. It does not change the working tree.
+func (m *gateRun) runPrepareCommand(ctx context.Context, s *side) error {
 	if m.spec.prepare == "" {
 		return nil
 	}
@@ -72,7 +72,8 @@ func (m *gateRun) prepareSide(ctx context.Context, s *side) error {
 	return err
 }
 
-// compile builds the test binaries in a folder. It reuses a binary of the other side if the sources are equal.
+// compile builds the test binaries in the folder to. It reuses a binary of the other side if the sources are equal.
+// prepared says that --prepare was given; without it an error suggests that flag.
 func (s *side) compile(ctx context.Context, c *cli.Console, to string, other *side, prepared bool) error {
 	for i, pkg := range sortedKeys(s.binaries) {
 		b := s.binaries[pkg]

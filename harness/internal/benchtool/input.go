@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// readResults reads the result files of any benchmarks, and prints their problems. The status is that of
-// invalid input if they cannot be used, or of missing data.
+// readResults reads the result files of any benchmarks, and prints their problems. The status is StatusBadInput if they
+// cannot be used, and StatusMissing if they are incomplete.
 func readResults(c *cli.Console, command string, files ...string) (*results.Set, int) {
 	if rejectRepeated(c, command, files) {
 		return nil, cli.StatusBadInput

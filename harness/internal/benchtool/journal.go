@@ -73,12 +73,13 @@ func openJournal(dir, key string) (*journal, error) {
 	return j, nil
 }
 
+// seek sets the offset of f.
 func seek(f *os.File, to int64) error {
 	_, err := f.Seek(to, io.SeekStart)
 	return err
 }
 
-// readLines reads the complete lines, and returns the end of the last one.
+// readLines loads the complete lines into j.lines, and returns the offset after the last one.
 func (j *journal) readLines() (good int64, err error) {
 	r := bufio.NewReader(j.f)
 	for {
@@ -95,7 +96,7 @@ func (j *journal) readLines() (good int64, err error) {
 		}
 		if line.Stage != "" && line.Failed == "" {
 			for i, to := range []*gate.Values{&line.values.Base, &line.values.Head} {
-				if *to, _, err = valuesOf(line.Texts[i], line.Benchmark); err != nil {
+				if *to, _, err = parseRunOutput(line.Texts[i], line.Benchmark); err != nil {
 					return good, fmt.Errorf("line %d: %w", len(j.lines)+1, err)
 				}
 			}
@@ -118,7 +119,7 @@ func (j *journal) appendLine(line *journalLine) error {
 	return nil
 }
 
-// pair returns a valid pair, nil if there is none yet, and the errors of failed attempts.
+// pair returns the line of a valid pair, nil if there is none yet, and the reasons of its failed attempts.
 func (j *journal) pair(stage gate.Stage, b gateCase, pair int) (found *journalLine, failed []string) {
 	for _, line := range j.lines {
 		if line.Stage != stage || line.Pair != pair || line.Package != b.pkg || line.Benchmark != b.name {
@@ -132,7 +133,7 @@ func (j *journal) pair(stage gate.Stage, b gateCase, pair int) (found *journalLi
 	return nil, failed
 }
 
-// pairs returns the pairs of a benchmark in a stage.
+// pairs returns the valid pairs of a benchmark in a stage.
 func (j *journal) pairs(stage gate.Stage, b gateCase) []gate.Pair {
 	var list []gate.Pair
 	for _, line := range j.lines {
@@ -143,8 +144,8 @@ func (j *journal) pairs(stage gate.Stage, b gateCase) []gate.Pair {
 	return list
 }
 
-// better returns the better direction of units that only the benchmark has, from their declarations or names.
-func (j *journal) better(b gateCase) map[string]int {
+// betterDirections returns the better direction of units that only the benchmark has, from their declarations or names.
+func (j *journal) betterDirections(b gateCase) map[string]int {
 	better := map[string]int{}
 	for _, line := range j.lines {
 		if line.Stage == "" || line.Failed != "" || line.Package != b.pkg || line.Benchmark != b.name {
@@ -204,7 +205,7 @@ func (j *journal) pairSeconds(b gateCase) float64 {
 	return sum / float64(max(pairs, 1))
 }
 
-// dropReason returns why a benchmark has no further pairs, "" if it has.
+// dropReason returns why a benchmark was dropped, "" if it was not.
 func (j *journal) dropReason(b gateCase) string {
 	for _, line := range j.lines {
 		if line.LeftOut != "" && line.Package == b.pkg && line.Benchmark == b.name {

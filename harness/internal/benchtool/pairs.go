@@ -19,13 +19,15 @@ const (
 	maxAttempts = 3
 	// runTimeout is the timeout of a run. Package testing has none for benchmarks.
 	runTimeout = 5 * time.Minute
-	// maxExplained bounds the benchmarks whose causes are searched, and profiled is the number of profiled runs of each
-	// side.
+	// maxExplained bounds the benchmarks whose causes are searched, and profileRuns is the number of profiled
+	// runs of each side.
 	maxExplained = 5
 	profileRuns  = 2
 )
 
-// measureRound measures a pair of some benchmarks in random order. It returns the time, 0 if all pairs existed.
+// measureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has. It
+// returns the time spent. If the gate selects the benchmarks, the first round drops those that it has not reached after
+// a quarter of the budget.
 func (m *gateRun) measureRound(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, pairs int, of []int) (time.Duration, error) {
 	var open []int
 	for _, k := range plan.Order(stage, pair, len(of)) {
@@ -91,7 +93,7 @@ func (m *gateRun) measurePair(ctx context.Context, stage gate.Stage, plan gate.P
 			if err != nil {
 				return 0, err
 			}
-			if *to, line.Failed, err = valuesOf(text, b.name); err != nil {
+			if *to, line.Failed, err = parseRunOutput(text, b.name); err != nil {
 				return 0, err
 			}
 			line.Texts[k] = withoutUnits(text)

@@ -22,7 +22,7 @@ import (
 
 func planCommand() *cli.Command {
 	return &cli.Command{
-		Name: "plan", Usage: "RESULTS... [flags]", Run: makePlan,
+		Name: "plan", Usage: "RESULTS... [flags]", Run: runPlan,
 		Summary: "estimate the headroom, and the nodes that a load needs",
 		Help: `Plan reads the capacity, the highest load within a service level, from results. It
 reports the headroom at a load, how many nodes another load needs while one of them is
@@ -76,15 +76,15 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*planSpec, err
 	if s.files, err = self.Parse(c, fs, args); err != nil {
 		return nil, err
 	}
-	err = s.check(bench, history, until)
+	err = s.parseValues(bench, history, until)
 	if err != nil {
 		cli.Complain(c, "plan", err)
 	}
 	return s, err
 }
 
-// check parses the flags.
-func (s *planSpec) check(bench, history, until string) (err error) {
+// parseValues validates the flags, parses --bench and --until, and reads the file of --history.
+func (s *planSpec) parseValues(bench, history, until string) (err error) {
 	switch {
 	case len(s.files) == 0:
 		return errors.New("no files: expected benchmark text such as capacity.txt; " + program.Name() + " plan -h explains")
@@ -147,7 +147,7 @@ type loadForecast struct {
 	Loads  int      `json:"loads"`
 }
 
-func makePlan(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runPlan(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parsePlan(c, self, args)
 	if err != nil {
 		return cli.StatusOf(err)
@@ -281,6 +281,7 @@ func (s *planSpec) assumptions() []string {
 	return list
 }
 
+// print prints the forecast, the plans and their assumptions, as text or JSON.
 func (s *planSpec) print(c *cli.Console, rows []capacityPlan, told *loadForecast) error {
 	if s.json {
 		e := json.NewEncoder(c.Out)

@@ -57,7 +57,8 @@ func (m *gateRun) hasTimeFor(length plainRun) bool {
 	return length.operations > 0 && 2*profileRuns*length.took < m.measuringTime/time.Duration(4*max(m.suspectCount, 1))
 }
 
-// profileSides profiles both sides alternately. The harness determines the length of its own benchmarks.
+// profileSides profiles both sides alternately. length is the zero value for a benchmark with the harness, which
+// determines its own length.
 func (m *gateRun) profileSides(ctx context.Context, i int, length plainRun) (both [2]sideProfiles, err error) {
 	run := m.profileHarness
 	if length.operations > 0 {
@@ -149,7 +150,7 @@ func (m *gateRun) profilePlain(ctx context.Context, b gateCase, side, n int, dir
 	if err != nil {
 		return err
 	}
-	if _, why, err := valuesOf(text, b.name); err != nil || why != "" {
+	if _, why, err := parseRunOutput(text, b.name); err != nil || why != "" {
 		return errors.Join(err, errors.New(why))
 	}
 	return to.add(dir, cpu, heap, length.operations+1) // package testing tries a single one first

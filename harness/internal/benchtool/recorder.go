@@ -65,7 +65,7 @@ func (r *recorder) writeLine(text string) {
 		r.pkg = fields[1]
 	case len(fields) >= 4 && strings.HasPrefix(text, "Benchmark"):
 		r.p.countSample(r.pkg, fields[0])
-		r.watcher.sample(fields)
+		r.watcher.addSample(fields)
 	case strings.HasPrefix(text, "--- FAIL") || strings.HasPrefix(text, "FAIL\t"), strings.HasPrefix(text, "# skipped "):
 		r.p.Remark(text)
 	}
@@ -74,6 +74,7 @@ func (r *recorder) writeLine(text string) {
 // maxLastLines is how many lines of a run without results are shown.
 const maxLastLines = 10
 
+// write appends a line to the file and remembers the last lines. It keeps the first write error in r.err.
 func (r *recorder) write(text string) {
 	if r.lastLines = append(r.lastLines, text); len(r.lastLines) > maxLastLines {
 		r.lastLines = r.lastLines[1:]
@@ -86,7 +87,7 @@ func (r *recorder) write(text string) {
 	}
 }
 
-// markIncomplete writes a line that marks the results as incomplete. Only the check command reads it.
+// markIncomplete writes a line that marks the results as incomplete. The file then keeps its .partial name.
 func (r *recorder) markIncomplete(format string, args ...any) {
 	r.isIncomplete = true
 	r.write(results.IncompleteMark + fmt.Sprintf(format, args...))

@@ -21,7 +21,7 @@ import (
 
 func reportCommand() *cli.Command {
 	return &cli.Command{
-		Name: "report", Usage: "RESULTS... [flags]", Run: makeReport,
+		Name: "report", Usage: "RESULTS... [flags]", Run: runReport,
 		Summary: "make a page, a summary or JSON of results",
 		Help: `Report makes one HTML file of benchmark text: the verdict first, then every
 subsystem with throughput, latency and cost, the machine, and for each number
@@ -63,7 +63,7 @@ type reportSpec struct {
 	verify, merge                              bool
 }
 
-func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s := &reportSpec{}
 	fs := flag.NewFlagSet("report", flag.ContinueOnError)
 	fs.StringVar(&s.html, "o", "", "`file` for the page, - for standard output; default: report.html")
@@ -87,12 +87,12 @@ func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	if rejectRepeated(c, "report", s.files) {
 		return cli.StatusBadInput
 	}
-	set, status := readReport(c, s.files)
+	set, status := readReportInput(c, s.files)
 	if status == cli.StatusBadInput {
 		return status
 	}
 	if twice := sharedCase(set); twice != "" && !s.merge {
-		return s.compare(c, set, twice)
+		return s.writeComparisonReport(c, set, twice)
 	}
 	m, err := s.build(set)
 	if err == nil && s.verify {
@@ -111,8 +111,9 @@ func makeReport(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	return cli.StatusOK
 }
 
-// readReport reads files for a report, which itself shows missing results and separates machines.
-func readReport(c *cli.Console, files []string) (*results.Set, int) {
+// readReportInput reads the result files for a report. It accepts incomplete results and several machines, because the
+// report shows both.
+func readReportInput(c *cli.Console, files []string) (*results.Set, int) {
 	set, status := results.ReadFiles(files...), cli.StatusOK
 	for _, p := range set.Problems {
 		if !p.Kind.Partial() && !p.Kind.IsForeign() && p.Kind != results.Mixed {
@@ -123,7 +124,7 @@ func readReport(c *cli.Console, files []string) (*results.Set, int) {
 	return set, status
 }
 
-// sharedCase returns a benchmark that occurs in several files, "" if there is none.
+// sharedCase returns a benchmark that several files have for the same machine, "" if there is none.
 func sharedCase(set *results.Set) string {
 	for _, row := range set.Rows() {
 		for _, s := range row.Samples {
@@ -135,9 +136,9 @@ func sharedCase(set *results.Set) string {
 	return ""
 }
 
-// compare writes a comparison instead of a report if the files are of two versions, which must not share a
+// writeComparisonReport writes a comparison instead of a report if the files are of two versions, which must not share a
 // median.
-func (s *reportSpec) compare(c *cli.Console, set *results.Set, twice string) int {
+func (s *reportSpec) writeComparisonReport(c *cli.Console, set *results.Set, twice string) int {
 	var err error
 	switch {
 	case len(s.files) != 2:
@@ -149,7 +150,7 @@ func (s *reportSpec) compare(c *cli.Console, set *results.Set, twice string) int
 		cli.Complain(c, "report", err)
 		return cli.StatusBadInput
 	}
-	r, status := comparison(c, "report", [2]string(s.files), set, compare.Options{})
+	r, status := buildComparison(c, "report", [2]string(s.files), set, compare.Options{})
 	if status != cli.StatusOK {
 		return status
 	}
@@ -231,7 +232,7 @@ func writeFiles(c *cli.Console, forms []*outputFile) (err error) {
 		}
 	}
 	for _, f := range forms {
-		if err := f.prepare(); err != nil {
+		if err := f.writeTemporary(); err != nil {
 			return fmt.Errorf("%s: %w", f.flag, err)
 		}
 	}
@@ -248,8 +249,8 @@ func writeFiles(c *cli.Console, forms []*outputFile) (err error) {
 	return nil
 }
 
-// prepare writes the text durably to a temporary file beside its destination.
-func (f *outputFile) prepare() (err error) {
+// writeTemporary writes the text durably to a temporary file beside its destination.
+func (f *outputFile) writeTemporary() (err error) {
 	if f.file == "-" {
 		return nil
 	}

@@ -60,7 +60,7 @@ func (s *runSpec) runRounds(ctx context.Context, c *cli.Console, args []string, 
 	return status, err
 }
 
-// selectOnly returns the arguments of go test that select some cases.
+// selectOnly returns args changed to select only these cases, and narrows s.packages to theirs.
 func (s *runSpec) selectOnly(args []string, cases []*baseline.Entry) []string {
 	bench, packages := baseline.Pattern(cases)
 	args = slices.Concat(args[:len(args)-len(s.packages)], packages)
@@ -85,7 +85,7 @@ func (p precision) unreachedBy(cases []benchCase, set *results.Set) (open []*bas
 // isReached reports whether the median of a case is precise enough.
 func (p precision) isReached(row *results.Row) bool {
 	values := timesOf(row)
-	return len(values) == 0 || p.covers(values)
+	return len(values) == 0 || p.isMetBy(values)
 }
 
 // precisionUnits lists the units whose precision counts. The first one that a case has is used; the others depend on it.
@@ -101,8 +101,8 @@ func timesOf(row *results.Row) []float64 {
 	return nil
 }
 
-// covers reports whether the whole confidence interval of the median is within the precision.
-func (p precision) covers(values []float64) bool {
+// isMetBy reports whether the whole confidence interval of the median is within the precision.
+func (p precision) isMetBy(values []float64) bool {
 	x := results.SummarizeAt(values, stopConfidence)
 	return x.Bounded() && relativeError(x) <= float64(p)
 }
@@ -138,7 +138,7 @@ func (s *runSpec) printImprecise(c *cli.Console, cases []benchCase, set *results
 	fmt.Fprintf(c.Err, "not known within %v after %s: %s; --rounds and --benchtime give them more\n", &s.precision, plural.Of(s.rounds, "round"), strings.Join(names, ", "))
 }
 
-// checkRounds checks the flags for the number of samples.
+// checkRounds validates --count and --rounds, and sets the default number of rounds.
 func (s *runSpec) checkRounds() error {
 	switch {
 	case s.count < 1:

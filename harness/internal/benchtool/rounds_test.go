@@ -89,7 +89,7 @@ func TestPrecisionDoesNotStopByChance(t *testing.T) {
 		for range cases {
 			var values []float64
 			for len(values) < precisionRounds {
-				if values = append(values, math.Exp(noise*random.NormFloat64())); asked.covers(values) {
+				if values = append(values, math.Exp(noise*random.NormFloat64())); asked.isMetBy(values) {
 					ended++
 					if math.Abs(results.Summarize(values).Median-1) > float64(asked) {
 						wrong++

@@ -74,7 +74,7 @@ func parseRun(c *cli.Console, self *cli.Command, args []string) (*runSpec, error
 	fs.Var(&s.precision, "precision", "run each case until its median is known within this `share`, such as 2%: 8 rounds where it is steady, more where it is not, and at most --rounds or 30; names the cases that take more")
 	fs.StringVar(&s.out, "out", "", "`file` for the text; default: one of its own in _artifacts/"+program.Name())
 	fs.StringVar(&s.artifacts, "artifacts", "", "keep histograms, series and profiles in this `folder`")
-	fs.BoolFunc("watch", "show the run live in a browser, at a free port of this machine or at --watch=ADDRESS", s.readWatch)
+	fs.BoolFunc("watch", "show the run live in a browser, at a free port of this machine or at --watch=ADDRESS", s.parseWatchFlag)
 	fs.BoolVar(&s.list, "list", false, "name the cases and estimate their time, and run none")
 	fs.BoolVar(&s.json, "json", false, "print one JSON value in place of the table")
 	for i, a := range args {
@@ -140,6 +140,7 @@ func (s *runSpec) selectNamed() error {
 	return nil
 }
 
+// modeName returns the mode: that of --mode, else of PHANTOM_MODE, else quick.
 func (s *runSpec) modeName(c *cli.Console) string {
 	if s.mode != "" {
 		return s.mode
@@ -238,7 +239,7 @@ func runBenchmarks(ctx context.Context, c *cli.Console, self *cli.Command, args 
 		c.Remark("run", "interrupted before the first case")
 		return status
 	case status != 0 && isOutsideModule(s.packages):
-		cli.Complain(c, "run", (&gateRun{root: "."}).noModule(ctx, ""))
+		cli.Complain(c, "run", (&gateRun{root: "."}).noModuleError(ctx, ""))
 		return cli.StatusBadInput
 	case status != 0:
 		fmt.Fprint(c.Err, text)
@@ -272,7 +273,7 @@ func (s *runSpec) measure(ctx context.Context, c *cli.Console, p *caseProgress, 
 	w := &cli.LineWriter{Line: r.writeLine}
 	watching, stop := context.WithCancel(ctx)
 	var following sync.WaitGroup
-	following.Go(func() { r.watcher.follow(watching) })
+	following.Go(func() { r.watcher.pollMetrics(watching) })
 	status, err := s.runRounds(ctx, c, args, r, cases, w)
 	stop()
 	following.Wait()

@@ -38,8 +38,8 @@ type runWatcher struct {
 	rows [][]livepage.Cell // guarded by mu; one for each sample
 }
 
-// readWatch reads the address of --watch, which is a free one of this machine if none is given.
-func (s *runSpec) readWatch(text string) (err error) {
+// parseWatchFlag parses the value of --watch. Without an address it selects a free port on the loopback interface.
+func (s *runSpec) parseWatchFlag(text string) (err error) {
 	if text == "true" {
 		text = "127.0.0.1:0"
 	}
@@ -47,7 +47,8 @@ func (s *runSpec) readWatch(text string) (err error) {
 	return err
 }
 
-// openPage serves the page of --watch, and prints its address.
+// openPage serves the page of --watch and prints its address. Unless PHANTOM_METRICS is set, it selects a port for the
+// metrics of the benchmarks. It returns nil without --watch.
 func (s *runSpec) openPage(c *cli.Console) (*runWatcher, error) {
 	if s.watch == "" {
 		return nil, nil
@@ -81,8 +82,8 @@ func (s *runSpec) openPage(c *cli.Console) (*runWatcher, error) {
 	return w, nil
 }
 
-// follow adds a point each second until ctx ends.
-func (w *runWatcher) follow(ctx context.Context) {
+// pollMetrics reads the metrics of the running benchmark each second and adds a point, until ctx ends.
+func (w *runWatcher) pollMetrics(ctx context.Context) {
 	if w == nil {
 		return
 	}
@@ -92,7 +93,7 @@ func (w *runWatcher) follow(ctx context.Context) {
 		select {
 		case at := <-ticks.C:
 			asking, cancel := context.WithTimeout(ctx, time.Second)
-			w.add(at, nodemetrics.Read(asking, w.metrics))
+			w.addPoint(at, nodemetrics.Read(asking, w.metrics))
 			cancel()
 		case <-ctx.Done():
 			return
@@ -100,8 +101,8 @@ func (w *runWatcher) follow(ctx context.Context) {
 	}
 }
 
-// add records the progress of the running benchmark since the last poll. Latencies are cumulative since its start.
-func (w *runWatcher) add(at time.Time, metrics map[string]float64) {
+// addPoint records the progress of the running benchmark since the last poll. Latencies are cumulative since its start.
+func (w *runWatcher) addPoint(at time.Time, metrics map[string]float64) {
 	name, done, failed, p50, p99 := "", 0.0, 0.0, math.NaN(), math.NaN()
 	larger := func(to *float64, v float64) {
 		if !(*to > v) {
@@ -144,8 +145,8 @@ func (w *runWatcher) add(at time.Time, metrics map[string]float64) {
 // sampleUnits are the columns of the page's table.
 var sampleUnits = []string{"ops/s", "p50-ns", "p99-ns", "ns/op"}
 
-// sample adds a finished line to the table.
-func (w *runWatcher) sample(fields []string) {
+// addSample adds a result line, split into fields, to the table.
+func (w *runWatcher) addSample(fields []string) {
 	if w == nil {
 		return
 	}
@@ -165,6 +166,7 @@ func (w *runWatcher) sample(fields []string) {
 	w.rows = append(w.rows, row)
 }
 
+// tables returns the table of the finished samples, nil if there are none.
 func (w *runWatcher) tables() []livepage.Table {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 func TestPageOfARun(t *testing.T) {
 	var errs bytes.Buffer
 	s := &runSpec{mode: "quick", packages: []string{"./a"}}
-	require.NoError(t, s.readWatch("true"))
+	require.NoError(t, s.parseWatchFlag("true"))
 	w, err := s.openPage(&cli.Console{Err: &errs, Getenv: func(string) string { return "" }})
 	require.NoError(t, err)
 	require.Contains(t, errs.String(), "the run is at http://127.0.0.1:")
@@ -29,12 +29,12 @@ func TestPageOfARun(t *testing.T) {
 		done, cpu float64
 	}{{"BenchmarkA/k=1", 100, 1}, {"BenchmarkA/k=1", 300, 1.5}, {"BenchmarkA/k=2", 50, 2}, {"BenchmarkA/k=2", 150, 2.1}} {
 		label := `{benchmark="` + x.name + `"`
-		w.add(at.Add(time.Duration(second)*time.Second), map[string]float64{
+		w.addPoint(at.Add(time.Duration(second)*time.Second), map[string]float64{
 			"phantom_running" + label + "}": 1, "phantom_operation_latency_seconds_count" + label + `,kind=""}`: x.done,
 			"phantom_operation_latency_seconds" + label + `,kind="",quantile="0.5"}`: 0.002, "phantom_cpu_user_seconds_total": x.cpu,
 		})
 	}
-	w.sample([]string{"BenchmarkA/k=1-2", "300", "200", "ops/s", "2e+06", "p50-ns"})
+	w.addSample([]string{"BenchmarkA/k=1-2", "300", "200", "ops/s", "2e+06", "p50-ns"})
 	w.finish(0, 1)
 	path := filepath.Join(t.TempDir(), "page.html")
 	f, err := os.Create(path)

@@ -24,7 +24,7 @@ import (
 
 func scaleCommand() *cli.Command {
 	return &cli.Command{
-		Name: "scale", Usage: "RESULTS... | --virtual | --nodes|--shards|--clients|--cpu SIZES [packages]", Run: scaleBenchmarks,
+		Name: "scale", Usage: "RESULTS... | --virtual | --nodes|--shards|--clients|--cpu SIZES [packages]", Run: runScale,
 		Summary: "how throughput grows with nodes, shards, clients and processors",
 		Help: `Scale compares a benchmark with itself at several sizes: the speedup, the
 efficiency per node or client and its loss with each one added, how evenly nodes
@@ -190,7 +190,7 @@ func (s *scaleSpec) selectBenchmarks(c *cli.Console, packages []string) error {
 	return checkNewFile(r.out)
 }
 
-func scaleBenchmarks(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
+func runScale(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parseScale(c, self, args)
 	if err != nil {
 		return cli.StatusOf(err)

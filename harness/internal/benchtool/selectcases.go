@@ -78,7 +78,7 @@ func (m *gateRun) folderFilter() func(dir string) (bool, error) {
 	}
 }
 
-// readCases reads the benchmarks that the head has selected.
+// readCases reads the module's selection of benchmarks from testdata/gate into m.selected.
 func (m *gateRun) readCases() error {
 	f, err := os.Open(m.casesPath())
 	if err != nil {
@@ -108,7 +108,7 @@ func (m *gateRun) selectCases(ctx context.Context) error {
 	var failed [2]map[string]error
 	for i, s := range m.sides {
 		var list []gateCase
-		list, failed[i] = s.list(ctx, m.c, bench, m.selected.Environment)
+		list, failed[i] = s.listBenchmarks(ctx, m.c, bench, m.selected.Environment)
 		for _, pkg := range sortedKeys(failed[i]) {
 			if ctx.Err() != nil || !m.selectsChanged {
 				return fmt.Errorf("%s: %s: %w", s.title, pkg, failed[i][pkg])
@@ -136,7 +136,7 @@ func (m *gateRun) selectCases(ctx context.Context) error {
 		m.fitRunLength()
 	}
 	if len(m.cases) == 0 && m.unchanged == 0 {
-		return m.noBenchmark()
+		return m.noBenchmarkError()
 	}
 	for _, b := range m.cases {
 		m.series = append(m.series, m.seriesOf(b, has[0][b], has[1][b]))
@@ -144,8 +144,8 @@ func (m *gateRun) selectCases(ctx context.Context) error {
 	return m.readBands()
 }
 
-// noBenchmark returns an error that explains which flags exclude all benchmarks.
-func (m *gateRun) noBenchmark() error {
+// noBenchmarkError returns an error that explains which flags exclude all benchmarks.
+func (m *gateRun) noBenchmarkError() error {
 	matching := ""
 	if m.spec.bench != "" {
 		matching = fmt.Sprintf(" that matches --bench %q", m.spec.bench)
@@ -172,11 +172,11 @@ func (m *gateRun) seriesOf(b gateCase, inBase, inHead bool) gate.Series {
 	return s
 }
 
-// list lists the benchmarks of a side that match, and the packages whose binaries failed.
-func (s *side) list(ctx context.Context, c *cli.Console, bench string, env []string) (list []gateCase, failed map[string]error) {
+// listBenchmarks lists the benchmarks of a side that match, and the packages whose binaries failed.
+func (s *side) listBenchmarks(ctx context.Context, c *cli.Console, bench string, env []string) (list []gateCase, failed map[string]error) {
 	failed = map[string]error{}
 	for _, pkg := range sortedKeys(s.binaries) {
-		names, err := s.binaries[pkg].list(ctx, c, bench, env)
+		names, err := s.binaries[pkg].listBenchmarks(ctx, c, bench, env)
 		if err != nil {
 			failed[pkg] = err
 			continue
@@ -221,8 +221,8 @@ func (m *gateRun) readBands() error {
 	return nil
 }
 
-// list lists the matching benchmarks of a binary.
-func (b *testBinary) list(ctx context.Context, c *cli.Console, bench string, env []string) ([]string, error) {
+// listBenchmarks lists the matching benchmarks of a binary.
+func (b *testBinary) listBenchmarks(ctx context.Context, c *cli.Console, bench string, env []string) ([]string, error) {
 	args := []string{"-test.run=^$", "-test.bench=" + bench, "-test.benchtime=1x"}
 	cases, status, text, err := listCases(ctx, c.Program(b.dir, b.file), args, env)
 	if err == nil && status != 0 {

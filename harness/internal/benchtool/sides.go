@@ -68,11 +68,12 @@ func (m *gateRun) chooseSides(ctx context.Context) (err error) {
 	return err
 }
 
-// sideOf returns the side for an argument: a revision, or "" for the working tree.
+// sideOf returns the side for an argument: "" for the working tree, a folder, a test binary, or a revision, which it
+// checks out. name is "base" or "head", for errors.
 func (m *gateRun) sideOf(ctx context.Context, name, what string) (*side, error) {
 	if what == "" {
 		if !exists(filepath.Join(m.root, "go.mod")) {
-			return nil, m.noModule(ctx, ", or two sides to compare")
+			return nil, m.noModuleError(ctx, ", or two sides to compare")
 		}
 		rev, err := m.git(ctx, "describe", "--always", "--dirty", "--exclude=*")
 		if err != nil {
@@ -105,9 +106,9 @@ func (m *gateRun) sideOf(ctx context.Context, name, what string) (*side, error) 
 	return &side{title: rev[:min(len(rev), 12)], rev: rev, dir: filepath.Join(tree, below), repository: tree, checkedOut: true}, err
 }
 
-// noModule returns the error for a working directory outside of a module, with the modules below it. or is an
+// noModuleError returns the error for a working directory outside of a module, with the modules below it. or is an
 // alternative to suggest.
-func (m *gateRun) noModule(ctx context.Context, or string) error {
+func (m *gateRun) noModuleError(ctx context.Context, or string) error {
 	files, err := m.git(ctx, "ls-files", "--", "go.mod", "*/go.mod")
 	if err != nil || files == "" {
 		return fmt.Errorf("not inside a module: expected a working directory with a go.mod%s", or)
@@ -180,7 +181,7 @@ func (m *gateRun) removeWorktree(tree string) error {
 	if err := os.RemoveAll(tree); err != nil {
 		return err
 	}
-	// The context may have ended, and this takes no time.
+	// The gate's context may have ended, and this command is quick.
 	_, err := m.git(context.Background(), "worktree", "remove", "--force", "--force", tree)
 	if err != nil && strings.Contains(err.Error(), "is not a working tree") {
 		return nil
@@ -209,7 +210,7 @@ func binarySide(title, path string) (*side, error) {
 // git runs git in the module and returns its output.
 func (m *gateRun) git(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", m.root}, args...)...)
-	cmd.Env = append(cli.WithoutRepository(cmd.Environ()), "LC_ALL=C") // discard reads an error
+	cmd.Env = append(cli.WithoutRepository(cmd.Environ()), "LC_ALL=C") // callers match the text of errors
 	out, err := cmd.Output()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && len(exit.Stderr) > 0 {

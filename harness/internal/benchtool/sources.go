@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// listPackages lists the packages with tests that match patterns, and their sources. A package that the side does not
-// have is omitted.
+// listPackages fills s.binaries with the packages that match patterns, have tests and pass the filter wanted, and
+// computes their fingerprints. A package that the side does not have is omitted.
 func (s *side) listPackages(ctx context.Context, c *cli.Console, patterns []string, wanted func(dir string) (bool, error)) error {
 	if s.binaries != nil {
 		return nil // it is a test binary, or the same as the other side
@@ -96,7 +96,7 @@ func (s *side) hashPackages(ctx context.Context, c *cli.Console) error {
 			if isBelow(s.repository, f[3]) && !slices.Contains(s.modules, f[2]) {
 				s.modules = append(s.modules, f[2])
 			}
-			if err := s.addFile(own[f[1]], sums, filepath.Join(f[3], f[4])); err != nil {
+			if err := s.addFileChecksum(own[f[1]], sums, filepath.Join(f[3], f[4])); err != nil {
 				return err
 			}
 		case len(f) == 3 && (f[0] == sourceBinary || f[0] == sourceBroken):
@@ -111,10 +111,10 @@ func (s *side) hashPackages(ctx context.Context, c *cli.Console) error {
 				b.sources[name] = sum
 			}
 		}
-		if err := s.addModule(b.sources); err != nil {
+		if err := s.addGoModChecksum(b.sources); err != nil {
 			return err
 		}
-		if err := s.addData(b, sums); err != nil {
+		if err := s.addTestdataChecksums(b, sums); err != nil {
 			return err
 		}
 		if broken[pkg] {
@@ -135,9 +135,9 @@ func (b *testBinary) hashSources(goVersion string) {
 	b.fingerprint = fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// addFile adds the checksum of a file. Its name is relative to the module, or absolute if it is outside of the
-// repository and so the same for both sides.
-func (s *side) addFile(to, sums map[string]string, path string) error {
+// addFileChecksum adds the checksum of a file to the map to. sums caches checksums by path. The file's name is relative
+// to the module, or absolute if it is outside of the repository and so the same for both sides.
+func (s *side) addFileChecksum(to, sums map[string]string, path string) error {
 	if sums[path] == "" {
 		sum := sha256.New()
 		if err := hashFile(sum, path); err != nil {
@@ -162,8 +162,9 @@ func isBelow(dir, path string) bool {
 	return err == nil && filepath.IsLocal(below)
 }
 
-// addModule adds go.mod without its requirements, as the version of each package is known.
-func (s *side) addModule(to map[string]string) error {
+// addGoModChecksum adds the checksum of go.mod to the map to. It leaves out the requirements, because the version of
+// each package is hashed separately.
+func (s *side) addGoModChecksum(to map[string]string) error {
 	text, err := os.ReadFile(filepath.Join(s.dir, "go.mod"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -186,8 +187,8 @@ func (s *side) addModule(to map[string]string) error {
 	return nil
 }
 
-// addData adds the files in the testdata directory of a test binary.
-func (s *side) addData(b *testBinary, sums map[string]string) error {
+// addTestdataChecksums adds the checksums of the files in a test binary's testdata folder to its sources.
+func (s *side) addTestdataChecksums(b *testBinary, sums map[string]string) error {
 	data := filepath.Join(b.dir, "testdata")
 	return filepath.WalkDir(data, func(path string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) && path == data {
@@ -196,7 +197,7 @@ func (s *side) addData(b *testBinary, sums map[string]string) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
-		return s.addFile(b.sources, sums, path)
+		return s.addFileChecksum(b.sources, sums, path)
 	})
 }
 
@@ -219,6 +220,7 @@ func (m *gateRun) changedSources(rows []*gate.Row) []string {
 	return sortedKeys(names)
 }
 
+// hashFile writes the content of a file to the hash w.
 func hashFile(w io.Writer, path string) error {
 	f, err := os.Open(path)
 	if err != nil {

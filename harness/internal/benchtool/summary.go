@@ -73,7 +73,7 @@ func columnsOf(rows []summaryRow) []column {
 	return list
 }
 
-// valueIn returns the value of a row.
+// valueIn returns the formatted value of a row, or "-" and false if it has none of the column's units.
 func (c column) valueIn(row summaryRow) (text string, ok bool) {
 	for _, unit := range c.units {
 		if v, ok := row.Values[unit]; ok {

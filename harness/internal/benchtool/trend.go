@@ -115,7 +115,7 @@ type trendSpec struct {
 	last               int
 }
 
-func (s *trendSpec) flags(fs *flag.FlagSet) {
+func (s *trendSpec) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&s.store, "store", trendFolder, "`folder` of results")
 	fs.StringVar(&s.match, "match", "", "only cases whose package and name, with a space between, match this `regexp`")
 	fs.StringVar(&s.unit, "unit", "", "only units that match this `regexp`; default: the most informative ones")

@@ -72,12 +72,13 @@ Exit status: 0 if all runs are kept; 2 if one is not, the others are kept then.
 // An origin has the commit and date that the user gives for results.
 type origin struct{ commit, date string }
 
-func (o *origin) flags(fs *flag.FlagSet) {
+func (o *origin) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.commit, "commit", "", "`commit` that was measured, 7 hexadecimal digits or more")
 	fs.StringVar(&o.date, "date", "", "`time` of the measurement, such as 2026-11-03 or 2026-11-03T04:05:06Z")
 }
 
-// apply overrides the commit and date of an environment.
+// apply overrides the commit and date of an environment with those that are set. It resolves a revision such as HEAD
+// with git.
 func (o *origin) apply(e *artifact.Environment) error {
 	if o.commit != "" {
 		e.Commit = o.commit
@@ -110,7 +111,7 @@ func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	dir := storeFlag(fs)
 	artifacts := fs.String("artifacts", "", "`folder` with the output of run --artifacts or go test -artifacts")
 	var o origin
-	o.flags(fs)
+	o.addFlags(fs)
 	files, err := self.Parse(c, fs, args)
 	if err != nil {
 		return cli.StatusOf(err)
@@ -195,7 +196,7 @@ func trendImport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	fs := flag.NewFlagSet("import", flag.ContinueOnError)
 	dir := storeFlag(fs)
 	var o origin
-	o.flags(fs)
+	o.addFlags(fs)
 	files, err := self.Parse(c, fs, args)
 	if err == nil && len(files) == 0 {
 		err = errors.New("no files: expected benchmark text such as old.txt")
@@ -214,6 +215,7 @@ func trendImport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	return status
 }
 
+// importFile adds a file to the store in dir: all runs of another tool's history, or benchmark text as one run.
 func importFile(c *cli.Console, dir, file string, o origin) error {
 	text, err := os.ReadFile(file)
 	if err != nil {

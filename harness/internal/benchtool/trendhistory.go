@@ -16,7 +16,8 @@ import (
 // maxPrintedProblems bounds the skipped runs that are reported individually.
 const maxPrintedProblems = 5
 
-// importHistory imports all runs from another tool's history, or returns why it cannot be read.
+// importHistory imports the runs of another tool's history and reports those that were left out. h and err are the
+// results of histories.Read.
 func importHistory(c *cli.Console, dir, file string, h *histories.History, err error, o origin) error {
 	if bad := (*benchtext.Error)(nil); errors.As(err, &bad) {
 		return withPosition(file, bad)

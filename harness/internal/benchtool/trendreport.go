@@ -32,7 +32,7 @@ Exit status: 0 if the report is written, whatever it says; 2 if not.
 func trendReport(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("report", flag.ContinueOnError)
 	var s trendSpec
-	s.flags(fs)
+	s.addFlags(fs)
 	html := fs.String("o", "", "`file` for the page, - for standard output; default: trend.html")
 	markdown := fs.String("markdown", "", "`file` for the summary in Markdown, - for standard output")
 	rest, err := self.Parse(c, fs, args)
@@ -46,7 +46,7 @@ func trendReport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	if *html == "" && *markdown == "" {
 		*html = "trend.html"
 	}
-	t, problems, err := s.load(c, self.Name)
+	t, problems, err := s.analyse(c, self.Name)
 	if err == nil {
 		p := report.TrendPage{Trend: t, Problems: problems, Made: time.Now()}
 		err = writeFiles(c, []*outputFile{{flag: "-o", file: *html, write: p.WriteHTML}, {flag: "--markdown", file: *markdown, write: p.WriteMarkdown}})

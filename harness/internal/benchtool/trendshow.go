@@ -55,7 +55,7 @@ cannot be read, or there are too few runs for a verdict.
 func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("show", flag.ContinueOnError)
 	var s trendSpec
-	s.flags(fs)
+	s.addFlags(fs)
 	all := fs.Bool("all", false, "also list every series")
 	asJSON := fs.Bool("json", false, "print one JSON value")
 	rest, err := self.Parse(c, fs, args)
@@ -66,7 +66,7 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	if err != nil {
 		return cli.StatusOf(err)
 	}
-	t, problems, err := s.load(c, self.Name)
+	t, problems, err := s.analyse(c, self.Name)
 	if err != nil {
 		cli.Complain(c, self.Name, err)
 		return cli.StatusBadInput
@@ -97,8 +97,8 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	return status
 }
 
-// load reads the selected runs and finds the changes. It prints problems of files.
-func (s *trendSpec) load(c *cli.Console, name string) (*history.Trend, []results.Problem, error) {
+// analyse reads the selected runs and finds the changes. It prints problems of files.
+func (s *trendSpec) analyse(c *cli.Console, name string) (*history.Trend, []results.Problem, error) {
 	if s.last < 1 {
 		return nil, nil, fmt.Errorf("--last %d: expected 1 or more", s.last)
 	}
@@ -134,6 +134,7 @@ func (s *trendSpec) load(c *cli.Console, name string) (*history.Trend, []results
 	return t, problems, nil
 }
 
+// trendStatus returns the exit status of trend show.
 func trendStatus(t *history.Trend, problems []results.Problem) int {
 	for i := range t.Changes {
 		if t.Changes[i].New() {
@@ -151,7 +152,7 @@ var statePaint = map[history.State]cli.Paint{
 	history.StateRecovered: cli.Dim, history.StateGone: cli.Dim, history.StateAccepted: cli.Dim, history.StateFixed: cli.Dim,
 }
 
-// writeTrend prints the changes, or all series, and a description of the history.
+// writeTrend prints the changes, with all also every series, and a description of the history.
 func writeTrend(c *cli.Console, t *history.Trend, all bool) {
 	if len(t.Changes) > 0 {
 		x := cli.Table{Head: []string{"state", "change", "before", "after", "unit", "commits", "date", "id", "benchmark"},
@@ -194,6 +195,8 @@ func writeTrend(c *cli.Console, t *history.Trend, all bool) {
 	fmt.Fprintf(c.Out, "%s %s, %d series, %s\n", plural.Of(t.Runs, "run"), when, len(t.Series), judged)
 }
 
+// referenceSuffix returns the text after a unit that names the reference by which its values are scaled, "" if there is
+// none.
 func referenceSuffix(by string) string {
 	if by == "" {
 		return ""

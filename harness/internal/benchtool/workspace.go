@@ -140,8 +140,8 @@ func (m *gateRun) resolveReplacements(ctx context.Context, s *side, dir string) 
 	return nil
 }
 
-// pathOnSide returns where a side has a path of the working tree, and whether that differs from where the same
-// relative path leads on the side.
+// pathOnSide maps a path of the working tree, which may be relative to from, to a side: to the side's own copy if git
+// tracks it, otherwise to the working tree's. moved says that the path as written leads elsewhere on the side.
 func (m *gateRun) pathOnSide(ctx context.Context, s *side, from, path string) (to string, moved bool) {
 	path = filepath.FromSlash(path)
 	if to = path; !filepath.IsAbs(path) {
@@ -152,10 +152,10 @@ func (m *gateRun) pathOnSide(ctx context.Context, s *side, from, path string) (t
 		}
 	}
 	if below, err := filepath.Rel(m.repository, to); err == nil && filepath.IsLocal(below) {
-		inWorkingTree := filepath.Join(s.repository, below)
+		onSide := filepath.Join(s.repository, below)
 		// Untracked paths exist only in the working tree. A tracked path that the revision lacks must not be taken from there.
-		if tracked, err := m.git(ctx, "ls-files", "--", to); exists(inWorkingTree) || err == nil && tracked != "" {
-			to = inWorkingTree
+		if tracked, err := m.git(ctx, "ls-files", "--", to); exists(onSide) || err == nil && tracked != "" {
+			to = onSide
 		}
 	}
 	return to, to != path
@@ -181,7 +181,8 @@ func (m *gateRun) readModuleFile(ctx context.Context, s *side, kind, file string
 	return f, nil
 }
 
-// writeWithSum writes a file with a copy of the checksums beside it, if there are any.
+// writeWithSum writes text to the file name, a go.mod or go.work, and copies the checksum file sum to the path to if it
+// exists.
 func writeWithSum(name, text, sum, to string) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return err

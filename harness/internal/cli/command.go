@@ -14,11 +14,11 @@ import (
 
 // The exit statuses, in addition to those of go test.
 const (
-	StatusOK          = 0
-	StatusMiss        = 1
-	StatusBadInput    = 2
-	StatusMissing     = 3
-	StatusInterrupted = 130
+	StatusOK          = 0   // success
+	StatusMiss        = 1   // failure: an expectation was not met, or the operation failed
+	StatusBadInput    = 2   // invalid arguments or files
+	StatusMissing     = 3   // no verdict: data is missing or inconclusive
+	StatusInterrupted = 130 // ended by a signal
 )
 
 // A Command is a subcommand of a program.
@@ -63,6 +63,7 @@ func (l *CommandLine) Dispatch(ctx context.Context, c *Console, args []string) i
 	return StatusBadInput
 }
 
+// overview returns the program's help text, with the list of commands.
 func (l *CommandLine) overview() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "%s\n\nUsage: %s COMMAND [flags] [arguments]\n%s\n", l.About, program.Call(), programNameNote())
@@ -73,7 +74,7 @@ func (l *CommandLine) overview() string {
 	return s.String()
 }
 
-// expandHelp replaces the program's name in a help text by its invocation.
+// expandHelp replaces {program} in a help text by the program's invocation.
 func expandHelp(help string) string { return strings.ReplaceAll(help, "{program}", program.Call()) }
 
 // programNameNote explains how to call the program if the examples use a shorter name.

@@ -29,15 +29,15 @@ type Console struct {
 func NewConsole(in io.Reader, out, err *os.File, getenv func(string) string) *Console {
 	return &Console{
 		In: in, Out: out, Err: err, Getenv: getenv,
-		colour: terminal(out) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
-		Live:   terminal(err) && getenv("TERM") != "dumb",
+		colour: isTerminal(out) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
+		Live:   isTerminal(err) && getenv("TERM") != "dumb",
 		Width:  100,
 		GoTest: ExecGo, Program: ExecProgram,
 	}
 }
 
-// terminal reports whether f is a terminal or another character device.
-func terminal(f *os.File) bool {
+// isTerminal reports whether f is a terminal or another character device.
+func isTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
@@ -62,12 +62,12 @@ func (c *Console) Paint(p Paint, s string) string {
 	return string(p) + s + "\x1b[0m"
 }
 
-// Remark prints a line with the names of the program and the command on standard error.
+// Remark prints a message on standard error, as one line with the prefix "program command: ".
 func (c *Console) Remark(command, format string, args ...any) {
 	fmt.Fprintf(c.Err, "%s %s: %s\n", program.Name(), command, fmt.Sprintf(format, args...))
 }
 
-// Complain prints an error. Each line of it begins with the command's name.
+// Complain prints err on standard error. Each of its lines gets the prefix "program command: ".
 func Complain(c *Console, command string, err error) {
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		c.Remark(command, "%s", line)

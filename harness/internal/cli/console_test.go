@@ -19,7 +19,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	require.NoError(t, err)
 	defer null.Close()
-	if !terminal(null) {
+	if !isTerminal(null) {
 		t.Skip("no device of characters to ask")
 	}
 	env := map[string]string{}

@@ -36,9 +36,9 @@ func explainFlagError(fs *flag.FlagSet, err error) string {
 		case time.Duration:
 			why = "expected a time such as 90s or 10m"
 		case int, int64, uint, uint64:
-			why = "expected a whole number such as " + example(f, "10")
+			why = "expected a whole number such as " + exampleValue(f, "10")
 		case float64:
-			why = "expected a number such as " + example(f, "0.5")
+			why = "expected a number such as " + exampleValue(f, "0.5")
 		case bool:
 			why = "expected no value, or true or false"
 		}
@@ -46,8 +46,8 @@ func explainFlagError(fs *flag.FlagSet, err error) string {
 	return fmt.Sprintf("--%s %s: %s", f.Name, value, why)
 }
 
-// example returns the default of a flag, or another value if it has none.
-func example(f *flag.Flag, other string) string {
+// exampleValue returns the default of a flag, or other if the default is 0.
+func exampleValue(f *flag.Flag, other string) string {
 	if f.DefValue == "0" {
 		return other
 	}

@@ -38,7 +38,8 @@ func ExecProgram(dir, file string) GoTest {
 	}
 }
 
-// execCommand runs a command until it ends or ctx does.
+// execCommand runs cmd with the additional variables env until it exits or ctx ends. It returns the exit status, which
+// is StatusInterrupted if ctx has ended.
 func execCommand(ctx context.Context, cmd *exec.Cmd, grace time.Duration, env []string, out io.Writer) (int, error) {
 	cmd.Env = append(WithoutRepository(cmd.Environ()), env...)
 	cmd.Stdout, cmd.Stderr = out, out

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// List returns a flag parser for comma-separated names.
+// List returns a flag parser that stores comma-separated names in to.
 func List(to *[]string) func(string) error {
 	return func(text string) error {
 		*to = nil

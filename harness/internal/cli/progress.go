@@ -41,7 +41,7 @@ func (p *Progress) SetText(what string) {
 	p.Follow(func() string { return what + " " + Clock(time.Since(p.Start)) })
 }
 
-// Follow makes text the source of the displayed text. It must not call p.
+// Follow makes the display call text at each refresh. text must not call methods of p.
 func (p *Progress) Follow(text func() string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,6 +92,7 @@ func (p *Progress) Remark(text string) {
 	fmt.Fprintln(p.c.Err, text)
 }
 
+// show prints the current text: in place on a terminal, otherwise as a new line.
 func (p *Progress) show() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 // build. go run and go tool otherwise pass on their own version by PATH and GOROOT.
 func SelectToolchain() {
 	path := filepath.SplitList(os.Getenv("PATH"))
-	for len(path) > 0 && downloaded(path[0]) {
+	for len(path) > 0 && isDownloadedToolchain(path[0]) {
 		path = path[1:]
 	}
 	before := os.Getenv("PATH")
@@ -22,12 +22,12 @@ func SelectToolchain() {
 		_ = os.Setenv("PATH", before) // there is no other
 		return
 	}
-	if downloaded(os.Getenv("GOROOT")) {
+	if isDownloadedToolchain(os.Getenv("GOROOT")) {
 		_ = os.Unsetenv("GOROOT")
 	}
 }
 
-// downloaded reports whether a folder has a toolchain that the go command has downloaded.
-func downloaded(dir string) bool {
+// isDownloadedToolchain reports whether a folder has a toolchain that the go command has downloaded.
+func isDownloadedToolchain(dir string) bool {
 	return strings.Contains(filepath.ToSlash(dir), "/golang.org/toolchain@v")
 }

@@ -135,7 +135,7 @@ func Build(names [2]string, before, after *results.Set, o Options) (*Comparison,
 			c.OnlyOld = append(c.OnlyOld, title(r))
 		}
 	}
-	c.sortChanges()
+	c.collectChanges()
 	c.addGeomeans()
 	c.summarize()
 	c.addCaution(fresh)
@@ -154,8 +154,8 @@ func title(r *results.Row) string {
 	return strings.TrimSpace(r.Package + " " + r.Samples[0].Printed())
 }
 
-// matchPackages returns an error if the files have no benchmark in common. Rows without a package, as in copied lines,
-// get that of the same benchmark in the other file.
+// matchPackages returns an error if the files have no benchmark in common. If one file names no packages, as with
+// copied lines, it sets the package and mode of its rows from the same benchmarks in the other file.
 func matchPackages(old, fresh []*results.Row) error {
 	index := map[key]bool{}
 	for _, r := range old {
@@ -224,6 +224,7 @@ func (c *Comparison) compareUnit(was, is *results.Row, unit string, before, afte
 	return r
 }
 
+// samplesOf returns the values of a row in a unit, and the number of operations of its shortest sample.
 func samplesOf(r *results.Row, unit string) samples {
 	s := samples{values: r.Values(unit), minOperations: math.MaxInt}
 	for _, one := range r.Samples {
@@ -232,8 +233,9 @@ func samplesOf(r *results.Row, unit string) samples {
 	return s
 }
 
-// sortChanges sorts the changed rows: regressions, possible ones, then the rest.
-func (c *Comparison) sortChanges() {
+// collectChanges fills c.Changes with the changed rows: regressions, possible ones, then the rest, each by the size of
+// the change.
+func (c *Comparison) collectChanges() {
 	rank := func(r *Row) int {
 		switch {
 		case r.Verdict == gate.Regress:

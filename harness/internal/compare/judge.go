@@ -31,8 +31,8 @@ type samples struct {
 	minOperations int // number of operations of the shortest sample
 }
 
-// side summarizes the samples under a statistical assumption.
-func (s samples) side(assume benchmath.Assumption, alpha float64) (Side, *benchmath.Sample) {
+// summarize summarizes the samples under a statistical assumption.
+func (s samples) summarize(assume benchmath.Assumption, alpha float64) (Side, *benchmath.Sample) {
 	sample := benchmath.NewSample(slices.Clone(s.values), &benchmath.Thresholds{CompareAlpha: alpha})
 	sum := assume.Summary(sample, 0.95)
 	side := Side{Samples: len(s.values), Median: sum.Center, Spread: sum.PctRangeString()}
@@ -42,16 +42,16 @@ func (s samples) side(assume benchmath.Assumption, alpha float64) (Side, *benchm
 	return side, sample
 }
 
-// judge compares the samples of both files. better is 1 if higher values of the unit are better, -1 if lower
-// ones are, and 0 if that is unknown.
+// judge compares the samples of both files, and sets the row's statistics and verdict. better is 1 if higher values of
+// the unit are better, -1 if lower ones are, and 0 if that is unknown.
 func (r *Row) judge(before, after samples, exact bool, better int, alpha float64) {
 	var assume benchmath.Assumption = benchmath.AssumeNothing
 	if exact {
 		assume = benchmath.AssumeExact
 	}
 	var a, b *benchmath.Sample
-	r.Old, a = before.side(assume, alpha)
-	r.New, b = after.side(assume, alpha)
+	r.Old, a = before.summarize(assume, alpha)
+	r.New, b = after.summarize(assume, alpha)
 	test := assume.Compare(a, b)
 	r.P, r.Delta = test.P, test.FormatDelta(r.Old.Median, r.New.Median)
 	r.Effect = effect(r.Old.Median, r.New.Median)
@@ -75,12 +75,12 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 		if need := samplesNeeded(alpha); min(r.Old.Samples, r.New.Samples) < need {
 			worse := (r.New.Median > r.Old.Median) == (better < 0)
 			r.Doubt = large && worse && better != 0
-			r.Note = fmt.Sprintf("%s: no difference shows in fewer than %d", sampleCount(r.Old.Samples, r.New.Samples), need)
+			r.Note = fmt.Sprintf("%s: no difference shows in fewer than %d", formatSampleCounts(r.Old.Samples, r.New.Samples), need)
 		}
 	}
 }
 
-func sampleCount(a, b int) string {
+func formatSampleCounts(a, b int) string {
 	switch {
 	case a != b:
 		return fmt.Sprintf("%d and %d samples", a, b)

@@ -121,7 +121,7 @@ func (v *pageView) Names() [2]string {
 	return [2]string{v.Old, v.New}
 }
 
-// Short returns a package path without the common prefix.
+// Short returns a package path without the project's prefix.
 func (v *pageView) Short(pkg string) string {
 	if short := strings.TrimPrefix(strings.TrimPrefix(pkg, v.Project()), "/"); short != "" {
 		return short
@@ -146,7 +146,7 @@ func (r *Row) isDrawn() bool {
 	return r.Verdict == gate.Regress || r.Verdict == gate.Improve || r.Doubt || r.Changed
 }
 
-// Moved is moved for the template.
+// Moved reports whether the page draws the change of the row. It exports isDrawn for the template.
 func (r *Row) Moved() bool { return r.isDrawn() }
 
 // Class returns the CSS class of a row.
@@ -162,7 +162,7 @@ func (r *Row) Class() string {
 	return "v-not"
 }
 
-// Word returns the verdict of a row as text.
+// Word returns a word for the row's change, such as "slower" or "more", and "" if it has not changed.
 func (r *Row) Word() string {
 	up := r.New.Median > r.Old.Median
 	switch {
@@ -178,7 +178,7 @@ func (r *Row) Word() string {
 	return map[bool]string{true: "more", false: "less"}[up]
 }
 
-// Percent formats the effect.
+// Percent formats the effect, "" if the row has not changed.
 func (r *Row) Percent() string {
 	switch {
 	case !r.isDrawn():
@@ -198,7 +198,8 @@ type changeBar struct {
 	Over        bool // the bar is truncated
 }
 
-// Shift returns the bar of a row, on a scale that all rows share.
+// Shift returns the bar that shows a row's change, on a scale that all rows share. It returns nil if the row has not
+// changed.
 func (v *pageView) Shift(r *Row) *changeBar {
 	if !r.isDrawn() {
 		return nil

@@ -31,6 +31,7 @@ func (t Thresholds) Set(text string) error {
 	return nil
 }
 
+// String implements flag.Value. It returns "", so that the help shows no default.
 func (t Thresholds) String() string { return "" }
 
 // forUnit returns the threshold of a unit.

@@ -26,8 +26,8 @@ var leakRules = []leakRule{
 	{"disk-entries", 0.05, 1000, false},
 }
 
-// HeldColumn is the memory that the record of the run takes. It grows with
-// every interval, by some 40 kB where latencies spread widely.
+// HeldColumn names the column with the memory that the harness's own record of the run uses. It grows with every
+// interval, by some 40 kB if latencies vary widely.
 const HeldColumn = "harness-heap"
 
 // driftRules name the columns that can degrade without a leak, and the direction of degradation.
@@ -40,22 +40,22 @@ var driftRules = []struct {
 	{"latency-p99", +1, 0.25},
 }
 
-// driftConfidence is the confidence of a trend, for intervals that resemble their neighbours too. A false
+// driftConfidence is the confidence level of a trend, also for autocorrelated intervals. It is high because a false
 // alarm costs a person an hour.
 const driftConfidence = 0.999
 
-// settling is the share of a run that is left out of trends: caches fill, the
-// log reaches the size at which it is compacted, the heap its pace.
-const settling = 1.0 / 3
+// warmUpShare is the share of a run that is left out of trends. Meanwhile caches fill, the log reaches the size at
+// which it is compacted, and the heap reaches its steady size.
+const warmUpShare = 1.0 / 3
 
-// minTrend is the minimum number of intervals for a verdict.
-const minTrend = 30
+// minTrendIntervals is the minimum number of intervals for a verdict.
+const minTrendIntervals = 30
 
 // Find returns findings for quantities that leak, and for performance that degrades during the run.
 func Find(s *artifact.Series) []artifact.Finding {
-	from := int(float64(len(s.Ends)) * settling)
+	from := int(float64(len(s.Ends)) * warmUpShare)
 	ends := s.Ends[from:]
-	if len(ends) < minTrend {
+	if len(ends) < minTrendIntervals {
 		return nil
 	}
 	length := ends[len(ends)-1] - ends[0]
@@ -114,6 +114,7 @@ func perSecond(c artifact.Column, ends []float64) []float64 {
 	return rates
 }
 
+// trendText describes a trend in a sentence. level is the column's median, and length the observed time in seconds.
 func trendText(c artifact.Column, t measure.Trend, level, length float64) string {
 	unit := c.Unit
 	if unit == "1" {
@@ -126,7 +127,7 @@ func trendText(c artifact.Column, t measure.Trend, level, length float64) string
 		c.Name, t.Slope*3600, unit, t.Low*3600, t.High*3600, 100*driftConfidence, t.Points, length, level)
 }
 
-// median returns the median of the known values, 0 if there are none.
+// median returns the median of the values that are not NaN, 0 if there are none.
 func median(values []float64) float64 {
 	known := slices.DeleteFunc(slices.Clone(values), math.IsNaN)
 	if len(known) == 0 {

@@ -92,8 +92,8 @@ func TestRatesAreOfTheirIntervals(t *testing.T) {
 func TestShortRunsHaveNoTrend(t *testing.T) {
 	s := course("rss", artifact.Gauge, func(i int) float64 { return float64(i) * (1 << 30) })
 	require.Len(t, Find(s), 1)
-	s.Ends = s.Ends[:minTrend]
-	s.Columns[0].Values = s.Columns[0].Values[:minTrend]
+	s.Ends = s.Ends[:minTrendIntervals]
+	s.Columns[0].Values = s.Columns[0].Values[:minTrendIntervals]
 	require.Empty(t, Find(s))
 }
 

@@ -50,6 +50,7 @@ func (k Counts) Total() (all int64) {
 	return all
 }
 
+// add adds n to a kind, or to otherErrors if the kind is new and there are maxErrorKinds already.
 func (k *Counts) add(kind string, n int64) {
 	if *k == nil {
 		*k = Counts{}
@@ -109,7 +110,7 @@ func appendKind(to []byte, err error) []byte {
 		if len(to) >= maxKindText && utf8.RuneStart(text[0]) {
 			return append(to, "..."...)
 		}
-		if n := variablePrefix(text); n > 0 {
+		if n := variablePrefixLen(text); n > 0 {
 			to, text = append(to, '_'), text[n:]
 			continue
 		}
@@ -118,9 +119,9 @@ func appendKind(to []byte, err error) []byte {
 	return to
 }
 
-// variablePrefix returns the length of a number, an address or a quoted value at the start of a text, 0 if
+// variablePrefixLen returns the length of a number, an address or a quoted value at the start of a text, 0 if
 // there is none. These differ between errors of the same kind.
-func variablePrefix(text string) int {
+func variablePrefixLen(text string) int {
 	switch text[0] {
 	case '"', '\'', '`':
 		if end := strings.IndexByte(text[1:], text[0]); end >= 0 {

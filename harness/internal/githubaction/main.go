@@ -41,15 +41,15 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 		if err != nil {
 			return 0, err
 		}
-		if err := os.WriteFile(summary, []byte(unmeasured(string(log))), 0o666); err != nil {
+		if err := os.WriteFile(summary, []byte(unmeasuredSummary(string(log))), 0o666); err != nil {
 			return 0, err
 		}
 		record = &gate.Record{Status: cli.StatusBadInput}
-		v.unmeasured(string(log))
+		v.setUnmeasured(string(log))
 	} else {
 		v.judge(record)
 	}
-	for _, line := range v.lines() {
+	for _, line := range v.annotations() {
 		fmt.Fprintln(out, line)
 	}
 	text, err := os.ReadFile(summary)
@@ -63,11 +63,11 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 	}
 	outputs := fmt.Sprintf("status=%d\nsummary=%s\nfolder=%s\n", record.Status, summary, folder)
 	return v.status, errors.Join(
-		appendTo(getenv("GITHUB_STEP_SUMMARY"), clip(string(text)+v.remark())),
+		appendTo(getenv("GITHUB_STEP_SUMMARY"), truncateSummary(string(text)+v.warningNote())),
 		appendTo(getenv("GITHUB_OUTPUT"), outputs))
 }
 
-// readRecord returns nil if the gate ended before its verdict.
+// readRecord reads gate.json. It returns nil if the gate ended before its verdict.
 func readRecord(file string) (*gate.Record, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -87,8 +87,8 @@ func readRecord(file string) (*gate.Record, error) {
 // summary entirely.
 const maxSummaryBytes = 1<<20 - 200
 
-// clip truncates a summary at the end of a line.
-func clip(text string) string {
+// truncateSummary truncates a summary that exceeds GitHub's limit, at the end of a line.
+func truncateSummary(text string) string {
 	if len(text) <= maxSummaryBytes {
 		return text
 	}

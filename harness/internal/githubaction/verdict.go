@@ -28,21 +28,21 @@ func (v *verdict) judge(r *gate.Record) {
 		fails := row.Verdict == gate.Regress || row.Verdict == gate.Gone || row.Verdict == gate.Invalid || row.Unconfirmed
 		switch {
 		case !fails || row.Accepted != "":
-		case v.failOn == "all", v.failOn == "counters" && row.Verdict == gate.Regress && counted(row):
-			v.errors = append(v.errors, sentence(row))
+		case v.failOn == "all", v.failOn == "counters" && row.Verdict == gate.Regress && isCounter(row):
+			v.errors = append(v.errors, describeRow(row))
 			v.status = r.Status
 		default:
-			v.warnings = append(v.warnings, sentence(row))
+			v.warnings = append(v.warnings, describeRow(row))
 			v.timesWarned = v.timesWarned || v.failOn == "counters" && row.Verdict == gate.Regress
 		}
 	}
 }
 
-// counted reports whether a row has a quantity that hardly depends on the machine.
-func counted(row *gate.Row) bool { return row.Class == gate.Counter || row.Class == gate.Exact }
+// isCounter reports whether a row has a quantity that hardly depends on the machine.
+func isCounter(row *gate.Row) bool { return row.Class == gate.Counter || row.Class == gate.Exact }
 
-// sentence describes a row that is worse or inconclusive.
-func sentence(row *gate.Row) string {
+// describeRow describes a row that is worse or inconclusive.
+func describeRow(row *gate.Row) string {
 	name := row.Benchmark
 	if row.Package != "" {
 		name += " (" + row.Package + ")"
@@ -63,30 +63,30 @@ func sentence(row *gate.Row) string {
 	return text
 }
 
-// remark explains why a regression did not fail the job.
-func (v *verdict) remark() string {
+// warningNote returns a note that explains why a regression of times did not fail the job, "" if there was none.
+func (v *verdict) warningNote() string {
 	if !v.timesWarned {
 		return ""
 	}
 	return "\nTimes only warn here, since other jobs share the machine. `benchgate gate HEAD --equal` in a job shows which effects it can detect; `fail-on: all` makes them fail.\n"
 }
 
-// unmeasured sets the verdict for a gate that ended early, from its log.
-func (v *verdict) unmeasured(log string) {
+// setUnmeasured sets the verdict for a gate that ended early, from its log.
+func (v *verdict) setUnmeasured(log string) {
 	v.status = cli.StatusBadInput
-	v.errors = []string{strings.Join(tail(log, 10), "\n")}
+	v.errors = []string{strings.Join(lastLines(log, 10), "\n")}
 }
 
-// unmeasured returns the summary of a gate that ended early.
-func unmeasured(log string) string {
+// unmeasuredSummary returns the summary of a gate that ended early.
+func unmeasuredSummary(log string) string {
 	fence := "```"
 	for strings.Contains(log, fence) {
 		fence += "`"
 	}
-	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, strings.Join(tail(log, 40), "\n"))
+	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, strings.Join(lastLines(log, 40), "\n"))
 }
 
-func tail(text string, lines int) []string {
+func lastLines(text string, lines int) []string {
 	list := strings.Split(strings.TrimSpace(text), "\n")
 	return list[max(0, len(list)-lines):]
 }
@@ -94,8 +94,8 @@ func tail(text string, lines int) []string {
 // maxAnnotations is how many annotations of one kind GitHub shows for a step.
 const maxAnnotations = 10
 
-// lines returns the annotations as GitHub workflow commands.
-func (v *verdict) lines() (list []string) {
+// annotations returns the annotations as GitHub workflow commands.
+func (v *verdict) annotations() (list []string) {
 	for _, kind := range []struct {
 		name  string
 		texts []string

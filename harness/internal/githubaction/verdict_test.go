@@ -53,7 +53,7 @@ func TestAnnotations(t *testing.T) {
 		r.Rows = append(r.Rows, &gate.Row{Benchmark: fmt.Sprintf("X%d\n::notice::50%%", i), Verdict: gate.Gone})
 	}
 	v.judge(r)
-	lines := v.lines()
+	lines := v.annotations()
 	require.Len(t, lines, maxAnnotations)
 	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::X0%0A::notice::50%25 is gone", lines[0])
 	require.Equal(t, "::error title=benchgate,file=sub/a%2Cb.go::3 more: the summary of the job has all", lines[9])

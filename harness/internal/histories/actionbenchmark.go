@@ -27,7 +27,8 @@ type actionEntry struct {
 	} `json:"benches"`
 }
 
-// readActionBenchmark reads the history of github-action-benchmark: suites by name, each a list of runs.
+// readActionBenchmark reads the history of github-action-benchmark: suites by name, each a list of runs. It returns nil
+// for a file of another format.
 func readActionBenchmark(_, text string) (*History, error) {
 	begin := assignmentForm.FindString(text)
 	rest := strings.TrimRight(text[len(begin):], "; \t\r\n")
@@ -108,7 +109,7 @@ func (e *actionEntry) results() (list []*result) {
 		}
 		name, further := strings.CutSuffix(b.Name, " - "+b.Unit)
 		if further && name == last {
-			if r := list[len(list)-1]; !r.has(unitOf(unit)) {
+			if r := list[len(list)-1]; !r.hasUnit(unitOf(unit)) {
 				r.values = append(r.values, value{unitOf(unit), *b.Value})
 			}
 			continue
@@ -134,6 +135,7 @@ func (e *actionEntry) results() (list []*result) {
 	return list
 }
 
+// unitOf returns a unit as one word, and "value" for an empty one.
 func unitOf(unit string) string {
 	if unit = toWord(unit); unit == "" {
 		return "value"

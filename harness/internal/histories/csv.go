@@ -20,7 +20,8 @@ var csvColumns = []string{"date", "commit", "benchmark", "unit", "value"}
 // csvSeparators are the separators that spreadsheets use, depending on the locale.
 const csvSeparators = ",;\t"
 
-// readCSV reads a table with one value per row. Rows with the same date and commit are a run.
+// readCSV reads a table with one value per row. Rows with the same date and commit are a run. It returns nil for a file
+// of another format.
 func readCSV(name, text string) (*History, error) {
 	begin := text[:len(text)-len(strings.TrimLeft(text, " \r\n"))]
 	header, _, _ := strings.Cut(text[len(begin):], "\n")
@@ -92,7 +93,7 @@ type tableRun struct {
 	seen    map[string]int       // how many values a benchmark has in a unit
 }
 
-// add adds a row, which must have a value.
+// add parses a row and adds its value to its run. It skips empty rows.
 func (t *table) add(line int, row []string) error {
 	cell := func(column string) string {
 		if i := t.at[column]; i >= 0 && i < len(row) {

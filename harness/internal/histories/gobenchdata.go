@@ -32,7 +32,7 @@ type gobenchdataRun struct {
 // gobenchdataForm is how its files begin: a list of runs, or one run.
 var gobenchdataForm = regexp.MustCompile(`^\s*(?:\[\s*)?\{\s*"(?:Version|Date)"\s*:`)
 
-// readGobenchdata reads the history of gobenchdata.
+// readGobenchdata reads the history of gobenchdata. It returns nil for a file of another format.
 func readGobenchdata(_, text string) (*History, error) {
 	if !gobenchdataForm.MatchString(text) {
 		return nil, nil
@@ -64,6 +64,7 @@ func readGobenchdata(_, text string) (*History, error) {
 	return h, err
 }
 
+// time returns the time of the run, the zero time if it is unknown.
 func (r *gobenchdataRun) time() time.Time {
 	switch at := r.Date.(type) {
 	case float64:
@@ -76,6 +77,7 @@ func (r *gobenchdataRun) time() time.Time {
 	return time.Time{}
 }
 
+// results returns the benchmark lines of all suites.
 func (r *gobenchdataRun) results() (list []*result) {
 	// Without -benchmem all of these are 0, as they are for a benchmark that allocates nothing.
 	memory := false

@@ -18,7 +18,8 @@ type document struct {
 	offset, line int // the last position looked up, since counting lines from the start is slow
 }
 
-// newDocument returns an error for invalid JSON, such as a truncated file.
+// newDocument returns a document whose text begins in line firstLine of its file. It returns an error for invalid JSON,
+// such as a truncated file.
 func newDocument(text string, firstLine int) (*document, error) {
 	d := &document{text: text, dec: json.NewDecoder(strings.NewReader(text)), line: firstLine}
 	var whole json.RawMessage
@@ -36,7 +37,7 @@ func (d *document) lineAt(offset int) int {
 	return d.line
 }
 
-// errorAt returns an error with the line of a part that is not as expected.
+// errorAt converts an error of decoding the value at offset begin to one with a line number.
 func (d *document) errorAt(err error, begin int) *benchtext.Error {
 	at := begin
 	text := strings.TrimPrefix(err.Error(), "json: ")
@@ -70,6 +71,7 @@ type part struct {
 	begin int
 }
 
+// next reads the next JSON value.
 func (d *document) next() (part, error) {
 	var p part
 	err := d.dec.Decode(&p.RawMessage)

@@ -14,7 +14,7 @@ import (
 // A Run has the results of a commit at a time.
 type Run struct {
 	Commit string
-	Time   time.Time // whole seconds, another for each run
+	Time   time.Time // in whole seconds; unique within a history
 	Text   []byte
 
 	line int
@@ -22,7 +22,7 @@ type Run struct {
 
 // A History has the runs of a file.
 type History struct {
-	Tool string // that wrote it
+	Tool string // the tool that wrote the file
 	Runs []Run  // from the oldest
 	// Problems are runs that are left out.
 	Problems []*benchtext.Error
@@ -55,7 +55,7 @@ func (h *History) addProblem(line int, format string, args ...any) {
 
 var commitForm = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
 
-// add adds a run if it is complete.
+// add adds a run. If its commit, time or results are missing or invalid, it records a problem instead.
 func (h *History) add(line int, commit string, at time.Time, results []*result, b *textBuilder) {
 	commit = strings.ToLower(strings.TrimSpace(commit))
 	switch {
@@ -72,7 +72,8 @@ func (h *History) add(line int, commit string, at time.Time, results []*result, 
 	}
 }
 
-// sortRuns sorts the runs by time. Runs with the same time, which is often only a date, keep their order.
+// sortRuns sorts the runs by time and the problems by line. Runs with the same time, which is often only a date, keep
+// their order and are moved a second apart.
 func (h *History) sortRuns() {
 	if n := len(h.Runs); n > 1 && h.Runs[0].Time.After(h.Runs[n-1].Time) {
 		slices.Reverse(h.Runs) // the newest came first

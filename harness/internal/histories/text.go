@@ -18,7 +18,7 @@ type value struct {
 	value float64
 }
 
-func (r *result) has(unit string) bool {
+func (r *result) hasUnit(unit string) bool {
 	for _, v := range r.values {
 		if v.unit == unit {
 			return true
@@ -33,6 +33,7 @@ type textBuilder struct {
 	better            string // the direction of all units, if the tool records it
 }
 
+// text returns the results as benchmark text, with header lines and unit declarations.
 func (b *textBuilder) text(results []*result) []byte {
 	var s strings.Builder
 	if b.better != "" {

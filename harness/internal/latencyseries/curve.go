@@ -6,8 +6,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// Curve returns latency by percentile, in steps of a twentieth of a nine, up to the percentile that ten values exceed. Nines are
-// -log10(1-q): 1 is 90 %, 2 is 99 %. There is none of fewer than 20 values.
+// Curve returns latency by percentile, in steps of a twentieth of a nine, up to the percentile that ten values exceed.
+// Nines are -log10(1-q): 1 is 90 %, 2 is 99 %. It returns nil for fewer than 20 values.
 func Curve(h *measure.Histogram) (nines, nanos []float64) {
 	if h.Count() < 20 {
 		return nil, nil
@@ -22,7 +22,7 @@ func Curve(h *measure.Histogram) (nines, nanos []float64) {
 	}
 }
 
-// Round rounds to a precision that is enough for charts, to keep files small.
+// Round rounds to four significant digits, which is enough for charts and keeps files small.
 func Round(v float64) float64 {
 	if v == 0 || math.IsNaN(v) || math.IsInf(v, 0) {
 		return v

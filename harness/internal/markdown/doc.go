@@ -1,2 +1,2 @@
-// Package markdown writes text of others into pages of GitHub: names of benchmarks, messages of commits and errors.
+// Package markdown escapes untrusted text for GitHub's Markdown: benchmark names, commit messages and errors.
 package markdown

@@ -24,10 +24,10 @@ func Name() string { return current.Name }
 // Call returns the command for examples in help texts.
 func Call() string { return current.Call }
 
-// Args returns the arguments with which the go command runs this program.
+// Args returns the arguments with which the go command runs this program, followed by further.
 func Args(further ...string) []string { return append(slices.Clone(current.Go), further...) }
 
-// Line returns the shell command without further arguments.
+// Line returns the shell command that starts this program, such as "go tool phantom".
 func Line() string {
 	text := "go"
 	for _, a := range current.Go {

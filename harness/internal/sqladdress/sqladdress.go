@@ -30,7 +30,7 @@ func Parse(address string) (*pgconn.Config, error) {
 	return config, nil
 }
 
-// ParseNode parses the address of one node, to which a program connects.
+// ParseNode parses an address that must name a single node. program is the default application_name.
 func ParseNode(address, program string) (*pgconn.Config, error) {
 	node, err := Parse(address)
 	if err != nil {

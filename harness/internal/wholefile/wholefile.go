@@ -27,7 +27,7 @@ type File struct {
 // Create starts to write the new content of path to a temporary file beside it. The temporary name is path with
 // ending; with an empty ending it is unique.
 func Create(path, ending string) (*File, error) {
-	target, err := replaceable(path)
+	target, err := renameTarget(path)
 	if err != nil {
 		return nil, err
 	}
@@ -55,9 +55,9 @@ func Create(path, ending string) (*File, error) {
 	return &File{File: f, path: target}, nil
 }
 
-// replaceable returns the regular file to which a path leads, or that it would create. It returns "" for a
+// renameTarget returns the regular file to which a path leads, or that it would create. It returns "" for a
 // device or pipe, which must be written in place.
-func replaceable(path string) (string, error) {
+func renameTarget(path string) (string, error) {
 	if runtime.GOOS != "windows" {
 		if abs, err := filepath.Abs(path); err == nil && (strings.HasPrefix(abs, "/dev/") || strings.HasPrefix(abs, "/proc/")) {
 			return "", nil // also where the shell has opened a regular file for /dev/stdout
@@ -92,7 +92,8 @@ func (f *File) Sync() error {
 	return f.File.Sync()
 }
 
-// Commit replaces the content of the path durably. After an error the path has its old content.
+// Commit replaces the content of the path durably. After an error the path has its old content, unless only the sync of
+// its folder failed.
 func (f *File) Commit() error {
 	if f.path == "" {
 		f.committed = true

@@ -11,7 +11,8 @@ import (
 // A Buffer is a [cli.Buffer].
 type Buffer = cli.Buffer
 
-// Run runs a command without an environment, with a go command of the test.
+// Run runs a command line with an empty environment, and with run in place of the go command. It returns the output and
+// the exit status.
 func Run(t *testing.T, line *cli.CommandLine, run cli.GoTest, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
 	var out, errs Buffer
@@ -20,7 +21,7 @@ func Run(t *testing.T, line *cli.CommandLine, run cli.GoTest, args ...string) (s
 	return out.String(), errs.String(), status
 }
 
-// NoGo is the go command of a test that must not run it.
+// NoGo is a cli.GoTest that panics, for tests that must not run the go command.
 func NoGo(context.Context, []string, []string, io.Writer) (int, error) {
 	panic("the go command ran")
 }

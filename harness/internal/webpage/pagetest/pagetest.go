@@ -36,7 +36,7 @@ func Browser(t *testing.T) string {
 var console = regexp.MustCompile(`CONSOLE.*`)
 
 // Open opens a page in frames of the given widths, with a script that posts one message to the frame's parent, and returns these
-// messages. A page that complains on the console fails the test.
+// messages. Any output on the console fails the test.
 func Open(t *testing.T, chromium, page, script string, dark bool, widths ...int) []string {
 	t.Helper()
 	dir := t.TempDir()

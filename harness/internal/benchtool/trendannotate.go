@@ -40,7 +40,7 @@ Exit status: 0 if the annotation is kept; 2 if not.
 func trendAnnotate(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("annotate", flag.ContinueOnError)
 	var s trendSpec
-	s.flags(fs)
+	s.addFlags(fs)
 	accept := fs.String("accept", "", "accept the new levels, for this `reason`")
 	fixed := fs.String("fixed", "", "the changes are undone, for this `reason`")
 	names, err := self.Parse(c, fs, args)
@@ -66,8 +66,10 @@ func trendAnnotate(_ context.Context, c *cli.Console, self *cli.Command, args []
 	return cli.StatusOK
 }
 
+// annotate stores the annotation a for the unannotated changes that names select, and prints them. A name is the ID of
+// a change, the last commit of its range, or "all".
 func (s *trendSpec) annotate(c *cli.Console, command string, names []string, a history.Annotation) error {
-	t, _, err := s.load(c, command)
+	t, _, err := s.analyse(c, command)
 	if err != nil {
 		return err
 	}
