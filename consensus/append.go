@@ -22,7 +22,9 @@ func (d *logWrite) Written(err error) {
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})
 }
 
-// appendLog writes a MsgStorageAppend to the log.
+// appendLog starts to write a MsgStorageAppend to the log; logWritten sends its responses. A
+// message with a snapshot starts the installation instead, and later messages are queued until that
+// ends.
 func (r *replica) appendLog(m *pb.Message) {
 	if m.Snapshot != nil && !raft.IsEmptySnap(m.Snapshot) {
 		r.beginInstall(m)
@@ -45,7 +47,8 @@ func (r *replica) appendLog(m *pb.Message) {
 	r.log.Append(hs, m.GetEntries(), &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: own})
 }
 
-// logWritten sends the responses of a durable write.
+// logWritten runs on the worker when a log write has completed, and sends the write's responses. A
+// failed write stops the host.
 func (r *replica) logWritten(d *logWrite) {
 	if d.err != nil {
 		r.host.fail(fmt.Errorf("consensus: group %d: write log: %w", r.group, d.err))

@@ -36,7 +36,7 @@ func (inlineApplier) submit(t *applyTask) {
 // apply handles a MsgStorageApply. Configuration changes and lost batches are handled here, on the
 // worker. The host's applier applies the commands to the machine.
 func (r *replica) apply(m *pb.Message) {
-	if parts := splitAtAlone(m); parts != nil {
+	if parts := splitAtStandalone(m); parts != nil {
 		for _, part := range parts {
 			r.apply(part)
 		}
@@ -68,9 +68,9 @@ func (r *replica) apply(m *pb.Message) {
 	r.host.applier.submit(t)
 }
 
-// splitAtAlone splits m before and after each standalone command. It returns nil if there is
+// splitAtStandalone splits m before and after each standalone command. It returns nil if there is
 // nothing to split.
-func splitAtAlone(m *pb.Message) []*pb.Message {
+func splitAtStandalone(m *pb.Message) []*pb.Message {
 	list := m.GetEntries()
 	if len(list) == 1 {
 		return nil
@@ -84,7 +84,7 @@ func splitAtAlone(m *pb.Message) []*pb.Message {
 		}
 	}
 	for i, e := range list {
-		if standsAlone(e) {
+		if isStandalone(e) {
 			cut(i)
 			cut(i + 1)
 		}
@@ -97,8 +97,9 @@ func splitAtAlone(m *pb.Message) []*pb.Message {
 	return parts
 }
 
-// applyDone follows up on applied entries: it sends the responses to Raft, completes reads and
-// truncates the log.
+// applyDone follows up on applied entries: it advances the applied index, sends the responses to
+// Raft, completes reads and a membership change, and truncates the log. The first entry of its own
+// term makes a leader ready. If the task failed, applyDone stops the replica.
 func (r *replica) applyDone(t *applyTask) {
 	if t.err != nil {
 		t.failBatches(t.err)
@@ -114,7 +115,7 @@ func (r *replica) applyDone(t *applyTask) {
 	r.releaseReads()
 	if r.role == raft.StateLeader && !r.leaderReady && last.GetTerm() == r.term {
 		r.leaderReady = true
-		r.event(EventReady)
+		r.emitEvent(EventReady)
 		r.fortify()
 	}
 	r.finishChange()
@@ -138,8 +139,8 @@ type ignoreWritten struct{}
 
 func (ignoreWritten) Written(error) {}
 
-// run applies the task's commands to the machine and wakes their clients. It reuses the slices of
-// a.
+// run applies the task's commands to the machine and wakes their clients. It leaves an error in
+// t.err, and uses a as scratch space.
 func (t *applyTask) run(a *applyBatch) {
 	r := t.r
 	a.reset(t)
@@ -157,7 +158,7 @@ func (t *applyTask) run(a *applyBatch) {
 	if len(a.rows) > 0 {
 		rows = append(rows, a.rows...)
 	}
-	b := &Batch{Index: last.GetIndex(), Term: last.GetTerm(), Commands: a.commands, Rows: rows, Alone: standsAlone(t.entries[0])}
+	b := &Batch{Index: last.GetIndex(), Term: last.GetTerm(), Commands: a.commands, Rows: rows, Alone: isStandalone(t.entries[0])}
 	if t.err = a.apply(r.sm, b); t.err != nil {
 		return
 	}
@@ -171,6 +172,7 @@ func (t *applyTask) run(a *applyBatch) {
 	r.host.stats.applied.Add(uint64(len(a.commands)))
 }
 
+// ownBatch returns the batch that this replica proposed as entries[i], or nil.
 func (t *applyTask) ownBatch(i int) *batch {
 	if t.ownBatches == nil {
 		return nil

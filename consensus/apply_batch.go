@@ -15,13 +15,13 @@ type applyBatch struct {
 	commands           [][]byte
 	results            []Result // of commands; given to the clients if any wait
 	rows               []Row
-	spans              []resultSpan    // own batches with plain commands only
+	resultRanges       []resultRange   // own batches with plain commands only
 	pendingResults     []pendingResult // other commands that a client or a session waits for
 	hasSessionCommands bool            // a session will store a result
 }
 
-// A resultSpan maps count consecutive results of the machine to an own batch.
-type resultSpan struct {
+// A resultRange maps count consecutive results of the machine to an own batch.
+type resultRange struct {
 	batch        *batch
 	first, count int
 }
@@ -51,11 +51,11 @@ func (a *applyBatch) reset(t *applyTask) {
 	clear(a.commands)
 	clear(a.results)
 	clear(a.rows)
-	clear(a.spans)
+	clear(a.resultRanges)
 	clear(a.pendingResults)
 	*a = applyBatch{
 		task: t, sessions: t.r.sessions, decoded: a.decoded[:0], commands: a.commands[:0],
-		results: a.results[:0], rows: a.rows[:0], spans: a.spans[:0], pendingResults: a.pendingResults[:0],
+		results: a.results[:0], rows: a.rows[:0], resultRanges: a.resultRanges[:0], pendingResults: a.pendingResults[:0],
 	}
 }
 
@@ -72,7 +72,7 @@ func (a *applyBatch) addEntry(e *pb.Entry, own *batch) error {
 	}
 	if plain {
 		if own != nil {
-			a.spans = append(a.spans, resultSpan{batch: own, first: len(a.commands), count: len(a.decoded)})
+			a.resultRanges = append(a.resultRanges, resultRange{batch: own, first: len(a.commands), count: len(a.decoded)})
 		}
 		for pos := range a.decoded {
 			a.commands = append(a.commands, a.decoded[pos].data)
@@ -99,7 +99,8 @@ func (a *applyBatch) addEntry(e *pb.Entry, own *batch) error {
 	return nil
 }
 
-// addSessionCommand handles a command of a session, which may be a retry.
+// addSessionCommand adds the command of a session to the batch, unless it is a retry, which gets
+// the result of the first attempt, or the session table or the machine refuses it.
 func (a *applyBatch) addSessionCommand(c *decodedCommand, index uint64, own *batch, pos int) {
 	fresh, kept, maxResult, err := a.sessions.lookup(c.session, c.sequence)
 	p := pendingResult{batch: own, pos: pos, commandIndex: -1, session: c.session, sequence: c.sequence, index: index, maxResultBytes: maxResult}
@@ -126,7 +127,8 @@ func (a *applyBatch) addSessionCommand(c *decodedCommand, index uint64, own *bat
 	a.pendingResults = append(a.pendingResults, p)
 }
 
-// refusedByMachine asks the machine whether it refuses a command, unless that is a retry.
+// refusedByMachine reports whether the machine is a Refuser that refuses the command, and returns
+// the result for the client. It does not ask about a retry (fresh is false).
 func (a *applyBatch) refusedByMachine(command []byte, fresh bool) (result []byte, ok bool) {
 	if r, is := a.task.r.sm.(Refuser); is && fresh {
 		return r.Refuses(command)
@@ -134,13 +136,14 @@ func (a *applyBatch) refusedByMachine(command []byte, fresh bool) (result []byte
 	return nil, false
 }
 
-// addHostCommand handles a command that the Host itself interprets.
+// addHostCommand executes a command that opens or expires sessions, and adds the changed session
+// rows to the batch.
 func (a *applyBatch) addHostCommand(c *decodedCommand, index uint64, own *batch, pos int) {
 	g := a.task.r.group
 	switch c.kind {
 	case commandOpenSession:
-		id := index*maxOrdinals + uint64(pos)
-		limit, maxResult, err := decodeLimits(c.data)
+		id := index*maxEntryCommands + uint64(pos)
+		limit, maxResult, err := decodeSessionLimits(c.data)
 		var row Row
 		if err == nil {
 			row, err = a.sessions.open(id, index, limit, maxResult)
@@ -171,7 +174,7 @@ func (a *applyBatch) addHostCommand(c *decodedCommand, index uint64, own *batch,
 // are rows of the same batch.
 func (a *applyBatch) apply(sm StateMachine, b *Batch) error {
 	n := len(a.commands)
-	if len(a.spans) > 0 || cap(a.results) < n {
+	if len(a.resultRanges) > 0 || cap(a.results) < n {
 		a.results = make([]Result, n)
 	} else {
 		a.results = a.results[:n]
@@ -183,10 +186,10 @@ func (a *applyBatch) apply(sm StateMachine, b *Batch) error {
 	if err := sm.Apply(b, results); err != nil {
 		return err
 	}
-	for _, s := range a.spans {
+	for _, s := range a.resultRanges {
 		s.batch.results = results[s.first : s.first+s.count : s.first+s.count]
 	}
-	if len(a.spans) > 0 {
+	if len(a.resultRanges) > 0 {
 		a.results = nil // they belong to the clients now
 	}
 	for i := range a.pendingResults {
@@ -216,7 +219,8 @@ func (a *applyBatch) deliver(p *pendingResult) {
 	}
 }
 
-// sessionResultRows stores the results of commands with a session.
+// sessionResultRows records the results of session commands in the session table, and returns the
+// rows that persist them.
 func (a *applyBatch) sessionResultRows(results []Result) []Row {
 	var rows []Row
 	for i := range a.pendingResults {

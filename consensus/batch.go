@@ -45,6 +45,7 @@ type batch struct {
 	err     error
 }
 
+// newBatch returns an empty batch that reuses the memory of buf.
 func newBatch(buf []byte) *batch {
 	buf = append(buf[:0], batchVersion, 0, 0, 0, 0)
 	return &batch{buf: buf, done: make(chan struct{})}

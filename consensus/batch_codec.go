@@ -37,9 +37,9 @@ const (
 	commandFormat                // precedes a command and gives its format
 )
 
-// maxOrdinals bounds the commands of an entry. The id of a session consists of the index of the
-// entry that opened it and its ordinal in that entry.
-const maxOrdinals = 1024
+// maxEntryCommands bounds the commands of an entry. The id of a session consists of the index of the
+// entry that opened it and its position in that entry.
+const maxEntryCommands = 1024
 
 // A decodedCommand is a command of an entry. data aliases the entry.
 type decodedCommand struct {
@@ -63,8 +63,8 @@ func decodeBatch(dst []decodedCommand, data []byte, known uint64) ([]decodedComm
 		return dst, fmt.Errorf("%w: %d bytes, expected version %d", errBadBatch, len(data), batchVersion)
 	}
 	count := binary.LittleEndian.Uint32(data[1:])
-	if count > maxOrdinals {
-		return dst, fmt.Errorf("%w: %d commands, expected at most %d", errBadBatch, count, maxOrdinals)
+	if count > maxEntryCommands {
+		return dst, fmt.Errorf("%w: %d commands, expected at most %d", errBadBatch, count, maxEntryCommands)
 	}
 	d := codec.Read(data[batchHeaderBytes:])
 	for range count {
@@ -90,8 +90,8 @@ func decodeBatch(dst []decodedCommand, data []byte, known uint64) ([]decodedComm
 	return dst, nil
 }
 
-// standsAlone reports whether an entry holds a standalone command.
-func standsAlone(e *pb.Entry) bool {
+// isStandalone reports whether an entry holds a standalone command.
+func isStandalone(e *pb.Entry) bool {
 	data := e.GetData()
 	if e.GetType() != pb.EntryNormal || len(data) <= batchHeaderBytes {
 		return false

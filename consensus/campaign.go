@@ -66,7 +66,8 @@ func (r *replica) afterVoteRequest(m *pb.Message) {
 	}
 }
 
-// votersBelow counts the live voters with a lower id than this replica, except one.
+// votersBelow counts the voters on supported nodes whose id is lower than this replica's. It skips
+// the replica except.
 func (r *replica) votersBelow(except ReplicaID) (n int) {
 	for _, m := range r.config.members {
 		if m.Replica < r.id && m.Replica != except && r.config.isVoter(m.Replica) && r.host.peers.find(m.Node).isSupported() {
@@ -96,7 +97,7 @@ func (hw *hostWorker) supportEnded(node NodeID) {
 		}
 		rank, votes := r.campaignRank(func(m Member) bool { return m.Node != node && r.host.peers.find(m.Node).isSupported() })
 		if r.lead != 0 {
-			r.event(EventSuspect)
+			r.emitEvent(EventSuspect)
 		} else if !votes || r.campaignIn > 0 {
 			continue
 		}

@@ -42,9 +42,9 @@ func (r *replica) dropDeferredCommit(to uint64) {
 	r.deferredCommits.messages = slices.DeleteFunc(r.deferredCommits.messages, func(a addressedMessage) bool { return a.m.GetTo() == to })
 }
 
-// broadcastCommit runs at the end of a drain. It sends the deferred messages, or leaves them to the
-// end of the next pass. It does not mark the replica dirty for that pass, which would propose a
-// batch too early.
+// broadcastCommit runs at the end of a drain. It sends the deferred messages or, if this pass woke
+// clients, leaves them to the end of the next pass. It does not mark the replica dirty for that
+// pass, which would propose a batch too early.
 func (r *replica) broadcastCommit() {
 	switch n := &r.deferredCommits; {
 	case len(n.messages) == 0 || n.sincePass > 0:

@@ -25,6 +25,8 @@ type config struct {
 
 const configVersion = 2
 
+// initialConfig validates init and returns the first configuration of replica id on node: that of
+// the fork, one of init.Voters, or an empty one for a replica that joins.
 func initialConfig(g GroupID, node NodeID, id ReplicaID, init Initial) (*config, error) {
 	if init.Fork != nil {
 		if len(init.Voters) > 0 {
@@ -67,6 +69,7 @@ func (c *config) node(id ReplicaID) NodeID {
 	return 0
 }
 
+// add inserts or replaces a member and raises the highest id. It leaves the ConfState unchanged.
 func (c *config) add(m Member) {
 	i, found := slices.BinarySearchFunc(c.members, m, func(a, b Member) int { return cmp.Compare(a.Replica, b.Replica) })
 	if found {
@@ -82,6 +85,7 @@ func (c *config) dropRemovedMembers() {
 	c.members = slices.DeleteFunc(c.members, func(m Member) bool { return !c.contains(m.Replica) })
 }
 
+// contains reports whether id is a voter or a learner, in either half of a joint configuration.
 func (c *config) contains(id ReplicaID) bool {
 	v := uint64(id)
 	s := c.state
@@ -169,6 +173,7 @@ type configCache struct {
 	decoded map[string]*config // guarded by mu
 }
 
+// decode returns the configuration that b encodes. The result is shared and must not be changed.
 func (c *configCache) decode(b []byte) (*config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,6 +209,8 @@ func MembershipIn(v View) (Membership, error) {
 	return c.membership(), nil
 }
 
+// membership returns the configuration in its exported form. While it is joint, voters of only the
+// outgoing half count as learners.
 func (c *config) membership() Membership {
 	m := Membership{Joint: c.joint(), Index: c.index}
 	for _, at := range c.members {

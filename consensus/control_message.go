@@ -49,6 +49,8 @@ func (r *replica) sendControl(to ReplicaID, kind uint8, values ...uint64) {
 	r.sendControlTo(r.nodeOf(to), to, kind, values...)
 }
 
+// sendControlTo sends a control message to a replica on the given node, which the configuration
+// need not know.
 func (r *replica) sendControlTo(node NodeID, to ReplicaID, kind uint8, values ...uint64) {
 	r.hostWorker.send(node, transport.Control, transport.Message{
 		Group: r.group, From: r.id, To: to, Kind: kind, Payload: appendUvarints(nil, values...),

@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
-// destroy removes the replica. done is called when the log's tombstone is durable.
+// destroy stops the replica, fails its pending calls and writes a tombstone to the log. done is
+// called when the tombstone is durable. The machine is deleted afterwards.
 func (r *replica) destroy(done raftlog.Completion) {
 	if r.destroyed || r.stopped && r.failed.Load() == nil {
 		done.Written(rejected(r.group, ErrNoReplica))
@@ -35,17 +36,18 @@ func (r *replica) fail(err error) {
 	r.host.logger.Error("consensus: replica stopped; fix the cause and restart the node, or replace the replica", "group", uint64(r.group), "err", err)
 	r.host.stats.failures.Add(1)
 	r.failed.Store(&err)
-	r.leaveGroup()
+	r.halt()
 	r.failPending(fmt.Errorf("%w: %w", ErrClosed, err), true)
 }
 
-// leaveGroup ends the replica's part in its group.
-func (r *replica) leaveGroup() {
+// halt stops the replica: a leader steps down, and read-ahead windows and an unsent snapshot view
+// are released. The group's configuration does not change.
+func (r *replica) halt() {
 	if r.stopped {
 		return
 	}
 	if r.quiesced.Swap(false) {
-		r.quiesceEvent(EventWake)
+		r.emitQuiesceEvent(EventWake)
 	}
 	if r.role == raft.StateLeader {
 		r.stepDown() // a quiesced group would not notice
@@ -79,8 +81,9 @@ func (t *tombstone) Written(err error) {
 	t.done.Written(err)
 }
 
-// beginStaging keeps the machine open while a snapshot is received, one at a time. releaseMachine
-// ends that. It must not be called on the worker.
+// beginStaging reserves the replica for receiving a snapshot, and keeps its machine open until
+// releaseMachine. It returns false if the replica has stopped or is receiving another snapshot. It
+// must not be called on the worker.
 func (r *replica) beginStaging() bool {
 	ok := false
 	c := &call{done: make(chan struct{}), fn: func() {
@@ -98,6 +101,8 @@ func (r *replica) beginStaging() bool {
 	}
 }
 
+// releaseMachine ends one background use of the machine. After the last one, the machine of a
+// destroyed replica is deleted.
 func (r *replica) releaseMachine() {
 	r.machineUsers--
 	if r.destroyed && r.machineUsers == 0 {
@@ -110,9 +115,9 @@ func (r *replica) runOnWorker(fn func()) {
 	r.worker.postDeferred(input{kind: inputCall, h: r.host, msg: &call{fn: fn, done: make(chan struct{})}})
 }
 
-// runInBackground runs work on the machine that may wait for a disk, then calls then on the worker.
-// The machine stays open until work is done. If the host is stopping, Host.stop runs the work and
-// then is not called.
+// runInBackground runs work, which uses the machine and may wait for a disk, on a new goroutine,
+// and afterwards runs then on the worker. It logs an error of work. The machine stays open until
+// work is done. If the host is stopping, Host.stop runs work and then does not run.
 func (r *replica) runInBackground(what string, work func() error, then func()) {
 	do := func() error {
 		if err := work(); err != nil {
@@ -150,6 +155,8 @@ func (r *replica) scheduleMachineDestroy() {
 	r.host.wg.Go(r.destroyMachine)
 }
 
+// destroyMachine deletes the machine and allows a new replica of the group on this node. It only
+// logs a failure.
 func (r *replica) destroyMachine() {
 	if err := r.sm.Destroy(); err != nil {
 		// The tombstone is durable; the next Create removes the rest.

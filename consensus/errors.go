@@ -100,11 +100,13 @@ func (e *PendingError) Wait(ctx context.Context) (Result, error) {
 	return e.batch.wait(ctx, e.group, e.pos, nil)
 }
 
-// rejected and unknown return the error of a proposal to group g that failed for the reason why.
+// rejected returns the error of a proposal to group g that was not applied, for the reason why.
 func rejected(g GroupID, why error) error {
 	return fmt.Errorf("consensus: group %d: %w: %w", g, ErrRejected, why)
 }
 
+// unknown returns the error of a proposal to group g whose outcome is unknown. It never wraps
+// ErrRejected.
 func unknown(g GroupID, why error) error {
 	if errors.Is(why, ErrRejected) { // the reason may wrap ErrRejected for another operation, such as a read
 		return fmt.Errorf("consensus: group %d: %w: %s", g, ErrUnknown, why.Error())

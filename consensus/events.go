@@ -42,16 +42,17 @@ type Event struct {
 	Leading bool
 }
 
-// event reports an event of a replica or of the whole node.
-func (h *Host) event(e Event) {
+// emitEvent passes e to Options.Events, if that is set.
+func (h *Host) emitEvent(e Event) {
 	if f := h.opts.Events; f != nil {
 		e.Node = h.opts.Node
 		f(e)
 	}
 }
 
-func (r *replica) event(k EventKind) {
-	r.host.event(Event{Kind: k, Group: r.group, Replica: r.id, Term: r.term})
+// emitEvent emits an event with the replica's current term.
+func (r *replica) emitEvent(k EventKind) {
+	r.host.emitEvent(Event{Kind: k, Group: r.group, Replica: r.id, Term: r.term})
 }
 
 // A quiescePoint is where a replica quiesced.
@@ -60,7 +61,9 @@ type quiescePoint struct {
 	leading     bool
 }
 
-func (r *replica) quiesceEvent(k EventKind) {
+// emitQuiesceEvent emits an EventSleep or EventWake with the position at which the replica last
+// quiesced.
+func (r *replica) emitQuiesceEvent(k EventKind) {
 	s := &r.quiescedAt
-	r.host.event(Event{Kind: k, Group: r.group, Replica: r.id, Term: s.term, Index: s.index, Leading: s.leading})
+	r.host.emitEvent(Event{Kind: k, Group: r.group, Replica: r.id, Term: s.term, Index: s.index, Leading: s.leading})
 }

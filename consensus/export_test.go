@@ -131,7 +131,7 @@ func (h *Host) InboxBytes(g GroupID) int64 { return h.workers[h.pool.workerOf(g)
 // LimitRate returns a writer to w with the rate limit of a snapshot.
 func LimitRate(ctx context.Context, w io.Writer, perSecond int64) io.Writer {
 	s := &snapshotter{h: &Host{opts: Options{SnapshotBytesPerSecond: perSecond}}}
-	return s.limit(ctx, w)
+	return s.rateLimit(ctx, w)
 }
 
 // Bucket returns the slice of a tick in which g ticks.

@@ -170,8 +170,8 @@ func (h *Host) stop(crash bool) error {
 	return err
 }
 
-// fail stops the host after an error of its log, which cannot be retried. It runs on a worker; the
-// replicas stop at once.
+// fail stops the host after an error of its log, which cannot be retried: it handles no more input,
+// and all pending calls fail. It runs on a worker. Close must still be called.
 func (h *Host) fail(err error) {
 	if h.dead.Swap(true) {
 		return

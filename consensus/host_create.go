@@ -95,6 +95,8 @@ func (h *Host) openEmptyMachine(g GroupID) (StateMachine, State, error) {
 	}
 }
 
+// openMachine creates the state machine of g with Options.Machine, opens it and returns its
+// recovered state.
 func (h *Host) openMachine(g GroupID) (StateMachine, State, error) {
 	sm, err := h.opts.Machine(g)
 	if err != nil {

@@ -53,9 +53,9 @@ func (hw *hostWorker) admitData(bytes int64) bool {
 	return true
 }
 
-// admitControl admits messages that must arrive even while appends wait for the disk: without them
-// leases end and elections start. Their limit is twice that of appends, which only a malicious peer
-// reaches.
+// admitControl reserves inbox space for a message that must arrive even while appends wait for the
+// disk: without such messages leases end and elections start. It returns false above twice the
+// limit of appends, which only a malicious peer reaches.
 func (hw *hostWorker) admitControl(bytes int64) bool {
 	if hw.inboxBytes.Add(bytes) > 2*maxInboxBytes {
 		hw.inboxBytes.Add(-bytes)
@@ -78,7 +78,7 @@ func (hw *hostWorker) addReplica(r *replica) {
 
 // removeReplica stops a replica and unregisters it.
 func (hw *hostWorker) removeReplica(r *replica) {
-	r.leaveGroup()
+	r.halt()
 	delete(hw.replicas, r.group)
 	hw.host.peers.updateRefs(nil, r.config)
 	hw.host.replicas.CompareAndDelete(r.group, r)

@@ -40,7 +40,8 @@ func decodeIncarnation(b []byte) (incarnation, error) {
 	return incarnation{epoch, time.Duration(lease)}, nil
 }
 
-// next returns the incarnation of a start with the given epoch and lease duration.
+// next returns the incarnation of a start with the given epoch and lease duration. Epoch 0 selects
+// the next one; any other must be above i.epoch.
 func (i incarnation) next(epoch uint64, lease time.Duration) (incarnation, error) {
 	if i.epoch == math.MaxUint64 {
 		return i, errors.New("consensus: no epoch is left above the highest that the node's log has seen, 18446744073709551615")

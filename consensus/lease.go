@@ -10,7 +10,7 @@ import (
 )
 
 // A Lease guarantees until Until, a time of Clock.Mono, that this node's replica is the only leader
-// of its group. Lease adds that the machine has applied every acknowledged command. The leader may
+// of its group. Host.Lease adds that the machine has applied every acknowledged command. The leader may
 // give the lease up early, for a transfer, so ask again for each use.
 type Lease struct {
 	Term uint64
@@ -37,7 +37,8 @@ func (h *Host) Holds(g GroupID) (Lease, bool) {
 	return h.lease(g, false)
 }
 
-// lease implements Lease and, without caughtUp, Holds.
+// lease implements Lease and, if caughtUp is false, Holds. It wakes a quiesced group whose lease
+// has expired.
 func (h *Host) lease(g GroupID, caughtUp bool) (Lease, bool) {
 	v, ok := h.replicas.Load(g)
 	if !ok {
@@ -89,7 +90,8 @@ func (v *supporter) until() time.Duration {
 	return 0
 }
 
-// until returns when the first quorum may be lost.
+// until returns when the lease ends: the time until which a quorum supports the leader, in both
+// halves of a joint configuration.
 func (ls *leaseSupport) until() time.Duration {
 	end := time.Duration(math.MaxInt64)
 	for _, half := range ls.configs {
@@ -133,8 +135,8 @@ func (r *replica) supportsLeader(now time.Duration) bool {
 	return ok && epoch == f.epoch && gen == f.gen
 }
 
-// mayCampaign reports whether no support forbids the replica to campaign. A restarted node does not
-// know what support it gave, and waits until all of it has expired.
+// mayCampaign reports whether the replica is free to campaign or vote: it supports no leader. A
+// restarted node does not know what support it gave, and waits until all of it has expired.
 func (r *replica) mayCampaign(now time.Duration) bool {
 	return now >= r.host.noVotesUntil && !r.supportsLeader(now)
 }
@@ -142,8 +144,9 @@ func (r *replica) mayCampaign(now time.Duration) bool {
 // campaignTransfer is the context by which Raft marks vote requests of a leadership transfer.
 const campaignTransfer = "CampaignTransfer"
 
-// mustRefuseVote reports whether support for a leader forbids an answer to a vote request. A
-// request that the leader itself caused proves that its lease has ended.
+// mustRefuseVote reports whether support for a leader forbids an answer to a vote request. The
+// request of a leadership transfer proves that the leader's lease has ended, so it also withdraws
+// the support.
 func (r *replica) mustRefuseVote(m *pb.Message) bool {
 	if m.GetType() == pb.MsgVote && m.GetTerm() > r.fortification.term && string(m.GetContext()) == campaignTransfer {
 		if now := r.now(); now >= r.host.noVotesUntil || m.GetTerm() > r.term {
@@ -167,7 +170,7 @@ func (r *replica) fortify() {
 		return
 	}
 	ls := r.leaseSupport.Load()
-	if ls == nil || !ls.covers(r.config) {
+	if ls == nil || !ls.matchesVoters(r.config) {
 		ls = r.newLeaseSupport(ls)
 		r.leaseSupport.Store(ls)
 	}
@@ -184,8 +187,8 @@ func (r *replica) fortify() {
 	}
 }
 
-// covers reports whether the supporters are the voters of a configuration.
-func (ls *leaseSupport) covers(c *config) bool {
+// matchesVoters reports whether the supporters are exactly the voters of c.
+func (ls *leaseSupport) matchesVoters(c *config) bool {
 	for i, ids := range [2][]uint64{c.state.GetVoters(), c.state.GetVotersOutgoing()} {
 		if !slices.EqualFunc(ls.configs[i], ids, func(v supporter, id uint64) bool { return uint64(v.replica) == id }) {
 			return false
@@ -291,9 +294,9 @@ func (r *replica) onRelease(m *controlMessage) {
 	}
 }
 
-// forgetReleased makes Raft forget a leader again whose append arrives after its release. The two
+// forgetReleasedLeader makes Raft forget a leader again whose append arrives after its release. The two
 // use different connections, so the release can overtake the append.
-func (r *replica) forgetReleased() {
+func (r *replica) forgetReleasedLeader() {
 	if r.releasedTerm == 0 {
 		return
 	}

@@ -40,9 +40,10 @@ func (r *replica) truncateLog(keep int64) {
 	r.keepLogBytes = min(r.keepLogBytes, keep)
 }
 
-// truncateDurable truncates the log to about keep bytes, but only as far as the machine is durable.
-// It returns false if that was not far enough.
-func (r *replica) truncateDurable(keep int64) (whole bool) {
+// truncateDurable truncates the log to about keep bytes, but only as far as the machine is durable
+// and no outgoing snapshot pins the log. It returns false if a flush of the machine would let it
+// truncate further.
+func (r *replica) truncateDurable(keep int64) (done bool) {
 	first, err := r.log.FirstIndex()
 	if err != nil {
 		return true
@@ -67,7 +68,7 @@ func (r *replica) truncateDurable(keep int64) (whole bool) {
 }
 
 // snapshotPinsLog reports whether the receiver of a snapshot still needs the log after it, see
-// logPin.
+// logPin. It clears a pin that is no longer needed.
 func (r *replica) snapshotPinsLog() bool {
 	if r.logPin.index == 0 {
 		return false

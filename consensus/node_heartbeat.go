@@ -69,7 +69,8 @@ func decodeNodeHeartbeat(b []byte) (nodeHeartbeat, bool) {
 	return hb, v == nodeHeartbeatVersion && references <= 1 && d.End() == nil
 }
 
-// receiveHeartbeat handles a heartbeat, on a goroutine of the transport.
+// receiveHeartbeat records a node heartbeat, tells the workers if its sender has restarted or
+// returned, and passes its payload to the hooks. It runs on a goroutine of the transport.
 func (t *peerTable) receiveHeartbeat(from NodeID, payload []byte) {
 	hb, ok := decodeNodeHeartbeat(payload)
 	if !ok || from == t.h.opts.Node {
@@ -133,7 +134,8 @@ func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeat
 	return effect
 }
 
-// attachPayload returns the payload for the next heartbeat to a peer.
+// attachPayload returns the hooks' payload for the next heartbeat to a peer, or nil if it is too
+// large. The result is valid until the next call.
 func (t *peerTable) attachPayload(p *peer) []byte {
 	hooks := t.h.opts.Frames
 	if hooks == nil {

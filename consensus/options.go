@@ -210,9 +210,9 @@ func (o *Options) validate() error {
 		{o.MaxDrift >= 0 && o.MaxDrift < 0.5, "MaxDrift", o.MaxDrift, "in [0, 0.5)"},
 		{o.StallTimeout < 0 || o.StallTimeout >= 2*o.TickInterval, "StallTimeout", o.StallTimeout, "at least 2 TickInterval, or negative"},
 		{o.MaxBatchBytes > 0 && o.MaxBatchBytes <= maxEntryBytes, "MaxBatchBytes", o.MaxBatchBytes, "in [1, 32 MiB]"},
-		{o.MaxBatchCommands > 0 && o.MaxBatchCommands <= maxOrdinals, "MaxBatchCommands", o.MaxBatchCommands, "in [1, 1024]"},
+		{o.MaxBatchCommands > 0 && o.MaxBatchCommands <= maxEntryCommands, "MaxBatchCommands", o.MaxBatchCommands, "in [1, 1024]"},
 		{o.MaxCommandBytes > 0 && o.MaxCommandBytes <= maxEntryBytes, "MaxCommandBytes", o.MaxCommandBytes, "in [1, 32 MiB]"},
-		{o.MaxGroupBytes >= o.commandBytes(), "MaxGroupBytes", o.MaxGroupBytes, fmt.Sprintf("at least %d, a command of MaxCommandBytes", o.commandBytes())},
+		{o.MaxGroupBytes >= o.largestCommandBytes(), "MaxGroupBytes", o.MaxGroupBytes, fmt.Sprintf("at least %d, a command of MaxCommandBytes", o.largestCommandBytes())},
 		{o.MaxStoreBytes >= o.MaxGroupBytes, "MaxStoreBytes", o.MaxStoreBytes, fmt.Sprintf("at least MaxGroupBytes, %d", o.MaxGroupBytes)},
 		{o.MaxInflightBytes >= maxMessageBytes, "MaxInflightBytes", o.MaxInflightBytes, "at least 1 MiB"},
 		{o.MaxSessions > 0, "MaxSessions", o.MaxSessions, "above 0"},
@@ -227,21 +227,23 @@ func (o *Options) validate() error {
 			return fmt.Errorf("consensus: option %s is %v, expected %s", c.name, c.got, c.want)
 		}
 	}
-	if limit, need := o.Net.MessageLimit(), o.messageBytes(); limit > 0 && limit < need {
+	if limit, need := o.Net.MessageLimit(), o.largestMessageBytes(); limit > 0 && limit < need {
 		return fmt.Errorf("consensus: option Net carries messages of at most %d bytes, expected %d, for MaxBatchBytes %d and MaxCommandBytes %d: "+
 			"a larger command would be accepted and never replicated", limit, need, o.MaxBatchBytes, o.MaxCommandBytes)
 	}
 	return nil
 }
 
-// entryBytes bounds the data of an entry.
-func (o *Options) entryBytes() int64 {
-	return max(int64(o.MaxBatchBytes), batchHeaderBytes+o.commandBytes())
+// largestEntryBytes bounds the data of an entry.
+func (o *Options) largestEntryBytes() int64 {
+	return max(int64(o.MaxBatchBytes), batchHeaderBytes+o.largestCommandBytes())
 }
 
-// commandBytes is the quota that the largest command takes.
-func (o *Options) commandBytes() int64 { return int64(o.MaxCommandBytes) + commandOverhead }
+// largestCommandBytes is the quota that the largest command takes.
+func (o *Options) largestCommandBytes() int64 { return int64(o.MaxCommandBytes) + commandOverhead }
 
-// messageBytes bounds an append on the wire. Raft fills it up to maxMessageBytes in its own
+// largestMessageBytes bounds an append on the wire. Raft fills it up to maxMessageBytes in its own
 // encoding, which is never smaller than the transport's, and sends a larger entry alone.
-func (o *Options) messageBytes() int64 { return max(maxMessageBytes, o.entryBytes()) + 4<<10 }
+func (o *Options) largestMessageBytes() int64 {
+	return max(maxMessageBytes, o.largestEntryBytes()) + 4<<10
+}

@@ -14,7 +14,7 @@ import (
 // one, for any number of groups. A heartbeat says that the sender is alive in an epoch, and
 // acknowledges the receiver's latest heartbeat with support.
 //
-// Support binds the replicas that were fortified for a leader on the supported node, see
+// Support constrains the replicas that were fortified for a leader on the supported node, see
 // fortification: until it expires they neither vote nor campaign. Expired support is never
 // extended. The next support has a higher generation, and the replicas must be fortified again, so
 // a vote cast between the two is never overlooked.
@@ -126,7 +126,7 @@ func (t *peerTable) updateRefs(up, down *config) {
 	}
 }
 
-// addRef changes the number of replicas that have a node as a member.
+// addRef adds by to the references to a node, and creates its peer if needed. t.mu must be held.
 func (t *peerTable) addRef(node NodeID, by int32) {
 	if node == t.h.opts.Node {
 		return
@@ -147,7 +147,7 @@ func (t *peerTable) addRef(node NodeID, by int32) {
 	}
 }
 
-// forget removes an unreferenced peer unless the support for it is valid.
+// forget removes a peer unless it is referenced or the support for it is valid.
 func (t *peerTable) forget(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -235,6 +235,8 @@ func (t *peerTable) shouldReportUnreachable(node NodeID) bool {
 	return (last == 0 || now-last > int64(t.h.opts.TickInterval)) && p.lastUnreachable.CompareAndSwap(last, now)
 }
 
+// isSupported reports whether this node supported p at the last tick, or has received a heartbeat
+// from it since.
 func (p *peer) isSupported() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -250,7 +252,7 @@ const (
 )
 
 // Silence returns how long no heartbeat has arrived from a node that shares a group with this one
-// or that Attend named: its process may be stopped, its disk stalled or the network broken. Time in
+// or that MonitorNode named: its process may be stopped, its disk stalled or the network broken. Time in
 // which this process did not run does not count. For other nodes, and for this one, it is 0.
 //
 // late reports that other nodes may have taken over the node's leaderships. silent reports that

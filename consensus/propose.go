@@ -81,7 +81,9 @@ const commandOverhead = 32
 // maxFormat bounds Command.Format so that it fits into commandOverhead.
 const maxFormat = 1<<14 - 1
 
-// enqueue adds a command to the replica's open batch.
+// enqueue charges a command to the quotas, adds it to the open batch and wakes the worker. It
+// returns the batch and the command's position in it. It rejects the command if the replica does
+// not lead.
 func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	o := &r.host.opts
 	if len(c.Data) > o.MaxCommandBytes {
@@ -91,7 +93,7 @@ func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 		if r.quiesced.Load() { // its knowledge of the leader may be old
 			r.worker.post(input{kind: inputWake, h: r.host, r: r})
 		}
-		return nil, 0, r.notLeader()
+		return nil, 0, r.notLeaderError()
 	}
 	size := int64(len(c.Data) + commandOverhead)
 	if err := r.acquireQuota(size); err != nil {
@@ -129,20 +131,21 @@ func (r *replica) acquireQuota(size int64) error {
 	o := &r.host.opts
 	if n := r.pendingBytes.Add(size); n > o.MaxGroupBytes {
 		r.pendingBytes.Add(-size)
-		return r.overload("group", n, o.MaxGroupBytes)
+		return r.overloadError("group", n, o.MaxGroupBytes)
 	}
 	if n := r.host.pendingBytes.Add(size); n > o.MaxStoreBytes {
 		r.releaseQuota(size)
-		return r.overload("store", n, o.MaxStoreBytes)
+		return r.overloadError("store", n, o.MaxStoreBytes)
 	}
 	if n := r.host.log.Disk().Buffered(); n > o.MaxStoreBytes {
 		r.releaseQuota(size)
-		return r.overload("log buffer", n, o.MaxStoreBytes)
+		return r.overloadError("log buffer", n, o.MaxStoreBytes)
 	}
 	return nil
 }
 
-func (r *replica) overload(what string, n, limit int64) error {
+// overloadError counts an overload in the host's statistics and returns its *OverloadError.
+func (r *replica) overloadError(what string, n, limit int64) error {
 	r.host.stats.overloads.Add(1)
 	return &OverloadError{Group: r.group, What: what, Bytes: n, Limit: limit}
 }
@@ -152,7 +155,7 @@ func (r *replica) releaseQuota(size int64) {
 	r.host.pendingBytes.Add(-size)
 }
 
-func (r *replica) notLeader() error {
+func (r *replica) notLeaderError() error {
 	lead := ReplicaID(r.leader.Load())
 	return &NotLeaderError{Group: r.group, Leader: lead, Node: r.publishedConfig.Load().node(lead)}
 }

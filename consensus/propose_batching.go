@@ -53,7 +53,8 @@ func (r *replica) canPropose() bool {
 	return len(r.queue) > 1 // the oldest is full, or it would be the only one
 }
 
-// countWokenClients counts the commands that completed in this pass.
+// countWokenClients adds the commands of the applied batches to the number of clients woken in this
+// pass, for delayBatch.
 func (r *replica) countWokenClients(own []*batch) {
 	if r.completedPass != r.worker.passes {
 		r.completedPass, r.batchDelay.woken = r.worker.passes, 0
@@ -77,11 +78,12 @@ type batchDelay struct {
 	woken    int32  // commands completed in replica.completedPass, 0: the delay is over
 }
 
-// delayBatch delays the queued commands to the next pass while the clients that the last batch woke
-// are expected to propose again. In a closed loop they do so at once, but would miss this batch;
-// the clients would split into groups that take turns, each with smaller entries. The delay ends
-// when all of them have proposed, when a pass brings no further command, or after maxDelayPasses:
-// if batches complete in every pass, waiting longer would drain the pipeline.
+// delayBatch reports whether the queued commands wait for the next pass, and schedules that pass.
+// They wait while the clients that the last batch woke are expected to propose again. In a closed
+// loop they do so at once, but would miss this batch; the clients would split into groups that take
+// turns, each with smaller entries. The delay ends when all of them have proposed, when a pass
+// brings no further command, or after maxDelayPasses: if batches complete in every pass, waiting
+// longer would drain the pipeline.
 func (r *replica) delayBatch() bool {
 	now, d := r.worker.passes, &r.batchDelay
 	if d.woken == 0 || d.passes == 0 && now-r.completedPass > maxDelayPasses {
@@ -132,7 +134,7 @@ func (r *replica) dequeue() *batch {
 // maxSpareBatch bounds the buffer that an idle replica keeps.
 const maxSpareBatch = 64 << 10
 
-// recycleBuffer keeps the buffer of an applied batch for the next one, unless it is too large.
+// recycleBuffer keeps the buffer of a proposed batch for the next one, unless it is too large.
 func (r *replica) recycleBuffer(b *batch) {
 	buf := b.buf
 	b.buf = nil
@@ -147,6 +149,6 @@ func (r *replica) recycleBuffer(b *batch) {
 // rejectQueue rejects the queued batches, which never reached Raft.
 func (r *replica) rejectQueue() {
 	for b := r.dequeue(); b != nil; b = r.dequeue() {
-		r.finishBatch(b, r.notLeader())
+		r.finishBatch(b, r.notLeaderError())
 	}
 }

@@ -46,7 +46,7 @@ func (r *replica) resolveInflight(e *pb.Entry) *batch {
 			return b
 		case b.index <= e.GetIndex() || b.term < e.GetTerm():
 			r.popInflight()
-			r.finishBatch(b, r.notLeader())
+			r.finishBatch(b, r.notLeaderError())
 		default:
 			return nil
 		}
@@ -65,7 +65,7 @@ func (r *replica) resolveInflightBySnapshot(index, term uint64) {
 			r.finishBatch(b, unknown(r.group, fmt.Errorf("a snapshot at index %d replaced the log at index %d", index, b.index)))
 		case b.term < term:
 			r.popInflight()
-			r.finishBatch(b, r.notLeader())
+			r.finishBatch(b, r.notLeaderError())
 		default:
 			return
 		}

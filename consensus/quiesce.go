@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// quiesce stops the group's ticks after QuiesceTicks idle ticks if every member is up to date or
-// unreachable. Node heartbeats then replace the group's own.
-func (r *replica) quiesce() {
+// maybeQuiesce counts an idle tick of the leader. After QuiesceTicks of them it quiesces the group
+// if every member is up to date or unreachable. Node heartbeats then replace the group's own.
+func (r *replica) maybeQuiesce() {
 	r.idleTicks++
 	limit := r.host.opts.QuiesceTicks
 	if limit < 0 || r.idleTicks < limit || !r.canQuiesce() {
@@ -100,7 +100,7 @@ func (r *replica) stopTicking(last uint64) {
 	r.idleTicks = 0
 	if !r.quiesced.Swap(true) { // the leader may repeat its message
 		r.quiescedAt = quiescePoint{term: r.term, index: last, leading: r.role == raft.StateLeader}
-		r.quiesceEvent(EventSleep)
+		r.emitQuiesceEvent(EventSleep)
 	}
 }
 
@@ -175,14 +175,14 @@ func (t *peerTable) supportBetween(node NodeID, now time.Duration) (given, recei
 	return given, s != nil && now < s.until
 }
 
-// wake makes the replica tick again.
+// wake makes a quiesced replica tick again. A leader also sends Raft heartbeats at once.
 func (r *replica) wake() {
 	if r.awake {
 		return
 	}
 	r.awake, r.idleTicks, r.absentNodes = true, 0, nil
 	if r.quiesced.Swap(false) {
-		r.quiesceEvent(EventWake)
+		r.emitQuiesceEvent(EventWake)
 	}
 	r.leaderSilentTicks = 0
 	r.skipTicks = 1 // a leader must hear its followers before CheckQuorum counts them
@@ -203,8 +203,8 @@ func (r *replica) wakeFor(from ReplicaID) {
 	}
 }
 
-// respondsToQuiesced reports whether m responds to a message that the leader sent before it
+// isResponseFromBeforeQuiesce reports whether m responds to a message that the leader sent before it
 // quiesced. Such a response does not wake it.
-func (r *replica) respondsToQuiesced(m *pb.Message) bool {
+func (r *replica) isResponseFromBeforeQuiesce(m *pb.Message) bool {
 	return !r.awake && m.GetTerm() <= r.term && (m.GetType() == pb.MsgHeartbeatResp || m.GetType() == pb.MsgAppResp && !m.GetReject())
 }

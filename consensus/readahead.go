@@ -95,14 +95,14 @@ func (s storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 		r.startReadAhead(lo)
 		return nil, nil
 	}
-	r.host.stats.coldReads.Add(1)
+	r.host.stats.blockingReads.Add(1)
 	if list, err = s.Group.Entries(lo, hi, maxSize); err != nil {
 		return s.readFailed(lo, err)
 	}
 	return list, nil
 }
 
-// readFailed returns Raft an answer when the log cannot return entries that it must have. On nearly
+// readFailed returns an answer for Raft when the log cannot return entries that it must have. On nearly
 // every error Raft would panic and end the process, which may run other nodes with intact logs. So
 // readFailed stops the host and gives an answer that makes Raft do nothing more: no entries to
 // apply, an empty append or, in the search before a campaign, a configuration change, which forbids
@@ -157,6 +157,7 @@ func (r *replica) dropConsumed() {
 	})
 }
 
+// hasReadAhead reports whether a read-ahead window holds the entry at index i.
 func (r *replica) hasReadAhead(i uint64) bool {
 	return slices.ContainsFunc(r.readAhead.windows, func(w readAheadWindow) bool { return w.First() <= i && i < w.End() })
 }

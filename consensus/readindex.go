@@ -104,7 +104,8 @@ func (r *replica) askNewLeaderForRead() {
 
 // acceptsForwardedRead reports whether Raft should handle the read of another replica. Only a
 // leader should: Raft would forward it in the name of the asking replica, and the next receiver
-// would learn a wrong address for that. The asking replica learns of the leader in time.
+// would learn a wrong address for that. The asking replica learns of the leader in time. A leader
+// that is not yet ready counts the read against maxEarlyForwarded.
 func (r *replica) acceptsForwardedRead() bool {
 	r.handleReady() // an earlier message of this pass may have deposed it
 	if r.role != raft.StateLeader {

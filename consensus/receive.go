@@ -93,7 +93,8 @@ func (h *Host) Unreachable(to NodeID) {
 	}
 }
 
-// dataBytes returns the payload size of a message.
+// dataBytes returns the size with which a message counts against the inbox: its context, and its
+// entries with 32 bytes of overhead each.
 func dataBytes(m *pb.Message) int64 {
 	n := int64(len(m.GetContext()))
 	for _, e := range m.GetEntries() {
@@ -102,9 +103,9 @@ func dataBytes(m *pb.Message) int64 {
 	return n
 }
 
-// unreachable reports a lost message to the leaders of this worker, so that Raft probes the
+// reportUnreachable reports a lost message to the leaders of this worker, so that Raft probes the
 // follower instead of waiting for its response.
-func (hw *hostWorker) unreachable(node NodeID) {
+func (hw *hostWorker) reportUnreachable(node NodeID) {
 	for _, bucket := range hw.buckets {
 		for _, r := range bucket {
 			if r.stopped || r.role != raft.StateLeader {

@@ -84,7 +84,7 @@ func (h *Host) Reconfigure(ctx context.Context, g GroupID, c Change) error {
 			// The change was not proposed, whatever the outcome of the transfer.
 			return rejected(g, fmt.Errorf("transfer leadership to replica %d before the change: %s", self.to, err.Error()))
 		}
-		return r.notLeader()
+		return r.notLeaderError()
 	}
 	if err != nil || b == nil {
 		return err
@@ -115,7 +115,7 @@ func (r *replica) reconfigure(c *Change) (*batch, error) {
 		return nil, err
 	}
 	if r.role != raft.StateLeader {
-		return nil, r.notLeader()
+		return nil, r.notLeaderError()
 	}
 	if c.Request != 0 && r.config.request == c.Request && r.change == nil && !r.config.joint() {
 		return nil, nil
@@ -293,8 +293,8 @@ func (r *replica) finishChange() {
 	}
 }
 
-// leaveJoint leaves a joint configuration where Raft did not. Raft proposes that only when it
-// applies an entry, and not during a transfer.
+// leaveJoint proposes to leave a joint configuration where Raft did not. Raft proposes that only
+// when it applies an entry, and not during a transfer.
 func (r *replica) leaveJoint() {
 	if !r.config.joint() || !r.config.state.GetAutoLeave() || r.rn.BasicStatus().LeadTransferee != 0 {
 		return

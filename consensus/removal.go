@@ -9,8 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
-// replyIfRemoved tells the sender of a message if it was removed from the group. Replica ids are
-// never reused, so one that was in use and is not in the applied configuration is removed for good.
+// replyIfRemoved reports whether replica id, the sender of a message, was removed from the group,
+// and if so tells it. Replica ids are never reused, so one that was in use and is not in the
+// applied configuration is removed for good.
 func (r *replica) replyIfRemoved(id ReplicaID, node NodeID) bool {
 	if len(r.config.members) == 0 || id > r.config.highest || r.config.contains(id) {
 		return false

@@ -190,7 +190,8 @@ func (r *replica) markDirty() {
 	}
 }
 
-// drain handles all of the replica's work that needs no waiting.
+// drain does the replica's pending work in a pass: it handles Raft's Ready, proposes the queued
+// batches, starts the next read round and sends the commit index.
 func (r *replica) drain() {
 	if r.stopped || r.host.dead.Load() {
 		return
@@ -209,7 +210,7 @@ func (r *replica) drain() {
 // do not align with the ticks.
 const timedPasses = 13
 
-// drainTimed is drain with a timer.
+// drainTimed runs drain and adds its duration to busyNanos.
 func (r *replica) drainTimed() {
 	began := time.Now()
 	r.drain()

@@ -37,7 +37,8 @@ func (r *replica) learnAddress(id ReplicaID, node NodeID) {
 	r.addressHints = append(r.addressHints, Member{id, node})
 }
 
-// send sends a Raft message.
+// send sends a Raft message. It streams a snapshot in the background, defers an append without
+// entries, and drops requests while the node is stalled. A MsgTimeoutNow ends the lease.
 func (r *replica) send(m *pb.Message) {
 	switch m.GetType() {
 	case pb.MsgSnap:
@@ -61,7 +62,8 @@ func (r *replica) send(m *pb.Message) {
 	r.post(r.nodeOf(ReplicaID(m.GetTo())), m)
 }
 
-// post gives a Raft message to the transport.
+// post queues a Raft message for a node, in the traffic class of its type. It leaves at the end of
+// the pass.
 func (r *replica) post(to NodeID, m *pb.Message) {
 	class := transport.Control
 	if t := m.GetType(); t == pb.MsgApp || t == pb.MsgAppResp {
@@ -70,7 +72,8 @@ func (r *replica) post(to NodeID, m *pb.Message) {
 	r.hostWorker.send(to, class, transport.Message{Group: r.group, From: r.id, To: ReplicaID(m.GetTo()), Kind: kindRaft, Raft: m})
 }
 
-// step gives a received message to Raft.
+// step gives a received message to Raft and wakes the replica. It drops an implausible message, and
+// a vote request from a removed replica or against a supported leader.
 func (r *replica) step(in *input) {
 	m := in.msg.(*pb.Message)
 	from := ReplicaID(m.GetFrom())
@@ -108,7 +111,7 @@ func (r *replica) step(in *input) {
 			r.withdrawSupport() // the leader gave up its lease before it sent this
 		}
 	}
-	if !r.respondsToQuiesced(m) {
+	if !r.isResponseFromBeforeQuiesce(m) {
 		r.wakeFor(from)
 	}
 	if err := r.stepRaft(m, NodeID(in.n)); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) && !errors.Is(err, raft.ErrProposalDropped) {
@@ -118,6 +121,6 @@ func (r *replica) step(in *input) {
 	case pb.MsgVote, pb.MsgPreVote:
 		r.afterVoteRequest(m)
 	case pb.MsgApp, pb.MsgHeartbeat:
-		r.forgetReleased()
+		r.forgetReleasedLeader()
 	}
 }

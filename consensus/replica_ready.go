@@ -41,7 +41,8 @@ func (r *replica) handleReady() {
 	}
 }
 
-// roleChanged follows a change of Raft's role or leader.
+// roleChanged records Raft's new role and leader, starts or ends this replica's leadership, and
+// emits the events.
 func (r *replica) roleChanged(s *raft.SoftState) {
 	r.lead = ReplicaID(s.Lead)
 	r.leader.Store(s.Lead)
@@ -62,24 +63,25 @@ func (r *replica) roleChanged(s *raft.SoftState) {
 		if was != raft.StateLeader {
 			r.leaderReady, r.unstable, r.lastLeaderTerm, r.reads.earlyForwarded = false, 0, r.term, 0
 			r.leading.Store(true)
-			r.event(EventLeader)
+			r.emitEvent(EventLeader)
 			r.host.stats.elections.Add(1)
 		}
 	case raft.StateCandidate, raft.StatePreCandidate:
 		if was == raft.StateFollower {
-			r.event(EventCampaign)
+			r.emitEvent(EventCampaign)
 		}
 	}
 	r.checkTransfer()
 }
 
-// stepDown drops the state that only a leader has. Batches in flight keep waiting: the entries
-// applied at their indexes decide their outcome.
+// stepDown drops the state that only a leader has, including the lease, and releases the followers
+// from their support. Batches in flight keep waiting: the entries applied at their indexes decide
+// their outcome.
 func (r *replica) stepDown() {
 	r.dropReadAhead()
 	r.leaseSupport.Store(nil)
 	r.leading.Store(false)
 	r.leaderReady, r.unstable = false, 0
 	r.releaseFollowers()
-	r.event(EventStepDown)
+	r.emitEvent(EventStepDown)
 }

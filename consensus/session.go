@@ -74,8 +74,8 @@ func decodeExpiry(b []byte) (expiry, error) {
 	return e, nil
 }
 
-// decodeLimits decodes the argument of a commandOpenSession.
-func decodeLimits(b []byte) (sessions, resultBytes uint64, err error) {
+// decodeSessionLimits decodes the argument of a commandOpenSession.
+func decodeSessionLimits(b []byte) (sessions, resultBytes uint64, err error) {
 	d := codec.Read(b)
 	sessions, resultBytes = d.Uvarint(), d.Uvarint()
 	if d.End() != nil || resultBytes == 0 {

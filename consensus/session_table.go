@@ -125,7 +125,7 @@ func (s *sessionTable) expire(before, from, limit uint64) (rows []Row, next uint
 	kept := s.order[:at]
 	for ; at < len(s.order); at++ {
 		id := s.order[at]
-		if id/maxOrdinals >= before { // opened later, as are all that follow
+		if id/maxEntryCommands >= before { // opened later, as are all that follow
 			break
 		}
 		if limit == 0 {

@@ -73,8 +73,8 @@ func (r *replica) snapshotMetadata() (*pb.Snapshot, error) {
 	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: conf, Index: new(index), Term: new(term)}}, nil
 }
 
-// confAt returns the ConfState stored in a view at index. Raft needs that of exactly this index,
-// because the entries after it are applied to it.
+// confAt decodes the ConfState from row, the configuration row of a view at index. Raft needs that
+// of exactly this index, because the entries after it are applied to it.
 func confAt(index uint64, row []byte) (*pb.ConfState, error) {
 	if row == nil {
 		return nil, fmt.Errorf("no configuration at index %d", index)
@@ -163,7 +163,7 @@ func (s *snapshotter) stream(ctx context.Context, to NodeID, g GroupID, m *pb.Me
 	if _, err := conn.Write(append(b, head...)); err != nil {
 		return err
 	}
-	n, err := view.WriteTo(s.limit(ctx, conn))
+	n, err := view.WriteTo(s.rateLimit(ctx, conn))
 	s.h.stats.snapshotBytes.Add(uint64(n))
 	if err != nil {
 		return err
@@ -178,8 +178,8 @@ func (s *snapshotter) stream(ctx context.Context, to NodeID, g GroupID, m *pb.Me
 	return nil
 }
 
-// limit returns w with the configured rate limit.
-func (s *snapshotter) limit(ctx context.Context, w io.Writer) io.Writer {
+// rateLimit returns w with the configured rate limit.
+func (s *snapshotter) rateLimit(ctx context.Context, w io.Writer) io.Writer {
 	if s.h.opts.SnapshotBytesPerSecond == 0 {
 		return w
 	}

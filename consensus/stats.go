@@ -8,7 +8,7 @@ import (
 // hostStats holds the counters of a host.
 type hostStats struct {
 	applied, elections, dropped, refused, overloads, truncations atomic.Uint64
-	coldReads, readAheads, stalls, payloadsRefused, failures     atomic.Uint64
+	blockingReads, readAheads, stalls, payloadsRefused, failures atomic.Uint64
 	snapshotsSent, snapshotsReceived, snapshotBytes, ticks       atomic.Uint64
 	fatal                                                        atomic.Pointer[error]
 }
@@ -46,7 +46,7 @@ func (h *Host) Stats() Stats {
 		Refused: s.refused.Load(), Overloads: s.overloads.Load(), Truncations: s.truncations.Load(),
 		SnapshotsSent: s.snapshotsSent.Load(), SnapshotsReceived: s.snapshotsReceived.Load(),
 		SnapshotBytes: s.snapshotBytes.Load(), PayloadsRefused: s.payloadsRefused.Load(), PendingBytes: h.pendingBytes.Load(),
-		ReadAheads: s.readAheads.Load(), ColdReads: s.coldReads.Load(), WarmBytes: h.readAhead.usedBytes(),
+		ReadAheads: s.readAheads.Load(), ColdReads: s.blockingReads.Load(), WarmBytes: h.readAhead.usedBytes(),
 		Stalls: s.stalls.Load(), Stalled: h.Stalled(),
 		Failures: s.failures.Load(),
 	}
@@ -54,7 +54,7 @@ func (h *Host) Stats() Stats {
 
 // Load is the work that a replica did since it started.
 type Load struct {
-	Leads    bool
+	Leads    bool   // the replica is the leader now
 	Commands uint64 // number applied
 	// Worked is the worker time that the replica used, estimated from a sample of the passes. It
 	// excludes apply workers and work that the host does for all its groups.

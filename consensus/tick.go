@@ -99,7 +99,8 @@ func (hw *hostWorker) addToBucket(r *replica) {
 	hw.bucketLen[b].Store(int32(len(hw.buckets[b])))
 }
 
-// tick advances an awake replica by one tick.
+// tick advances an awake replica by one tick. A leader renews its fortification and may quiesce.
+// Another replica ticks Raft and may campaign, unless it supports a leader or is replaying its log.
 func (r *replica) tick(now time.Duration) {
 	r.removal.asked = false
 	if r.skipTicks > 0 {
@@ -114,7 +115,7 @@ func (r *replica) tick(now time.Duration) {
 		r.leaveJoint()
 		r.handleReady() // send the tick's messages before a quiesce message
 		r.checkTransfer()
-		r.quiesce()
+		r.maybeQuiesce()
 		return
 	}
 	r.leaderSilentTicks++

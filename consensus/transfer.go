@@ -55,7 +55,7 @@ func (r *replica) beginTransfer(t *pendingTransfer) {
 	case stopped != nil:
 		t.finish(stopped)
 	case r.role != raft.StateLeader:
-		t.finish(r.notLeader())
+		t.finish(r.notLeaderError())
 	case t.to == r.id:
 		t.finish(nil)
 	case !r.config.isVoter(t.to):
@@ -81,7 +81,7 @@ func (r *replica) checkTransfer() {
 	case r.role != raft.StateLeader && r.lead == t.to:
 		t.finish(nil)
 	case r.role != raft.StateLeader && r.lead != 0:
-		t.finish(r.notLeader())
+		t.finish(r.notLeaderError())
 	case r.role == raft.StateLeader && r.rn.BasicStatus().LeadTransferee == 0 && r.fortification.leaseEndedTerm == r.term:
 		// MsgTimeoutNow was sent in this term and may still arrive.
 		t.finish(unknown(r.group, fmt.Errorf("transfer to replica %d timed out", t.to)))

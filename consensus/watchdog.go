@@ -32,7 +32,8 @@ type stepTimer struct {
 	stalled time.Duration
 }
 
-// observe records the present step and returns how long it has been in progress.
+// observe records the current step and returns how long it has been in progress. passed is the time
+// since the last call.
 func (s *stepTimer) observe(step uint64, busy bool, passed time.Duration) time.Duration {
 	if !busy || s.step != step {
 		s.step, s.stalled = step, 0
@@ -46,9 +47,11 @@ func newWatchdog(h *Host) *watchdog {
 	return &watchdog{h: h, lastCheck: h.opts.Clock.Mono(), workers: make([]stepTimer, len(h.pool.workers))}
 }
 
-// check runs on every tick. It adds up the time between its calls instead of comparing two times,
-// and counts at most two ticks for a gap: in a process that got no processor, the worker and the
-// flusher did not run either.
+// check marks the host as stalled while one step of a log flush or of a worker lasts longer than
+// Options.StallTimeout, and logs and emits each change. It runs on every tick.
+//
+// It adds up the time between its calls instead of comparing two times, and counts at most two
+// ticks for a gap: in a process that got no processor, the worker and the flusher did not run either.
 func (d *watchdog) check() {
 	o := &d.h.opts
 	if o.StallTimeout < 0 {
@@ -72,10 +75,10 @@ func (d *watchdog) check() {
 		d.stalled.Store(true)
 		d.h.stats.stalls.Add(1)
 		d.h.logger.Warn("consensus: worker or log disk stalled; heartbeats stopped", "what", what, "worker", worker, "for", longest)
-		d.h.event(Event{Kind: EventStall})
+		d.h.emitEvent(Event{Kind: EventStall})
 	default:
 		d.stalled.Store(false)
 		d.h.logger.Info("consensus: stall ended; heartbeats resumed", "after", now-d.stallBegan)
-		d.h.event(Event{Kind: EventResume})
+		d.h.emitEvent(Event{Kind: EventResume})
 	}
 }

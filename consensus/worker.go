@@ -97,6 +97,7 @@ func (w *worker) postDeferred(in input) {
 	w.mu.Unlock()
 }
 
+// signal wakes the worker's goroutine. It never blocks.
 func (w *worker) signal() {
 	select {
 	case w.wake <- struct{}{}:
@@ -104,7 +105,8 @@ func (w *worker) signal() {
 	}
 }
 
-// postMessage adds a received message. It drops the message if the inbox is full; Raft resends it.
+// postMessage adds a received message. If the inbox is full it drops the message, which Raft
+// resends, and returns false.
 func (w *worker) postMessage(in input) bool {
 	w.mu.Lock()
 	n := len(w.inbox)
@@ -118,7 +120,7 @@ func (w *worker) postMessage(in input) bool {
 	return n < maxInboxMessages
 }
 
-// takeInbox replaces the inbox with an empty one and returns it.
+// takeInbox returns the inputs of the inbox and leaves it empty.
 func (w *worker) takeInbox() []input {
 	spare := w.spareInbox[:0]
 	if cap(spare) > maxSpareInputs {
@@ -244,7 +246,7 @@ func (w *worker) handle(in *input) {
 		in.h.workers[w.id].peerReturned(NodeID(in.n))
 		return
 	case inputUnreachable:
-		in.h.workers[w.id].unreachable(NodeID(in.n))
+		in.h.workers[w.id].reportUnreachable(NodeID(in.n))
 		return
 	case inputControl:
 		in.h.workers[w.id].handleControl(in.r, in.msg.(*controlMessage))

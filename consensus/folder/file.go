@@ -17,7 +17,8 @@ func ReadFile(fs vfs.FS, name string) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// WriteFile creates a temporary file, writes it with fill and syncs it. It removes the file after an error.
+// WriteFile creates the file name, writes it with fill and syncs it, but not its directory. It
+// removes the file after an error, so name should be a temporary file.
 func WriteFile(fs vfs.FS, name string, fill func(io.Writer) error) error {
 	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {

@@ -20,8 +20,9 @@ var lockedDirs struct {
 	list []os.FileInfo
 }
 
-// Lock locks the directory dir, which must exist, with the file name in it. Only directories of the
-// operating system can be identified. On other file systems it calls fs.Lock.
+// Lock locks the directory dir, which must exist, by a lock file called name in it. It returns
+// ErrInUse if this process has locked the directory by any path. Only directories of the operating
+// system can be compared that way; on other file systems it just calls fs.Lock.
 func Lock(fs vfs.FS, dir, name string) (io.Closer, error) {
 	path := fs.PathJoin(dir, name)
 	if vfs.Root(fs) != vfs.Default {

@@ -54,15 +54,16 @@ func (m *Machine) diskTokenChannel() chan struct{} {
 	return m.diskToken
 }
 
-func (m *Machine) acquireDisk() (release func()) {
+// lockCheckpoints waits until no other goroutine changes this machine's checkpoints, and takes
+// diskToken. The caller must call release.
+func (m *Machine) lockCheckpoints() (release func()) {
 	token := m.diskTokenChannel()
 	token <- struct{}{}
 	return func() { <-token }
 }
 
-// acquireDiskContext waits for the disk token, of which there is one for all machines that share a disk. The
-// caller must release it.
-func (m *Machine) acquireDiskContext(ctx context.Context) (release func(), err error) {
+// lockCheckpointsContext is lockCheckpoints that gives up when ctx ends.
+func (m *Machine) lockCheckpointsContext(ctx context.Context) (release func(), err error) {
 	token := m.diskTokenChannel()
 	select {
 	case token <- struct{}{}:
@@ -79,7 +80,7 @@ func (m *Machine) Flush(ctx context.Context, upTo uint64) error {
 	if upTo <= m.durable.Load() {
 		return nil
 	}
-	release, err := m.acquireDiskContext(ctx)
+	release, err := m.lockCheckpointsContext(ctx)
 	if err != nil {
 		return fmt.Errorf("kv: flush up to index %d: %w", upTo, err)
 	}
@@ -97,14 +98,14 @@ func (m *Machine) Flush(ctx context.Context, upTo uint64) error {
 	if upTo > s.index {
 		return fmt.Errorf("kv: flush up to index %d: applied only up to index %d", upTo, s.index)
 	}
-	if err := m.checkpoint(ctx, &s); err != nil {
+	if err := m.writeCheckpoint(ctx, &s); err != nil {
 		return fmt.Errorf("kv: flush of index %d to %s: %w", s.index, m.options.Dir, err)
 	}
 	return nil
 }
 
-// checkpoint writes s as the newest checkpoint. The caller holds diskToken.
-func (m *Machine) checkpoint(ctx context.Context, s *state) error {
+// writeCheckpoint writes s as the newest checkpoint. The caller holds diskToken.
+func (m *Machine) writeCheckpoint(ctx context.Context, s *state) error {
 	if err := m.makeDir(); err != nil {
 		return err
 	}
@@ -192,7 +193,8 @@ func (m *Machine) removeDir() error {
 	return nil
 }
 
-// loadCheckpoint reads the newest intact checkpoint.
+// loadCheckpoint reads the newest intact checkpoint and removes temporary files. It returns the
+// empty state if there is no checkpoint, and an error if all are damaged.
 func (m *Machine) loadCheckpoint() (state, error) {
 	m.mu.RLock()
 	never := m.options.FS == nil

@@ -63,6 +63,7 @@ func EncodeNop(dst, payload []byte) []byte {
 	return append(append(dst, byte(kindNop)), payload...)
 }
 
+// appendKey appends the start of a command: its kind and its length-prefixed key.
 func appendKey(dst []byte, k kind, key []byte) []byte {
 	dst = append(dst, byte(k))
 	dst = binary.AppendUvarint(dst, uint64(len(key)))

@@ -27,6 +27,8 @@ func (s *state) apply(data []byte) []byte {
 	}
 }
 
+// add adds delta to the counter at key and returns the encoded Outcome. It leaves a value that is
+// no counter unchanged.
 func (s *state) add(key []byte, delta int64) []byte {
 	old, present := s.data.Get(unsafeString(key))
 	sum := delta
@@ -43,6 +45,7 @@ func (s *state) add(key []byte, delta int64) []byte {
 	return append([]byte{bitDone | foundBit(present)}, value[:]...)
 }
 
+// compareAndSwap sets c.key to c.value if it holds c.old, and returns the encoded Outcome.
 func (s *state) compareAndSwap(c *command) []byte {
 	now, present := s.data.Get(unsafeString(c.key))
 	if present != c.oldPresent || present && string(now) != string(c.old) {

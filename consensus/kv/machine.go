@@ -32,6 +32,7 @@ type Options struct {
 	_      struct{}
 }
 
+// validate sets defaults and validates the fields.
 func (o *Options) validate() error {
 	if o.Dir == "" {
 		if o.FS != nil {
@@ -210,7 +211,7 @@ func (m *Machine) Durable() uint64 { return m.durable.Load() }
 // Close implements consensus.StateMachine. It waits for a running Flush or Install. It may be
 // called more than once.
 func (m *Machine) Close() error {
-	release := m.acquireDisk()
+	release := m.lockCheckpoints()
 	defer release()
 	m.clearState()
 	return nil
@@ -219,13 +220,14 @@ func (m *Machine) Close() error {
 // Destroy implements consensus.StateMachine. It also works on a closed machine. No Stage may be
 // running.
 func (m *Machine) Destroy() error {
-	release := m.acquireDisk()
+	release := m.lockCheckpoints()
 	defer release()
 	m.clearState()
 	m.durable.Store(0)
 	return m.removeDir()
 }
 
+// clearState marks the machine as closed and drops its state from memory.
 func (m *Machine) clearState() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -58,8 +58,8 @@ func readState(r io.Reader, keep bool) (state, error) {
 	return s, c.End()
 }
 
-// readTree reads n records. It requires ascending keys, because a duplicate would make the counts
-// wrong.
+// readTree reads n records into a new tree, or only verifies them if keep is false, and adds their
+// size to s.bytes. It requires ascending keys, because a duplicate would make the counts wrong.
 func (s *state) readTree(c *stream.Reader, n uint64, keep bool) (*optionalTree, error) {
 	var t *optionalTree
 	var last []byte

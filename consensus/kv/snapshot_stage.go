@@ -68,7 +68,7 @@ func (s *staged) Install(ctx context.Context) error {
 		return errors.New("kv: install: already installed or discarded")
 	}
 	m := s.m
-	release, err := m.acquireDiskContext(ctx)
+	release, err := m.lockCheckpointsContext(ctx)
 	if err != nil {
 		return fmt.Errorf("kv: install of index %d: %w", s.state.index, err)
 	}

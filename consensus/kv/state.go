@@ -63,7 +63,7 @@ func (s *state) clone() state {
 	return frozen
 }
 
-// hostState returns the position and the rows, which are shared.
+// hostState returns the position and the Host's rows, which are shared.
 func (s *state) hostState() consensus.State {
 	p := consensus.State{Index: s.index, Term: s.term}
 	if n := s.rows.Len(); n > 0 {

@@ -59,8 +59,8 @@ func (d *Disk) reserve(n int) *segmentWrite {
 	return w
 }
 
-// startSegment moves the end of the log to a new segment that has space for a frame with n bytes of
-// records.
+// startSegment makes space for a frame with n bytes of records: it moves the end of the log to a
+// new segment, or enlarges the current one if that is empty. The flusher creates the file later.
 func (d *Disk) startSegment(n int) {
 	size := max(d.nextSegmentBytes, int64(segmentHeaderBytes+frameSize(n)))
 	if d.tail.off == segmentHeaderBytes { // grow an empty segment instead
@@ -84,7 +84,7 @@ func (d *Disk) closeFrame() {
 	w := &d.buf.writes[len(d.buf.writes)-1]
 	f := w.frames[len(w.frames)-1]
 	frameHeader{length: uint32(len(w.buf) - f.at - frameHeaderBytes), records: uint32(f.records), prevEnd: w.prevEnd}.
-		encode(w.buf[f.at:], d.store, position{}) // the flush adds checksum and durable position
+		encode(w.buf[f.at:], d.storeID, position{}) // the flush adds checksum and durable position
 	var zeros [frameAlign]byte
 	w.buf = append(w.buf, zeros[:-len(w.buf)&(frameAlign-1)]...)
 	d.tail = position{w.at.seg, w.at.off + uint32(len(w.buf))}
@@ -103,14 +103,14 @@ func (d *Disk) appendRecord(w *segmentWrite, rec *record) {
 	rec.length = uint32(len(w.buf) - start)
 	b := w.buf[start:]
 	le.PutUint32(b, rec.length-recordHeaderBytes)
-	le.PutUint32(b[4:], checksum(d.store, rec.at, b[recordHeaderBytes:]))
+	le.PutUint32(b[4:], checksum(d.storeID, rec.at, b[recordHeaderBytes:]))
 	w.frames[len(w.frames)-1].records++
 	d.buffered.Add(int64(rec.length))
 	d.buf.bytes += int64(rec.length)
 }
 
-// addWaiter makes done wait for everything buffered so far. It wakes the flusher if done is set or
-// the buffer is large. The caller holds d.mu.
+// addWaiter makes done wait for everything buffered so far; a nil done adds no waiter. It wakes the
+// flusher if done is set or the buffer is large. The caller holds d.mu.
 func (d *Disk) addWaiter(l *Log, done Completion) {
 	if done != nil {
 		d.buf.waiters = append(d.buf.waiters, waiter{l, done})
@@ -123,10 +123,10 @@ func (d *Disk) addWaiter(l *Log, done Completion) {
 	}
 }
 
-// awaitRecord makes done wait only for the record at a position, which is written before or with
-// the present buffer. It returns true, and never calls done, if that record is already durable. The
-// caller holds d.mu.
-func (d *Disk) awaitRecord(l *Log, at position, done Completion) (stable bool) {
+// addRecordWaiter makes done wait only for the record at a position, which is written before or
+// with the current buffer. It does not block. It returns true, and never calls done, if that record
+// is already durable. The caller holds d.mu.
+func (d *Disk) addRecordWaiter(l *Log, at position, done Completion) (stable bool) {
 	switch {
 	case at.before(d.durable) && d.Err() == nil:
 		d.addWaiter(l, nil)
@@ -161,7 +161,7 @@ func (d *Disk) eraseBuffered(l *Log) {
 				}
 				if rec.kind != kindSkip && rec.owner == l.owner {
 					body[0] = byte(kindSkip)
-					le.PutUint32(rest[4:], checksum(d.store, at, body))
+					le.PutUint32(rest[4:], checksum(d.storeID, at, body))
 				}
 				rest, at.off = rest[size:], at.off+uint32(size)
 			}

@@ -16,11 +16,11 @@ import (
 // A Disk is a physical log. It is safe for concurrent use.
 type Disk struct {
 	// Set by OpenDisk.
-	fs    vfs.FS
-	dir   string
-	opts  Options
-	lock  io.Closer
-	store uint64 // random id, part of each checksum
+	fs      vfs.FS
+	dir     string
+	opts    Options
+	lock    io.Closer
+	storeID uint64 // random id, part of each checksum
 
 	flushWake   chan struct{} // wakes the flusher, capacity 1
 	prepareWake chan struct{} // wakes the preparer, capacity 1
@@ -163,7 +163,7 @@ func (m Mark) String() string { return fmt.Sprintf("segment %d, offset %d", m.Se
 func (d *Disk) Durable() Mark {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return Mark{d.store, d.durable.seg, d.durable.off}
+	return Mark{d.storeID, d.durable.seg, d.durable.off}
 }
 
 // Buffered returns the number of bytes appended and not yet written.
@@ -231,8 +231,8 @@ func (d *Disk) closeFiles() error {
 	return err
 }
 
-// newStore returns a random id for a new store.
-func newStore() (uint64, error) {
+// newStoreID returns a random id for a new store.
+func newStoreID() (uint64, error) {
 	var b [8]byte
 	if _, err := rand.Read(b[:]); err != nil {
 		return 0, fmt.Errorf("raftlog: draw the id of a new store: %w", err)

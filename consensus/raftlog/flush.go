@@ -92,7 +92,8 @@ func (d *Disk) Progress() (step uint64, busy bool) {
 	return n, n&1 == 1
 }
 
-// recycleBuffer keeps the memory of b for a later buffer.
+// recycleBuffer subtracts the flushed buffer b from the buffered bytes, and keeps its memory for a
+// later buffer.
 func (d *Disk) recycleBuffer(b buffer) {
 	var largest []byte
 	var bytes int64
@@ -116,7 +117,7 @@ func (d *Disk) recycleBuffer(b buffer) {
 	d.mu.Unlock()
 }
 
-// writeBuffer writes the buffer to its segments.
+// writeBuffer writes the buffer to its segments, and syncs them if sync is set.
 func (d *Disk) writeBuffer(writes []segmentWrite, sync bool) error {
 	bytes, start := 0, time.Now()
 	synced := d.stats.syncs.Load()
@@ -167,8 +168,9 @@ func (d *Disk) simulateDelay(bytes int, synced bool, start time.Time) {
 	}
 }
 
-// enterSegment makes a segment the current one. It first syncs the previous one, even if no
-// Completion waits, because the durable position in a frame covers earlier segments.
+// enterSegment makes a segment the current one, and creates its file. It first syncs the previous
+// one, even if no Completion waits, because the durable position in a frame covers earlier
+// segments.
 func (d *Disk) enterSegment(num uint32) error {
 	d.mu.Lock()
 	s := d.segment(num)
@@ -186,14 +188,14 @@ func (d *Disk) enterSegment(num uint32) error {
 	return nil
 }
 
-// finishHeaders completes the frame headers of w.
+// finishHeaders writes the durable position and the checksum into the frame headers of w.
 func (d *Disk) finishHeaders(w *segmentWrite) {
 	for _, f := range w.frames {
 		b := w.buf[f.at:]
 		frameHeader{
 			length: le.Uint32(b[4:]), records: le.Uint32(b[8:]),
 			prevEnd: w.prevEnd, durable: d.syncedTo,
-		}.encode(b, d.store, position{w.at.seg, w.at.off + uint32(f.at)})
+		}.encode(b, d.storeID, position{w.at.seg, w.at.off + uint32(f.at)})
 	}
 }
 

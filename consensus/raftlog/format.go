@@ -34,7 +34,7 @@ var (
 	le           = binary.LittleEndian
 )
 
-// A position is a place in the log. Positions are ordered.
+// A position is a segment number and a byte offset in that segment. Positions are ordered.
 type position struct{ seg, off uint32 }
 
 func (p position) before(q position) bool {

@@ -53,7 +53,8 @@ func (d *Disk) needsGC() bool {
 	return total > 2*live+gcSlackSegments*d.opts.MaxSegmentBytes
 }
 
-// collectGarbage collects the oldest segments while needsGC. The caller holds gcLock.
+// collectGarbage frees the oldest segments while needsGC: it copies their live records to the end
+// of the log, waits until the copies are durable, and retires the files. The caller holds gcLock.
 func (d *Disk) collectGarbage() {
 	for d.needsGC() && !d.stopping() {
 		d.mu.Lock()
@@ -104,9 +105,9 @@ func (d *Disk) awaitDurable() error {
 	return <-done
 }
 
-// removeOldest removes the oldest segment from the log. It returns false if the segment is being
-// read, or if an owner was closed since detaches was read: the copies of its records may be lost
-// with its buffer.
+// removeOldest removes s, the oldest segment, from the list of segments; retireSegment handles its
+// file. It returns false if the segment is being read, or if an owner was closed since detaches was
+// read: the copies of its records may be lost with its buffer.
 func (d *Disk) removeOldest(s *segment, detaches uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -146,7 +147,7 @@ func (d *Disk) copyLiveRecords(s *segment, owners []*owner) ([]relocation, error
 				return
 			}
 			var entries []uncachedEntry
-			entries = g.liveEntriesIn(d, s)
+			entries = g.relocateStateAndListEntries(d, s)
 			for len(entries) > 0 && err == nil {
 				var m relocation
 				if m, entries, err = d.copyEntries(g, s, entries); err == nil && len(m.entries) > 0 {
@@ -158,28 +159,29 @@ func (d *Disk) copyLiveRecords(s *segment, owners []*owner) ([]relocation, error
 	return relocations, err
 }
 
-// liveEntriesIn appends the state of g again if it is in s, and lists the entries that are in s.
-func (g *Group) liveEntriesIn(d *Disk, s *segment) []uncachedEntry {
+// relocateStateAndListEntries appends the state record of g again if it is in s, and returns the
+// live entries of g that are in s.
+func (g *Group) relocateStateAndListEntries(d *Disk, s *segment) []uncachedEntry {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.detached {
 		return nil
 	}
-	if g.stateSpan.at.seg == s.num {
+	if g.stateExtent.at.seg == s.num {
 		d.mu.Lock()
 		d.appendState(g, 0)
 		d.addWaiter(nil, nil)
-		d.stats.rewritten.Add(int64(g.stateSpan.length))
+		d.stats.rewritten.Add(int64(g.stateExtent.length))
 		d.mu.Unlock()
 	}
 	var entries []uncachedEntry
-	before := g.truncatedSum
+	before := g.truncatedBytes
 	for i := g.index.first; i < g.index.end(); i++ {
 		e := g.index.get(i)
 		if e.pos.seg == s.num {
-			entries = append(entries, uncachedEntry{i, e.term, span{e.pos, uint32(e.sum - before)}})
+			entries = append(entries, uncachedEntry{i, e.term, extent{e.pos, uint32(e.cumulativeBytes - before)}})
 		}
-		before = e.sum
+		before = e.cumulativeBytes
 	}
 	return entries
 }
@@ -241,7 +243,7 @@ func (m *relocation) apply() {
 		if e.pos != moved.from {
 			continue
 		}
-		length := int64(e.sum - g.sumBefore(moved.index))
+		length := int64(e.cumulativeBytes - g.cumulativeBytesBefore(moved.index))
 		d.segment(moved.from.seg).live -= length
 		d.segment(moved.to.seg).live += length
 		e.pos = moved.to

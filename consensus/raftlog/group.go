@@ -31,17 +31,17 @@ type Group struct {
 	hardState      hardState
 	truncatedIndex uint64 // the log starts after this index
 	truncatedTerm  uint64
-	truncatedSum   uint64     // indexEntry.sum at truncatedIndex
+	truncatedBytes uint64     // indexEntry.cumulativeBytes at truncatedIndex
 	index          entryIndex // Invariant: index.first == truncatedIndex+1, except during replay.
-	stateSpan      span       // the latest state record
-	// lastEssential is the latest record that an acknowledgement or vote may depend on: any record
-	// except a commit index alone. It is zero when the owner opens, because everything is durable
-	// then.
-	lastEssential position
+	stateExtent    extent     // the latest state record
+	// lastMustSync is the latest record that must be durable before an acknowledgement or vote
+	// leaves, as in raft.MustSync: any record except a truncation or a commit index alone. It is
+	// zero when the owner opens, because everything is durable then.
+	lastMustSync position
 }
 
-// A span is the position and length of a record.
-type span struct {
+// An extent is the position and length of a record.
+type extent struct {
 	at     position
 	length uint32
 }
@@ -64,7 +64,8 @@ func (g *Group) closedError() error {
 	return nil
 }
 
-// failWrite calls done if err is why a write had no effect, unless the owner has crashed.
+// failWrite reports err, the reason why a write had no effect, to done. It does nothing if err or
+// done is nil, or if the owner has crashed.
 func (g *Group) failWrite(done Completion, err error) {
 	if done != nil && err != nil && !g.log.crashed.Load() {
 		done.Written(err)
@@ -90,12 +91,12 @@ func (g *Group) Append(hs *pb.HardState, entries []*pb.Entry, done Completion) {
 	d.mu.Lock()
 	closed, stable := g.closedError(), false
 	if closed == nil {
-		binding := g.lastEssential
+		mustSyncBefore := g.lastMustSync
 		g.appendEntries(d, hs, entries)
-		if g.lastEssential != binding || done == nil {
+		if g.lastMustSync != mustSyncBefore || done == nil {
 			d.addWaiter(g.log, done)
 		} else {
-			stable = d.awaitRecord(g.log, binding, done)
+			stable = d.addRecordWaiter(g.log, mustSyncBefore, done)
 		}
 	}
 	d.mu.Unlock()
@@ -154,7 +155,8 @@ func (g *Group) appendEntries(d *Disk, hs *pb.HardState, entries []*pb.Entry) {
 	}
 }
 
-// appendFrame appends entries and HardState to w, which has space reserved for them.
+// appendFrame appends entries, and the HardState if it has changed, to w, which has space reserved
+// for them. It adds the entries to the index and the cache in place of those they overwrite.
 func (g *Group) appendFrame(d *Disk, w *segmentWrite, hard hardState, entries []*pb.Entry) {
 	rec := record{owner: g.log.owner, group: g.id}
 	if len(entries) > 0 {
@@ -163,56 +165,56 @@ func (g *Group) appendFrame(d *Disk, w *segmentWrite, hard hardState, entries []
 			g.releaseEntries(d, g.index.n-cut, g.index.n)
 			g.index.dropBack(cut)
 		}
-		sum, bytes := g.lastSum(), int64(0)
+		total, bytes := g.cumulativeBytes(), int64(0)
 		rec.kind = kindEntry
 		for _, e := range entries {
 			rec.index, rec.term, rec.typ, rec.data = e.GetIndex(), e.GetTerm(), uint64(e.GetType()), e.GetData()
 			d.appendRecord(w, &rec)
-			sum += uint64(rec.length)
+			total += uint64(rec.length)
 			bytes += int64(rec.length) + cachedOverhead
-			g.index.append(indexEntry{term: rec.term, sum: sum, pos: rec.at, cached: e})
+			g.index.append(indexEntry{term: rec.term, cumulativeBytes: total, pos: rec.at, cached: e})
 		}
-		d.segments[len(d.segments)-1].live += int64(sum - g.sumBefore(first))
+		d.segments[len(d.segments)-1].live += int64(total - g.cumulativeBytesBefore(first))
 		d.liveEntries += int64(len(entries))
 		d.cache.push(cachedBatch{g: g, first: first, n: len(entries), bytes: bytes, last: rec.at})
 		rec.data = nil
-		g.lastEssential = rec.at
+		g.lastMustSync = rec.at
 	}
 	if hard != g.hardState {
-		binds := hard.term != g.hardState.term || hard.vote != g.hardState.vote
+		mustSync := hard.term != g.hardState.term || hard.vote != g.hardState.vote
 		g.hardState = hard
 		rec.kind, rec.hard = kindHardState, hard
 		d.appendRecord(w, &rec)
-		if binds {
-			g.lastEssential = rec.at
+		if mustSync {
+			g.lastMustSync = rec.at
 		}
 	}
 }
 
-// lastSum returns the sum of the last entry.
-func (g *Group) lastSum() uint64 { return g.sumBefore(g.index.end()) }
+// cumulativeBytes returns the running total of record bytes at the end of the log.
+func (g *Group) cumulativeBytes() uint64 { return g.cumulativeBytesBefore(g.index.end()) }
 
-// sumBefore returns the sum of the entry before index i.
-func (g *Group) sumBefore(i uint64) uint64 {
+// cumulativeBytesBefore returns the running total of record bytes before the entry at index i.
+func (g *Group) cumulativeBytesBefore(i uint64) uint64 {
 	if i == g.index.first {
-		return g.truncatedSum
+		return g.truncatedBytes
 	}
-	return g.index.get(i - 1).sum
+	return g.index.get(i - 1).cumulativeBytes
 }
 
-// releaseEntries subtracts entries, given by their positions in the index, from the live bytes of
-// their segments. The caller holds d.mu.
+// releaseEntries subtracts entries from the live bytes of their segments, and leaves the index
+// unchanged. [from, to) counts from the first entry of the log. The caller holds d.mu.
 func (g *Group) releaseEntries(d *Disk, from, to int) {
 	d.liveEntries -= int64(to - from)
 	var s *segment
-	before := g.sumBefore(g.index.first + uint64(from))
+	before := g.cumulativeBytesBefore(g.index.first + uint64(from))
 	for i := from; i < to; i++ {
 		e := g.index.get(g.index.first + uint64(i))
 		if s == nil || s.num != e.pos.seg {
 			s = d.segment(e.pos.seg)
 		}
-		s.live -= int64(e.sum - before)
-		before = e.sum
+		s.live -= int64(e.cumulativeBytes - before)
+		before = e.cumulativeBytes
 	}
 }
 
@@ -238,9 +240,9 @@ func (g *Group) Truncate(index uint64) {
 	rec := record{kind: kindTruncate, owner: g.log.owner, group: g.id, index: index, term: last.term}
 	d.appendRecord(d.reserve(entryOverhead), &rec)
 	g.truncatedIndex, g.truncatedTerm = index, last.term
-	sum := last.sum
+	total := last.cumulativeBytes
 	g.releaseEntries(d, 0, n)
-	g.truncatedSum = sum
+	g.truncatedBytes = total
 	g.index.dropFront(n)
 	d.addWaiter(g.log, nil)
 }
@@ -248,7 +250,7 @@ func (g *Group) Truncate(index uint64) {
 // Reset discards all entries and starts the log after (index, term), as after a snapshot. A nil hs
 // leaves the HardState unchanged.
 func (g *Group) Reset(hs *pb.HardState, index, term uint64, done Completion) {
-	g.replace(done, func() uint64 {
+	g.resetState(done, func() uint64 {
 		if hs != nil {
 			g.hardState = hardState{hs.GetTerm(), hs.GetVote(), hs.GetCommit()}
 		}
@@ -260,15 +262,16 @@ func (g *Group) Reset(hs *pb.HardState, index, term uint64, done Completion) {
 // Destroy writes a tombstone: Create then rejects replicas of the group with the same or a lower
 // id. The Group must not be used afterwards.
 func (g *Group) Destroy(done Completion) {
-	g.replace(done, func() uint64 {
+	g.resetState(done, func() uint64 {
 		g.destroyed, g.meta = true, nil
 		g.hardState, g.truncatedIndex, g.truncatedTerm = hardState{}, 0, 0
 		return flagEmptyLog | flagDestroyed
 	})
 }
 
-// replace discards all entries and writes the state that change produces.
-func (g *Group) replace(done Completion, change func() (flags uint64)) {
+// resetState discards all entries, calls change, and appends a state record with the flags that
+// change returns.
+func (g *Group) resetState(done Completion, change func() (flags uint64)) {
 	g.mu.Lock()
 	d := g.log.disk
 	d.mu.Lock()
@@ -277,9 +280,9 @@ func (g *Group) replace(done Completion, change func() (flags uint64)) {
 		g.releaseEntries(d, 0, g.index.n)
 		g.index = entryIndex{}
 		flags := change()
-		g.index.first, g.truncatedSum = g.truncatedIndex+1, 0
+		g.index.first, g.truncatedBytes = g.truncatedIndex+1, 0
 		d.appendState(g, flags)
-		g.lastEssential = g.stateSpan.at
+		g.lastMustSync = g.stateExtent.at
 		d.addWaiter(g.log, done)
 	}
 	d.mu.Unlock()
@@ -297,12 +300,12 @@ func (d *Disk) appendState(g *Group, flags uint64) {
 		index: g.truncatedIndex, term: g.truncatedTerm, hard: g.hardState, data: g.meta,
 	}
 	d.appendRecord(d.reserve(len(g.meta)+stateOverhead), &rec)
-	d.moveSpan(&g.stateSpan, span{rec.at, rec.length})
+	d.moveExtent(&g.stateExtent, extent{rec.at, rec.length})
 }
 
-// moveSpan updates the live bytes of segments when a live record moves from s to to. Either may be
-// empty. The caller holds d.mu.
-func (d *Disk) moveSpan(s *span, to span) {
+// moveExtent sets *s to the new extent of a live record, and updates the live bytes of both
+// segments. Either extent may be empty. The caller holds d.mu.
+func (d *Disk) moveExtent(s *extent, to extent) {
 	if s.length > 0 {
 		d.segment(s.at.seg).live -= int64(s.length)
 	}
@@ -317,5 +320,5 @@ func (d *Disk) moveSpan(s *span, to span) {
 func (g *Group) releaseAll() {
 	d := g.log.disk
 	g.releaseEntries(d, 0, g.index.n)
-	d.moveSpan(&g.stateSpan, span{})
+	d.moveExtent(&g.stateExtent, extent{})
 }

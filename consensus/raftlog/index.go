@@ -7,10 +7,10 @@ import (
 // An indexEntry is the position of a log entry.
 type indexEntry struct {
 	term uint64
-	// sum is the total encoded size of the group's entries up to and including this one, from an
-	// arbitrary start. Only differences matter.
-	sum uint64
-	pos position
+	// cumulativeBytes is the total encoded size of the group's entries up to and including this one,
+	// from an arbitrary start. Only differences matter.
+	cumulativeBytes uint64
+	pos             position
 	// cached is the entry while it is in the cache. Invariant: it is set until the entry is
 	// written.
 	cached *pb.Entry
@@ -31,6 +31,7 @@ type entryIndex struct {
 
 const minIndexEntries = 4
 
+// get returns the element of log index i, which must be in [first, end).
 func (x *entryIndex) get(i uint64) *indexEntry {
 	return &x.ring[(x.head+int(i-x.first))&(len(x.ring)-1)]
 }
@@ -82,7 +83,7 @@ func (x *entryIndex) dropBack(n int) {
 	x.shrink()
 }
 
-// shrink releases memory when three quarters are empty.
+// shrink halves the ring, down to 64 elements, while three quarters of it are empty.
 func (x *entryIndex) shrink() {
 	size := len(x.ring)
 	for size > 64 && x.n*4 <= size {

@@ -86,10 +86,10 @@ func (l *Log) Create(id GroupID, r ReplicaID, index, term uint64, meta []byte, d
 	if closed == nil {
 		if old != nil {
 			old.detached = true
-			d.moveSpan(&old.stateSpan, span{})
+			d.moveExtent(&old.stateExtent, extent{})
 		}
 		d.appendState(g, flagEmptyLog)
-		g.lastEssential = g.stateSpan.at
+		g.lastMustSync = g.stateExtent.at
 		l.ownerState.groups[id] = g
 		d.addWaiter(l, done)
 	}
@@ -162,7 +162,7 @@ func (l *Log) detach(crash bool) {
 	}
 	o.groups = make(map[GroupID]*Group)
 	d.mu.Lock()
-	d.moveSpan(&o.metaSpan, span{})
+	d.moveExtent(&o.metaExtent, extent{})
 	d.mu.Unlock()
 }
 

@@ -20,10 +20,10 @@ type owner struct {
 	// Crash, and cleared under gcLock.
 	stale bool
 
-	mu       sync.Mutex
-	groups   map[GroupID]*Group // guarded by mu; includes destroyed groups
-	meta     []byte             // guarded by mu; the argument of SetMeta
-	metaSpan span               // guarded by mu; its latest record, length 0 if there is none
+	mu         sync.Mutex
+	groups     map[GroupID]*Group // guarded by mu; includes destroyed groups
+	meta       []byte             // guarded by mu; the argument of SetMeta
+	metaExtent extent             // guarded by mu; its latest record, length 0 if there is none
 }
 
 // newOwner adds an owner without groups. The caller holds d.mu, or d is not yet shared.
@@ -81,42 +81,42 @@ func (l *Log) SetMeta(meta []byte, done Completion) error {
 		return fmt.Errorf("raftlog: owner %d: set meta: %w", l.owner, ErrClosed)
 	}
 	o.meta = slices.Clone(meta)
-	d.appendOwner(o)
+	d.appendOwnerMeta(o)
 	d.addWaiter(l, done)
 	return nil
 }
 
-// appendOwner appends the owner's metadata. The caller holds o.mu and d.mu.
-func (d *Disk) appendOwner(o *owner) {
+// appendOwnerMeta appends the owner's metadata. The caller holds o.mu and d.mu.
+func (d *Disk) appendOwnerMeta(o *owner) {
 	rec := record{kind: kindOwner, owner: o.id, data: o.meta}
 	d.appendRecord(d.reserve(len(o.meta)+stateOverhead), &rec)
-	d.moveSpan(&o.metaSpan, span{rec.at, rec.length})
+	d.moveExtent(&o.metaExtent, extent{rec.at, rec.length})
 }
 
 // relocateMeta appends the owner's metadata again if it is in s. An owner that was closed since it
-// was listed has no metaSpan, and no segment has the number 0.
+// was listed has no metaExtent, and no segment has the number 0.
 func (d *Disk) relocateMeta(o *owner, s *segment) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.metaSpan.at.seg != s.num {
+	if o.metaExtent.at.seg != s.num {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.appendOwner(o)
+	d.appendOwnerMeta(o)
 	d.addWaiter(nil, nil)
-	d.stats.rewritten.Add(int64(o.metaSpan.length))
+	d.stats.rewritten.Add(int64(o.metaExtent.length))
 }
 
-// replayOwner replays an owner's metadata.
-func (o *owner) replayOwner(r *record) {
-	o.meta, o.metaSpan = slices.Clone(r.data), span{r.at, r.length}
+// replayMeta replays an owner's metadata.
+func (o *owner) replayMeta(r *record) {
+	o.meta, o.metaExtent = slices.Clone(r.data), extent{r.at, r.length}
 }
 
-// accountOwner counts the owner's metadata as live after a replay. The caller holds d.mu, or d is
+// countMetaLive counts the owner's metadata as live after a replay. The caller holds d.mu, or d is
 // not yet shared.
-func (d *Disk) accountOwner(o *owner) {
-	if o.metaSpan.length > 0 {
-		d.segment(o.metaSpan.at.seg).live += int64(o.metaSpan.length)
+func (d *Disk) countMetaLive(o *owner) {
+	if o.metaExtent.length > 0 {
+		d.segment(o.metaExtent.at.seg).live += int64(o.metaExtent.length)
 	}
 }

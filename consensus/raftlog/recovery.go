@@ -15,7 +15,7 @@ func (d *Disk) recoverLog() error {
 		return err
 	}
 	if len(nums) == 0 {
-		if d.store, err = newStore(); err != nil {
+		if d.storeID, err = newStoreID(); err != nil {
 			return err
 		}
 		d.segments = []*segment{{num: 1, limit: d.nextSegmentBytes}}
@@ -34,7 +34,7 @@ func (d *Disk) recoverLog() error {
 		return err
 	}
 	rp := newReplay(d, nil, d.segments)
-	sc := newScanner(d.store, d.segments)
+	sc := newScanner(d.storeID, d.segments)
 	end, err := d.replayAll(sc, rp)
 	if err != nil {
 		return err
@@ -52,7 +52,8 @@ func (d *Disk) recoverLog() error {
 	return nil
 }
 
-// listSegments returns the numbers of the segments in order, and removes spare files.
+// listSegments returns the numbers of the segments in order, and removes spare files. A gap in the
+// numbers is a *CorruptionError.
 func (d *Disk) listSegments() ([]uint32, error) {
 	names, err := d.fs.List(d.dir)
 	if err != nil {
@@ -107,10 +108,10 @@ func (d *Disk) openSegments(nums []uint32) error {
 		if err != nil {
 			return err
 		}
-		if i > 0 && store != d.store {
-			return &CorruptionError{Segment: num, Detail: fmt.Sprintf("%s is of store %016x, the segments before it are of %016x", name, store, d.store)}
+		if i > 0 && store != d.storeID {
+			return &CorruptionError{Segment: num, Detail: fmt.Sprintf("%s is of store %016x, the segments before it are of %016x", name, store, d.storeID)}
 		}
-		d.store = store
+		d.storeID = store
 	}
 	return nil
 }
@@ -168,6 +169,8 @@ func (d *Disk) checkLaterFrames(sc *scanner, i int, end position) error {
 	return nil
 }
 
+// corruptionBefore returns the *CorruptionError for an invalid frame at seg and off, which a later
+// frame records as durable.
 func corruptionBefore(seg, off uint32, durable position) error {
 	return &CorruptionError{Segment: seg, Offset: int64(off),
 		Detail: fmt.Sprintf("no valid frame, but a later one records the log as durable up to offset %d of segment %d", durable.off, durable.seg)}

@@ -35,7 +35,7 @@ func (rp *replay) apply(r *record) error {
 	}
 	o := rp.findOwner(r)
 	if r.kind == kindOwner {
-		o.replayOwner(r)
+		o.replayMeta(r)
 		return nil
 	}
 	g := rp.findGroup(r)
@@ -79,10 +79,10 @@ func (rp *replay) findGroup(r *record) *Group {
 	return g
 }
 
-// During a replay indexEntry.sum is the length of the record alone, and 0 marks a gap.
+// During a replay indexEntry.cumulativeBytes is the length of the one record, and 0 marks a gap.
 
-// replayEntry adds an appended entry to the index. Like Raft's append, it removes all entries from its index
-// on. It leaves a gap of up to maxGap entries, whose copies by a later rewrite follow.
+// replayEntry adds an appended entry to the index. Like Raft's append, it removes all entries from
+// its index on. It may leave a gap of up to maxGap entries, which later rewrite records fill.
 func (g *Group) replayEntry(r *record, maxGap uint64) error {
 	if r.index <= g.truncatedIndex {
 		return fmt.Errorf("group %d: entry %d of a log that begins at %d", g.id, r.index, g.truncatedIndex+1)
@@ -99,14 +99,14 @@ func (g *Group) replayEntry(r *record, maxGap uint64) error {
 	for g.index.end() < r.index {
 		g.index.append(indexEntry{})
 	}
-	g.index.append(indexEntry{term: r.term, sum: uint64(r.length), pos: r.at})
+	g.index.append(indexEntry{term: r.term, cumulativeBytes: uint64(r.length), pos: r.at})
 	return nil
 }
 
 // replayRewrite replays the copy of an entry that garbage collection has moved to a newer segment. Unlike
 // replayEntry, it keeps the entries after it.
 func (g *Group) replayRewrite(r *record, maxGap uint64) error {
-	e := indexEntry{term: r.term, sum: uint64(r.length), pos: r.at}
+	e := indexEntry{term: r.term, cumulativeBytes: uint64(r.length), pos: r.at}
 	switch {
 	case r.index <= g.truncatedIndex:
 		return nil // truncated after the copy was written
@@ -147,7 +147,7 @@ func (g *Group) replayState(r *record) {
 	g.replica, g.hardState = r.replica, r.hard
 	g.destroyed = r.flags&flagDestroyed != 0
 	g.meta = append([]byte(nil), r.data...)
-	g.stateSpan = span{r.at, r.length}
+	g.stateExtent = extent{r.at, r.length}
 	if r.flags&flagEmptyLog != 0 {
 		g.index = entryIndex{}
 	}
@@ -161,7 +161,7 @@ func (rp *replay) finish() error {
 		if rp.only != nil && o != rp.only {
 			continue
 		}
-		d.accountOwner(o)
+		d.countMetaLive(o)
 		for _, g := range o.groups {
 			if err := g.finishReplay(); err != nil {
 				return err
@@ -185,17 +185,17 @@ func (g *Group) finishReplay() error {
 		return &CorruptionError{Segment: d.segments[0].num, Detail: fmt.Sprintf("group %d of owner %d: entries %d to %d are missing", g.id, g.log.owner, g.truncatedIndex+1, index.first-1)}
 	}
 	d.liveEntries += int64(index.n)
-	var sum uint64
+	var total uint64
 	for i := index.first; i < index.end(); i++ {
 		e := index.get(i)
-		if e.sum == 0 {
+		if e.cumulativeBytes == 0 {
 			return &CorruptionError{Segment: d.segments[0].num, Detail: fmt.Sprintf("group %d of owner %d: entry %d is missing", g.id, g.log.owner, i)}
 		}
-		sum += e.sum
-		d.segment(e.pos.seg).live += int64(e.sum)
-		e.sum = sum
+		total += e.cumulativeBytes
+		d.segment(e.pos.seg).live += int64(e.cumulativeBytes)
+		e.cumulativeBytes = total
 	}
-	d.segment(g.stateSpan.at.seg).live += int64(g.stateSpan.length)
+	d.segment(g.stateExtent.at.seg).live += int64(g.stateExtent.length)
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (d *Disk) reloadOwner(o *owner) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.groups, o.meta = make(map[GroupID]*Group), nil
-	rp, sc := newReplay(d, o, segs), newScanner(d.store, segs)
+	rp, sc := newReplay(d, o, segs), newScanner(d.storeID, segs)
 	for _, s := range segs {
 		if end.seg < s.num {
 			break

@@ -50,12 +50,12 @@ func TestUnsyncedSegmentsAreRewritten(t *testing.T) {
 			require.NoError(t, err)
 		}
 		for off := uint32(segmentHeaderBytes); ; {
-			h, ok := decodeFrameHeader(b[off:], d.store, position{s.num, off})
+			h, ok := decodeFrameHeader(b[off:], d.storeID, position{s.num, off})
 			if !ok {
 				break
 			}
 			h.durable = position{1, segmentHeaderBytes}
-			h.encode(b[off:], d.store, position{s.num, off})
+			h.encode(b[off:], d.storeID, position{s.num, off})
 			off += uint32(frameSize(int(h.length)))
 		}
 		f, err := other.Create("log/"+segmentName(s.num), vfs.WriteCategoryUnspecified)

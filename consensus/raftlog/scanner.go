@@ -9,10 +9,10 @@ import (
 
 // A scanner reads and verifies segments, one at a time.
 type scanner struct {
-	store uint64
-	seg   uint32
-	buf   []byte
-	rec   record
+	storeID uint64
+	seg     uint32
+	buf     []byte
+	rec     record
 
 	durable   position          // the highest durable position in the scanned frames
 	frameEnds map[uint32]uint32 // end of the last valid frame, by segment
@@ -25,7 +25,7 @@ func newScanner(store uint64, segs []*segment) *scanner {
 	for _, s := range segs {
 		size = max(size, s.limit)
 	}
-	return &scanner{store: store, buf: make([]byte, 0, size), frameEnds: make(map[uint32]uint32, len(segs))}
+	return &scanner{storeID: store, buf: make([]byte, 0, size), frameEnds: make(map[uint32]uint32, len(segs))}
 }
 
 // loadSegment reads the first size bytes of a segment.
@@ -62,11 +62,13 @@ func (sc *scanner) reload(s *segment, from, to uint32) error {
 	return nil
 }
 
+// firstHeader returns the header of the first frame in the loaded segment, and false if it is
+// invalid.
 func (sc *scanner) firstHeader() (frameHeader, bool) {
 	if len(sc.buf) < segmentHeaderBytes {
 		return frameHeader{}, false
 	}
-	return decodeFrameHeader(sc.buf[segmentHeaderBytes:], sc.store, position{sc.seg, segmentHeaderBytes})
+	return decodeFrameHeader(sc.buf[segmentHeaderBytes:], sc.storeID, position{sc.seg, segmentHeaderBytes})
 }
 
 // scanFrames calls apply for the records in the frames from an offset on, up to the first invalid
@@ -78,7 +80,7 @@ func (sc *scanner) scanFrames(off uint32, apply func(*record) error) (uint32, er
 			sc.frameEnds[sc.seg] = off
 			return off, nil
 		}
-		if h, _ := decodeFrameHeader(sc.buf[off:], sc.store, position{sc.seg, off}); sc.durable.before(h.durable) {
+		if h, _ := decodeFrameHeader(sc.buf[off:], sc.storeID, position{sc.seg, off}); sc.durable.before(h.durable) {
 			sc.durable = h.durable
 		}
 		rest, at := sc.buf[off+frameHeaderBytes:], position{sc.seg, off + frameHeaderBytes}
@@ -105,7 +107,7 @@ func (sc *scanner) checkFrame(off uint32) (length uint32, ok bool) {
 	if int64(off) > int64(len(sc.buf)) {
 		return 0, false
 	}
-	h, ok := decodeFrameHeader(sc.buf[off:], sc.store, position{sc.seg, off})
+	h, ok := decodeFrameHeader(sc.buf[off:], sc.storeID, position{sc.seg, off})
 	rest := sc.buf[off:]
 	if !ok || int64(h.length) > int64(len(rest)-frameHeaderBytes) {
 		return 0, false
@@ -113,7 +115,7 @@ func (sc *scanner) checkFrame(off uint32) (length uint32, ok bool) {
 	rest = rest[frameHeaderBytes : frameHeaderBytes+h.length]
 	at := position{sc.seg, off + frameHeaderBytes}
 	for range h.records {
-		body := verifyRecord(rest, sc.store, at)
+		body := verifyRecord(rest, sc.storeID, at)
 		if body == nil {
 			return 0, false
 		}
@@ -127,17 +129,18 @@ func (sc *scanner) checkFrame(off uint32) (length uint32, ok bool) {
 // checks each possible position of a header, because damage may lie between them.
 func (sc *scanner) highestDurable(off uint32) (highest position) {
 	for ; int64(off)+frameHeaderBytes <= int64(len(sc.buf)); off += frameAlign {
-		if h, ok := decodeFrameHeader(sc.buf[off:], sc.store, position{sc.seg, off}); ok && highest.before(h.durable) {
+		if h, ok := decodeFrameHeader(sc.buf[off:], sc.storeID, position{sc.seg, off}); ok && highest.before(h.durable) {
 			highest = h.durable
 		}
 	}
 	return highest
 }
 
-// firstPrevEnd returns the end of the previous segment according to the first valid header.
+// firstPrevEnd returns the end of the previous segment according to the first valid frame header
+// anywhere in the loaded segment.
 func (sc *scanner) firstPrevEnd() (uint32, bool) {
 	for off := uint32(segmentHeaderBytes); int64(off)+frameHeaderBytes <= int64(len(sc.buf)); off += frameAlign {
-		if h, ok := decodeFrameHeader(sc.buf[off:], sc.store, position{sc.seg, off}); ok {
+		if h, ok := decodeFrameHeader(sc.buf[off:], sc.storeID, position{sc.seg, off}); ok {
 			return h.prevEnd, true
 		}
 	}

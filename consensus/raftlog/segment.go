@@ -100,7 +100,7 @@ func (d *Disk) makeSegment(s *segment) error {
 		return fmt.Errorf("raftlog: open %s: %w", sp.name, err)
 	}
 	var header [segmentHeaderBytes]byte
-	encodeSegmentHeader(header[:], d.store, s.num)
+	encodeSegmentHeader(header[:], d.storeID, s.num)
 	if _, err := f.WriteAt(header[:], 0); err != nil {
 		return errors.Join(fmt.Errorf("raftlog: write %s: %w", sp.name, err), f.Close())
 	}

@@ -87,14 +87,14 @@ func (d *Disk) unpinSegment(s *segment) {
 // segment, verifies them, and calls apply for each. The records own their memory. It returns the
 // number of bytes read.
 func (d *Disk) readRecords(s *segment, entries []uncachedEntry, apply func(*record) error) (int64, error) {
-	entries, bytes := nextRead(entries)
+	entries, bytes := entriesOfOneRead(entries)
 	buf, read, err := d.readRecordBytes(s, entries, bytes)
 	if err != nil {
 		return 0, err
 	}
 	for _, c := range entries {
 		rec := record{at: c.at, length: c.length}
-		body := verifyRecord(buf[:c.length:c.length], d.store, c.at)
+		body := verifyRecord(buf[:c.length:c.length], d.storeID, c.at)
 		err := errRecord
 		if len(body) == int(c.length)-recordHeaderBytes {
 			err = rec.decode(body)
@@ -110,8 +110,9 @@ func (d *Disk) readRecords(s *segment, entries []uncachedEntry, apply func(*reco
 	return read, nil
 }
 
-// nextRead returns the entries that one read covers, and their total size.
-func nextRead(entries []uncachedEntry) (list []uncachedEntry, bytes int) {
+// entriesOfOneRead returns the prefix of entries that is close enough together for one read, and
+// the total size of its records.
+func entriesOfOneRead(entries []uncachedEntry) (list []uncachedEntry, bytes int) {
 	start, end := entries[0].at.off, entries[0].at.off
 	for i, c := range entries {
 		if i > 0 && (c.at.seg != entries[0].at.seg || c.at.off < end ||

@@ -32,8 +32,9 @@ func (d *Disk) takeSpare(bytes int64) (spare, error) {
 	return d.makeSpare(bytes, fill)
 }
 
-// makeSpare creates a file and fills it with zeros. That makes later syncs cheap: the first write
-// to a block that is only allocated changes the file's metadata.
+// makeSpare creates a spare file for a segment of the given bytes, and writes zeros to the first
+// fill bytes. That makes later syncs cheap: the first write to a block that is only allocated
+// changes the file's metadata.
 func (d *Disk) makeSpare(bytes, fill int64) (spare, error) {
 	sp := spare{name: fmt.Sprintf("%08x%s", d.spareNum.Add(1), spareSuffix), bytes: bytes}
 	f, err := d.fs.Create(d.path(sp.name), writeCategory)
@@ -60,7 +61,7 @@ func (d *Disk) makeSpare(bytes, fill int64) (spare, error) {
 	return sp, nil
 }
 
-// prepareSpare keeps one spare of the next segment's size ready.
+// prepareSpare keeps one spare of the next segment's size ready, and deletes smaller ones.
 func (d *Disk) prepareSpare() error {
 	d.mu.Lock()
 	want := d.nextSegmentBytes
@@ -94,9 +95,9 @@ func (d *Disk) prepareSpare() error {
 	return nil
 }
 
-// retireSegment removes the oldest segment, which holds no live records, and keeps its file as a
-// spare. It removes the name durably before the file is overwritten, one segment at a time, so that
-// a crash leaves no gap.
+// retireSegment turns the file of a collected segment into a spare, or deletes it if there are
+// enough spares or it is too small. It removes the name durably before the file is overwritten, one
+// segment at a time, so that a crash leaves no gap.
 func (d *Disk) retireSegment(s *segment) error {
 	if err := s.file.Close(); err != nil {
 		return fmt.Errorf("raftlog: close segment %d: %w", s.num, err)

@@ -56,7 +56,7 @@ func (g *Group) Bytes() int64 {
 func (g *Group) Size() (bytes, entries int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return int64(g.lastSum() - g.truncatedSum), int64(g.index.n)
+	return int64(g.cumulativeBytes() - g.truncatedBytes), int64(g.index.n)
 }
 
 // SizeTo returns the encoded size of the entries up to and including index. An index outside the
@@ -68,7 +68,7 @@ func (g *Group) SizeTo(index uint64) int64 {
 	if index == ^uint64(0) {
 		i = g.index.end()
 	}
-	return int64(g.sumBefore(i) - g.truncatedSum)
+	return int64(g.cumulativeBytesBefore(i) - g.truncatedBytes)
 }
 
 // Entries returns the entries in [lo, hi), limited to maxSize bytes in Raft's encoding, but at
@@ -95,7 +95,7 @@ func (g *Group) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 // An uncachedEntry must be read from a segment.
 type uncachedEntry struct {
 	index, term uint64
-	span
+	extent
 }
 
 // lookupEntries returns the cached entries, and lists those missing from the cache.
@@ -110,7 +110,7 @@ func (g *Group) lookupEntries(lo, hi, maxSize uint64) (list []*pb.Entry, missing
 	for i := range n {
 		e := g.index.get(lo + i)
 		if list[i] = e.cached; e.cached == nil {
-			missing = append(missing, uncachedEntry{lo + i, e.term, span{e.pos, uint32(e.sum - g.sumBefore(lo+i))}})
+			missing = append(missing, uncachedEntry{lo + i, e.term, extent{e.pos, uint32(e.cumulativeBytes - g.cumulativeBytesBefore(lo+i))}})
 		}
 	}
 	if len(missing) > 0 && g.detached {
@@ -134,7 +134,7 @@ func (g *Group) countEntries(lo, hi, maxSize uint64, ok func(i uint64, e *indexE
 	for i := lo; i < hi; i++ {
 		// Raft encodes the same fields, with a tag before each one and a length before the data.
 		e := g.index.get(i)
-		data := e.sum - g.sumBefore(i) - uint64(overhead)
+		data := e.cumulativeBytes - g.cumulativeBytesBefore(i) - uint64(overhead)
 		size += data + 4 + uint64(codec.UvarintLen(data))
 		if n > 0 && size > maxSize || ok != nil && !ok(i, e) {
 			break

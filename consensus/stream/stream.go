@@ -55,7 +55,7 @@ func (w *Writer) Bytes(p []byte) bool {
 		w.buf = append(w.buf, p[:n]...)
 		p = p[n:]
 		if len(w.buf) == cap(w.buf) {
-			w.flush(0)
+			w.writeChunk(0)
 		}
 	}
 	return w.err == nil
@@ -70,14 +70,15 @@ func (w *Writer) Fail(err error) {
 
 // Close ends the stream and returns its size.
 func (w *Writer) Close() (int64, error) {
-	w.flush(lastChunk)
+	w.writeChunk(lastChunk)
 	return w.written, w.err
 }
 
 // Sum returns the checksum of the stream. Close must have been called.
 func (w *Writer) Sum() uint32 { return w.crc }
 
-func (w *Writer) flush(flag uint32) {
+// writeChunk writes the buffered payload as one chunk. flag is 0 or lastChunk.
+func (w *Writer) writeChunk(flag uint32) {
 	payload := w.buf[HeaderBytes:]
 	binary.LittleEndian.PutUint32(w.buf, uint32(len(payload))|flag)
 	w.crc = crc32.Update(w.crc, castagnoli, w.buf[:4])
@@ -87,6 +88,7 @@ func (w *Writer) flush(flag uint32) {
 	w.buf = w.buf[:HeaderBytes]
 }
 
+// write writes p to the output as it is, unless the stream has failed, and records an error.
 func (w *Writer) write(p []byte) {
 	if w.err != nil {
 		return
@@ -140,7 +142,8 @@ func (r *Reader) readFull(p []byte) error {
 	return err
 }
 
-// readChunk reads a chunk. It returns an error after the last one.
+// readChunk reads the next chunk into unread and verifies its checksum. It returns an error after
+// the last one.
 func (r *Reader) readChunk() error {
 	if r.last {
 		return fmt.Errorf("%w: data ends in chunk %d at byte %d, expected more", ErrDamaged, r.chunk, r.offset)

@@ -92,6 +92,7 @@ func (e *endpoint) Stamp(set func() uint64, observe func(uint64)) {
 	e.stampHooks.Store(&stampHooks{set, observe})
 }
 
+// stamp returns the stamp for an outgoing frame, 0 without hooks. See Transport.Stamp.
 func (e *endpoint) stamp() uint64 {
 	if h := e.stampHooks.Load(); h != nil {
 		return h.set()
@@ -99,7 +100,8 @@ func (e *endpoint) stamp() uint64 {
 	return 0
 }
 
-func (e *endpoint) observe(stamp uint64) {
+// observeStamp passes the stamp of a received frame to the hooks, if any.
+func (e *endpoint) observeStamp(stamp uint64) {
 	if h := e.stampHooks.Load(); h != nil {
 		h.observe(stamp)
 	}
@@ -117,7 +119,8 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 	}
 }
 
-func (e *endpoint) unreachable(to NodeID) {
+// reportUnreachable tells the receiver, if any, that messages to a node were dropped.
+func (e *endpoint) reportUnreachable(to NodeID) {
 	if r := e.receiver.Load(); r != nil {
 		(*r).Unreachable(to)
 	}

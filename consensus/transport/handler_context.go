@@ -69,8 +69,8 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// end ends the context when the handler has returned.
-func (c *handlerContext) end() {
+// cancel cancels the context. It is called when the handler has returned.
+func (c *handlerContext) cancel() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended = true; c.stop != nil {

@@ -14,7 +14,7 @@ func TestHandlerContext(t *testing.T) {
 		"caller": func(_ *handlerContext, caller, _, _ context.CancelFunc) { caller() },
 		"from":   func(_ *handlerContext, _, from, _ context.CancelFunc) { from() },
 		"to":     func(_ *handlerContext, _, _, to context.CancelFunc) { to() },
-		"call":   func(t *handlerContext, _, _, _ context.CancelFunc) { t.end() },
+		"call":   func(t *handlerContext, _, _, _ context.CancelFunc) { t.cancel() },
 	} {
 		for _, waits := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestHandlerContext(t *testing.T) {
 				}
 				<-c.Done()
 				require.ErrorIs(t, c.Err(), context.Canceled)
-				c.end()
+				c.cancel()
 				caller()
 				from()
 				to()

@@ -28,8 +28,8 @@ const (
 	purposeData
 	purposeCalls
 	purposeStream
-	purposeWho // only the handshake, see Identify
-	purposes
+	purposeIdentify // only the handshake, see Identify
+	numPurposes
 )
 
 func (p purpose) String() string {
@@ -44,7 +44,7 @@ const (
 	wrongVersion
 	wrongCluster
 	wrongNode
-	tooMany
+	tooManyConns
 	wrongIdentity
 )
 
@@ -66,7 +66,9 @@ func (h hello) append(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[at:], castagnoli))
 }
 
-// readHandshake reads magic and version and, if the version is ours, the rest of size bytes.
+// readHandshake reads a hello or welcome of size bytes, verifies it, and returns it with its
+// version. For another protocol version it stops after the version and returns no bytes and no
+// error.
 func readHandshake(r io.Reader, size int) ([]byte, uint16, error) {
 	b := make([]byte, size)
 	if _, err := io.ReadFull(r, b[:6]); err != nil {
@@ -100,10 +102,10 @@ func readHello(r io.Reader) (hello, error) {
 	h.cluster = binary.LittleEndian.Uint64(b[8:])
 	h.from = NodeID(binary.LittleEndian.Uint64(b[16:]))
 	h.to = NodeID(binary.LittleEndian.Uint64(b[24:]))
-	if h.purpose >= purposes {
-		return h, fmt.Errorf("%w: connection for purpose %d, expected below %d", errFormat, h.purpose, purposes)
+	if h.purpose >= numPurposes {
+		return h, fmt.Errorf("%w: connection for purpose %d, expected below %d", errFormat, h.purpose, numPurposes)
 	}
-	if h.from == 0 && h.purpose != purposeWho {
+	if h.from == 0 && h.purpose != purposeIdentify {
 		return h, fmt.Errorf("%w: connection from node 0", errFormat)
 	}
 	return h, nil
@@ -115,7 +117,7 @@ func (h hello) validate(cluster uint64, node NodeID) (handshakeStatus, error) {
 	switch {
 	case h.version != protocolVersion:
 		return wrongVersion, fmt.Errorf("%w: version %d, expected %d", errFormat, h.version, protocolVersion)
-	case h.purpose == purposeWho:
+	case h.purpose == purposeIdentify:
 	case h.cluster != cluster:
 		return wrongCluster, fmt.Errorf("node %d belongs to cluster %#x, expected %#x", h.from, h.cluster, cluster)
 	case h.to != node:
@@ -134,7 +136,7 @@ func appendWelcome(dst []byte, v handshakeStatus, cluster uint64, node NodeID) [
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[at:], castagnoli))
 }
 
-// A welcome is a decoded welcome.
+// A welcome is the server's decoded reply to a hello.
 type welcome struct {
 	status  handshakeStatus
 	cluster uint64
@@ -152,14 +154,15 @@ func readWelcome(r io.Reader) (welcome, error) {
 	return welcome{handshakeStatus(b[6]), binary.LittleEndian.Uint64(b[8:]), NodeID(binary.LittleEndian.Uint64(b[16:]))}, nil
 }
 
-// checkHello returns the reason if h was rejected.
-func (w welcome) checkHello(h hello) error {
+// checkAccepted returns an error unless w accepts h and comes from the cluster and node that h
+// dialled.
+func (w welcome) checkAccepted(h hello) error {
 	switch v := w.status; {
 	case v == wrongCluster || w.cluster != h.cluster:
 		return fmt.Errorf("node belongs to cluster %#x, expected %#x", w.cluster, h.cluster)
 	case v == wrongNode || w.node != h.to:
 		return fmt.Errorf("this address belongs to node %d, expected node %d", w.node, h.to)
-	case v == tooMany:
+	case v == tooManyConns:
 		return fmt.Errorf("node %d has too many connections", w.node)
 	case v == wrongIdentity:
 		return fmt.Errorf("node %d rejected the certificate: it does not belong to node %d", w.node, h.from)

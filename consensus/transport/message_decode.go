@@ -59,8 +59,8 @@ type decoder struct {
 	refBytes int // bytes that alias the body
 }
 
-// decodeBody decodes the messages of a body and appends them to dst. If refBytes is not zero they
-// alias body, which must not be reused.
+// decodeBody decodes the messages of a frame's body and appends them to dst. refs is the number of
+// bytes of body that they alias; unless it is zero, body must not be reused.
 func decodeBody(dst []Message, body []byte) (m []Message, refs int, err error) {
 	d := decoder{body: body}
 	count := d.count("messages", min(maxFrameMessages, uint64(len(body)/minMessageBytes)))
@@ -99,6 +99,7 @@ func (s messageSize) withinLimits() bool {
 	return s.entries <= maxFrameEntries && s.numbers <= maxNumbers(s.messages, s.entries)
 }
 
+// fail records the first error and skips the rest of the body.
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
 		d.err = fmt.Errorf("transport: %w: offset %d: %s", errFormat, d.at, fmt.Sprintf(format, args...))

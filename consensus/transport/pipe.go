@@ -28,6 +28,7 @@ func newPipe(a, b NodeID) *pipe {
 	return p
 }
 
+// crosses reports whether the stream connects the two nodes of d, in either direction.
 func (p *pipe) crosses(d direction) bool {
 	return p.a == d.from && p.b == d.to || p.a == d.to && p.b == d.from
 }
@@ -74,6 +75,7 @@ func (p *pipe) breakWith(err error) {
 	}
 }
 
+// failure returns the error that broke the stream, or nil.
 func (p *pipe) failure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -122,7 +122,7 @@ func (buf *pipeBuffer) reserveLink(p *pipe, n int) (time.Duration, error) {
 	}
 }
 
-// read returns data that has arrived by the simulated latency. It blocks until there is some.
+// read copies data to b whose simulated latency has passed. It blocks until there is some.
 func (buf *pipeBuffer) read(p *pipe, b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
@@ -186,8 +186,8 @@ func (buf *pipeBuffer) takeArrived(b []byte) (int, time.Duration, error) {
 	return n, 0, nil
 }
 
-// closeWriter ends the written data, closeReader stops reading. Both wake both sides, because Close
-// may run during a Read or Write.
+// closeWriter makes the reader get io.EOF after the written data. It wakes both sides, because
+// Close may run during a Read or Write.
 func (buf *pipeBuffer) closeWriter() {
 	buf.mu.Lock()
 	buf.writerClosed = true
@@ -196,6 +196,7 @@ func (buf *pipeBuffer) closeWriter() {
 	signal(buf.writable)
 }
 
+// closeReader drops the unread data, makes later reads and writes fail, and wakes both sides.
 func (buf *pipeBuffer) closeReader() {
 	buf.mu.Lock()
 	buf.readerClosed = true

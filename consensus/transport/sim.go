@@ -92,14 +92,15 @@ func (s *Sim) tryEnter() bool {
 	return true
 }
 
+// exit ends what tryEnter started. The last one of a closed node wakes Close.
 func (s *Sim) exit() {
 	if s.active.Add(-1) == 0 && s.closed.Load() {
-		s.signal()
+		s.signalDrained()
 	}
 }
 
-// signal wakes Close, and each Close wakes the next one.
-func (s *Sim) signal() {
+// signalDrained wakes Close, and each Close wakes the next one.
+func (s *Sim) signalDrained() {
 	select {
 	case s.drained <- struct{}{}:
 	default:
@@ -153,11 +154,13 @@ func frameBytesOf(m []Message) int {
 func (s *Sim) countUnreachable(link *simLink, c Class, messages int) {
 	s.out[c].dropped.Add(uint64(messages))
 	if !link.reportedDown.Swap(true) {
-		s.unreachable(link.to)
+		s.reportUnreachable(link.to)
 	}
 }
 
-// sendOverLink sends over a link with faults or delays. d holds the caller's slice.
+// sendOverLink sends d over a link with faults or delays: it drops, reorders and duplicates
+// messages as drawn, and delivers the rest at once or queues them until their time of arrival. It
+// copies d.messages, which is the caller's slice.
 func (s *Sim) sendOverLink(cond *linkState, d delivery) {
 	link := d.link
 	if cond.cut {
@@ -169,10 +172,10 @@ func (s *Sim) sendOverLink(cond *linkState, d delivery) {
 	fates := [...]delivery{inOrder: d, reordered: {}, duplicated: {}}
 	over := 0
 	link.mu.Lock()
-	if cond.random() {
+	if cond.hasRandomFaults() {
 		s.drawFates(cond, &fates)
 	}
-	direct := cond.instant() && link.inFlight.Load() == 0
+	direct := cond.isInstant() && link.inFlight.Load() == 0
 	for i := range fates {
 		p := &fates[i]
 		if len(p.messages) == 0 || direct && i != reordered {
@@ -210,7 +213,8 @@ const (
 	duplicated
 )
 
-// drawFates draws the fate of each message. The caller holds the link's mutex.
+// drawFates draws for each message of fates[inOrder] whether it is lost, reordered or duplicated,
+// and distributes the messages over fates. The caller holds the link's mutex.
 func (s *Sim) drawFates(cond *linkState, fates *[3]delivery) {
 	link, whole := fates[inOrder].link, fates[inOrder]
 	fates[inOrder].messages = nil
@@ -242,7 +246,7 @@ func (s *Sim) drawFates(cond *linkState, fates *[3]delivery) {
 func (s *Sim) countOverflow(link *simLink, c Class, messages int) {
 	s.out[c].dropped.Add(uint64(messages))
 	if !link.reportedFull[c].Swap(true) {
-		s.unreachable(link.to)
+		s.reportUnreachable(link.to)
 	}
 }
 
@@ -257,7 +261,7 @@ func (s *Sim) Close() error {
 	for s.active.Load() > 0 {
 		<-s.drained
 	}
-	s.signal()
+	s.signalDrained()
 	s.wg.Wait()
 	return nil
 }

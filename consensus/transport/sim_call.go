@@ -32,13 +32,13 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	}
 	calls := r.callEpoch.Load().ctx
 	s.countCall(dest, requestBytes(svc, req))
-	dest.observe(s.stamp())
+	dest.observeStamp(s.stamp())
 	response, err := dest.serve(ctx, s, svc, req)
 	if errors.Is(err, ErrUnreachable) {
 		return nil, err
 	}
 	dest.countCall(s, responseBytes(response, err))
-	s.observe(dest.stamp())
+	s.observeStamp(dest.stamp())
 	// A response would not have arrived if the node crashed or the link was cut meanwhile.
 	if dest.closed.Load() || s.closed.Load() {
 		return nil, fmt.Errorf("%w: node %d or %d closed during %q", ErrBroken, s.id, to, svc)
@@ -55,13 +55,14 @@ func callError(to NodeID, svc string, err error) error {
 	return fmt.Errorf("transport: call of %q on node %d: %w", svc, to, err)
 }
 
-// countCall counts a request or response on both sides.
+// countCall counts a request or response as sent by s and received by dest.
 func (s *Sim) countCall(dest *Sim, bytes int) {
 	s.out[Calls].count(1, bytes)
 	dest.in[Calls].count(1, bytes)
 }
 
-// serve runs a handler of s for a node.
+// serve runs the handler of s for a call by the node from. An error of the handler becomes a
+// *RemoteError.
 func (s *Sim) serve(ctx context.Context, from *Sim, svc string, req []byte) ([]byte, error) {
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, s.id)
@@ -72,7 +73,7 @@ func (s *Sim) serve(ctx context.Context, from *Sim, svc string, req []byte) ([]b
 		return nil, fmt.Errorf("%w: %q on node %d", ErrNoService, svc, s.id)
 	}
 	handlerCtx := handlerContext{Context: ctx, nodes: [2]context.Context{s.ctx, from.ctx}}
-	defer handlerCtx.end()
+	defer handlerCtx.cancel()
 	response, err := h(&handlerCtx, from.id, req)
 	if err != nil {
 		return nil, &RemoteError{Node: s.id, Service: svc, Message: err.Error()}
@@ -110,7 +111,8 @@ func (s *Sim) callOverLink(ctx context.Context, r route, dest *Sim, svc string, 
 	}
 }
 
-// roundTrip performs a call, which ends with epoch too.
+// roundTrip transmits a request, runs its handler and transmits the response. It gives up when
+// epoch, the context of a callEpoch, ends.
 func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	bytes, stamp := requestBytes(svc, req), s.stamp()
 	s.out[Calls].count(1, bytes)
@@ -118,7 +120,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc stri
 		return nil, callError(r.out.to, svc, err)
 	}
 	dest.in[Calls].count(1, bytes)
-	dest.observe(stamp)
+	dest.observeStamp(stamp)
 	data, err := s.serveRemote(ctx, epoch, r, dest, svc, req)
 	if errors.Is(err, ErrUnreachable) {
 		return nil, callError(r.out.to, svc, fmt.Errorf("%w: node %d closed", ErrBroken, dest.id))
@@ -132,7 +134,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc stri
 		return nil, callError(r.out.to, svc, sendErr)
 	}
 	s.in[Calls].count(1, bytes)
-	s.observe(stamp)
+	s.observeStamp(stamp)
 	return data, err
 }
 
@@ -217,11 +219,12 @@ func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes
 	}
 }
 
-// requestBytes and responseBytes return the sizes of a call's frames.
+// requestBytes returns the simulated size of a call's request frame.
 func requestBytes(svc string, req []byte) int {
 	return headerBytes + 8 + 8 + 1 + len(svc) + len(req)
 }
 
+// responseBytes returns the simulated size of a call's response frame.
 func responseBytes(data []byte, err error) int {
 	n := headerBytes + 8 + 1 + len(data)
 	if err != nil {

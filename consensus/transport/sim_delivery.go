@@ -111,9 +111,9 @@ func (q *deliveryQueue) spin(now time.Duration) bool {
 	return len(q.pending) == 0 || q.pending[0].link.net.elapsed() != now
 }
 
-// takeDue appends the due deliveries to dst. It returns the present time and that of the next
-// delivery, negative if there is none. If it then returned nothing due, push starts a new
-// goroutine.
+// takeDue moves the due deliveries from the queue to dst. It returns the current time and that of
+// the next delivery, negative if there is none. If the queue was empty it marks the goroutine as
+// ended, so that push starts a new one.
 func (q *deliveryQueue) takeDue(dst []delivery) (due []delivery, now, next time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -149,6 +149,7 @@ func (q *deliveryQueue) dropTo(s *Sim) {
 	q.signal()
 }
 
+// close drops the pending deliveries and waits for the goroutine.
 func (q *deliveryQueue) close() {
 	q.mu.Lock()
 	q.closed = true
@@ -180,7 +181,7 @@ func (d *delivery) receive() {
 	if !d.dest.tryEnter() {
 		return
 	}
-	d.dest.observe(d.stamp)
+	d.dest.observeStamp(d.stamp)
 	d.dest.receive(d.link.from, d.class, d.bytes, d.messages)
 	d.dest.exit()
 	// Load first, because a store would contend for the cache line in the common case.
@@ -189,7 +190,8 @@ func (d *delivery) receive() {
 	}
 }
 
-// release returns the delivery's share of the link's queue.
+// release returns the delivery's share of the link's queue. For the delivery of a call it closes
+// arrived instead.
 func (d *delivery) release() {
 	if d.arrived != nil {
 		close(d.arrived)

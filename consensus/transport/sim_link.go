@@ -44,11 +44,11 @@ func (l Link) validate() error {
 	return nil
 }
 
-// instant reports whether a message arrives at once unless it is reordered.
-func (l Link) instant() bool { return l.Delay == 0 && l.Jitter == 0 && l.BytesPerSecond == 0 }
+// isInstant reports whether a message arrives at once unless it is reordered.
+func (l Link) isInstant() bool { return l.Delay == 0 && l.Jitter == 0 && l.BytesPerSecond == 0 }
 
-// random reports whether the fate of messages must be drawn.
-func (l Link) random() bool { return l.Loss > 0 || l.Duplicate > 0 || l.Reorder > 0 }
+// hasRandomFaults reports whether the link may lose, duplicate or reorder messages.
+func (l Link) hasRandomFaults() bool { return l.Loss > 0 || l.Duplicate > 0 || l.Reorder > 0 }
 
 // A linkState is the immutable configuration of a link. changed is closed when another one replaces
 // it.
@@ -91,7 +91,7 @@ func newSimLink(n *Network, from, to NodeID) *simLink {
 // setState changes the configuration of the link. The caller holds net.mu.
 func (l *simLink) setState(options Link, cut bool) {
 	c := &linkState{Link: options, cut: cut, changed: make(chan struct{})}
-	c.direct = options.instant() && !options.random() && !cut
+	c.direct = options.isInstant() && !options.hasRandomFaults() && !cut
 	if old := l.state.Swap(c); old != nil {
 		close(old.changed)
 	}

@@ -74,7 +74,8 @@ func (q *manualQueue) insert(d delivery, late bool) {
 	q.items = slices.Insert(q.items, at, item)
 }
 
-// removeMatching removes and returns up to n messages that match accepts, in order.
+// removeMatching removes and returns up to n messages that match accepts, in order. A negative n
+// means no limit, and a nil match accepts all.
 func (q *manualQueue) removeMatching(n int, match func(Pending) bool) []heldMessage {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -164,7 +164,7 @@ func (n *Network) Close() error {
 	return nil
 }
 
-// cutLink and updateLink require n.mu.
+// cutLink cuts one direction between two nodes and breaks their streams. The caller holds n.mu.
 func (n *Network) cutLink(d direction) {
 	if d.from == d.to || n.cuts[d] {
 		return
@@ -178,7 +178,7 @@ func (n *Network) cutLink(d direction) {
 	}
 }
 
-// updateLink applies the current options and partitions to a link that is in use.
+// updateLink applies the current options and cuts to a link that is in use. The caller holds n.mu.
 func (n *Network) updateLink(d direction) {
 	if link := n.simLinks[d]; link != nil {
 		l, ok := n.linkOptions[d]
@@ -204,7 +204,7 @@ func (n *Network) simLink(from, to NodeID) *simLink {
 	return link
 }
 
-// removeNode removes a closed node.
+// removeNode removes a closed node and breaks its streams.
 func (n *Network) removeNode(s *Sim) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -224,6 +224,7 @@ func (n *Network) removeNode(s *Sim) {
 	}
 }
 
+// elapsed returns the time since the network was created.
 func (n *Network) elapsed() time.Duration { return time.Since(n.base) }
 
 // copyMessages copies the slice of messages and, with Marshal, everything the messages point to.

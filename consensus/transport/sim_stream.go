@@ -48,7 +48,7 @@ func (s *Sim) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCl
 		return nil, streamError(to, svc, fmt.Errorf("%w: node closed", ErrUnreachable))
 	}
 	defer dest.exit()
-	if err := s.net.connect(p, s, dest); err != nil {
+	if err := s.net.registerPipe(p, s, dest); err != nil {
 		return nil, streamError(to, svc, err)
 	}
 	dest.wg.Go(func() {
@@ -62,7 +62,8 @@ func (s *Sim) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCl
 	return p.opener, nil
 }
 
-// openStream requests the service from dest and waits for its response.
+// openStream simulates the round trip that opens a stream, and returns the handler of the service
+// at dest.
 func (s *Sim) openStream(ctx context.Context, dest *Sim, r route, svc string) (StreamHandler, error) {
 	opening, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -73,7 +74,7 @@ func (s *Sim) openStream(ctx context.Context, dest *Sim, r route, svc string) (S
 		if err := r.out.streamHandshake(opening, s, dest, requestBytes(svc, nil)); err != nil {
 			return nil, err
 		}
-		dest.observe(stamp)
+		dest.observeStamp(stamp)
 	}
 	h := dest.streamHandler(svc)
 	if remote {
@@ -81,7 +82,7 @@ func (s *Sim) openStream(ctx context.Context, dest *Sim, r route, svc string) (S
 		if err := r.back.streamHandshake(opening, dest, s, responseBytes(nil, nil)); err != nil {
 			return nil, err
 		}
-		s.observe(stamp)
+		s.observeStamp(stamp)
 	}
 	if h == nil {
 		return nil, ErrNoService
@@ -109,8 +110,9 @@ func (l *simLink) streamHandshake(ctx context.Context, from, to *Sim, bytes int)
 	return nil
 }
 
-// connect registers an open stream, so that cut links and closed nodes break it.
-func (n *Network) connect(p *pipe, a, b *Sim) error {
+// registerPipe registers an open stream between a and b, so that cut links and closed nodes break
+// it. It fails if a link is cut or a node is closed already.
+func (n *Network) registerPipe(p *pipe, a, b *Sim) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, s := range [...]*Sim{a, b} {

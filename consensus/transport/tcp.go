@@ -77,7 +77,7 @@ func ListenTCP(o TCPOptions) (*TCP, error) {
 		return nil, fmt.Errorf("transport: node %d: listen on %s: %w", o.Node, o.Listen, err)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.wg.Go(t.accept)
+	t.wg.Go(t.acceptLoop)
 	return t, nil
 }
 
@@ -153,6 +153,8 @@ func (t *TCP) dropConn(c net.Conn) {
 	t.connMu.Unlock()
 }
 
+// peer returns the outboxes and the call client for a node, and creates them at first use. It does
+// not dial.
 func (t *TCP) peer(to NodeID) *peerConns {
 	if p, ok := t.peers.Load(to); ok {
 		return p.(*peerConns)

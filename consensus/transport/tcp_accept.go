@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// accept accepts connections until the listener is closed.
-func (t *TCP) accept() {
+// acceptLoop accepts connections until the listener is closed.
+func (t *TCP) acceptLoop() {
 	for {
 		c, err := t.listener.Accept()
 		if err != nil {
@@ -69,6 +69,7 @@ func (t *TCP) admitConn() admission {
 	return ignored
 }
 
+// releaseConn frees the slot that admitConn gave a connection.
 func (t *TCP) releaseConn(p admission) {
 	t.connMu.Lock()
 	defer t.connMu.Unlock()
@@ -98,11 +99,11 @@ func (t *TCP) serveConn(raw net.Conn, p admission) {
 	}
 	log = log.With("from", uint64(h.from), "for", h.purpose.String())
 	t.setDeadPeerTimeouts(log, raw, h.purpose)
-	if h.purpose != purposeWho {
+	if h.purpose != purposeIdentify {
 		t.endBackoff(h.from)
 	}
 	switch h.purpose {
-	case purposeWho:
+	case purposeIdentify:
 	case purposeCalls:
 		err = t.serveCalls(c, h.from)
 	case purposeStream:
@@ -129,13 +130,13 @@ func (t *TCP) serverHandshake(raw net.Conn, p admission) (net.Conn, hello, error
 		return nil, h, err
 	}
 	v, err := h.validate(t.opts.Cluster, t.id)
-	if err == nil && secure != nil && h.purpose != purposeWho {
+	if err == nil && secure != nil && h.purpose != purposeIdentify {
 		if err = t.checkPeerCertificate(secure.ConnectionState(), h.from); err != nil {
 			v, err = wrongIdentity, fmt.Errorf("client claims to be node %d: %w", h.from, err)
 		}
 	}
 	if err == nil && p != admitted {
-		v, err = tooMany, fmt.Errorf("too many connections, the maximum is %d (TCPOptions.MaxConns)", t.opts.MaxConns)
+		v, err = tooManyConns, fmt.Errorf("too many connections, the maximum is %d (TCPOptions.MaxConns)", t.opts.MaxConns)
 	}
 	if _, werr := c.Write(appendWelcome(nil, v, t.opts.Cluster, t.id)); err == nil {
 		err = werr
@@ -143,8 +144,8 @@ func (t *TCP) serverHandshake(raw net.Conn, p admission) (net.Conn, hello, error
 	return c, h, err
 }
 
-// logConnEnd logs the end of a connection: at debug level if the peer closed it, as a warning if
-// the peer violated the protocol.
+// logConnEnd logs the end of a connection: at debug level if it was closed in order, as information
+// if it was lost, and as a warning if the peer violated the protocol.
 func (t *TCP) logConnEnd(log *slog.Logger, err error) {
 	var opErr *net.OpError
 	alert := errors.As(err, &opErr) && opErr.Op == "remote error" // a TLS alert: the peer rejects us
@@ -180,7 +181,7 @@ func (t *TCP) serveMessages(c net.Conn, from NodeID) error {
 		if t.closing.Load() {
 			return nil
 		}
-		t.observe(f.stamp)
+		t.observeStamp(f.stamp)
 		t.receive(from, f.class, f.bytes, m)
 		clear(m)
 		batch = m

@@ -20,7 +20,7 @@ const (
 	statusError
 	statusNoService
 	statusBusy
-	statuses
+	numStatuses
 )
 
 const (
@@ -63,6 +63,7 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	return data, nil
 }
 
+// callSelf runs this node's own handler on the caller's goroutine.
 func (t *TCP) callSelf(ctx context.Context, svc string, req []byte) ([]byte, error) {
 	h := t.handler(svc)
 	if h == nil {
@@ -309,11 +310,11 @@ func (s *callSession) readResponses() error {
 			return err
 		}
 		id, n := binary.Uvarint(f.body)
-		if f.kind != frameResponse || n <= 0 || n == len(f.body) || f.body[n] >= statuses {
+		if f.kind != frameResponse || n <= 0 || n == len(f.body) || f.body[n] >= numStatuses {
 			return fmt.Errorf("transport: %w: frame of kind %d and %d bytes, expected a response", errFormat, f.kind, len(f.body))
 		}
 		s.t.in[Calls].count(1, f.bytes)
-		s.t.observe(f.stamp)
+		s.t.observeStamp(f.stamp)
 		w, ok := s.removePending(id)
 		if !ok {
 			return fmt.Errorf("transport: %w: response to unknown request %d", errFormat, id)

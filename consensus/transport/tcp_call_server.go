@@ -80,7 +80,7 @@ func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
 				frames.retainBody()
 			}
 			s.t.in[Calls].count(1, f.bytes)
-			s.t.observe(f.stamp)
+			s.t.observeStamp(f.stamp)
 			if err := s.startHandler(connCtx, r); err != nil {
 				return err
 			}
@@ -135,6 +135,8 @@ func (s *callServer) startHandler(connCtx context.Context, r request) error {
 	return nil
 }
 
+// reply sends the result of a handler: its data, or the text of its error. Data that exceeds a
+// frame becomes an error.
 func (s *callServer) reply(r request, data []byte, err error) {
 	if err == nil && len(data)+callEnvelope > s.t.opts.MaxFrameBytes {
 		err = fmt.Errorf("response of %d bytes exceeds the maximum of %d", len(data), s.t.opts.MaxFrameBytes-callEnvelope)
@@ -147,8 +149,8 @@ func (s *callServer) reply(r request, data []byte, err error) {
 	s.sendResponse(r.id, statusOK, data)
 }
 
-// sendResponse sends the result of a request. If the peer does not read its responses, it closes
-// the connection.
+// sendResponse writes a response frame. If the peer does not read its responses, it closes the
+// connection.
 func (s *callServer) sendResponse(id uint64, status byte, data []byte) {
 	head := append(binary.AppendUvarint(make([]byte, 0, 16), id), status)
 	if s.writer.writeFrame(frame{class: Calls, kind: frameResponse, stamp: s.t.stamp()}, head, data, true) != nil {

@@ -63,6 +63,7 @@ func (t *TCP) connect(ctx context.Context, to NodeID, use purpose) (net.Conn, er
 	return c, nil
 }
 
+// resolve returns the address of a node, from TCPOptions.Peers or else from TCPOptions.Resolve.
 func (t *TCP) resolve(to NodeID) (string, error) {
 	if addr, ok := t.opts.Peers[to]; ok {
 		return addr, nil
@@ -104,7 +105,7 @@ func (t *TCP) clientHandshake(ctx context.Context, raw net.Conn, addr string, h 
 	}
 	w, err := readWelcome(c)
 	if err == nil {
-		err = w.checkHello(h)
+		err = w.checkAccepted(h)
 	}
 	if err != nil {
 		return nil, err

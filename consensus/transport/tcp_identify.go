@@ -12,15 +12,16 @@ import (
 // only the address. The response is not verified, except that with TLS a trusted authority has
 // signed the certificate; later connections verify the identity. The error wraps ErrUnreachable.
 func Identify(ctx context.Context, addr string, config *tls.Config) (cluster uint64, node NodeID, err error) {
-	cluster, node, err = who(ctx, addr, config)
+	cluster, node, err = requestIdentity(ctx, addr, config)
 	if err != nil {
 		return 0, 0, fmt.Errorf("%w: %s: %w", ErrUnreachable, addr, err)
 	}
 	return cluster, node, nil
 }
 
-// who asks the node at an address for its cluster and ID.
-func who(ctx context.Context, addr string, config *tls.Config) (uint64, NodeID, error) {
+// requestIdentity implements Identify: it performs a handshake with the node at addr and closes the
+// connection.
+func requestIdentity(ctx context.Context, addr string, config *tls.Config) (uint64, NodeID, error) {
 	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return 0, 0, err
@@ -41,7 +42,7 @@ func who(ctx context.Context, addr string, config *tls.Config) (uint64, NodeID, 
 		}
 		c = secure
 	}
-	if _, err := c.Write(hello{version: protocolVersion, purpose: purposeWho}.append(nil)); err != nil {
+	if _, err := c.Write(hello{version: protocolVersion, purpose: purposeIdentify}.append(nil)); err != nil {
 		return 0, 0, err
 	}
 	w, err := readWelcome(c)

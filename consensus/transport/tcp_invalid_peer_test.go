@@ -187,7 +187,7 @@ func dialHello(t *testing.T, b *TCP, h hello) (net.Conn, error) {
 	}
 	w, err := readWelcome(c)
 	if err == nil {
-		err = w.checkHello(h)
+		err = w.checkAccepted(h)
 	}
 	return c, err
 }
@@ -203,7 +203,7 @@ func TestTCPRejectsInvalidServers(t *testing.T) {
 		"checksum": {func(h hello) []byte { return changed(right(h), 9, 7, false) }, "checksum"},
 		"cluster":  {func(h hello) []byte { return appendWelcome(nil, wrongCluster, 5, h.to) }, "cluster 0x5, expected 0x0"},
 		"node":     {func(h hello) []byte { return appendWelcome(nil, handshakeOK, h.cluster, 8) }, "belongs to node 8, expected node 9"},
-		"full":     {func(h hello) []byte { return appendWelcome(nil, tooMany, h.cluster, h.to) }, "too many connections"},
+		"full":     {func(h hello) []byte { return appendWelcome(nil, tooManyConns, h.cluster, h.to) }, "too many connections"},
 		"status":   {func(h hello) []byte { return appendWelcome(nil, 77, h.cluster, h.to) }, "handshake status 77"},
 		"silence":  {func(hello) []byte { return nil }, "timeout"},
 	} {

@@ -84,7 +84,7 @@ func (o *outbox) enqueue(c Class, m []Message) {
 	for i := range m {
 		s := sizeOf(&m[i])
 		cost := int64(s.bytes + itemOverhead)
-		if o.bytes+cost > o.t.opts.OutboxBytes || !o.fits(s) {
+		if o.bytes+cost > o.t.opts.OutboxBytes || !o.fitsInFrame(s) {
 			dropped++
 			continue
 		}
@@ -108,16 +108,16 @@ func (o *outbox) enqueue(c Class, m []Message) {
 			"outbox-bytes", o.t.opts.OutboxBytes, "frame-bytes", o.t.opts.MaxFrameBytes)
 	}
 	if report {
-		o.t.unreachable(o.to)
+		o.t.reportUnreachable(o.to)
 	}
 }
 
-// fits reports whether the receiver accepts a message of this size in a frame of its own.
-func (o *outbox) fits(s messageSize) bool {
+// fitsInFrame reports whether the receiver accepts a message of this size in a frame of its own.
+func (o *outbox) fitsInFrame(s messageSize) bool {
 	return frameBytes(1, s)-prefixBytes <= o.t.opts.MaxFrameBytes && s.withinLimits()
 }
 
-// takeQueue returns the queue and replaces it with an empty one.
+// takeQueue returns the queued messages and leaves the queue empty.
 func (o *outbox) takeQueue() []queuedMessage {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -215,7 +215,7 @@ func (o *outbox) reportUnreachable(what string, err error) {
 	}
 	o.reported = true
 	o.t.log.Warn(what, "to", uint64(o.to), "for", o.purpose.String(), "err", err)
-	o.t.unreachable(o.to)
+	o.t.reportUnreachable(o.to)
 }
 
 // setConn starts to use a connection, and watches for its end.
@@ -240,8 +240,8 @@ func (o *outbox) setConn(conn net.Conn) {
 	}
 }
 
-// closeConn closes the connection, if any. After a connection that lasted for a while the next
-// attempt needs no pause.
+// closeConn closes the connection, if any, and reports the node as unreachable. If the connection
+// lasted less than MaxDialBackoff it then backs off; otherwise it resets the backoff.
 func (o *outbox) closeConn() {
 	if o.conn == nil {
 		return
@@ -266,12 +266,12 @@ func (o *outbox) writeItems(items []queuedMessage) error {
 		for done < len(items) && len(o.buf) < writeTarget {
 			n, sum := nextFrameBatch(items[done:], min(frameTarget, o.t.opts.MaxFrameBytes/2))
 			before, c := len(o.buf), items[done].class
-			o.buf = o.encode(o.buf, items[done:done+n], sum)
+			o.buf = o.appendFrame(o.buf, items[done:done+n], sum)
 			sent[c].messages += n
 			sent[c].bytes += len(o.buf) - before
 			done += n
 		}
-		if err := o.write(); err != nil {
+		if err := o.writeBuffer(); err != nil {
 			for i := range items {
 				o.t.out[items[i].class].dropped.Add(1)
 			}
@@ -307,8 +307,8 @@ func nextFrameBatch(items []queuedMessage, limit int) (int, messageSize) {
 	return n, sum
 }
 
-// encode appends a frame with some messages.
-func (o *outbox) encode(dst []byte, items []queuedMessage, sum messageSize) []byte {
+// appendFrame appends one frame with the messages of items, whose total size is sum.
+func (o *outbox) appendFrame(dst []byte, items []queuedMessage, sum messageSize) []byte {
 	at := len(dst)
 	kind := byte(frameMessages)
 	if sum.refBytes > 0 {
@@ -323,7 +323,8 @@ func (o *outbox) encode(dst []byte, items []queuedMessage, sum messageSize) []by
 	return dst
 }
 
-func (o *outbox) write() error { return writeWithin(o.t.opts.WriteTimeout, o.conn, o.buf) }
+// writeBuffer writes o.buf to the connection, within TCPOptions.WriteTimeout.
+func (o *outbox) writeBuffer() error { return writeWithin(o.t.opts.WriteTimeout, o.conn, o.buf) }
 
 // writeWithin writes b. The timeout applies to each writeTarget bytes, so that large data may take
 // longer as long as it progresses.

@@ -83,7 +83,7 @@ func (t *TCP) serveStream(c net.Conn, from NodeID) error {
 	if err := c.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	t.observe(f.stamp)
+	t.observeStamp(f.stamp)
 	h := t.streamHandler(string(f.body))
 	status := byte(statusOK)
 	if h == nil {
@@ -130,7 +130,7 @@ func newTCPStream(t *TCP, c net.Conn) *tcpStream {
 	return &tcpStream{t: t, conn: c, frames: newFrameReader(c, maxStreamFrame), connClosed: make(chan struct{}), stopWatch: func() bool { return true }}
 }
 
-// open performs the client's side of the opening.
+// open sends the name of the service and waits until the server accepts or rejects the stream.
 func (s *tcpStream) open(svc string) error {
 	if err := s.conn.SetReadDeadline(time.Now().Add(s.t.opts.DialTimeout)); err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
@@ -140,22 +140,24 @@ func (s *tcpStream) open(svc string) error {
 	}
 	f, err := s.readFrame()
 	if err != nil {
-		return s.broken(err)
+		return s.wrapError(err)
 	}
-	if f.kind != frameOpen || len(f.body) != 1 || f.body[0] >= statuses {
+	if f.kind != frameOpen || len(f.body) != 1 || f.body[0] >= numStatuses {
 		return fmt.Errorf("transport: %w: frame of kind %d and %d bytes, expected the stream's status", errFormat, f.kind, len(f.body))
 	}
-	s.t.observe(f.stamp)
+	s.t.observeStamp(f.stamp)
 	if f.body[0] == statusNoService {
 		return ErrNoService
 	}
 	if err := s.conn.SetReadDeadline(time.Time{}); err != nil {
-		return s.broken(err)
+		return s.wrapError(err)
 	}
 	return nil
 }
 
-func (s *tcpStream) broken(err error) error {
+// wrapError returns the error of a failed read or write: io.ErrClosedPipe if this side has closed
+// the stream, else ErrBroken with err.
+func (s *tcpStream) wrapError(err error) error {
 	if s.closed.Load() {
 		return fmt.Errorf("transport: stream: %w", io.ErrClosedPipe)
 	}
@@ -173,7 +175,7 @@ func (s *tcpStream) readFrame() (frame, error) {
 // Read implements Duplex.
 func (s *tcpStream) Read(b []byte) (int, error) {
 	if s.closed.Load() {
-		return 0, s.broken(nil)
+		return 0, s.wrapError(nil)
 	}
 	for len(s.unread) == 0 && len(b) > 0 {
 		if s.eof.Load() {
@@ -181,7 +183,7 @@ func (s *tcpStream) Read(b []byte) (int, error) {
 		}
 		f, err := s.readFrame()
 		if err != nil {
-			return 0, s.broken(err)
+			return 0, s.wrapError(err)
 		}
 		switch f.kind {
 		case frameChunk:
@@ -189,7 +191,7 @@ func (s *tcpStream) Read(b []byte) (int, error) {
 		case frameEnd:
 			s.eof.Store(true)
 		default:
-			return 0, s.broken(fmt.Errorf("transport: %w: frame of kind %d in a stream", errFormat, f.kind))
+			return 0, s.wrapError(fmt.Errorf("transport: %w: frame of kind %d in a stream", errFormat, f.kind))
 		}
 	}
 	n := copy(b, s.unread)
@@ -219,6 +221,7 @@ func (s *tcpStream) CloseWrite() error {
 	return err
 }
 
+// writeFrame writes one frame. After the end frame it returns io.ErrClosedPipe.
 func (s *tcpStream) writeFrame(kind byte, stamp uint64, body []byte) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -229,7 +232,7 @@ func (s *tcpStream) writeFrame(kind byte, stamp uint64, body []byte) error {
 	s.buf = append(beginFrame(s.buf[:0], Bulk, kind, stamp), body...)
 	endFrame(s.buf, 0)
 	if _, err := s.conn.Write(s.buf); err != nil {
-		return s.broken(err)
+		return s.wrapError(err)
 	}
 	s.t.out[Bulk].count(1, len(s.buf))
 	return nil
@@ -250,7 +253,8 @@ func (s *tcpStream) Close() error {
 	return nil
 }
 
-// finishAndDrain sends the end frame and reads until the peer has finished.
+// finishAndDrain sends the end frame, discards incoming data until the peer has finished or
+// drainTime has passed, and closes the connection.
 func (s *tcpStream) finishAndDrain() {
 	defer s.closeConn()
 	if s.CloseWrite() != nil || s.eof.Load() {

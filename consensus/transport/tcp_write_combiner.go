@@ -70,7 +70,8 @@ func (w *writeCombiner) writeFrame(f frame, head, tail []byte, mayBlock bool) er
 	return nil
 }
 
-// write writes the buffer and reports whether more was added meanwhile.
+// write writes the buffer and reports whether more was added meanwhile. An error closes the
+// connection.
 func (w *writeCombiner) write() bool {
 	w.mu.Lock()
 	buf := w.buf
@@ -91,7 +92,7 @@ func (w *writeCombiner) write() bool {
 	return w.writing
 }
 
-// run runs the combiner's goroutine.
+// run writes the buffer whenever it is woken, until done is closed.
 func (w *writeCombiner) run() {
 	for {
 		select {
@@ -104,7 +105,7 @@ func (w *writeCombiner) run() {
 	}
 }
 
-// stop rejects all further frames with err.
+// stop drops the buffered frames and rejects all further ones with err.
 func (w *writeCombiner) stop(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

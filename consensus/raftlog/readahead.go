@@ -61,7 +61,7 @@ func (g *Group) countForMemory(lo uint64, maxBytes int64) (n uint64, err error) 
 	defer g.mu.Unlock()
 	var bytes int64
 	return g.countEntries(lo, max(lo+1, g.index.end()), math.MaxUint64, func(i uint64, e *indexEntry) bool {
-		bytes += int64(e.sum-g.sumBefore(i)) + cachedOverhead
+		bytes += int64(e.cumulativeBytes-g.cumulativeBytesBefore(i)) + cachedOverhead
 		return i == lo || bytes <= maxBytes
 	})
 }

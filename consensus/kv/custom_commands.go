@@ -40,6 +40,7 @@ func (o *Options) loadCommands(s *state) error {
 	return o.Commands.Load(Pairs{s})
 }
 
+// notifyApplied reports the applied index to the custom commands, if any.
 func (o *Options) notifyApplied(index uint64) {
 	if o.Commands != nil {
 		o.Commands.Applied(index)
