@@ -16,7 +16,8 @@ type knownAddress struct {
 	epoch   uint64
 }
 
-// recordAddress records a node's address unless a later epoch's is known.
+// recordAddress records a node's address, unless that of a later epoch is known or the table holds
+// meta.MaxNodes addresses.
 func (v *clusterView) recordAddress(id consensus.NodeID, c knownAddress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

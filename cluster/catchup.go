@@ -50,7 +50,8 @@ func (n *Node) hasWorkingReplica(g consensus.GroupID) bool {
 	return on
 }
 
-// isReplaced reports whether a lost replica of this node was replaced, here or on another node.
+// isReplaced reports whether this node's lost replica of a shard was replaced: the shard has a new
+// voter here, has as many voters as it wants, or no longer exists.
 func (n *Node) isReplaced(id meta.ShardID) bool {
 	sh, ok := n.view.state.Load().Shard(id)
 	if !ok {
@@ -58,7 +59,7 @@ func (n *Node) isReplaced(id meta.ShardID) bool {
 	}
 	voters := 0
 	for _, m := range sh.Members {
-		if m.Learner || m.Node == n.id.Node && n.lost.hasReplica(sh, m.Replica) {
+		if m.Learner || m.Node == n.id.Node && n.lost.includesReplica(sh, m.Replica) {
 			continue
 		}
 		if voters++; m.Node == n.id.Node {

@@ -12,13 +12,13 @@ import (
 )
 
 // A call has no time limit, since a scan of a large shard may take minutes. It must not wait for a
-// silent node either. A live node sends frames all the time, on a separate connection (see
+// silent node either. A live node sends heartbeats all the time, on a separate connection (see
 // consensus.Host.Silence). When they stop, because its process was paused, the network drops
 // everything or its disk hangs, a circuit breaker opens: calls to the node end like those over a
-// broken connection, and further calls fail at once until frames arrive again.
+// broken connection, and further calls fail at once until heartbeats arrive again.
 
-// attendTimeout is how long frames are exchanged with a node after the last call to it.
-const attendTimeout = 10 * time.Second
+// monitorTimeout is how long node heartbeats are exchanged with a node after the last call to it.
+const monitorTimeout = 10 * time.Second
 
 // circuitBreakers has one circuitBreaker for each node that this one calls.
 type circuitBreakers struct {
@@ -46,7 +46,8 @@ func (e *SilentError) Error() string {
 // Unwrap returns transport.ErrUnreachable: the request was not sent.
 func (e *SilentError) Unwrap() error { return transport.ErrUnreachable }
 
-// call calls a service of another node. The call ends when that node falls silent.
+// call calls a service of another node through its circuit breaker. It returns a *SilentError at
+// once while the breaker is open, and a running call ends when the node falls silent.
 func (n *Node) call(ctx context.Context, to consensus.NodeID, service string, req []byte) ([]byte, error) {
 	c := n.breaker(to)
 	if !c.used.Load() {
@@ -59,7 +60,7 @@ func (n *Node) call(ctx context.Context, to consensus.NodeID, service string, re
 	return n.net.Call(ctx, to, service, req)
 }
 
-// breaker returns the circuitBreaker of a node.
+// breaker returns the circuitBreaker of a node, and creates it at first use.
 func (n *Node) breaker(id consensus.NodeID) *circuitBreaker {
 	if v, ok := n.breakers.all.Load(id); ok {
 		return v.(*circuitBreaker)
@@ -77,7 +78,9 @@ func (n *Node) isLate(id consensus.NodeID) bool {
 	return id != 0 && id != n.id.Node && n.breaker(id).late.Load()
 }
 
-// updateBreakers opens and closes the circuit breakers. It is called once per heartbeat interval.
+// updateBreakers opens and closes the circuit breakers, and cancels the calls to silent nodes. It
+// also makes the Host exchange heartbeats with the nodes that were called within monitorTimeout. It
+// is called once per heartbeat interval.
 func (n *Node) updateBreakers(now time.Time) {
 	for id, v := range n.breakers.all.Range {
 		id, c := id.(consensus.NodeID), v.(*circuitBreaker)
@@ -87,7 +90,7 @@ func (n *Node) updateBreakers(now time.Time) {
 				n.host.MonitorNode(id, true)
 			}
 			c.lastUsed = now
-		} else if !c.lastUsed.IsZero() && now.Sub(c.lastUsed) > attendTimeout {
+		} else if !c.lastUsed.IsZero() && now.Sub(c.lastUsed) > monitorTimeout {
 			n.host.MonitorNode(id, false)
 			c.lastUsed = time.Time{}
 		}

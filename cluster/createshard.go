@@ -77,5 +77,5 @@ func (n *Node) CreateShard(ctx context.Context, spec ShardSpec) (meta.ShardID, e
 	return id, err
 }
 
-// newShardID stands for a shard without an id yet.
+// newShardID is the placeholder id under which a new shard is placed.
 const newShardID = placement.ShardID(1) << 63

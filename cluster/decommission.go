@@ -12,17 +12,18 @@ import (
 // the cluster has recorded that; [meta.State] shows the progress. It is refused if the other nodes
 // are too few for the replicas of some shard.
 func (n *Node) Decommission(ctx context.Context, id consensus.NodeID) error {
-	return n.drain(ctx, id, false)
+	return n.proposeDrain(ctx, id, false)
 }
 
 // Recommission cancels a Decommission. Replicas that have moved do not return, but the node gets
 // its share again.
 func (n *Node) Recommission(ctx context.Context, id consensus.NodeID) error {
-	return n.drain(ctx, id, true)
+	return n.proposeDrain(ctx, id, true)
 }
 
-// drain proposes a Drain until it is based on the node's current number of changes; see meta.Drain.
-func (n *Node) drain(ctx context.Context, id consensus.NodeID, off bool) error {
+// proposeDrain proposes a meta.Drain that starts to decommission a node or, if off is set, cancels
+// that. It retries if the node's drain state has changed meanwhile.
+func (n *Node) proposeDrain(ctx context.Context, id consensus.NodeID, off bool) error {
 	for {
 		s, err := n.Latest(ctx)
 		if err != nil {

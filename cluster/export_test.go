@@ -42,7 +42,7 @@ func (n *Node) MayStartEmpty(sh *meta.Shard, pending bool) bool {
 // whether the heartbeat was accepted.
 func (n *Node) ConfirmsHeartbeat() (latest, taken bool) {
 	reply := n.monitor.receive(n.id.Node, heartbeat{epoch: n.host.Epoch()})
-	return reply.verdict == heartbeatConfirmed, reply.leader == 0 && reply.verdict != heartbeatUnknownNode
+	return reply.status == heartbeatConfirmed, reply.leader == 0 && reply.status != heartbeatUnknownNode
 }
 
 // ChangeTerm simulates a new term of the meta group's leader and reports whether it starts a new
@@ -89,15 +89,15 @@ var (
 
 // LostReplica reports whether a node that rejoined at state s considers a replica lost.
 func LostReplica(s *meta.State, node consensus.NodeID, sh *meta.Shard, id consensus.ReplicaID) bool {
-	return newLostFolder(s, node).hasReplica(sh, id)
+	return newLostFolder(s, node).includesReplica(sh, id)
 }
 
 // OpenTransports returns the number of open transports.
 func (w *TCP) OpenTransports() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.ends)
+	return len(w.transports)
 }
 
 // LearnRoute adds a header to the node's routeCache.
-func (n *Node) LearnRoute(h *shard.Header) bool { return n.routeCache.learn(h) }
+func (n *Node) LearnRoute(h *shard.Header) bool { return n.routeCache.recordHeader(h) }

@@ -51,15 +51,15 @@ func decodeHeartbeat(data []byte) (heartbeat, error) {
 }
 
 // A heartbeatReply confirms the node's epoch, names the leader if the receiver does not lead, and
-// tells how far the node's view should be.
+// reports the index that the node's view should have reached.
 type heartbeatReply struct {
-	leader  consensus.NodeID // 0 if the receiver leads or knows no leader
-	changed uint64           // index of the latest change of the meta group's State
-	verdict byte
-	loads   byte // whether the load frame was applied
+	leader      consensus.NodeID // 0 if the receiver leads or knows no leader
+	changed     uint64           // index of the latest change of the meta group's State
+	status      byte
+	frameStatus byte // whether the load frame was applied
 }
 
-// The verdict of the leader of the meta group on a heartbeat.
+// The status of a heartbeat, as decided by the leader of the meta group.
 const (
 	heartbeatConfirmed   = iota
 	heartbeatUnknownNode // not watched, perhaps not yet
@@ -69,9 +69,9 @@ const (
 
 // encode encodes a reply:
 //
-//	version | verdict | verdict on the load frame | leader | latest change
+//	version | status | status of the load frame | leader | latest change
 func (reply heartbeatReply) encode() []byte {
-	b := binary.AppendUvarint([]byte{heartbeatVersion, reply.verdict, reply.loads}, uint64(reply.leader))
+	b := binary.AppendUvarint([]byte{heartbeatVersion, reply.status, reply.frameStatus}, uint64(reply.leader))
 	return binary.AppendUvarint(b, reply.changed)
 }
 
@@ -87,8 +87,9 @@ func decodeHeartbeatReply(data []byte) (heartbeatReply, error) {
 	return heartbeatReply{consensus.NodeID(leader), changed, data[1], data[2]}, nil
 }
 
-// sendHeartbeats sends a heartbeat to the leader of the meta group in every interval. The reply
-// tells whether this node's view is current. The next heartbeat does not wait for the reply.
+// sendHeartbeats sends a heartbeat to the leader of the meta group in every interval, without
+// waiting for the previous reply. In each interval it also updates the circuit breakers, measures
+// the loads when due, and stops the node if its storage has failed.
 func (n *Node) sendHeartbeats() {
 	t := time.NewTicker(n.o.Interval)
 	defer t.Stop()
@@ -132,13 +133,14 @@ const loadInterval = time.Second
 // maxHeartbeatsInFlight bounds the heartbeats without a reply.
 const maxHeartbeatsInFlight = 4
 
-// sendHeartbeat sends one heartbeat and processes the reply. The view is confirmed as of the time
-// of sending, because the reply may be older than its arrival.
+// sendHeartbeat sends one heartbeat and processes the reply: it learns the leader, confirms the
+// view, or stops this node if it was declared dead. The view is confirmed as of the time of
+// sending, because the reply may be older than its arrival.
 func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 	began := time.Now()
 	var reply heartbeatReply
 	if beat.loads != nil {
-		defer func() { n.loadMeter.frameSent(to, beat.loads, reply.loads) }()
+		defer func() { n.loadMeter.frameAnswered(to, beat.loads, reply.frameStatus) }()
 	}
 	if to == n.id.Node {
 		reply = n.monitor.receive(to, beat)
@@ -158,7 +160,7 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 		n.metaLeader.Store(uint64(reply.leader))
 		return
 	}
-	switch reply.verdict {
+	switch reply.status {
 	case heartbeatDeadNode:
 		latest, cancel := context.WithTimeout(n.ctx, attemptTimeout)
 		s, err := n.Latest(latest)
@@ -171,8 +173,8 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 	case heartbeatConfirmed, heartbeatUnconfirmed:
 		n.metaLeader.Store(uint64(to))
 		n.view.recordLatestChange(reply.changed)
-		n.view.checkProgress(reply.changed)
-		if reply.verdict == heartbeatConfirmed && n.view.state.Load().Index >= reply.changed {
+		n.view.cancelStalledWatch(reply.changed)
+		if reply.status == heartbeatConfirmed && n.view.state.Load().Index >= reply.changed {
 			n.view.confirm(began)
 		}
 	}

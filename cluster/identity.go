@@ -34,7 +34,8 @@ func Owner(fs vfs.FS, dir string) (cluster uint64, node consensus.NodeID, joined
 	return id.Cluster, id.Node, id.Joined, err
 }
 
-// readIdentity returns the zero identity for a new directory.
+// readIdentity reads and validates the identity file of dir. It returns the zero identity for a new
+// directory, and an error for a format that this program does not support.
 func readIdentity(fs vfs.FS, dir string) (identity, error) {
 	var id identity
 	b, err := folder.ReadFile(fs, fs.PathJoin(dir, identityName))

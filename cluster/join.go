@@ -25,7 +25,8 @@ const joinWarnInterval = 5 * time.Second
 // is overloaded.
 const maxDetectionTime = 3 * time.Second
 
-// join asks the nodes at Options.Join in turn to let this node join, until one has an answer.
+// join asks the nodes at Options.Join in turn to let this node join, and returns its new identity.
+// It retries until one accepts or refuses it, or until ctx ends.
 func (n *Node) join(ctx context.Context) (identity, error) {
 	var warned time.Time
 	began := time.Now()
@@ -74,7 +75,7 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 	case 0:
 		self = temporaryID | consensus.NodeID(rand.Uint64())
 	}
-	end, address, err := n.o.Wire.Open(cluster, self, func(id consensus.NodeID) (string, error) {
+	tr, address, err := n.o.Wire.Open(cluster, self, func(id consensus.NodeID) (string, error) {
 		if id != member {
 			return "", fmt.Errorf("the address of node %d is unknown", id)
 		}
@@ -83,8 +84,8 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 	if err != nil {
 		return identity{}, &localError{fmt.Errorf("cluster: open the transport: %w", err)}
 	}
-	answer, err := n.requestJoin(ctx, end, cluster, member, address)
-	if err = errors.Join(err, end.Close()); err != nil {
+	answer, err := n.requestJoin(ctx, tr, cluster, member, address)
+	if err = errors.Join(err, tr.Close()); err != nil {
 		return identity{}, err
 	}
 	n.view.recordAddress(member, knownAddress{address: addr})
@@ -92,8 +93,8 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 }
 
 // requestJoin sends a Join, or a Rejoin if the node lost its folder, and copies the member's view.
-func (n *Node) requestJoin(ctx context.Context, end transport.Transport, cluster uint64, member consensus.NodeID, address string) (meta.Answer, error) {
-	former, err := n.formerID(ctx, end, member, address)
+func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster uint64, member consensus.NodeID, address string) (meta.Answer, error) {
+	former, err := n.previousNodeID(ctx, tr, member, address)
 	if err != nil {
 		return meta.Answer{}, err
 	}
@@ -101,7 +102,7 @@ func (n *Node) requestJoin(ctx context.Context, end transport.Transport, cluster
 	if former != 0 {
 		c = &meta.Rejoin{Cluster: cluster, Request: n.id.Request, Node: former, Profile: n.o.Profile}
 	}
-	b, err := end.Call(ctx, member, serviceJoin, meta.Encode(nil, c))
+	b, err := tr.Call(ctx, member, serviceJoin, meta.Encode(nil, c))
 	if err != nil {
 		return meta.Answer{}, err
 	}

@@ -25,6 +25,7 @@ type livenessMonitor struct {
 	watchedIndex uint64             // guarded by mu; index of the State whose nodes detector watches
 }
 
+// now returns the time since the monitor started, which is the detector's clock.
 func (m *livenessMonitor) now() time.Duration { return time.Since(m.started) }
 
 // run ticks once per interval until the node stops.
@@ -41,7 +42,10 @@ func (m *livenessMonitor) run() {
 	}
 }
 
-// tick keeps one detector for as long as the node leads in the same term. An expired lease does not
+// tick advances the failure detector while this node leads the meta group, and starts the probes
+// and declarations that it asks for.
+//
+// It keeps one detector for as long as the node leads in the same term. An expired lease does not
 // matter: received heartbeats stay valid, and declarations take effect only when the group commits
 // them. On an overloaded machine leases expire all the time.
 func (m *livenessMonitor) tick() {
@@ -52,7 +56,7 @@ func (m *livenessMonitor) tick() {
 	leads := ok && err == nil && st.Role == "leader"
 	if !leads || st.Term != m.term {
 		m.detector, m.term = nil, st.Term
-		m.loads.forget()
+		m.loads.reset()
 	}
 	if !leads {
 		return
@@ -80,7 +84,8 @@ func (m *livenessMonitor) tick() {
 	}
 }
 
-// watchNodes makes the detector watch the nodes in the State.
+// watchNodes makes the detector watch the other started nodes of the State, and forget removed
+// ones. m.mu must be held.
 func (m *livenessMonitor) watchNodes(state *meta.State) {
 	m.watchedIndex = state.Changed
 	for _, id := range m.detector.Watched() {
@@ -99,30 +104,31 @@ var detectorConditions = map[meta.Condition]liveness.Condition{
 	meta.Live: liveness.Alive, meta.Suspect: liveness.Suspect, meta.Dead: liveness.Dead,
 }
 
-// receive records a heartbeat and the sender's loads if this node runs the failure detector, and returns its verdict on
-// the sender. Otherwise the reply names the leader of the meta group, if one is known.
+// receive records a heartbeat and the sender's loads if this node runs the failure detector, and
+// returns the sender's status. Otherwise the reply names the leader of the meta group, if one is
+// known.
 func (m *livenessMonitor) receive(from consensus.NodeID, beat heartbeat) heartbeatReply {
 	_, confirmed := m.n.host.Lease(metaGroup) // before the state is read
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	machine, ok := m.n.metaMachine()
 	if m.detector == nil || !ok {
-		return heartbeatReply{leader: m.n.host.Leader(metaGroup).Node, verdict: heartbeatUnknownNode}
+		return heartbeatReply{leader: m.n.host.Leader(metaGroup).Node, status: heartbeatUnknownNode}
 	}
 	state := machine.State()
 	reply := heartbeatReply{changed: state.Changed}
 	if !confirmed {
-		reply.verdict = heartbeatUnconfirmed
+		reply.status = heartbeatUnconfirmed
 	}
 	if from == m.n.id.Node || m.detector.Heartbeat(from, beat.epoch, beat.lag, m.now()) {
 		if beat.loads != nil {
-			reply.loads = m.loads.apply(from, beat.epoch, beat.loads)
+			reply.frameStatus = m.loads.apply(from, beat.epoch, beat.loads)
 		}
 		return reply
 	}
-	reply.verdict = heartbeatUnknownNode
+	reply.status = heartbeatUnknownNode
 	if node, ok := state.Node(from); ok && (node.Epoch > beat.epoch || node.Epoch == beat.epoch && node.Condition == meta.Dead) {
-		reply.verdict = heartbeatDeadNode
+		reply.status = heartbeatDeadNode
 	}
 	return reply
 }
@@ -146,7 +152,8 @@ func (m *livenessMonitor) declareAll() {
 }
 
 // declare proposes a declaration of the detector. It does nothing if the node was removed
-// meanwhile.
+// meanwhile. If the outcome is unknown or the node's condition has changed, it drops the detector,
+// so that the next tick starts a new one from the State.
 func (m *livenessMonitor) declare(a liveness.Action) {
 	c := declaredConditions[a.Kind]
 	machine, ok := m.n.metaMachine()

@@ -20,12 +20,13 @@ type loadFrame struct {
 	result       map[meta.ShardID]shardLoad // loads after the frame, for the sender only
 }
 
-// nextFrame returns the loads that the leader of the meta group does not have yet, or nil if there
-// are none or a frame is in flight.
+// nextFrame returns a frame with the loads that node to, the leader of the meta group, does not
+// have yet, and marks it as in flight. It returns nil if there are none or another frame is in
+// flight.
 func (m *loadMeter) nextFrame(to consensus.NodeID) *loadFrame {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.nextFrameOf(to, m.loads)
+	return m.nextFrameOf(to, m.roundedLoads)
 }
 
 // nextFrameOf is nextFrame with another source of loads, for tests. mu must be held.
@@ -59,15 +60,16 @@ func (m *loadMeter) nextFrameOf(to consensus.NodeID, loads func() map[meta.Shard
 	return f
 }
 
-// frameSent processes the verdict on a frame.
-func (m *loadMeter) frameSent(to consensus.NodeID, f *loadFrame, verdict byte) {
+// frameAnswered records the receiver's status for a frame, and allows the next one. An applied
+// frame becomes the base of the next one; after a gap the next one has all loads.
+func (m *loadMeter) frameAnswered(to consensus.NodeID, f *loadFrame, status byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if to != m.receiver || f.from != m.confirmed {
 		return
 	}
 	m.pending = false
-	switch verdict {
+	switch status {
 	case frameApplied:
 		m.confirmed, m.confirmedLoads = f.number, f.result
 	case frameGap:
@@ -75,7 +77,7 @@ func (m *loadMeter) frameSent(to consensus.NodeID, f *loadFrame, verdict byte) {
 	}
 }
 
-// The verdict of the leader of the meta group on a loadFrame.
+// The status of a loadFrame, as reported by the leader of the meta group.
 const (
 	frameUnknown = iota // no frame, or no reply
 	frameApplied        // the loads are recorded

@@ -53,7 +53,7 @@ func TestLoadFrames(t *testing.T) {
 		}
 		require.Nil(t, m.nextFrameOf(9, loads), "a frame is in flight")
 		if r.IntN(10) == 0 {
-			m.frameSent(9, f, frameUnknown) // the frame was lost
+			m.frameAnswered(9, f, frameUnknown) // the frame was lost
 			continue
 		}
 		b := f.append(nil)
@@ -61,13 +61,13 @@ func TestLoadFrames(t *testing.T) {
 		require.NoError(t, err)
 		sent, bytes = sent+1, bytes+len(b)
 		if r.IntN(50) == 0 {
-			table.forget()
+			table.reset()
 		}
 		verdict := table.apply(5, 1, got)
 		if r.IntN(10) == 0 {
 			verdict = frameUnknown // the reply was lost
 		}
-		m.frameSent(9, f, verdict)
+		m.frameAnswered(9, f, verdict)
 		if verdict != frameApplied {
 			continue
 		}
@@ -83,7 +83,7 @@ func TestLoadFrames(t *testing.T) {
 	require.NotNil(t, m.nextFrameOf(8, loads), "another leader has no loads yet")
 	require.Zero(t, m.confirmed)
 	// Small changes are not sent.
-	m.frameSent(8, &loadFrame{number: 1, result: maps.Clone(now)}, frameApplied)
+	m.frameAnswered(8, &loadFrame{number: 1, result: maps.Clone(now)}, frameApplied)
 	for id, l := range now {
 		if l.cpu > 0 { // 0 and 1 are distinct
 			l.cpu++

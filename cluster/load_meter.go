@@ -22,6 +22,7 @@ const (
 	maxGauge  = 1000
 )
 
+// gaugeOf rounds a load to the logarithmic scale.
 func gaugeOf(v float64) gauge {
 	if v < 1 {
 		return 0
@@ -29,6 +30,7 @@ func gaugeOf(v float64) gauge {
 	return gauge(min(1+math.Round(math.Log(v)/math.Log(gaugeStep)), maxGauge))
 }
 
+// value returns the load that g represents.
 func (g gauge) value() float64 {
 	if g == 0 {
 		return 0
@@ -132,8 +134,8 @@ func (m *loadMeter) measure(now time.Time) {
 	maps.DeleteFunc(m.replicas, func(_ consensus.GroupID, r *replicaLoad) bool { return !r.fresh })
 }
 
-// loads returns the loads of the last measurement. mu must be held.
-func (m *loadMeter) loads() map[meta.ShardID]shardLoad {
+// roundedLoads returns the loads of the last measurement as gauges. mu must be held.
+func (m *loadMeter) roundedLoads() map[meta.ShardID]shardLoad {
 	list := make(map[meta.ShardID]shardLoad, len(m.replicas))
 	for id, r := range m.replicas {
 		l := shardLoad{leads: r.leads, stopped: r.stopped, cpu: gaugeOf(r.cpuPerSecond), bytes: gaugeOf(float64(r.bytes))}
@@ -145,8 +147,8 @@ func (m *loadMeter) loads() map[meta.ShardID]shardLoad {
 	return list
 }
 
-// rates returns the loads of the last measurement without rounding.
-func (m *loadMeter) rates() map[meta.ShardID]reportedLoad {
+// exactLoads returns the loads of the last measurement without rounding.
+func (m *loadMeter) exactLoads() map[meta.ShardID]reportedLoad {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	list := make(map[meta.ShardID]reportedLoad, len(m.replicas))

@@ -32,7 +32,7 @@ type reportedLoad struct {
 // loadReport returns the report of this node.
 func (n *Node) loadReport() loadReport {
 	var r loadReport
-	rates := n.loadMeter.rates()
+	rates := n.loadMeter.exactLoads()
 	for id, replica := range n.lostReplicas() { // the loadMeter has them only after its first measurement
 		if _, ok := rates[meta.ShardID(id)]; !ok {
 			rates[meta.ShardID(id)] = reportedLoad{Stopped: replica}

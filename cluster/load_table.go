@@ -22,7 +22,8 @@ type nodeLoads struct {
 	shards        map[meta.ShardID]shardLoad
 }
 
-// apply applies a frame and returns the verdict on it.
+// apply applies a frame to the loads of a node. It returns frameApplied, or frameGap if the frame
+// does not follow the last one.
 func (t *loadTable) apply(from consensus.NodeID, epoch uint64, f *loadFrame) byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,15 +46,15 @@ func (t *loadTable) apply(from consensus.NodeID, epoch uint64, f *loadFrame) byt
 	return frameApplied
 }
 
-// forget clears the table when the node no longer leads the meta group.
-func (t *loadTable) forget() {
+// reset clears the table when the node no longer leads the meta group.
+func (t *loadTable) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	clear(t.nodes)
 }
 
-// stopped reports whether a replica has stopped after an error.
-func (t *loadTable) stopped(id meta.ShardID, m consensus.Member) bool {
+// isStopped reports whether a replica has stopped after an error.
+func (t *loadTable) isStopped(id meta.ShardID, m consensus.Member) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	at, ok := t.nodes[m.Node]
@@ -89,7 +90,8 @@ func (t *loadTable) isComplete(s *meta.State) bool {
 	return led >= len(s.Shards())*9/10
 }
 
-// addTo adds loads and leaders to the input of a plan.
+// addTo sets the load, leader and main client of each shard in the input of a plan. It zeroes a
+// kind of load whose mean per node is too low to justify a move.
 func (t *loadTable) addTo(p *placement.State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +119,8 @@ func (t *loadTable) addTo(p *placement.State) {
 	}
 }
 
-// loadOf returns the load of a shard with replicas on the given nodes. mu must be held.
+// loadOf returns the leader, the main client's node and the load of a shard with replicas on the
+// given nodes. mu must be held.
 func (t *loadTable) loadOf(id meta.ShardID, on []placement.NodeID) (leader, near placement.NodeID, l placement.Load) {
 	followers := 0
 	for _, at := range on {

@@ -66,7 +66,7 @@ func NewLocal(ctx context.Context, nodes int, o LocalOptions) (*Local, error) {
 		l.sim = &Sim{Network: l.network}
 	}
 	for range nodes {
-		l.grow()
+		l.addSlot()
 	}
 	if err := l.boot(ctx); err != nil {
 		return nil, errors.Join(err, l.Close())
@@ -124,7 +124,7 @@ func kvStores(fs vfs.FS, dir string) (shard.Stores, error) {
 
 // Add starts another node.
 func (l *Local) Add(ctx context.Context) error {
-	l.grow()
+	l.addSlot()
 	if err := l.Start(ctx, len(l.nodes)); err != nil {
 		l.nodes = l.nodes[:len(l.nodes)-1]
 		l.fs, l.dirs = l.fs[:len(l.nodes)], l.dirs[:len(l.nodes)]
@@ -144,8 +144,8 @@ func (l *Local) Drop() error {
 	return err
 }
 
-// grow adds an entry for another node.
-func (l *Local) grow() {
+// addSlot adds the file system and directory of another node, without starting it.
+func (l *Local) addSlot() {
 	fs, dir := vfs.FS(nil), ""
 	if l.o.FS != nil {
 		fs, dir = l.o.FS(len(l.nodes) + 1)

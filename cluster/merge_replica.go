@@ -22,8 +22,9 @@ func (n *Node) removeMergedReplica(g consensus.GroupID) bool {
 }
 
 // isNeededByMerge reports whether the replica of a frozen shard must stay because the left
-// neighbour's replica has yet to copy its data, or might copy it again after a crash. The frozen
-// shard's own header names that neighbour, which may have been split or moved since.
+// neighbour's replica has yet to copy its data, or might copy it again after a crash. To rule out
+// the latter it flushes the neighbour's header. The frozen shard's own header names that neighbour,
+// which may have been split or moved since.
 func (n *Node) isNeededByMerge(g consensus.GroupID) bool {
 	r, err := n.Replica(meta.ShardID(g))
 	if err != nil {

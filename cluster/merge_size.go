@@ -22,8 +22,9 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("cluster: shard %d is too large to merge: at least %[3]d bytes on node %[2]d, expected at most %[4]d", e.Shard, e.Node, e.Bytes, e.Limit)
 }
 
-// checkMergeSize asks the replicas of a shard whether it is small enough for a merge. Replicas that
-// do not answer in time are asked again before and after the shard is frozen.
+// checkMergeSize asks the replicas of a shard whether it is small enough for a merge, and returns a
+// *TooLargeError if one says no. It ignores replicas that do not answer in time: they are asked
+// again before and after the shard is frozen.
 func (n *Node) checkMergeSize(ctx context.Context, timeout time.Duration, sh *meta.Shard) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -22,15 +22,15 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 	case !ok, leftHeader.Carried >= m.ID: // done; the meta group has recorded that or soon will
 		return moveStep{done: true}
 	case left.Status.Joint:
-		return waitFor("joint configuration")
+		return waitStep("joint configuration")
 	}
-	abandoned := leftHeader.Over >= m.ID || hasLostMember(state, left)
+	abandoned := leftHeader.Over >= m.ID || hasLostVoter(state, left)
 	right, err := r.requestLeader(ctx, shardRequest{Shard: m.Other})
 	switch {
 	case err != nil && abandoned && r.fenceLeft(ctx, m, leftHeader):
 		return moveStep{done: true} // the right shard's next leader will thaw it
 	case err != nil:
-		return waitFor("the right shard has a leader")
+		return waitStep("the right shard has a leader")
 	}
 	_, moving := state.Move(m.Other)
 	colocated := sameNodes(left.Status.Voters, right.Status.Voters) && len(left.Status.Learners)+len(right.Status.Learners) == 0
@@ -38,13 +38,13 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 	case rightHeader.Over >= m.ID: // the merge was given up
 		return moveStep{done: true}
 	case rightHeader.Frozen != 0 && rightHeader.By != m.ID:
-		return waitFor("the right shard is thawed after an earlier merge")
-	case abandoned || colocated && hasLostMember(state, right) || !colocated && rightHeader.Frozen != 0:
+		return waitStep("the right shard is thawed after an earlier merge")
+	case abandoned || colocated && hasLostVoter(state, right) || !colocated && rightHeader.Frozen != 0:
 		return r.abandonMerge(ctx, m, leftHeader, rightHeader)
 	case !colocated:
 		return r.colocate(state, m)
 	case moving:
-		return waitFor("the move of the right shard's replica ends")
+		return waitStep("the move of the right shard's replica ends")
 	}
 	return r.nextSubsumeStep(ctx, m, left, right)
 }
@@ -58,27 +58,27 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 		return reply.Header != nil
 	}
 	switch rightHeader := right.Header; {
-	case rightHeader.Frozen == 0 && !r.allVoters(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, func(reply shardReply) bool { return reply.Status != nil }):
-		return waitFor("all replicas of the right shard are reachable")
-	case rightHeader.Frozen == 0 && !r.allVoters(ctx, flushTimeout, right, shardRequest{Flush: true}, isFlushed):
+	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, attemptTimeout, right, shardRequest{StatusOnly: true}, func(reply shardReply) bool { return reply.Status != nil }):
+		return waitStep("all replicas of the right shard are reachable")
+	case rightHeader.Frozen == 0 && !r.allVotersAccept(ctx, flushTimeout, right, shardRequest{Flush: true}, isFlushed):
 		// Flush while the shard still accepts writes, so that little is left to flush while it is
 		// frozen.
-		return waitFor("all replicas of the right shard are durable")
+		return waitStep("all replicas of the right shard are durable")
 	case rightHeader.Frozen == 0 && tooLarge == nil:
 		return moveStep{request: shardRequest{Shard: m.Other, Control: &shard.Control{
 			Kind: shard.Freeze, Generation: rightHeader.Generation, Move: m.ID, Other: m.Shard,
 		}}}
-	case tooLarge == nil && !r.allVoters(ctx, shardRequestTimeout, right, shardRequest{Flush: true}, func(reply shardReply) bool {
+	case tooLarge == nil && !r.allVotersAccept(ctx, shardRequestTimeout, right, shardRequest{Flush: true}, func(reply shardReply) bool {
 		return isFlushed(reply) && reply.Header.Frozen != 0 && reply.Header.Generation == rightHeader.Generation
 	}):
-		return waitFor("all replicas of the right shard are frozen")
+		return waitStep("all replicas of the right shard are frozen")
 	case tooLarge != nil: // large before, or because of the last commands before the freeze
 		r.n.logger.Warn("cluster: merge given up: the shard is too large", "move", m.String(), "err", tooLarge)
 		return r.abandonMerge(ctx, m, left.Header, rightHeader)
 	}
 	// The members must not have changed during the checks.
 	if current, err := r.requestLeader(ctx, shardRequest{Shard: m.Other}); err != nil || current.Status.ConfigIndex != right.Status.ConfigIndex {
-		return waitFor("the members of the right shard stop changing")
+		return waitStep("the members of the right shard stop changing")
 	}
 	return moveStep{request: shardRequest{Shard: m.Shard, Control: &shard.Control{
 		Kind: shard.Subsume, Generation: left.Header.Generation, Move: m.ID, Other: m.Other, Span: right.Header.Span, Right: right.Header.Right,
@@ -86,17 +86,18 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 	}}}
 }
 
-// abandonMerge gives up a merge. The Fence in the left shard comes first, so that no other node can
-// still carry the merge out when the right shard is thawed.
+// abandonMerge gives up a merge: it fences the left shard and returns the step that thaws the right
+// one. The Fence comes first, so that no other node can still carry the merge out when the right
+// shard is thawed.
 func (r *rebalancer) abandonMerge(ctx context.Context, m *meta.Move, left, right *shard.Header) moveStep {
 	if !r.fenceLeft(ctx, m, left) {
-		return waitFor("the left shard is fenced")
+		return waitStep("the left shard is fenced")
 	}
 	return moveStep{request: shardRequest{Shard: m.Other, Control: newThaw(right, m.ID)}}
 }
 
-// hasLostMember reports whether a voter is on a node that is dead, draining or removed.
-func hasLostMember(state *meta.State, reply shardReply) bool {
+// hasLostVoter reports whether a voter is on a node that is dead, draining or removed.
+func hasLostVoter(state *meta.State, reply shardReply) bool {
 	for _, m := range reply.Status.Voters {
 		if node, ok := state.Node(m.Node); !ok || node.Condition == meta.Dead || node.Draining {
 			return true
@@ -105,20 +106,21 @@ func hasLostMember(state *meta.State, reply shardReply) bool {
 	return false
 }
 
-// colocate moves a replica of the right shard to a node of the left one.
+// colocate proposes the next move of a replica of the right shard towards the nodes of the left
+// one. The step that it returns always waits.
 func (r *rebalancer) colocate(state *meta.State, m *meta.Move) moveStep {
 	if _, moving := state.Move(m.Other); moving {
-		return waitFor("a replica of the right shard has moved")
+		return waitStep("a replica of the right shard has moved")
 	}
 	left, ok := state.Shard(m.Shard)
 	right, known := state.Shard(m.Other)
 	if !ok || !known {
-		return waitFor("both shards are recorded")
+		return waitStep("both shards are recorded")
 	}
 	if b, ok := nextColocatingMove(left, right); ok {
 		r.propose(b)
 	}
-	return waitFor("the replicas of both are on the same nodes")
+	return waitStep("the replicas of both are on the same nodes")
 }
 
 // nextColocatingMove returns the next move of r's members towards the nodes of l's. It returns
@@ -178,9 +180,9 @@ func newThaw(h *shard.Header, move uint64) *shard.Control {
 	return &shard.Control{Kind: shard.Thaw, Generation: h.Generation, Move: move}
 }
 
-// allVoters sends a request to every voter of a shard and reports whether accept is true for all
-// replies.
-func (r *rebalancer) allVoters(ctx context.Context, timeout time.Duration, reply shardReply, request shardRequest, accept func(shardReply) bool) bool {
+// allVotersAccept sends a request to every voter that reply lists, one after the other, and reports
+// whether accept is true for all their replies.
+func (r *rebalancer) allVotersAccept(ctx context.Context, timeout time.Duration, reply shardReply, request shardRequest, accept func(shardReply) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request.Shard = meta.ShardID(reply.Status.Group)

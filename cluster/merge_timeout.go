@@ -12,7 +12,7 @@ import (
 // maxFreezeTime is how long a shard stays frozen before its leader gives the merge up.
 const maxFreezeTime = 5 * time.Second
 
-// abandonExpiredMerges gives up merges that take too long.
+// abandonExpiredMerges calls thawExpired periodically until the node stops.
 func (n *Node) abandonExpiredMerges() {
 	t := time.NewTicker(maxFreezeTime / 5)
 	defer t.Stop()
@@ -51,7 +51,8 @@ func (n *Node) thawExpired(since map[meta.ShardID]time.Time) {
 	maps.DeleteFunc(since, func(id meta.ShardID, _ time.Time) bool { return !frozen[id] })
 }
 
-// thawShard gives up the merge of a shard that this node leads, unless it was carried out.
+// thawShard gives up the merge of a frozen shard that this node leads: it fences the left neighbour
+// and thaws the shard. It does nothing if the merge was carried out.
 func (n *Node) thawShard(r *Replica) error {
 	ctx, cancel := context.WithTimeout(n.ctx, shardRequestTimeout)
 	defer cancel()

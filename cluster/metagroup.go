@@ -32,8 +32,8 @@ func (n *Node) metaMachine() (*meta.Machine, bool) {
 	return m, ok && m.State().Cluster != 0 // else the replica is still empty
 }
 
-// metaGroupTarget returns the node to ask for the meta group: its leader if known, else another
-// candidate for each i.
+// metaGroupTarget returns the node to ask for the meta group: its leader if known, else a candidate
+// that changes with i, the number of the attempt. It returns false if it knows no node.
 func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
 	if m := n.host.Leader(metaGroup); m.Node != 0 {
 		return m.Node, true

@@ -31,21 +31,21 @@ const (
 // have been applied, else consensus.ErrRejected.
 func (n *Node) Propose(ctx context.Context, c meta.Command) (meta.Answer, error) {
 	data, service := meta.Encode(nil, c), proposeService(meta.RequiredFormat(c))
-	outcome := consensus.ErrRejected
+	errKind := consensus.ErrRejected
 	var last error
 	for i, delay := 0, time.Millisecond; ; i++ {
-		var verdict byte
+		var outcome byte
 		var answer []byte
 		to, ok := n.metaGroupTarget(i)
 		switch {
 		case !ok:
-			verdict, last = outcomeRejected, errors.New("no member of the meta group is known")
+			outcome, last = outcomeRejected, errors.New("no member of the meta group is known")
 		case to == n.id.Node:
-			verdict, answer = n.proposeLocally(ctx, data)
+			outcome, answer = n.proposeLocally(ctx, data)
 		default:
-			verdict, answer, last = n.proposeTo(ctx, to, service, data)
+			outcome, answer, last = n.proposeTo(ctx, to, service, data)
 		}
-		switch verdict {
+		switch outcome {
 		case outcomeAnswered:
 			n.metaLeader.Store(uint64(to))
 			a, err := meta.ParseAnswer(answer)
@@ -60,14 +60,14 @@ func (n *Node) Propose(ctx context.Context, c meta.Command) (meta.Answer, error)
 				continue
 			}
 		case outcomeUnknown:
-			outcome = consensus.ErrUnknown
+			errKind = consensus.ErrUnknown
 			fallthrough
 		default:
 			n.metaLeader.CompareAndSwap(uint64(to), 0)
 		}
 		sleep(ctx, delay)
 		if delay = min(2*delay, 50*time.Millisecond); ctx.Err() != nil || n.ctx.Err() != nil {
-			return meta.Answer{}, fmt.Errorf("cluster: node %d: %T: %w: %w", n.id.Node, c, outcome, errors.Join(context.Cause(ctx), n.ctx.Err(), last))
+			return meta.Answer{}, fmt.Errorf("cluster: node %d: %T: %w: %w", n.id.Node, c, errKind, errors.Join(context.Cause(ctx), n.ctx.Err(), last))
 		}
 	}
 }
@@ -100,7 +100,8 @@ func (n *Node) proposeLocally(ctx context.Context, data []byte) (byte, []byte) {
 	return outcomeUnknown, nil
 }
 
-// proposeTo sends an encoded command to another node.
+// proposeTo proposes an encoded command through another node, and returns the outcome and the bytes
+// that follow it.
 func (n *Node) proposeTo(ctx context.Context, to consensus.NodeID, service string, data []byte) (byte, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -125,8 +126,8 @@ func isNotSent(err error) bool {
 }
 
 func (n *Node) servePropose(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	verdict, answer := n.proposeLocally(ctx, req)
-	return append([]byte{verdict}, answer...), nil
+	outcome, answer := n.proposeLocally(ctx, req)
+	return append([]byte{outcome}, answer...), nil
 }
 
 // proposeService returns the name of the service for commands of a format. Nodes whose program does

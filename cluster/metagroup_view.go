@@ -94,10 +94,10 @@ func (v *clusterView) recordLatestChange(changed uint64) {
 	}
 }
 
-// checkProgress is called with the latest change that a heartbeat reply reported. If a change that
-// an earlier reply reported is still missing, the node that was asked for changes does not answer,
-// and the request is cancelled.
-func (v *clusterView) checkProgress(changed uint64) {
+// cancelStalledWatch cancels the running watch request if the view still lacks a change that an
+// earlier heartbeat reply reported: the node that was asked for changes does not answer. changed is
+// the latest change that the current reply reports.
+func (v *clusterView) cancelStalledWatch(changed uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
@@ -111,7 +111,7 @@ func (v *clusterView) checkProgress(changed uint64) {
 	}
 }
 
-// advance replaces the state by a later one.
+// advance replaces the state by s, unless s is older, and wakes those that wait for a change.
 func (v *clusterView) advance(s *meta.State) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -23,7 +23,8 @@ const (
 )
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
-// another node.
+// another node, and saves it at most once a second. It stops the node if that was removed or
+// superseded.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
 	var savedIndex uint64 // index of the last stored view
@@ -71,7 +72,8 @@ func (n *Node) followLocalReplica(m *meta.Machine) error {
 	return nil
 }
 
-// followOtherNode asks another node for the changes since the current state.
+// followOtherNode asks another node for the changes since the view, waits for them, and applies
+// them. i, the number of the attempt, selects the node.
 func (n *Node) followOtherNode(i int) error {
 	to, ok := n.metaGroupTarget(i)
 	if !ok || to == n.id.Node {

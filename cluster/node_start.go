@@ -50,7 +50,8 @@ func (o *Options) checkCluster(ctx context.Context, id identity) error {
 	return nil
 }
 
-// startUp acquires an identity if the node has none, and starts all its background tasks.
+// startUp acquires an identity if the node has none, starts the Host, creates the meta group of a
+// new cluster, and starts the services and background tasks.
 func (n *Node) startUp(ctx context.Context) error {
 	if n.id.Request == 0 {
 		n.id.Request = rand.Uint64() | 1 // identifies the node until it has an id
@@ -204,7 +205,8 @@ func (n *Node) registerServices() {
 	}
 }
 
-// registerStart records this start in the meta group, after creating the cluster if necessary.
+// registerStart records this start in the meta group, after creating the cluster if necessary, and
+// closes n.joined. If the group refuses the start, it stops the node.
 func (n *Node) registerStart() {
 	commands := []meta.Command{&meta.Start{
 		Cluster: n.id.Cluster, Node: n.id.Node, Epoch: n.host.Epoch(), Nonce: rand.Uint64(), Address: n.address, Profile: n.o.Profile,

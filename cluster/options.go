@@ -48,7 +48,7 @@ type Options struct {
 	Disk *raftlog.Disk
 	Log  raftlog.Options
 	// Consensus changes the options of the node's Host, except those that this package sets: Node,
-	// Log, Net, Pool, Machine, Events, Admit and Frames.
+	// MinEpoch, Log, Net, Pool, Machine, Format, Events, Admit and Frames.
 	Consensus func(*consensus.Options)
 
 	// Interval is the time between heartbeats to the leader of the meta group. Default: 50 ms.

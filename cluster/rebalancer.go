@@ -76,7 +76,8 @@ func (r *rebalancer) stopMoves() {
 	}
 }
 
-// runOnce makes a plan, begins its moves, and continues all moves under way.
+// runOnce runs one round: it resizes the meta group, makes a plan and begins its moves, continues
+// all moves under way, and promotes waiting learners.
 func (r *rebalancer) runOnce() {
 	m, ok := r.n.metaMachine()
 	if !ok {
@@ -88,7 +89,7 @@ func (r *rebalancer) runOnce() {
 	}
 	r.logUpgrade(state)
 	r.resizeMetaGroup(state)
-	r.plan(state)
+	r.planMoves(state)
 	state = m.State()
 	for _, move := range state.Moves() {
 		r.startMove(move)
@@ -132,8 +133,9 @@ func (r *rebalancer) propose(c meta.Command) {
 	}
 }
 
-// plan begins the moves that the State requires.
-func (r *rebalancer) plan(state *meta.State) {
+// planMoves runs the placement planner and begins its moves and leadership transfers, and the
+// removal of stopped replicas.
+func (r *rebalancer) planMoves(state *meta.State) {
 	p := placementOf(state)
 	p.Shards = slices.DeleteFunc(p.Shards, func(at placement.Shard) bool {
 		sh, _ := state.Shard(meta.ShardID(at.ID))
@@ -146,7 +148,7 @@ func (r *rebalancer) plan(state *meta.State) {
 		return
 	}
 	var work sync.WaitGroup
-	for _, m := range r.stoppedReplicas(state) {
+	for _, m := range r.removalsOfStoppedReplicas(state) {
 		work.Go(func() { r.propose(m) })
 	}
 	for _, m := range result.Moves {
@@ -166,15 +168,15 @@ func (r *rebalancer) plan(state *meta.State) {
 	work.Wait()
 }
 
-// stoppedReplicas returns moves that remove the replicas that stopped after an error. The next plan
+// removalsOfStoppedReplicas returns moves that remove the replicas that stopped after an error. The next plan
 // replaces them, perhaps on the same node.
-func (r *rebalancer) stoppedReplicas(state *meta.State) (list []*meta.Begin) {
+func (r *rebalancer) removalsOfStoppedReplicas(state *meta.State) (list []*meta.Begin) {
 	for _, sh := range state.Shards() {
 		if _, moving := state.Move(sh.ID); moving || len(sh.Members) < 2 || changesSpan(state, sh) {
 			continue
 		}
 		for _, m := range sh.Members {
-			if r.n.monitor.loads.stopped(sh.ID, m.Member) {
+			if r.n.monitor.loads.isStopped(sh.ID, m.Member) {
 				list = append(list, &meta.Begin{Shard: sh.ID, Kind: meta.MoveRemove, From: m.Node, Why: "stopped after an error"})
 				break
 			}

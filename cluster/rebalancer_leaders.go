@@ -58,7 +58,9 @@ func (r *rebalancer) addLoads(state *meta.State, p *placement.State) {
 	}
 }
 
-// transferLeader transfers the leadership of a shard.
+// transferLeader asks the leader of a shard, in the background, to transfer its leadership, and
+// records the transfer for later plans. It skips the meta group and a shard with a transfer under
+// way.
 func (r *rebalancer) transferLeader(m placement.Move) {
 	id := meta.ShardID(m.Shard)
 	r.mu.Lock()

@@ -7,8 +7,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// attainableReplicas returns how many replicas a shard can have, up to the number that it should have. A shard whose span
-// changes gets no more.
+// attainableReplicas returns how many replicas a shard can have: the number that it wants, or the
+// number of eligible nodes if that is less. It returns 0 for a shard that is being split or merged,
+// which gets no more replicas.
 func attainableReplicas(state *meta.State, id meta.ShardID) int {
 	sh, ok := state.Shard(id)
 	if !ok || changesSpan(state, sh) {
@@ -24,8 +25,9 @@ func attainableReplicas(state *meta.State, id meta.ShardID) int {
 	return min(sh.Want, nodes)
 }
 
-// promoteLearners promotes the replicas that were to get a vote together with the next one, if there is none to come: its node
-// has died or left, or the shard is being merged. No move of such a shard is under way.
+// promoteLearners starts to promote learners that were kept waiting for another replica, so that
+// the number of voters stays odd, if that replica will not come: its node has died or left, or the
+// shard is being split or merged. It skips shards with a replica move under way.
 func (r *rebalancer) promoteLearners(state *meta.State) {
 	for _, sh := range state.Shards() {
 		learners := 0
@@ -35,7 +37,7 @@ func (r *rebalancer) promoteLearners(state *meta.State) {
 			}
 		}
 		m, moving := state.Move(sh.ID)
-		if moving && m.Kind != meta.MoveMerge && m.Kind != meta.MoveSplit || promotable(len(sh.Members)-learners, learners, attainableReplicas(state, sh.ID)) == 0 {
+		if moving && m.Kind != meta.MoveMerge && m.Kind != meta.MoveSplit || promotableLearners(len(sh.Members)-learners, learners, attainableReplicas(state, sh.ID)) == 0 {
 			continue
 		}
 		r.mu.Lock()
@@ -54,7 +56,8 @@ func (r *rebalancer) promoteLearners(state *meta.State) {
 	}
 }
 
-// promoteLearnersOf makes one attempt. The next round makes another one if learners are left.
+// promoteLearnersOf makes one attempt to promote the learners of a shard that have caught up. The
+// next round makes another one if learners are left.
 func (r *rebalancer) promoteLearnersOf(id meta.ShardID) {
 	before, err := r.requestLeader(r.n.ctx, shardRequest{Shard: id})
 	if err != nil {
@@ -65,7 +68,7 @@ func (r *rebalancer) promoteLearnersOf(id meta.ShardID) {
 		return
 	}
 	state := r.moveState(&meta.Move{Shard: id}, *now.Status, before.Status.Commit)
-	step := state.addVoters(consensus.NodeID(0))
+	step := state.promotionStep(consensus.NodeID(0))
 	if step.request.Shard == 0 {
 		return
 	}

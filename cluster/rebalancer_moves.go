@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// startMove carries out a move in the background, unless that is being done.
+// startMove carries out a move in the background, unless this rebalancer already runs it.
 func (r *rebalancer) startMove(m *meta.Move) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,7 +58,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 			next = nextReplicaStep(m, r.moveState(m, *reply.Status, lastCommit))
 			lastCommit = reply.Status.Commit
 			if next.addsReplica() && !r.replicaExists(ctx, m) {
-				next = waitFor("the node creates its replica")
+				next = waitStep("the node creates its replica")
 				if missingSince.IsZero() {
 					missingSince = time.Now()
 				}
@@ -120,7 +120,7 @@ func (r *rebalancer) moveState(m *meta.Move, st consensus.Status, committedBefor
 	state := r.n.view.state.Load()
 	moveState := replicaMoveState{status: st, committedBefore: committedBefore, attainable: attainableReplicas(state, m.Shard), isLive: func(member consensus.Member) bool {
 		n, ok := state.Node(member.Node)
-		return ok && n.Condition == meta.Live && !r.n.monitor.loads.stopped(m.Shard, member)
+		return ok && n.Condition == meta.Live && !r.n.monitor.loads.isStopped(m.Shard, member)
 	}}
 	if to, ok := state.Node(m.To); m.To != 0 && (!ok || to.Condition == meta.Dead || to.Draining) {
 		moveState.abandoned = true

@@ -19,7 +19,8 @@ func (step *moveStep) addsReplica() bool {
 	return len(step.request.Steps) > 0 && step.request.Steps[0].Kind == consensus.AddLearner
 }
 
-func waitFor(why string) moveStep { return moveStep{why: why} }
+// waitStep returns a step that does nothing yet. why names what the move waits for.
+func waitStep(why string) moveStep { return moveStep{why: why} }
 
 // A replicaMoveState is what the next step of a replica move depends on.
 type replicaMoveState struct {
@@ -34,11 +35,11 @@ type replicaMoveState struct {
 	abandoned bool
 }
 
-func (state *replicaMoveState) voter(n consensus.NodeID) (consensus.Member, bool) {
+func (state *replicaMoveState) voterOn(n consensus.NodeID) (consensus.Member, bool) {
 	return memberOn(state.status.Voters, n)
 }
 
-func (state *replicaMoveState) learner(n consensus.NodeID) (consensus.Member, bool) {
+func (state *replicaMoveState) learnerOn(n consensus.NodeID) (consensus.Member, bool) {
 	return memberOn(state.status.Learners, n)
 }
 
@@ -59,85 +60,91 @@ func memberOn(list []consensus.Member, n consensus.NodeID) (consensus.Member, bo
 // majority.
 func nextReplicaStep(m *meta.Move, state replicaMoveState) moveStep {
 	if state.status.Joint {
-		return waitFor("joint configuration")
+		return waitStep("joint configuration")
 	}
 	if m.Kind == meta.MoveRemove {
-		return state.removeReplica(m.From)
+		return state.removalStep(m.From)
 	}
-	if _, votes := state.voter(m.To); votes {
+	if _, votes := state.voterOn(m.To); votes {
 		if m.Kind == meta.MoveSwap {
-			return state.removeReplica(m.From)
+			return state.removalStep(m.From)
 		}
 		return moveStep{done: true}
 	}
-	learner, learns := state.learner(m.To)
+	learner, learns := state.learnerOn(m.To)
 	switch {
 	case state.abandoned && learns:
-		return state.changeMember(consensus.Remove, learner)
+		return state.memberChangeStep(consensus.Remove, learner)
 	case state.abandoned, !learns && state.status.Highest >= m.Replica: // Highest: an earlier attempt added the replica and removed it again
 		return moveStep{done: true}
 	case !learns:
-		return state.changeMember(consensus.AddLearner, consensus.Member{Replica: m.Replica, Node: m.To})
+		return state.memberChangeStep(consensus.AddLearner, consensus.Member{Replica: m.Replica, Node: m.To})
 	case !state.hasCaughtUp(learner):
-		return waitFor("the new replica catches up")
+		return waitStep("the new replica catches up")
 	}
-	old, votes := state.voter(m.From)
+	old, votes := state.voterOn(m.From)
 	if !votes {
-		return state.addVoters(m.From)
+		return state.promotionStep(m.From)
 	}
 	steps := []consensus.ChangeStep{{Kind: consensus.Promote, Member: learner}}
 	if len(state.status.Voters) > 1 { // a leader that is demoted first transfers its leadership, which requires another voter
 		steps = append(steps, consensus.ChangeStep{Kind: consensus.Demote, Member: old})
 	}
-	return state.keepQuorum(steps)
+	return state.stepIfQuorumRemains(steps)
 }
 
+// hasCaughtUp reports whether a learner is live and has all entries that were committed at the
+// previous check.
 func (state *replicaMoveState) hasCaughtUp(learner consensus.Member) bool {
 	return state.committedBefore > 0 && state.status.Match[learner.Replica] >= state.committedBefore && state.isLive(learner)
 }
 
-// addVoters promotes the learners that have caught up, or else removes the learner on a node that is being replaced.
-func (state *replicaMoveState) addVoters(replaced consensus.NodeID) moveStep {
+// promotionStep returns the step that promotes the learners that have caught up, or else the one
+// that removes the replica on the node that is being replaced.
+func (state *replicaMoveState) promotionStep(replaced consensus.NodeID) moveStep {
 	var steps []consensus.ChangeStep
 	for _, l := range state.status.Learners {
 		if l.Node != replaced && state.hasCaughtUp(l) {
 			steps = append(steps, consensus.ChangeStep{Kind: consensus.Promote, Member: l})
 		}
 	}
-	steps = steps[:promotable(len(state.status.Voters), len(steps), state.attainable)]
+	steps = steps[:promotableLearners(len(state.status.Voters), len(steps), state.attainable)]
 	if len(steps) == 0 {
-		return state.removeReplica(replaced)
+		return state.removalStep(replaced)
 	}
-	return state.keepQuorum(steps)
+	return state.stepIfQuorumRemains(steps)
 }
 
-// promotable returns how many learners become voters. An even number of voters survives no more failures than one voter less,
-// and any of them can be the failure: of two voters, both must run. So the number stays odd while another replica is to come.
-func promotable(voters, learners, attainable int) int {
+// promotableLearners returns how many learners become voters. An even number of voters survives no
+// more failures than one voter less, and any of them can be the failure: of two voters, both must
+// run. So the number stays odd while another replica is to come.
+func promotableLearners(voters, learners, attainable int) int {
 	if all := voters + learners; learners > 0 && all%2 == 0 && all < attainable {
 		return learners - 1
 	}
 	return learners
 }
 
-// removeReplica demotes the replica on a node if it votes, and then removes it.
-func (state *replicaMoveState) removeReplica(n consensus.NodeID) moveStep {
-	if m, votes := state.voter(n); votes {
-		return state.changeMember(consensus.Demote, m)
+// removalStep returns the next step to remove the replica on a node: it demotes a voter, removes a
+// learner, and is done if there is neither.
+func (state *replicaMoveState) removalStep(n consensus.NodeID) moveStep {
+	if m, votes := state.voterOn(n); votes {
+		return state.memberChangeStep(consensus.Demote, m)
 	}
-	if m, learns := state.learner(n); learns {
-		return state.changeMember(consensus.Remove, m)
+	if m, learns := state.learnerOn(n); learns {
+		return state.memberChangeStep(consensus.Remove, m)
 	}
 	return moveStep{done: true}
 }
 
-func (state *replicaMoveState) changeMember(kind consensus.ChangeKind, m consensus.Member) moveStep {
-	return state.keepQuorum([]consensus.ChangeStep{{Kind: kind, Member: m}})
+// memberChangeStep returns the step that changes one member, see stepIfQuorumRemains.
+func (state *replicaMoveState) memberChangeStep(kind consensus.ChangeKind, m consensus.Member) moveStep {
+	return state.stepIfQuorumRemains([]consensus.ChangeStep{{Kind: kind, Member: m}})
 }
 
-// keepQuorum returns the change if a majority of the voters is live afterwards. Without a majority
-// now, no change could commit anyway.
-func (state *replicaMoveState) keepQuorum(steps []consensus.ChangeStep) moveStep {
+// stepIfQuorumRemains returns the step that makes the membership change if a majority of the voters
+// is live afterwards, else one that waits. Without a majority now, no change could commit anyway.
+func (state *replicaMoveState) stepIfQuorumRemains(steps []consensus.ChangeStep) moveStep {
 	voters := slices.Clone(state.status.Voters)
 	for _, c := range steps {
 		switch c.Kind {
@@ -154,7 +161,7 @@ func (state *replicaMoveState) keepQuorum(steps []consensus.ChangeStep) moveStep
 		}
 	}
 	if live <= len(voters)/2 {
-		return waitFor("too few voters would live")
+		return waitStep("too few voters would live")
 	}
 	return moveStep{request: shardRequest{Shard: meta.ShardID(state.status.Group), Steps: steps}}
 }

@@ -69,10 +69,10 @@ func newLostFolder(s *meta.State, id consensus.NodeID) *lostFolder {
 	return l
 }
 
-// hasReplica reports whether the node's replica of a shard was lost. If the shard was split off
+// includesReplica reports whether the node's replica of a shard was lost. If the shard was split off
 // later, its id limit is that of its parent, because the folder may have been lost after the split
 // was applied.
-func (l *lostFolder) hasReplica(sh *meta.Shard, id consensus.ReplicaID) bool {
+func (l *lostFolder) includesReplica(sh *meta.Shard, id consensus.ReplicaID) bool {
 	highest, ok := l.Replicas[sh.ID]
 	if !ok {
 		highest = l.Replicas[sh.Parent]
@@ -100,16 +100,18 @@ func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	}
 	list := map[consensus.GroupID]consensus.ReplicaID{}
 	for _, sh := range n.view.state.Load().Shards() {
-		if m, ok := sh.On(n.id.Node); ok && n.lost.hasReplica(sh, m.Replica) {
+		if m, ok := sh.On(n.id.Node); ok && n.lost.includesReplica(sh, m.Replica) {
 			list[consensus.GroupID(sh.ID)] = m.Replica
 		}
 	}
 	return list
 }
 
-// formerID returns the id that the node had before it lost its folder, 0 for a new node.
-func (n *Node) formerID(ctx context.Context, end transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
-	b, err := end.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
+// previousNodeID asks member for the cluster's state, and returns the id that this node had before
+// it lost its folder: that of a node with its certificate's id or its address. It returns 0 for a
+// new node.
+func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
+	b, err := tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
 	if err != nil {
 		return 0, err
 	}

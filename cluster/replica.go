@@ -111,7 +111,8 @@ func (r *Replica) countOperation(client consensus.NodeID) {
 	r.n.ops.Add(1)
 }
 
-// proposeControl proposes a change of the shard's header and returns the new header.
+// proposeControl proposes a change of the shard's header and returns the new header. Before a split
+// it blocks reads of the keys that move, until the split is applied or rejected.
 func (n *Node) proposeControl(ctx context.Context, g consensus.GroupID, c *shard.Control) (*shard.Header, error) {
 	r, err := n.Replica(meta.ShardID(g))
 	if err != nil {

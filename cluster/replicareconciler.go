@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// retryDelay is the delay before a failed step is repeated, reportInterval how often the node
-// checks all shards that it leads.
+// retryDelay is the delay before a failed step is repeated, reportInterval the longest time between
+// two checks of the reportQueue.
 const (
 	retryDelay     = 100 * time.Millisecond
 	reportInterval = time.Second
@@ -102,7 +102,7 @@ func (n *Node) reconcileShard(s *meta.State, id meta.ShardID) bool {
 	done := true
 	m, member := sh.On(n.id.Node)
 	switch {
-	case member && n.lost.hasReplica(sh, m.Replica): // the cluster replaces it
+	case member && n.lost.includesReplica(sh, m.Replica): // the cluster replaces it
 	case !member || id == meta.MetaShard && sh.Version == 0:
 	case sh.Version == 0:
 		done = n.createReplica(g, m.Replica, consensus.Initial{Voters: votingMembers(sh)})
@@ -114,13 +114,14 @@ func (n *Node) reconcileShard(s *meta.State, id meta.ShardID) bool {
 		// initial members do not matter.
 		done = n.createReplica(g, m.Replica, consensus.Initial{})
 	}
-	if m, ok := s.Move(id); ok && m.To == n.id.Node && !n.lost.hasReplica(sh, m.Replica) {
+	if m, ok := s.Move(id); ok && m.To == n.id.Node && !n.lost.includesReplica(sh, m.Replica) {
 		done = n.createReplica(g, m.Replica, consensus.Initial{}) && done
 	}
-	return n.checkReplica(s, sh) && done
+	return n.removeStaleReplica(s, sh) && done
 }
 
-// createReplica creates a replica and returns true if it exists.
+// createReplica creates a replica unless the node has one of the group, and reports whether replica
+// id exists now. The first voter of a new shard also campaigns.
 func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init consensus.Initial) bool {
 	if st, err := n.host.Status(g); err == nil {
 		return st.Replica == id // else the node still has an earlier replica
@@ -135,11 +136,14 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 	return true
 }
 
-// checkReplica returns true if the node's replica of a shard is the one in s, or if there is none.
-// A replica that its shard never heard of, because its move was given up, is destroyed at once. Any
-// other unknown replica asks the shard's members whether it was removed: the State alone does not
-// prove that, and the members that the replica knows may all have left while this node was down.
-func (n *Node) checkReplica(s *meta.State, sh *meta.Shard) bool {
+// removeStaleReplica starts to remove this node's replica of a shard if s does not list it. It
+// returns true if there is nothing to remove.
+//
+// A replica that its shard never heard of, because its move was given up, or that stopped after an
+// error is destroyed at once. Any other unknown replica asks the shard's members whether it was
+// removed: the State alone does not prove that, and the members that the replica knows may all have
+// left while this node was down.
+func (n *Node) removeStaleReplica(s *meta.State, sh *meta.Shard) bool {
 	g := consensus.GroupID(sh.ID)
 	st, err := n.host.Status(g)
 	if err != nil {

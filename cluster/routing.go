@@ -28,8 +28,9 @@ type routeCache struct {
 // maxCachedRoutes bounds each map. A full map is cleared.
 const maxCachedRoutes = 1 << 16
 
-// learn records a header and reports whether it is new.
-func (r *routeCache) learn(h *shard.Header) bool {
+// recordHeader caches a header unless one of the same or a later generation is known, and reports
+// whether it did.
+func (r *routeCache) recordHeader(h *shard.Header) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if old := r.headers[h.Shard]; old != nil && old.Generation >= h.Generation {
@@ -42,7 +43,7 @@ func (r *routeCache) learn(h *shard.Header) bool {
 	return true
 }
 
-// newerHeader returns the header of a shard if it is newer than s.
+// newerHeader returns the cached header of a shard if it is newer than the shard's record in s.
 func (r *routeCache) newerHeader(id meta.ShardID, s *meta.State) (*shard.Header, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -70,6 +71,7 @@ func (r *routeCache) setLeader(id meta.ShardID, n consensus.NodeID) {
 	r.leaders[id] = n
 }
 
+// leader returns the cached leader of a shard, 0 if it is unknown.
 func (r *routeCache) leader(id meta.ShardID) consensus.NodeID {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

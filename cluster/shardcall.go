@@ -41,8 +41,8 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 				route.Shard = route.mergedInto
 			}
 			to := n.chooseTarget(route, i)
-			r := n.callNode(ctx, to, service, route.Shard, span, body)
-			switch last = r.err; r.verdict {
+			r := n.callShardAt(ctx, to, service, route.Shard, span, body)
+			switch last = r.err; r.outcome {
 			case outcomeAnswered:
 				n.routeCache.setLeader(route.Shard, to)
 				return r.body, nil
@@ -53,7 +53,7 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 				return nil, fmt.Errorf("cluster: %s of shard %d at node %d: %w: %w", service, route.Shard, to, consensus.ErrUnknown, r.err)
 			case outcomeStaleSpan:
 				last = &shard.StaleError{Header: r.header}
-				if n.routeCache.learn(r.header) && i < 3 {
+				if n.routeCache.recordHeader(r.header) && i < 3 {
 					continue
 				}
 			case outcomeNotLeader:
@@ -67,7 +67,7 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 			}
 		}
 		if ok && n.ctx.Err() == nil && ctx.Err() == nil {
-			if err := n.unavailable(route.Shard, route.Members, waited); err != nil {
+			if err := n.checkAvailable(route.Shard, route.Members, waited); err != nil {
 				return nil, fmt.Errorf("cluster: %s of %q: %w", service, span.Start, err)
 			}
 		}
@@ -118,12 +118,13 @@ func (r *Route) nextMember(n consensus.NodeID) consensus.NodeID {
 	return r.Members[(i+1)%len(r.Members)].Node
 }
 
-// callNode sends a request to one node.
-func (n *Node) callNode(ctx context.Context, to consensus.NodeID, service string, id meta.ShardID, span meta.Span, body []byte) requestReply {
+// callShardAt sends a request for a shard to one node, which may be this one, and returns the
+// outcome. It does not retry.
+func (n *Node) callShardAt(ctx context.Context, to consensus.NodeID, service string, id meta.ShardID, span meta.Span, body []byte) requestReply {
 	if to == n.id.Node {
 		h := n.o.Services[service]
 		if h == nil {
-			return requestReply{verdict: outcomeFailed, err: fmt.Errorf("cluster: %w: %s", transport.ErrNoService, service)}
+			return requestReply{outcome: outcomeFailed, err: fmt.Errorf("cluster: %w: %s", transport.ErrNoService, service)}
 		}
 		return n.serveRequest(ctx, h, to, id, span, body)
 	}
@@ -139,7 +140,7 @@ func (n *Node) callNode(ctx context.Context, to consensus.NodeID, service string
 		}
 	}
 	if isNotSent(err) {
-		return requestReply{verdict: outcomeRejected, err: err}
+		return requestReply{outcome: outcomeRejected, err: err}
 	}
-	return requestReply{verdict: outcomeUnknown, err: err}
+	return requestReply{outcome: outcomeUnknown, err: err}
 }

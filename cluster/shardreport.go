@@ -46,7 +46,8 @@ func (r *reportQueue) drain() []consensus.GroupID {
 	return list
 }
 
-// handleHostEvent receives events of the Host. It runs on a worker and must not block.
+// handleHostEvent queues the report of a shard whose replica here has become a ready leader. It
+// runs on a worker and must not block.
 func (n *Node) handleHostEvent(e consensus.Event) {
 	if e.Kind == consensus.EventReady {
 		n.reportQueue.add(e.Group)
@@ -71,9 +72,10 @@ func (n *Node) sendReports() {
 	}
 }
 
-// reportShard sends a report if this node leads the shard and the State is outdated.
+// reportShard reports a shard's members and span to the meta group, if this node leads the shard
+// and the State is outdated. It first gives a new shard its span.
 func (n *Node) reportShard(g consensus.GroupID) error {
-	h, err := n.beginShard(g)
+	h, err := n.ensureShardSpan(g)
 	if err != nil {
 		return err
 	}
@@ -99,9 +101,10 @@ func (n *Node) reportShard(g consensus.GroupID) error {
 
 var errJoint = errors.New("joint configuration")
 
-// beginShard returns the header of a shard that this node leads, after giving a new shard its span.
-// The meta group has no header.
-func (n *Node) beginShard(g consensus.GroupID) (*shard.Header, error) {
+// ensureShardSpan returns the header of this node's replica of a shard. If the replica leads a new
+// shard without a span, it first proposes the span that the meta group has recorded. The meta group
+// has no header.
+func (n *Node) ensureShardSpan(g consensus.GroupID) (*shard.Header, error) {
 	if g == metaGroup {
 		return nil, nil
 	}

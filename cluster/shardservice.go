@@ -48,40 +48,40 @@ func (n *Node) serveRequest(ctx context.Context, h Handler, from consensus.NodeI
 	}
 	r := &q.replica
 	if err := n.initReplica(id, r); err != nil {
-		return requestReply{verdict: outcomeNotLeader}
+		return requestReply{outcome: outcomeNotLeader}
 	}
 	if leader := n.host.Leader(consensus.GroupID(id)).Node; leader != n.id.Node {
-		return requestReply{verdict: outcomeNotLeader, leader: leader}
+		return requestReply{outcome: outcomeNotLeader, leader: leader}
 	}
 	header := r.Header()
 	if !header.Covers(span) {
-		return requestReply{verdict: outcomeStaleSpan, header: header}
+		return requestReply{outcome: outcomeStaleSpan, header: header}
 	}
 	r.counted = true
 	r.countOperation(from)
 	q.Request = Request{From: from, Replica: r, Generation: header.Generation, Span: span, Body: body}
 	answer, err := h(ctx, &q.Request)
 	if err == nil {
-		return requestReply{verdict: outcomeAnswered, body: answer}
+		return requestReply{outcome: outcomeAnswered, body: answer}
 	}
 	var stale *shard.StaleError
 	var other *consensus.NotLeaderError
 	switch {
 	case errors.Is(err, consensus.ErrUnknown): // first, whatever other errors it wraps
-		return requestReply{verdict: outcomeUnknown, body: []byte(err.Error()), err: err}
+		return requestReply{outcome: outcomeUnknown, body: []byte(err.Error()), err: err}
 	case errors.As(err, &stale):
-		return requestReply{verdict: outcomeStaleSpan, header: stale.Header}
+		return requestReply{outcome: outcomeStaleSpan, header: stale.Header}
 	case errors.As(err, &other):
-		return requestReply{verdict: outcomeNotLeader, leader: other.Node}
+		return requestReply{outcome: outcomeNotLeader, leader: other.Node}
 	case errors.Is(err, consensus.ErrRejected):
-		return requestReply{verdict: outcomeRejected, body: []byte(err.Error()), err: err}
+		return requestReply{outcome: outcomeRejected, body: []byte(err.Error()), err: err}
 	}
-	return requestReply{verdict: outcomeFailed, body: []byte(err.Error()), err: err}
+	return requestReply{outcome: outcomeFailed, body: []byte(err.Error()), err: err}
 }
 
 // A requestReply is the outcome of a request at a node.
 type requestReply struct {
-	verdict byte
+	outcome byte
 	body    []byte           // the answer, or the text of an error
 	leader  consensus.NodeID // for outcomeNotLeader
 	header  *shard.Header    // for outcomeStaleSpan
@@ -94,15 +94,15 @@ const (
 	outcomeFailed                                // error of the handler
 )
 
-// encode appends the verdict to the body, which avoids copying it.
+// encode appends the outcome to the body, which avoids copying it.
 func (r requestReply) encode() []byte {
-	switch r.verdict {
+	switch r.outcome {
 	case outcomeNotLeader:
 		r.body = binary.AppendUvarint(nil, uint64(r.leader))
 	case outcomeStaleSpan:
 		r.body = r.header.Append(nil)
 	}
-	return append(r.body, r.verdict)
+	return append(r.body, r.outcome)
 }
 
 func decodeReply(b []byte) (requestReply, error) {
@@ -110,8 +110,8 @@ func decodeReply(b []byte) (requestReply, error) {
 	if last < 0 || b[last] > outcomeFailed {
 		return requestReply{}, fmt.Errorf("cluster: reply %x is malformed", b[max(last, 0):])
 	}
-	r := requestReply{verdict: b[last], body: b[:last:last]}
-	switch r.verdict {
+	r := requestReply{outcome: b[last], body: b[:last:last]}
+	switch r.outcome {
 	case outcomeNotLeader:
 		leader, _ := binary.Uvarint(r.body)
 		r.leader = consensus.NodeID(leader)

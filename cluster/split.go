@@ -56,9 +56,9 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 	h := reply.Header
 	switch {
 	case reply.Status.Joint:
-		return waitFor("joint configuration")
+		return waitStep("joint configuration")
 	case h.Generation == 0:
-		return waitFor("the shard has a leader")
+		return waitStep("the shard has a leader")
 	case h.Span.End != m.Key:
 		return moveStep{request: shardRequest{Shard: m.Shard, Control: &shard.Control{
 			Kind: shard.Split, Generation: h.Generation, Move: m.ID, Key: m.Key, Other: m.Other,
@@ -66,10 +66,10 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 	}
 	if _, ok := r.n.view.state.Load().Shard(m.Other); !ok {
 		r.propose(newReport(reply))
-		return waitFor("the new shard is recorded")
+		return waitStep("the new shard is recorded")
 	}
 	if _, err := r.requestLeader(ctx, shardRequest{Shard: m.Other}); err != nil {
-		return waitFor("the new shard has a leader")
+		return waitStep("the new shard has a leader")
 	}
 	return moveStep{done: true}
 }

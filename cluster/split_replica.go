@@ -46,9 +46,10 @@ func (n *Node) localMachine(id meta.ShardID) (*shard.Machine, error) {
 	return nil, fmt.Errorf("cluster: node %d has no replica of shard %d", n.id.Node, id)
 }
 
-// forkReplica creates this node's replica of a shard that was split from parent. It is called on a
-// worker when the split is applied, and before the Host runs if the node crashed before the new
-// shard had committed an entry.
+// forkReplica creates, in the background, this node's replica of a shard that was split from
+// parent, and calls release once the new shard has committed an entry. It is called on a worker
+// when the split is applied, and before the Host runs if the node crashed before the new shard had
+// committed an entry.
 func (n *Node) forkReplica(parent, child meta.ShardID, f *consensus.Fork, release func()) {
 	n.splitReplicas.adjust(child, 1)
 	n.background.Go(func() {
@@ -68,13 +69,14 @@ func (n *Node) forkReplica(parent, child meta.ShardID, f *consensus.Fork, releas
 			n.campaignForNewShard(consensus.GroupID(child))
 		}
 		// If the node stops first, the split is offered again after the next start.
-		if n.awaitCommit(child, f.Index) {
+		if n.awaitFirstCommit(child, f.Index) {
 			release()
 		}
 	})
 }
 
-// createForkedReplica retries until the replica exists, or has existed.
+// createForkedReplica creates this node's replica of a split-off shard from f. It retries until the
+// replica exists, or has existed. It does nothing if the node is not a member.
 func (n *Node) createForkedReplica(child meta.ShardID, f *consensus.Fork) {
 	g := consensus.GroupID(child)
 	members, err := consensus.MembershipIn(f.View)
@@ -100,9 +102,10 @@ func (n *Node) createForkedReplica(child meta.ShardID, f *consensus.Fork) {
 	}
 }
 
-// awaitCommit waits until the new shard has committed an entry, so that a majority has its initial
-// data, or until it has no replica here. It returns false if the node stops first.
-func (n *Node) awaitCommit(child meta.ShardID, index uint64) bool {
+// awaitFirstCommit waits until the new shard has committed an entry above index, that of the split,
+// so that a majority has its initial data, or until it has no replica here. It returns false if the
+// node stops first.
+func (n *Node) awaitFirstCommit(child meta.ShardID, index uint64) bool {
 	for delay := time.Millisecond; n.ctx.Err() == nil; delay = min(2*delay, retryDelay) {
 		st, err := n.host.Status(consensus.GroupID(child))
 		if err == nil && st.Applied > index || errors.Is(err, consensus.ErrNoReplica) {

@@ -24,8 +24,8 @@ import (
 // copy is not detected if every node that heard from the original has restarted since and the
 // original has not. Copies of all folders that were made while all nodes were stopped start.
 
-// logMarks attaches the durable end of the node's log to every frame, and records those of other
-// nodes. It implements consensus.HeartbeatHooks.
+// logMarks attaches the durable end of the node's log to every node heartbeat, and records those of
+// other nodes. It implements consensus.HeartbeatHooks.
 type logMarks struct {
 	disk *raftlog.Disk
 

@@ -59,7 +59,8 @@ type ShardStatus struct {
 	Stopped []consensus.NodeID `json:"stopped,omitempty"`
 }
 
-// Status asks all nodes for their loads until ctx ends. It does not need the meta group.
+// Status returns an overview of the cluster from this node's view and the loads of all nodes. It
+// waits for their answers until ctx ends, at most a second. It does not need the meta group.
 func (n *Node) Status(ctx context.Context) *Status {
 	s, age := n.View()
 	out := &Status{Cluster: s.Cluster, Index: s.Index, Age: age}
@@ -127,8 +128,8 @@ func (at *NodeStatus) addReplica(l reportedLoad, sh *ShardStatus) {
 	}
 }
 
-// evenness applies the measured loads to the planner's view of the cluster, so that both use the
-// same definition of a share.
+// evenness returns how far the busiest node exceeds its share of the measured loads. It uses the
+// planner's view of the cluster, so that both have the same definition of a share.
 func (st *Status) evenness(s *meta.State) placement.Evenness {
 	p := placementOf(s)
 	p.Pending = nil

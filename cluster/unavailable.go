@@ -15,9 +15,9 @@ const (
 	// unavailableAfter is how long a majority of a shard's nodes may be silent before requests to
 	// it fail. It covers a restart of all of them.
 	unavailableAfter = 3 * time.Second
-	// unreachedAfter is how long a request may look for a leader while a majority can be heard but
+	// unreachableAfter is how long a request may look for a leader while a majority can be heard but
 	// some member cannot: that one may be the leader, cut off from this node only.
-	unreachedAfter = 10 * time.Second
+	unreachableAfter = 10 * time.Second
 )
 
 // An UnavailableError means that this node cannot reach enough of a shard's nodes to find its leader. The request
@@ -48,9 +48,10 @@ func (e *UnavailableError) Error() string {
 // Unwrap returns consensus.ErrRejected.
 func (e *UnavailableError) Unwrap() error { return consensus.ErrRejected }
 
-// unavailable returns an *UnavailableError if a request for a shard that has already waited for
-// some time should fail.
-func (n *Node) unavailable(id meta.ShardID, members []meta.Member, waited time.Duration) error {
+// checkAvailable returns an *UnavailableError if too many voters of a shard have been silent for
+// unavailableAfter to leave a majority, or if some voter is silent and the request has waited for
+// unreachableAfter.
+func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited time.Duration) error {
 	var quiet []time.Duration
 	var all, missing []MissingNode
 	state := n.view.state.Load()
@@ -76,7 +77,7 @@ func (n *Node) unavailable(id meta.ShardID, members []meta.Member, waited time.D
 	}
 	slices.Sort(quiet)
 	// For as long as the median, too many nodes have been silent for the others to be a majority.
-	if quiet[len(quiet)/2] < unavailableAfter && waited < unreachedAfter {
+	if quiet[len(quiet)/2] < unavailableAfter && waited < unreachableAfter {
 		return nil
 	}
 	return &UnavailableError{Shard: id, Nodes: all, Missing: missing}
@@ -89,7 +90,7 @@ func (n *Node) whileAvailable(ctx context.Context, id meta.ShardID) (context.Con
 	go func() {
 		for ctx.Err() == nil && n.ctx.Err() == nil {
 			if sh, ok := n.view.state.Load().Shard(id); ok {
-				if err := n.unavailable(id, sh.Members, 0); err != nil {
+				if err := n.checkAvailable(id, sh.Members, 0); err != nil {
 					cancel(err)
 				}
 			}
@@ -110,5 +111,5 @@ func (n *Node) Available(key string) error {
 		}
 		route = Route{Shard: own.ID, Members: own.Members}
 	}
-	return n.unavailable(route.Shard, route.Members, 0)
+	return n.checkAvailable(route.Shard, route.Members, 0)
 }

@@ -16,4 +16,5 @@ func wait(ctx context.Context, c <-chan struct{}, d time.Duration) {
 	}
 }
 
+// sleep returns after d, or when ctx ends.
 func sleep(ctx context.Context, d time.Duration) { wait(ctx, nil, d) }

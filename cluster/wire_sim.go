@@ -45,16 +45,16 @@ func (w *Sim) Open(cluster uint64, node consensus.NodeID, _ func(consensus.NodeI
 		return nil, "", fmt.Errorf("cluster: node %d already runs", node)
 	}
 	w.clusters[node] = cluster
-	return &simEnd{Sim: w.Network.Node(node), w: w}, simPrefix + strconv.FormatUint(uint64(node), 10), nil
+	return &simTransport{Sim: w.Network.Node(node), w: w}, simPrefix + strconv.FormatUint(uint64(node), 10), nil
 }
 
-// A simEnd removes its address when it is closed.
-type simEnd struct {
+// A simTransport is a node's transport over a Sim. It removes its address when it is closed.
+type simTransport struct {
 	*transport.Sim
 	w *Sim
 }
 
-func (e *simEnd) Close() error {
+func (e *simTransport) Close() error {
 	e.w.mu.Lock()
 	delete(e.w.clusters, e.Node())
 	e.w.mu.Unlock()

@@ -18,16 +18,16 @@ type TCP struct {
 	// Advertise is the address at which other nodes reach this one. Default: the listening address.
 	Advertise string
 
-	mu   sync.Mutex
-	ends []*transport.TCP // guarded by mu; open transports
-	tls  *tls.Config      // guarded by mu; set by SetTLS
+	mu         sync.Mutex
+	transports []*transport.TCP // guarded by mu; open transports
+	tls        *tls.Config      // guarded by mu; set by SetTLS
 }
 
 // SetTLS replaces Options.TLS for new connections of all transports.
 func (w *TCP) SetTLS(config *tls.Config) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, t := range w.ends {
+	for _, t := range w.transports {
 		if err := t.SetTLS(config); err != nil {
 			return err
 		}
@@ -54,19 +54,19 @@ func (w *TCP) Open(cluster uint64, node consensus.NodeID, resolve func(consensus
 	if err != nil {
 		return nil, "", err
 	}
-	w.ends = append(w.ends, t)
-	return &tcpEnd{t, w}, cmp.Or(w.Advertise, t.Addr().String()), nil
+	w.transports = append(w.transports, t)
+	return &tcpTransport{t, w}, cmp.Or(w.Advertise, t.Addr().String()), nil
 }
 
-// A tcpEnd is removed from its TCP when it is closed.
-type tcpEnd struct {
+// A tcpTransport is a node's transport over a TCP, from which it is removed when it is closed.
+type tcpTransport struct {
 	*transport.TCP
 	w *TCP
 }
 
-func (e *tcpEnd) Close() error {
+func (e *tcpTransport) Close() error {
 	e.w.mu.Lock()
-	e.w.ends = slices.DeleteFunc(e.w.ends, func(t *transport.TCP) bool { return t == e.TCP })
+	e.w.transports = slices.DeleteFunc(e.w.transports, func(t *transport.TCP) bool { return t == e.TCP })
 	e.w.mu.Unlock()
 	return e.TCP.Close()
 }

@@ -105,7 +105,7 @@ func (d *Detector) Heartbeat(id consensus.NodeID, epoch uint64, lag, now time.Du
 }
 
 // ProbeResult records the result of a probe. via is the node that probed, or 0 for the observer
-// itself. A prober that did not report has no call.
+// itself. The driver does not call it for a prober that did not report.
 func (d *Detector) ProbeResult(id, via consensus.NodeID, reached bool, now time.Duration) {
 	w, ok := d.find(id)
 	if !ok || !w.probing {
@@ -119,7 +119,8 @@ func (d *Detector) ProbeResult(id, via consensus.NodeID, reached bool, now time.
 	}
 }
 
-// Condition returns a node's condition and its current phi.
+// Condition returns a node's condition and its current phi. A node that is not watched counts as
+// Dead.
 func (d *Detector) Condition(id consensus.NodeID, now time.Duration) (Condition, float64) {
 	w, ok := d.find(id)
 	if !ok {
@@ -135,7 +136,8 @@ func (d *Detector) phi(w *watchedNode, now time.Duration) float64 {
 	return w.intervals.phi(time.Duration(max(0, silence)), d.o.Interval, d.o.MinDeviation)
 }
 
-// Tick returns the actions that are due. The same sequence of calls returns the same actions.
+// Tick updates the local health and the conditions of all nodes, and returns the actions that are
+// due. The same sequence of calls returns the same actions.
 func (d *Detector) Tick(now time.Duration) []Action {
 	d.updateLocalHealth(now)
 	silentNodes := 0
@@ -185,7 +187,7 @@ func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration,
 			return actions
 		}
 	}
-	if w.condition == Suspect && mayDeclare && now-w.suspectSince >= d.scaled(d.o.SuspectFor) {
+	if w.condition == Suspect && mayDeclare && now-w.suspectSince >= d.scaledTimeout(d.o.SuspectFor) {
 		w.condition = Dead
 		return append(actions, Action{Kind: DeclareDead, Node: w.id, Epoch: w.epoch})
 	}
@@ -195,7 +197,9 @@ func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration,
 	return append(actions, d.startProbe(w, now))
 }
 
-// evaluateProbe ends a probe that succeeded or timed out.
+// evaluateProbe ends a probe that succeeded or timed out, and appends the resulting actions. A node
+// that was reached becomes Unheard, one that was not becomes Suspect if mayDeclare is set. If no
+// prober reported, the local health degrades first.
 func (d *Detector) evaluateProbe(actions []Action, w *watchedNode, now time.Duration, mayDeclare bool) []Action {
 	switch {
 	case w.reached:
@@ -204,7 +208,7 @@ func (d *Detector) evaluateProbe(actions []Action, w *watchedNode, now time.Dura
 			actions = append(actions, Action{Kind: DeclareAlive, Node: w.id, Epoch: w.epoch})
 		}
 		w.condition = Unheard
-	case now-w.probeStart < d.scaled(d.o.ProbeTimeout):
+	case now-w.probeStart < d.scaledTimeout(d.o.ProbeTimeout):
 	case w.probersAsked > 0 && w.probersAnswered == 0:
 		// No prober reported either, so the observer's own network may be at fault.
 		w.probing = false

@@ -38,11 +38,12 @@ func (d *Detector) awaitsProbers() bool {
 	return slices.ContainsFunc(d.nodes, func(w *watchedNode) bool { return w.probing && w.probersAsked > 0 && w.probersAnswered == 0 })
 }
 
+// degradeHealth adds penalty to the local health multiplier, up to Options.MaxMultiplier.
 func (d *Detector) degradeHealth(penalty float64) {
 	d.multiplier = min(d.o.MaxMultiplier, d.multiplier+penalty)
 }
 
-// scaled returns a timeout multiplied by the local health multiplier.
-func (d *Detector) scaled(t time.Duration) time.Duration {
+// scaledTimeout returns a timeout multiplied by the local health multiplier.
+func (d *Detector) scaledTimeout(t time.Duration) time.Duration {
 	return time.Duration(float64(t) * d.multiplier)
 }

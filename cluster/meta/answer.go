@@ -41,6 +41,8 @@ func ParseAnswer(b []byte) (Answer, error) {
 	return a, nil
 }
 
+// accepted returns the Answer of a command that took effect, with the id that it created or
+// changed.
 func accepted(id uint64) Answer { return Answer{ID: id} }
 
 // refused returns the Answer for an error in errorCodes. The text says which value was wrong and

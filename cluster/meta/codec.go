@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
-// readUpTo reads a number that is at most limit.
+// readUpTo reads a uvarint. If it is above limit, readUpTo marks r as malformed and returns 0.
 func readUpTo(r *codec.Reader, limit uint64) uint64 {
 	v := r.Uvarint()
 	if v > limit {
@@ -16,7 +16,7 @@ func readUpTo(r *codec.Reader, limit uint64) uint64 {
 	return v
 }
 
-// readTexts reads up to most texts of up to limit bytes each.
+// readTexts reads up to maxCount texts of up to limit bytes each.
 func readTexts(r *codec.Reader, maxCount, limit int) []string {
 	n := int(readUpTo(r, uint64(maxCount)))
 	var list []string
@@ -41,7 +41,7 @@ func appendNumbers(b []byte, list ...uint64) []byte {
 	return b
 }
 
-func boolNumber(b bool) uint64 {
+func boolToUint(b bool) uint64 {
 	if b {
 		return 1
 	}

@@ -11,8 +11,8 @@ import (
 type Command interface {
 	kind() byte
 	append(b []byte) []byte
-	read(r *codec.Reader)
-	run(t *transition) Answer
+	decode(r *codec.Reader)
+	apply(t *transition) Answer
 }
 
 // The first byte of an encoded command, after the version. New commands go to the end.
@@ -85,7 +85,7 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("meta: command of kind %d: expected %d to %d", b[1], kindInit, kindRejoin)
 	}
 	r := codec.Read(b[2:])
-	c.read(&r)
+	c.decode(&r)
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("meta: %T: %w", c, err)
 	}

@@ -22,15 +22,16 @@ func (c *Begin) append(b []byte) []byte {
 	return codec.AppendText(codec.AppendText(b, c.Key), c.Why)
 }
 
-func (c *Begin) read(r *codec.Reader) {
+func (c *Begin) decode(r *codec.Reader) {
 	c.Shard, c.Kind = ShardID(r.Uvarint()), MoveKind(readUpTo(r, uint64(MoveMerge)))
 	c.From, c.To, c.Other = consensus.NodeID(r.Uvarint()), consensus.NodeID(r.Uvarint()), ShardID(r.Uvarint())
 	c.Key, c.Why = r.Text(MaxKeyBytes), r.Text(MaxWhyBytes)
 }
 
-// run refuses a second move of a shard. A Begin with the same arguments as the current move is a
-// repeated proposal, and returns that move's id.
-func (c *Begin) run(t *transition) Answer {
+// apply records the move and reserves the id of its new replica or shard. It refuses a second move of
+// a shard. A Begin with the same arguments as the current move is a repeated proposal, and returns
+// that move's id.
+func (c *Begin) apply(t *transition) Answer {
 	sh, a := t.findShard(c.Shard)
 	if a.code != 0 {
 		return a
@@ -154,11 +155,11 @@ func (*End) kind() byte { return kindEnd }
 
 func (c *End) append(b []byte) []byte { return appendNumbers(b, uint64(c.Shard), c.Move) }
 
-func (c *End) read(r *codec.Reader) { c.Shard, c.Move = ShardID(r.Uvarint()), r.Uvarint() }
+func (c *End) decode(r *codec.Reader) { c.Shard, c.Move = ShardID(r.Uvarint()), r.Uvarint() }
 
-// run releases the right neighbour of a merge that was given up. After a successful merge it no
-// longer exists.
-func (c *End) run(t *transition) Answer {
+// apply deletes the move, and releases the right neighbour of a merge that was given up. After a
+// successful merge that shard no longer exists.
+func (c *End) apply(t *transition) Answer {
 	m, ok := t.moves.Get(c.Shard)
 	switch {
 	case !ok || m.ID > c.Move:

@@ -20,13 +20,14 @@ func (c *Init) append(b []byte) []byte {
 	return c.Profile.append(appendNumbers(b, c.Cluster, c.Format, c.Request))
 }
 
-func (c *Init) read(r *codec.Reader) {
+func (c *Init) decode(r *codec.Reader) {
 	c.Cluster, c.Format, c.Request = r.Uvarint(), r.Uvarint(), r.Uvarint()
-	c.Profile.read(r)
+	c.Profile.decode(r)
 }
 
-// run accepts a repeated Init of the same node, which did not receive the first answer.
-func (c *Init) run(t *transition) Answer {
+// apply records the cluster, node 1 and the meta group. It accepts a repeated Init of the same node,
+// which did not receive the first answer.
+func (c *Init) apply(t *transition) Answer {
 	switch {
 	case c.Cluster == 0 || c.Format == 0:
 		return refused(ErrInvalid, "cluster %#x with format %d: expected values above 0", c.Cluster, c.Format)
@@ -64,14 +65,14 @@ func (c *Join) append(b []byte) []byte {
 	return c.Profile.append(appendNumbers(b, c.Cluster, c.Request, uint64(c.Node)))
 }
 
-func (c *Join) read(r *codec.Reader) {
+func (c *Join) decode(r *codec.Reader) {
 	c.Cluster, c.Request, c.Node = r.Uvarint(), r.Uvarint(), consensus.NodeID(r.Uvarint())
-	c.Profile.read(r)
+	c.Profile.decode(r)
 }
 
-// run finds a repeated Join by its request id, so that a node that crashes while it joins never
-// gets a second id.
-func (c *Join) run(t *transition) Answer {
+// apply allocates an id and records the new node. It finds a repeated Join by its request id, so that
+// a node that crashes while it joins never gets a second id.
+func (c *Join) apply(t *transition) Answer {
 	if a := t.checkClusterID(c.Cluster); a.code != 0 {
 		return a
 	}
@@ -118,15 +119,16 @@ func (c *Start) append(b []byte) []byte {
 	return c.Profile.append(codec.AppendText(appendNumbers(b, c.Cluster, uint64(c.Node), c.Epoch, c.Nonce), c.Address))
 }
 
-func (c *Start) read(r *codec.Reader) {
+func (c *Start) decode(r *codec.Reader) {
 	c.Cluster, c.Node, c.Epoch, c.Nonce = r.Uvarint(), consensus.NodeID(r.Uvarint()), r.Uvarint(), r.Uvarint()
 	c.Address = r.Text(MaxAddressBytes)
-	c.Profile.read(r)
+	c.Profile.decode(r)
 }
 
-// run compares the nonce as well as the epoch. A copied directory starts under the same epoch as
-// the original, but with another nonce.
-func (c *Start) run(t *transition) Answer {
+// apply records the node's new epoch, address and profile, and makes it live. It refuses an epoch
+// that was used before. A copied directory starts under the same epoch as the original, so a
+// repeated command is recognized by its nonce.
+func (c *Start) apply(t *transition) Answer {
 	if a := t.checkClusterID(c.Cluster); a.code != 0 {
 		return a
 	}
@@ -157,7 +159,7 @@ func (c *Start) run(t *transition) Answer {
 
 // Declare sets the condition of a node, as the failure detector found it for an epoch of the node. Turn is the expected
 // Node.Told: if the condition has changed since, the command is refused, so that a delayed duplicate cannot undo a later
-// verdict.
+// declaration.
 type Declare struct {
 	Node      consensus.NodeID
 	Epoch     uint64
@@ -171,12 +173,13 @@ func (c *Declare) append(b []byte) []byte {
 	return appendNumbers(b, uint64(c.Node), c.Epoch, uint64(c.Condition), c.Turn)
 }
 
-func (c *Declare) read(r *codec.Reader) {
+func (c *Declare) decode(r *codec.Reader) {
 	c.Node, c.Epoch, c.Condition, c.Turn = consensus.NodeID(r.Uvarint()), r.Uvarint(), Condition(readUpTo(r, uint64(Dead))), r.Uvarint()
 }
 
-// run refuses verdicts on an earlier epoch, since they say nothing about the current start.
-func (c *Declare) run(t *transition) Answer {
+// apply sets the node's condition. It refuses a declaration for another epoch, which says nothing
+// about the current start, and any change of a dead node.
+func (c *Declare) apply(t *transition) Answer {
 	n, a := t.findNode(c.Node)
 	switch {
 	case a.code != 0:
@@ -211,16 +214,16 @@ type Drain struct {
 func (*Drain) kind() byte { return kindDrain }
 
 func (c *Drain) append(b []byte) []byte {
-	return appendNumbers(b, uint64(c.Node), boolNumber(c.Off), c.Turn)
+	return appendNumbers(b, uint64(c.Node), boolToUint(c.Off), c.Turn)
 }
 
-func (c *Drain) read(r *codec.Reader) {
+func (c *Drain) decode(r *codec.Reader) {
 	c.Node, c.Off, c.Turn = consensus.NodeID(r.Uvarint()), r.Bool(), r.Uvarint()
 }
 
-// run refuses to drain a node if the remaining live nodes are too few for the replicas of some
-// shard. The drain would never end.
-func (c *Drain) run(t *transition) Answer {
+// apply sets or clears the node's Draining flag. It refuses to drain a node if the remaining live
+// nodes are too few for the replicas of some shard: the drain would never end.
+func (c *Drain) apply(t *transition) Answer {
 	n, a := t.findNode(c.Node)
 	if a.code != 0 {
 		return a
@@ -232,8 +235,8 @@ func (c *Drain) run(t *transition) Answer {
 		return refused(ErrChanged, "node %d: draining changed %d times, and the command was proposed after %d changes", n.ID, n.Turns, c.Turn)
 	}
 	if !c.Off {
-		remaining := t.countEligibleNodes() - int(boolNumber(n.acceptsReplicas()))
-		if sh := t.mostReplicated(); sh != nil && sh.Want > remaining {
+		remaining := t.countEligibleNodes() - int(boolToUint(n.acceptsReplicas()))
+		if sh := t.mostReplicatedShard(); sh != nil && sh.Want > remaining {
 			return refused(ErrTooFew, "without node %d there are %d live nodes, and shard %d needs %d: add a node first, or reduce the shard's replicas",
 				n.ID, remaining, sh.ID, sh.Want)
 		}
@@ -247,9 +250,9 @@ func (c *Drain) run(t *transition) Answer {
 	return accepted(uint64(n.ID))
 }
 
-// mostReplicated returns the shard that should have most replicas. It skips the meta group, whose
-// number of replicas follows the number of nodes.
-func (t *transition) mostReplicated() (widest *Shard) {
+// mostReplicatedShard returns the shard with the highest Want, nil if there is none. It skips the
+// meta group, whose number of replicas follows the number of nodes.
+func (t *transition) mostReplicatedShard() (widest *Shard) {
 	t.shards.Scan(func(id ShardID, sh *Shard) bool {
 		if id == MetaShard {
 			return true
@@ -269,10 +272,11 @@ func (*Remove) kind() byte { return kindRemove }
 
 func (c *Remove) append(b []byte) []byte { return appendNumbers(b, uint64(c.Node)) }
 
-func (c *Remove) read(r *codec.Reader) { c.Node = consensus.NodeID(r.Uvarint()) }
+func (c *Remove) decode(r *codec.Reader) { c.Node = consensus.NodeID(r.Uvarint()) }
 
-// run refuses to remove a node that still has replicas, because their votes would be missing.
-func (c *Remove) run(t *transition) Answer {
+// apply deletes the node's record. It refuses to remove a node that still has replicas, because their
+// votes would be missing.
+func (c *Remove) apply(t *transition) Answer {
 	if t.Removed(c.Node) {
 		return accepted(uint64(c.Node))
 	}
@@ -304,7 +308,8 @@ func (s *State) shardsWithNode(n consensus.NodeID) (example ShardID, count int) 
 	return example, count
 }
 
-// check refuses a profile that does not support the cluster's format.
+// check refuses a profile that does not support the cluster's format, or has too many names of
+// localities.
 func (p *Profile) check(format uint64) Answer {
 	if len(p.Locality) > MaxLocality {
 		return refused(ErrInvalid, "locality of %d names, at most %d", len(p.Locality), MaxLocality)

@@ -24,13 +24,14 @@ func (*Rejoin) kind() byte { return kindRejoin }
 func (c *Rejoin) append(b []byte) []byte {
 	return c.Profile.append(appendNumbers(b, c.Cluster, c.Request, uint64(c.Node)))
 }
-func (c *Rejoin) read(r *codec.Reader) {
+func (c *Rejoin) decode(r *codec.Reader) {
 	c.Cluster, c.Request, c.Node = r.Uvarint(), r.Uvarint(), consensus.NodeID(r.Uvarint())
-	c.Profile.read(r)
+	c.Profile.decode(r)
 }
 
-// run refuses to replace the folder of a live node. Its process may still run and vote.
-func (c *Rejoin) run(t *transition) Answer {
+// apply moves the node's epoch above those of its lost folder, and deletes the moves to the node. It
+// refuses a live node, whose process may still run and vote.
+func (c *Rejoin) apply(t *transition) Answer {
 	if a := t.checkClusterID(c.Cluster); a.code != 0 {
 		return a
 	}

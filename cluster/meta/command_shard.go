@@ -29,7 +29,7 @@ func (c *Create) append(b []byte) []byte {
 	return b
 }
 
-func (c *Create) read(r *codec.Reader) {
+func (c *Create) decode(r *codec.Reader) {
 	c.Request, c.Want, c.Span = r.Uvarint(), int(readUpTo(r, MaxMembers)), readSpan(r)
 	c.Require = readTexts(r, MaxLocality, MaxLocalityBytes)
 	for range readUpTo(r, MaxMembers) {
@@ -37,8 +37,8 @@ func (c *Create) read(r *codec.Reader) {
 	}
 }
 
-// run creates the shard's record. The nodes create their replicas when they see it in the State.
-func (c *Create) run(t *transition) Answer {
+// apply creates the shard's record. The nodes create their replicas when they see it in the State.
+func (c *Create) apply(t *transition) Answer {
 	if a := t.checkClusterID(0); a.code != 0 {
 		return a
 	}
@@ -46,7 +46,7 @@ func (c *Create) run(t *transition) Answer {
 		return accepted(uint64(id))
 	}
 	switch {
-	case c.Request == 0 || c.Want == 0 || len(c.Nodes) == 0 || len(c.Nodes) > c.Want || !allDistinct(c.Nodes):
+	case c.Request == 0 || c.Want == 0 || len(c.Nodes) == 0 || len(c.Nodes) > c.Want || !allDistinctAndNonzero(c.Nodes):
 		return refused(ErrInvalid, "create a shard by request %d on nodes %v with %d replicas: expected a request above 0, distinct nodes, and at least as many replicas as nodes",
 			c.Request, c.Nodes, c.Want)
 	case c.Span.End != "" && c.Span.End <= c.Span.Start:
@@ -116,14 +116,15 @@ func (c *Report) append(b []byte) []byte {
 	return appendMembers(codec.AppendText(codec.AppendText(b, c.Span.Start), c.Span.End), c.Members)
 }
 
-func (c *Report) read(r *codec.Reader) {
+func (c *Report) decode(r *codec.Reader) {
 	c.Shard, c.Generation, c.Version = ShardID(r.Uvarint()), r.Uvarint(), r.Uvarint()
 	c.Span, c.Members = readSpan(r), readMembers(r)
 }
 
-// run ignores reports that are older than the record: leaders change, and their reports may arrive
-// in any order.
-func (c *Report) run(t *transition) Answer {
+// apply records the shard's members and generation, and a split or merge that changed its span. It
+// ignores reports that are older than the record: leaders change, and their reports may arrive in
+// any order.
+func (c *Report) apply(t *transition) Answer {
 	sh, a := t.findShard(c.Shard)
 	switch {
 	case a.code != 0:
@@ -187,7 +188,7 @@ func (t *transition) checkMembers(sh *Shard, list []Member) Answer {
 			return refused(ErrNoNode, "report of shard %d with a member on unknown node %d", sh.ID, m.Node)
 		}
 	}
-	if !allDistinct(nodes) || !allDistinct(replicas) {
+	if !allDistinctAndNonzero(nodes) || !allDistinctAndNonzero(replicas) {
 		return refused(ErrInvalid, "report of shard %d with members %v: expected distinct replicas on distinct nodes", sh.ID, list)
 	}
 	return Answer{}
@@ -206,13 +207,14 @@ func (c *Want) append(b []byte) []byte {
 	return appendTexts(appendNumbers(b, uint64(c.Shard), uint64(c.Want)), c.Require)
 }
 
-func (c *Want) read(r *codec.Reader) {
+func (c *Want) decode(r *codec.Reader) {
 	c.Shard, c.Want = ShardID(r.Uvarint()), int(readUpTo(r, MaxMembers))
 	c.Require = readTexts(r, MaxLocality, MaxLocalityBytes)
 }
 
-// run refuses to raise the number of replicas above the number of eligible nodes.
-func (c *Want) run(t *transition) Answer {
+// apply records the shard's number of replicas and its constraints. It refuses to raise the number
+// above that of eligible nodes.
+func (c *Want) apply(t *transition) Answer {
 	sh, a := t.findShard(c.Shard)
 	switch {
 	case a.code != 0:

@@ -25,13 +25,13 @@ func (s *State) Whole() Delta {
 	add := func(kind byte, id uint64, value []byte) {
 		d.changes = append(d.changes, change{key: recordKey(kind, id), value: value})
 	}
-	add(recordCluster, 0, s.appendCluster(nil))
+	add(recordCluster, 0, s.appendClusterRecord(nil))
 	s.nodes.Scan(func(id consensus.NodeID, n *Node) bool {
 		add(recordNode, uint64(id), n.append(nil))
 		return true
 	})
 	s.unusedIDs.Scan(func(first, last uint64) bool {
-		add(recordUnused, first, appendUnused(first, last))
+		add(recordUnused, first, encodeUnusedRange(first, last))
 		return true
 	})
 	s.shards.Scan(func(id ShardID, sh *Shard) bool {
@@ -47,10 +47,10 @@ func (s *State) Whole() Delta {
 
 // Append encodes the delta.
 func (d *Delta) Append(b []byte) []byte {
-	b = appendNumbers(append(b, recordVersion), boolNumber(d.Whole), d.Since, d.Index, uint64(len(d.changes)))
+	b = appendNumbers(append(b, recordVersion), boolToUint(d.Whole), d.Since, d.Index, uint64(len(d.changes)))
 	for _, c := range d.changes {
 		b = append(binary.AppendUvarint(b, uint64(len(c.key))), c.key...)
-		b = binary.AppendUvarint(b, uint64(len(c.value))) // 0 stands for a deleted record, since no value is empty
+		b = binary.AppendUvarint(b, uint64(len(c.value))) // 0 means a deleted record, since no value is empty
 		b = append(b, c.value...)
 	}
 	return b
@@ -89,7 +89,7 @@ func ParseDelta(b []byte) (Delta, error) {
 // index or is malformed. Calls for the same s must not overlap.
 func (s *State) Follow(d Delta) (*State, error) {
 	next := &State{}
-	next.setPlaced()
+	next.markPlacementChanged()
 	switch {
 	case d.Whole:
 	case d.Since != s.Index:

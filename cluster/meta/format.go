@@ -21,9 +21,10 @@ type Raise struct{ Format uint64 }
 
 func (*Raise) kind() byte               { return kindRaise }
 func (c *Raise) append(b []byte) []byte { return appendNumbers(b, c.Format) }
-func (c *Raise) read(r *codec.Reader)   { c.Format = r.Uvarint() }
+func (c *Raise) decode(r *codec.Reader) { c.Format = r.Uvarint() }
 
-func (c *Raise) run(t *transition) Answer {
+// apply raises the cluster's format. State.Admits has checked the nodes before.
+func (c *Raise) apply(t *transition) Answer {
 	if c.Format > t.Format {
 		t.Format = c.Format
 		t.putClusterRecord()
@@ -40,9 +41,9 @@ func RequiredFormat(c Command) uint64 {
 	return max(FirstFormat, commandFormats[c.kind()])
 }
 
-// Admits refuses a command of a later format than the cluster's, and a Raise for which a node is
-// not ready. The proposer calls it first, so that the log never has a command that some node's
-// program does not know.
+// Admits returns a refusal for a command of a later format than the cluster's, and for a Raise for
+// which a node is not ready; otherwise the Answer's Err is nil. The proposer calls it first, so
+// that the log never has a command that some node's program does not know.
 func (s *State) Admits(c Command) Answer {
 	r, raises := c.(*Raise)
 	switch {

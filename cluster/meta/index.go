@@ -66,7 +66,7 @@ func (s *State) deleteRecord(kind byte, id uint64) error {
 			s.nodesByRequest.Delete(n.Request)
 		}
 	case recordShard:
-		s.setPlaced()
+		s.markPlacementChanged()
 		if sh, ok := s.shards.Delete(ShardID(id)); ok {
 			if at, _ := s.shardsByStart.Get(sh.Span.Start); at == sh.ID { // else another shard starts there by now
 				s.shardsByStart.Delete(sh.Span.Start)
@@ -75,7 +75,7 @@ func (s *State) deleteRecord(kind byte, id uint64) error {
 		}
 	case recordMove:
 		s.moves.Delete(ShardID(id))
-		s.setPlaced()
+		s.markPlacementChanged()
 	case recordUnused:
 		s.unusedIDs.Delete(id)
 	default:
@@ -103,7 +103,7 @@ func (s *State) setNode(n *Node) {
 // setShard replaces a shard's record and updates the indexes by request and by start. During a
 // split or merge another shard may already have taken over the old start.
 func (s *State) setShard(sh *Shard) {
-	s.setPlaced()
+	s.markPlacementChanged()
 	old, ok := s.shards.Set(sh.ID, sh)
 	if sh.Request != 0 {
 		s.shardsByRequest.Set(sh.Request, sh.ID)
@@ -120,6 +120,6 @@ func (s *State) setShard(sh *Shard) {
 }
 
 func (s *State) setMove(m *Move) {
-	s.setPlaced()
+	s.markPlacementChanged()
 	s.moves.Set(m.Shard, m)
 }

@@ -89,7 +89,7 @@ func (s *State) checkShard(sh *Shard) error {
 		return fmt.Errorf("is being merged into shard %d, whose move is %v", sh.Into, into)
 	case sh.ID == 0 || uint64(sh.ID) > s.lastIDs.shard:
 		return fmt.Errorf("only ids up to %d were given out", s.lastIDs.shard)
-	case len(nodes) == 0 || !allDistinct(nodes):
+	case len(nodes) == 0 || !allDistinctAndNonzero(nodes):
 		return fmt.Errorf("members on nodes %v", nodes)
 	case sh.ID != MetaShard && at != sh.ID:
 		return fmt.Errorf("span %v belongs to shard %d", sh.Span, at)

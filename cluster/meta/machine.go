@@ -102,7 +102,7 @@ func (t *stateCommands) Run(p kv.Pairs, command []byte) []byte {
 	if a := t.next.Admits(c); a.code != 0 {
 		return a.Append(nil)
 	}
-	return c.run(&tr).Append(nil)
+	return c.apply(&tr).Append(nil)
 }
 
 // Applied implements kv.Commands.

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// A Condition is the cluster's verdict on a node.
+// A Condition is the liveness of a node, as recorded by the cluster.
 type Condition uint8
 
 // The conditions of a Node.

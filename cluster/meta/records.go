@@ -22,12 +22,12 @@ func recordKey(kind byte, id uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{kind}, id)
 }
 
-func (s *State) appendCluster(b []byte) []byte {
+func (s *State) appendClusterRecord(b []byte) []byte {
 	return appendNumbers(append(b, recordVersion), s.Cluster, s.Format, s.lastIDs.node, s.lastIDs.shard, s.lastIDs.move)
 }
 
 func (n *Node) append(b []byte) []byte {
-	b = appendNumbers(append(b, recordVersion), uint64(n.ID), n.Epoch, n.Nonce, uint64(n.Condition), n.Told, boolNumber(n.Draining), n.Turns, n.Request)
+	b = appendNumbers(append(b, recordVersion), uint64(n.ID), n.Epoch, n.Nonce, uint64(n.Condition), n.Told, boolToUint(n.Draining), n.Turns, n.Request)
 	return n.Profile.append(codec.AppendText(b, n.Address))
 }
 
@@ -35,7 +35,7 @@ func (p *Profile) append(b []byte) []byte {
 	return appendNumbers(appendTexts(b, p.Locality), p.Weight, p.Formats.Min, p.Formats.Max)
 }
 
-func (p *Profile) read(r *codec.Reader) {
+func (p *Profile) decode(r *codec.Reader) {
 	p.Locality = readTexts(r, MaxLocality, MaxLocalityBytes)
 	p.Weight, p.Formats.Min, p.Formats.Max = r.Uvarint(), r.Uvarint(), r.Uvarint()
 }
@@ -48,7 +48,7 @@ func readNode(r *codec.Reader) *Node {
 		Draining: r.Bool(), Turns: r.Uvarint(),
 		Request: r.Uvarint(), Address: r.Text(MaxAddressBytes),
 	}
-	n.Profile.read(r)
+	n.Profile.decode(r)
 	return n
 }
 
@@ -73,7 +73,7 @@ func readSpan(r *codec.Reader) Span { return Span{r.Text(MaxKeyBytes), r.Text(Ma
 func appendMembers(b []byte, list []Member) []byte {
 	b = binary.AppendUvarint(b, uint64(len(list)))
 	for _, m := range list {
-		b = appendNumbers(b, uint64(m.Replica), uint64(m.Node), boolNumber(m.Learner))
+		b = appendNumbers(b, uint64(m.Replica), uint64(m.Node), boolToUint(m.Learner))
 	}
 	return b
 }

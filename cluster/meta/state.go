@@ -23,8 +23,8 @@ const (
 	MaxWhyBytes      = 200
 )
 
-// setPlaced marks that shards or moves have changed.
-func (s *State) setPlaced() { s.Placed = placedCounter.Add(1) }
+// markPlacementChanged gives Placed a new value, because shards or moves have changed.
+func (s *State) markPlacementChanged() { s.Placed = placedCounter.Add(1) }
 
 // A State is everything that the meta group stores, as of an index of its log. It is immutable, as
 // are the results of its methods. The zero State is that of a cluster before Init.
@@ -49,7 +49,7 @@ type State struct {
 	shardsByStart   btree.Map[string, ShardID]          // by Span.Start
 }
 
-// idCounters are the highest ids given out.
+// idCounters are the highest ids allocated.
 type idCounters struct{ node, shard, move uint64 }
 
 // clone returns a copy-on-write copy.

@@ -27,10 +27,12 @@ func (t *transition) putShard(sh *Shard) {
 
 // putClusterRecord stores the cluster's own fields in their record. The caller has changed them in
 // the State.
-func (t *transition) putClusterRecord() { t.recordChanged(recordCluster, 0, t.appendCluster(nil)) }
+func (t *transition) putClusterRecord() {
+	t.recordChanged(recordCluster, 0, t.appendClusterRecord(nil))
+}
 
-// checkClusterID refuses commands for another cluster, and all commands before Init. 0 stands for
-// any cluster.
+// checkClusterID refuses commands for another cluster, and all commands before Init. 0 means any
+// cluster.
 func (t *transition) checkClusterID(cluster uint64) Answer {
 	if t.Cluster == 0 {
 		return refused(ErrCluster, "the cluster was not created yet")
@@ -68,8 +70,8 @@ func (t *transition) deleteMove(id ShardID) {
 	}
 }
 
-// allDistinct reports whether the list has neither duplicates nor a zero value.
-func allDistinct[T comparable](list []T) bool {
+// allDistinctAndNonzero reports whether the list has neither duplicates nor a zero value.
+func allDistinctAndNonzero[T comparable](list []T) bool {
 	var none T
 	for i, v := range list {
 		if v == none || slices.Contains(list[:i], v) {

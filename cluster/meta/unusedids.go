@@ -17,30 +17,31 @@ func (s *State) unusedRange(id uint64) (first, last uint64, ok bool) {
 	return first, last, ok
 }
 
-// allocateNodeID marks an id as used. It must be unused or above all others.
+// allocateNodeID marks an id as used, and records the ids that it skips as unused. It must be
+// unused or above all others.
 func (t *transition) allocateNodeID(id uint64) {
 	if first, last, ok := t.unusedRange(id); ok {
 		t.unusedIDs.Delete(first)
 		t.recordChanged(recordUnused, first, nil)
-		t.putUnused(first, id-1)
-		t.putUnused(id+1, last)
+		t.putUnusedRange(first, id-1)
+		t.putUnusedRange(id+1, last)
 		return
 	}
 	if t.Format >= unusedFormat {
-		t.putUnused(t.lastIDs.node+1, id-1)
+		t.putUnusedRange(t.lastIDs.node+1, id-1)
 	}
 	t.lastIDs.node = id
 	t.putClusterRecord()
 }
 
-// putUnused records a range of unused ids unless it is empty.
-func (t *transition) putUnused(first, last uint64) {
+// putUnusedRange records a range of unused ids unless it is empty.
+func (t *transition) putUnusedRange(first, last uint64) {
 	if first <= last {
 		t.unusedIDs.Set(first, last)
-		t.recordChanged(recordUnused, first, appendUnused(first, last))
+		t.recordChanged(recordUnused, first, encodeUnusedRange(first, last))
 	}
 }
 
-func appendUnused(first, last uint64) []byte {
+func encodeUnusedRange(first, last uint64) []byte {
 	return appendNumbers([]byte{recordVersion}, first, last)
 }

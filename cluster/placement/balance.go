@@ -1,7 +1,7 @@
 package placement
 
 // loadNames are the dimensions in the reasons of moves.
-var loadNames = [dims]string{"replicas", "leaders", "operations", "CPU", "bytes"}
+var loadNames = [numDims]string{"replicas", "leaders", "operations", "CPU", "bytes"}
 
 // A nodeLoad names one dimension of a node's load.
 type nodeLoad struct{ node, dim int }
@@ -15,8 +15,8 @@ type balanceState struct {
 	saturated bool
 }
 
-// balance moves leaders and replicas until no load exceeds its tolerance, and then on until those
-// that did are within Options.Settle of it.
+// balance moves leaders and replicas until no load exceeds its tolerance, and continues until those
+// that did are within Options.Settle times the tolerance.
 func (p *planner) balance() {
 	state := balanceState{active: map[nodeLoad]bool{}, stuck: map[nodeLoad]bool{}}
 	for !p.isFull() {
@@ -37,7 +37,7 @@ func (p *planner) balance() {
 			state.saturated = state.saturated || deviation < 0 && n.incoming >= p.options.PerNode || deviation > 0 && n.outgoing >= p.options.PerNode
 			continue
 		}
-		p.move(c.kind, c.shard, c.from, c.to, "balance "+loadNames[at.dim])
+		p.addMove(c.kind, c.shard, c.from, c.to, "balance "+loadNames[at.dim])
 	}
 }
 
@@ -51,7 +51,7 @@ func (p *planner) mostUnbalanced(state balanceState) (at nodeLoad, deviation flo
 		if n.Condition > Suspect {
 			continue
 		}
-		for d := range dims {
+		for d := range numDims {
 			o, s := n.deviation(d, n.load[d]), nodeLoad{i, d}
 			distance := max(o, -o)
 			if distance > 1 {
@@ -86,5 +86,5 @@ const minImprovement = 1e-4
 // noCandidate is worse than any move that is worthwhile.
 var noCandidate = candidate{shard: -1, change: -minImprovement}
 
-// fromLeading reports whether the load depends mostly on which shards the node leads.
-func (at nodeLoad) fromLeading() bool { return at.dim != replicas && at.dim != bytes }
+// dependsOnLeadership reports whether the load depends mostly on which shards the node leads.
+func (at nodeLoad) dependsOnLeadership() bool { return at.dim != dimReplicas && at.dim != dimBytes }

@@ -16,7 +16,8 @@ func (l *layout) computeDiversities() {
 	}
 }
 
-// diversity returns 1 for nodes that share no failure domain, and 0 for nodes that share all.
+// diversity returns the fraction of failure domain levels in which two localities differ: 1 for
+// nodes that share no domain, 0 for nodes that share all.
 func diversity(a, b []string) float64 {
 	n := max(len(a), len(b))
 	if n == 0 {
@@ -29,8 +30,8 @@ func diversity(a, b []string) float64 {
 	return float64(n-common) / float64(n)
 }
 
-// diversityScore returns the sum of the diversities of all pairs of replicas, as if the replica on
-// without were on with. -1 stands for no node.
+// diversityScore returns the sum of the diversities of all pairs of the shard's replicas, leaving
+// out the one on node without and adding one on node with. Either may be -1 for none.
 func (l *layout) diversityScore(sh *layoutShard, without, with int) (sum float64) {
 	if l.noLocalities {
 		return 0
@@ -51,7 +52,7 @@ func (l *layout) diversityScore(sh *layoutShard, without, with int) (sum float64
 	return sum
 }
 
-// improveDiversity moves replicas to nodes in other failure domains, one replica a shard: the one
+// improveDiversity moves replicas to nodes in other failure domains, at most one per shard: the one
 // that improves the score most.
 func (p *planner) improveDiversity() {
 	if p.noLocalities {
@@ -74,7 +75,7 @@ func (p *planner) improveDiversity() {
 			}
 		}
 		if to >= 0 {
-			p.move(Swap, i, from, to, "failure domains")
+			p.addMove(Swap, i, from, to, "failure domains")
 		}
 	}
 }

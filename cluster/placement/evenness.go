@@ -17,13 +17,13 @@ func (l *layout) evenness() Evenness {
 	var excess vector
 	for i := range l.nodes {
 		node := &l.nodes[i]
-		for d := range dims {
+		for d := range numDims {
 			if node.share[d] > 0 {
 				excess[d] = max(excess[d], node.load[d]/node.share[d]-1)
 			}
 		}
 	}
-	return Evenness{excess[replicas], excess[leaders], excess[ops], excess[cpu], excess[bytes]}
+	return Evenness{excess[dimReplicas], excess[dimLeaders], excess[dimOps], excess[dimCPU], excess[dimBytes]}
 }
 
 // Measure returns the Evenness of s, or an error if s is invalid.
@@ -39,8 +39,8 @@ func Measure(s State) (Evenness, error) {
 	return l.evenness(), nil
 }
 
-// LowerBound returns the number of replicas that any plan has to copy at least: until nodes that
-// must become empty are, and all others have their share of replicas within the tolerance. Each
+// LowerBound returns the least number of replicas that any plan has to copy so that draining and
+// dead nodes become empty, and all others have their share of replicas within the tolerance. Each
 // copy relieves one node and fills another. It returns an error if s is invalid.
 func LowerBound(s State, tolerance float64) (int, error) {
 	o := Options{Count: tolerance}
@@ -54,13 +54,13 @@ func LowerBound(s State, tolerance float64) (int, error) {
 	over, under := 0, 0
 	for i := range l.nodes {
 		node := &l.nodes[i]
-		slack := max(tolerance*node.share[replicas], 1)
+		slack := max(tolerance*node.share[dimReplicas], 1)
 		if node.Condition > Suspect {
 			slack = 0
 		}
 		// Round up to whole replicas.
-		over += int(math.Ceil(max(node.load[replicas]-node.share[replicas]-slack, 0) - epsilon))
-		under += int(math.Ceil(max(node.share[replicas]-slack-node.load[replicas], 0) - epsilon))
+		over += int(math.Ceil(max(node.load[dimReplicas]-node.share[dimReplicas]-slack, 0) - epsilon))
+		under += int(math.Ceil(max(node.share[dimReplicas]-slack-node.load[dimReplicas], 0) - epsilon))
 	}
 	return max(over, under), nil
 }

@@ -11,8 +11,8 @@ func (p *planner) followWorkload() {
 		if p.isFull() || sh.locked || sh.leader < 0 || sh.client < 0 || sh.client == sh.leader || !p.mayTransfer(sh.leader, sh.client, 1) {
 			continue
 		}
-		if p.transferCost(sh, sh.leader, sh.client) <= maxLossRatio*p.leadershipSize(sh) {
-			p.move(Lead, i, sh.leader, sh.client, FollowWorkload)
+		if p.transferCost(sh, sh.leader, sh.client) <= maxLossRatio*p.squaredLeadershipLoad(sh) {
+			p.addMove(Lead, i, sh.leader, sh.client, FollowWorkload)
 		}
 	}
 }

@@ -8,16 +8,16 @@ import (
 // The dimensions of a load. Replicas and leaders come first, since they are counted in whole
 // numbers.
 const (
-	replicas = iota
-	leaders
-	ops
-	cpu
-	bytes
-	dims
+	dimReplicas = iota
+	dimLeaders
+	dimOps
+	dimCPU
+	dimBytes
+	numDims
 )
 
 // A vector is an amount in each dimension.
-type vector [dims]float64
+type vector [numDims]float64
 
 // A layout is a State with nodes and shards addressed by index, plus the load of each node. Planned
 // moves take effect on it at once.
@@ -115,8 +115,8 @@ func (l *layout) addShard(i int, s *Shard, index map[NodeID]int, locked bool) {
 func newLayoutShard(s *Shard) layoutShard {
 	return layoutShard{
 		Shard: s, leader: -1, client: -1,
-		followerLoad: vector{replicas: 1, cpu: s.Load.FollowerCPU, bytes: s.Load.Bytes},
-		leaderLoad:   vector{replicas: 1, leaders: 1, ops: s.Load.Ops, cpu: s.Load.LeaderCPU, bytes: s.Load.Bytes},
+		followerLoad: vector{dimReplicas: 1, dimCPU: s.Load.FollowerCPU, dimBytes: s.Load.Bytes},
+		leaderLoad:   vector{dimReplicas: 1, dimLeaders: 1, dimOps: s.Load.Ops, dimCPU: s.Load.LeaderCPU, dimBytes: s.Load.Bytes},
 	}
 }
 
@@ -135,7 +135,8 @@ func (sh *layoutShard) leadershipLoad() vector {
 	return v
 }
 
-// computeShares distributes the total load by capacity. Nodes that must become empty get no share.
+// computeShares distributes the total load by capacity, and sets each node's scale. Nodes that must
+// become empty get no share.
 func (l *layout) computeShares() {
 	var total vector
 	capacity := 0.0
@@ -147,10 +148,10 @@ func (l *layout) computeShares() {
 	tolerance := vector{l.options.Count, l.options.Count, l.options.Load, l.options.Load, l.options.Load}
 	for i := range l.nodes {
 		node := &l.nodes[i]
-		for d := range dims {
+		for d := range numDims {
 			node.share[d] = total[d] * node.weight() / max(capacity, math.SmallestNonzeroFloat64)
 			if slack := node.share[d] * tolerance[d]; slack > 0 {
-				if d <= leaders {
+				if d <= dimLeaders {
 					slack = max(slack, 1)
 				}
 				node.scale[d] = 1 / slack
@@ -159,7 +160,7 @@ func (l *layout) computeShares() {
 	}
 }
 
-// weight returns the node's capacity relative to other nodes.
+// weight returns the node's capacity relative to other nodes, 0 if it is draining or dead.
 func (node *layoutNode) weight() float64 {
 	switch {
 	case node.Condition > Suspect:
@@ -170,8 +171,8 @@ func (node *layoutNode) weight() float64 {
 	return node.Capacity
 }
 
-// allowed reports whether the shard's constraints permit a replica on a node.
-func (l *layout) allowed(sh *layoutShard, n int) bool {
+// meetsConstraints reports whether the shard's constraints permit a replica on a node.
+func (l *layout) meetsConstraints(sh *layoutShard, n int) bool {
 	for _, domain := range sh.Require {
 		if !slices.Contains(l.nodes[n].Locality, domain) {
 			return false
@@ -180,14 +181,15 @@ func (l *layout) allowed(sh *layoutShard, n int) bool {
 	return true
 }
 
+// add adds factor times w to v.
 func (v *vector) add(w *vector, factor float64) {
-	for d := range dims {
+	for d := range numDims {
 		v[d] += factor * w[d]
 	}
 }
 
-// apply makes a move like the function Apply, counts it for its nodes and locks the shard. from or
-// to is -1 where the kind of move has none.
+// apply applies a move to the layout, as Apply does to a State, counts it for its nodes and locks
+// the shard. from or to is -1 where the kind of move has none.
 func (l *layout) apply(kind Kind, shard, from, to int) {
 	sh := &l.shards[shard]
 	sh.locked = true

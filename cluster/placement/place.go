@@ -49,7 +49,7 @@ func Place(s State, shard Shard, r *rand.Rand) ([]NodeID, error) {
 func (l *layout) mostDiverseNodes(sh *layoutShard) (list []int) {
 	bestScore := -1.0
 	for n := range l.nodes {
-		if l.nodes[n].Condition != Live || slices.Contains(sh.nodes, n) || !l.allowed(sh, n) {
+		if l.nodes[n].Condition != Live || slices.Contains(sh.nodes, n) || !l.meetsConstraints(sh, n) {
 			continue
 		}
 		score := l.diversityScore(sh, -1, n)

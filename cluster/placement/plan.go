@@ -40,8 +40,8 @@ type planner struct {
 // isFull reports whether the plan has reached Options.MaxMoves.
 func (p *planner) isFull() bool { return len(p.Moves) >= p.options.MaxMoves }
 
-// move applies a move and adds it to the plan.
-func (p *planner) move(kind Kind, shard, from, to int, why string) {
+// addMove applies a move and adds it to the plan.
+func (p *planner) addMove(kind Kind, shard, from, to int, why string) {
 	m := Move{Kind: kind, Shard: p.shards[shard].ID, Why: why}
 	if from >= 0 {
 		m.From = p.nodes[from].ID

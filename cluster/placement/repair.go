@@ -42,17 +42,17 @@ func (p *planner) repairShard(shard int) {
 	case misplaced >= 0 && len(sh.nodes) > sh.replicationFactor():
 		p.removeReplica(shard, misplaced, why)
 	case misplaced >= 0:
-		if sh.leader == misplaced && p.transferFrom(shard, why) {
+		if sh.leader == misplaced && p.transferLeadershipAway(shard, why) {
 			return
 		}
 		if to := p.bestNode(sh, misplaced); to >= 0 {
-			p.move(Swap, shard, misplaced, to, why)
+			p.addMove(Swap, shard, misplaced, to, why)
 		} else {
 			p.Short = append(p.Short, sh.ID)
 		}
 	case len(sh.nodes) < sh.replicationFactor():
 		if to := p.bestNode(sh, -1); to >= 0 {
-			p.move(Add, shard, -1, to, fmt.Sprintf("%d of %d replicas", len(sh.nodes), sh.replicationFactor()))
+			p.addMove(Add, shard, -1, to, fmt.Sprintf("%d of %d replicas", len(sh.nodes), sh.replicationFactor()))
 		} else {
 			p.Short = append(p.Short, sh.ID)
 		}
@@ -71,7 +71,7 @@ func (p *planner) misplacedReplica(sh *layoutShard) (node int, why string) {
 			return n, "dead"
 		case c == Draining:
 			node, why = n, "drain"
-		case node < 0 && !p.allowed(sh, n):
+		case node < 0 && !p.meetsConstraints(sh, n):
 			node, why = n, "constraint"
 		}
 	}
@@ -81,22 +81,22 @@ func (p *planner) misplacedReplica(sh *layoutShard) (node int, why string) {
 // removeReplica removes a replica. If it leads, its leadership is transferred first, and the next
 // plan removes it.
 func (p *planner) removeReplica(shard, from int, why string) {
-	if p.shards[shard].leader == from && p.transferFrom(shard, why) {
+	if p.shards[shard].leader == from && p.transferLeadershipAway(shard, why) {
 		return
 	}
-	p.move(Remove, shard, from, -1, why)
+	p.addMove(Remove, shard, from, -1, why)
 }
 
-// transferFrom transfers leadership to the replica where it costs least. It returns false if no
-// replica can lead, or if the leader is dead.
-func (p *planner) transferFrom(shard int, why string) bool {
+// transferLeadershipAway plans to transfer the shard's leadership to the replica where it costs
+// least. It returns false if no replica can lead, or if the leader is dead.
+func (p *planner) transferLeadershipAway(shard int, why string) bool {
 	sh := &p.shards[shard]
 	from, best, leastCost := sh.leader, -1, math.Inf(1)
 	if p.nodes[from].Condition == Dead {
 		return false
 	}
 	for _, n := range sh.nodes {
-		if n == from || p.nodes[n].Condition != Live || !p.allowed(sh, n) {
+		if n == from || p.nodes[n].Condition != Live || !p.meetsConstraints(sh, n) {
 			continue
 		}
 		if c := p.nodes[n].costChange(&sh.leaderLoad, 1); c < leastCost {
@@ -106,16 +106,16 @@ func (p *planner) transferFrom(shard int, why string) bool {
 	if best < 0 {
 		return false
 	}
-	p.move(Lead, shard, from, best, why)
+	p.addMove(Lead, shard, from, best, why)
 	return true
 }
 
-// bestNode returns the node for a new replica, which takes the place of the one on without unless
-// that is -1. The diversity score decides, and then the cost. It returns -1 if there is no node.
+// bestNode returns the node for a new replica, which replaces the one on node without unless that
+// is -1. The diversity score decides, and then the cost. It returns -1 if there is no node.
 func (p *planner) bestNode(sh *layoutShard, without int) int {
 	best, bestScore, leastCost := -1, -1.0, math.Inf(1)
 	for n := range p.nodes {
-		if !p.nodes[n].acceptsReplica(&p.options) || slices.Contains(sh.nodes, n) || !p.allowed(sh, n) {
+		if !p.nodes[n].acceptsReplica(&p.options) || slices.Contains(sh.nodes, n) || !p.meetsConstraints(sh, n) {
 			continue
 		}
 		score, cost := p.diversityScore(sh, without, n), p.nodes[n].costChange(&sh.followerLoad, 1)

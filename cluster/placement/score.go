@@ -4,7 +4,7 @@ package placement
 // above the share. Replicas and leaders are indivisible, so one more or less is no deviation.
 func (node *layoutNode) deviation(d int, amount float64) float64 {
 	excess := amount - node.share[d]
-	if d <= leaders && excess >= -1-epsilon && excess <= 1+epsilon {
+	if d <= dimLeaders && excess >= -1-epsilon && excess <= 1+epsilon {
 		return 0
 	}
 	return excess * node.scale[d]
@@ -13,7 +13,7 @@ func (node *layoutNode) deviation(d int, amount float64) float64 {
 // costChange returns by how much the sum of squared deviations grows if factor times change is
 // added to the node's load.
 func (node *layoutNode) costChange(change *vector, factor float64) (sum float64) {
-	for d := range dims {
+	for d := range numDims {
 		if node.scale[d] > 0 {
 			before, after := node.deviation(d, node.load[d]), node.deviation(d, node.load[d]+factor*change[d])
 			sum += (after - before) * (after + before)
@@ -24,7 +24,7 @@ func (node *layoutNode) costChange(change *vector, factor float64) (sum float64)
 
 // sumOfSquares returns the sum of the squares of v in tolerances.
 func (node *layoutNode) sumOfSquares(v *vector) (sum float64) {
-	for d := range dims {
+	for d := range numDims {
 		sum += v[d] * node.scale[d] * v[d] * node.scale[d]
 	}
 	return sum
@@ -45,8 +45,9 @@ func (p *planner) transferCost(sh *layoutShard, from, to int) float64 {
 	return p.nodes[from].costChange(&leadership, -1) + p.nodes[to].costChange(&leadership, 1)
 }
 
-// leadershipSize returns the square of the shard's leadership load on its leader's node.
-func (p *planner) leadershipSize(sh *layoutShard) float64 {
+// squaredLeadershipLoad returns the sum of squares, in tolerances, of the load that leading the
+// shard adds to its leader's node.
+func (p *planner) squaredLeadershipLoad(sh *layoutShard) float64 {
 	leadership := sh.leadershipLoad()
 	return p.nodes[sh.leader].sumOfSquares(&leadership)
 }

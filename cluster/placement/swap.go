@@ -53,12 +53,13 @@ func (p *planner) offerSwapsTo(n int, best *candidate) {
 	}
 }
 
-// offerSwap offers a swap unless the target has a replica already, a constraint forbids it or the
-// diversity score would drop.
+// offerSwap offers to move a replica unless it gains too little, the target has a replica already,
+// a constraint forbids it or the diversity score would drop. relief is the change of cost on node
+// from.
 func (p *planner) offerSwap(best *candidate, shard, from, to int, relief float64) {
 	sh := &p.shards[shard]
 	change := relief + p.nodes[to].costChange(sh.loadOn(from), 1)
-	if change >= best.change || -change < minGainRatio*p.nodes[from].sumOfSquares(sh.loadOn(from)) || slices.Contains(sh.nodes, to) || !p.allowed(sh, to) {
+	if change >= best.change || -change < minGainRatio*p.nodes[from].sumOfSquares(sh.loadOn(from)) || slices.Contains(sh.nodes, to) || !p.meetsConstraints(sh, to) {
 		return
 	}
 	if p.noLocalities || p.diversityScore(sh, from, to) >= p.diversityScore(sh, -1, -1)-epsilon {

@@ -10,7 +10,7 @@ import (
 func (p *planner) bestTransfer(at nodeLoad, deviation float64) (now candidate, deferred bool) {
 	now, later := noCandidate, noCandidate
 	switch {
-	case !at.fromLeading():
+	case !at.dependsOnLeadership():
 	case deviation > 0:
 		p.offerTransfersFrom(at.node, &now, &later)
 	default:
@@ -19,7 +19,8 @@ func (p *planner) bestTransfer(at nodeLoad, deviation float64) (now candidate, d
 	return now, now.shard < 0 && later.shard >= 0
 }
 
-// offerTransfer offers a transfer, as a later one if a node is at its limit.
+// offerTransfer offers a transfer of leadership if it lowers the cost enough: to now, or to later
+// if one of its nodes is at its limit of transfers.
 func (p *planner) offerTransfer(now, later *candidate, shard, from, to int) {
 	if p.nodes[to].Condition != Live {
 		return
@@ -31,12 +32,13 @@ func (p *planner) offerTransfer(now, later *candidate, shard, from, to int) {
 	if sh.client == from {
 		minGain = minLeaveRatio
 	}
-	if change := p.transferCost(sh, from, to); -change >= minGain*p.leadershipSize(sh) {
+	if change := p.transferCost(sh, from, to); -change >= minGain*p.squaredLeadershipLoad(sh) {
 		later.offer(Lead, shard, from, to, change)
 	}
 }
 
-// mayTransfer reports whether two nodes may take part in that many more transfers.
+// mayTransfer reports whether node to is live, and both nodes stay within their limit with more
+// further transfers.
 func (p *planner) mayTransfer(from, to, more int) bool {
 	limit := 4*p.options.PerNode - more
 	return p.nodes[to].Condition == Live && p.nodes[from].transfers <= limit && p.nodes[to].transfers <= limit
@@ -67,12 +69,12 @@ func (p *planner) offerTransfersTo(n int, now, later *candidate) {
 	}
 }
 
-// exchangeLeaders has two nodes lead one shard of each other's. That helps where both lead the
-// right number of shards but one leads the busy ones. It returns false if no exchange lowers the
-// cost.
+// exchangeLeaders plans two opposite transfers of leadership between the node of at and another
+// one. That helps where both lead the right number of shards but one leads the busy ones. It
+// returns false if no exchange lowers the cost.
 func (p *planner) exchangeLeaders(at nodeLoad) bool {
 	n := at.node
-	if !at.fromLeading() || p.nodes[n].Condition != Live {
+	if !at.dependsOnLeadership() || p.nodes[n].Condition != Live {
 		return false
 	}
 	away, back := candidate{shard: -1, change: -minImprovement}, -1
@@ -90,12 +92,14 @@ func (p *planner) exchangeLeaders(at nodeLoad) bool {
 		return false
 	}
 	why := "balance " + loadNames[at.dim]
-	p.move(Lead, away.shard, n, away.to, why)
-	p.move(Lead, back, away.to, n, why)
+	p.addMove(Lead, away.shard, n, away.to, why)
+	p.addMove(Lead, back, away.to, n, why)
 	return true
 }
 
-// offerExchange offers the shards that n could lead instead of the given one, which to would lead.
+// offerExchange considers transferring shard from n to node to, in exchange for each shard that to
+// leads and n has a replica of. If that lowers the cost more than away does, it stores the transfer
+// in away and the other shard in back.
 func (p *planner) offerExchange(shard, n, to int, away *candidate, back *int) {
 	own := p.shards[shard].leadershipLoad()
 	for _, other := range p.nodes[to].leading {

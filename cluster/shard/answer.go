@@ -48,6 +48,8 @@ func ParseControlResult(data []byte) (*Header, error) {
 	return parseHeaderAnswer(data, answerApplied)
 }
 
+// parseHeaderAnswer decodes the header in an answer of the fence whose second byte is want. Any
+// other answer is an error.
 func parseHeaderAnswer(data []byte, want byte) (*Header, error) {
 	if len(data) < 2 || data[0] != fenceAnswer || data[1] != want {
 		return nil, fmt.Errorf("shard: the command is %w: answer %x", codec.ErrMalformed, data[:min(2, len(data))])
@@ -55,6 +57,6 @@ func parseHeaderAnswer(data []byte, want byte) (*Header, error) {
 	return ParseHeader(data[2:])
 }
 
-func encodeHeaderAnswer(verdict byte, h *Header) []byte {
-	return h.Append([]byte{fenceAnswer, verdict})
+func encodeHeaderAnswer(status byte, h *Header) []byte {
+	return h.Append([]byte{fenceAnswer, status})
 }

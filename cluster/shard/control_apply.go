@@ -85,13 +85,14 @@ func (m *Machine) setHeader(h *Header, index uint64) {
 	m.header.Store(h)
 }
 
-// applyRows has the store apply the rows of a batch without its command, and stores next unless it
-// is nil. results must be complete.
+// applyRows has the store apply the rows of a batch without its command, and persists the header
+// next unless it is nil. results must be complete.
 func (m *Machine) applyRows(b *consensus.Batch, results []consensus.Result, next *Header) error {
 	return m.store.Apply(m.withoutCommand(b, results, next), nil)
 }
 
-// withoutCommand returns the batch without its command and with a row for the new header.
+// withoutCommand returns a copy of the batch without its command and, unless next is nil, with a
+// row for that header.
 func (m *Machine) withoutCommand(b *consensus.Batch, results []consensus.Result, next *Header) *consensus.Batch {
 	inner := &consensus.Batch{Index: b.Index, Term: b.Term, Rows: b.Rows}
 	if next != nil {

@@ -180,7 +180,8 @@ func (m *Machine) applyAccepted(b, inner *consensus.Batch, results []consensus.R
 	return nil
 }
 
-// checkResults returns an error if the store breaks its promise not to use the fence's answer byte.
+// checkResults returns an error if a result of the store begins with fenceAnswer, which is
+// reserved.
 func (m *Machine) checkResults(index uint64, results []consensus.Result) error {
 	for i := range results {
 		if d := results[i].Data; len(d) > 0 && d[0] == fenceAnswer {

@@ -24,7 +24,7 @@ type pendingSplit struct {
 	header      *Header // header of the new shard
 	index, term uint64  // log position of the split
 	rows        []consensus.Row
-	storeState  []byte        // see StatefulPart; nil if the store is none
+	storeState  []byte        // see StatefulPart; nil if the store's view is no StatefulPart
 	released    chan struct{} // closed when the store has dropped the data
 }
 
@@ -46,6 +46,7 @@ func hostRows(rows []consensus.Row) []consensus.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r consensus.Row) bool { return isMachineRow(r.Key) })
 }
 
+// rowKey returns the key of one of the split's rows, see pendingSplitPrefix.
 func (p *pendingSplit) rowKey(row []byte) []byte {
 	b := binary.BigEndian.AppendUint64(slices.Clone(pendingSplitPrefix), uint64(p.header.Shard))
 	return append(b, row...)
@@ -123,6 +124,7 @@ func decodePendingSplits(rows []consensus.Row) ([]*pendingSplit, error) {
 	return list, nil
 }
 
+// decode reads the position and header from the value of the split's main row.
 func (p *pendingSplit) decode(b []byte) (err error) {
 	r := codec.Read(b)
 	p.index, p.term = r.Uvarint(), r.Uvarint()
@@ -224,8 +226,8 @@ func (m *Machine) dropOverlappingSplits(span meta.Span) error {
 	return nil
 }
 
-// awaitReleases waits until no split is pending.
-func (m *Machine) awaitReleases(ctx context.Context) error {
+// awaitNoPendingSplits waits until no split is pending.
+func (m *Machine) awaitNoPendingSplits(ctx context.Context) error {
 	for {
 		m.mu.Lock()
 		var p *pendingSplit

@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// SizeUpTo returns the encoded size of the data in the shard's span, or limit if they are
-// larger. It reads the data, and stops at limit.
+// SizeUpTo returns the encoded size of the data in the shard's span, or limit if it is larger. It
+// reads the data, and stops at limit.
 func (m *Machine) SizeUpTo(limit int64) (int64, error) {
 	span := m.Header().Span
 	v, err := m.store.View()

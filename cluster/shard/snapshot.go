@@ -92,7 +92,7 @@ func (s *stagedSnapshot) State() consensus.State { return s.state }
 
 // Install waits until no split is pending, because it replaces the store that holds their data.
 func (s *stagedSnapshot) Install(ctx context.Context) error {
-	if err := s.m.awaitReleases(ctx); err != nil {
+	if err := s.m.awaitNoPendingSplits(ctx); err != nil {
 		return err
 	}
 	// An empty header rejects all reads while the span and the data do not match.

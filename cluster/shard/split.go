@@ -4,8 +4,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// applySplit ends the span at c.Key and keeps the rest as a pendingSplit. It returns nil if c does
-// not fit, or if the group is in a joint configuration.
+// applySplit ends the span at c.Key, keeps the rest as a pendingSplit, and returns the new header.
+// It returns nil if c does not fit, or if the group is in a joint configuration.
 func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results []consensus.Result) (*Header, error) {
 	if c.Other == 0 || c.Key <= h.Span.Start || !h.Span.Contains(c.Key) {
 		return nil, nil
