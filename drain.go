@@ -33,7 +33,7 @@ type transferTarget struct {
 func (n *Node) transferLeaderships(ctx context.Context) error {
 	tried := map[transferTarget]int{}
 	for {
-		next := n.nextTargets(tried)
+		next := n.nextTransferTargets(tried)
 		if len(next) == 0 {
 			return nil
 		}
@@ -65,9 +65,9 @@ func (n *Node) transferLeaderships(ctx context.Context) error {
 	}
 }
 
-// nextTargets returns the replica to try next for each group that this node leads: of those with the fewest attempts, the
-// one with the longest replicated log.
-func (n *Node) nextTargets(tried map[transferTarget]int) (list []transferTarget) {
+// nextTransferTargets returns the replica to try next for each group that this node leads: of those with the fewest
+// attempts, the one with the longest replicated log.
+func (n *Node) nextTransferTargets(tried map[transferTarget]int) (list []transferTarget) {
 	state, _ := n.cluster.View()
 	host := n.cluster.Host()
 	for _, g := range host.Groups() {

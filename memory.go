@@ -6,9 +6,9 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// machineBytes returns the memory that the process can use: that of the machine, or the lowest limit of its control group
-// and their parents, which systemd and containers set.
-func machineBytes() int64 {
+// availableMemoryBytes returns the memory that the process can use: that of the machine, or the lowest limit of its
+// control group and their parents, which systemd and containers set.
+func availableMemoryBytes() int64 {
 	total, err := memlimit.FromSystem()
 	if err != nil {
 		total = defaultMachineBytes

@@ -76,7 +76,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// lockDir locks Options.Dir for this process. It returns an error if the folder has files of other programs.
+// lockDir creates Options.Dir, locks it for this process, and empties its folder for temporary files. It returns an
+// error if a new node's folder has files of other programs.
 func (n *Node) lockDir() error {
 	if err := os.MkdirAll(n.o.Dir, 0o750); err != nil {
 		return fmt.Errorf("phantomdb: option Dir: %w", err)
@@ -104,8 +105,8 @@ func (n *Node) lockDir() error {
 	return os.Mkdir(temp, 0o750)
 }
 
-// chooseCluster decides whether the node creates a cluster, joins one or continues. named is the cluster that its
-// certificate names, 0 without one.
+// chooseCluster sets c.Init or c.Join: it decides whether the node creates a cluster, joins one or continues in its
+// own. named is the cluster that its certificate names, 0 without one.
 func (o *Options) chooseCluster(ctx context.Context, c *cluster.Options, named uint64) error {
 	belongs, id, joined, err := cluster.Owner(c.FS, c.Dir)
 	if err != nil {
@@ -220,7 +221,8 @@ func (n *Node) start(ctx context.Context, c cluster.Options) (err error) {
 // maintenanceInterval is the interval of background maintenance.
 const maintenanceInterval = 2 * time.Second
 
-// maintain splits shards that exceed ShardBytes, and removes the rows of dropped tables.
+// maintain periodically splits shards that exceed ShardBytes and removes the rows of dropped tables, until the node
+// closes.
 func (n *Node) maintain() {
 	for {
 		select {

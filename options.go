@@ -106,7 +106,7 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.Lease, 400*time.Millisecond)
 	setDefault(&o.DeadAfter, 5*time.Minute)
 	setDefault(&o.ShardBytes, 256<<20)
-	setDefault(&o.MemoryBytes, max(minMemoryBytes, machineBytes()/2))
+	setDefault(&o.MemoryBytes, max(minMemoryBytes, availableMemoryBytes()/2))
 	setDefault(&o.TransactionBytes, min(256<<20, o.MemoryBytes/4))
 	setDefault(&o.MaxSnapshotAge, 12*time.Hour)
 	if o.FS == nil {
