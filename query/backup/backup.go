@@ -40,11 +40,13 @@ func Create(ctx context.Context, n Node, dir string, o CreateOptions) (*Manifest
 	if err != nil {
 		return nil, err
 	}
-	m, err := f.takeLocked(ctx, n, &o)
+	m, err := f.createLocked(ctx, n, &o)
 	return m, errors.Join(err, unlock())
 }
 
-func (f *Folder) takeLocked(ctx context.Context, n Node, o *CreateOptions) (*Manifest, error) {
+// createLocked writes a backup into a folder whose lock the caller holds. Unless o.Full is set, it reuses the ranges of
+// the last backup and of interrupted ones.
+func (f *Folder) createLocked(ctx context.Context, n Node, o *CreateOptions) (*Manifest, error) {
 	var known, interrupted []Range
 	if !o.Full {
 		last, err := f.Manifest("")
@@ -98,7 +100,7 @@ type backupRun struct {
 	progress     Progress // guarded by mu
 }
 
-// run writes all blocks of the backup. check can reject the snapshot.
+// run takes a snapshot, and writes all blocks and then the manifest. check can reject the snapshot.
 func (t *backupRun) run(ctx context.Context, check func(*archive.Snapshot) error) (*Manifest, error) {
 	if _, err := call(ctx, t.node, archive.CommandBegin, &archive.Begin{Version: archive.Version, For: snapshotHoldSeconds, Database: t.options.Database}, nil, &t.snapshot); err != nil {
 		return nil, err
@@ -258,6 +260,7 @@ func (t *backupRun) copyRange(ctx context.Context, r Range, add func(Range)) err
 // nameLayout is the time format of backup names, which sort by time.
 const nameLayout = "20060102T150405.000Z"
 
+// newManifest returns the manifest of the stored ranges, with adjacent empty ones merged.
 func (t *backupRun) newManifest() *Manifest {
 	s := &t.snapshot
 	at := hlc.Timestamp(s.At).Time().UTC()

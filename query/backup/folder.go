@@ -139,12 +139,13 @@ func (f *Folder) Manifest(name string) (*Manifest, error) {
 	return parseManifest(name, b)
 }
 
-func (f *Folder) path(digest []byte) string {
+func (f *Folder) blockPath(digest []byte) string {
 	return filepath.Join(f.dir, filepath.FromSlash(blockName(digest)))
 }
 
+// has reports whether the folder has the block with a digest.
 func (f *Folder) has(digest []byte) bool {
-	info, err := os.Stat(f.path(digest))
+	info, err := os.Stat(f.blockPath(digest))
 	return err == nil && info.Size() > 0
 }
 
@@ -157,7 +158,7 @@ func (f *Folder) put(digest, data []byte) (int64, error) {
 	if there || !f.rewrite && f.has(digest) {
 		return 0, nil
 	}
-	name := f.path(digest)
+	name := f.blockPath(digest)
 	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
 		return 0, fmt.Errorf("backup: %w", err)
 	}
@@ -209,7 +210,7 @@ func (f *Folder) finish(m *Manifest) error {
 	dirs := map[string]bool{f.dir: true}
 	for _, r := range m.Ranges {
 		if r.Rows > 0 {
-			dir := filepath.Dir(f.path(r.Digest))
+			dir := filepath.Dir(f.blockPath(r.Digest))
 			dirs[dir], dirs[filepath.Dir(dir)] = true, true
 		}
 	}

@@ -43,6 +43,7 @@ func (f *Folder) openJournal(interrupted []Range) (*journal, error) {
 	return &journal{file: file}, nil
 }
 
+// add appends a stored range to the journal. It does not sync the file.
 func (j *journal) add(r Range) error {
 	b, err := json.Marshal(&r)
 	if err != nil {
@@ -86,7 +87,8 @@ func (f *Folder) readJournal() ([]Range, error) {
 
 func compareStarts(a, b Range) int { return bytes.Compare(a.Start, b.Start) }
 
-// overlay replaces the ranges of list that overlap one of over. Both lists are sorted.
+// overlay returns the ranges of over, and those of list that overlap none of them. Both lists and the result are
+// sorted.
 func overlay(list, over []Range) (out []Range) {
 	for i := 0; len(list) > 0 || i < len(over); {
 		switch {

@@ -47,7 +47,7 @@ type Manifest struct {
 	Ranges  []Range        `json:"ranges"`
 }
 
-// A Range is a key range. Its rows are in the block with the digest, which is empty if there are none.
+// A Range is a key range of a backup. Digest names the block with its rows, and is empty if there are none.
 type Range struct {
 	archive.Span
 	Digest []byte `json:"digest,omitempty"`
@@ -68,7 +68,7 @@ func (m *Manifest) encode() ([]byte, error) {
 	return fmt.Appendf(b, "\nsha256 %x\n", sum), nil
 }
 
-// parseManifest parses and checks a file. Errors name it.
+// parseManifest parses a manifest, and checks its checksum, format and ranges. name is for errors.
 func parseManifest(name string, b []byte) (*Manifest, error) {
 	text, rest, _ := bytes.Cut(b, []byte("\n"))
 	sum := sha256.Sum256(text)

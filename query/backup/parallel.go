@@ -58,6 +58,7 @@ func (q *queue[T]) add(item T) {
 	q.more.Signal()
 }
 
+// done marks an item as finished. The first error cancels all workers.
 func (q *queue[T]) done(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -21,6 +21,7 @@ func Prune(dir string, keep int) error {
 	return errors.Join(f.prune(keep), unlock())
 }
 
+// prune is Prune for a locked folder. It keeps the blocks of interrupted backups too.
 func (f *Folder) prune(keep int) error {
 	names, err := f.Names()
 	if err != nil {
@@ -37,7 +38,7 @@ func (f *Folder) prune(keep int) error {
 		}
 		for _, r := range m.Ranges {
 			if r.Rows > 0 {
-				needed[f.path(r.Digest)] = true
+				needed[f.blockPath(r.Digest)] = true
 			}
 		}
 	}
@@ -47,7 +48,7 @@ func (f *Folder) prune(keep int) error {
 	}
 	for _, r := range interrupted {
 		if r.Rows > 0 {
-			needed[f.path(r.Digest)] = true
+			needed[f.blockPath(r.Digest)] = true
 		}
 	}
 	if len(removed) == 0 {

@@ -34,7 +34,7 @@ type RestoreOptions struct {
 const (
 	// defaultWriters is more than defaultWorkers, because writes mostly wait for the disk.
 	defaultWriters = 16
-	// recordEvery is after how many ranges the cluster records the progress. After an interruption, the
+	// recordEvery is the number of ranges after which the cluster records the progress. After an interruption, the
 	// ranges since then are written again.
 	recordEvery = 16
 )
@@ -123,7 +123,7 @@ func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error)
 	r.request = archive.Prepare{Version: archive.Version, ID: hex.EncodeToString(id[:8]), Spans: m.Shards, Format: m.ClusterFormat, Database: o.Database, Table: o.Table, As: o.As}
 	for _, part := range m.Ranges {
 		if part.Rows > 0 && overlaps(part.Span, m.Catalog) {
-			b, err := from.block(part.Digest)
+			b, err := from.readBlock(part.Digest)
 			if err != nil {
 				return nil, err
 			}
@@ -133,8 +133,8 @@ func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error)
 	return r, nil
 }
 
-// block reads and checks a block.
-func (f *Folder) block(digest []byte) ([]byte, error) {
+// readBlock reads a block, and checks it against its digest.
+func (f *Folder) readBlock(digest []byte) ([]byte, error) {
 	b, err := f.read(blockName(digest))
 	if err == nil {
 		_, err = archive.Unpack(b, digest)
@@ -145,7 +145,8 @@ func (f *Folder) block(digest []byte) ([]byte, error) {
 	return b, nil
 }
 
-// prepare starts or continues the restore in the cluster, and finds the ranges that remain.
+// prepare starts or continues the restore in the cluster, and finds the ranges that it needs and those that are written
+// already.
 func (r *restoreRun) prepare(ctx context.Context) error {
 	if _, err := call(ctx, r.node, archive.CommandPrepare, &r.request, r.catalog, &r.prepared); err != nil {
 		return err
@@ -215,6 +216,7 @@ func (r *restoreRun) takeUnrecorded() (list [][]byte) {
 	return list
 }
 
+// reportProgress adds bytes to the progress, and calls the callback.
 func (r *restoreRun) reportProgress(bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -226,7 +228,7 @@ func (r *restoreRun) reportProgress(bytes int64) {
 
 // verifyRange compares a range with the rows in the cluster.
 func (r *restoreRun) verifyRange(ctx context.Context, part Range, _ func(Range)) error {
-	b, err := r.from.block(part.Digest)
+	b, err := r.from.readBlock(part.Digest)
 	if err != nil {
 		return err
 	}
@@ -274,7 +276,7 @@ func (f *Folder) verifyBlocks(ctx context.Context, ranges []Range, workers int, 
 	err := processInParallel(ctx, workers, ranges, func(_ context.Context, r Range, _ func(Range)) error {
 		var err error
 		if r.Rows > 0 {
-			_, err = f.block(r.Digest)
+			_, err = f.readBlock(r.Digest)
 		}
 		mu.Lock()
 		defer mu.Unlock()

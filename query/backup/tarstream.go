@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A stream writes a backup as a tar archive.
+// A stream is the sink that writes a backup as a tar archive.
 type stream struct {
 	mu      sync.Mutex
 	w       *tar.Writer

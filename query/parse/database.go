@@ -10,7 +10,7 @@ import (
 // CrossDatabaseReference returns a table reference that names another database than name, nil if there is none.
 // text is the statement without constants, from Scanner.Text.
 func CrossDatabaseReference(text []byte, n *pgquery.Node, name string) *pgquery.RangeVar {
-	if !hasThreeParts(text) {
+	if !mayHaveThreePartName(text) {
 		return nil
 	}
 	var found *pgquery.RangeVar
@@ -36,8 +36,8 @@ func CrossDatabaseReference(text []byte, n *pgquery.Node, name string) *pgquery.
 	return found
 }
 
-// hasThreeParts reports whether a text with a space after each token can have a name such as a.b.c.
-func hasThreeParts(text []byte) bool {
+// mayHaveThreePartName reports whether a normalized text may contain a name such as a.b.c.
+func mayHaveThreePartName(text []byte) bool {
 	point := []byte(" . ")
 	for {
 		_, behind, found := bytes.Cut(text, point)

@@ -18,6 +18,7 @@ func errDepth() error {
 // maximum.
 type nestingLevel struct{ now, most int }
 
+// endOperand records the depth of the current operand in the maximum, and starts the next one.
 func (l *nestingLevel) endOperand() { l.most, l.now = max(l.most, l.now), 0 }
 
 // exceedsMaxDepth reports whether the syntax tree of a statement may be deeper than maxDepth. A chain of

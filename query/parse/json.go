@@ -14,7 +14,7 @@ import (
 // parseJSON decodes a syntax tree in JSON, and returns nil if it has unknown parts.
 func parseJSON(text string) *pgquery.ParseResult {
 	d := decoder{text: text}
-	t := object(&d, result)
+	t := decodeObject(&d, decodeParseResultField)
 	if d.bad || d.at != len(text) {
 		return nil
 	}
@@ -27,8 +27,8 @@ type decoder struct {
 	at   int
 	bad  bool // there was an unknown or malformed part; the result is invalid
 
-	free  []pgquery.Node // allocated in advance
-	names []stringNode   // likewise
+	free        []pgquery.Node // allocated in advance
+	freeStrings []stringNode   // likewise
 }
 
 // A stringNode has all parts of a String node in one allocation. Half of all nodes are String nodes.
@@ -62,12 +62,12 @@ func (d *decoder) more(first *bool, end byte) bool {
 	return !d.bad
 }
 
-// object decodes an object. field decodes each field by its name.
-func object[T any](d *decoder, field func(d *decoder, m *T, name string)) *T {
+// decodeObject decodes an object. It calls field for each field, with its name, to decode the value.
+func decodeObject[T any](d *decoder, field func(d *decoder, m *T, name string)) *T {
 	m := new(T)
 	d.bad = d.bad || !d.accept('{')
 	for first := true; d.more(&first, '}'); {
-		if name := d.raw(); d.accept(':') {
+		if name := d.rawString(); d.accept(':') {
 			field(d, m, name)
 		} else {
 			d.bad = true
@@ -76,8 +76,8 @@ func object[T any](d *decoder, field func(d *decoder, m *T, name string)) *T {
 	return m
 }
 
-// raw decodes a string without escapes. It shares memory with the input.
-func (d *decoder) raw() string {
+// rawString decodes a string without escapes. It shares memory with the input.
+func (d *decoder) rawString() string {
 	if !d.accept('"') {
 		d.bad = true
 		return ""
@@ -98,17 +98,17 @@ func (d *decoder) string() string {
 	for i := from; i < len(d.text); i++ {
 		switch d.text[i] {
 		case '\\':
-			return d.escaped(i)
+			return d.escapedString(i)
 		case '"':
-			return string([]byte(d.raw())) // does not allocate for a single letter
+			return string([]byte(d.rawString())) // does not allocate for a single letter
 		}
 	}
 	d.bad = true
 	return ""
 }
 
-// escaped decodes a string with escapes.
-func (d *decoder) escaped(first int) string {
+// escapedString decodes a string whose first backslash is at the index first.
+func (d *decoder) escapedString(first int) string {
 	end := first
 	for ; end < len(d.text) && d.text[end] != '"'; end++ {
 		if d.text[end] == '\\' {
@@ -125,6 +125,7 @@ func (d *decoder) escaped(first int) string {
 	return s
 }
 
+// bool decodes true or false.
 func (d *decoder) bool() bool {
 	for _, word := range [...]string{"false", "true"} {
 		if strings.HasPrefix(d.text[d.at:], word) {
@@ -136,6 +137,7 @@ func (d *decoder) bool() bool {
 	return false
 }
 
+// int decodes a 32-bit integer.
 func (d *decoder) int() int32 {
 	from := d.at
 	d.accept('-')
@@ -149,11 +151,12 @@ func (d *decoder) int() int32 {
 
 // enum decodes an enum value by its name.
 func (d *decoder) enum(values map[string]int32) int32 {
-	n, ok := values[d.raw()]
+	n, ok := values[d.rawString()]
 	d.bad = d.bad || !ok
 	return n
 }
 
+// nodes decodes a list of nodes.
 func (d *decoder) nodes() (list []*pgquery.Node) {
 	d.bad = d.bad || !d.accept('[')
 	for first := true; d.more(&first, ']'); {
@@ -164,8 +167,8 @@ func (d *decoder) nodes() (list []*pgquery.Node) {
 
 // node decodes a node: an object whose only field names its type, or an empty object.
 func (d *decoder) node() *pgquery.Node {
-	if strings.HasPrefix(d.text[d.at:], aName) {
-		return d.name()
+	if strings.HasPrefix(d.text[d.at:], stringNodePrefix) {
+		return d.decodeStringNode()
 	}
 	if len(d.free) == 0 {
 		d.free = make([]pgquery.Node, nodesPerAllocation)
@@ -174,8 +177,8 @@ func (d *decoder) node() *pgquery.Node {
 	d.free = d.free[1:]
 	d.bad = d.bad || !d.accept('{')
 	for first := true; d.more(&first, '}'); {
-		if name := d.raw(); d.accept(':') {
-			d.kind(n, name)
+		if name := d.rawString(); d.accept(':') {
+			d.decodeNodeBody(n, name)
 		} else {
 			d.bad = true
 		}
@@ -183,17 +186,17 @@ func (d *decoder) node() *pgquery.Node {
 	return n
 }
 
-// aName is the beginning of a String node in JSON.
-const aName = `{"String":{"sval":"`
+// stringNodePrefix is the beginning of a String node in JSON.
+const stringNodePrefix = `{"String":{"sval":"`
 
-// name decodes a String node.
-func (d *decoder) name() *pgquery.Node {
-	if len(d.names) == 0 {
-		d.names = make([]stringNode, nodesPerAllocation)
+// decodeStringNode decodes a String node.
+func (d *decoder) decodeStringNode() *pgquery.Node {
+	if len(d.freeStrings) == 0 {
+		d.freeStrings = make([]stringNode, nodesPerAllocation)
 	}
-	n := &d.names[0]
-	d.names = d.names[1:]
-	d.at += len(aName) - 1
+	n := &d.freeStrings[0]
+	d.freeStrings = d.freeStrings[1:]
+	d.at += len(stringNodePrefix) - 1
 	n.text.Sval = d.string()
 	n.is.String_, n.node.Node = &n.text, &n.is
 	d.bad = d.bad || !d.accept('}') || !d.accept('}')

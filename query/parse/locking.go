@@ -12,7 +12,7 @@ import (
 // replace the subquery. Before the call, the subquery gets the WITH queries of the queries around it.
 func EachLockingSubquery(n *pgquery.Node, fn func(*pgquery.SelectStmt) error) error {
 	l := lockingSubqueries{fn: fn, outermost: n.GetSelectStmt()}
-	l.message(n.ProtoReflect(), nil)
+	l.visit(n.ProtoReflect(), nil)
 	return l.err
 }
 
@@ -22,8 +22,8 @@ type lockingSubqueries struct {
 	err       error
 }
 
-// message visits a message. named are the WITH queries that are visible in it.
-func (l *lockingSubqueries) message(m protoreflect.Message, named []*pgquery.Node) {
+// visit searches a message for locking subqueries. named are the WITH queries that are visible in it.
+func (l *lockingSubqueries) visit(m protoreflect.Message, named []*pgquery.Node) {
 	if q, ok := m.Interface().(*pgquery.SelectStmt); ok && q != l.outermost && len(q.LockingClause) > 0 {
 		if len(named) > 0 {
 			with := &pgquery.WithClause{Ctes: named}
@@ -40,7 +40,7 @@ func (l *lockingSubqueries) message(m protoreflect.Message, named []*pgquery.Nod
 		with = q.GetWithClause()
 		for i, c := range with.Ctes {
 			if l.err == nil {
-				l.message(c.ProtoReflect(), append(withoutNames(named, with.Ctes[:i]), with.Ctes[:i]...))
+				l.visit(c.ProtoReflect(), append(withoutNames(named, with.Ctes[:i]), with.Ctes[:i]...))
 			}
 		}
 		named = append(withoutNames(named, with.Ctes), with.Ctes...)
@@ -50,10 +50,10 @@ func (l *lockingSubqueries) message(m protoreflect.Message, named []*pgquery.Nod
 		case f.Message() == nil || f.IsMap() || with != nil && f.Name() == "with_clause":
 		case f.IsList():
 			for i := 0; i < v.List().Len() && l.err == nil; i++ {
-				l.message(v.List().Get(i).Message(), named)
+				l.visit(v.List().Get(i).Message(), named)
 			}
 		default:
-			l.message(v.Message(), named)
+			l.visit(v.Message(), named)
 		}
 		return l.err == nil
 	})

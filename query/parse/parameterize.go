@@ -21,7 +21,7 @@ func Parameterize(n *pgquery.Node, first int) []LiftedConstant {
 // they are in a WHERE clause. stays may be nil.
 func ParameterizeExcept(n *pgquery.Node, first int, stays func(at int, where bool) bool) []LiftedConstant {
 	l := parameterizer{next: first, stays: stays}
-	l.node(n)
+	l.visitNode(n)
 	return l.lifted
 }
 
@@ -42,7 +42,8 @@ type parameterizer struct {
 	stays   func(at int, where bool) bool
 }
 
-func (l *parameterizer) node(n *pgquery.Node) {
+// visitNode replaces a node by a parameter if it is a constant that may be lifted, and otherwise visits its children.
+func (l *parameterizer) visitNode(n *pgquery.Node) {
 	if n == nil {
 		return
 	}
@@ -67,7 +68,7 @@ func (l *parameterizer) node(n *pgquery.Node) {
 		extract := f.Funcformat == pgquery.CoercionForm_COERCE_SQL_SYNTAX && name == "extract"
 		if extract || (name == "date_trunc" || name == "date_part") && len(f.Args) == 2 && f.Args[0].GetAConst() != nil {
 			for _, arg := range f.Args[1:] {
-				l.node(arg)
+				l.visitNode(arg)
 			}
 			return
 		}
@@ -77,20 +78,20 @@ func (l *parameterizer) node(n *pgquery.Node) {
 		t := of.TypeCast.TypeName
 		names := len(t.GetArrayBounds()) > 0 && strings.HasPrefix(t.Names[len(t.Names)-1].GetString_().GetSval(), "reg") // '{int,text}'::regtype[]
 		if len(t.GetTypmods()) == 0 && !names || of.TypeCast.Arg.GetAConst() == nil {
-			l.node(of.TypeCast.Arg)
+			l.visitNode(of.TypeCast.Arg)
 		}
 		return
 	case *pgquery.Node_SortBy:
 		if of.SortBy.Node.GetAConst() == nil {
-			l.node(of.SortBy.Node)
+			l.visitNode(of.SortBy.Node)
 		}
 		return
 	}
-	l.message(n.ProtoReflect())
+	l.visitFields(n.ProtoReflect())
 }
 
-// message visits all nodes in a message.
-func (l *parameterizer) message(m protoreflect.Message) {
+// visitFields visits the fields of a message, except those whose constants must stay.
+func (l *parameterizer) visitFields(m protoreflect.Message) {
 	if _, query := m.Interface().(*pgquery.SelectStmt); query {
 		l.queries++
 		defer func() { l.queries-- }()
@@ -108,25 +109,26 @@ func (l *parameterizer) message(m protoreflect.Message) {
 				if n, ok := item.Interface().(*pgquery.Node); ok && (f.Name() == "group_clause" || f.Name() == "distinct_clause") && n.GetAConst() != nil {
 					continue
 				}
-				l.one(item)
+				l.visit(item)
 			}
 		case f.Name() == "where_clause":
 			l.where++
-			l.one(v.Message())
+			l.visit(v.Message())
 			l.where--
 		default:
-			l.one(v.Message())
+			l.visit(v.Message())
 		}
 		return true
 	})
 }
 
-func (l *parameterizer) one(m protoreflect.Message) {
+// visit dispatches a message to visitNode or visitFields. It skips type names.
+func (l *parameterizer) visit(m protoreflect.Message) {
 	switch of := m.Interface().(type) {
 	case *pgquery.Node:
-		l.node(of)
+		l.visitNode(of)
 	case *pgquery.TypeName:
 	default:
-		l.message(m)
+		l.visitFields(m)
 	}
 }

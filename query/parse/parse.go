@@ -13,7 +13,7 @@ import (
 // Parse parses statements, which are separated by semicolons. Locations in the tree are byte offsets from 0.
 func Parse(sql string) ([]*pgquery.RawStmt, error) {
 	if len(sql) > MaxBytes {
-		return nil, errLong(sql)
+		return nil, errTooLong(sql)
 	}
 	if !utf8.ValidString(sql) {
 		return nil, sqlstate.New(sqlstate.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"")

@@ -52,13 +52,13 @@ type Scanner struct {
 // classes. It is valid until the next Scan.
 func (s *Scanner) Text() []byte { return s.text }
 
-// Scanned reports whether the result is that of a statement.
+// Scanned reports whether the scanner holds the result for sql.
 func (s *Scanner) Scanned(sql string) bool { return s.sql == sql }
 
 // Fingerprint returns a hash of Text.
 func (s *Scanner) Fingerprint() uint64 { return xxhash.Sum64(s.text) }
 
-// Trim frees memory that only a long statement needs, and the result of the scan.
+// Trim invalidates the result of the scan, and frees the buffers if a long statement has grown them.
 func (s *Scanner) Trim() {
 	s.sql = ""
 	if cap(s.text) > spareBytes || cap(s.Constants) > spareConstants {
@@ -66,7 +66,7 @@ func (s *Scanner) Trim() {
 	}
 }
 
-func errLong(sql string) error {
+func errTooLong(sql string) error {
 	return sqlstate.New(sqlstate.ProgramLimit, "statement of %d bytes is too long, expected at most %d", len(sql), MaxBytes).
 		With("", "Use parameters for long values, or COPY for many rows.")
 }
@@ -75,7 +75,7 @@ func errLong(sql string) error {
 func (s *Scanner) Scan(sql string) error {
 	s.Constants, s.Params, s.text, s.sql = s.Constants[:0], 0, s.text[:0], sql
 	if len(sql) > MaxBytes {
-		return errLong(sql)
+		return errTooLong(sql)
 	}
 	for i := 0; i < len(sql); {
 		i = s.token(sql, i)
@@ -95,7 +95,8 @@ const (
 	operator
 )
 
-var sorts = func() (t [256]byte) {
+// charClasses has the character class of each byte.
+var charClasses = func() (t [256]byte) {
 	for i := range t {
 		switch c := byte(i); {
 		case strings.IndexByte(" \t\n\r\f\v", c) >= 0:
@@ -115,7 +116,7 @@ var sorts = func() (t [256]byte) {
 // look like one.
 func (s *Scanner) token(sql string, i int) int {
 	c := sql[i]
-	switch sorts[c] {
+	switch charClasses[c] {
 	case space:
 		return i + 1
 	case letter:
@@ -127,7 +128,7 @@ func (s *Scanner) token(sql string, i int) int {
 			return end
 		}
 		end := i + 1
-		for end < len(sql) && sorts[sql[end]] == operator && endOfComment(sql, end) == end {
+		for end < len(sql) && charClasses[sql[end]] == operator && endOfComment(sql, end) == end {
 			end++
 		}
 		s.text = append(append(s.text, sql[i:end]...), ' ')
@@ -135,7 +136,7 @@ func (s *Scanner) token(sql string, i int) int {
 	}
 	switch {
 	case c == '\'':
-		return s.constant(String, i, endOfQuoted(sql, i, false))
+		return s.addConstant(String, i, endOfQuoted(sql, i, false))
 	case c == '"':
 		end := endOfQuoted(sql, i, false)
 		s.text = append(append(s.text, sql[i:end]...), ' ')
@@ -143,7 +144,7 @@ func (s *Scanner) token(sql string, i int) int {
 	case strings.HasPrefix(sql[i:], ".."):
 		s.text = append(s.text, ".. "...)
 		return i + 2
-	case c == '.' && i+1 < len(sql) && sorts[sql[i+1]] == digit:
+	case c == '.' && i+1 < len(sql) && charClasses[sql[i+1]] == digit:
 		return s.number(sql, i)
 	case c == '$':
 		return s.dollar(sql, i)
@@ -184,7 +185,7 @@ func endOfComment(sql string, i int) int {
 // word scans a name, a keyword, or a string constant with a prefix such as E.
 func (s *Scanner) word(sql string, i int) int {
 	end := i + 1
-	for end < len(sql) && (sorts[sql[end]] == letter || sorts[sql[end]] == digit || sql[end] == '$') {
+	for end < len(sql) && (charClasses[sql[end]] == letter || charClasses[sql[end]] == digit || sql[end] == '$') {
 		end++
 	}
 	if end < len(sql) && (sql[end] == '\'' || sql[end] == '&') {
@@ -196,11 +197,11 @@ func (s *Scanner) word(sql string, i int) int {
 			return stop
 		case sql[end] == '&':
 		case word == "e" || word == "E":
-			return s.constant(String, i, endOfQuoted(sql, end, true))
+			return s.addConstant(String, i, endOfQuoted(sql, end, true))
 		case word == "n" || word == "N":
-			return s.constant(String, i, endOfQuoted(sql, end, false))
+			return s.addConstant(String, i, endOfQuoted(sql, end, false))
 		case word == "b" || word == "B" || word == "x" || word == "X":
-			return s.constant(Bits, i, endOfQuoted(sql, end, false))
+			return s.addConstant(Bits, i, endOfQuoted(sql, end, false))
 		}
 	}
 	for j := i; j < end; j++ {
@@ -244,7 +245,7 @@ func continuedString(sql string, i int) int {
 		switch {
 		case sql[i] == '\n' || sql[i] == '\r':
 			line = true
-		case sorts[sql[i]] == space:
+		case charClasses[sql[i]] == space:
 		case line && strings.HasPrefix(sql[i:], "--"):
 			i = endOfComment(sql, i) - 1
 		case line && sql[i] == '\'':
@@ -259,7 +260,7 @@ func continuedString(sql string, i int) int {
 // dollar scans a parameter or a dollar-quoted string.
 func (s *Scanner) dollar(sql string, i int) int {
 	end := i + 1
-	for end < len(sql) && sorts[sql[end]] == digit {
+	for end < len(sql) && charClasses[sql[end]] == digit {
 		end++
 	}
 	if end > i+1 {
@@ -270,7 +271,7 @@ func (s *Scanner) dollar(sql string, i int) int {
 		s.text = append(append(s.text, sql[i:end]...), ' ')
 		return end
 	}
-	for end < len(sql) && (sorts[sql[end]] == letter || end > i+1 && sorts[sql[end]] == digit) {
+	for end < len(sql) && (charClasses[sql[end]] == letter || end > i+1 && charClasses[sql[end]] == digit) {
 		end++
 	}
 	if end == len(sql) || sql[end] != '$' {
@@ -280,21 +281,21 @@ func (s *Scanner) dollar(sql string, i int) int {
 	tag := sql[i : end+1]
 	n := strings.Index(sql[end+1:], tag)
 	if n < 0 {
-		return s.constant(String, i, len(sql))
+		return s.addConstant(String, i, len(sql))
 	}
-	return s.constant(String, i, end+1+n+len(tag))
+	return s.addConstant(String, i, end+1+n+len(tag))
 }
 
 // number scans a number.
 func (s *Scanner) number(sql string, i int) int {
 	end, class := i, Integer
 	digits := func() {
-		for end < len(sql) && (sorts[sql[end]] == digit || sql[end] == '_' && end+1 < len(sql) && sorts[sql[end+1]] == digit) {
+		for end < len(sql) && (charClasses[sql[end]] == digit || sql[end] == '_' && end+1 < len(sql) && charClasses[sql[end+1]] == digit) {
 			end++
 		}
 	}
 	if end+2 < len(sql) && sql[end] == '0' && strings.IndexByte("xXoObB", sql[end+1]) >= 0 {
-		for end += 2; end < len(sql) && (sorts[sql[end]] == digit || sorts[sql[end]] == letter); {
+		for end += 2; end < len(sql) && (charClasses[sql[end]] == digit || charClasses[sql[end]] == letter); {
 			end++
 		}
 	} else {
@@ -308,7 +309,7 @@ func (s *Scanner) number(sql string, i int) int {
 			if at < len(sql) && (sql[at] == '+' || sql[at] == '-') {
 				at++
 			}
-			if at < len(sql) && sorts[sql[at]] == digit {
+			if at < len(sql) && charClasses[sql[at]] == digit {
 				end, class = at, Decimal
 				digits()
 			}
@@ -322,12 +323,12 @@ func (s *Scanner) number(sql string, i int) int {
 			class = Long
 		}
 	}
-	return s.constant(class, i, end)
+	return s.addConstant(class, i, end)
 }
 
 // trimLeadingZeros removes leading zeros, which would make a literal octal for Go.
 func trimLeadingZeros(text string) string {
-	if len(text) > 1 && sorts[text[1]] != letter || text == "0" {
+	if len(text) > 1 && charClasses[text[1]] != letter || text == "0" {
 		if t := strings.TrimLeft(text, "0_"); t != "" {
 			return t
 		}
@@ -336,7 +337,8 @@ func trimLeadingZeros(text string) string {
 	return text
 }
 
-func (s *Scanner) constant(class Class, start, end int) int {
+// addConstant records a constant, writes its placeholder to the text, and returns its end.
+func (s *Scanner) addConstant(class Class, start, end int) int {
 	s.Constants = append(s.Constants, Constant{class, start, end})
 	s.text = append(s.text, '?', byte(class), ' ')
 	return end
@@ -350,7 +352,7 @@ func (c Constant) Value(sql string) (value.Value, error) {
 	case Integer, Long:
 		n, err := strconv.ParseInt(trimLeadingZeros(text), 0, 64)
 		if err != nil {
-			return value.Value{}, c.malformed()
+			return value.Value{}, c.errMalformed()
 		}
 		if c.Class == Integer {
 			return value.NewInt(value.Int4, n), nil
@@ -367,7 +369,7 @@ func (c Constant) Value(sql string) (value.Value, error) {
 			return value.Parse(text, value.Type{Kind: value.Text})
 		}
 	}
-	return value.Value{}, c.malformed()
+	return value.Value{}, c.errMalformed()
 }
 
 // Negative returns the negative value of a constant after a minus sign. It returns an error if the constant has
@@ -382,9 +384,9 @@ func (c Constant) Negative(sql string) (value.Value, error) {
 	case c.Class == Decimal && v.String() != "9223372036854775808":
 		return value.Parse("-"+v.String(), value.Type{Kind: value.Numeric})
 	}
-	return value.Value{}, c.malformed()
+	return value.Value{}, c.errMalformed()
 }
 
-func (c Constant) malformed() error {
+func (c Constant) errMalformed() error {
 	return sqlstate.New(sqlstate.SyntaxError, "syntax error in a constant").At(c.Start + 1)
 }

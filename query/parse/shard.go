@@ -23,7 +23,7 @@ type ShardClause struct {
 // because PostgreSQL's grammar does not have it.
 func CutShardClause(sql string) (string, ShardClause, error) {
 	var d ShardClause
-	words := wordsOf(sql)
+	words := tokenize(sql)
 	at := -1
 	for i := len(words) - 2; i >= 0; i-- {
 		if strings.EqualFold(words[i].text, "shard") && strings.EqualFold(words[i+1].text, "by") {
@@ -111,7 +111,8 @@ type word struct {
 	text  string
 }
 
-func wordsOf(sql string) (list []word) {
+// tokenize returns the tokens of a statement, without white space and comments.
+func tokenize(sql string) (list []word) {
 	var s Scanner
 	for i := 0; i < len(sql); {
 		s.text = s.text[:0]
@@ -124,7 +125,8 @@ func wordsOf(sql string) (list []word) {
 	return list
 }
 
-func isName(w string) bool { return w[0] == '"' || sorts[w[0]] == letter }
+// isName reports whether a token is an identifier or a keyword.
+func isName(w string) bool { return w[0] == '"' || charClasses[w[0]] == letter }
 
 // nameOf returns the name of a word: in lower case unless it is quoted.
 func nameOf(w string) string {

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// unquote returns the value of a quoted string.
+// unquote returns the value of a string literal, and false if it is malformed.
 func unquote(text string) (string, bool) {
 	if text[0] == '$' {
 		tag := 1 + strings.IndexByte(text[1:], '$') + 1

@@ -2,8 +2,9 @@ package parse
 
 import pgquery "github.com/pganalyze/pg_query_go/v6"
 
-// MarkVariables marks the references in a query that can mean variables of a procedure: each gets a parameter as a further field, which
-// the grammar never returns. number returns the number of the parameter for a name, 0 if no variable has it.
+// MarkVariables marks the column references of a query that may be variables of a procedure. It appends a parameter to
+// the fields of each, which the grammar never does. number returns the number of the parameter for a name, 0 if no
+// variable has it.
 func MarkVariables(n *pgquery.Node, number func(names []string) int) {
 	Walk(n.ProtoReflect(), func(m any) bool {
 		r, ok := m.(*pgquery.ColumnRef)

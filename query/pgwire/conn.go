@@ -18,8 +18,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A conn is a client's connection. It belongs to the goroutine of run. Other goroutines may only call interrupt,
-// interruptRead, terminate and watchPeer.
+// A conn is a client's connection. It belongs to the goroutine of run. Other goroutines may only call cancelWithKey,
+// cancelStatement, interruptRead, notify, terminate and watchPeer.
 type conn struct {
 	s        *Server
 	id       uint32
@@ -132,7 +132,7 @@ func (c *conn) run() {
 	if c.session != nil {
 		c.session.Close(context.WithoutCancel(c.s.ctx))
 	}
-	c.in.close()
+	c.in.releaseBuffer()
 	_ = c.wire.Close()
 }
 
@@ -221,15 +221,15 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 			return kind, body, err
 		}
 		block := c.session.State() != query.Idle
-		notified, err := c.receiveNotifications()
+		notified, err := c.resumeAfterInterrupt()
 		if err != nil {
 			return 0, nil, err
 		}
 		switch {
 		case c.terminated.Load():
 			return 0, nil, errShutdown()
-		case c.canceled() != nil:
-			return 0, nil, c.canceled()
+		case c.cancellationError() != nil:
+			return 0, nil, c.cancellationError()
 		case c.s.draining.Load() && !c.sawDraining:
 			if !block && !c.pendingSync {
 				return 0, nil, errShutdown()
@@ -273,9 +273,9 @@ func (c *conn) notify() {
 	c.interruptRead()
 }
 
-// receiveNotifications continues reading after an interruption. It reports whether notify was the reason, and then sends the
-// notifications, unless the client expects something else now. It resets the deadline first, so that a later interruption counts.
-func (c *conn) receiveNotifications() (notified bool, err error) {
+// resumeAfterInterrupt resets the read deadline after an interruption, so that a later one counts. It reports whether
+// notify was the reason, and then sends the notifications, unless the client expects something else now.
+func (c *conn) resumeAfterInterrupt() (notified bool, err error) {
 	if err := c.wire.SetReadDeadline(time.Time{}); err != nil || !c.notified.Swap(false) {
 		return false, err
 	}
@@ -331,6 +331,7 @@ func (c *conn) watchPeer() {
 	}
 }
 
+// finishStatement counts a statement in the server's statistics, and calls endCancellation.
 func (c *conn) finishStatement(began time.Time, err error) {
 	c.s.stats.countStatement(time.Since(began))
 	if err != nil {
@@ -353,8 +354,8 @@ func (c *conn) endCancellation() {
 	}
 }
 
-// interrupt cancels the running statement if key is that of the connection.
-func (c *conn) interrupt(key []byte) {
+// cancelWithKey cancels the running statement if key is the connection's secret for cancel requests.
+func (c *conn) cancelWithKey(key []byte) {
 	if subtle.ConstantTimeCompare(key, c.key[:]) == 1 {
 		c.cancelStatement()
 	}
@@ -382,8 +383,8 @@ func (c *conn) terminate() {
 	c.interruptRead()
 }
 
-// canceled returns an error if the running statement was canceled.
-func (c *conn) canceled() error {
+// cancellationError returns an error if the running statement was canceled.
+func (c *conn) cancellationError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.busy && c.ctx.Err() != nil {

@@ -56,7 +56,7 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 	}
 	for rows := r.Rows; ; {
 		for _, row := range rows {
-			if err := c.copyRow(r, row); err != nil {
+			if err := c.sendCopyRow(r, row); err != nil {
 				return sent, err
 			}
 		}
@@ -75,7 +75,8 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 	return sent, c.out.err
 }
 
-func (c *conn) copyRow(r *query.Result, row []value.Value) (err error) {
+// sendCopyRow sends a row as a CopyData message, and counts it in the COPY's progress.
+func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
 	b := c.out.startMessage()
 	if f := &r.Copy.CopyFormat; f.Binary {
 		at := len(b)
@@ -111,10 +112,10 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 		return to.Add(ctx, row)
 	}
 	fail := func(err error) error {
-		if lines.place == "" { // Add has failed, perhaps because of an earlier row
+		if lines.errorPosition == "" { // Add has failed, perhaps because of an earlier row
 			return err
 		}
-		return to.FailAt(lines.place, err)
+		return to.FailAt(lines.errorPosition, err)
 	}
 	for {
 		kind, body, err := c.receive()
@@ -135,7 +136,7 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 		case 'f':
 			var m pgproto3.CopyFail
 			if err := m.Decode(body); err != nil {
-				return 0, malformed(err)
+				return 0, errMalformed(err)
 			}
 			return 0, to.FailAt(fmt.Sprintf("line %d", lines.line+1), sqlstate.New(sqlstate.QueryCanceled, "COPY from stdin failed: %s", m.Message))
 		case 'H', 'S':
@@ -159,10 +160,10 @@ func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style textStyl
 			b = append(b, f.Null...)
 		case f.CSV:
 			b = appendText(b, v, style)
-			b = quote(b, begin, f, len(row) == 1, len(f.Quoted) > 0 && f.Quoted[i])
+			b = quoteCSV(b, begin, f, len(row) == 1, len(f.Quoted) > 0 && f.Quoted[i])
 		default:
 			b = appendText(b, v, style)
-			b = escape(b, begin, f.Delimiter)
+			b = escapeCopyText(b, begin, f.Delimiter)
 		}
 	}
 	return setLength(append(b, '\n'), at, 0)
@@ -171,8 +172,8 @@ func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style textStyl
 // escapePairs has pairs of a letter that follows a backslash and the character that it encodes.
 const escapePairs = "b\bf\fn\nr\rt\tv\v"
 
-// escape escapes the field that begins at from for the text format.
-func escape(b []byte, from int, delimiter byte) []byte {
+// escapeCopyText escapes the field that begins at from for the text format.
+func escapeCopyText(b []byte, from int, delimiter byte) []byte {
 	special := func(c byte) bool { return c < ' ' || c == '\\' || c == delimiter }
 	at := from
 	for at < len(b) && !special(b[at]) {
@@ -195,9 +196,9 @@ func escape(b []byte, from int, delimiter byte) []byte {
 	return b
 }
 
-// quote quotes the field that begins at from for CSV, if necessary or if always is set. alone says that it is the only
+// quoteCSV quotes the field that begins at from for CSV, if necessary or if always is set. alone says that it is the only
 // field of its line.
-func quote(b []byte, from int, f *query.CopyFormat, alone, always bool) []byte {
+func quoteCSV(b []byte, from int, f *query.CopyFormat, alone, always bool) []byte {
 	text := b[from:]
 	if !always && string(text) != f.Null && !(alone && string(text) == `\.`) &&
 		bytes.IndexByte(text, f.Delimiter) < 0 && bytes.IndexByte(text, f.Quote) < 0 && !bytes.ContainsAny(text, "\r\n") {

@@ -22,14 +22,14 @@ type copyParser struct {
 	maxRowBytes int          // maximum length of a row, in bytes
 	locale      value.Locale // of dates and times
 
-	partialRow []byte // the incomplete last row
-	scanned    int    // how many bytes of partialRow were searched for the end of the row
-	quoted     bool   // whether a quoted CSV field is open at scanned
-	lineEnd    byte   // that of the first line: \n, also after \r, or \r alone; 0 before it
-	headerRead bool   // the header was read
-	ended      bool   // the end marker was read; further data is ignored
-	line       int    // number of the last line of the current row
-	place      string // of the error, as in PostgreSQL's CONTEXT; empty if there is none
+	partialRow    []byte // the incomplete last row
+	scanned       int    // how many bytes of partialRow were searched for the end of the row
+	quoted        bool   // whether a quoted CSV field is open at scanned
+	lineEnd       byte   // that of the first line: \n, also after \r, or \r alone; 0 before it
+	headerRead    bool   // the header was read
+	ended         bool   // the end marker was read; further data is ignored
+	line          int    // number of the last line of the current row
+	errorPosition string // of the error, as in PostgreSQL's CONTEXT; empty if there is none
 
 	raw       []byte   // the current row, if it is text
 	fields    [][]byte // of the current row; nil: null
@@ -40,7 +40,7 @@ type copyParser struct {
 // maxShownBytes is the maximum length of a row or a value in an error, in bytes.
 const maxShownBytes = 100
 
-func badCopy(format string, args ...any) *sqlstate.Error {
+func errBadCopy(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.BadCopyFormat, format, args...)
 }
 
@@ -76,13 +76,13 @@ func (l *copyParser) finish(row func([][]byte) error) error {
 	case l.ended, len(l.partialRow) == 0:
 		return nil
 	case l.Binary:
-		return l.failField("", nil, badCopy("unexpected EOF in COPY data"))
+		return l.failField("", nil, errBadCopy("unexpected EOF in COPY data"))
 	}
 	if err := l.feed([]byte{cmp.Or(l.lineEnd, '\n')}, row); err != nil {
 		return err
 	}
 	if len(l.partialRow) > 0 {
-		return l.failRow(l.partialRow[:len(l.partialRow)-1], badCopy("unterminated CSV quoted field"))
+		return l.failRow(l.partialRow[:len(l.partialRow)-1], errBadCopy("unterminated CSV quoted field"))
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (l *copyParser) parseRow(data []byte, row func([][]byte) error) (int, error
 	case isFirst && (bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff"))):
 		return 0, l.failField("", line, sqlstate.New(sqlstate.CharacterNotInRepertoire, "the data of COPY is in UTF-16, expected UTF-8"))
 	case data[n] != l.lineEnd:
-		return 0, l.failField("", line, badCopy("the line ends with a newline, and the first one with a carriage return alone"))
+		return 0, l.failField("", line, errBadCopy("the line ends with a newline, and the first one with a carriage return alone"))
 	case string(line) == `\.`:
 		l.ended = true
 		return n + 1, nil
@@ -129,20 +129,21 @@ func (l *copyParser) parseRow(data []byte, row func([][]byte) error) (int, error
 // checkHeader compares the first line with the names of the columns.
 func (l *copyParser) checkHeader() error {
 	if len(l.fields) != len(l.columns) {
-		return l.failField("", l.raw, badCopy("wrong number of fields in header line: got %d, expected %d", len(l.fields), len(l.columns)))
+		return l.failField("", l.raw, errBadCopy("wrong number of fields in header line: got %d, expected %d", len(l.fields), len(l.columns)))
 	}
 	for i, c := range l.columns {
 		if string(l.fields[i]) != c.Name {
-			return l.failField("", l.raw, badCopy("column name mismatch in header line field %d: got %q, expected %q", i+1, l.fields[i], c.Name))
+			return l.failField("", l.raw, errBadCopy("column name mismatch in header line field %d: got %q, expected %q", i+1, l.fields[i], c.Name))
 		}
 	}
 	return nil
 }
 
-// failField returns err, and sets place: a column, or the whole row if column is empty.
+// failField records the position of an error in errorPosition, and returns the error. The position names a column and
+// its text, or the whole row if column is empty.
 func (l *copyParser) failField(column string, text []byte, err error) error {
-	if l.place = "line " + strconv.Itoa(l.line); column != "" {
-		l.place += ", column " + column
+	if l.errorPosition = "line " + strconv.Itoa(l.line); column != "" {
+		l.errorPosition += ", column " + column
 	}
 	if l.Binary {
 		return err
@@ -154,12 +155,12 @@ func (l *copyParser) failField(column string, text []byte, err error) error {
 	if len(text) > maxShownBytes {
 		text, more = text[:maxShownBytes], "..."
 	}
-	l.place += `: "` + strings.ToValidUTF8(string(text), "") + more + `"`
+	l.errorPosition += `: "` + strings.ToValidUTF8(string(text), "") + more + `"`
 	return err
 }
 
-// failRow is failField for a row without an end. It reports the first line, because an unterminated quoted field has
-// all lines after it.
+// failRow is failField for a row without an end. For CSV it adds a hint with the row's first line, because an unclosed
+// quote takes in all lines after it.
 func (l *copyParser) failRow(rest []byte, err *sqlstate.Error) error {
 	first := l.line + 1
 	l.line += bytes.Count(rest, []byte{cmp.Or(l.lineEnd, '\n')}) + 1
@@ -239,12 +240,12 @@ func (l *copyParser) unescape(field []byte) []byte {
 			l.unescaped = append(l.unescaped, escapePairs[at+1])
 			continue
 		}
-		if c == 'x' && i+1 < len(field) && digitOf(field[i+1]) < 16 {
+		if c == 'x' && i+1 < len(field) && hexDigit(field[i+1]) < 16 {
 			base, most, i = 16, 2, i+1
 		}
 		var n byte
-		for ; digits < most && i+digits < len(field) && digitOf(field[i+digits]) < base; digits++ {
-			n = n*base + digitOf(field[i+digits])
+		for ; digits < most && i+digits < len(field) && hexDigit(field[i+digits]) < base; digits++ {
+			n = n*base + hexDigit(field[i+digits])
 		}
 		if digits == 0 {
 			l.unescaped = append(l.unescaped, c)
@@ -256,8 +257,8 @@ func (l *copyParser) unescape(field []byte) []byte {
 	return l.unescaped[from:len(l.unescaped):len(l.unescaped)]
 }
 
-// digitOf returns the value of a hexadecimal digit, or 0xff for other characters.
-func digitOf(c byte) byte {
+// hexDigit returns the value of a hexadecimal digit, or 0xff for other characters.
+func hexDigit(c byte) byte {
 	switch {
 	case c >= '0' && c <= '9':
 		return c - '0'
@@ -291,7 +292,7 @@ func (l *copyParser) parseCSV(line []byte) {
 		field := l.unescaped[from:len(l.unescaped):len(l.unescaped)]
 		if string(field) == l.Null {
 			at := len(l.fields)
-			if quoted && forced(l.ForceNull, at) || !quoted && !forced(l.ForceNotNull, at) {
+			if quoted && isOptionSet(l.ForceNull, at) || !quoted && !isOptionSet(l.ForceNotNull, at) {
 				field = nil
 			}
 		}
@@ -302,8 +303,8 @@ func (l *copyParser) parseCSV(line []byte) {
 	}
 }
 
-// forced reports whether an option of COPY is set for a column.
-func forced(columns []bool, at int) bool { return at < len(columns) && columns[at] }
+// isOptionSet reports whether an option of COPY is set for a column.
+func isOptionSet(columns []bool, at int) bool { return at < len(columns) && columns[at] }
 
 // parseBinary parses a row of the binary format, or the header before the first one.
 func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, error) {
@@ -313,7 +314,7 @@ func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, er
 		}
 		more := int(binary.BigEndian.Uint32(data[len(copySignature)+4:]))
 		if string(data[:len(copySignature)]) != copySignature || more > l.maxRowBytes {
-			return 0, badCopy("COPY file signature not recognized")
+			return 0, errBadCopy("COPY file signature not recognized")
 		}
 		if len(data) < len(copySignature)+8+more {
 			return 0, nil
@@ -339,7 +340,7 @@ func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, er
 			continue
 		}
 		if size < 0 || size > l.maxRowBytes {
-			return 0, badCopy("invalid field size")
+			return 0, errBadCopy("invalid field size")
 		}
 		if len(data) < at+size {
 			return 0, nil
@@ -354,7 +355,7 @@ func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, er
 // parseValues converts the fields of a row to the types of their columns.
 func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error) {
 	if len(fields) > len(l.columns) {
-		return l.failField("", l.raw, badCopy("extra data after last expected column"))
+		return l.failField("", l.raw, errBadCopy("extra data after last expected column"))
 	}
 	l.joined = l.joined[:0]
 	for i := 0; i < len(fields) && !l.Binary; i++ {
@@ -365,7 +366,7 @@ func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error)
 		c := &l.columns[i]
 		switch {
 		case i >= len(fields):
-			return l.failField("", l.raw, badCopy("missing data for column %q", c.Name))
+			return l.failField("", l.raw, errBadCopy("missing data for column %q", c.Name))
 		case fields[i] == nil:
 			row[i] = value.Value{}
 		case l.Binary:

@@ -93,13 +93,13 @@ func (c *conn) closePortals() {
 	clear(c.portals)
 }
 
-func malformed(err error) error { return sqlstate.New(sqlstate.ProtocolViolation, "%w", err) }
+func errMalformed(err error) error { return sqlstate.New(sqlstate.ProtocolViolation, "%w", err) }
 
 // parse handles a Parse message: it prepares a statement.
 func (c *conn) parse(body []byte) error {
 	var m pgproto3.Parse
 	if err := m.Decode(body); err != nil {
-		return malformed(err)
+		return errMalformed(err)
 	}
 	if err := c.session.CheckPreparedName(m.Name); err != nil {
 		return err
@@ -146,7 +146,7 @@ func parameterOIDs(p *query.Prepared) []uint32 {
 func (c *conn) bind(body []byte) error {
 	m := &c.bindMessage
 	if err := m.decode(body); err != nil {
-		return malformed(err)
+		return errMalformed(err)
 	}
 	s := c.session.FindPrepared(m.statement)
 	if s == nil {
@@ -184,7 +184,7 @@ func (c *conn) bind(body []byte) error {
 		var v value.Value
 		if data != nil {
 			var err error
-			if v, err = c.parameter(data, types[i], s.Params[i].Kind, formatCode(m.formats, i)); err != nil {
+			if v, err = c.decodeParameter(data, types[i], s.Params[i].Kind, formatCode(m.formats, i)); err != nil {
 				return err
 			}
 		}
@@ -198,7 +198,7 @@ func (c *conn) bind(body []byte) error {
 	return nil
 }
 
-func (c *conn) portal(name string) (*portal, error) {
+func (c *conn) findPortal(name string) (*portal, error) {
 	if p := c.portals[name]; p != nil {
 		return p, nil
 	}
@@ -209,7 +209,7 @@ func (c *conn) portal(name string) (*portal, error) {
 func (c *conn) describe(body []byte) error {
 	var m pgproto3.Describe
 	if err := m.Decode(body); err != nil {
-		return malformed(err)
+		return errMalformed(err)
 	}
 	var s *query.Prepared
 	var formats []int16
@@ -221,7 +221,7 @@ func (c *conn) describe(body []byte) error {
 		}
 		c.out.send(&pgproto3.ParameterDescription{ParameterOIDs: parameterOIDs(s)})
 	case 'P':
-		p, err := c.portal(m.Name)
+		p, err := c.findPortal(m.Name)
 		if err != nil {
 			columns, there := c.session.Cursor(m.Name) // in PostgreSQL a cursor is a portal
 			if !there {
@@ -246,9 +246,9 @@ func (c *conn) describe(body []byte) error {
 func (c *conn) execute(body []byte) error {
 	var m pgproto3.Execute
 	if err := m.Decode(body); err != nil {
-		return malformed(err)
+		return errMalformed(err)
 	}
-	p, err := c.portal(m.Portal)
+	p, err := c.findPortal(m.Portal)
 	if err != nil {
 		return err
 	}
@@ -321,7 +321,7 @@ func (c *conn) closeStatement(name string) {
 func (c *conn) handleClose(body []byte) error {
 	var m pgproto3.Close
 	if err := m.Decode(body); err != nil {
-		return malformed(err)
+		return errMalformed(err)
 	}
 	switch m.ObjectType {
 	case 'S':

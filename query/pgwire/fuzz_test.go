@@ -22,7 +22,7 @@ func FuzzReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all := func(from io.Reader) (list []string) {
 			r := newReader(from)
-			defer r.close()
+			defer r.releaseBuffer()
 			r.maxBytes = 1 << 20
 			for {
 				kind, body, err := r.message()

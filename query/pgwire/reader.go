@@ -100,7 +100,8 @@ func (r *messageReader) skipMessage() error {
 	return nil
 }
 
-// peekKind returns the type of the next message that is neither a Flush nor about the portal that runs. It is 0 if that has not arrived.
+// peekKind returns the type of the next buffered message other than Close, Describe and Flush. It is 0 if none has
+// arrived.
 func (r *messageReader) peekKind() byte {
 	for have := r.buf[r.begin:r.end]; len(have) > 0; {
 		if kind := have[0]; kind != 'C' && kind != 'D' && kind != 'H' {
@@ -152,12 +153,12 @@ func (r *messageReader) reserve(n int) {
 	}
 	r.begin, r.end = 0, copy(to, have)
 	if r.buf = to; len(to) != bufferBytes {
-		r.close()
+		r.releaseBuffer()
 	}
 }
 
-// close returns the pooled buffer.
-func (r *messageReader) close() {
+// releaseBuffer returns the pooled buffer, if the reader has one, to the pool.
+func (r *messageReader) releaseBuffer() {
 	if r.pooled != nil {
 		buffers.Put(r.pooled)
 		r.pooled = nil

@@ -104,6 +104,7 @@ type scramExchange struct {
 
 var errScram = errors.New("malformed SCRAM message")
 
+// respondToFirst checks the client-first-message, and returns the server-first-message.
 func (x *scramExchange) respondToFirst(client string) (string, error) {
 	parts := strings.SplitN(client, ",", 3)
 	if len(parts) != 3 || parts[1] != "" || (parts[0] == endPointFlag) != (x.bindingData != nil) || x.bindingData == nil && parts[0] != "n" && parts[0] != "y" {
@@ -122,7 +123,8 @@ func (x *scramExchange) respondToFirst(client string) (string, error) {
 	return x.serverFirst, nil
 }
 
-// respondToFinal returns false if the password is wrong.
+// respondToFinal verifies the proof in the client-final-message, and returns the server-final-message. It returns false
+// if the password is wrong.
 func (x *scramExchange) respondToFinal(client string) (string, bool, error) {
 	without, proof, found := strings.Cut(client, ",p=")
 	sent, err := base64.StdEncoding.DecodeString(proof)

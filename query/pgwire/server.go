@@ -107,7 +107,7 @@ func New(e *query.Engine, o Options) (*Server, error) {
 // Serve accepts connections from a listener until Shutdown, and then returns nil. It closes the listener. It may be
 // called for several listeners concurrently.
 func (s *Server) Serve(l net.Listener) error {
-	if !s.listen(l) {
+	if !s.addListener(l) {
 		return l.Close()
 	}
 	defer func() {
@@ -156,8 +156,8 @@ func checkListener(a net.Addr, password func(user string) (Secret, bool)) error 
 	return nil
 }
 
-// listen registers a listener. It returns false after Shutdown.
-func (s *Server) listen(l net.Listener) bool {
+// addListener registers a listener. It returns false after Shutdown.
+func (s *Server) addListener(l net.Listener) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.draining.Load() {
@@ -255,13 +255,13 @@ func (s *Server) admit(c *conn) bool {
 	return true
 }
 
-// interrupt handles a cancel request: it cancels the statement of a connection if the key is right.
-func (s *Server) interrupt(id uint32, key []byte) {
+// handleCancelRequest cancels the statement of a connection if the key is right.
+func (s *Server) handleCancelRequest(id uint32, key []byte) {
 	s.mu.Lock()
 	c := s.conns[id]
 	s.mu.Unlock()
 	if c != nil {
-		c.interrupt(key)
+		c.cancelWithKey(key)
 	}
 }
 

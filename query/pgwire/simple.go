@@ -58,7 +58,7 @@ func (c *conn) handleQuery(body []byte) error {
 
 // nextRows returns the next rows of a long result, or an error if the statement was canceled.
 func (c *conn) nextRows(r *query.Result) ([][]value.Value, error) {
-	if err := c.canceled(); err != nil {
+	if err := c.cancellationError(); err != nil {
 		return nil, err
 	}
 	return r.More()
@@ -78,7 +78,8 @@ func (c *conn) sendRows(rows [][]value.Value, columns []plan.Output, formats []i
 	return nil
 }
 
-// commandComplete sends the CommandComplete message of a statement that has returned a number of rows.
+// commandComplete sends CommandComplete with the statement's tag, or EmptyQueryResponse. rows is the number of rows
+// sent. It then reports the settings that have changed.
 func (c *conn) commandComplete(r *query.Result, rows int) {
 	b := c.out.startMessage()
 	if r.Command == "" {

@@ -70,7 +70,7 @@ func (c *conn) startUp() error {
 	return c.readyForQuery()
 }
 
-// beginSession begins the session.
+// beginSession connects to the engine as a client, and registers the callbacks for notifications and cancellation.
 func (c *conn) beginSession(who query.Client) error {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.o.StartTimeout)
 	defer cancel()
@@ -127,7 +127,7 @@ func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 		case codeCancelRequest:
 			var m pgproto3.CancelRequest
 			if m.Decode(body) == nil {
-				c.s.interrupt(m.ProcessID, m.SecretKey)
+				c.s.handleCancelRequest(m.ProcessID, m.SecretKey)
 			}
 			return nil, errClientClosed
 		case codeSSLRequest:
@@ -167,7 +167,7 @@ func (c *conn) startTLS() (bool, error) {
 	if err := t.HandshakeContext(c.s.ctx); err != nil {
 		return false, err
 	}
-	c.in.close()
+	c.in.releaseBuffer()
 	c.resetStream(t)
 	return true, nil
 }
@@ -211,7 +211,7 @@ func (c *conn) authenticate(user string) error {
 	}
 	c.out.send(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
 	var initial pgproto3.SASLInitialResponse
-	if err := c.readPassword(initial.Decode); err != nil {
+	if err := c.readSASLResponse(initial.Decode); err != nil {
 		return err
 	}
 	if initial.AuthMechanism == scramSHA256Plus && x.bindingOffered {
@@ -225,7 +225,7 @@ func (c *conn) authenticate(user string) error {
 	}
 	c.out.send(&pgproto3.AuthenticationSASLContinue{Data: []byte(response)})
 	var proof pgproto3.SASLResponse
-	if err := c.readPassword(proof.Decode); err != nil {
+	if err := c.readSASLResponse(proof.Decode); err != nil {
 		return err
 	}
 	response, right, err := x.respondToFinal(string(proof.Data))
@@ -265,8 +265,8 @@ func (c *conn) secretOf(user string) (scram.Secret, bool, error) {
 	return decoy, false, nil
 }
 
-// readPassword reads the client's response to an authentication request.
-func (c *conn) readPassword(decode func([]byte) error) error {
+// readSASLResponse flushes the output, and reads and decodes the client's response to an authentication request.
+func (c *conn) readSASLResponse(decode func([]byte) error) error {
 	if err := c.out.flush(); err != nil {
 		return err
 	}

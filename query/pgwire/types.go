@@ -223,8 +223,9 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 // jsonbVersion is the first byte of a jsonb in binary. The text follows it.
 const jsonbVersion = 1
 
-// parameter is decodeParameter for the session's time zone.
-func (c *conn) parameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
+// decodeParameter decodes a parameter. It reads dates and times in text format by the session's time zone and date
+// order.
+func (c *conn) decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
 	if k.Day() && format == formatText {
 		return value.ParseIn(string(data), value.Type{Kind: k}, c.session.Locale())
 	}

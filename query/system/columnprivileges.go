@@ -86,7 +86,7 @@ func hasAnyColumnPrivilege(w *pgCatalog, a values) (value.Value, error) {
 	return v, nil
 }
 
-// fillColumnPrivileges lists the privileges on columns, also those that follow from privileges on their tables.
+// fillColumnPrivileges adds the rows of information_schema.column_privileges, also for privileges on whole tables.
 func fillColumnPrivileges(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i, c := range t.Columns {
@@ -105,7 +105,8 @@ func fillColumnPrivileges(w *pgCatalog, add func(row)) {
 	}
 }
 
-// columnGrants returns the privileges on a column, with those on its table. There is one grant for each pair of roles.
+// columnGrants returns the privileges on a column, with those on its table. There is one grant for each pair of grantee
+// and grantor.
 func columnGrants(a *catalog.Access, place int) (list []catalog.Grant) {
 	type pair struct{ to, by uint32 }
 	all := map[pair]catalog.Grant{}

@@ -32,10 +32,10 @@ func (w *pgCatalog) eachComment(visit func(class, object uint32, column int, tex
 			}
 		}
 	}
-	for _, n := range w.seen.AllNamespaces() {
+	for _, n := range w.schema.AllNamespaces() {
 		add(Find(Catalog, "pg_namespace").oid, w.namespaces[n.Name], 0, n.Comment)
 	}
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		add(Find(Catalog, "pg_type").oid, t.OID(), 0, t.Comment)
 	}
 	for _, o := range w.sequences {
@@ -43,6 +43,7 @@ func (w *pgCatalog) eachComment(visit func(class, object uint32, column int, tex
 	}
 }
 
+// fillDescription adds the rows of pg_description.
 func fillDescription(w *pgCatalog, add func(row)) {
 	w.eachComment(func(class, object uint32, column int, text string) {
 		add(row{"objoid": object, "classoid": class, "objsubid": column, "description": text})

@@ -89,11 +89,12 @@ func (w *pgCatalog) findConstraint(oid uint32) *constraint {
 	return nil
 }
 
-// numbers returns columns as an array of their numbers, from 1.
-func numbers(columns []int) string {
+// attnumArray returns column indexes as the text of an array of their numbers, which count from 1.
+func attnumArray(columns []int) string {
 	return "{" + strings.ReplaceAll(joinInts(len(columns), func(i int) int { return columns[i] + 1 }), " ", ",") + "}"
 }
 
+// fillConstraint adds the rows of pg_constraint.
 func fillConstraint(w *pgCatalog, add func(row)) {
 	w.eachConstraint(func(c *constraint) {
 		r := row{
@@ -101,7 +102,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 			"confupdtype": " ", "confdeltype": " ", "confmatchtype": " ", "conislocal": true, "connoinherit": c.check == nil,
 		}
 		if len(c.columns) > 0 {
-			r["conkey"] = numbers(c.columns)
+			r["conkey"] = attnumArray(c.columns)
 		}
 		if c.index != nil {
 			r["conindid"] = c.index.oid
@@ -111,11 +112,11 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 			r["conbin"], _ = expressionDefinition(c.of.Table, c.check.Condition, false)
 		}
 		if k := c.foreign; k != nil {
-			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, numbers(k.Referenced), !k.Unvalidated
+			r["confrelid"], r["confkey"], r["convalidated"] = c.to.oid, attnumArray(k.Referenced), !k.Unvalidated
 			r["confupdtype"], r["confdeltype"], r["confmatchtype"] = actionCode(k.OnUpdate), actionCode(k.OnDelete), map[bool]string{true: "f", false: "s"}[k.Full]
 			r["condeferrable"], r["condeferred"] = k.Deferrable, k.Deferred
 			if len(k.DeleteSets) > 0 {
-				r["confdelsetcols"] = numbers(k.DeleteSets)
+				r["confdelsetcols"] = attnumArray(k.DeleteSets)
 			}
 		}
 		add(r)
@@ -123,6 +124,7 @@ func fillConstraint(w *pgCatalog, add func(row)) {
 	fillDomainConstraints(w, add)
 }
 
+// actionCode returns the letter of a referential action in pg_constraint.
 func actionCode(a catalog.Action) string { return [...]string{"a", "r", "c", "n", "d"}[a] }
 
 // constraintDefinition returns the constraint as pg_get_constraintdef does.
@@ -137,14 +139,16 @@ func (w *pgCatalog) constraintDefinition(c *constraint, pretty bool) string {
 	return w.checkDefinition(text, c.check)
 }
 
+// checkDefinition returns the CHECK clause for a condition, as pg_get_constraintdef does.
 func (w *pgCatalog) checkDefinition(condition string, c *catalog.Check) string {
-	text := "CHECK (" + w.shown(condition) + ")"
+	text := "CHECK (" + w.unqualifySQL(condition) + ")"
 	if c.Unvalidated {
 		text += " NOT VALID"
 	}
 	return text
 }
 
+// foreignKeyDefinition returns the FOREIGN KEY clause, as pg_get_constraintdef does.
 func (w *pgCatalog) foreignKeyDefinition(c *constraint) string {
 	k := c.foreign
 	text := "FOREIGN KEY (" + c.of.columnList(k.Columns) + ") REFERENCES " + w.quotedName(&c.to.object) + "(" + c.to.columnList(k.Referenced) + ")"
@@ -177,6 +181,7 @@ func (w *pgCatalog) notNullName(t *table, column int) string {
 	return strconv.Itoa(int(w.namespaces[t.schema])) + "_" + strconv.Itoa(int(t.oid)) + "_" + strconv.Itoa(column+1) + "_not_null"
 }
 
+// fillInfoConstraints adds the rows of information_schema.table_constraints.
 func fillInfoConstraints(w *pgCatalog, add func(row)) {
 	describe := func(t *table, name, kind string, r row) {
 		r["constraint_catalog"], r["constraint_schema"], r["constraint_name"] = Database, t.schema, name
@@ -207,6 +212,7 @@ func eachNotNull(w *pgCatalog, visit func(t *table, column int)) {
 	}
 }
 
+// fillInfoChecks adds the rows of information_schema.check_constraints.
 func fillInfoChecks(w *pgCatalog, add func(row)) {
 	check := func(t *table, name, clause string) {
 		add(row{"constraint_catalog": Database, "constraint_schema": t.schema, "constraint_name": name, "check_clause": clause})
@@ -220,6 +226,7 @@ func fillInfoChecks(w *pgCatalog, add func(row)) {
 	eachNotNull(w, func(t *table, column int) { check(t, w.notNullName(t, column), t.Columns[column].Name+" IS NOT NULL") })
 }
 
+// fillInfoKeyColumns adds the rows of information_schema.key_column_usage.
 func fillInfoKeyColumns(w *pgCatalog, add func(row)) {
 	w.eachKey(func(c *constraint) {
 		for i, column := range c.columns {
@@ -235,7 +242,8 @@ func fillInfoKeyColumns(w *pgCatalog, add func(row)) {
 	})
 }
 
-// fillInfoConstraintColumns adds the columns that constraints need: for a foreign key, those of the other table.
+// fillInfoConstraintColumns adds the rows of information_schema.constraint_column_usage. For a foreign key it lists the
+// referenced columns.
 func fillInfoConstraintColumns(w *pgCatalog, add func(row)) {
 	w.eachConstraint(func(c *constraint) {
 		t, columns := c.of, c.columns
@@ -251,6 +259,7 @@ func fillInfoConstraintColumns(w *pgCatalog, add func(row)) {
 	})
 }
 
+// fillInfoReferences adds the rows of information_schema.referential_constraints.
 func fillInfoReferences(w *pgCatalog, add func(row)) {
 	w.eachConstraint(func(c *constraint) {
 		if c.foreign == nil {

@@ -19,7 +19,7 @@ func functionOID(f *catalog.Function) uint32 { return firstOID + f.Number*tableO
 
 // createdFunction returns a created function by its OID, nil if there is none.
 func (w *pgCatalog) createdFunction(oid uint32) *catalog.Function {
-	for _, f := range w.seen.Functions {
+	for _, f := range w.schema.Functions {
 		if functionOID(f) == oid {
 			return f
 		}
@@ -27,6 +27,7 @@ func (w *pgCatalog) createdFunction(oid uint32) *catalog.Function {
 	return nil
 }
 
+// resultOID returns the OID of a function's result type.
 func resultOID(f *catalog.Function) uint32 {
 	if f.Returns != "" {
 		return typesByName[f.Returns].oid
@@ -34,11 +35,11 @@ func resultOID(f *catalog.Function) uint32 {
 	return TypeOID(f.Result)
 }
 
-// resultOf returns the type of a function's result as SQL.
-func (w *pgCatalog) resultOf(f *catalog.Function) string { return w.formatType(resultOID(f), -1) }
+// resultTypeSQL returns the type of a function's result as SQL.
+func (w *pgCatalog) resultTypeSQL(f *catalog.Function) string { return w.formatType(resultOID(f), -1) }
 
-// parameters returns the parameters of a function as SQL.
-func (w *pgCatalog) parameters(f *catalog.Function) string {
+// parametersSQL returns the parameters of a function as SQL.
+func (w *pgCatalog) parametersSQL(f *catalog.Function) string {
 	list := make([]string, len(f.Args))
 	for i, a := range f.Args {
 		if list[i] = w.formatType(TypeOID(a.Type), -1); a.Name != "" {
@@ -48,8 +49,9 @@ func (w *pgCatalog) parameters(f *catalog.Function) string {
 	return strings.Join(list, ", ")
 }
 
+// fillCreatedFunctions adds the rows of pg_proc for user-defined functions.
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
-	for _, f := range w.seen.Functions {
+	for _, f := range w.schema.Functions {
 		language := languagePLpgSQL
 		if f.Language == "sql" {
 			language = languageSQL
@@ -71,9 +73,9 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 	}
 }
 
-// definitionOf returns a function as CREATE OR REPLACE FUNCTION.
-func (w *pgCatalog) definitionOf(f *catalog.Function) string {
-	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parameters(f) + ")\n RETURNS " + w.resultOf(f) +
+// functionDefinition returns a function as CREATE OR REPLACE FUNCTION.
+func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
+	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parametersSQL(f) + ")\n RETURNS " + w.resultTypeSQL(f) +
 		"\n LANGUAGE " + f.Language + "\n"
 	if f.Volatility != "volatile" {
 		text += " " + strings.ToUpper(f.Volatility) + "\n"
@@ -88,9 +90,10 @@ func (w *pgCatalog) definitionOf(f *catalog.Function) string {
 	return text + "AS " + tag + f.Body + tag + "\n"
 }
 
-// triggerOID returns the OID of a trigger by its place.
+// triggerOID returns the OID of the table's trigger with index i.
 func (t *table) triggerOID(i int) uint32 { return t.oid + 1 + uint32(i) }
 
+// fillTriggers adds the rows of pg_trigger.
 func fillTriggers(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Triggers {
@@ -100,7 +103,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 				enabled = "D"
 			}
 			oid := uint32(0)
-			if f := w.seen.Functions[g.Function]; f != nil {
+			if f := w.schema.Functions[g.Function]; f != nil {
 				oid = functionOID(f)
 			}
 			add(row{
@@ -138,6 +141,7 @@ func triggerText(w *pgCatalog, a values) (value.Value, error) {
 	return value.Value{}, nil
 }
 
+// triggerDefinition returns the CREATE TRIGGER statement of a trigger.
 func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
 	when, each := "AFTER", "STATEMENT"
 	if g.Before {
@@ -158,15 +162,16 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
 	}
 	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + t.qualifiedName() + " FOR EACH " + each
 	if g.Condition != "" {
-		text += " WHEN (" + w.shown(g.Condition) + ")"
+		text += " WHEN (" + w.unqualifySQL(g.Condition) + ")"
 	}
-	if f := w.seen.Functions[g.Function]; f != nil {
+	if f := w.schema.Functions[g.Function]; f != nil {
 		text += " EXECUTE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "()"
 	}
 	return text
 }
 
-// describeFunction returns a function that describes a created or a built-in function by its OID.
+// describeFunction returns the implementation of a function such as pg_get_function_result. That looks a function up by
+// its OID, and describes it with created if it is user-defined, and otherwise with builtIn, which may be nil.
 func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtIn func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if f := w.createdFunction(uint32(a[0].Int())); f != nil {
@@ -175,17 +180,18 @@ func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtI
 		if builtIn == nil {
 			return value.Value{}, nil
 		}
-		return procedureFunction(builtIn)(w, a)
+		return describeBuiltIn(builtIn)(w, a)
 	}
 }
 
-// fillFunctionDepend adds the functions that triggers call, by which pg_dump orders them.
+// fillFunctionDepend adds the rows of pg_depend from triggers to their tables and functions. pg_dump orders objects by
+// them.
 func fillFunctionDepend(w *pgCatalog, add func(row)) {
 	triggers, functions, class := int(Find(Catalog, "pg_trigger").oid), int(Find(Catalog, "pg_proc").oid), int(Find(Catalog, "pg_class").oid)
 	for _, t := range w.tables {
 		for i := range t.Triggers {
 			add(row{"classid": triggers, "objid": t.triggerOID(i), "refclassid": class, "refobjid": t.oid, "deptype": "a"})
-			if f := w.seen.Functions[t.Triggers[i].Function]; f != nil {
+			if f := w.schema.Functions[t.Triggers[i].Function]; f != nil {
 				add(row{"classid": triggers, "objid": t.triggerOID(i), "refclassid": functions, "refobjid": functionOID(f), "deptype": "n"})
 			}
 		}

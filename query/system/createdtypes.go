@@ -19,8 +19,8 @@ const (
 // IsCreatedOID reports whether an OID is one of a user-defined object.
 func IsCreatedOID(oid uint32) bool { return oid >= firstOID }
 
-// infoOf returns the row of pg_type for a type. For an enum it has no schema in its names.
-func infoOf(t value.Type) *typeInfo {
+// typeInfoOf returns the row of pg_type for a type. For an enum it has no schema in its names.
+func typeInfoOf(t value.Type) *typeInfo {
 	if t.Enum == "" {
 		return types[TypeOID(t)]
 	}
@@ -50,16 +50,17 @@ func (w *pgCatalog) createdInfo(t *catalog.Type) *typeInfo {
 	if w.isTypeVisible(t) {
 		name = function.QuoteName(t.Name)
 	}
-	return derivedType(infoOf(t.ValueType()), t.OID(), t.Name, name)
+	return derivedType(typeInfoOf(t.ValueType()), t.OID(), t.Name, name)
 }
 
+// isTypeVisible reports whether the unqualified name of a type resolves to it.
 func (w *pgCatalog) isTypeVisible(t *catalog.Type) bool {
-	return w.seen.FindType("", t.Name) == t && typesByName[t.Name] == nil
+	return w.schema.FindType("", t.Name) == t && typesByName[t.Name] == nil
 }
 
 // createdType returns the enum or domain with an OID, or whose array type has it. It is nil if there is none.
 func (w *pgCatalog) createdType(oid uint32) *catalog.Type {
-	for _, t := range w.seen.Types {
+	for _, t := range w.schema.Types {
 		if oid == t.OID() || oid == t.OID()+arrayOffset {
 			return t
 		}
@@ -82,7 +83,7 @@ func (w *pgCatalog) typeByOID(oid uint32) *typeInfo {
 	}
 }
 
-// formatType is the function of that name for created types too.
+// formatType implements format_type for built-in and user-defined types.
 func (w *pgCatalog) formatType(oid uint32, modifier int64) string {
 	if d := w.typeByOID(oid); d != nil && IsCreatedOID(oid) {
 		return d.sqlName
@@ -90,7 +91,7 @@ func (w *pgCatalog) formatType(oid uint32, modifier int64) string {
 	return formatType(oid, modifier)
 }
 
-// QualifiedNameOf returns the name of a type as SQL that means it under each search path.
+// QualifiedNameOf returns the name of a type as SQL that resolves to it under any search path.
 func QualifiedNameOf(t value.Type) string {
 	if t.Enum == "" {
 		return NameOf(t)
@@ -104,19 +105,19 @@ const namePattern = `(?:[\pL_][\pL\d_$]*|"(?:[^"]|"")+")`
 // qualifiedNames matches literals, which are skipped, and names with a schema.
 var qualifiedNames = regexp.MustCompile(`'(?:[^']|'')*'|(?:::)?` + namePattern + `\.` + namePattern + `\(?`)
 
-// shown returns stored SQL without the schemas of the types and functions that the search path finds.
-func (w *pgCatalog) shown(sql string) string {
-	if len(w.seen.Types)+len(w.seen.Functions) == 0 {
+// unqualifySQL returns stored SQL without the schemas of the types and functions that the search path finds.
+func (w *pgCatalog) unqualifySQL(sql string) string {
+	if len(w.schema.Types)+len(w.schema.Functions) == 0 {
 		return sql
 	}
 	return qualifiedNames.ReplaceAllStringFunc(sql, func(text string) string {
 		if name, cast := strings.CutPrefix(text, "::"); cast {
-			if t := w.seen.FindType(splitName(name)); t != nil {
+			if t := w.schema.FindType(splitName(name)); t != nil {
 				return "::" + w.createdInfo(t).sqlName
 			}
 		} else if name, call := strings.CutSuffix(text, "("); call {
 			schema, bare := splitName(name)
-			if list := w.seen.FunctionsNamed("", bare); len(list) > 0 && list[0].SchemaName() == schema && function.Scalars(bare) == nil {
+			if list := w.schema.FunctionsNamed("", bare); len(list) > 0 && list[0].SchemaName() == schema && function.Scalars(bare) == nil {
 				return function.QuoteName(bare) + "("
 			}
 		}
@@ -124,8 +125,9 @@ func (w *pgCatalog) shown(sql string) string {
 	})
 }
 
+// fillCreatedTypes adds the rows of pg_type for enums and domains, and for their array types.
 func fillCreatedTypes(w *pgCatalog, add func(row)) {
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		d := w.createdInfo(t)
 		r, list := w.typeRow(d), w.typeRow(d.arrayInfo())
 		for _, r := range []row{r, list} {
@@ -151,8 +153,9 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillEnum adds the rows of pg_enum.
 func fillEnum(w *pgCatalog, add func(row)) {
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		for _, l := range t.Labels {
 			add(row{"oid": t.OID() + partsOffset + l.ID, "enumtypid": t.OID(), "enumsortorder": value.NewFloatOf(value.Float4, float64(l.Order)), "enumlabel": l.Value().Label()})
 		}
@@ -161,7 +164,7 @@ func fillEnum(w *pgCatalog, add func(row)) {
 
 // eachDomainCheck calls visit for the constraints of all domains, with their OIDs.
 func (w *pgCatalog) eachDomainCheck(visit func(t *catalog.Type, c *catalog.Check, oid uint32)) {
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		for i := 0; t.Domain != nil && i < len(t.Domain.Checks); i++ {
 			visit(t, &t.Domain.Checks[i], t.OID()+partsOffset+uint32(t.Domain.Checks[i].ID))
 		}
@@ -174,6 +177,7 @@ func domainCondition(t *catalog.Type, c *catalog.Check, pretty bool) string {
 	return text
 }
 
+// fillDomainConstraints adds the rows of pg_constraint for the CHECK constraints of domains.
 func fillDomainConstraints(w *pgCatalog, add func(row)) {
 	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
 		add(row{
@@ -193,8 +197,9 @@ func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Val
 	return text
 }
 
+// fillInfoDomains adds the rows of information_schema.domains.
 func fillInfoDomains(w *pgCatalog, add func(row)) {
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		if t.Domain == nil {
 			continue
 		}
@@ -207,12 +212,13 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 	}
 }
 
-// fillTypeDepend adds what domains need and the types of columns, by which pg_dump orders them.
+// fillTypeDepend adds the rows of pg_depend for array types, domains, and columns of user-defined types. pg_dump orders
+// objects by them.
 func fillTypeDepend(w *pgCatalog, add func(row)) {
 	class, typeClass, functions := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid, Find(Catalog, "pg_proc").oid
-	for _, t := range w.seen.AllTypes() {
+	for _, t := range w.schema.AllTypes() {
 		add(row{"classid": typeClass, "objid": t.OID() + arrayOffset, "refclassid": typeClass, "refobjid": t.OID(), "deptype": "i"})
-		needs := w.seen.DomainDependencies(t)
+		needs := w.schema.DomainDependencies(t)
 		for _, o := range needs.Types {
 			add(row{"classid": typeClass, "objid": t.OID(), "refclassid": typeClass, "refobjid": o.OID(), "deptype": "n"})
 		}
@@ -231,14 +237,15 @@ func fillTypeDepend(w *pgCatalog, add func(row)) {
 
 // columnTypeOID returns the OID of a column's domain or type.
 func (w *pgCatalog) columnTypeOID(c *catalog.Column) uint32 {
-	if t := w.seen.Types[c.Domain]; t != nil {
+	if t := w.schema.Types[c.Domain]; t != nil {
 		return t.OID()
 	}
 	return TypeOID(c.Type)
 }
 
-// enumNamed returns the qualified name of an enum, or of an array of one, that a column of a table has. It is empty if there is none.
-func enumNamed(t *catalog.Table, oid uint32) string {
+// enumTypeName returns the qualified name of the enum or array of an enum with an OID, if a column of t has that type.
+// Otherwise it is empty.
+func enumTypeName(t *catalog.Table, oid uint32) string {
 	if i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool { return c.Type.Enum != "" && TypeOID(c.Type) == oid }); i >= 0 {
 		return QualifiedNameOf(t.Columns[i].Type)
 	}

@@ -6,8 +6,8 @@
 //
 // # Types
 //
-// Some PostgreSQL types of the catalog have no [value.Kind]. An oid is stored as a bigint; a name and an
-// array are stored as text, in PostgreSQL's notation. The OID of the [value.Type] distinguishes them.
+// Some PostgreSQL types of the catalog have no [value.Kind]. An oid is stored as a bigint; a name and a
+// vector are stored as text, in PostgreSQL's notation. The OID of the [value.Type] distinguishes them.
 //
 // # OIDs
 //

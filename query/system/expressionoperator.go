@@ -19,7 +19,7 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 		return w.simpleOperation(name, e)
 	case pgquery.A_Expr_Kind_AEXPR_LIKE, pgquery.A_Expr_Kind_AEXPR_ILIKE:
 		left, right := w.write(e.Lexpr), w.write(e.Rexpr)
-		return w.binary(name, w.as(left, textOID), w.as(right, textOID), operator), true
+		return w.binary(name, w.castTo(left, textOID), w.castTo(right, textOID), operator), true
 	case pgquery.A_Expr_Kind_AEXPR_IN:
 		return w.membership(name, e.Lexpr, e.Rexpr.GetList().GetItems(), map[string]string{"=": "ANY", "<>": "ALL"}[name]), true
 	case pgquery.A_Expr_Kind_AEXPR_OP_ANY, pgquery.A_Expr_Kind_AEXPR_OP_ALL:
@@ -35,7 +35,7 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 		if e.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN {
 			words, prec, low, high = " OR ", or, "<", ">"
 		}
-		a, b := w.alike([]*pgquery.Node{e.Lexpr, items[0]}, false), w.alike([]*pgquery.Node{e.Lexpr, items[1]}, false)
+		a, b := w.writeWithCommonType([]*pgquery.Node{e.Lexpr, items[0]}, false), w.writeWithCommonType([]*pgquery.Node{e.Lexpr, items[1]}, false)
 		return w.enclose(expressionText{w.binary(low, a[0], a[1], operator).text + words + w.binary(high, b[0], b[1], operator).text, prec, booleanOID}), true
 	}
 	return expressionText{}, false
@@ -45,18 +45,18 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expressionText, bool) {
 	if e.Lexpr == nil {
 		right := w.write(e.Rexpr)
-		return w.enclose(expressionText{name + " " + w.argument(right, multiply).text, operator, right.typ}), true
+		return w.enclose(expressionText{name + " " + w.parenthesize(right, multiply).text, operator, right.typ}), true
 	}
-	if operand := documentOperands[name]; operand != 0 {
-		return w.documentOperation(name, operand, w.write(e.Lexpr), w.write(e.Rexpr)), true
+	if operand := jsonOperands[name]; operand != 0 {
+		return w.jsonOperation(name, operand, w.write(e.Lexpr), w.write(e.Rexpr)), true
 	}
 	if name == "@@" { // whose operands have different types
 		return w.binary(name, w.write(e.Lexpr), w.write(e.Rexpr), operator), true
 	}
-	list := w.alike([]*pgquery.Node{e.Lexpr, e.Rexpr}, false)
+	list := w.writeWithCommonType([]*pgquery.Node{e.Lexpr, e.Rexpr}, false)
 	joinsTexts := name == "||" && slices.ContainsFunc(list, func(t expressionText) bool { return t.typ == textOID || t.typ == varcharOID || t.typ == charOID })
 	if strings.Contains(name, "~") || joinsTexts {
-		list[0], list[1] = w.as(list[0], textOID), w.as(list[1], textOID)
+		list[0], list[1] = w.castTo(list[0], textOID), w.castTo(list[1], textOID)
 	}
 	prec, typ := operator, uint32(booleanOID)
 	switch name {
@@ -72,16 +72,16 @@ func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expr
 	return t, true
 }
 
-// documentOperands has the operators of json and jsonb, with the type of a literal to their right.
-var documentOperands = map[string]uint32{
+// jsonOperands has the operators of json and jsonb, with the type of a literal to their right.
+var jsonOperands = map[string]uint32{
 	"->": textOID, "->>": textOID, "#>": typeTexts, "#>>": typeTexts, "?": textOID, "?|": typeTexts, "?&": typeTexts,
 	"@>": kindOIDs[value.JSONB], "<@": kindOIDs[value.JSONB],
 }
 
-// documentOperation writes an operator of documentOperands.
-func (w *expressionWriter) documentOperation(name string, operand uint32, left, right expressionText) expressionText {
+// jsonOperation writes an operator of jsonOperands.
+func (w *expressionWriter) jsonOperation(name string, operand uint32, left, right expressionText) expressionText {
 	if right.typ == 0 {
-		right = w.as(right, operand)
+		right = w.castTo(right, operand)
 	}
 	t := w.binary(name, left, right, operator)
 	switch name {
@@ -99,12 +99,12 @@ func (w *expressionWriter) binary(name string, left, right expressionText, prec 
 	if prec == multiply || prec == add { // these associate to the left
 		first++
 	}
-	return w.enclose(expressionText{w.argument(left, first).text + " " + name + " " + w.argument(right, prec).text, prec, booleanOID})
+	return w.enclose(expressionText{w.parenthesize(left, first).text + " " + name + " " + w.parenthesize(right, prec).text, prec, booleanOID})
 }
 
 // membership writes IN, and the comparison with the elements of an array.
 func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pgquery.Node, word string) expressionText {
-	list := w.alike(append([]*pgquery.Node{of}, items...), true)
+	list := w.writeWithCommonType(append([]*pgquery.Node{of}, items...), true)
 	if len(items) == 1 && word == "ANY" && name == "=" {
 		return w.binary(name, list[0], list[1], operator)
 	}
@@ -112,7 +112,7 @@ func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pg
 	for i, t := range list[1:] {
 		texts[i] = t.text
 	}
-	return w.enclose(expressionText{w.argument(list[0], operator).text + " " + name + " " + word + " (ARRAY[" + strings.Join(texts, ", ") + "])", member, booleanOID})
+	return w.enclose(expressionText{w.parenthesize(list[0], operator).text + " " + name + " " + word + " (ARRAY[" + strings.Join(texts, ", ") + "])", member, booleanOID})
 }
 
 // eachColumn calls visit with the names of all columns in an expression.

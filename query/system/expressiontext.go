@@ -26,7 +26,7 @@ const (
 	atom       precedence = iota // never
 	multiply                     // * / %
 	add                          // + -
-	arithmetic                   // only as the place of an operand: * / % + -
+	arithmetic                   // only as the context of an operand: * / % + -
 	operator                     // other operators, and IS NULL
 	member                       // comparisons with ANY and ALL
 	and
@@ -75,7 +75,7 @@ func expressionDefinition(t *catalog.Table, sql string, pretty bool) (text strin
 	return w.write(n).text, columns
 }
 
-// write returns an expression as text. For an unknown construct it returns the original SQL.
+// write returns an expression as text. For a kind of node that it does not know it returns the deparsed SQL.
 func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 	switch x := n.Node.(type) {
 	case *pgquery.Node_ColumnRef:
@@ -100,7 +100,7 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 		if x.NullTest.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {
 			text = " IS NOT NULL"
 		}
-		return w.enclose(expressionText{w.argument(w.write(x.NullTest.Arg), operator).text + text, operator, booleanOID})
+		return w.enclose(expressionText{w.parenthesize(w.write(x.NullTest.Arg), operator).text + text, operator, booleanOID})
 	case *pgquery.Node_FuncCall:
 		if t, ok := w.call(x.FuncCall); ok {
 			return t
@@ -130,8 +130,8 @@ func (w *expressionWriter) enclose(t expressionText) expressionText {
 	return t
 }
 
-// argument adds the parentheses that an operand needs.
-func (w *expressionWriter) argument(t expressionText, within precedence) expressionText {
+// parenthesize adds the parentheses that an operand needs within an operator of some precedence.
+func (w *expressionWriter) parenthesize(t expressionText, within precedence) expressionText {
 	simple := t.prec < within
 	switch within {
 	case operator, member:
@@ -149,6 +149,7 @@ func (w *expressionWriter) argument(t expressionText, within precedence) express
 	return t
 }
 
+// constant writes a literal. A negative number is quoted and cast, as in PostgreSQL.
 func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 	negative := func(text, name string, oid uint32) expressionText {
 		if strings.HasPrefix(text, "-") {
@@ -169,12 +170,12 @@ func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 	return expressionText{"NULL", atom, 0}
 }
 
-// as converts an expression to a type, as PostgreSQL shows an implicit cast.
-func (w *expressionWriter) as(t expressionText, oid uint32) expressionText {
+// castTo converts an expression to a type, as PostgreSQL shows an implicit cast.
+func (w *expressionWriter) castTo(t expressionText, oid uint32) expressionText {
 	d := types[oid]
 	switch {
-	case t.typ == 0 && enumNamed(w.of, oid) != "":
-		return expressionText{t.text + "::" + enumNamed(w.of, oid), atom, oid}
+	case t.typ == 0 && enumTypeName(w.of, oid) != "":
+		return expressionText{t.text + "::" + enumTypeName(w.of, oid), atom, oid}
 	case t.typ == 0 && oid == kindOIDs[value.Bit]: // bit means bit(1)
 		return expressionText{t.text + `::"bit"`, atom, oid}
 	case t.typ == oid || d == nil || t.typ == opaqueOID:
@@ -187,6 +188,7 @@ func (w *expressionWriter) as(t expressionText, oid uint32) expressionText {
 	return expressionText{"(" + t.text + ")::" + d.sqlName, atom, oid}
 }
 
+// cast writes an explicit cast. It returns false if PostgreSQL's form is not known.
 func (w *expressionWriter) cast(c *pgquery.TypeCast) (expressionText, bool) {
 	name := c.TypeName.Names[len(c.TypeName.Names)-1].GetString_().GetSval()
 	d := typesByName[name]
@@ -197,12 +199,13 @@ func (w *expressionWriter) cast(c *pgquery.TypeCast) (expressionText, bool) {
 	if d == nil || len(c.TypeName.Typmods) > 0 || len(c.TypeName.ArrayBounds) > 0 {
 		return expressionText{}, false
 	}
-	return w.as(w.write(c.Arg), d.oid), true
+	return w.castTo(w.write(c.Arg), d.oid), true
 }
 
+// logical writes AND, OR and NOT.
 func (w *expressionWriter) logical(b *pgquery.BoolExpr) expressionText {
 	if b.Boolop == pgquery.BoolExprType_NOT_EXPR {
-		return w.enclose(expressionText{"NOT " + w.argument(w.write(b.Args[0]), not).text, not, booleanOID})
+		return w.enclose(expressionText{"NOT " + w.parenthesize(w.write(b.Args[0]), not).text, not, booleanOID})
 	}
 	word, prec := " AND ", and
 	if b.Boolop == pgquery.BoolExprType_OR_EXPR {
@@ -210,11 +213,12 @@ func (w *expressionWriter) logical(b *pgquery.BoolExpr) expressionText {
 	}
 	list := make([]string, len(b.Args))
 	for i, a := range b.Args {
-		list[i] = w.argument(w.write(a), prec).text
+		list[i] = w.parenthesize(w.write(a), prec).text
 	}
 	return w.enclose(expressionText{strings.Join(list, word), prec, booleanOID})
 }
 
+// call writes a call of a built-in scalar function. It returns false for other calls.
 func (w *expressionWriter) call(f *pgquery.FuncCall) (expressionText, bool) {
 	name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
 	known := function.Scalars(name)
@@ -225,15 +229,15 @@ func (w *expressionWriter) call(f *pgquery.FuncCall) (expressionText, bool) {
 	for i, a := range f.Args {
 		t := w.write(a)
 		if t.typ == 0 || t.typ == varcharOID {
-			t = w.as(t, literalArgument(name, i, len(f.Args)))
+			t = w.castTo(t, literalArgumentType(name, i, len(f.Args)))
 		}
 		list[i] = t.text
 	}
 	return expressionText{name + "(" + strings.Join(list, ", ") + ")", atom, TypeOID(value.Type{Kind: known[0].Result})}, true
 }
 
-// literalArgument returns the type that PostgreSQL gives to a literal as argument i of n.
-func literalArgument(function string, i, n int) uint32 {
+// literalArgumentType returns the type that PostgreSQL gives to a literal as argument i of n.
+func literalArgumentType(function string, i, n int) uint32 {
 	switch {
 	case i == 0 && n == 2 && (function == "to_tsvector" || strings.HasSuffix(function, "to_tsquery")):
 		return typesByName["regconfig"].oid
@@ -243,17 +247,18 @@ func literalArgument(function string, i, n int) uint32 {
 	return textOID
 }
 
+// coalesce writes COALESCE, with its arguments cast to a common type.
 func (w *expressionWriter) coalesce(c *pgquery.CoalesceExpr) expressionText {
-	list, texts := w.alike(c.Args, true), make([]string, len(c.Args))
+	list, texts := w.writeWithCommonType(c.Args, true), make([]string, len(c.Args))
 	for i, t := range list {
 		texts[i] = t.text
 	}
 	return expressionText{"COALESCE(" + strings.Join(texts, ", ") + ")", atom, list[0].typ}
 }
 
-// alike writes operands that PostgreSQL converts to a common type. Operators also compare integers of different sizes;
-// with same these are converted too.
-func (w *expressionWriter) alike(nodes []*pgquery.Node, same bool) []expressionText {
+// writeWithCommonType writes operands with the casts to their common type. Integers of different sizes, which operators
+// compare directly, are only cast if same is set.
+func (w *expressionWriter) writeWithCommonType(nodes []*pgquery.Node, same bool) []expressionText {
 	list, common := make([]expressionText, len(nodes)), uint32(0)
 	for i, n := range nodes {
 		list[i] = w.write(n)
@@ -266,7 +271,7 @@ func (w *expressionWriter) alike(nodes []*pgquery.Node, same bool) []expressionT
 		if !same && integers[t.typ] && integers[common] {
 			continue
 		}
-		list[i] = w.as(t, common)
+		list[i] = w.castTo(t, common)
 	}
 	return list
 }

@@ -8,17 +8,20 @@ var languages = []struct {
 	own     bool // it is not part of the server
 }{{12, "internal", false, false}, {13, "c", false, false}, {14, "sql", true, false}, {13563, "plpgsql", true, true}}
 
+// fillLanguage adds the rows of pg_language.
 func fillLanguage(_ *pgCatalog, add func(row)) {
 	for _, l := range languages {
 		add(row{"oid": l.oid, "lanname": l.name, "lanowner": ownerOID, "lanispl": l.own, "lanpltrusted": l.trusted})
 	}
 }
 
+// fillExtension adds the rows of pg_extension.
 func fillExtension(_ *pgCatalog, add func(row)) {
 	add(row{"oid": 13559, "extname": "plpgsql", "extowner": ownerOID, "extnamespace": namespaces[Catalog], "extversion": "1.0"})
 }
 
-// fillUserTables lists the tables. Their counters are null, because nothing counts.
+// fillUserTables adds the rows of pg_statio_user_tables and pg_statio_all_tables. Their counters are null, because I/O
+// is not counted.
 func fillUserTables(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsView() {
@@ -28,10 +31,10 @@ func fillUserTables(w *pgCatalog, add func(row)) {
 	}
 }
 
-// fillZeros adds the row of a relation whose counters have no counterpart here.
+// fillZeros adds the only row of a relation such as pg_stat_wal, whose counters are all 0: see zeroRows.
 func fillZeros(_ *pgCatalog, add func(row)) { add(row{}) }
 
-// fillUserIndexes lists the indexes, without counters as well.
+// fillUserIndexes adds the rows of pg_stat_user_indexes and pg_stat_all_indexes. Their counters are null.
 func fillUserIndexes(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
@@ -40,6 +43,7 @@ func fillUserIndexes(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillAvailableExtensions adds the rows of pg_available_extensions.
 func fillAvailableExtensions(_ *pgCatalog, add func(row)) {
 	add(row{"name": "plpgsql", "default_version": "1.0", "installed_version": "1.0", "comment": "PL/pgSQL procedural language"})
 	add(row{

@@ -127,7 +127,7 @@ func FactOf(function string, args int) (f Fact, ok bool) {
 
 // RequiredFact returns the fact that a function needs as a hidden last argument, 0 for most functions.
 func RequiredFact(function string) Fact {
-	if wantsRoles(function) {
+	if needsRolesFact(function) {
 		return Roles
 	}
 	switch function {

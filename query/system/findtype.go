@@ -38,10 +38,10 @@ func findType(w *pgCatalog, name string) (uint32, error) {
 // typeNamed returns a type by one of its names, nil if there is none.
 func (w *pgCatalog) typeNamed(name string) *typeInfo {
 	schema, bare := splitName(name)
-	if t := w.seen.FindType(schema, bare); t != nil && (schema != "" || typesByName[bare] == nil) {
+	if t := w.schema.FindType(schema, bare); t != nil && (schema != "" || typesByName[bare] == nil) {
 		return w.createdInfo(t)
 	}
-	if t := w.seen.FindType(schema, strings.TrimPrefix(bare, "_")); t != nil && typesByName[bare] == nil {
+	if t := w.schema.FindType(schema, strings.TrimPrefix(bare, "_")); t != nil && typesByName[bare] == nil {
 		return w.createdInfo(t).arrayInfo()
 	}
 	for _, n := range []string{name, bare, strings.ToLower(name), aliases[bare]} {

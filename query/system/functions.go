@@ -98,7 +98,7 @@ var (
 var functions = map[string][]catalogFunction{
 	ProcOf: {{kindList{value.Text}, oid, oidByName(func(w *pgCatalog, name string) (uint32, error) {
 		schema, bare := splitName(name)
-		if list := w.seen.FunctionsNamed(schema, bare); len(list) == 1 {
+		if list := w.schema.FunctionsNamed(schema, bare); len(list) == 1 {
 			return functionOID(list[0]), nil
 		}
 		switch of := w.procedures.byName[bare]; len(of) {
@@ -148,7 +148,7 @@ var functions = map[string][]catalogFunction{
 		return 0, sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name)
 	})}},
 	SpaceName: {{kindList{value.Int8}, text, nameByOID(func(w *pgCatalog, oid uint32) string {
-		if name := w.namespaceNamed(oid); name != "" {
+		if name := w.namespaceName(oid); name != "" {
 			return function.QuoteName(name)
 		}
 		return ""
@@ -156,7 +156,7 @@ var functions = map[string][]catalogFunction{
 	RoleOf: {{kindList{value.Text, value.Text}, oid, func(w *pgCatalog, a values) (value.Value, error) {
 		return oidByName(func(_ *pgCatalog, name string) (uint32, error) {
 			_, bare := splitName(name)
-			if r := w.roles(a[1]).Roles.Find(bare); r != nil {
+			if r := w.decodeRoles(a[1]).Roles.Find(bare); r != nil {
 				return r.OID, nil
 			}
 			return 0, sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", name)
@@ -164,7 +164,7 @@ var functions = map[string][]catalogFunction{
 	}}},
 	RoleName: {{kindList{value.Int8, value.Text}, text, func(w *pgCatalog, a values) (value.Value, error) {
 		return nameByOID(func(_ *pgCatalog, oid uint32) string {
-			if r := w.roles(a[1]).Roles.Get(oid); r != nil {
+			if r := w.decodeRoles(a[1]).Roles.Get(oid); r != nil {
 				return function.QuoteName(r.Name)
 			}
 			return ""
@@ -176,17 +176,17 @@ var functions = map[string][]catalogFunction{
 		if o == nil {
 			return value.Value{}, nil
 		}
-		return value.NewBool(isVisible(w.seen, o.schema, o.name)), nil
+		return value.NewBool(isVisible(w.schema, o.schema, o.name)), nil
 	}}},
 	"pg_get_indexdef": {
-		{kindList{value.Int8}, text, indexFunction(func(w *pgCatalog, x *index, _ values) string { return w.indexDefinition(x, false) })},
-		{kindList{value.Int8, value.Int4, value.Bool}, text, indexFunction(func(w *pgCatalog, x *index, a values) string {
+		{kindList{value.Int8}, text, describeIndex(func(w *pgCatalog, x *index, _ values) string { return w.indexDefinition(x, false) })},
+		{kindList{value.Int8, value.Int4, value.Bool}, text, describeIndex(func(w *pgCatalog, x *index, a values) string {
 			n := a[1].Int()
 			if n == 0 {
 				return w.indexDefinition(x, a[2].Bool())
 			}
 			if all := x.allColumns(); n > 0 && n <= int64(len(all)) {
-				return x.part(all[n-1], a[2].Bool())
+				return x.columnSQL(all[n-1], a[2].Bool())
 			}
 			return ""
 		})},
@@ -195,10 +195,10 @@ var functions = map[string][]catalogFunction{
 		{kindList{value.Int8}, text, constraintText},
 		{kindList{value.Int8, value.Bool}, text, constraintText},
 	},
-	"pg_get_function_result":             {{kindList{value.Int8}, text, describeFunction((*pgCatalog).resultOf, (*procedure).resultType)}},
-	"pg_get_function_arguments":          {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parameters, (*procedure).argumentTypes)}},
-	"pg_get_functiondef":                 {{kindList{value.Int8}, text, describeFunction((*pgCatalog).definitionOf, nil)}},
-	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parameters, (*procedure).argumentTypes)}},
+	"pg_get_function_result":             {{kindList{value.Int8}, text, describeFunction((*pgCatalog).resultTypeSQL, (*procedure).resultType)}},
+	"pg_get_function_arguments":          {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parametersSQL, (*procedure).argumentTypes)}},
+	"pg_get_functiondef":                 {{kindList{value.Int8}, text, describeFunction((*pgCatalog).functionDefinition, nil)}},
+	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parametersSQL, (*procedure).argumentTypes)}},
 	"format_type": {{kindList{value.Int8, value.Int4}, text, func(w *pgCatalog, a values) (value.Value, error) {
 		if a[0].IsNull() {
 			return value.Value{}, nil
@@ -206,11 +206,11 @@ var functions = map[string][]catalogFunction{
 		return value.NewText(w.formatType(uint32(a[0].Int()), a[1].Int())), nil // a null modifier reads as 0
 	}}},
 	"pg_get_expr": {
-		{kindList{value.Text, value.Int8}, text, shownExpression},
-		{kindList{value.Text, value.Int8, value.Bool}, text, shownExpression},
+		{kindList{value.Text, value.Int8}, text, getExpr},
+		{kindList{value.Text, value.Int8, value.Bool}, text, getExpr},
 	},
 	"pg_get_userbyid": {{kindList{value.Int8, value.Text}, name, func(w *pgCatalog, a values) (value.Value, error) {
-		return value.NewText(w.roles(a[1]).Roles.NameOf(uint32(a[0].Int()))), nil
+		return value.NewText(w.decodeRoles(a[1]).Roles.NameOf(uint32(a[0].Int()))), nil
 	}}},
 	"pg_encoding_to_char": {{kindList{value.Int4}, name, func(_ *pgCatalog, a values) (value.Value, error) {
 		if a[0].Int() == utf8 {
@@ -227,11 +227,11 @@ var functions = map[string][]catalogFunction{
 
 	"pg_is_in_recovery": constantFunction(value.NewBool(false), truth, nil),
 	"pg_is_other_temp_schema": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
-		name := w.namespaceNamed(uint32(a[0].Int()))
-		return value.NewBool(catalog.IsTemporary(name) && name != w.seen.TemporaryNamespace()), nil
+		name := w.namespaceName(uint32(a[0].Int()))
+		return value.NewBool(catalog.IsTemporary(name) && name != w.schema.TemporaryNamespace()), nil
 	}}},
 	"pg_my_temp_schema": {{nil, oid, func(w *pgCatalog, _ values) (value.Value, error) {
-		return value.NewInt(value.Int8, int64(w.namespaces[w.seen.TemporaryNamespace()])), nil
+		return value.NewInt(value.Int8, int64(w.namespaces[w.schema.TemporaryNamespace()])), nil
 	}}},
 	"pg_type_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
 		t := w.createdType(uint32(a[0].Int()))
@@ -291,8 +291,9 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(strconv.FormatInt(n, 10) + " " + [...]string{"bytes", "kB", "MB", "GB", "TB", "PB"}[unit]), nil
 }
 
-func shownExpression(w *pgCatalog, a values) (value.Value, error) {
-	return value.NewText(w.shown(a[0].Text())), nil
+// getExpr implements pg_get_expr.
+func getExpr(w *pgCatalog, a values) (value.Value, error) {
+	return value.NewText(w.unqualifySQL(a[0].Text())), nil
 }
 
 // oidByName returns a function that converts a name to an OID with f. A number is returned as it is, and "-" is
@@ -331,8 +332,9 @@ func nameByOID(f func(w *pgCatalog, oid uint32) string) func(*pgCatalog, values)
 	}
 }
 
-// procedureFunction returns a function that describes a function by its OID. It returns null if there is none.
-func procedureFunction(f func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
+// describeBuiltIn returns the implementation of a function that describes a built-in function, given by its OID, with
+// f. That returns null if there is none.
+func describeBuiltIn(f func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if p := w.procedures.find(uint32(a[0].Int())); p != nil {
 			return value.NewText(f(p)), nil
@@ -349,11 +351,12 @@ func constraintText(w *pgCatalog, a values) (value.Value, error) {
 	return w.domainConstraintText(uint32(a[0].Int()), len(a) > 1 && a[1].Bool()), nil
 }
 
-// indexFunction returns a function that describes an index by its OID. It returns null if there is none.
-func indexFunction(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
+// describeIndex returns the implementation of a function that describes an index, given by its OID, with f. That
+// returns null if there is none.
+func describeIndex(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if o := w.byOID[uint32(a[0].Int())]; o != nil && o.index != nil {
-			return value.NewText(w.shown(f(w, o.index, a))), nil
+			return value.NewText(w.unqualifySQL(f(w, o.index, a))), nil
 		}
 		return value.Value{}, nil
 	}

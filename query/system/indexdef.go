@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// form returns the clauses of an index that are only shown.
+// form returns the clauses of an index that are only shown, and have no effect on its entries.
 func (x *index) form() catalog.IndexForm {
 	if x.stored == nil || x.stored.Form == nil {
 		return catalog.IndexForm{}
@@ -17,6 +17,7 @@ func (x *index) form() catalog.IndexForm {
 	return *x.stored.Form
 }
 
+// method returns the access method that the index was declared with, btree by default.
 func (x *index) method() string {
 	if m := x.form().Method; m != "" {
 		return m
@@ -27,8 +28,9 @@ func (x *index) method() string {
 // allColumns returns the columns of the key, in which expressions are negative, and those of INCLUDE.
 func (x *index) allColumns() []int { return slices.Concat(x.columns, x.form().Include) }
 
-// part returns a part of an index as SQL. The pretty form has fewer parentheses.
-func (x *index) part(column int, pretty bool) string {
+// columnSQL returns a column of an index as SQL: its name, or its expression if column is negative. The pretty form has
+// fewer parentheses.
+func (x *index) columnSQL(column int, pretty bool) string {
 	if column < 0 {
 		return x.stored.Expressions[-column-1].Key(pretty)
 	}
@@ -43,6 +45,7 @@ func (x *index) partNames() []string {
 	return x.of.PartNames(x.stored)
 }
 
+// typeOf returns the type of a column of the table, or of an expression of the index if column is negative.
 func (x *index) typeOf(column int) value.Type {
 	if column < 0 {
 		return x.stored.Expressions[-column-1].Type
@@ -68,8 +71,8 @@ func (x *index) option(part int) int {
 	return 0
 }
 
-// computed returns what pg_index.indexprs and indpred have. They are nil if there is nothing.
-func (x *index) computed() (expressions, condition any) {
+// expressionsAndPredicate returns the values of pg_index.indexprs and indpred. Each is nil if the index has none.
+func (x *index) expressionsAndPredicate() (expressions, condition any) {
 	if x.stored == nil {
 		return nil, nil
 	}
@@ -109,7 +112,7 @@ func (w *pgCatalog) indexDefinition(x *index, pretty bool) string {
 		if i > 0 {
 			write(", ")
 		}
-		if write(x.part(c, pretty)); i < len(f.Suffixes) {
+		if write(x.columnSQL(c, pretty)); i < len(f.Suffixes) {
 			write(f.Suffixes[i])
 		}
 	}

@@ -15,6 +15,7 @@ func yesOrNo(b bool) string {
 	return "NO"
 }
 
+// fillInfoTables adds the rows of information_schema.tables.
 func fillInfoTables(w *pgCatalog, add func(row)) {
 	table := func(schema, name, kind string) {
 		add(row{
@@ -42,6 +43,7 @@ func fillInfoTables(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillInfoColumns adds the rows of information_schema.columns.
 func fillInfoColumns(w *pgCatalog, add func(row)) {
 	column := func(schema, table, name string, place int, t value.Type, notNull bool, standard any, more row) {
 		r := row{
@@ -75,7 +77,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 				more["is_generated"], more["generation_expression"] = "ALWAYS", w.defaultExpression(c)
 			}
 			notNull := c.NotNull
-			if d := w.seen.Types[c.Domain]; d != nil {
+			if d := w.schema.Types[c.Domain]; d != nil {
 				more["domain_catalog"], more["domain_schema"], more["domain_name"], notNull = Database, d.SchemaName(), d.Name, notNull || d.Domain.NotNull
 			}
 			if t.IsView() {
@@ -88,7 +90,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 
 // describeType sets the columns of the information schema that describe a type.
 func describeType(r row, t value.Type) {
-	d := infoOf(t)
+	d := typeInfoOf(t)
 	r["data_type"], r["udt_catalog"], r["udt_schema"], r["udt_name"] = d.sqlName, Database, Catalog, d.name
 	if t.Enum != "" {
 		r["data_type"] = "USER-DEFINED"
@@ -133,15 +135,16 @@ func setTypeLimits(r row, t value.Type) {
 	}
 }
 
+// fillInfoSchemata adds the rows of information_schema.schemata.
 func fillInfoSchemata(w *pgCatalog, add func(row)) {
 	for _, name := range w.namespacesInOrder() {
-		add(row{"catalog_name": Database, "schema_name": name, "schema_owner": encodeOwner(w.accessOf(name))})
+		add(row{"catalog_name": Database, "schema_name": name, "schema_owner": encodeOwner(w.schemaPrivileges(name))})
 	}
 }
 
-// accessOf returns the access to a schema.
-func (w *pgCatalog) accessOf(schema string) *catalog.Access {
-	if n := w.seen.Namespace(schema); n != nil {
+// schemaPrivileges returns the owner and the privileges of a schema, nil for a system schema.
+func (w *pgCatalog) schemaPrivileges(schema string) *catalog.Access {
+	if n := w.schema.Namespace(schema); n != nil {
 		return n.EffectiveAccess()
 	}
 	return nil

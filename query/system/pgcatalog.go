@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The only database and the only role, and the OIDs of objects that are the same in every cluster.
+// The first database and the first role, and the OIDs of objects that are the same in every cluster.
 const (
 	Database = catalog.FirstName
 	Owner    = "phantom"
@@ -32,7 +32,7 @@ const (
 // A pgCatalog has the tables and indexes of a [catalog.Schema] with the OIDs that PostgreSQL's system catalog
 // would give them. It is immutable.
 type pgCatalog struct {
-	seen       *catalog.Schema // with the search path by which names are found
+	schema     *catalog.Schema // with the search path by which names are found
 	namespaces map[string]uint32
 	tables     []*table
 	sequences  []*object
@@ -65,7 +65,7 @@ type index struct {
 	stored     *catalog.Index // nil for a primary key
 }
 
-// An object is a table or an index with its OID.
+// An object is a relation with its OID: a table, a view, an index or a sequence.
 type object struct {
 	oid      uint32
 	schema   string
@@ -78,7 +78,7 @@ type object struct {
 func pgCatalogOf(s *catalog.Schema) *pgCatalog {
 	return s.DeriveByPath("system", func() any {
 		w := *s.Derive("system of all paths", func() any { return newPGCatalog(s) }).(*pgCatalog)
-		w.seen = s
+		w.schema = s
 		return &w
 	}).(*pgCatalog)
 }
@@ -144,10 +144,10 @@ func (w *pgCatalog) register(o *object) {
 // findRelation returns the OID of a table or an index. The name may be qualified and quoted, as in SQL.
 func (w *pgCatalog) findRelation(name string) (uint32, bool) {
 	schema, name := splitName(name)
-	if r := Lookup(w.seen, schema, name); r != nil {
+	if r := Lookup(w.schema, schema, name); r != nil {
 		return r.oid, true
 	}
-	oid, ok := w.byName[w.seen.Lookup(schema, name)]
+	oid, ok := w.byName[w.schema.Lookup(schema, name)]
 	return oid, ok
 }
 
@@ -225,11 +225,11 @@ var sequenceName = regexp.MustCompile(`nextval\('((?:[^']|'')+)'::regclass\)`)
 // defaultExpression returns a column's default as PostgreSQL shows it: a quoted literal is followed by its type.
 func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 	if c.Generated != "" {
-		return w.shown(c.Generated)
+		return w.unqualifySQL(c.Generated)
 	}
-	d := sequenceName.ReplaceAllStringFunc(w.shown(c.Default), func(call string) string {
+	d := sequenceName.ReplaceAllStringFunc(w.unqualifySQL(c.Default), func(call string) string {
 		name := sequenceName.FindStringSubmatch(call)[1]
-		if q := FindSequence(w.seen.WithoutSearchPath(), strings.ReplaceAll(name, "''", "'")); q != nil {
+		if q := FindSequence(w.schema.WithoutSearchPath(), strings.ReplaceAll(name, "''", "'")); q != nil {
 			return strings.Replace(call, name, strings.ReplaceAll(w.quotedName(w.byOID[SequenceOID(q)]), "'", "''"), 1)
 		}
 		return call

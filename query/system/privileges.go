@@ -44,11 +44,13 @@ func encodeColumnAccess(a *catalog.Access, place int) any {
 	return nil
 }
 
+// encodeGrants returns grants as JSON, which the function accessNames converts to aclitem[].
 func encodeGrants(list []catalog.Grant) string {
 	b, _ := json.Marshal(list) // never fails
 	return string(b)
 }
 
+// encodeOwner returns the owner's OID as text, which the function ownerName converts to a name.
 func encodeOwner(a *catalog.Access) string { return strconv.Itoa(int(a.OwnerID())) }
 
 // accessList is the type aclitem[].
@@ -74,7 +76,7 @@ func init() {
 		if err := json.Unmarshal([]byte(a[0].Elements()[0].Text()), &list); err != nil {
 			return value.Value{}, sqlstate.New(sqlstate.DataCorrupted, "malformed privileges")
 		}
-		return w.roles(a[1]).accessText(list), nil
+		return w.decodeRoles(a[1]).accessText(list), nil
 	}}}
 	functions[ownerName] = []catalogFunction{{kindList{value.Text, value.Text}, name, func(w *pgCatalog, a values) (value.Value, error) {
 		oid, err := strconv.ParseUint(a[0].Text(), 10, 32)
@@ -84,14 +86,14 @@ func init() {
 		case oid == catalog.Everyone:
 			return value.NewText("PUBLIC"), nil
 		}
-		return value.NewText(w.roles(a[1]).Roles.NameOf(uint32(oid))), nil
+		return value.NewText(w.decodeRoles(a[1]).Roles.NameOf(uint32(oid))), nil
 	}}}
 	functions[aclDefault] = []catalogFunction{{kindList{value.Text, value.Int8, value.Text}, accessList, func(w *pgCatalog, a values) (value.Value, error) {
 		kind := map[string]catalog.ObjectKind{"r": catalog.TableObject, "s": catalog.SequenceObject, "n": catalog.SchemaObject, "d": catalog.DatabaseObject, "c": catalog.ColumnObject, "f": catalog.FunctionObject, "T": catalog.TypeObject}[a[0].Text()]
 		if kind == 0 {
 			return value.Value{}, nil
 		}
-		return w.roles(a[2]).accessText(catalog.DefaultGrants(kind, uint32(a[1].Int()))), nil
+		return w.decodeRoles(a[2]).accessText(catalog.DefaultGrants(kind, uint32(a[1].Int()))), nil
 	}}}
 	for name, find := range map[string]func(w *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error){
 		"has_table_privilege": tableAccess, "has_sequence_privilege": sequenceAccess,
@@ -113,22 +115,23 @@ func init() {
 	}
 }
 
-// wantsRoles reports whether a function gets the fact Roles as a hidden last argument.
-func wantsRoles(name string) bool {
+// needsRolesFact reports whether a function gets the fact Roles as a hidden last argument.
+func needsRolesFact(name string) bool {
 	switch name {
 	case accessNames, ownerName, aclDefault, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
 		return true
 	}
-	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && functionNames[name]
+	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && privilegeFunctions[name]
 }
 
-// functionNames has the functions about privileges. functions itself cannot be read while it is initialized.
-var functionNames = map[string]bool{
+// privilegeFunctions has the functions about privileges. functions itself cannot be read while it is initialized.
+var privilegeFunctions = map[string]bool{
 	"has_table_privilege": true, "has_sequence_privilege": true, "has_any_column_privilege": true, "has_schema_privilege": true, "has_database_privilege": true,
 	"has_column_privilege": true,
 }
 
-// role returns the role that an argument names, and false if an OID has none.
+// role returns the role that an argument gives by name or OID. An unknown name is an error; for an unknown OID it
+// returns false.
 func (v *View) role(of value.Value) (*catalog.Role, bool, error) {
 	if of.Kind() != value.Text {
 		r := v.Roles.Get(uint32(of.Int()))
@@ -142,7 +145,7 @@ func (v *View) role(of value.Value) (*catalog.Role, bool, error) {
 
 // hasPrivilege implements has_table_privilege and the like. args are the role, which can be missing, and the object.
 func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, find func(w *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error)) (value.Value, error) {
-	v := w.roles(fact)
+	v := w.decodeRoles(fact)
 	role := v.Roles.Get(v.Role)
 	if len(args) > 1 {
 		var ok bool
@@ -181,7 +184,8 @@ func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, fin
 	return value.NewBool(false), nil
 }
 
-// relation returns the table or the sequence that an argument names, nil if an OID has none.
+// relation returns the relation that an argument gives by name or OID. An unknown name is an error; for an unknown OID
+// it returns nil.
 func (w *pgCatalog) relation(of value.Value) (*object, error) {
 	oid := uint32(0)
 	if of.Kind() == value.Text {
@@ -196,9 +200,11 @@ func (w *pgCatalog) relation(of value.Value) (*object, error) {
 	return w.byOID[oid], nil
 }
 
-// systemAccess is that to the relations of the system catalog.
+// systemAccess lets all roles read the relations of the system catalog.
 var systemAccess = &catalog.Access{Grants: []catalog.Grant{{By: catalog.FirstRole, May: catalog.MaySelect}}}
 
+// tableAccess returns the privileges on the relation that an argument gives by name or OID. The kind is 0 for an
+// unknown OID.
 func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	if err != nil || o == nil {
@@ -213,6 +219,7 @@ func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *ca
 	return catalog.TableObject, systemAccess, nil
 }
 
+// sequenceAccess is tableAccess for a sequence.
 func sequenceAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	switch {
@@ -224,12 +231,13 @@ func sequenceAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, 
 	return catalog.SequenceObject, o.sequence.Access, nil
 }
 
+// schemaAccess is tableAccess for a schema.
 func schemaAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	for name, oid := range w.namespaces {
 		if of.Kind() == value.Text && of.Text() != name || of.Kind() != value.Text && uint32(of.Int()) != oid {
 			continue
 		}
-		if n := w.seen.Namespace(name); n != nil {
+		if n := w.schema.Namespace(name); n != nil {
 			return catalog.SchemaObject, n.EffectiveAccess(), nil
 		}
 		return catalog.SchemaObject, &catalog.Access{Grants: []catalog.Grant{{By: catalog.FirstRole, May: catalog.MayUse}}}, nil
@@ -240,6 +248,7 @@ func schemaAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *c
 	return 0, nil, sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", of.Text())
 }
 
+// databaseAccess is tableAccess for a database. An unknown name has the default privileges.
 func databaseAccess(_ *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	for name, d := range v.Databases.Databases {
 		if of.Kind() == value.Text && of.Text() == name || of.Kind() != value.Text && uint32(of.Int()) == DatabaseOID(d) {
@@ -254,7 +263,7 @@ func databaseAccess(_ *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, 
 
 // hasRole implements pg_has_role.
 func hasRole(w *pgCatalog, a values) (value.Value, error) {
-	v := w.roles(a[len(a)-1])
+	v := w.decodeRoles(a[len(a)-1])
 	who, args := v.Roles.Get(v.Role), a[:len(a)-2]
 	if len(args) > 1 {
 		r, ok, err := v.role(args[0])
@@ -277,7 +286,7 @@ func hasRole(w *pgCatalog, a values) (value.Value, error) {
 	}
 }
 
-// fillTablePrivileges lists the privileges on tables and sequences.
+// fillTablePrivileges adds the rows of information_schema.table_privileges.
 func fillTablePrivileges(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, g := range t.Access.List(catalog.TableObject) {
@@ -291,9 +300,9 @@ func fillTablePrivileges(w *pgCatalog, add func(row)) {
 	}
 }
 
-// fillDefaultAccess lists what ALTER DEFAULT PRIVILEGES has set.
+// fillDefaultAccess adds the rows of pg_default_acl: what ALTER DEFAULT PRIVILEGES has set.
 func fillDefaultAccess(w *pgCatalog, add func(row)) {
-	for i, d := range w.seen.Defaults {
+	for i, d := range w.schema.Defaults {
 		add(row{
 			"oid": i + 1, "defaclrole": d.Role, "defaclnamespace": w.namespaces[d.Namespace], "defaclobjtype": string(rune(d.Kind)), "defaclacl": encodeGrants(d.Grants),
 		})

@@ -170,6 +170,7 @@ func (p *procedure) resultType() string {
 	return types[p.result].sqlName
 }
 
+// fillProc adds the rows of pg_proc.
 func fillProc(w *pgCatalog, add func(row)) {
 	fillCreatedFunctions(w, add)
 	for _, p := range w.procedures.all {
@@ -191,6 +192,7 @@ func fillProc(w *pgCatalog, add func(row)) {
 //go:embed keywords.txt
 var keywordsText string
 
+// fillKeywords adds the rows of pg_get_keywords().
 func fillKeywords(_ *pgCatalog, add func(row)) {
 	categories := map[string]string{
 		"C": "unreserved (cannot be function or type name)", "R": "reserved", "T": "reserved (can be function or type name)", "U": "unreserved",

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// toRole is a function that knows the user under the user's own name.
+// toRole is to_regrole, which needs the fact Roles.
 const toRole = "to_regrole"
 
 // lookups has the functions that find an object like a cast does, but return null if there is none.
@@ -48,8 +48,8 @@ func (f *catalogFunction) orNull(w *pgCatalog, a values) (value.Value, error) {
 	return v, err
 }
 
-// CheckFunction returns an error if there is no function with a name and with the types of its arguments. Nil types mean a
-// name that only one function has.
+// CheckFunction returns an error unless a function has this name and these argument types. With nil types the name must
+// be unique.
 func CheckFunction(s *catalog.Schema, name string, types []string) error {
 	w := pgCatalogOf(s)
 	if types != nil {
@@ -61,7 +61,7 @@ func CheckFunction(s *catalog.Schema, name string, types []string) error {
 		}
 		return nil
 	}
-	if len(w.seen.FunctionsNamed("", name)) == 1 {
+	if len(w.schema.FunctionsNamed("", name)) == 1 {
 		return nil
 	}
 	switch len(w.procedures.byName[name]) {
@@ -99,7 +99,7 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 			return p.oid, nil
 		}
 	}
-	for _, f := range w.seen.FunctionsNamed(schema, bare) {
+	for _, f := range w.schema.FunctionsNamed(schema, bare) {
 		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return TypeOID(a.Type) == oid }) {
 			return functionOID(f), nil
 		}

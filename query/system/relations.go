@@ -74,7 +74,7 @@ type Place struct {
 	Column int16
 }
 
-// Place returns the place of a column, which is counted from 0.
+// Place returns the table OID and column number of a column, whose index counts from 0.
 func (r *Relation) Place(column int) Place { return Place{r.oid, int16(column + 1)} }
 
 // SequenceOID returns the OID of a sequence.
@@ -165,7 +165,7 @@ func CounterRows(name string, list []map[string]any) [][]value.Value {
 	return rows
 }
 
-// zeroNumbers puts 0 in the place of missing numbers.
+// zeroNumbers replaces the nulls in numeric columns by 0.
 func (r *Relation) zeroNumbers(rows [][]value.Value) {
 	for i, c := range r.Columns {
 		for _, r := range rows {

@@ -50,8 +50,8 @@ func (v *View) Encode() value.Value {
 	return value.NewText(string(b))
 }
 
-// roles decodes a fact Roles. Calls of a statement all have the same one.
-func (w *pgCatalog) roles(fact value.Value) *View {
+// decodeRoles decodes a fact Roles. It caches the last result, as all calls of a statement pass the same one.
+func (w *pgCatalog) decodeRoles(fact value.Value) *View {
 	last := w.view.Load()
 	if text := fact.Text(); last == nil || last.text != text {
 		var e encodedView
@@ -82,8 +82,8 @@ const hiddenSecret = "********"
 func (v *View) Rows(f Fact) [][]value.Value {
 	fill := map[Fact]func(*View, func(row)){
 		roleRows: (*View).fillRoles, userRows: (*View).fillUsers, groupRows: (*View).fillGroups, memberRows: (*View).fillMembers,
-		secretRows: (*View).fillSecrets, shadowRows: (*View).fillShadow, roleSettingRows: (*View).fillSettings,
-		enabledRoleRows: (*View).fillEnabled, applicableRoleRows: (*View).fillApplicable,
+		secretRows: (*View).fillAuthID, shadowRows: (*View).fillShadow, roleSettingRows: (*View).fillSettings,
+		enabledRoleRows: (*View).fillEnabledRoles, applicableRoleRows: (*View).fillApplicableRoles,
 	}[f]
 	if fill == nil {
 		return nil
@@ -96,6 +96,7 @@ func (v *View) Rows(f Fact) [][]value.Value {
 	return nil
 }
 
+// connectionLimit returns a role's connection limit, -1 for none.
 func connectionLimit(r *catalog.Role) int {
 	if r.Connections == nil {
 		return -1
@@ -111,6 +112,7 @@ func orNull(text string) any {
 	return text
 }
 
+// fillRoles adds the rows of pg_roles.
 func (v *View) fillRoles(add func(row)) {
 	for _, r := range v.Roles.All() {
 		add(row{
@@ -121,7 +123,8 @@ func (v *View) fillRoles(add func(row)) {
 	}
 }
 
-func (v *View) fillSecrets(add func(row)) {
+// fillAuthID adds the rows of pg_authid, with the secrets of passwords.
+func (v *View) fillAuthID(add func(row)) {
 	for _, r := range v.Roles.All() {
 		add(row{
 			"oid": r.OID, "rolname": r.Name, "rolsuper": r.Superuser, "rolinherit": !r.NoInherit, "rolcreaterole": r.CreateRole, "rolcreatedb": r.CreateDB,
@@ -131,14 +134,17 @@ func (v *View) fillSecrets(add func(row)) {
 	}
 }
 
+// fillUsers adds the rows of pg_user.
 func (v *View) fillUsers(add func(row)) {
 	v.fillLogins(add, func(*catalog.Role) any { return hiddenSecret })
 }
 
+// fillShadow adds the rows of pg_shadow, with the secrets of passwords.
 func (v *View) fillShadow(add func(row)) {
 	v.fillLogins(add, func(r *catalog.Role) any { return orNull(r.Secret) })
 }
 
+// fillLogins adds a row of pg_user or pg_shadow for each role that may log in. secret returns its password column.
 func (v *View) fillLogins(add func(row), secret func(*catalog.Role) any) {
 	for _, r := range v.Roles.All() {
 		if r.Login {
@@ -150,6 +156,7 @@ func (v *View) fillLogins(add func(row), secret func(*catalog.Role) any) {
 	}
 }
 
+// fillGroups adds the rows of pg_group: the roles that may not log in, with their members.
 func (v *View) fillGroups(add func(row)) {
 	for _, r := range v.Roles.All() {
 		if r.Login {
@@ -165,6 +172,7 @@ func (v *View) fillGroups(add func(row)) {
 	}
 }
 
+// fillMembers adds the rows of pg_auth_members.
 func (v *View) fillMembers(add func(row)) {
 	for _, r := range v.Roles.All() {
 		for _, m := range r.MemberOf {
@@ -173,7 +181,8 @@ func (v *View) fillMembers(add func(row)) {
 	}
 }
 
-func (v *View) fillEnabled(add func(row)) {
+// fillEnabledRoles adds the rows of information_schema.enabled_roles.
+func (v *View) fillEnabledRoles(add func(row)) {
 	for _, r := range v.Roles.All() {
 		if v.Roles.Member(v.Role, r.OID, v.Owner) {
 			add(row{"role_name": r.Name})
@@ -181,7 +190,8 @@ func (v *View) fillEnabled(add func(row)) {
 	}
 }
 
-func (v *View) fillApplicable(add func(row)) {
+// fillApplicableRoles adds the rows of information_schema.applicable_roles.
+func (v *View) fillApplicableRoles(add func(row)) {
 	for _, r := range v.Roles.All() {
 		for _, m := range r.MemberOf {
 			if v.Roles.Member(v.Role, r.OID, v.Owner) {
@@ -191,6 +201,7 @@ func (v *View) fillApplicable(add func(row)) {
 	}
 }
 
+// fillSettings adds the rows of pg_db_role_setting.
 func (v *View) fillSettings(add func(row)) {
 	if v.Databases == nil {
 		return

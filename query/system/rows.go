@@ -22,6 +22,7 @@ func (w *pgCatalog) eachRelation(visit func(t *table, x *index, o *object)) {
 	}
 }
 
+// fillClass adds the rows of pg_class.
 func fillClass(w *pgCatalog, add func(row)) {
 	for _, r := range sortedRelations {
 		kind := "r"
@@ -65,6 +66,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillAttribute adds the rows of pg_attribute.
 func fillAttribute(w *pgCatalog, add func(row)) {
 	attribute := func(of uint32, place int, name string, typ uint32, more row) {
 		d := w.typeByOID(typ)
@@ -125,6 +127,7 @@ func hasDefault(c *catalog.Column) bool {
 	return c.Default != "" && c.Identity == "" || c.Generated != ""
 }
 
+// fillDefault adds the rows of pg_attrdef.
 func fillDefault(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for i := range t.Columns {
@@ -150,15 +153,16 @@ func (x *index) columnNumbers() string {
 	return joinInts(len(all), func(i int) int { return max(all[i]+1, 0) }) // 0 is an expression
 }
 
+// fillIndex adds the rows of pg_index.
 func fillIndex(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
-			expressions, condition := x.computed()
+			expressions, condition := x.expressionsAndPredicate()
 			add(row{
 				"indexrelid": x.oid, "indrelid": t.oid, "indnatts": len(x.allColumns()), "indnkeyatts": len(x.columns), "indisunique": x.unique,
 				"indisprimary": x.primary, "indimmediate": true, "indisvalid": !x.filling, "indisready": true, "indislive": true, "indkey": x.columnNumbers(),
 				"indcollation": joinInts(len(x.columns), func(i int) int {
-					return int(parseOID(infoOf(x.typeOf(x.columns[i])).fields[19]))
+					return int(parseOID(typeInfoOf(x.typeOf(x.columns[i])).fields[19]))
 				}), "indoption": joinInts(len(x.columns), x.option), "indexprs": expressions, "indpred": condition,
 				"indclass": joinInts(len(x.columns), func(i int) int { return operatorClassOf(x.typeOf(x.columns[i])) }),
 			})
@@ -166,6 +170,7 @@ func fillIndex(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillType adds the rows of pg_type.
 func fillType(w *pgCatalog, add func(row)) {
 	for line := range strings.Lines(typesText) {
 		oid, _, _ := strings.Cut(line, " ")
@@ -185,6 +190,7 @@ func (w *pgCatalog) typeRow(d *typeInfo) row {
 	}
 }
 
+// persistence returns pg_class.relpersistence: t for a temporary relation, otherwise p.
 func persistence(o *object) string {
 	if catalog.IsTemporary(o.schema) {
 		return "t"
@@ -192,8 +198,8 @@ func persistence(o *object) string {
 	return "p"
 }
 
-// namespaceNamed returns the name of the schema with an OID, empty if there is none.
-func (w *pgCatalog) namespaceNamed(oid uint32) string {
+// namespaceName returns the name of the schema with an OID, empty if there is none.
+func (w *pgCatalog) namespaceName(oid uint32) string {
 	for name, n := range w.namespaces {
 		if n == oid {
 			return name
@@ -207,16 +213,18 @@ func (w *pgCatalog) namespacesInOrder() []string {
 	return slices.SortedFunc(maps.Keys(w.namespaces), func(a, b string) int { return cmp.Compare(w.namespaces[a], w.namespaces[b]) })
 }
 
+// fillNamespace adds the rows of pg_namespace.
 func fillNamespace(w *pgCatalog, add func(row)) {
 	for _, name := range w.namespacesInOrder() {
 		r := row{"oid": w.namespaces[name], "nspname": name, "nspowner": ownerOID}
-		if n := w.seen.Namespace(name); n != nil {
+		if n := w.schema.Namespace(name); n != nil {
 			r["nspowner"], r["nspacl"] = n.EffectiveAccess().OwnerID(), encodeAccess(n.EffectiveAccess())
 		}
 		add(r)
 	}
 }
 
+// fillAccessMethod adds the rows of pg_am.
 func fillAccessMethod(w *pgCatalog, add func(row)) {
 	add(row{"oid": heapOID, "amname": "heap", "amhandler": w.procedures.internal["heap_tableam_handler"], "amtype": "t"})
 	add(row{"oid": btreeOID, "amname": "btree", "amhandler": w.procedures.internal["bthandler"], "amtype": "i"})
@@ -250,6 +258,7 @@ func (v *View) DatabaseRows(list []*catalog.Database) [][]value.Value {
 	})
 }
 
+// fillCollation adds the rows of pg_collation.
 func fillCollation(_ *pgCatalog, add func(row)) {
 	add(row{"oid": defaultCollation, "collname": "default", "collnamespace": namespaces[Catalog], "collowner": ownerOID, "collprovider": "d", "collisdeterministic": true, "collencoding": -1})
 	for i, name := range []string{"C", "POSIX"} {
@@ -262,11 +271,13 @@ func fillCollation(_ *pgCatalog, add func(row)) {
 
 const defaultSpace = 1663
 
+// fillTablespace adds the rows of pg_tablespace.
 func fillTablespace(_ *pgCatalog, add func(row)) {
 	add(row{"oid": defaultSpace, "spcname": "pg_default", "spcowner": ownerOID})
 	add(row{"oid": defaultSpace + 1, "spcname": "pg_global", "spcowner": ownerOID})
 }
 
+// fillTables adds the rows of pg_tables.
 func fillTables(w *pgCatalog, add func(row)) {
 	for _, r := range sortedRelations {
 		if !r.view {
@@ -281,10 +292,11 @@ func fillTables(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillIndexes adds the rows of pg_indexes.
 func fillIndexes(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		for _, x := range t.indexes {
-			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.shown(w.indexDefinition(x, false))})
+			add(row{"schemaname": t.schema, "tablename": t.Name, "indexname": x.name, "indexdef": w.unqualifySQL(w.indexDefinition(x, false))})
 		}
 	}
 }

@@ -43,7 +43,8 @@ func QuotedName(s *catalog.Schema, schema, name string) string {
 	return function.QuoteName(schema) + "." + function.QuoteName(name)
 }
 
-func (w *pgCatalog) quotedName(o *object) string { return QuotedName(w.seen, o.schema, o.name) }
+// quotedName returns the name of a relation as SQL, with its schema only if the search path does not find it.
+func (w *pgCatalog) quotedName(o *object) string { return QuotedName(w.schema, o.schema, o.name) }
 
 func (o *object) qualifiedName() string {
 	return function.QuoteName(o.schema) + "." + function.QuoteName(o.name)

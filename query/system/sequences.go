@@ -11,7 +11,8 @@ import (
 // lastValue is the column of pg_sequences whose rows here have the OID of the sequence instead. See LastValue.
 const lastValue = "last_value"
 
-// LastValue reports whether a column of a relation is the last number of a sequence, whose OID its rows have.
+// LastValue reports whether a column is pg_sequences.last_value. Rows has the sequence's OID there, which the plan
+// replaces by its last number.
 func (r *Relation) LastValue(column int) bool {
 	return r.Name == "pg_sequences" && r.Columns[column].Name == lastValue
 }
@@ -30,26 +31,30 @@ func (w *pgCatalog) eachSequence(visit func(q *catalog.Sequence, oid uint32, t *
 	}
 }
 
-func cacheOf(q *catalog.Sequence) int64 { return max(q.Cache, 1) }
+// cacheSize returns the CACHE of a sequence as the catalog shows it, at least 1.
+func cacheSize(q *catalog.Sequence) int64 { return max(q.Cache, 1) }
 
+// fillSequence adds the rows of pg_sequence.
 func fillSequence(w *pgCatalog, add func(row)) {
 	w.eachSequence(func(q *catalog.Sequence, oid uint32, _ *table, _ int) {
 		add(row{
 			"seqrelid": oid, "seqtypid": kindOIDs[q.Type], "seqstart": q.Start, "seqincrement": q.Increment, "seqmax": q.Max, "seqmin": q.Min,
-			"seqcache": cacheOf(q), "seqcycle": q.Cycle,
+			"seqcache": cacheSize(q), "seqcycle": q.Cycle,
 		})
 	})
 }
 
+// fillSequences adds the rows of pg_sequences.
 func fillSequences(w *pgCatalog, add func(row)) {
 	w.eachSequence(func(q *catalog.Sequence, oid uint32, _ *table, _ int) {
 		add(row{
 			"schemaname": q.SchemaName(), "sequencename": q.Name, "sequenceowner": encodeOwner(q.Access), "data_type": kindOIDs[q.Type], "start_value": q.Start,
-			"min_value": q.Min, "max_value": q.Max, "increment_by": q.Increment, "cycle": q.Cycle, "cache_size": cacheOf(q), lastValue: oid,
+			"min_value": q.Min, "max_value": q.Max, "increment_by": q.Increment, "cycle": q.Cycle, "cache_size": cacheSize(q), lastValue: oid,
 		})
 	})
 }
 
+// fillInfoSequences adds the rows of information_schema.sequences.
 func fillInfoSequences(w *pgCatalog, add func(row)) {
 	text := func(n int64) string { return strconv.FormatInt(n, 10) }
 	w.eachSequence(func(q *catalog.Sequence, _ uint32, t *table, column int) {
@@ -64,7 +69,8 @@ func fillInfoSequences(w *pgCatalog, add func(row)) {
 	})
 }
 
-// fillDepend adds which sequences belong to columns, which defaults use them, and what views read.
+// fillDepend adds the rows of pg_depend: for views, triggers and types, for sequences that columns own, and for the
+// defaults that use them.
 func fillDepend(w *pgCatalog, add func(row)) {
 	fillViewDepend(w, add)
 	fillFunctionDepend(w, add)

@@ -9,8 +9,9 @@ import (
 // TableOID returns the OID of a table.
 func TableOID(t *catalog.Table) uint32 { return tableOID(t) }
 
-// SpansOf returns the keys whose size a function such as pg_relation_size returns for a relation. It returns false if there is no
-// relation with the OID. Those of the system catalog have no keys, and neither have views and primary keys, whose rows are the table's.
+// SpansOf returns the key spans that the function named size, such as pg_relation_size, measures for a relation. It
+// returns false if there is no relation with the OID. System relations have no spans, and neither have primary keys,
+// whose rows are the table's.
 func SpansOf(s *catalog.Schema, oid int64, size string) (spans []meta.Span, ok bool) {
 	w := pgCatalogOf(s)
 	o := w.byOID[uint32(oid)]

@@ -10,12 +10,13 @@ func (d *typeInfo) delimiter() string {
 	return ","
 }
 
-// ranges has the range types of PostgreSQL, which tables cannot have, with those of their bounds, their multirange types
-// and the operator classes of their bounds.
+// ranges has the OIDs of PostgreSQL's range types, which tables cannot have, each with its subtype, its multirange type
+// and the operator class of its subtype.
 var ranges = [][4]int{
 	{3904, 23, 4451, 1978}, {3906, 1700, 4532, 3125}, {3908, 1114, 4533, 3128}, {3910, 1184, 4534, 3127}, {3912, 1082, 4535, 3122}, {3926, 20, 4536, 3124},
 }
 
+// fillRange adds the rows of pg_range.
 func fillRange(_ *pgCatalog, add func(row)) {
 	for _, r := range ranges {
 		add(row{"rngtypid": r[0], "rngsubtype": r[1], "rngmultitypid": r[2], "rngsubopc": r[3]})
@@ -41,6 +42,7 @@ var operatorClasses = []operatorClass{
 // bpcharOps is the operator class of char(n).
 const bpcharOps = 10004
 
+// fillOperatorClass adds the rows of pg_opclass.
 func fillOperatorClass(_ *pgCatalog, add func(row)) {
 	class := func(oid, family int, name string, of uint32) {
 		add(row{

@@ -78,7 +78,7 @@ func TypeOID(t value.Type) uint32 {
 
 // TypeSize returns the size of a type's values in PostgreSQL in bytes, -1 if it varies.
 func TypeSize(t value.Type) int16 {
-	if d := infoOf(t); d != nil {
+	if d := typeInfoOf(t); d != nil {
 		return int16(d.size)
 	}
 	return -1
@@ -149,7 +149,7 @@ func ListOf(t value.Type) (value.Type, bool) {
 	if t.Kind == value.Array { // of one more dimension, which the type does not record
 		return t, true
 	}
-	if d := infoOf(t); t.Enum == "" && (d == nil || types[d.list] == nil) {
+	if d := typeInfoOf(t); t.Enum == "" && (d == nil || types[d.list] == nil) {
 		return value.Type{}, false
 	}
 	return value.ArrayOf(t), true
@@ -225,7 +225,7 @@ func formatType(oid uint32, modifier int64) string {
 }
 
 // NameOf returns the name of a type in messages.
-func NameOf(t value.Type) string { return infoOf(t).sqlName }
+func NameOf(t value.Type) string { return typeInfoOf(t).sqlName }
 
 // IsTypeName reports whether a name is that of a type of PostgreSQL.
 func IsTypeName(name string) bool { return typesByName[name] != nil }

@@ -18,17 +18,17 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 		return t.View.Query
 	}
 	parse.Walk(list[0].Stmt.ProtoReflect(), func(n any) bool {
-		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" && isVisible(w.seen, r.Schemaname, r.Relname) {
+		if r, ok := n.(*pgquery.RangeVar); ok && r.Schemaname != "" && isVisible(w.schema, r.Schemaname, r.Relname) {
 			r.Schemaname = ""
 		}
 		if name, ok := n.(*pgquery.TypeName); ok && len(name.Names) == 2 {
-			if t := w.seen.FindType(parse.QualifiedName(name.Names)); t != nil && w.isTypeVisible(t) {
+			if t := w.schema.FindType(parse.QualifiedName(name.Names)); t != nil && w.isTypeVisible(t) {
 				name.Names = name.Names[1:]
 			}
 		}
 		if f, ok := n.(*pgquery.FuncCall); ok && len(f.Funcname) == 2 {
 			name := f.Funcname[1].GetString_().GetSval()
-			list := w.seen.FunctionsNamed("", name)
+			list := w.schema.FunctionsNamed("", name)
 			if len(list) > 0 && list[0].SchemaName() == f.Funcname[0].GetString_().GetSval() {
 				f.Funcname = f.Funcname[1:]
 			}
@@ -50,7 +50,7 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 	text := " " + strings.TrimSpace(queryText(&pgquery.SelectStmt{DistinctClause: s.DistinctClause})+" "+
 		each(s.TargetList, func(n *pgquery.Node) string { return clause(&pgquery.SelectStmt{TargetList: []*pgquery.Node{n}}) }))
 	if len(s.FromClause) > 0 {
-		text += "\n   FROM " + each(s.FromClause, sourceText)
+		text += "\n   FROM " + each(s.FromClause, fromItemText)
 	}
 	for _, part := range []struct {
 		there  bool
@@ -69,11 +69,11 @@ func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 	return text + ";"
 }
 
-// sourceText returns an item of FROM, with a line for each JOIN.
-func sourceText(n *pgquery.Node) string {
+// fromItemText returns an item of FROM, with a line for each JOIN.
+func fromItemText(n *pgquery.Node) string {
 	text := strings.TrimPrefix(queryText(&pgquery.SelectStmt{FromClause: []*pgquery.Node{n}}), "SELECT FROM ")
 	if j := n.GetJoinExpr(); j != nil && j.Alias == nil {
-		left := sourceText(j.Larg)
+		left := fromItemText(j.Larg)
 		if rest, ok := strings.CutPrefix(text, strings.ReplaceAll(left, joinLine, " ")+" "); ok {
 			return left + joinLine + rest
 		}
@@ -108,6 +108,7 @@ func viewText(w *pgCatalog, a values) (value.Value, error) {
 	return value.Value{}, nil
 }
 
+// fillViews adds the rows of pg_views.
 func fillViews(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsView() {
@@ -116,6 +117,7 @@ func fillViews(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillMaterializedViews adds the rows of pg_matviews.
 func fillMaterializedViews(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsMaterialized() {
@@ -127,6 +129,7 @@ func fillMaterializedViews(w *pgCatalog, add func(row)) {
 	}
 }
 
+// fillInfoViews adds the rows of information_schema.views.
 func fillInfoViews(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsView() {
@@ -141,6 +144,7 @@ func fillInfoViews(w *pgCatalog, add func(row)) {
 // ruleOID returns the OID of the rule by which PostgreSQL replaces a view by its query.
 func (t *table) ruleOID() uint32 { return t.oid + 1 }
 
+// fillRewrite adds the rows of pg_rewrite.
 func fillRewrite(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.View != nil {
@@ -149,7 +153,7 @@ func fillRewrite(w *pgCatalog, add func(row)) {
 	}
 }
 
-// fillViewDepend adds what views read, by which pg_dump orders them.
+// fillViewDepend adds the rows of pg_depend for the relations that views read. pg_dump orders views by them.
 func fillViewDepend(w *pgCatalog, add func(row)) {
 	class, rules := int(Find(Catalog, "pg_class").oid), int(Find(Catalog, "pg_rewrite").oid)
 	for _, t := range w.tables {

@@ -2,16 +2,19 @@ package parse
 
 import pgquery "github.com/pganalyze/pg_query_go/v6"
 
-func constant(d *decoder, m *pgquery.A_Const, name string) {
+// Each decode...Field function decodes the value of the JSON field with a name into m, for decodeObject. An unknown field makes
+// the decoding fail.
+
+func decodeAConstField(d *decoder, m *pgquery.A_Const, name string) {
 	switch name {
 	case "ival":
-		m.Val = &pgquery.A_Const_Ival{Ival: object(d, whole)}
+		m.Val = &pgquery.A_Const_Ival{Ival: decodeObject(d, decodeIntegerField)}
 	case "fval":
-		m.Val = &pgquery.A_Const_Fval{Fval: object(d, float)}
+		m.Val = &pgquery.A_Const_Fval{Fval: decodeObject(d, decodeFloatField)}
 	case "boolval":
-		m.Val = &pgquery.A_Const_Boolval{Boolval: object(d, boolean)}
+		m.Val = &pgquery.A_Const_Boolval{Boolval: decodeObject(d, decodeBooleanField)}
 	case "sval":
-		m.Val = &pgquery.A_Const_Sval{Sval: object(d, text)}
+		m.Val = &pgquery.A_Const_Sval{Sval: decodeObject(d, decodeStringField)}
 	case "isnull":
 		m.Isnull = d.bool()
 	case "location":
@@ -21,7 +24,7 @@ func constant(d *decoder, m *pgquery.A_Const, name string) {
 	}
 }
 
-func columnRef(d *decoder, m *pgquery.ColumnRef, name string) {
+func decodeColumnRefField(d *decoder, m *pgquery.ColumnRef, name string) {
 	switch name {
 	case "fields":
 		m.Fields = d.nodes()
@@ -32,7 +35,7 @@ func columnRef(d *decoder, m *pgquery.ColumnRef, name string) {
 	}
 }
 
-func expression(d *decoder, m *pgquery.A_Expr, name string) {
+func decodeAExprField(d *decoder, m *pgquery.A_Expr, name string) {
 	switch name {
 	case "kind":
 		m.Kind = pgquery.A_Expr_Kind(d.enum(pgquery.A_Expr_Kind_value))
@@ -49,7 +52,7 @@ func expression(d *decoder, m *pgquery.A_Expr, name string) {
 	}
 }
 
-func paramRef(d *decoder, m *pgquery.ParamRef, name string) {
+func decodeParamRefField(d *decoder, m *pgquery.ParamRef, name string) {
 	switch name {
 	case "number":
 		m.Number = d.int()
@@ -60,7 +63,7 @@ func paramRef(d *decoder, m *pgquery.ParamRef, name string) {
 	}
 }
 
-func boolExpr(d *decoder, m *pgquery.BoolExpr, name string) {
+func decodeBoolExprField(d *decoder, m *pgquery.BoolExpr, name string) {
 	switch name {
 	case "boolop":
 		m.Boolop = pgquery.BoolExprType(d.enum(pgquery.BoolExprType_value))
@@ -73,7 +76,7 @@ func boolExpr(d *decoder, m *pgquery.BoolExpr, name string) {
 	}
 }
 
-func funcCall(d *decoder, m *pgquery.FuncCall, name string) {
+func decodeFuncCallField(d *decoder, m *pgquery.FuncCall, name string) {
 	switch name {
 	case "funcname":
 		m.Funcname = d.nodes()
@@ -100,7 +103,7 @@ func funcCall(d *decoder, m *pgquery.FuncCall, name string) {
 	}
 }
 
-func list(d *decoder, m *pgquery.List, name string) {
+func decodeListField(d *decoder, m *pgquery.List, name string) {
 	switch name {
 	case "items":
 		m.Items = d.nodes()
@@ -109,7 +112,7 @@ func list(d *decoder, m *pgquery.List, name string) {
 	}
 }
 
-func sortBy(d *decoder, m *pgquery.SortBy, name string) {
+func decodeSortByField(d *decoder, m *pgquery.SortBy, name string) {
 	switch name {
 	case "node":
 		m.Node = d.node()
@@ -126,7 +129,7 @@ func sortBy(d *decoder, m *pgquery.SortBy, name string) {
 	}
 }
 
-func subLink(d *decoder, m *pgquery.SubLink, name string) {
+func decodeSubLinkField(d *decoder, m *pgquery.SubLink, name string) {
 	switch name {
 	case "subLinkType":
 		m.SubLinkType = pgquery.SubLinkType(d.enum(pgquery.SubLinkType_value))
@@ -145,12 +148,12 @@ func subLink(d *decoder, m *pgquery.SubLink, name string) {
 	}
 }
 
-func typeCast(d *decoder, m *pgquery.TypeCast, name string) {
+func decodeTypeCastField(d *decoder, m *pgquery.TypeCast, name string) {
 	switch name {
 	case "arg":
 		m.Arg = d.node()
 	case "typeName":
-		m.TypeName = object(d, typeName)
+		m.TypeName = decodeObject(d, decodeTypeNameField)
 	case "location":
 		m.Location = d.int()
 	default:
@@ -158,7 +161,7 @@ func typeCast(d *decoder, m *pgquery.TypeCast, name string) {
 	}
 }
 
-func typeName(d *decoder, m *pgquery.TypeName, name string) {
+func decodeTypeNameField(d *decoder, m *pgquery.TypeName, name string) {
 	switch name {
 	case "names":
 		m.Names = d.nodes()
@@ -179,7 +182,7 @@ func typeName(d *decoder, m *pgquery.TypeName, name string) {
 	}
 }
 
-func nullTest(d *decoder, m *pgquery.NullTest, name string) {
+func decodeNullTestField(d *decoder, m *pgquery.NullTest, name string) {
 	switch name {
 	case "arg":
 		m.Arg = d.node()
@@ -194,7 +197,7 @@ func nullTest(d *decoder, m *pgquery.NullTest, name string) {
 	}
 }
 
-func caseExpr(d *decoder, m *pgquery.CaseExpr, name string) {
+func decodeCaseExprField(d *decoder, m *pgquery.CaseExpr, name string) {
 	switch name {
 	case "arg":
 		m.Arg = d.node()
@@ -209,7 +212,7 @@ func caseExpr(d *decoder, m *pgquery.CaseExpr, name string) {
 	}
 }
 
-func caseWhen(d *decoder, m *pgquery.CaseWhen, name string) {
+func decodeCaseWhenField(d *decoder, m *pgquery.CaseWhen, name string) {
 	switch name {
 	case "expr":
 		m.Expr = d.node()
@@ -222,7 +225,7 @@ func caseWhen(d *decoder, m *pgquery.CaseWhen, name string) {
 	}
 }
 
-func setToDefault(d *decoder, m *pgquery.SetToDefault, name string) {
+func decodeSetToDefaultField(d *decoder, m *pgquery.SetToDefault, name string) {
 	switch name {
 	case "typeMod":
 		m.TypeMod = d.int()
@@ -233,7 +236,7 @@ func setToDefault(d *decoder, m *pgquery.SetToDefault, name string) {
 	}
 }
 
-func text(d *decoder, m *pgquery.String, name string) {
+func decodeStringField(d *decoder, m *pgquery.String, name string) {
 	switch name {
 	case "sval":
 		m.Sval = d.string()
@@ -242,7 +245,7 @@ func text(d *decoder, m *pgquery.String, name string) {
 	}
 }
 
-func whole(d *decoder, m *pgquery.Integer, name string) {
+func decodeIntegerField(d *decoder, m *pgquery.Integer, name string) {
 	switch name {
 	case "ival":
 		m.Ival = d.int()
@@ -251,7 +254,7 @@ func whole(d *decoder, m *pgquery.Integer, name string) {
 	}
 }
 
-func float(d *decoder, m *pgquery.Float, name string) {
+func decodeFloatField(d *decoder, m *pgquery.Float, name string) {
 	switch name {
 	case "fval":
 		m.Fval = d.string()
@@ -260,7 +263,7 @@ func float(d *decoder, m *pgquery.Float, name string) {
 	}
 }
 
-func boolean(d *decoder, m *pgquery.Boolean, name string) {
+func decodeBooleanField(d *decoder, m *pgquery.Boolean, name string) {
 	switch name {
 	case "boolval":
 		m.Boolval = d.bool()
@@ -269,7 +272,7 @@ func boolean(d *decoder, m *pgquery.Boolean, name string) {
 	}
 }
 
-func coalesceExpr(d *decoder, m *pgquery.CoalesceExpr, name string) {
+func decodeCoalesceExprField(d *decoder, m *pgquery.CoalesceExpr, name string) {
 	switch name {
 	case "args":
 		m.Args = d.nodes()
@@ -280,7 +283,7 @@ func coalesceExpr(d *decoder, m *pgquery.CoalesceExpr, name string) {
 	}
 }
 
-func minMaxExpr(d *decoder, m *pgquery.MinMaxExpr, name string) {
+func decodeMinMaxExprField(d *decoder, m *pgquery.MinMaxExpr, name string) {
 	switch name {
 	case "op":
 		m.Op = pgquery.MinMaxOp(d.enum(pgquery.MinMaxOp_value))
