@@ -23,7 +23,8 @@ func (st *statement) beginBuild(tx *txn.Tx, schema *catalog.Schema) (uint64, err
 	return schema.BeginBuild(tx, uint64(st.e.n.ID()), st.e.n.Epoch())
 }
 
-// beginIndexBuild notes in a table, which is still a copy, that this node fills one of its indexes. It returns the index.
+// beginIndexBuild records that this node builds index x, and stores the build's ID in t, which must be a private copy.
+// It returns x with that ID.
 func (st *statement) beginIndexBuild(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x catalog.Index) (catalog.Index, error) {
 	var err error
 	x.Build, err = st.beginBuild(tx, schema)
@@ -35,8 +36,8 @@ func (st *statement) beginIndexBuild(tx *txn.Tx, schema *catalog.Schema, t *cata
 	return x, err
 }
 
-// sweepBuilds abandons the builds of dead nodes.
-func (e *Engine) sweepBuilds(ctx context.Context) error {
+// abandonDeadBuilds undoes the index and primary key builds whose nodes have died.
+func (e *Engine) abandonDeadBuilds(ctx context.Context) error {
 	var dead []catalog.Build
 	err := e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		dead = nil

@@ -31,7 +31,7 @@ type activity struct {
 	state    State // of the session, or active
 	received time.Time
 	changed  time.Time // when state has changed
-	block    time.Time // when the transaction began; zero without one
+	txBegan  time.Time // when the transaction began; zero without one
 	awaits   string    // the kind of lock for which the statement waits; empty if it does not
 }
 
@@ -47,8 +47,8 @@ type activities struct {
 	all map[*activity]bool
 }
 
-// enter adds a session that has logged in.
-func (a *activities) enter(s *Session) {
+// add registers a session that has logged in, and creates its activity.
+func (a *activities) add(s *Session) {
 	s.activity = &activity{client: s.Client, login: s.login, began: time.Now(), end: s.end, state: Idle}
 	s.activity.changed = s.activity.began
 	a.mu.Lock()
@@ -59,7 +59,7 @@ func (a *activities) enter(s *Session) {
 	a.all[s.activity] = true
 }
 
-func (a *activities) leave(s *Session) {
+func (a *activities) remove(s *Session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.all, s.activity)
@@ -81,34 +81,34 @@ func (s *Session) OnCancel(cancel func()) {
 	}
 }
 
-// begin notes that a statement begins.
-func (a *activity) begin(s *Session, sql string, now time.Time) {
+// markActive notes that a statement begins.
+func (a *activity) markActive(s *Session, sql string, now time.Time) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.settings, a.sql, a.state, a.received, a.changed = s.now, shownSQL(sql), active, now, now
-	if a.block.IsZero() {
-		a.block = now
+	a.settings, a.sql, a.state, a.received, a.changed = s.now, truncateSQL(sql), active, now, now
+	if a.txBegan.IsZero() {
+		a.txBegan = now
 	}
 }
 
-// rest records that the session waits for its client.
-func (a *activity) rest(s *Session, now time.Time) {
+// markIdle records that the session waits for its client.
+func (a *activity) markIdle(s *Session, now time.Time) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.settings, a.state, a.changed = s.now, s.State(), now
-	if a.block = s.began; a.state == Idle {
-		a.block = time.Time{}
+	if a.txBegan = s.began; a.state == Idle {
+		a.txBegan = time.Time{}
 	}
 }
 
-// await notes that the statement waits for a lock of some kind, or no longer if it is empty.
-func (a *activity) await(lock string) {
+// setLockWait records the kind of lock for which the statement waits. An empty kind ends the wait.
+func (a *activity) setLockWait(lock string) {
 	if a == nil {
 		return
 	}
@@ -117,8 +117,8 @@ func (a *activity) await(lock string) {
 	a.awaits = lock
 }
 
-// moment converts a time for a system relation. The zero time becomes null.
-func moment(t time.Time) any {
+// timestampOrNull formats a time for a system relation. It returns nil, which is null there, for the zero time.
+func timestampOrNull(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (s *Session) activityRows() [][]value.Value {
 	for _, a := range s.e.activities.list() {
 		a.mu.Lock()
 		r := map[string]any{
-			"datid": s.databaseOID(a.client.Database), "datname": s.shownDatabase(a.client.Database), "pid": int(int32(a.client.Backend)),
+			"datid": s.databaseOID(a.client.Database), "datname": s.databaseNameOrDefault(a.client.Database), "pid": int(int32(a.client.Backend)),
 			"usesysid": cmp.Or(a.login, catalog.FirstRole), "usename": a.client.User, "application_name": a.settings["application_name"],
 			"backend_type": "client backend", "query": "<insufficient privilege>",
 		}
@@ -141,8 +141,8 @@ func (s *Session) activityRows() [][]value.Value {
 			r["client_port"] = -1
 		}
 		if s.maySeeActivity(a) {
-			r["query"], r["state"], r["backend_start"], r["xact_start"] = a.sql, stateNames[a.state], moment(a.began), moment(a.block)
-			r["query_start"], r["state_change"] = moment(a.received), moment(a.changed)
+			r["query"], r["state"], r["backend_start"], r["xact_start"] = a.sql, stateNames[a.state], timestampOrNull(a.began), timestampOrNull(a.txBegan)
+			r["query_start"], r["state_change"] = timestampOrNull(a.received), timestampOrNull(a.changed)
 			switch {
 			case a.awaits != "":
 				r["wait_event_type"], r["wait_event"] = "Lock", a.awaits
@@ -156,8 +156,8 @@ func (s *Session) activityRows() [][]value.Value {
 	return system.RowsOf("pg_stat_activity", list)
 }
 
-// shownDatabase returns the name of a session's database; name is the one that its client requested.
-func (s *Session) shownDatabase(name string) string {
+// databaseNameOrDefault returns name, or the name of the first database if the client has named none.
+func (s *Session) databaseNameOrDefault(name string) string {
 	if name != "" {
 		return name
 	}
@@ -169,7 +169,7 @@ func (s *Session) shownDatabase(name string) string {
 
 // databaseOID returns the OID of a database, nil if it does not exist yet.
 func (s *Session) databaseOID(name string) any {
-	name = s.shownDatabase(name)
+	name = s.databaseNameOrDefault(name)
 	for _, db := range s.databases() {
 		if db.Name == name {
 			return system.DatabaseOID(db)
@@ -185,10 +185,11 @@ const (
 )
 
 // maySeeActivity reports whether the session may see the statements of another one.
-func (s *Session) maySeeActivity(a *activity) bool { return s.mayFor(a.login, monitorRole) }
+func (s *Session) maySeeActivity(a *activity) bool { return s.hasPrivilegesOf(a.login, monitorRole) }
 
-// mayFor reports whether the session has the rights of a role that has logged in, or of a built-in role.
-func (s *Session) mayFor(login uint32, role string) bool {
+// hasPrivilegesOf reports whether the session has the privileges of the role with the OID login, or of the built-in
+// role named role.
+func (s *Session) hasPrivilegesOf(login uint32, role string) bool {
 	k := s.knownAuthority()
 	if k == nil || k.super {
 		return true
@@ -216,7 +217,7 @@ func (s *Session) signalBackend(name string, args []value.Value) (value.Value, e
 		if of := k.roles.Get(cmp.Or(all[i].login, catalog.FirstRole)); of != nil && of.Superuser {
 			return value.Value{}, sqlstate.New(sqlstate.InsufficientPrivilege, "must be a superuser to %s superuser %s", verb, object)
 		}
-		if !s.mayFor(all[i].login, signalRole) {
+		if !s.hasPrivilegesOf(all[i].login, signalRole) {
 			return value.Value{}, sqlstate.New(sqlstate.InsufficientPrivilege,
 				"must be a member of the role whose %s is being %s or member of pg_signal_backend", object, past)
 		}
@@ -230,7 +231,8 @@ func (s *Session) signalBackend(name string, args []value.Value) (value.Value, e
 // shownSQLBytes bounds the text of a statement in pg_stat_activity, as track_activity_query_size of PostgreSQL does.
 const shownSQLBytes = 1024
 
-func shownSQL(sql string) string {
+// truncateSQL cuts a statement to less than shownSQLBytes, at a character boundary.
+func truncateSQL(sql string) string {
 	if len(sql) < shownSQLBytes {
 		return sql
 	}

@@ -16,7 +16,7 @@ import (
 // Rows are stored by their primary key, so adding one moves all rows. First the catalog notes the
 // destination and makes the table read-only; each commit checks its schema, so no write is missed.
 // Then the rows are copied in batches, and the copies become the table. If the session's node dies, the
-// table stays read-only until sweepBuilds, or until the same statement runs again.
+// table stays read-only until abandonDeadBuilds, or until the same statement runs again.
 
 // addsPrimaryKey reports whether the statement gives a table a primary key, and does nothing else.
 func (st *statement) addsPrimaryKey() bool {
@@ -48,7 +48,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 		return err
 	}
 	// Also after the change was undone: the catalog still refers to the copies there.
-	err = errors.Join(err, st.e.splitIntoBuckets(ctx, to.Group, perBucket))
+	err = errors.Join(err, st.e.createGroupShards(ctx, to.Group, perBucket))
 	if err == nil {
 		err = st.copyRows(ctx, old, to)
 	}
@@ -64,7 +64,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	err = errors.Join(err, st.changeSchema(undo, func(tx *txn.Tx, schema *catalog.Schema) error {
 		old, gone := tableBeingMoved(schema, to)

@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// readAtOnce bounds the rows that one transaction of copyRows reads.
-const readAtOnce = 4 * rowsPerWrite
+// maxCopyReadRows bounds the rows that one transaction of copyRows reads.
+const maxCopyReadRows = 4 * rowsPerWrite
 
 // copyRows copies all rows of a table to their new keys. They cannot change meanwhile, since the table is read-only while it moves.
 // Reading, converting and writing run concurrently.
@@ -22,7 +22,7 @@ func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error
 	progress, end := st.showIndexProgress(ctx, old, 0)
 	defer end()
 	into := withoutConstraints(to)
-	w := st.loadWriter(ctx, st.sql, into, loadTarget{
+	w := st.newLoadWriter(ctx, st.sql, into, loadTarget{
 		options: txn.TxOptions{Level: txn.Serializable, Set: true},
 		current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
 			_, err := st.movingTable(ctx, tx, to) // otherwise the copies would never be removed
@@ -52,9 +52,9 @@ func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error
 		return nil
 	}))
 	if err := group.Wait(); err != nil {
-		return errDuplicateKey(cmp.Or(w.abort(), err), to)
+		return asDuplicatePrimaryKey(cmp.Or(w.abort(), err), to)
 	}
-	return errDuplicateKey(w.finish(), to)
+	return asDuplicatePrimaryKey(w.finish(), to)
 }
 
 // movingTable is tableBeingMoved in a transaction.
@@ -68,13 +68,14 @@ func (st *statement) movingTable(ctx context.Context, tx *txn.Tx, to *catalog.Ta
 
 // A bucketCursor is a position in one bucket of a table.
 type bucketCursor struct {
-	next   tableBatches
+	next   tablePosition
 	ended  bool      // the bucket has no rows after unsent
 	unsent []txn.Row // read, and not yet in a batch
 }
 
-// readInLockstep sends all rows of the table that moves to to. Each batch has the rows of all buckets up to the same old key. So
-// rows that were loaded in the order of the new key stay in order from batch to batch, and need not be sorted in a file.
+// readInLockstep sends all rows of the table that is being moved to the table to. Each batch has the rows of all
+// buckets up to the same old key. So rows that were loaded in the order of the new key stay in order from batch to
+// batch, and need not be sorted in a file.
 func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batches chan<- []txn.Row) error {
 	var cursors []bucketCursor
 	var size batchSize
@@ -86,7 +87,7 @@ func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batc
 				return err
 			}
 			for bucket := len(cursors); bucket < old.Group.Buckets; bucket++ {
-				cursors = append(cursors, bucketCursor{next: tableBatches{bucket: bucket}})
+				cursors = append(cursors, bucketCursor{next: tablePosition{bucket: bucket}})
 			}
 			read, err = refillCursors(ctx, tx, old, cursors, max(1, size.rows()/len(cursors)))
 			return err
@@ -97,7 +98,7 @@ func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batc
 		var batch []txn.Row
 		cursors = read
 		batch, more = takeLockstepBatch(cursors)
-		size.adapt(len(batch), storedBytes(batch), readAtOnce)
+		size.adapt(len(batch), storedBytes(batch), maxCopyReadRows)
 		select {
 		case batches <- batch:
 		case <-ctx.Done():
@@ -115,7 +116,7 @@ func refillCursors(ctx context.Context, tx *txn.Tx, t *catalog.Table, cursors []
 		if c.ended || len(c.unsent) >= limit {
 			continue
 		}
-		rows, next, err := c.next.rows(ctx, tx, t, limit-len(c.unsent))
+		rows, next, err := c.next.readBatch(ctx, tx, t, limit-len(c.unsent))
 		if err != nil {
 			return nil, err
 		}
@@ -144,10 +145,11 @@ func takeLockstepBatch(cursors []bucketCursor) (batch []txn.Row, more bool) {
 	return batch, more
 }
 
-// convertMovedRows decodes the leading stored rows of a table for its successor. It uses the memory of an earlier result again.
+// convertMovedRows decodes the first stored rows of old, and checks them against the NOT NULL columns of to. It reuses
+// rows, an earlier result.
 //
-// It stops after batchBytes of large rows, because their stored size does not include the values in pieces, and one transaction
-// writes them. Other rows do not count: a batch that is cut is no longer in lockstep.
+// It stops after batchBytes of large rows, because their stored size does not include their out-of-line values, and one
+// transaction writes them. Other rows do not count: a batch that is cut is no longer in lockstep.
 func (st *statement) convertMovedRows(ctx context.Context, old, to *catalog.Table, stored []txn.Row, rows [][]value.Value) ([][]value.Value, error) {
 	rows = slices.Grow(rows[:0], len(stored))[:len(stored)]
 	largeBytes := 0
@@ -169,7 +171,7 @@ func (st *statement) convertMovedRows(ctx context.Context, old, to *catalog.Tabl
 				return nil, errNulls(to, c.Name)
 			}
 		}
-		if n := bytesOf(rows[i]); n > catalog.MaxRowBytes {
+		if n := rowMemoryBytes(rows[i]); n > catalog.MaxRowBytes {
 			if largeBytes += n; largeBytes >= batchBytes {
 				return rows[:i+1], nil
 			}

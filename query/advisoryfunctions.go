@@ -63,26 +63,27 @@ func (s *Session) advisoryDatabase() string {
 	return s.Client.Database
 }
 
-// lockAdvisory acquires a lock, unless the session has it already.
+// lockAdvisory acquires a lock, or increments its count if the session holds it already. It reports whether the lock
+// was granted; only a call with c.Try does not wait.
 func (s *Session) lockAdvisory(ctx context.Context, lock heldLock, c function.AdvisoryCall) (bool, error) {
 	if s.locked == nil {
-		s.beginLocks()
+		s.initAdvisoryLocks()
 	}
 	n := s.locked.held[lock]
 	if n == nil {
-		s.e.enterAdvisory(s, false)
+		s.e.registerAdvisorySession(s, false)
 		var granted bool
-		s.activity.await("advisory")
+		s.activity.setLockWait("advisory")
 		err := awaitLock(ctx, func(ctx context.Context) (err error) {
 			granted, err = s.e.acquireAdvisory(ctx, catalog.AdvisoryLocks(s.advisoryDatabase()), lock.key, s.claim(lock), !c.Try)
 			return err
 		})
-		s.activity.await("")
+		s.activity.setLockWait("")
 		if err != nil || !granted {
 			s.releaseAdvisory(ctx, func(*lockCount) {})
 			return false, err
 		}
-		s.e.enterAdvisory(s, true)
+		s.e.registerAdvisorySession(s, true)
 		n = new(lockCount)
 		s.locked.held[lock] = n
 	}
@@ -94,14 +95,15 @@ func (s *Session) lockAdvisory(ctx context.Context, lock heldLock, c function.Ad
 	return true, nil
 }
 
-// beginLocks prepares the session for its first lock.
-func (s *Session) beginLocks() {
+// initAdvisoryLocks prepares the session for its first lock.
+func (s *Session) initAdvisoryLocks() {
 	s.locked = &sessionLocks{owner: rand.Uint64(), held: map[heldLock]*lockCount{}}
 	if s.activity != nil {
 		s.activity.owner.Store(s.locked.owner)
 	}
 }
 
+// claim returns the entry that represents this session among the holders or waiters of a lock.
 func (s *Session) claim(l heldLock) advisory.Claim {
 	return advisory.Claim{Owner: advisory.Owner{Node: uint64(s.e.n.ID()), Epoch: s.e.n.Epoch(), Session: s.locked.owner}, Mode: l.mode}
 }
@@ -123,7 +125,8 @@ func (s *Session) unlockAdvisory(ctx context.Context, lock heldLock) bool {
 	return true
 }
 
-// releaseAdvisory changes the counts of all locks, and releases those that the session no longer has.
+// releaseAdvisory applies change to the counts of all the session's locks, and releases the locks whose counts are
+// zero.
 func (s *Session) releaseAdvisory(ctx context.Context, change func(*lockCount)) {
 	if s.locked == nil {
 		return
@@ -131,15 +134,15 @@ func (s *Session) releaseAdvisory(ctx context.Context, change func(*lockCount)) 
 	for lock, n := range s.locked.held {
 		if change(n); n.session+n.block == 0 && !n.temporary {
 			delete(s.locked.held, lock)
-			if c := (leftClaim{lock.key, s.claim(lock)}); s.locked.lost.Load() {
-				s.e.advisory.leave(c) // the node cannot reach a majority now
+			if c := (abandonedClaim{lock.key, s.claim(lock)}); s.locked.lost.Load() {
+				s.e.advisory.removeLater(c) // the node cannot reach a majority now
 			} else {
 				s.e.removeClaim(ctx, c)
 			}
 		}
 	}
 	if len(s.locked.held) == 0 {
-		s.e.leaveAdvisory(s)
+		s.e.unregisterAdvisorySession(s)
 	}
 }
 
@@ -148,7 +151,7 @@ func (s *Session) releaseBlockLocks(ctx context.Context) {
 	s.releaseAdvisory(ctx, func(n *lockCount) { n.block = 0 })
 }
 
-// errLocksLost terminates a session whose locks other sessions may have acquired.
+// errLocksLost is the error that ends a session whose advisory locks have expired.
 func errLocksLost() error {
 	return sqlstate.New(sqlstate.AdminShutdown, "terminating connection because its advisory locks have expired").
 		With("The node could not reach a majority for some seconds, so other sessions may have the locks.", "Connect to another node.")

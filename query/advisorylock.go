@@ -38,23 +38,24 @@ const (
 
 // advisoryLocks is a node's state for the advisory locks of its sessions.
 type advisoryLocks struct {
-	mu       sync.Mutex
-	waiting  map[string][]chan struct{} // by key: signals for the sessions that wait
-	sessions map[*Session]bool          // that request locks, and whether they have any
-	left     []leftClaim                // that could not be removed yet
-	lasts    time.Duration              // advisoryLease, or less in a test
-	until    time.Time                  // when the node's lease expires
-	stop     context.CancelFunc         // ends keepAdvisoryLocks; nil if it does not run
+	mu            sync.Mutex
+	waiting       map[string][]chan struct{} // by key: signals for the sessions that wait
+	sessions      map[*Session]bool          // that request locks, and whether they have any
+	abandoned     []abandonedClaim           // that could not be removed yet
+	leaseDuration time.Duration              // advisoryLease, or less in a test
+	leaseExpiry   time.Time                  // when the node's lease expires
+	stop          context.CancelFunc         // ends keepAdvisoryLocks; nil if it does not run
 }
 
-// A leftClaim is a claim of a lock that its session has given up.
-type leftClaim struct {
+// An abandonedClaim is a claim of a lock that its session has given up.
+type abandonedClaim struct {
 	key string
 	advisory.Claim
 }
 
-// enterAdvisory adds a session that requests a lock, or has got it.
-func (e *Engine) enterAdvisory(s *Session, holds bool) {
+// registerAdvisorySession records that a session requests or holds a lock, and starts keepAdvisoryLocks if it is not
+// running.
+func (e *Engine) registerAdvisorySession(s *Session, holds bool) {
 	a := &e.advisory
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -69,18 +70,18 @@ func (e *Engine) enterAdvisory(s *Session, holds bool) {
 	}
 }
 
-// leaveAdvisory removes a session without locks.
-func (e *Engine) leaveAdvisory(s *Session) {
+// unregisterAdvisorySession removes a session without locks.
+func (e *Engine) unregisterAdvisorySession(s *Session) {
 	a := &e.advisory
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.sessions, s)
-	a.rest()
+	a.stopIfIdle()
 }
 
-// rest ends keepAdvisoryLocks if there is nothing to keep. The caller holds mu.
-func (a *advisoryLocks) rest() {
-	if len(a.sessions)+len(a.left) == 0 && a.stop != nil {
+// stopIfIdle stops keepAdvisoryLocks if no sessions and no abandoned claims remain. The caller holds mu.
+func (a *advisoryLocks) stopIfIdle() {
+	if len(a.sessions)+len(a.abandoned) == 0 && a.stop != nil {
 		a.stop()
 		a.stop = nil
 	}
@@ -113,7 +114,8 @@ func (a *advisoryLocks) subscribe(key string) (ch chan struct{}, end func()) {
 	}
 }
 
-// keepAdvisoryLocks renews the node's lease, and repeats releases that have failed.
+// keepAdvisoryLocks renews the node's lease and retries failed releases, until ctx ends. If a renewal fails, it ends
+// the sessions whose locks are about to expire.
 func (e *Engine) keepAdvisoryLocks(ctx context.Context) {
 	for {
 		select {
@@ -121,47 +123,47 @@ func (e *Engine) keepAdvisoryLocks(ctx context.Context) {
 			return
 		case <-e.n.Done():
 			return
-		case <-time.After(e.advisory.lasts / 5):
+		case <-time.After(e.advisory.leaseDuration / 5):
 		}
 		if err := e.renewAdvisoryLease(ctx); err == nil {
-			e.removeLeftClaims(ctx)
+			e.removeAbandonedClaims(ctx)
 		} else if ctx.Err() == nil {
 			e.endExpiredSessions()
 		}
 	}
 }
 
-// removeLeftClaims repeats the releases that have failed.
-func (e *Engine) removeLeftClaims(ctx context.Context) {
+// removeAbandonedClaims retries the releases that have failed.
+func (e *Engine) removeAbandonedClaims(ctx context.Context) {
 	a := &e.advisory
 	a.mu.Lock()
-	left := a.left
-	a.left = nil
+	left := a.abandoned
+	a.abandoned = nil
 	a.mu.Unlock()
 	for _, c := range left {
 		e.removeClaim(ctx, c)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.rest()
+	a.stopIfIdle()
 }
 
 // renewAdvisoryLease renews the node's lease. A single node needs none.
 func (e *Engine) renewAdvisoryLease(ctx context.Context) error {
 	began := time.Now()
 	if !e.isSingleNode() {
-		ctx, cancel := context.WithTimeout(ctx, e.advisory.lasts/2)
+		ctx, cancel := context.WithTimeout(ctx, e.advisory.leaseDuration/2)
 		defer cancel()
 		if err := e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
 			b := binary.BigEndian.AppendUint64(nil, e.n.Epoch())
-			return tx.Put(catalog.AdvisoryLease(uint64(e.n.ID())), binary.BigEndian.AppendUint64(b, uint64(tx.At().Add(e.advisory.lasts))))
+			return tx.Put(catalog.AdvisoryLease(uint64(e.n.ID())), binary.BigEndian.AppendUint64(b, uint64(tx.At().Add(e.advisory.leaseDuration))))
 		}); err != nil {
 			return err
 		}
 	}
 	e.advisory.mu.Lock()
 	defer e.advisory.mu.Unlock()
-	e.advisory.until = began.Add(e.advisory.lasts)
+	e.advisory.leaseExpiry = began.Add(e.advisory.leaseDuration)
 	return nil
 }
 
@@ -170,7 +172,7 @@ func (e *Engine) endExpiredSessions() {
 	a := &e.advisory
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if time.Until(a.until) > a.lasts/5 {
+	if time.Until(a.leaseExpiry) > a.leaseDuration/5 {
 		return
 	}
 	for s, holds := range a.sessions {
@@ -183,14 +185,15 @@ func (e *Engine) endExpiredSessions() {
 	}
 }
 
-// leased reports whether the node's lease lasts for long enough to acquire a lock.
-func (a *advisoryLocks) leased() bool {
+// hasFreshLease reports whether more than half of the node's lease remains, which is enough to acquire a lock.
+func (a *advisoryLocks) hasFreshLease() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return time.Until(a.until) > a.lasts/2
+	return time.Until(a.leaseExpiry) > a.leaseDuration/2
 }
 
-// changeAdvisoryLock changes a lock in a transaction, and returns the result. It first removes the sessions of dead nodes.
+// changeAdvisoryLock changes a lock in a transaction, and returns the result. It first removes the sessions of dead
+// nodes, and afterwards wakes the new holders.
 func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error) (l advisory.Lock, err error) {
 	var before advisory.Lock
 	var at hlc.Timestamp
@@ -228,7 +231,7 @@ func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func
 	return l, err
 }
 
-// wakeHolders notifies the sessions that were granted a lock.
+// wakeHolders wakes the sessions, on any node, that are among the holders now and were not before.
 func (e *Engine) wakeHolders(ctx context.Context, key string, at hlc.Timestamp, before, now []advisory.Claim) {
 	here, elsewhere := false, false
 	for _, c := range now {
@@ -283,18 +286,18 @@ func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o adv
 	return tx.At() > hlc.Timestamp(binary.BigEndian.Uint64(b[8:])).Add(e.c.MaxUncertainty()), nil
 }
 
-// acquireAdvisory acquires a lock for a session. It waits for it if wait is set. The keys of the database's locks begin with
-// all.
+// acquireAdvisory acquires a lock for a session. It waits for it if wait is set. all is the key prefix of the
+// database's locks, which deadlock detection scans.
 func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisory.Claim, wait bool) (granted bool, err error) {
 	signal, end := e.advisory.subscribe(key)
 	defer end()
 	defer func() {
 		if !granted && (wait || err != nil) {
-			e.removeClaim(ctx, leftClaim{key, c})
+			e.removeClaim(ctx, abandonedClaim{key, c})
 		}
 	}()
 	for began := time.Now(); ; {
-		if !e.advisory.leased() {
+		if !e.advisory.hasFreshLease() {
 			if err := e.renewAdvisoryLease(ctx); err != nil {
 				return false, err
 			}
@@ -306,7 +309,7 @@ func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisor
 			return checkAdvisoryDeadlock(ctx, tx, all, key, l, c.Owner)
 		})
 		granted = granted && err == nil
-		if granted && !e.advisory.leased() { // others may have removed the session since
+		if granted && !e.advisory.hasFreshLease() { // others may have removed the session since
 			continue
 		}
 		if granted || err != nil || !wait {
@@ -321,7 +324,7 @@ func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisor
 	}
 }
 
-// checkAdvisoryDeadlock returns an error if a session is in a cycle of the wait-for graph of the database's advisory locks.
+// checkAdvisoryDeadlock returns an error if a session is in a cycle of waits among the advisory locks of the database.
 func checkAdvisoryDeadlock(ctx context.Context, tx *txn.Tx, all, key string, l *advisory.Lock, who advisory.Owner) error {
 	rows, err := tx.Scan(ctx, all, all+"\xff", 0)
 	if err != nil {
@@ -341,7 +344,7 @@ func checkAdvisoryDeadlock(ctx context.Context, tx *txn.Tx, all, key string, l *
 }
 
 // removeClaim releases a lock, or ends the wait for it. If that fails, the node repeats it.
-func (e *Engine) removeClaim(ctx context.Context, c leftClaim) {
+func (e *Engine) removeClaim(ctx context.Context, c abandonedClaim) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), advisoryRelease)
 	defer cancel()
 	_, err := e.changeAdvisoryLock(ctx, c.key, func(_ context.Context, _ *txn.Tx, l *advisory.Lock) error {
@@ -349,13 +352,13 @@ func (e *Engine) removeClaim(ctx context.Context, c leftClaim) {
 		return nil
 	})
 	if err != nil && e.n.Err() == nil {
-		e.advisory.leave(c)
+		e.advisory.removeLater(c)
 	}
 }
 
-// leave schedules the removal of a claim.
-func (a *advisoryLocks) leave(c leftClaim) {
+// removeLater queues a claim for removal by keepAdvisoryLocks.
+func (a *advisoryLocks) removeLater(c abandonedClaim) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.left = append(a.left, c)
+	a.abandoned = append(a.abandoned, c)
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// errRewrite says that all rows of a table must be rewritten, which takes too long to hold a lease barrier.
+// errRewrite reports that ALTER TABLE must rewrite all rows. It then runs in a transaction block of its own, since the
+// catalog must not be locked for so long.
 var errRewrite = errors.New("ALTER TABLE must rewrite the table")
 
 // alterTable runs ALTER TABLE.
@@ -37,7 +38,7 @@ func (st *statement) alterTable(ctx context.Context) error {
 // alterTableIn changes the definition of a table, and leaves a new index to be filled.
 func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (a *plan.Alteration, err error) {
 	s := st.node.GetAlterTableStmt()
-	st.skipped = nil
+	st.notices = nil
 	if a, err = plan.BindAlter(schema, st.sql, s); err != nil {
 		return a, err
 	}
@@ -50,17 +51,17 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 	if a.Rewrites && st.tx == nil {
 		return nil, errRewrite
 	}
-	if err := st.e.checkKinds(a.Table.Columns); err != nil {
+	if err := st.e.requireColumnFormat(a.Table.Columns); err != nil {
 		return nil, err
 	}
 	if err := st.e.requireConstraintFormat(a.Table); err != nil {
 		return nil, err
 	}
 	old := schema.Tables[a.Table.QualifiedName()]
-	if err := st.refusePending(tx, "ALTER TABLE", old); err != nil {
+	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return nil, err
 	}
-	if schema, err = st.releaseColumns(tx, schema, old, a.Table); err != nil {
+	if schema, err = st.dropViewsOfColumns(tx, schema, old, a.Table); err != nil {
 		return nil, err
 	}
 	st.noticeCascade(describeForeignKeys(schema, a.Cascaded))
@@ -85,7 +86,7 @@ func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catal
 		}
 	}
 	for _, i := range a.Added {
-		if err := st.fillColumn(ctx, tx, schema, old, &a.Table.Columns[i]); err != nil {
+		if err := st.setMissingValue(ctx, tx, schema, old, &a.Table.Columns[i]); err != nil {
 			return err
 		}
 	}
@@ -104,7 +105,7 @@ func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catal
 			return err
 		}
 	}
-	validates, err := st.preparesValidation(ctx, tx, old, a)
+	validates, err := st.prepareValidation(ctx, tx, old, a)
 	if err != nil {
 		return err
 	}
@@ -116,14 +117,15 @@ func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catal
 	return err
 }
 
-// fillColumn computes the value of a new column in the existing rows.
-func (st *statement) fillColumn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, c *catalog.Column) error {
+// setMissingValue evaluates the default of a new column once, and stores it in c as the value of the existing rows. It
+// fails if that is null, the column is NOT NULL and the table has rows.
+func (st *statement) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, c *catalog.Column) error {
 	q, err := plan.BindDefault(schema, c)
 	if err != nil {
 		return err
 	}
 	one := *st
-	one.args = st.infoValues(q.Facts)
+	one.args = st.factValues(q.Facts)
 	rows, err := one.runUncached(ctx, tx, q, value.NewTimestamp(tx.At().Time().UnixMicro()))
 	if err != nil {
 		return err
@@ -180,7 +182,7 @@ func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catal
 		return err
 	}
 	st.ownSchema.schema = schema // in which defaults find new sequences
-	one.args = st.infoValues(q.Facts)
+	one.args = st.factValues(q.Facts)
 	all := one.spool
 	defer all.close()
 	if all.rows, err = one.runUncached(ctx, tx, q, value.NewTimestamp(tx.At().Time().UnixMicro())); err != nil {
@@ -194,11 +196,11 @@ func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catal
 	if err != nil {
 		return err
 	}
-	if err := st.e.splitIntoBuckets(ctx, to.Group, st.e.isSplit(old.Group)); err != nil {
+	if err := st.e.createGroupShards(ctx, to.Group, st.e.isSplit(old.Group)); err != nil {
 		return err
 	}
 	id, into := rand.Int64(), withoutConstraints(to)
-	err = all.all(func(rows [][]value.Value) error {
+	err = all.eachChunk(func(rows [][]value.Value) error {
 		for _, values := range rows {
 			for i, c := range to.Columns {
 				if c.NotNull && !c.Hidden && values[i].IsNull() {
@@ -207,10 +209,10 @@ func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catal
 			}
 		}
 		id += int64(len(rows))
-		return st.e.putAll(ctx, tx, into, rows, a.NewKey, id, nil)
+		return st.e.putRows(ctx, tx, into, rows, a.NewKey, id, nil)
 	})
 	if err != nil {
-		return errNotUnique(err)
+		return asDuplicateRows(err)
 	}
 	if len(a.Validate) > 0 {
 		err = st.validateRows(ctx, tx, schema, to, a.Validate)
@@ -222,7 +224,8 @@ func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catal
 	return err
 }
 
-// inOwnBlock runs a schema change outside of a block like one in a block, and commits it.
+// inOwnBlock calls run in a transaction block that it opens and commits. It retries after a retryable abort, up to
+// maxBlockTries times.
 func (st *statement) inOwnBlock(ctx context.Context, run func() error) error {
 	for {
 		if err := st.begin(ctx, nil); err != nil {

@@ -132,7 +132,7 @@ func (st *statement) relabelRows(ctx context.Context, tx *txn.Tx, schema *catalo
 		if a == nil || t.IsView() || t.View != nil && t.View.Unfilled {
 			continue
 		}
-		err := st.refusePending(tx, "ALTER TYPE", t)
+		err := st.refusePendingChecks(tx, "ALTER TYPE", t)
 		if err == nil {
 			schema, err = schema.Reserve(ctx, tx, 1)
 		}
@@ -149,7 +149,7 @@ func (st *statement) relabelRows(ctx context.Context, tx *txn.Tx, schema *catalo
 	return nil
 }
 
-// validateDomain checks the values in all columns of a domain by the constraints that it gets.
+// validateDomain checks the stored values of all columns of a domain against the constraints that next adds to old.
 func (st *statement) validateDomain(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Type) error {
 	added := slices.DeleteFunc(slices.Clone(next.Domain.Checks), func(c catalog.Check) bool { return c.Unvalidated || slices.Contains(old.Domain.Checks, c) })
 	for _, t := range sortedTables(schema) {

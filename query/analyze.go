@@ -16,8 +16,8 @@ import (
 const (
 	// statisticsAge is how long an engine uses its statistics before it looks for newer ones.
 	statisticsAge = 10 * time.Second
-	// statisticsPatience is how long a statement waits for newer statistics.
-	statisticsPatience = time.Second
+	// statisticsTimeout is how long a statement waits for newer statistics.
+	statisticsTimeout = time.Second
 )
 
 // analyze runs ANALYZE: it reads tables, and stores their statistics. It uses transactions of its own,
@@ -37,7 +37,7 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 			tables, err = tablesToAnalyze(st.underSearchPath(schema), s)
 		}
 		if err == nil {
-			tables, err = st.ownTables(ctx, tables)
+			tables, err = st.filterOwnedTables(ctx, tables)
 		}
 		return err
 	})
@@ -66,19 +66,19 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 	return &Result{Command: command}, nil
 }
 
-// ownTables returns the tables that the session may analyze, and warns of others.
-func (st *statement) ownTables(ctx context.Context, list []*catalog.Table) (own []*catalog.Table, err error) {
+// filterOwnedTables returns the tables that the session may analyze, and warns of the others.
+func (st *statement) filterOwnedTables(ctx context.Context, list []*catalog.Table) (own []*catalog.Table, err error) {
 	a, err := st.authority(ctx)
 	if err != nil || a.super {
 		return list, err
 	}
-	st.skipped = nil
+	st.notices = nil
 	for _, t := range list {
 		if a.owns(t.Access.OwnerID()) || a.owns(a.owner) {
 			own = append(own, t)
 			continue
 		}
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Warning, "skipping %q --- only table or database owner can analyze it", t.Name))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Warning, "skipping %q --- only table or database owner can analyze it", t.Name))
 	}
 	st.sendNotices()
 	return own, nil
@@ -107,12 +107,12 @@ func tablesToAnalyze(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*c
 	return tables, nil
 }
 
-// statistics returns the statistics for the planner, nil if there are none. Now and then a statement
-// looks for newer ones from other nodes. If that fails, it uses the old ones.
+// statistics returns the statistics for the planner, nil if there are none. Once in statisticsAge a caller loads newer
+// ones, which other nodes may have stored. If that fails, it uses the old ones.
 func (d *database) statistics(ctx context.Context) *catalog.AllStatistics {
 	now, due, root := time.Now().UnixNano(), d.statisticsDue.Load(), d.root.Load()
 	if now >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
-		ctx, cancel := context.WithTimeout(ctx, statisticsPatience)
+		ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
 		defer cancel()
 		var next *catalog.AllStatistics
 		err := d.e.c.Run(ctx, txn.TxOptions{Followers: true}, func(tx *txn.Tx) (err error) {

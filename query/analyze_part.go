@@ -48,20 +48,20 @@ type partAnswer struct {
 	Failure []byte
 }
 
-// A partCounter runs analyzePart on a node.
-type partCounter struct {
+// A partAnalyzer runs analyzePart on a node.
+type partAnalyzer struct {
 	mirrors *mirror.Cache // nil for none
 	defects *sqlstate.Defects
 }
 
 // runProgram is the txn.Program.
-func (p partCounter) runProgram(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
+func (p partAnalyzer) runProgram(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	var q partRequest
 	if err := gob.NewDecoder(bytes.NewReader(arg)).Decode(&q); err != nil {
 		return nil, fmt.Errorf("query: decode a request to analyze rows: %w", err)
 	}
 	var a partAnswer
-	c, next, err := p.count(ctx, rows, &q)
+	c, next, err := p.collect(ctx, rows, &q)
 	if err == nil {
 		a.Next = next
 		a.Count, err = c.Encode()
@@ -78,8 +78,9 @@ func (p partCounter) runProgram(ctx context.Context, rows *txn.Rows, arg []byte)
 	return b.Bytes(), err
 }
 
-// count counts the first rows of a span.
-func (p partCounter) count(ctx context.Context, rows *txn.Rows, q *partRequest) (c *catalog.StatisticsCollector, next string, err error) {
+// collect collects the statistics of the first partBytes of a span, or of all of it from a mirror. next is the first
+// key that it has not read, empty if there is none.
+func (p partAnalyzer) collect(ctx context.Context, rows *txn.Rows, q *partRequest) (c *catalog.StatisticsCollector, next string, err error) {
 	defer func() {
 		if d := recover(); d != nil {
 			err = p.defects.FromPanic(d, "table", q.Table.Name)
@@ -94,7 +95,7 @@ func (p partCounter) count(ctx context.Context, rows *txn.Rows, q *partRequest) 
 			all[i] = i
 		}
 		if next := p.mirrors.OpenKnown(rows, q.Table, start, end, all, func([]batch.Zone) bool { return false }); next != nil {
-			return c, "", countBatches(ctx, c, next)
+			return c, "", collectBatches(ctx, c, next)
 		}
 	}
 	size, n := 0, 0
@@ -115,7 +116,8 @@ func (p partCounter) count(ctx context.Context, rows *txn.Rows, q *partRequest) 
 	return c, next, errors.Join(err, scanned)
 }
 
-func countBatches(ctx context.Context, c *catalog.StatisticsCollector, next func() (*batch.Batch, error)) error {
+// collectBatches adds to c all batches that next returns.
+func collectBatches(ctx context.Context, c *catalog.StatisticsCollector, next func() (*batch.Batch, error)) error {
 	for ctx.Err() == nil {
 		b, err := next()
 		if b == nil || err != nil {
@@ -126,23 +128,23 @@ func countBatches(ctx context.Context, c *catalog.StatisticsCollector, next func
 	return ctx.Err()
 }
 
-// A tableCount is a running ANALYZE of a table.
-type tableCount struct {
+// A tableAnalysis is an ANALYZE of a table that is under way.
+type tableAnalysis struct {
 	e     *Engine
 	table *catalog.Table
 
 	mu    sync.Mutex
 	total *catalog.StatisticsCollector // guarded by mu
-	page  batchSize                    // guarded by mu; of partHere
+	page  batchSize                    // guarded by mu; of analyzeLocally
 }
 
 // collectStatistics collects the statistics of a table, from several parts at a time, on the nodes that have them.
 // Each part has a transaction of its own, so no snapshot stays open for long.
 func (e *Engine) collectStatistics(ctx context.Context, t *catalog.Table) (*catalog.Statistics, error) {
-	c := tableCount{e: e, table: t, total: catalog.NewStatisticsCollector(t)}
-	part := c.partHere
+	c := tableAnalysis{e: e, table: t, total: catalog.NewStatisticsCollector(t)}
+	part := c.analyzeLocally
 	if e.format() >= analyzeFormat {
-		part = c.partThere
+		part = c.analyzeOnLeaseholder
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	s, _ := e.n.View()
@@ -178,9 +180,9 @@ func (e *Engine) shardsOf(span meta.Span) (list []meta.Span) {
 	return append(list, span)
 }
 
-// partThere collects statistics on the leaseholder of the first rows of a span. It returns the first
-// key that remains, empty at the end.
-func (c *tableCount) partThere(ctx context.Context, span meta.Span) (next string, err error) {
+// analyzeOnLeaseholder collects the statistics of the first rows of a span on their leaseholder, and merges them into
+// the total. It returns the first key that remains, empty at the end.
+func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span) (next string, err error) {
 	c.mu.Lock()
 	q := partRequest{c.table, c.total.Threshold()}
 	c.mu.Unlock()
@@ -194,7 +196,7 @@ func (c *tableCount) partThere(ctx context.Context, span meta.Span) (next string
 		return err
 	})
 	if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil {
-		return c.partHere(ctx, span) // by then this node knows the new shards
+		return c.analyzeLocally(ctx, span) // by then this node knows the new shards
 	}
 	if err != nil {
 		return "", err
@@ -220,9 +222,9 @@ func (c *tableCount) partThere(ctx context.Context, span meta.Span) (next string
 	return a.Next, c.merge(part)
 }
 
-// partHere reads the first rows of a span, and collects their statistics on this node: nodes of the
-// first release cannot.
-func (c *tableCount) partHere(ctx context.Context, span meta.Span) (next string, err error) {
+// analyzeLocally is analyzeOnLeaseholder that reads the rows to this node. It serves clusters with nodes of the first
+// release, which do not know analyzePart.
+func (c *tableAnalysis) analyzeLocally(ctx context.Context, span meta.Span) (next string, err error) {
 	c.mu.Lock()
 	limit := c.page.rows()
 	c.mu.Unlock()
@@ -243,12 +245,12 @@ func (c *tableCount) partHere(ctx context.Context, span meta.Span) (next string,
 		next = rows[limit-1].Key + "\x00"
 	}
 	c.mu.Lock()
-	c.page.adapt(len(rows), storedBytes(rows), lastPage)
+	c.page.adapt(len(rows), storedBytes(rows), maxPageRows)
 	c.mu.Unlock()
 	return next, c.merge(part)
 }
 
-func (c *tableCount) merge(part *catalog.StatisticsCollector) error {
+func (c *tableAnalysis) merge(part *catalog.StatisticsCollector) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.total.Merge(part)

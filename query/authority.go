@@ -34,10 +34,10 @@ type authority struct {
 
 // An authoritySource has the inputs from which an authority is computed.
 type authoritySource struct {
-	roles         *catalog.Roles
-	directory     *catalog.Directory
-	root          *catalog.Root
-	asked, asking string // the settings
+	roles                     *catalog.Roles
+	directory                 *catalog.Directory
+	root                      *catalog.Root
+	roleName, sessionUserName string // the settings
 }
 
 // authority returns the session's current authority.
@@ -49,16 +49,16 @@ func (s *Session) authority(ctx context.Context) (*authority, error) {
 			return nil, s.db.asSQL(err)
 		}
 	}
-	return s.actWith(roles), nil
+	return s.authorityFrom(roles), nil
 }
 
-// actWith returns the session's authority under a version of the roles.
-func (s *Session) actWith(roles *catalog.Roles) *authority {
+// authorityFrom returns the session's authority under a version of the roles. It caches the result.
+func (s *Session) authorityFrom(roles *catalog.Roles) *authority {
 	from := authoritySource{roles, s.e.lastDirectory.Load(), s.db.root.Load(), s.now[roleSetting], s.now[sessionSetting]}
-	if s.acts == nil || s.acts.source != from {
-		s.acts = newAuthority(from, cmp.Or(s.login, catalog.FirstRole), s.Client.User)
+	if s.cachedAuthority == nil || s.cachedAuthority.source != from {
+		s.cachedAuthority = newAuthority(from, cmp.Or(s.login, catalog.FirstRole), s.Client.User)
 	}
-	return s.acts
+	return s.cachedAuthority
 }
 
 // knownAuthority is authority with the latest roles that the node has in memory. It is nil if there are none yet.
@@ -70,7 +70,7 @@ func (s *Session) knownAuthority() *authority {
 	if roles == nil {
 		return nil
 	}
-	return s.actWith(roles)
+	return s.authorityFrom(roles)
 }
 
 // newAuthority determines the role that a session acts as. login is the role that has logged in. A role that was dropped,
@@ -81,13 +81,13 @@ func newAuthority(from authoritySource, login uint32, name string) *authority {
 		a.roles = a.roles.SeenBy(name)
 	}
 	first := a.roles.Get(login)
-	if a.user = first; from.asking != "" && first != nil {
-		if a.user = a.roles.Find(from.asking); a.user != nil && a.user.OID != login && !first.Superuser {
+	if a.user = first; from.sessionUserName != "" && first != nil {
+		if a.user = a.roles.Find(from.sessionUserName); a.user != nil && a.user.OID != login && !first.Superuser {
 			a.user = nil
 		}
 	}
-	if a.role = a.user; from.asked != "" && from.asked != noRole {
-		if a.role = a.roles.Find(from.asked); a.user == nil || a.role != nil && !a.roles.Member(a.user.OID, a.role.OID, a.owner) {
+	if a.role = a.user; from.roleName != "" && from.roleName != noRole {
+		if a.role = a.roles.Find(from.roleName); a.user == nil || a.role != nil && !a.roles.Member(a.user.OID, a.role.OID, a.owner) {
 			a.role = nil
 		}
 	}
@@ -97,8 +97,8 @@ func newAuthority(from authoritySource, login uint32, name string) *authority {
 	return a
 }
 
-// as returns the authority of another role.
-func (a *authority) as(role uint32) *authority {
+// forRole returns the authority of another role.
+func (a *authority) forRole(role uint32) *authority {
 	as := *a
 	as.role = a.roles.Get(role)
 	if as.super, as.has = false, nil; as.role != nil {
@@ -115,11 +115,11 @@ func (a *authority) id() uint32 {
 	return a.role.OID
 }
 
-// owns reports whether the role has all rights on the objects of another one.
+// owns reports whether the role is a superuser or has the privileges of the role owner.
 func (a *authority) owns(owner uint32) bool { return a.super || a.has[owner] }
 
-// named returns the role that a statement names, or an error.
-func (a *authority) named(name string) (*catalog.Role, error) {
+// findRole returns the role with a name, or an error that suggests a similar one.
+func (a *authority) findRole(name string) (*catalog.Role, error) {
 	if role := a.roles.Find(name); role != nil {
 		return role, nil
 	}
@@ -130,8 +130,8 @@ func (a *authority) named(name string) (*catalog.Role, error) {
 	return nil, err.SuggestName(name, a.roles.Names())
 }
 
-// newOwner returns the OID of the role to which an object is given. Without roles in the cluster all objects belong to all
-// users, whose names a dump may have.
+// newOwner resolves the role of OWNER TO, and checks that the current role is a member of it. In a cluster without
+// roles any name resolves to the first role, since a dump may name owners.
 func (s *Session) newOwner(ctx context.Context, r *pgquery.RoleSpec) (uint32, error) {
 	a, err := s.authority(ctx)
 	if err != nil {
@@ -143,7 +143,7 @@ func (s *Session) newOwner(ctx context.Context, r *pgquery.RoleSpec) (uint32, er
 		if a.source.roles.Version == 0 {
 			return catalog.FirstRole, nil
 		}
-		role, err = a.named(r.Rolename)
+		role, err = a.findRole(r.Rolename)
 	case pgquery.RoleSpecType_ROLESPEC_SESSION_USER:
 		role = a.user
 	}
@@ -195,8 +195,8 @@ func databaseOwner(dir *catalog.Directory, root *catalog.Root) uint32 {
 	return catalog.FirstRole
 }
 
-// view returns the roles as the session sees them.
-func (s *Session) view() *system.View {
+// roleView returns the roles and databases as the system relations show them to the session.
+func (s *Session) roleView() *system.View {
 	a, err := s.authority(context.Background())
 	if err != nil {
 		return &system.View{Roles: catalog.NewRoles()}
@@ -206,14 +206,14 @@ func (s *Session) view() *system.View {
 
 // rolesFact returns the fact system.Roles.
 func (s *Session) rolesFact() value.Value {
-	v := s.view()
-	if s.acts == nil {
+	v := s.roleView()
+	if s.cachedAuthority == nil {
 		return v.Encode()
 	}
-	if s.acts.encoded.IsNull() {
-		s.acts.encoded = v.Encode()
+	if s.cachedAuthority.encoded.IsNull() {
+		s.cachedAuthority.encoded = v.Encode()
 	}
-	return s.acts.encoded
+	return s.cachedAuthority.encoded
 }
 
 // userNames returns session_user and current_user.

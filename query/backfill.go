@@ -19,25 +19,25 @@ import (
 const (
 	// backfillTries bounds how often it restarts because it took longer than old versions are kept.
 	backfillTries = 3
-	// checkRows bounds the rows that one transaction reads again.
-	checkRows = 200
+	// maxRecheckRows bounds the rows that one transaction reads again.
+	maxRecheckRows = 200
 )
 
 // A backfill writes the index entries of the rows at one timestamp.
 type backfill struct {
-	st       *statement
-	x        catalog.Index
-	in       string         // the namespace of the index
-	table    *catalog.Table // as it was when the backfill began
-	reader   *txn.Tx
-	entries  *blockWriter
-	progress *progress
+	st        *statement
+	x         catalog.Index
+	namespace string         // the namespace of the index
+	table     *catalog.Table // as it was when the backfill began
+	reader    *txn.Tx
+	entries   *blockWriter
+	progress  *progress
 }
 
 // errRestart reports that the table has a new ID, or that old versions are gone.
 var errRestart = errors.New("the backfill of an index must restart")
 
-// backfillIndex backfills an index.
+// backfillIndex writes the entries of the existing rows into a new index. It tries up to backfillTries times.
 func (st *statement) backfillIndex(ctx context.Context, namespace string, x catalog.Index) error {
 	for try := 1; ; try++ {
 		err := st.backfillOnce(ctx, namespace, x)
@@ -52,7 +52,7 @@ func (st *statement) backfillIndex(ctx context.Context, namespace string, x cata
 
 // backfillOnce is one attempt of backfillIndex. It returns errRestart if the backfill must start over.
 func (st *statement) backfillOnce(ctx context.Context, namespace string, x catalog.Index) error {
-	b := &backfill{st: st, x: x, in: namespace}
+	b := &backfill{st: st, x: x, namespace: namespace}
 	err := st.e.run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 		b.table, err = b.tableBeingFilled(ctx, tx)
 		return err
@@ -72,9 +72,9 @@ func (st *statement) backfillOnce(ctx context.Context, namespace string, x catal
 	var end func()
 	b.progress, end = st.showIndexProgress(ctx, b.table, x.ID)
 	defer end()
-	b.entries = st.blockWriter(ctx, st.sql, b.writeBlock)
+	b.entries = st.newBlockWriter(ctx, st.sql, b.writeBlock)
 	defer b.entries.file.Close() // also after a panic, which ends only the statement
-	if err := b.read(ctx); err != nil {
+	if err := b.collectEntries(ctx); err != nil {
 		return cmp.Or(b.entries.abort(), err)
 	}
 	b.progress.phase.Store(&phaseWrite)
@@ -87,7 +87,7 @@ func (b *backfill) tableBeingFilled(ctx context.Context, tx *txn.Tx) (*catalog.T
 	if err != nil {
 		return nil, err
 	}
-	t, err := indexBeingBuilt(schema, b.in, b.x)
+	t, err := indexBeingBuilt(schema, b.namespace, b.x)
 	if t == nil || err != nil {
 		return nil, err
 	}
@@ -97,15 +97,15 @@ func (b *backfill) tableBeingFilled(ctx context.Context, tx *txn.Tx) (*catalog.T
 	return t, catalog.HoldTableVersion(tx, t)
 }
 
-// read reads the rows, and sorts their entries.
-func (b *backfill) read(ctx context.Context) error {
+// collectEntries reads all rows of the table, and adds their index entries to the block writer, which sorts them.
+func (b *backfill) collectEntries(ctx context.Context) error {
 	t := b.table
 	var key []byte
-	for rows, err := range pages(ctx, b.reader, t) {
+	for rows, err := range scanTable(ctx, b.reader, t) {
 		if err != nil {
 			return err
 		}
-		list, err := entriesIn(ctx, b.reader, t, b.x, rows)
+		list, err := indexEntriesOf(ctx, b.reader, t, b.x, rows)
 		if err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (b *backfill) writeBlock(ctx context.Context, block []txn.Row) error {
 		})
 		var aborted *txn.AbortedError
 		switch {
-		case errors.As(err, &aborted) && aborted.Reason == txn.Occupied && len(block) > checkRows:
+		case errors.As(err, &aborted) && aborted.Reason == txn.Occupied && len(block) > maxRecheckRows:
 			if err := b.writeBlock(ctx, block[:len(block)/2]); err != nil {
 				return err
 			}
@@ -162,7 +162,7 @@ func (b *backfill) writeBlock(ctx context.Context, block []txn.Row) error {
 // writeCurrentEntries writes the entries of a rejected block one by one, from the current versions of their
 // rows.
 func (b *backfill) writeCurrentEntries(ctx context.Context, block []txn.Row) error {
-	for most := checkRows; len(block) > 0; most = min(2*most, checkRows) {
+	for most := maxRecheckRows; len(block) > 0; most = min(2*most, maxRecheckRows) {
 		var some []txn.Row
 		err := b.st.e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
 			some = block[:min(most, len(block))]

@@ -46,7 +46,7 @@ func (s *Session) backup(ctx context.Context, st *statement, n *pgquery.Node) (*
 	}
 	d := s.db
 	if d.root.Load() == nil {
-		created, err := s.created(ctx)
+		created, err := s.databaseExists(ctx)
 		switch {
 		case err != nil:
 			return nil, err
@@ -65,8 +65,8 @@ func (s *Session) backup(ctx context.Context, st *statement, n *pgquery.Node) (*
 	return &Result{Command: "CALL", Columns: backupColumns, Rows: [][]value.Value{{value.NewBytes(string(b))}}}, nil
 }
 
-// created reports whether the session's database exists.
-func (s *Session) created(ctx context.Context) (is bool, err error) {
+// databaseExists reports whether the session's database exists.
+func (s *Session) databaseExists(ctx context.Context) (is bool, err error) {
 	err = s.e.run(ctx, txn.TxOptions{Level: txn.Strict, Set: true, ReadOnly: true}, func(tx *txn.Tx) error {
 		root, err := s.db.findRoot(ctx, tx)
 		is = root != nil
@@ -88,18 +88,20 @@ func (e *Engine) Backup(ctx context.Context, command string, message []byte) ([]
 	return e.first.archive.Do(ctx, command, message)
 }
 
-// tables is the catalog as package archive needs it. Single tables are restored into this database.
-type tables database
+// archiveCatalog is the catalog as package archive needs it. Single tables are restored into this database.
+type archiveCatalog database
 
-// source returns the database in a backup that has the table, empty for the first one, whatever its
-// name was.
-func (t *tables) source(q *archive.Prepare) string {
+// sourceDatabase returns the name of the database in a backup from which a table is restored: the one that q names, or
+// else this one. It is empty for the first database.
+func (t *archiveCatalog) sourceDatabase(q *archive.Prepare) string {
 	return cmp.Or(q.Database, t.name)
 }
 
-func (t *tables) Span() meta.Span { return meta.Span{Start: catalog.Home, End: catalog.Prefix} }
+// Span returns the keys of the catalog.
+func (t *archiveCatalog) Span() meta.Span { return meta.Span{Start: catalog.Home, End: catalog.Prefix} }
 
-func (t *tables) Rows(ctx context.Context, tx *txn.Tx, database string) ([]meta.Span, error) {
+// Rows returns the key spans that hold the rows of a database.
+func (t *archiveCatalog) Rows(ctx context.Context, tx *txn.Tx, database string) ([]meta.Span, error) {
 	d, err := catalog.LoadDirectory(ctx, tx, nil)
 	if err != nil {
 		return nil, err
@@ -111,7 +113,8 @@ func (t *tables) Rows(ctx context.Context, tx *txn.Tx, database string) ([]meta.
 	return db.Root().Rows(ctx, tx)
 }
 
-func (t *tables) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
+// Change runs fn as a schema change, and then has all nodes reload the roles.
+func (t *archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	st := statement{Session: &Session{e: t.e, db: (*database)(t)}}
 	if err := st.changeSchema(ctx, func(tx *txn.Tx, _ *catalog.Schema) error { return fn(tx) }); err != nil {
 		return err
@@ -120,7 +123,8 @@ func (t *tables) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	return nil
 }
 
-func (t *tables) Sweep(ctx context.Context) { t.e.sweep(ctx, t.e.deleteRows) }
+// Sweep deletes the rows of dropped tables.
+func (t *archiveCatalog) Sweep(ctx context.Context) { t.e.sweepDropped(ctx, t.e.deleteRows) }
 
 // A restoredNote is the catalog's record of a restore: the table or the database that is being
 // restored, or neither for the whole cluster.
@@ -130,7 +134,7 @@ type restoredNote struct {
 }
 
 // Reserve gives the restored table, database or cluster its IDs, and returns where its rows go.
-func (t *tables) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *archive.Prepare) (p archive.Plan, err error) {
+func (t *archiveCatalog) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *archive.Prepare) (p archive.Plan, err error) {
 	var list []catalog.Relocation
 	var note restoredNote
 	switch b := catalog.Backup(rows); {
@@ -139,7 +143,7 @@ func (t *tables) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *arc
 		if e != nil {
 			return p, e
 		}
-		note.Table, list, err = b.ReserveTable(ctx, tx, schema, t.source(q), q.Table, q.As)
+		note.Table, list, err = b.ReserveTable(ctx, tx, schema, t.sourceDatabase(q), q.Table, q.As)
 	case q.Database != "":
 		note.Database, list, err = b.ReserveDatabase(ctx, tx, q.Database, q.As)
 	default:
@@ -158,7 +162,7 @@ func (t *tables) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *arc
 }
 
 // Publish makes the restored table, database or cluster visible.
-func (t *tables) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *archive.Prepare, p archive.Plan) error {
+func (t *archiveCatalog) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *archive.Prepare, p archive.Plan) error {
 	var note restoredNote
 	if err := json.Unmarshal(p.Note, &note); err != nil {
 		return err
@@ -174,11 +178,11 @@ func (t *tables) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row, q *arc
 	if err != nil {
 		return err
 	}
-	return b.PublishTable(ctx, tx, schema, t.source(q), q.Table, note.Table)
+	return b.PublishTable(ctx, tx, schema, t.sourceDatabase(q), q.Table, note.Table)
 }
 
 // Abandon schedules the removal of what a cancelled restore has written.
-func (t *tables) Abandon(ctx context.Context, tx *txn.Tx, rows []txn.Row, p archive.Plan) error {
+func (t *archiveCatalog) Abandon(ctx context.Context, tx *txn.Tx, rows []txn.Row, p archive.Plan) error {
 	var note restoredNote
 	if err := json.Unmarshal(p.Note, &note); err != nil {
 		return err

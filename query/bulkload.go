@@ -20,8 +20,8 @@ const (
 	// how often the node does.
 	loadAge     = 5 * time.Minute
 	loadRenewal = time.Minute
-	// mergeRows and mergeBytes are up to how many rows of other statements a load copies to its own
-	// rows, while no statement of the database runs. If there are more, it copies its own rows to theirs.
+	// mergeRows and mergeBytes bound the rows of other statements that a load copies to its own
+	// rows, while the database's statements wait. If there are more, it copies its own rows to theirs.
 	mergeRows  = 20_000
 	mergeBytes = 16 << 20
 )
@@ -34,7 +34,7 @@ type bulkLoad struct {
 	to     *catalog.Table
 	rows   *loadWriter // of the statement that adds rows
 	cancel context.CancelFunc
-	idle   chan struct{} // closed when renew has returned
+	idle   chan struct{} // closed when renewLoop has returned
 	reads  *txn.Tx       // the transaction that read the data for the rows; may be nil
 	ended  bool
 }
@@ -77,10 +77,11 @@ func (s *Session) beginLoad(ctx context.Context, t *catalog.Table, sql string) (
 	}
 	l.beginRows(ctx, sql)
 	ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx)) // in a block, a load outlives its statement
-	go l.renew(ctx)
+	go l.renewLoop(ctx)
 	return l, nil
 }
 
+// errStale ends the transaction that publishes a load if the rows from which the load was computed have changed.
 var errStale = errors.New("the rows that a load has read have changed")
 
 // tableForLoad returns the current table. It fails if the table has changed so that the rows no longer
@@ -92,8 +93,8 @@ func tableForLoad(schema *catalog.Schema, was *catalog.Table) (*catalog.Table, e
 	return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were written into it", was.Name)
 }
 
-// renew keeps the rows from being removed while the statement runs.
-func (l *bulkLoad) renew(ctx context.Context) {
+// renewLoop extends the load's expiry every loadRenewal until ctx ends, so that its rows are not removed.
+func (l *bulkLoad) renewLoop(ctx context.Context) {
 	defer close(l.idle)
 	for {
 		select {
@@ -102,11 +103,12 @@ func (l *bulkLoad) renew(ctx context.Context) {
 			return
 		}
 		// If this fails for loadAge, the next transaction of the load fails too.
-		_ = l.extend(ctx, time.Now().Add(loadAge))
+		_ = l.setExpiry(ctx, time.Now().Add(loadAge))
 	}
 }
 
-func (l *bulkLoad) extend(ctx context.Context, until time.Time) error {
+// setExpiry sets the time after which the rows of the load are removed. It fails if they have expired already.
+func (l *bulkLoad) setExpiry(ctx context.Context, until time.Time) error {
 	return l.st.e.run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		if err := catalog.HoldLoad(ctx, tx, l.to); err != nil {
 			return err
@@ -115,9 +117,9 @@ func (l *bulkLoad) extend(ctx context.Context, until time.Time) error {
 	})
 }
 
-// beginRows prepares for the rows of a statement. A block can have several for one load.
+// beginRows creates the writer for the rows of one statement. Several statements of a block can add to one load.
 func (l *bulkLoad) beginRows(ctx context.Context, sql string) {
-	l.rows = l.st.loadWriter(ctx, sql, l.to, loadTarget{current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
+	l.rows = l.st.newLoadWriter(ctx, sql, l.to, loadTarget{current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
 		return l.to, catalog.HoldLoad(ctx, tx, l.to)
 	}})
 }
@@ -128,7 +130,7 @@ func (l *bulkLoad) publish(ctx context.Context) error {
 	if err := l.rows.finish(); err != nil {
 		return err
 	}
-	if done, err := l.st.publish(ctx, []*bulkLoad{l}, l.reads); done || err != nil {
+	if done, err := l.st.publishBulkLoads(ctx, []*bulkLoad{l}, l.reads); done || err != nil {
 		return err
 	}
 	// Another load of the same table was first, for example.
@@ -158,10 +160,10 @@ func dependOn(ctx context.Context, tx, reads *txn.Tx, stale *error) error {
 	return err
 }
 
-// publish replaces the tables by the rows of the loads, if nothing that reads has read has changed;
-// reads may be nil. It returns false, and changes nothing, if others have written many rows to one of
-// the tables.
-func (st *statement) publish(ctx context.Context, loads []*bulkLoad, reads *txn.Tx) (done bool, err error) {
+// publishBulkLoads replaces the tables by the rows of the loads, and copies the few rows that others have written
+// meanwhile. It fails if a row that the transaction reads has read has changed; reads may be nil. It returns false, and
+// changes nothing, if others have written many rows to one of the tables.
+func (st *statement) publishBulkLoads(ctx context.Context, loads []*bulkLoad, reads *txn.Tx) (done bool, err error) {
 	var stale error
 	err = st.changeTables(ctx, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 		if err := dependOn(ctx, tx, reads, &stale); err != nil {
@@ -172,7 +174,7 @@ func (st *statement) publish(ctx context.Context, loads []*bulkLoad, reads *txn.
 			if err != nil {
 				return err
 			}
-			if done, err = canReplace(ctx, tx, now); err != nil || !done {
+			if done, err = hasFewRows(ctx, tx, now); err != nil || !done {
 				return err
 			}
 		}
@@ -199,7 +201,7 @@ func (st *statement) publish(ctx context.Context, loads []*bulkLoad, reads *txn.
 	}
 	for _, l := range loads {
 		l.ended = true
-		l.stop()
+		l.stopRenewal()
 	}
 	st.e.removeDropped(ctx)
 	return true, nil
@@ -231,7 +233,7 @@ func (l *bulkLoad) copyInto(ctx context.Context, tx *txn.Tx) error {
 	})
 }
 
-// insertAsLoad writes the rows of an INSERT as a load. tx has read them.
+// insertAsLoad writes and publishes the rows of an INSERT as a bulk load, and returns their number. tx has read them.
 func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Table, all *changedRows) (n int, err error) {
 	l, err := st.beginLoad(ctx, t, st.sql)
 	if err != nil {
@@ -240,7 +242,7 @@ func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Ta
 	defer func() { err = cmp.Or(err, l.abandon(ctx)) }() // also after a panic, which ends only the statement
 	l.reads = tx
 	id := rand.Int64()
-	err = all.all(func(rows [][]value.Value) error {
+	err = all.eachChunk(func(rows [][]value.Value) error {
 		some := make([][]value.Value, len(rows))
 		for i := range some {
 			some[i] = rows[i][:len(t.Columns)]
@@ -255,10 +257,11 @@ func (st *statement) insertAsLoad(ctx context.Context, tx *txn.Tx, t *catalog.Ta
 	return n, err
 }
 
-// canReplace reports whether a table has only a few rows.
-func canReplace(ctx context.Context, tx *txn.Tx, t *catalog.Table) (bool, error) {
+// hasFewRows reports whether a table is within mergeRows and mergeBytes, so that a load can copy its rows and replace
+// it.
+func hasFewRows(ctx context.Context, tx *txn.Tx, t *catalog.Table) (bool, error) {
 	n, bytes := 0, 0
-	for rows, err := range pages(ctx, tx, t) {
+	for rows, err := range scanTable(ctx, tx, t) {
 		if err != nil {
 			return false, err
 		}
@@ -273,7 +276,7 @@ func canReplace(ctx context.Context, tx *txn.Tx, t *catalog.Table) (bool, error)
 // copyTable copies the rows of a table to one with the same columns.
 func (e *Engine) copyTable(ctx context.Context, reader, tx *txn.Tx, from, to *catalog.Table) error {
 	to = withoutConstraints(to)
-	for rows, err := range pages(ctx, reader, from) {
+	for rows, err := range scanTable(ctx, reader, from) {
 		if err != nil {
 			return err
 		}
@@ -283,15 +286,15 @@ func (e *Engine) copyTable(ctx context.Context, reader, tx *txn.Tx, from, to *ca
 				return err
 			}
 		}
-		if err := e.putAll(ctx, tx, to, list, false, 0, nil); err != nil {
+		if err := e.putRows(ctx, tx, to, list, false, 0, nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// stop ends renew.
-func (l *bulkLoad) stop() {
+// stopRenewal ends renewLoop, and waits for it.
+func (l *bulkLoad) stopRenewal() {
 	l.cancel()
 	<-l.idle
 }
@@ -302,11 +305,11 @@ func (l *bulkLoad) abandon(ctx context.Context) error {
 		return nil
 	}
 	l.ended = true
-	l.stop()
+	l.stopRenewal()
 	err := l.rows.abort()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	if l.extend(ctx, time.Time{}) == nil { // otherwise they are removed after loadAge
+	if l.setExpiry(ctx, time.Time{}) == nil { // otherwise they are removed after loadAge
 		l.st.e.removeDropped(ctx)
 	}
 	if errors.Is(err, context.Canceled) {

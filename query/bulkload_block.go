@@ -11,9 +11,9 @@ import (
 // transaction for each statement, and restores of a whole database. Before any other statement that
 // names a table, the block's own transaction writes the loaded rows.
 
-// reader returns the transaction of the block if one of its statements has read tables, and nil
+// readingTx returns the transaction of the block if one of its statements has read tables, and nil
 // otherwise.
-func (s *Session) reader() *txn.Tx {
+func (s *Session) readingTx() *txn.Tx {
 	if s.readsTables {
 		return s.tx
 	}
@@ -25,7 +25,7 @@ func (s *Session) publishLoads(ctx context.Context) error {
 	if len(s.loaded) == 0 {
 		return nil
 	}
-	done, err := (&statement{Session: s}).publish(ctx, s.loaded, s.reader())
+	done, err := (&statement{Session: s}).publishBulkLoads(ctx, s.loaded, s.readingTx())
 	if err != nil {
 		return err
 	}

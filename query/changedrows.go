@@ -17,8 +17,8 @@ import (
 // file.
 const changeBytes = 16 << 20
 
-// lastChunkBytes ends a chunk of rows from the file early, if they are large.
-const lastChunkBytes = 4 << 20
+// maxChunkBytes ends a chunk of rows from the file early, if they are large.
+const maxChunkBytes = 4 << 20
 
 // changedRows are the rows of a plan.Change. They can be read several times. Beyond a limit they are in
 // a temporary file.
@@ -28,9 +28,8 @@ type changedRows struct {
 	more *exec.RowSpool // the rows after rows; may be nil
 }
 
-// each calls fn for all rows, in chunks that are written together. If an UPDATE matches a row several
-// times, the first match counts.
-func (c *changedRows) each(of *plan.Change, fn func(rows [][]value.Value) error) error {
+// eachDistinctChunk is eachChunk without the later matches of a row that an UPDATE or a DELETE matches several times.
+func (c *changedRows) eachDistinctChunk(of *plan.Change, fn func(rows [][]value.Value) error) error {
 	var seen map[string]bool
 	if of.Old && !of.Once {
 		seen = map[string]bool{}
@@ -41,7 +40,7 @@ func (c *changedRows) each(of *plan.Change, fn func(rows [][]value.Value) error)
 		seen[key] = true
 		return was
 	}
-	return c.all(func(rows [][]value.Value) error {
+	return c.eachChunk(func(rows [][]value.Value) error {
 		if seen != nil {
 			rows = slices.DeleteFunc(slices.Clone(rows), again)
 		}
@@ -52,8 +51,8 @@ func (c *changedRows) each(of *plan.Change, fn func(rows [][]value.Value) error)
 	})
 }
 
-// all calls fn for all rows.
-func (c *changedRows) all(fn func(rows [][]value.Value) error) error {
+// eachChunk calls fn for all rows, in chunks that are written together.
+func (c *changedRows) eachChunk(fn func(rows [][]value.Value) error) error {
 	for some := range slices.Chunk(c.rows, rowsPerWrite) {
 		if err := fn(some); err != nil {
 			return err
@@ -76,7 +75,7 @@ func (c *changedRows) all(fn func(rows [][]value.Value) error) error {
 
 // nextChunk returns the next rows from the file: one chunk, or fewer large rows.
 func (c *changedRows) nextChunk() (rows [][]value.Value, err error) {
-	for bytes := 0; len(rows) < rowsPerWrite && bytes < lastChunkBytes; {
+	for bytes := 0; len(rows) < rowsPerWrite && bytes < maxChunkBytes; {
 		some, err := c.more.Take(64)
 		if err != nil {
 			return nil, err
@@ -85,7 +84,7 @@ func (c *changedRows) nextChunk() (rows [][]value.Value, err error) {
 			break
 		}
 		for _, r := range some {
-			bytes += bytesOf(r)
+			bytes += rowMemoryBytes(r)
 		}
 		rows = append(rows, some...)
 	}
@@ -109,9 +108,9 @@ const rowsPerLock = 1 << 17
 // maxLockedRows bounds the rows that a retried statement locks: leaseholders keep locks in memory.
 const maxLockedRows = 1 << 20
 
-// lock locks the rows of a table in key order, up to maxLockedRows. Rows from the file are only sorted
-// within each part. entries adds further keys of a row to a list; it may be nil. After txn.ErrStatementStale the other rows
-// are locked too, so that the next try holds all of them.
+// lock locks the rows of a table in key order, up to maxLockedRows. Rows from the file are only sorted within each
+// part. entries adds further keys of a row to a list; it may be nil. After txn.ErrStatementStale it locks the other
+// rows too before it returns that error, so that the retry holds all locks.
 func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.more != nil {

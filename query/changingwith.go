@@ -18,14 +18,14 @@ import (
 // Queries of WITH that change rows, as in WITH gone AS (DELETE ... RETURNING *) INSERT ..., see the rows as they were
 // before the statement, and so does the statement itself. So all rows are computed first, and written then.
 
-// changesWithin are the changes by queries of WITH, in their order.
-type changesWithin struct {
-	list []*changeWithin
-	last []*changeWithin // those of list that are written after the statement's own rows
+// cteChanges are the changes of a statement's data-modifying WITH queries, in their order.
+type cteChanges struct {
+	list []*cteChange
+	last []*cteChange // those of list that are written after the statement's own rows
 }
 
-// A changeWithin is a change whose rows are known and not written.
-type changeWithin struct {
+// A cteChange is the change of a data-modifying WITH query: its rows are computed, and not yet written.
+type cteChange struct {
 	of      *plan.Change
 	rows    *changedRows
 	upserts *writeBuffer // instead of rows, for ON CONFLICT
@@ -43,13 +43,13 @@ func onlySelects(n *pgquery.Node) bool {
 	return n.GetSelectStmt() != nil
 }
 
-// runs reports whether the statement is executed: EXPLAIN alone only plans it.
-func (st *statement) runs() bool {
+// isExecuted reports whether the statement is executed: EXPLAIN alone only plans it.
+func (st *statement) isExecuted() bool {
 	return st.explained == nil || st.explained.analyze || st.explained.verify
 }
 
-// runChangesWithin runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
-func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*Result, error) {
+// runWithCTEChanges runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
+func (st *statement) runWithCTEChanges(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (*Result, error) {
 	if st.explained != nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN ANALYZE of a WITH query that changes rows is not supported")
 	}
@@ -60,9 +60,9 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 			return nil, err
 		}
 	}
-	all.key, all.node, all.before = nil, proto.CloneOf(all.node), new(changesWithin)
+	all.key, all.node, all.withChanges = nil, proto.CloneOf(all.node), new(cteChanges)
 	all.types = p.query.Params[:len(st.args):len(st.args)]
-	defer all.before.close()
+	defer all.withChanges.close()
 	with := withClause(all.node)
 	for i := range (*with).GetCtes() {
 		if (*with).Ctes[i].GetCommonTableExpr().Ctequery.GetSelectStmt() != nil {
@@ -70,19 +70,19 @@ func (st *statement) runChangesWithin(ctx context.Context, tx *txn.Tx, p *compil
 		}
 		one := &statement{
 			Session: st.Session, sql: st.sql, node: plan.ChangingWithQuery(*with, i), args: st.args, types: all.types,
-			scan: st.scan, tries: st.tries, returned: all.returned, later: all.before,
+			scan: st.scan, tries: st.tries, returned: all.returned, outerChanges: all.withChanges,
 		}
 		r, err := one.planAndRun(ctx, tx, began)
 		if err != nil {
 			return nil, err
 		}
-		all.before.list[len(all.before.list)-1].unread = !refersTo(all.node, (*with).Ctes[i].GetCommonTableExpr().Ctename)
+		all.withChanges.list[len(all.withChanges.list)-1].unread = !refersTo(all.node, (*with).Ctes[i].GetCommonTableExpr().Ctename)
 		all.returned = append(all.returned[:len(all.returned):len(all.returned)], plan.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
 		*with = plan.ReplaceWithQuery(*with, i, len(all.returned))
 	}
 	r, err := all.planAndRun(ctx, tx, began)
-	for i := 0; err == nil && i < len(all.before.list); i++ {
-		err = all.enforceForeignKeys(ctx, all.before.list[i].foreign)
+	for i := 0; err == nil && i < len(all.withChanges.list); i++ {
+		err = all.enforceForeignKeys(ctx, all.withChanges.list[i].foreign)
 	}
 	return r, err
 }
@@ -97,7 +97,7 @@ func refersTo(n *pgquery.Node, name string) (found bool) {
 	return found
 }
 
-// withClause returns the place of a statement's WITH clause.
+// withClause returns a pointer to the field with a statement's WITH clause.
 func withClause(n *pgquery.Node) **pgquery.WithClause {
 	switch q := n.Node.(type) {
 	case *pgquery.Node_SelectStmt:
@@ -112,15 +112,16 @@ func withClause(n *pgquery.Node) **pgquery.WithClause {
 	return new(*pgquery.WithClause)
 }
 
-// add keeps a change for later, and adds its RETURNING columns to the result.
-func (l *changesWithin) add(ctx context.Context, tx *txn.Tx, c *changeWithin, r *Result) error {
+// add queues a change to be written later, and adds its row count and RETURNING rows to r. At READ COMMITTED it locks
+// the old rows.
+func (l *cteChanges) add(ctx context.Context, tx *txn.Tx, c *cteChange, r *Result) error {
 	l.list = append(l.list, c)
 	if c.of.Old && tx.PerStatement() {
 		if err := c.rows.lock(ctx, tx, c.of.Table, removedKeys(ctx, tx, c.of)); err != nil {
 			return err
 		}
 	}
-	return c.rows.each(c.of, func(rows [][]value.Value) error {
+	return c.rows.eachDistinctChunk(c.of, func(rows [][]value.Value) error {
 		if r.Changed += len(rows); c.of.Returns {
 			for _, row := range rows {
 				r.Rows = append(r.Rows, row[len(row)-c.of.Returned:])
@@ -130,43 +131,45 @@ func (l *changesWithin) add(ctx context.Context, tx *txn.Tx, c *changeWithin, r 
 	})
 }
 
-// writeChangesWithin writes the rows that queries of WITH have changed. own is the change of the statement itself, nil for
-// a SELECT, and rows are the first of its rows.
-func (st *statement) writeChangesWithin(ctx context.Context, tx *txn.Tx, own *plan.Change, rows [][]value.Value) error {
-	if st.before == nil {
+// writeCTEChanges writes the rows that WITH queries have changed, except those that must follow the statement's own: it
+// leaves these in st.withChanges.last. own is the change of the statement itself, nil for a SELECT, and rows are the
+// first of its rows.
+func (st *statement) writeCTEChanges(ctx context.Context, tx *txn.Tx, own *plan.Change, rows [][]value.Value) error {
+	if st.withChanges == nil {
 		return nil
 	}
-	list := st.before.list
+	list := st.withChanges.list
 	if own != nil && own.Old {
 		st.spool.rows = rows
-		list = append(slices.Clip(list), &changeWithin{of: own, rows: st.spool})
+		list = append(slices.Clip(list), &cteChange{of: own, rows: st.spool})
 	}
 	if err := refuseOverlaps(list); err != nil {
 		return err
 	}
-	for _, c := range st.before.list { // first, as they have checked their keys already; the others then find these
+	for _, c := range st.withChanges.list { // first, as they have checked their keys already; the others then find these
 		if c.upserts == nil {
 			continue
 		}
-		if err := c.upserts.finish(ctx); err != nil {
+		if err := c.upserts.flush(ctx); err != nil {
 			return err
 		}
 	}
-	var first []*changeWithin
-	st.before.last = nil
-	for _, c := range st.before.list {
+	var first []*cteChange
+	st.withChanges.last = nil
+	for _, c := range st.withChanges.list {
 		switch {
 		case c.upserts != nil:
 		case c.unread && c.of.Old && own != nil && own.Old && own.Table.ID == c.of.Table.ID: // PostgreSQL's order, on which a unique key can depend
-			st.before.last = append(st.before.last, c)
+			st.withChanges.last = append(st.withChanges.last, c)
 		default:
 			first = append(first, c)
 		}
 	}
-	return st.applyChangesWithin(ctx, tx, first)
+	return st.applyCTEChanges(ctx, tx, first)
 }
 
-func (st *statement) applyChangesWithin(ctx context.Context, tx *txn.Tx, list []*changeWithin) error {
+// applyCTEChanges writes the rows of some changes, and queues their foreign key checks.
+func (st *statement) applyCTEChanges(ctx context.Context, tx *txn.Tx, list []*cteChange) error {
 	for _, c := range list {
 		if err := st.e.applyChange(ctx, tx, c.of, c.rows, new(Result)); err != nil {
 			return err
@@ -174,7 +177,7 @@ func (st *statement) applyChangesWithin(ctx context.Context, tx *txn.Tx, list []
 		if c.foreign == nil {
 			continue
 		}
-		if err := c.rows.each(c.of, func(rows [][]value.Value) error { return c.foreign.addChanges(ctx, c.of, rows) }); err != nil {
+		if err := c.rows.eachDistinctChunk(c.of, func(rows [][]value.Value) error { return c.foreign.addChanges(ctx, c.of, rows) }); err != nil {
 			return err
 		}
 	}
@@ -183,7 +186,7 @@ func (st *statement) applyChangesWithin(ctx context.Context, tx *txn.Tx, list []
 
 // refuseOverlaps returns an error if two changes replace the same version of a row, or if ON CONFLICT has missed a row that an
 // earlier change inserts. In PostgreSQL one of them takes effect, and it is not defined which.
-func refuseOverlaps(list []*changeWithin) error {
+func refuseOverlaps(list []*cteChange) error {
 	for i, later := range list {
 		for _, c := range list[:i] {
 			if c.of.Table.ID != later.of.Table.ID || later.upserts == nil && !(later.of.Old && (c.of.Old || c.upserts != nil)) {
@@ -206,7 +209,7 @@ func refuseOverlaps(list []*changeWithin) error {
 }
 
 // eachKey calls visit with the keys of the rows that a change replaces or inserts. For ON CONFLICT those of index entries are among them.
-func (c *changeWithin) eachKey(visit func(key string)) error {
+func (c *cteChange) eachKey(visit func(key string)) error {
 	if c.upserts != nil {
 		for key := range c.upserts.latest {
 			visit(key)
@@ -214,7 +217,7 @@ func (c *changeWithin) eachKey(visit func(key string)) error {
 		return nil
 	}
 	t := c.of.Table
-	return c.rows.each(c.of, func(rows [][]value.Value) error {
+	return c.rows.eachDistinctChunk(c.of, func(rows [][]value.Value) error {
 		for _, row := range rows {
 			if !slices.ContainsFunc(t.Key, func(i int) bool { return row[i].IsNull() }) { // a row id is generated later
 				visit(t.RowKey(row[:len(t.Columns)]))
@@ -224,7 +227,7 @@ func (c *changeWithin) eachKey(visit func(key string)) error {
 	})
 }
 
-func (l *changesWithin) close() {
+func (l *cteChanges) close() {
 	for _, c := range l.list {
 		if c.rows != nil {
 			c.rows.close()

@@ -29,9 +29,9 @@ func compileChecks(t *catalog.Table, list []catalog.Check) *compiledChecks {
 	return c
 }
 
-// violation returns the first row that violates a constraint, and which constraint. valid is the number of rows before
+// firstViolation returns the first row that violates a constraint, and which constraint. valid is the number of rows before
 // it: all rows if none does, and then check is nil. An error is that of the row after the valid ones.
-func (c *compiledChecks) violation(ctx context.Context, tx *txn.Tx, rows [][]value.Value) (valid int, check *catalog.Check, err error) {
+func (c *compiledChecks) firstViolation(ctx context.Context, tx *txn.Tx, rows [][]value.Value) (valid int, check *catalog.Check, err error) {
 	if c.err != nil {
 		return 0, nil, c.err
 	}
@@ -46,17 +46,17 @@ func (c *compiledChecks) violation(ctx context.Context, tx *txn.Tx, rows [][]val
 	return row, &c.bound.List[i], nil
 }
 
-// testRows tests new rows of a table with its CHECK constraints. It returns how many rows satisfy them, and the error
-// of the next row.
-func testRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) (valid int, err error) {
+// enforceChecks tests new rows of a table against its CHECK constraints. It returns how many leading rows satisfy them,
+// and the error of the next row.
+func enforceChecks(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) (valid int, err error) {
 	if len(t.Checks) == 0 {
 		return len(rows), nil
 	}
 	c := t.Derive("checks", func() any { return compileChecks(t, t.Checks) }).(*compiledChecks) //nolint:forcetypeassert // see the function
-	valid, check, err := c.violation(ctx, tx, rows)
+	valid, check, err := c.firstViolation(ctx, tx, rows)
 	if check != nil {
 		err = sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", t.Name, check.Name).
-			With(failingRow(t, rows[valid]), "").On(t.QualifiedName(), "", check.Name)
+			With(failingRowDetail(t, rows[valid]), "").On(t.QualifiedName(), "", check.Name)
 	}
 	return valid, err
 }
@@ -64,8 +64,8 @@ func testRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.
 // maxDescribedBytes is how much of a value describeRow shows.
 const maxDescribedBytes = 64
 
-// failingRow returns the detail of an error of a row that violates a constraint.
-func failingRow(t *catalog.Table, values []value.Value) string {
+// failingRowDetail returns the detail of an error of a row that violates a constraint.
+func failingRowDetail(t *catalog.Table, values []value.Value) string {
 	return "Failing row contains " + describeRow(t, values) + "."
 }
 
@@ -93,8 +93,8 @@ func describeRow(t *catalog.Table, values []value.Value) string {
 	return "(" + strings.Join(list, ", ") + ")"
 }
 
-// withoutConstraints returns a table for the writes of rows that it has already, such as those of a new primary key.
-// They may violate constraints that are not validated.
+// withoutConstraints returns a table without its CHECK constraints and foreign keys. It serves to rewrite existing
+// rows, which may violate constraints that are not validated.
 func withoutConstraints(t *catalog.Table) *catalog.Table {
 	if len(t.Checks)+len(t.ForeignKeys) == 0 {
 		return t

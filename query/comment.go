@@ -14,7 +14,7 @@ func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCommentStmt()
 	items := s.Object.GetList().GetItems()
 	if len(items) == 0 {
-		return errNoComment(s.Objtype)
+		return errCommentUnsupported(s.Objtype)
 	}
 	last := items[len(items)-1].GetString_().GetSval()
 	parent := &pgquery.RangeVar{Relname: last, Location: -1}
@@ -49,23 +49,23 @@ func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 			return err
 		}
 	default:
-		return errNoComment(s.Objtype)
+		return errCommentUnsupported(s.Objtype)
 	}
 	next := t.Copy()
-	if err := comment(next, s.Objtype, last, s.Comment); err != nil {
+	if err := setComment(next, s.Objtype, last, s.Comment); err != nil {
 		return err
 	}
 	_, err := schema.Alter(tx, t, next)
 	return err
 }
 
-func errNoComment(kind pgquery.ObjectType) error {
+func errCommentUnsupported(kind pgquery.ObjectType) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "COMMENT ON %s is not supported", objectName(kind)).
 		With("", "Tables, views, columns, indexes, constraints and sequences can have comments.")
 }
 
-// comment sets the comment of a table, which is a copy still, or of a part of it.
-func comment(t *catalog.Table, kind pgquery.ObjectType, name, text string) error {
+// setComment sets the comment of a table, or of its column, index or constraint. t must be a private copy.
+func setComment(t *catalog.Table, kind pgquery.ObjectType, name, text string) error {
 	switch kind {
 	case pgquery.ObjectType_OBJECT_TABLE, pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW:
 		t.Comment = text

@@ -43,7 +43,7 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 			return nil, err
 		}
 	}
-	if st.within {
+	if st.isSubquery {
 		c.command = "SELECT"
 		q, err = plan.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	} else {
@@ -99,7 +99,7 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 	if err != nil {
 		return err
 	}
-	if c.query, err = optimizeQuery(q, st.now.joins(), st.statistics, args); err != nil {
+	if c.query, err = optimizeQuery(q, st.now.joinOptions(), st.statistics, args); err != nil {
 		return err
 	}
 	if cached {
@@ -110,7 +110,7 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 	if c.change != nil && c.change.Conflict != nil && c.change.Conflict.Update != nil {
 		update := c.change.Conflict.Update.Rows
 		update.Rel = st.now.textStyle().apply(update.Rel)
-		c.update, err = optimizeQuery(update, st.now.joins(), st.statistics, nil)
+		c.update, err = optimizeQuery(update, st.now.joinOptions(), st.statistics, nil)
 	}
 	return err
 }

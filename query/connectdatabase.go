@@ -17,8 +17,9 @@ import (
 // formatDatabases is the cluster format that allows more than one database.
 const formatDatabases = 2
 
-// manyDatabases reports whether the cluster's format allows more than one database.
-func (e *Engine) manyDatabases(ctx context.Context) bool {
+// supportsDatabases reports whether the cluster's format allows more than one database. It waits until the node knows
+// the format, and returns false if ctx ends first.
+func (e *Engine) supportsDatabases(ctx context.Context) bool {
 	s, _ := e.n.View()
 	if s.Format == 0 { // the node has no view of its cluster yet
 		var err error
@@ -36,16 +37,16 @@ func (e *Engine) manyDatabases(ctx context.Context) bool {
 // the session does not prevent the database from being dropped.
 func (e *Engine) Connect(ctx context.Context, c Client, warn func(*sqlstate.Error), end func()) (*Session, error) {
 	s := e.Session()
-	c.Database = shorten(c.Database)
+	c.Database = truncateName(c.Database)
 	s.Client, s.Warn, s.end = c, warn, end
 	if err := s.logIn(ctx); err != nil {
 		return nil, err
 	}
 	if err := s.enterDatabase(ctx); err != nil {
-		e.logins.leave(s.login)
+		e.logins.remove(s.login)
 		return nil, err
 	}
-	e.activities.enter(s)
+	e.activities.add(s)
 	s.db.counters.sessions.Add(1)
 	return s, nil
 }
@@ -64,13 +65,13 @@ func errNoDirectory(err error) error {
 func (s *Session) enterDatabase(ctx context.Context) error {
 	e, c := s.e, &s.Client
 	if c.Database == "" {
-		return s.beginWith(ctx, nil)
+		return s.applyDefaultSettings(ctx, nil)
 	}
 	// The catalog is read in any format: perhaps this node does not know yet that the format was
 	// raised.
 	dir, err := e.directory(ctx)
 	if err == nil {
-		err = ctx.Err() // manyDatabases returns false if ctx ends first
+		err = ctx.Err() // supportsDatabases returns false if ctx ends first
 	}
 	if err != nil {
 		return errNoDirectory(err)
@@ -92,7 +93,7 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 			With("", "The cluster had one database for all names before. CREATE DATABASE makes others; ALTER SYSTEM SET unknown_databases = refused ends this."))
 	default:
 		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist: it is empty, and its first table creates it", c.Database).
-			SuggestName(c.Database, namesOf(dir)))
+			SuggestName(c.Database, databaseNames(dir)))
 	}
 	e.opening.Lock()
 	s.db = e.openDatabase(c.Database, root)
@@ -102,7 +103,7 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 	e.opening.Unlock()
 	err = s.permitConnect(ctx, db)
 	if err == nil {
-		err = s.beginWith(ctx, db)
+		err = s.applyDefaultSettings(ctx, db)
 	}
 	if err != nil {
 		s.disconnect()
@@ -110,9 +111,9 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 	return err
 }
 
-// beginWith applies the settings that sessions of all roles begin with, then those of the session's database, and then those of its
-// role. db is nil if the session has named no database, or one that does not exist.
-func (s *Session) beginWith(ctx context.Context, db *catalog.Database) error {
+// applyDefaultSettings applies the settings that ALTER ROLE ALL has stored, then those of the session's database, and
+// then those of its role. db is nil if the session has named no database, or one that does not exist.
+func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database) error {
 	a, err := s.authority(ctx)
 	if err != nil {
 		return err
@@ -155,24 +156,25 @@ func (s *Session) disconnect() {
 }
 
 func errNoDatabase(name string, dir *catalog.Directory) error {
-	return sqlstate.New(sqlstate.UndefinedDatabase, "database %q does not exist", name).SuggestName(name, namesOf(dir))
+	return sqlstate.New(sqlstate.UndefinedDatabase, "database %q does not exist", name).SuggestName(name, databaseNames(dir))
 }
 
-func namesOf(dir *catalog.Directory) []string { return slices.Collect(maps.Keys(dir.Databases)) }
+func databaseNames(dir *catalog.Directory) []string { return slices.Collect(maps.Keys(dir.Databases)) }
 
-// directory returns the current databases.
+// directory returns the current directory of databases. It creates the directory if the cluster has none and its format
+// allows one.
 func (e *Engine) directory(ctx context.Context) (dir *catalog.Directory, err error) {
 	err = e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		dir, err = e.directoryIn(ctx, tx)
 		return err
 	})
-	if err == nil && dir.Version == 0 && e.manyDatabases(ctx) {
+	if err == nil && dir.Version == 0 && e.supportsDatabases(ctx) {
 		return e.createDirectory(ctx)
 	}
 	return dir, err
 }
 
-// directoryIn returns the databases as a transaction sees them.
+// directoryIn returns the directory of databases as a transaction sees it: from a lease if one covers the transaction.
 func (e *Engine) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Directory, err error) {
 	if l := e.directories.covering(tx); l != nil {
 		return l.of, nil
@@ -193,7 +195,7 @@ func (e *Engine) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Dire
 // createDirectory creates the cluster's directory of databases, which must exist before the first
 // table.
 func (e *Engine) createDirectory(ctx context.Context) (dir *catalog.Directory, err error) {
-	if dir = e.lastDirectory.Load(); dir != nil || !e.manyDatabases(ctx) {
+	if dir = e.lastDirectory.Load(); dir != nil || !e.supportsDatabases(ctx) {
 		return dir, nil
 	}
 	err = e.run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) (err error) {
@@ -220,8 +222,8 @@ func (s *Session) databaseName() string {
 // maxName is the longest name, in bytes.
 const maxName = 63
 
-// shorten truncates a name, as the parser does with names in statements.
-func shorten(name string) string {
+// truncateName truncates a name, as the parser does with names in statements.
+func truncateName(name string) string {
 	if len(name) <= maxName {
 		return name
 	}
@@ -232,7 +234,7 @@ func shorten(name string) string {
 // name unless it is the first one or cannot be read.
 func (e *Engine) GroupName(ctx context.Context, group uint32) string {
 	ofFirst := fmt.Sprintf("group %d", group)
-	if !e.manyDatabases(ctx) {
+	if !e.supportsDatabases(ctx) {
 		return ofFirst
 	}
 	var root *catalog.Root

@@ -26,12 +26,12 @@ type Copy struct {
 	// SourceLine is the line of the client's data in which the next row for Add ends, for errors. 0: the number of the row.
 	SourceLine int
 
-	s     *Session
-	table *catalog.Table
-	into  []int           // by column of the rows: its index in table
-	rest  []defaultColumn // the other columns
-	last  bool            // no other statement follows in its transaction
-	added int             // rows added so far
+	s        *Session
+	table    *catalog.Table
+	into     []int           // by column of the rows: its index in table
+	defaults []defaultColumn // the other columns
+	last     bool            // no other statement follows in its transaction
+	added    int             // rows added so far
 	// rows have not been written yet; bytes is their size.
 	rows       [][]value.Value
 	bytes      int
@@ -49,7 +49,7 @@ type Copy struct {
 
 // A defaultColumn is a column that the rows of a COPY do not have. It gets its default.
 type defaultColumn struct {
-	place int
+	index int
 	value value.Value
 	query *plannedQuery // computes the default of each row; nil: all rows have the same
 }
@@ -72,13 +72,13 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 	}
 	c := &Copy{In: s.IsFrom, s: st.Session, id: rand.Int64()}
 	var err error
-	if c.CopyFormat, err = copyFormat(s.Options, c.In); err != nil {
+	if c.CopyFormat, err = parseCopyFormat(s.Options, c.In); err != nil {
 		return nil, err
 	}
 	if !c.In {
 		return st.copyOut(ctx, s, c)
 	}
-	if st.onlyReads() {
+	if st.isReadOnly() {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute COPY FROM in a read-only transaction")
 	}
 	st.BeginImplicitBlock()
@@ -86,17 +86,17 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 		return nil, err
 	}
 	st.used = true
-	if err := c.open(ctx, st, s); err != nil {
+	if err := c.bindTable(ctx, st, s); err != nil {
 		return nil, err
 	}
 	if c.frozen { // the rows stay if the block fails, so the block must not have deleted others
-		some, err := st.filled(ctx, c.table)
+		some, err := st.tableHasRows(ctx, c.table)
 		if err != nil {
 			return nil, err
 		}
 		c.frozen = !some && c.s.bulkLoadOf(c.table.QualifiedName()) == nil && st.ownSchema == nil
 	}
-	c.beginProgress("COPY FROM", c.table)
+	c.initProgress("COPY FROM", c.table)
 	return &Result{Command: "COPY", Copy: c}, nil
 }
 
@@ -131,12 +131,12 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 		r.Close()
 		return nil, err
 	}
-	c.beginProgress("COPY TO", nil)
+	c.initProgress("COPY TO", nil)
 	return r, nil
 }
 
-func (c *Copy) beginProgress(command string, t *catalog.Table) {
-	c.progress = c.s.progress(t, command)
+func (c *Copy) initProgress(command string, t *catalog.Table) {
+	c.progress = c.s.newProgress(t, command)
 	c.progress.info.Type = "PIPE"
 }
 
@@ -156,8 +156,9 @@ func quotedTable(t *catalog.Table) string { return quoteName(t.SchemaName()) + "
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// open determines the columns of the rows.
-func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) error {
+// bindTable resolves the table and the columns of COPY FROM, checks the INSERT privilege, and prepares defaults and
+// foreign key checks.
+func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt) error {
 	schema, err := st.schemaFor(ctx, st.tx)
 	if err != nil {
 		return err
@@ -168,7 +169,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 	}
 	a, err := st.authority(ctx)
 	if err == nil {
-		err = a.meets(schema, []plan.RequiredPrivilege{needOf(c.table, catalog.MayInsert, c.into)})
+		err = a.requirePrivileges(schema, []plan.RequiredPrivilege{requiredOnColumns(c.table, catalog.MayInsert, c.into)})
 	}
 	if err != nil {
 		return err
@@ -183,21 +184,21 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 				return err
 			}
 		}
-		c.foreign = st.newForeignKeys(st.tx, schema, value.NewTimestamp(st.began.UTC().UnixMicro()))
+		c.foreign = st.foreignKeyChecker(st.tx, schema, value.NewTimestamp(st.began.UTC().UnixMicro()))
 	}
 	for i := range c.table.Columns {
 		col := &c.table.Columns[i]
 		if slices.Contains(c.into, i) || schema.DefaultOf(col) == "" {
 			continue
 		}
-		u := defaultColumn{place: i}
+		u := defaultColumn{index: i}
 		q, err := plan.BindDefault(schema, col)
 		if err == nil {
 			q.Rel = st.now.textStyle().apply(q.Rel)
-			u.query, err = optimizeQuery(q, st.now.joins(), nil, nil)
+			u.query, err = optimizeQuery(q, st.now.joinOptions(), nil, nil)
 		}
 		if err == nil && !plan.Volatile(q.Rel) { // a volatile one is only computed for rows
-			u.value, err = st.singleValue(ctx, u.query)
+			u.value, err = st.evalScalar(ctx, u.query)
 		}
 		if err != nil {
 			return err
@@ -205,7 +206,7 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 		if q.Constant() {
 			u.query = nil
 		}
-		c.rest = append(c.rest, u)
+		c.defaults = append(c.defaults, u)
 	}
 	for _, i := range c.into {
 		c.Columns = append(c.Columns, plan.Output{Name: c.table.Columns[i].Name, Type: c.table.Columns[i].Type})
@@ -213,9 +214,9 @@ func (c *Copy) open(ctx context.Context, st *statement, s *pgquery.CopyStmt) err
 	return c.bindOptions()
 }
 
-// singleValue returns the value of a query that reads no table.
-func (s *Session) singleValue(ctx context.Context, q *plannedQuery) (value.Value, error) {
-	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, s.infoValues(q.Facts), value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
+// evalScalar returns the value of a query that reads no table.
+func (s *Session) evalScalar(ctx context.Context, q *plannedQuery) (value.Value, error) {
+	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, s.factValues(q.Facts), value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -230,27 +231,27 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	for i, place := range c.into {
 		values[place] = row[i]
 	}
-	for _, u := range c.rest {
-		if values[u.place] = u.value; u.query == nil {
+	for _, u := range c.defaults {
+		if values[u.index] = u.value; u.query == nil {
 			continue
 		}
 		var err error
-		if values[u.place], err = c.s.singleValue(ctx, u.query); err != nil {
+		if values[u.index], err = c.s.evalScalar(ctx, u.query); err != nil {
 			return err
 		}
 	}
 	c.rows, c.lines = append(c.rows, values), append(c.lines, cmp.Or(c.SourceLine, c.added))
-	c.bytes += bytesOf(row)
+	c.bytes += rowMemoryBytes(row)
 	if len(c.rows) < rowsPerWrite && c.bytes < copyBytes {
 		return nil
 	}
-	if err := c.beginLoad(ctx); err != nil {
+	if err := c.maybeBeginLoad(ctx); err != nil {
 		return err
 	}
 	return c.write(ctx)
 }
 
-// nextRow returns a row of nulls: one that a loadWriter has encoded, or a new one.
+// nextRow returns a row of nulls. It reuses a row of the previous batch if a loadWriter has encoded that.
 func (c *Copy) nextRow() []value.Value {
 	if n := len(c.rows); n < len(c.encoded) {
 		clear(c.encoded[n])
@@ -259,9 +260,9 @@ func (c *Copy) nextRow() []value.Value {
 	return make([]value.Value, len(c.table.Columns))
 }
 
-// beginLoad starts a load if nothing was written yet. It is called when there is more than one batch of
-// rows.
-func (c *Copy) beginLoad(ctx context.Context) error {
+// maybeBeginLoad switches the COPY to a bulk load if it has written nothing yet and the table allows one, or continues
+// the block's load of the table.
+func (c *Copy) maybeBeginLoad(ctx context.Context) error {
 	if c.wrote || c.frozen || c.s.implicit && !c.last {
 		return nil
 	}
@@ -287,7 +288,7 @@ func (c *Copy) write(ctx context.Context) error {
 // writeRows is write, with errors that name no line.
 func (c *Copy) writeRows(ctx context.Context) error {
 	if !c.wrote && c.load == nil && len(c.s.loaded) > 0 { // a few rows, in a block with loads
-		if err := c.beginLoad(ctx); err != nil {
+		if err := c.maybeBeginLoad(ctx); err != nil {
 			return err
 		}
 	}
@@ -302,7 +303,7 @@ func (c *Copy) writeRows(ctx context.Context) error {
 	id := c.id
 	c.rows, c.bytes, c.id = nil, 0, id+int64(len(rows))
 	if c.load != nil {
-		return c.encode(c.load.rows, rows, id)
+		return c.sendToLoadWriter(c.load.rows, rows, id)
 	}
 	if !c.frozen {
 		if err := catalog.HoldTableVersion(c.s.tx, c.table); err != nil { // before the transaction has a later timestamp
@@ -314,23 +315,24 @@ func (c *Copy) writeRows(ctx context.Context) error {
 		if rows, err = c.fireBefore(ctx, rows); err != nil {
 			return err
 		}
-		err := c.s.e.putAll(ctx, c.s.tx, c.table, rows, true, id, nil)
+		err := c.s.e.putRows(ctx, c.s.tx, c.table, rows, true, id, nil)
 		if err == nil {
 			err = c.fireAfter(ctx, rows)
 		}
 		for i := 0; err == nil && c.foreign != nil && i < len(rows); i++ {
-			err = c.foreign.add(ctx, c.table, nil, rows[i])
+			err = c.foreign.addRow(ctx, c.table, nil, rows[i])
 		}
 		return err
 	}
 	if c.frozenRows == nil {
-		c.frozenRows = c.s.loadWriter(ctx, "COPY "+c.table.Name, c.table, loadTarget{current: c.frozenTable, visible: true})
+		c.frozenRows = c.s.newLoadWriter(ctx, "COPY "+c.table.Name, c.table, loadTarget{current: c.frozenTable, visible: true})
 	}
-	return c.encode(c.frozenRows, rows, id)
+	return c.sendToLoadWriter(c.frozenRows, rows, id)
 }
 
-// encode passes rows to a loadWriter. id is the hidden row id of the first.
-func (c *Copy) encode(to *loadWriter, rows [][]value.Value, id int64) error {
+// sendToLoadWriter gives rows their hidden row IDs, starting at id, passes them to a loadWriter, and keeps their memory
+// for reuse.
+func (c *Copy) sendToLoadWriter(to *loadWriter, rows [][]value.Value, id int64) error {
 	numberRows(c.table, rows, id)
 	c.encoded, c.rows = rows, rows[:0]
 	return to.write(rows)
@@ -368,7 +370,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.publish(ctx)
 	}
 	if err == nil {
-		err = c.close(ctx)
+		err = c.abortLoad(ctx)
 	}
 	if err == nil && c.last {
 		err = c.s.EndImplicitBlock(ctx)
@@ -382,7 +384,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 // publish makes the rows of a load visible: at once, or with the COMMIT of the block.
 func (c *Copy) publish(ctx context.Context) error {
 	if c.s.implicit || c.s.tx == nil {
-		c.load.reads = c.s.reader()
+		c.load.reads = c.s.readingTx()
 		return c.load.publish(ctx)
 	}
 	if err := c.load.rows.finish(); err != nil {
@@ -398,10 +400,11 @@ func (c *Copy) publish(ctx context.Context) error {
 // Close ends a COPY, and waits for writes in flight. The caller must call it even if Done has failed.
 func (c *Copy) Close() error {
 	c.s.e.running.remove(c.progress)
-	return c.close(context.Background())
+	return c.abortLoad(context.Background())
 }
 
-func (c *Copy) close(ctx context.Context) error {
+// abortLoad discards the bulk load or stops the writer of COPY WITH (FREEZE), unless it has finished.
+func (c *Copy) abortLoad(ctx context.Context) error {
 	switch {
 	case c.load != nil:
 		return c.load.abandon(ctx)

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// FailAt returns err with its position in the client's data, such as "line 3, column a".
+// FailAt adds to err the position in the client's data at which it occurred, such as "line 3, column a".
 func (c *Copy) FailAt(place string, err error) error {
 	var known *sqlstate.Error
 	if errors.As(err, &known) && known.Context == "" {
@@ -27,12 +27,12 @@ func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) err
 	}
 	found := -1
 	for i, values := range rows {
-		if known.Code == sqlstate.UniqueViolation && hasKey(c.table, values, known) {
+		if known.Code == sqlstate.UniqueViolation && hasDuplicateKey(c.table, values, known) {
 			isSecond := found >= 0
 			if found = i; isSecond { // of two rows with a key, the later one is the duplicate
 				break
 			}
-		} else if known.Code != sqlstate.UniqueViolation && known.Detail == failingRow(c.table, values) {
+		} else if known.Code != sqlstate.UniqueViolation && known.Detail == failingRowDetail(c.table, values) {
 			found = i
 			break
 		}
@@ -43,8 +43,9 @@ func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) err
 	return c.FailAt("line "+strconv.Itoa(lines[found]), err)
 }
 
-// hasKey reports whether a row has the key that the error of a duplicate names. It knows no keys of expressions or partial indexes.
-func hasKey(t *catalog.Table, values []value.Value, duplicate *sqlstate.Error) bool {
+// hasDuplicateKey reports whether a row has the key that a unique violation names. It returns false for expression and
+// partial indexes.
+func hasDuplicateKey(t *catalog.Table, values []value.Value, duplicate *sqlstate.Error) bool {
 	columns := t.Key
 	if duplicate.Constraint != t.KeyName() {
 		columns = nil
@@ -54,5 +55,5 @@ func hasKey(t *catalog.Table, values []value.Value, duplicate *sqlstate.Error) b
 			}
 		}
 	}
-	return columns != nil && duplicate.Detail == existingKey(t.Text(columns, values))
+	return columns != nil && duplicate.Detail == duplicateKeyDetail(t.Text(columns, values))
 }

@@ -33,8 +33,8 @@ type CopyFormat struct {
 // copyOptions are the options of a COPY as text, by name.
 type copyOptions map[string]string
 
-// copyFormat reads the options of a COPY.
-func copyFormat(list []*pgquery.Node, in bool) (f CopyFormat, err error) {
+// parseCopyFormat reads the options of a COPY.
+func parseCopyFormat(list []*pgquery.Node, in bool) (f CopyFormat, err error) {
 	o, err := f.readOptions(list)
 	if err != nil {
 		return f, err

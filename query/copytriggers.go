@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// fireBefore runs the triggers before the rows of a COPY, and returns the rows that they leave.
+// fireBefore runs the BEFORE triggers of a COPY, and returns the completed rows that they have not suppressed.
 func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.Value, error) {
 	if len(c.table.Triggers) == 0 {
 		return rows, nil
@@ -22,7 +22,7 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 	if len(list) == 0 {
 		return rows, c.completeRows(ctx, rows)
 	}
-	calls, err := c.statement().newProcedureCalls(ctx, c.s.tx, c.s.began)
+	calls, err := c.newStatement().newProcedureCalls(ctx, c.s.tx, c.s.began)
 	if err != nil {
 		return nil, err
 	}
@@ -40,13 +40,13 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 	return kept, c.completeRows(ctx, kept)
 }
 
-// fireAfter runs the triggers after rows that were written.
+// fireAfter runs the AFTER row triggers for rows that were written.
 func (c *Copy) fireAfter(ctx context.Context, rows [][]value.Value) error {
 	list := c.table.TriggersFor(catalog.Insert, false, true, nil)
 	if len(list) == 0 {
 		return nil
 	}
-	calls, err := c.statement().newProcedureCalls(ctx, c.s.tx, c.s.began)
+	calls, err := c.newStatement().newProcedureCalls(ctx, c.s.tx, c.s.began)
 	for _, row := range rows {
 		for i := 0; err == nil && i < len(list); i++ {
 			_, err = calls.runTrigger(ctx, c.table, list[i], catalog.Insert, changedRow{after: row})
@@ -55,8 +55,9 @@ func (c *Copy) fireAfter(ctx context.Context, rows [][]value.Value) error {
 	return err
 }
 
+// fireForStatement runs the statement-level BEFORE or AFTER triggers of a COPY.
 func (c *Copy) fireForStatement(ctx context.Context, before bool) error {
-	return c.statement().fireForStatement(ctx, c.s.tx, c.table, catalog.Insert, nil, before, c.s.began)
+	return c.newStatement().fireForStatement(ctx, c.s.tx, c.table, catalog.Insert, nil, before, c.s.began)
 }
 
-func (c *Copy) statement() *statement { return &statement{Session: c.s, scan: &c.s.scan} }
+func (c *Copy) newStatement() *statement { return &statement{Session: c.s, scan: &c.s.scan} }

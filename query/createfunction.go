@@ -19,7 +19,7 @@ import (
 // createFunctionIn runs CREATE FUNCTION.
 func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateFunctionStmt()
-	st.skipped = nil
+	st.notices = nil
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return errBeforeUpgrade("functions are", "")
 	}
@@ -34,9 +34,9 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	case old != nil && (old.Result != f.Result || old.Returns != f.Returns):
 		return sqlstate.New(sqlstate.InvalidFunction, "cannot change return type of existing function").
 			With("", "Use DROP FUNCTION "+f.Name+"("+f.Signature()+") first.")
-	case old != nil && !old.ComputesAs(f) && storedCaller(schema, old) != "":
+	case old != nil && !old.ComputesAs(f) && describeStoredCaller(schema, old) != "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
-			With(storedCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
+			With(describeStoredCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
 	case old != nil:
 		f.Access = old.Access
 	default:
@@ -57,7 +57,7 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 // dropFunctions runs DROP FUNCTION.
 func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
 	for _, n := range d.Objects {
-		f, err := st.ownFunction(schema, n.GetObjectWithArgs())
+		f, err := st.findOwnedFunction(schema, n.GetObjectWithArgs())
 		if d.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedFunction {
 			_, name := parse.QualifiedName(n.GetObjectWithArgs().Objname)
 			st.noticeSkipped("function %s() does not exist", name)
@@ -73,8 +73,8 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 	return nil
 }
 
-// ownFunction finds a function that a statement names, which must belong to the session's role.
-func (st *statement) ownFunction(schema *catalog.Schema, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
+// findOwnedFunction finds a function that a statement names, which must belong to the session's role.
+func (st *statement) findOwnedFunction(schema *catalog.Schema, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
 	namespace, name := parse.QualifiedName(of.Objname)
 	list := schema.FunctionsNamed(namespace, name)
 	if !of.ArgsUnspecified {
@@ -92,7 +92,7 @@ func (st *statement) ownFunction(schema *catalog.Schema, of *pgquery.ObjectWithA
 	case len(list) > 1:
 		return nil, sqlstate.New(sqlstate.AmbiguousFunction, "function name %q is not unique", name).With("", "Specify the argument list to select the function unambiguously.")
 	}
-	if a := st.acts; a != nil && !a.owns(list[0].Access.OwnerID()) {
+	if a := st.cachedAuthority; a != nil && !a.owns(list[0].Access.OwnerID()) {
 		return nil, denied("must be owner of function %s", name)
 	}
 	return list[0], nil
@@ -101,8 +101,8 @@ func (st *statement) ownFunction(schema *catalog.Schema, of *pgquery.ObjectWithA
 // changeFunctionOwnerIn runs ALTER FUNCTION ... OWNER TO.
 func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterOwnerStmt()
-	st.skipped = nil
-	f, err := st.ownFunction(schema, s.Object.GetObjectWithArgs())
+	st.notices = nil
+	f, err := st.findOwnedFunction(schema, s.Object.GetObjectWithArgs())
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, sche
 // dropFunction drops a function, with CASCADE also its triggers.
 func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, cascade bool) (*catalog.Schema, error) {
 	what := describeFunction(f)
-	if caller := storedCaller(schema, f); caller != "" { // which CASCADE does not drop
+	if caller := describeStoredCaller(schema, f); caller != "" { // which CASCADE does not drop
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).With(caller+" depends on "+what, "")
 	}
 	var lines []string
@@ -154,8 +154,8 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 	return schema.DropFunction(tx, f)
 }
 
-// storedCaller describes a table or a domain whose constraints, indexes or generated columns call a function. It is empty if there is none.
-func storedCaller(schema *catalog.Schema, f *catalog.Function) string {
+// describeStoredCaller describes a table or a domain whose constraints, indexes or generated columns call a function. It is empty if there is none.
+func describeStoredCaller(schema *catalog.Schema, f *catalog.Function) string {
 	for _, t := range schema.AllTypes() {
 		if schema.DomainDependencies(t).HasFunction(f) {
 			return "type " + t.Name
@@ -199,7 +199,7 @@ func usesFunction(t *catalog.Table, f *catalog.Function) (uses bool) {
 // createTriggerIn runs CREATE TRIGGER.
 func (st *statement) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateTrigStmt()
-	st.skipped = nil
+	st.notices = nil
 	t, g, err := plan.BindTrigger(schema, st.sql, s)
 	if err != nil {
 		return err
@@ -262,6 +262,7 @@ func functionsOf(schema *catalog.Schema, in []*catalog.Namespace) (list []*catal
 	return list
 }
 
+// functionObject returns a function as an object of privileges.
 func functionObject(f *catalog.Function) object {
 	return object{kind: catalog.FunctionObject, name: f.Name, access: f.Access}
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// createTableAsOf returns the CREATE TABLE AS that a statement is. SELECT INTO is one too. It returns nil for others.
+// createTableAsOf returns a statement as CREATE TABLE AS, into which it converts SELECT INTO. It returns nil for other
+// statements.
 func createTableAsOf(n *pgquery.Node) *pgquery.CreateTableAsStmt {
 	if s := n.GetSelectStmt(); s != nil && s.IntoClause != nil {
 		query := &pgquery.SelectStmt{
@@ -28,13 +29,13 @@ func createTableAsOf(n *pgquery.Node) *pgquery.CreateTableAsStmt {
 // createTableAs creates a table and fills it with the rows of a query, in the transaction of the block. It returns the
 // number of rows.
 func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, s *pgquery.CreateTableAsStmt) (rows int, err error) {
-	if st.skipped = nil; s.IfNotExists && schema.IsNameTaken(plan.NewRelationName(schema, s.Into.Rel)) {
+	if st.notices = nil; s.IfNotExists && schema.IsNameTaken(plan.NewRelationName(schema, s.Into.Rel)) {
 		st.noticeSkipped("relation %q already exists", s.Into.Rel.Relname)
 		return 0, nil
 	}
 	t, fill, err := plan.BindCreateAs(schema, st.sql, s, st.knownTypes())
 	if err == nil {
-		err = st.e.checkKinds(t.Columns)
+		err = st.e.requireColumnFormat(t.Columns)
 	}
 	if err != nil {
 		return 0, err
@@ -48,7 +49,7 @@ func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, 
 	if t, _, err = schema.Create(st.tx, t, catalog.Hash, st.bucketsOfTable(), t.Key); err != nil {
 		return 0, err
 	}
-	if err := st.e.splitIntoBuckets(ctx, t.Group, st.e.o.Buckets > 0); err != nil {
+	if err := st.e.createGroupShards(ctx, t.Group, st.e.o.Buckets > 0); err != nil {
 		return 0, err
 	}
 	st.ownSchema.schema = nil

@@ -25,6 +25,7 @@ type typeStatement struct {
 	domain  bool // the statement says DOMAIN
 }
 
+// typeStatementOf classifies a statement about an enum or a domain. It returns the zero value for other statements.
 func typeStatementOf(n *pgquery.Node) typeStatement {
 	alters := func(kind pgquery.ObjectType, object *pgquery.Node) typeStatement {
 		switch kind {
@@ -61,11 +62,11 @@ func typeStatementOf(n *pgquery.Node) typeStatement {
 // changeTypeIn runs a typeStatement.
 func (st *statement) changeTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := typeStatementOf(st.node)
-	st.skipped = nil
+	st.notices = nil
 	if s.creates {
 		return st.createTypeIn(tx, schema, s)
 	}
-	old, err := st.ownType(schema, s.names, s.domain, false)
+	old, err := st.findOwnedType(schema, s.names, s.domain, false)
 	if err != nil {
 		return err
 	}
@@ -124,6 +125,7 @@ const (
 	_             = uint(catalog.OIDsPerObject - 2 - maxLabels) // does not compile if there are too few
 )
 
+// checkNewLabel returns an error if a label is too long or a duplicate, or if the enum has maxLabels already.
 func checkNewLabel(t *catalog.Type, label string) error {
 	switch {
 	case len(label) > maxLabelBytes:
@@ -136,8 +138,8 @@ func checkNewLabel(t *catalog.Type, label string) error {
 	return nil
 }
 
-// ownType finds a type that a statement names. It must belong to the session's role; to drop it, its schema may instead.
-func (st *statement) ownType(schema *catalog.Schema, names []*pgquery.Node, domain, drops bool) (*catalog.Type, error) {
+// findOwnedType finds a type that a statement names. It must belong to the session's role; to drop it, its schema may instead.
+func (st *statement) findOwnedType(schema *catalog.Schema, names []*pgquery.Node, domain, drops bool) (*catalog.Type, error) {
 	namespace, name := parse.QualifiedName(names)
 	t := schema.FindType(namespace, name)
 	switch {
@@ -150,12 +152,13 @@ func (st *statement) ownType(schema *catalog.Schema, names []*pgquery.Node, doma
 	case domain && t.Domain == nil:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name)
 	}
-	if a := st.acts; a != nil && !a.owns(t.Access.OwnerID()) && !(drops && a.owns(schema.Namespace(t.SchemaName()).EffectiveAccess().OwnerID())) {
+	if a := st.cachedAuthority; a != nil && !a.owns(t.Access.OwnerID()) && !(drops && a.owns(schema.Namespace(t.SchemaName()).EffectiveAccess().OwnerID())) {
 		return nil, denied("must be owner of type %s", name)
 	}
 	return t, nil
 }
 
+// typeObject returns a type as an object of privileges.
 func typeObject(t *catalog.Type) object {
 	return object{kind: catalog.TypeObject, name: t.Name, access: t.Access}
 }

@@ -17,14 +17,14 @@ import (
 
 // A cursor has the rows of a query, as they were at DECLARE. The client fetches them in parts.
 type cursor struct {
-	sql     string // the DECLARE statement
-	since   time.Time
-	hold    bool // WITH HOLD: it survives the commit
-	stays   bool // its transaction has committed
-	columns []plan.Output
-	rows    *exec.RowSpool
-	at      int64 // rows taken so far
-	number  int   // sequence number in the session
+	sql       string // the DECLARE statement
+	since     time.Time
+	hold      bool // WITH HOLD: it survives the commit
+	committed bool // its transaction has committed
+	columns   []plan.Output
+	rows      *exec.RowSpool
+	at        int64 // rows taken so far
+	number    int   // sequence number in the session
 }
 
 // The options of DECLARE, as the parser numbers them.
@@ -40,14 +40,14 @@ func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery
 	case n.GetDeclareCursorStmt() != nil:
 		return &Result{Command: "DECLARE CURSOR"}, s.declare(ctx, st, n.GetDeclareCursorStmt())
 	case n.GetFetchStmt() != nil:
-		return s.fetch(st.as, n.GetFetchStmt())
+		return s.fetch(st.preparedStmt, n.GetFetchStmt())
 	case n.GetClosePortalStmt() != nil:
 		name := n.GetClosePortalStmt().Portalname
 		if name == "" {
 			s.closeCursors(func(*cursor) bool { return true })
 			return &Result{Command: "CLOSE CURSOR ALL"}, nil
 		}
-		c, err := s.cursor(name)
+		c, err := s.findCursor(name)
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +57,7 @@ func (s *Session) cursorStatement(ctx context.Context, st *statement, n *pgquery
 	return nil, nil
 }
 
-func (s *Session) cursor(name string) (*cursor, error) {
+func (s *Session) findCursor(name string) (*cursor, error) {
 	if c := s.open[name]; c != nil {
 		return c, nil
 	}
@@ -111,7 +111,7 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		s.open = map[string]*cursor{}
 	}
 	s.declared++
-	c.stays, c.number = s.tx == nil, s.declared
+	c.committed, c.number = s.tx == nil, s.declared
 	s.open[d.Portalname] = c
 	return nil
 }
@@ -119,9 +119,9 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 // fetch runs FETCH and MOVE, which can only move forward. as is the prepared statement, or nil: since
 // it was prepared, the name may have been given to another cursor.
 func (s *Session) fetch(as *Prepared, f *pgquery.FetchStmt) (*Result, error) {
-	c, err := s.cursor(f.Portalname)
+	c, err := s.findCursor(f.Portalname)
 	if err == nil && !f.Ismove {
-		err = as.returns(c.columns)
+		err = as.checkResultColumns(c.columns)
 	}
 	if err != nil {
 		return nil, err
@@ -138,11 +138,11 @@ func (s *Session) fetch(as *Prepared, f *pgquery.FetchStmt) (*Result, error) {
 	if skip < 0 || n <= 0 {
 		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cursor can only scan forward")
 	}
-	if _, err := c.pass(skip); err != nil {
+	if _, err := c.skip(skip); err != nil {
 		return nil, err
 	}
 	if f.Ismove {
-		passed, err := c.pass(n)
+		passed, err := c.skip(n)
 		return &Result{Command: "MOVE", Changed: passed}, err
 	}
 	r := &Result{Command: "FETCH", Columns: c.columns}
@@ -175,8 +175,8 @@ func (c *cursor) fetch(n int64) ([][]value.Value, error) {
 	return rows, err
 }
 
-// pass skips the next n rows, and returns how many there were.
-func (c *cursor) pass(n int64) (passed int, err error) {
+// skip skips the next n rows, and returns how many there were.
+func (c *cursor) skip(n int64) (passed int, err error) {
 	for n > 0 {
 		rows, err := c.fetch(min(n, rowsPerFetch))
 		if err != nil || len(rows) == 0 {
@@ -197,10 +197,10 @@ func (s *Session) closeCursors(some func(*cursor) bool) {
 	}
 }
 
-// keepHeldCursors keeps the cursors WITH HOLD after the end of their transaction.
+// keepHeldCursors marks the cursors WITH HOLD as committed, so that the end of their transaction does not close them.
 func (s *Session) keepHeldCursors() {
 	for _, c := range s.open {
-		c.stays = c.stays || c.hold
+		c.committed = c.committed || c.hold
 	}
 }
 

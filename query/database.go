@@ -118,8 +118,8 @@ func (d *database) schemaOfVersion(version uint64) *catalog.Schema {
 	return nil
 }
 
-// renew begins a lease of the schema that a transaction sees.
-func (d *database) renew(ctx context.Context, tx *txn.Tx, s *catalog.Schema) error {
+// renewLease begins a lease of the schema that a transaction sees.
+func (d *database) renewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema) error {
 	root := d.root.Load()
 	if root == nil || s == d.none {
 		return nil
@@ -127,10 +127,11 @@ func (d *database) renew(ctx context.Context, tx *txn.Tx, s *catalog.Schema) err
 	return d.leases.renew(ctx, d.e, tx, root, s)
 }
 
-// maxIdle is how many databases without sessions an engine keeps.
-const maxIdle = 64
+// maxIdleDatabases is how many databases without sessions an engine keeps.
+const maxIdleDatabases = 64
 
-// openDatabase returns the database with an ID, or one with a name that does not exist yet.
+// openDatabase returns the engine's state for a database, and creates it if there is none. root is nil for a database
+// that does not exist yet, which is found by name. The caller holds e.opening.
 func (e *Engine) openDatabase(name string, root *catalog.Root) *database {
 	if root == catalog.First {
 		return e.first
@@ -151,15 +152,15 @@ func (e *Engine) openDatabase(name string, root *catalog.Root) *database {
 			idle++
 		}
 	}
-	if idle > maxIdle {
-		e.forgetIdle()
+	if idle > maxIdleDatabases {
+		e.evictIdleDatabases()
 	}
 	d := newDatabase(e, name, root)
 	e.databases = append(e.databases, d)
 	return d
 }
 
-// databaseOf returns the state of a database, and does not store a new one.
+// databaseOf returns the engine's state for a database, or a temporary one if the database is not open.
 func (e *Engine) databaseOf(root *catalog.Root) *database {
 	if root == catalog.First {
 		return e.first
@@ -176,15 +177,15 @@ func (e *Engine) databaseOf(root *catalog.Root) *database {
 
 func newDatabase(e *Engine, name string, root *catalog.Root) *database {
 	d := &database{e: e, name: name, none: &catalog.Schema{Tables: map[string]*catalog.Table{}, Next: 1}, users: map[*Session]func(){}}
-	d.archive = &archive.Server{Node: e.n, Client: e.c, Cover: e.createShards, Catalog: (*tables)(d)}
+	d.archive = &archive.Server{Node: e.n, Client: e.c, Cover: e.createShards, Catalog: (*archiveCatalog)(d)}
 	if root != nil {
 		d.root.Store(root)
 	}
 	return d
 }
 
-// forgetIdle removes databases without sessions, beyond maxIdle.
-func (e *Engine) forgetIdle() {
+// evictIdleDatabases discards the state of all databases without sessions, and gives up their schema leases.
+func (e *Engine) evictIdleDatabases() {
 	kept := e.databases[:0]
 	for _, d := range e.databases {
 		if len(d.users) > 0 {

@@ -39,9 +39,9 @@ func databaseCommand(n *pgquery.Node) string {
 	return ""
 }
 
-// defineDatabase runs CREATE, DROP and ALTER DATABASE, and ALTER SYSTEM.
-func (st *statement) defineDatabase(ctx context.Context, command string) error {
-	if !st.e.manyDatabases(ctx) {
+// runDatabaseCommand runs CREATE, DROP and ALTER DATABASE, GRANT and REVOKE on databases, and ALTER SYSTEM.
+func (st *statement) runDatabaseCommand(ctx context.Context, command string) error {
+	if !st.e.supportsDatabases(ctx) {
 		return errBeforeUpgrade(command+" is", "All names of databases are the same one until then.")
 	}
 	if _, err := st.e.createDirectory(ctx); err != nil {
@@ -50,7 +50,7 @@ func (st *statement) defineDatabase(ctx context.Context, command string) error {
 	if err := st.permitDatabase(ctx); err != nil {
 		return err
 	}
-	st.skipped = nil
+	st.notices = nil
 	switch n := st.node; {
 	case n.GetCreatedbStmt() != nil:
 		return st.createDatabase(ctx, n.GetCreatedbStmt())
@@ -74,9 +74,9 @@ func (st *statement) defineDatabase(ctx context.Context, command string) error {
 		s := n.GetAlterDatabaseStmt()
 		return st.alterDatabase(ctx, s.Dbname, func(db *catalog.Database) error { return st.setDatabaseOptions(nil, db, s.Options) })
 	case n.GetAlterDatabaseSetStmt() != nil:
-		return st.setInDatabase(ctx, n.GetAlterDatabaseSetStmt().Dbname, n.GetAlterDatabaseSetStmt().Setstmt)
+		return st.setDatabaseDefaults(ctx, n.GetAlterDatabaseSetStmt().Dbname, n.GetAlterDatabaseSetStmt().Setstmt)
 	case n.GetAlterRoleSetStmt() != nil:
-		return st.setInDatabase(ctx, n.GetAlterRoleSetStmt().Database, n.GetAlterRoleSetStmt().Setstmt)
+		return st.setDatabaseDefaults(ctx, n.GetAlterRoleSetStmt().Database, n.GetAlterRoleSetStmt().Setstmt)
 	}
 	return st.alterSystem(ctx, st.node.GetAlterSystemStmt().Setstmt)
 }
@@ -130,7 +130,7 @@ func (st *statement) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt
 		}
 	}
 	return st.e.changeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
-		st.skipped = nil
+		st.notices = nil
 		if first := dir.First(); dir.Unknown == catalog.UnknownShared && dir.Databases[s.Dbname] == nil {
 			// Clients that connect by this name would find an empty database instead of their tables.
 			return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot create database %q while its name leads to database %q, as unknown ones do in this cluster", s.Dbname, first.Name).
@@ -157,9 +157,9 @@ func errDatabaseExists(name string) error {
 	return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", name)
 }
 
-// createOwnDatabase creates the session's database if it does not exist. It is called before the first table
+// ensureSessionDatabase creates the session's database if it does not exist. It is called before the first table
 // is created.
-func (st *statement) createOwnDatabase(ctx context.Context) error {
+func (st *statement) ensureSessionDatabase(ctx context.Context) error {
 	if st.db.root.Load() != nil {
 		return nil
 	}
@@ -203,7 +203,7 @@ func (st *statement) dropDatabase(ctx context.Context, s *pgquery.DropdbStmt) er
 		return nil
 	case db == nil:
 		return errNoDatabase(s.Dbname, dir)
-	case st.isIn(db):
+	case st.isInDatabase(db):
 		return sqlstate.New(sqlstate.ObjectInUse, "cannot drop the currently open database")
 	case db.ID == 0:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot drop database %q, which is the first one of the cluster", db.Name).
@@ -237,8 +237,8 @@ func (st *statement) withClosedDatabase(ctx context.Context, db *catalog.Databas
 	return err
 }
 
-// isIn reports whether the session's database is db.
-func (s *Session) isIn(db *catalog.Database) bool {
+// isInDatabase reports whether the session's database is db.
+func (s *Session) isInDatabase(db *catalog.Database) bool {
 	root := s.db.root.Load()
 	return root != nil && root.ID() == db.ID
 }
@@ -264,7 +264,7 @@ func (st *statement) renameDatabase(ctx context.Context, s *pgquery.RenameStmt) 
 	switch {
 	case db == nil || db.ID == 0: // sessions without a database name are in the first one, and stay there
 		return st.e.changeDirectory(ctx, rename)
-	case st.isIn(db):
+	case st.isInDatabase(db):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "current database cannot be renamed")
 	}
 	return st.withClosedDatabase(ctx, db, dropSubject, func(c *catalog.LeaseBarrier) error {
@@ -293,16 +293,16 @@ func (st *statement) alterDatabase(ctx context.Context, name string, fn func(db 
 	})
 }
 
-// setInDatabase changes the settings that sessions in a database begin with.
-func (st *statement) setInDatabase(ctx context.Context, name string, set *pgquery.VariableSetStmt) error {
+// setDatabaseDefaults changes the settings that sessions in a database begin with.
+func (st *statement) setDatabaseDefaults(ctx context.Context, name string, set *pgquery.VariableSetStmt) error {
 	return st.alterDatabase(ctx, name, func(db *catalog.Database) (err error) {
 		db.Settings, err = st.changedDefaults(db.Settings, set)
 		return err
 	})
 }
 
-// changedDefaults runs ALTER DATABASE and ALTER ROLE ... SET and RESET on the settings with which sessions begin. It
-// returns a copy.
+// changedDefaults returns a copy of the default settings of a database or a role, with a SET or RESET of ALTER DATABASE
+// or ALTER ROLE applied.
 func (s *Session) changedDefaults(defaults map[string]string, set *pgquery.VariableSetStmt) (map[string]string, error) {
 	if set.Kind == pgquery.VariableSetKind_VAR_RESET_ALL {
 		return nil, nil
@@ -339,8 +339,8 @@ func (st *statement) alterSystem(ctx context.Context, s *pgquery.VariableSetStmt
 	answer := catalog.UnknownCreated
 	if s.Kind == pgquery.VariableSetKind_VAR_SET_VALUE && len(s.Args) == 1 {
 		var ok bool
-		if answer, ok = catalog.ParseUnknown(wordOf(s.Args[0])); !ok {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", unknownDatabases, wordOf(s.Args[0])).
+		if answer, ok = catalog.ParseUnknown(setValueText(s.Args[0])); !ok {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", unknownDatabases, setValueText(s.Args[0])).
 				With("", "Available values: created, refused, shared.")
 		}
 	}
@@ -402,7 +402,7 @@ func (st *statement) setDatabaseOption(dir *catalog.Directory, db *catalog.Datab
 			return nil
 		}
 		if dir != nil && dir.Databases[text] == nil {
-			return sqlstate.New(sqlstate.UndefinedDatabase, "template database %q does not exist", text).SuggestName(text, namesOf(dir))
+			return sqlstate.New(sqlstate.UndefinedDatabase, "template database %q does not exist", text).SuggestName(text, databaseNames(dir))
 		}
 		return sqlstate.New(sqlstate.FeatureNotSupported, "copying database %q is not supported", text).
 			With("", "Use pg_dump or phantom backup to fill a new database.")
@@ -412,14 +412,14 @@ func (st *statement) setDatabaseOption(dir *catalog.Directory, db *catalog.Datab
 		}
 	case "lc_collate", "lc_ctype", "locale", "icu_locale":
 		if !slices.Contains(byteOrderLocales, lower) {
-			st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "%s is C instead of %q: texts are ordered by their bytes", name, text))
+			st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "%s is C instead of %q: texts are ordered by their bytes", name, text))
 		}
 	case "tablespace":
 		if lower != "pg_default" {
 			return sqlstate.New(sqlstate.UndefinedObject, "tablespace %q does not exist", text)
 		}
 	case "connection_limit", "allow_connections", "is_template":
-		if on, ok := truthOf(text); ok {
+		if on, ok := parseOnOff(text); ok {
 			text = on
 		}
 		if usual := map[string]string{"connection_limit": "-1", "allow_connections": "on", "is_template": "off"}[name]; text != usual {

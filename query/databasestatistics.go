@@ -61,8 +61,9 @@ func (c *databaseCounters) addChange(t *catalog.Table, command string, rows int)
 	}
 }
 
-// addEnd counts the end of a transaction, by the statement that has ended it.
-func (c *databaseCounters) addEnd(r *Result, err error) {
+// countTransactionEnd counts a commit or a rollback, and a deadlock, from the outcome of the statement that has ended a
+// transaction.
+func (c *databaseCounters) countTransactionEnd(r *Result, err error) {
 	switch {
 	case err == nil && (r == nil || r.Command != "ROLLBACK"):
 		c.commits.Add(1)
@@ -102,7 +103,7 @@ func (c *databaseCounters) clear() {
 func (s *Session) databaseStatisticRows() [][]value.Value {
 	connected := map[string]int{}
 	for _, a := range s.e.activities.list() {
-		connected[s.shownDatabase(a.client.Database)]++
+		connected[s.databaseNameOrDefault(a.client.Database)]++
 	}
 	var list []map[string]any
 	for _, db := range s.databases() {
@@ -113,7 +114,7 @@ func (s *Session) databaseStatisticRows() [][]value.Value {
 			r["tup_inserted"], r["tup_updated"], r["tup_deleted"] = c.inserted.Load(), c.updated.Load(), c.deleted.Load()
 			r["deadlocks"], r["sessions"] = c.deadlocks.Load(), c.sessions.Load()
 			if since := c.since.Load(); since != 0 {
-				r["stats_reset"] = moment(time.UnixMicro(since))
+				r["stats_reset"] = timestampOrNull(time.UnixMicro(since))
 			}
 		}
 		list = append(list, r)
@@ -144,11 +145,12 @@ func (s *Session) tableStatisticRows() [][]value.Value {
 	return system.RowsOf("pg_stat_user_tables", list)
 }
 
+// sortedTables returns the tables and views of a schema in the order of their IDs.
 func sortedTables(s *catalog.Schema) []*catalog.Table {
 	return slices.SortedFunc(maps.Values(s.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// statisticRows returns the rows of a relation that shows what the node does.
+// statisticRows returns the rows of a pg_stat_* relation or of pg_locks.
 func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 	switch f {
 	case system.Activity:
@@ -165,12 +167,12 @@ func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 	return s.lockRows()
 }
 
-// lockPatience bounds the read of pg_locks.
-const lockPatience = 5 * time.Second
+// lockRowsTimeout bounds the read of pg_locks.
+const lockRowsTimeout = 5 * time.Second
 
 // lockRows returns the rows of pg_locks: the advisory locks of the session's database, on all nodes.
 func (s *Session) lockRows() [][]value.Value {
-	ctx, cancel := context.WithTimeout(context.Background(), lockPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), lockRowsTimeout)
 	defer cancel()
 	prefix := catalog.AdvisoryLocks(s.advisoryDatabase())
 	var rows []txn.Row

@@ -15,8 +15,9 @@ var dateOrders = map[string]string{
 	"mdy": "MDY", "us": "MDY", "noneuropean": "MDY", "noneuro": "MDY", "dmy": "DMY", "european": "DMY", "euro": "DMY", "ymd": "YMD",
 }
 
-// dateStyle accepts ISO, an order, or both. Without an order, the session keeps its own: see Session.changeSetting.
-func dateStyle(text string) (string, bool) {
+// parseDateStyle validates and normalizes a value of DateStyle: ISO, an order, or both. Without an order, the session
+// keeps its own: see Session.changeSetting.
+func parseDateStyle(text string) (string, bool) {
 	order := ""
 	for word := range strings.SplitSeq(strings.ToLower(text), ",") {
 		word = strings.Trim(word, " '\"")

@@ -24,7 +24,7 @@ func (st *statement) schemaCommand() string {
 	if command := typeStatementOf(st.node).command; command != "" {
 		return command
 	}
-	if _, ok := schemaName(st.node); ok && st.node.GetCommentStmt() == nil {
+	if _, ok := alteredSchemaName(st.node); ok && st.node.GetCommentStmt() == nil {
 		return "ALTER SCHEMA"
 	}
 	switch n := st.node; {
@@ -97,19 +97,19 @@ func objectName(kind pgquery.ObjectType) string {
 	return strings.ReplaceAll(strings.TrimPrefix(kind.String(), "OBJECT_"), "_", " ")
 }
 
-// runSchemaChange runs a statement that changes the schema: in the transaction of the block, or in one or more
-// of its own. Then, transactions that begin after it has returned see the change.
+// runSchemaChange runs a statement that changes the schema: in the transaction of the block, or in one or more of its
+// own. In the second case, transactions that begin after it has returned see the change.
 func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 	command := st.schemaCommand()
-	if st.onlyReads() {
+	if st.isReadOnly() {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", command)
 	}
 	if s := st.node.GetTruncateStmt(); s != nil && st.tx != nil {
 		st.used = true
-		return st.truncate(ctx, s)
+		return st.truncateInBlock(ctx, s)
 	}
 	if s := st.node.GetAlterSeqStmt(); s != nil {
-		if err := st.returnUnused(ctx, s.Sequence); err != nil {
+		if err := st.returnUnusedNumbers(ctx, s.Sequence); err != nil {
 			return nil, err
 		}
 	}
@@ -121,12 +121,12 @@ func (st *statement) runSchemaChange(ctx context.Context) (*Result, error) {
 	if st.tx == nil {
 		st.afterSchemaChange(ctx)
 		if st.temporary != 0 {
-			if err := st.forgetSchema(ctx); err != nil {
+			if err := st.refreshSchema(ctx); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if s := createTableAsOf(st.node); s != nil && !s.Into.SkipData && len(st.skipped) == 0 {
+	if s := createTableAsOf(st.node); s != nil && !s.Into.SkipData && len(st.notices) == 0 {
 		command = fmt.Sprintf("SELECT %d", filled)
 	}
 	return &Result{Command: command}, nil
@@ -144,7 +144,7 @@ func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (
 			err = st.retryInBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 		}
 	case databaseCommand(n) != "":
-		err = st.defineDatabase(ctx, command)
+		err = st.runDatabaseCommand(ctx, command)
 	case typeStatementOf(n).command != "", n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
 		err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 	case n.GetCreateStmt() != nil:
@@ -153,22 +153,22 @@ func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (
 		err = st.createView(ctx)
 	case n.GetIndexStmt() != nil:
 		err = st.createIndex(ctx)
-	case ownerCommand(n) != nil:
-		err = st.changeTables(ctx, st.changeObjects(ctx))
+	case ownerToRole(n) != nil:
+		err = st.changeTables(ctx, st.catalogChange(ctx))
 	case st.addsPrimaryKey():
 		err = st.addPrimaryKey(ctx)
 	case n.GetAlterTableStmt() != nil:
 		err = st.alterTable(ctx)
 	case n.GetCreateFunctionStmt() != nil:
-		if err = st.createOwnDatabase(ctx); err == nil {
-			err = st.changeTables(ctx, st.changeObjects(ctx))
+		if err = st.ensureSessionDatabase(ctx); err == nil {
+			err = st.changeTables(ctx, st.catalogChange(ctx))
 		}
 	case n.GetCreateSeqStmt() != nil, n.GetCreateSchemaStmt() != nil:
-		if err = st.createOwnDatabase(ctx); err == nil {
-			err = st.changeSchema(ctx, st.changeObjects(ctx))
+		if err = st.ensureSessionDatabase(ctx); err == nil {
+			err = st.changeSchema(ctx, st.catalogChange(ctx))
 		}
 	default:
-		if err = st.changeTables(ctx, st.changeObjects(ctx)); errors.Is(err, errRewrite) { // a type is dropped with a column of a key
+		if err = st.changeTables(ctx, st.catalogChange(ctx)); errors.Is(err, errRewrite) { // a type is dropped with a column of a key
 			err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 		}
 		if err == nil && (n.GetReassignOwnedStmt() != nil || n.GetDropOwnedStmt() != nil) {
@@ -185,9 +185,9 @@ func (s *Session) afterSchemaChange(ctx context.Context) {
 	s.e.removeDropped(ctx)
 }
 
-// changeObjects returns the change of a statement that only changes the catalog.
-func (st *statement) changeObjects(ctx context.Context) func(tx *txn.Tx, schema *catalog.Schema) error {
-	if _, ok := schemaName(st.node); ok {
+// catalogChange returns the function that runs the statement, for statements that only change the catalog.
+func (st *statement) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *catalog.Schema) error {
+	if _, ok := alteredSchemaName(st.node); ok {
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.alterSchemaIn(ctx, tx, schema) }
 	}
 	switch n := st.node; {
@@ -214,14 +214,14 @@ func (st *statement) changeObjects(ctx context.Context) func(tx *txn.Tx, schema 
 		return st.createSequenceIn
 	case n.GetCommentStmt() != nil:
 		return st.commentIn
-	case ownerCommand(n) != nil:
+	case ownerToRole(n) != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeOwnerIn(ctx, tx, schema) }
 	case n.GetGrantStmt() != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.grantIn(ctx, tx, schema) }
 	case n.GetAlterDefaultPrivilegesStmt() != nil:
-		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.defaultPrivilegesIn(ctx, tx, schema) }
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.alterDefaultPrivilegesIn(ctx, tx, schema) }
 	case n.GetReassignOwnedStmt() != nil, n.GetDropOwnedStmt() != nil:
-		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.ownedIn(ctx, tx, schema) }
+		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeOwnedIn(ctx, tx, schema) }
 	case n.GetAlterSeqStmt() != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.alterSequenceIn(ctx, tx, schema) }
 	}
@@ -243,7 +243,7 @@ func (st *statement) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if err != nil || old == nil {
 		return err
 	}
-	if err := st.refusePending(tx, "ALTER TABLE", old); err != nil {
+	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return err
 	}
 	next, err := schema.Alter(tx, old, t)
@@ -261,10 +261,10 @@ func relationName(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	return schema.Lookup(r.GetSchemaname(), r.GetRelname())
 }
 
-// sendNotices sends the notices of the last try.
+// sendNotices sends the notices that the statement's last attempt has collected.
 func (st *statement) sendNotices() {
 	if st.Warn != nil {
-		for _, n := range st.skipped {
+		for _, n := range st.notices {
 			st.Warn(n)
 		}
 	}
@@ -272,7 +272,7 @@ func (st *statement) sendNotices() {
 
 // noticeSkipped adds a notice about a part that was skipped, as with IF EXISTS.
 func (st *statement) noticeSkipped(format string, args ...any) {
-	st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, format+", skipping", args...))
+	st.notices = append(st.notices, sqlstate.New(sqlstate.Success, format+", skipping", args...))
 }
 
 // changeSchema runs fn in a transaction of its own, with the schema that it sees. Transactions that
@@ -295,7 +295,7 @@ func (st *statement) changeSchema(ctx context.Context, fn func(tx *txn.Tx, schem
 			err = root.HoldSchema(tx)
 		}
 		if err == nil {
-			schema, err = st.schemaToChange(ctx, tx, schema)
+			schema, err = st.prepareSchemaChange(ctx, tx, schema)
 		}
 		if err != nil {
 			return err
@@ -304,8 +304,8 @@ func (st *statement) changeSchema(ctx context.Context, fn func(tx *txn.Tx, schem
 	})
 }
 
-// newTables returns how many table IDs the statement needs at most.
-func (st *statement) newTables() int {
+// maxNewTables returns how many table IDs the statement needs at most.
+func (st *statement) maxNewTables() int {
 	switch n := st.node; {
 	case n.GetDropStmt() != nil:
 		return 0
@@ -315,9 +315,9 @@ func (st *statement) newTables() int {
 	return 2 + parse.CountSequences(st.node) // with the schema for temporary tables
 }
 
-// errHides says that a new table has the name of one in another schema, which it may shadow in a search path. So no session
-// may continue with the old schema.
-var errHides = errors.New("the new table has the name of another one")
+// errShadows reports that a new table has the name of one in another schema, which it can shadow in a search path. So
+// no session may keep using the old catalog.
+var errShadows = errors.New("the new table has the name of another one")
 
 // createTable runs CREATE TABLE.
 func (st *statement) createTable(ctx context.Context) error {
@@ -325,7 +325,7 @@ func (st *statement) createTable(ctx context.Context) error {
 	closed := false
 	create := func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 		if t, err = st.createTableIn(tx, schema); err == nil && !closed && schema.HidesOthers(t) {
-			return errHides
+			return errShadows
 		}
 		return err
 	}
@@ -333,19 +333,19 @@ func (st *statement) createTable(ctx context.Context) error {
 		if err := st.dryRunSchemaChange(ctx, create); err != nil {
 			return err
 		}
-		if err := st.createOwnDatabase(ctx); err != nil {
+		if err := st.ensureSessionDatabase(ctx); err != nil {
 			return err
 		}
 	}
 	err := st.changeSchema(ctx, create)
-	if errors.Is(err, errHides) {
+	if errors.Is(err, errShadows) {
 		closed = true
 		err = st.changeTables(ctx, create)
 	}
 	if t == nil || err != nil && !isAmbiguous(err) {
 		return err
 	}
-	return errors.Join(err, st.e.splitIntoBuckets(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0))
+	return errors.Join(err, st.e.createGroupShards(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0))
 }
 
 // isAmbiguous reports whether a transaction that ended with an error may have been committed.
@@ -365,14 +365,14 @@ func (st *statement) bucketsOfTable() int {
 // createTableIn creates a table. With IF NOT EXISTS it can return the existing one.
 func (st *statement) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := st.node.GetCreateStmt()
-	st.skipped = nil
+	st.notices = nil
 	if t := schema.Tables[plan.NewRelationName(schema, s.Relation)]; s.IfNotExists && t != nil {
 		st.noticeSkipped("relation %q already exists", s.Relation.Relname)
 		return t, nil
 	}
 	t, sequences, err := plan.BindCreateTable(schema, st.sql, s)
 	if err == nil {
-		err = st.e.checkKinds(t.Columns)
+		err = st.e.requireColumnFormat(t.Columns)
 	}
 	if err != nil {
 		return nil, err

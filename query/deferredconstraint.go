@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A constraintModes has the modes that SET CONSTRAINTS has set in a block: for constraints by name, or with an empty name
-// for all others. It is never changed.
+// constraintModes records SET CONSTRAINTS in a block: whether a constraint is deferred, by its name, or with an empty
+// name for all others. It is immutable.
 type constraintModes map[string]bool
 
 // isDeferred reports whether a foreign key is checked at the commit.
@@ -50,7 +50,7 @@ func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pg
 		}
 		for _, c := range set.Constraints {
 			name := c.GetRangeVar().Relname
-			if err := canSetConstraint(schema, name, set.Deferred); err != nil {
+			if err := checkSetConstraint(schema, name, set.Deferred); err != nil {
 				return nil, err
 			}
 			modes[name] = set.Deferred
@@ -65,8 +65,8 @@ func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pg
 	return &Result{Command: command}, nil
 }
 
-// canSetConstraint returns an error if there is no constraint of a name, or if it cannot be deferred.
-func canSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
+// checkSetConstraint returns an error if there is no constraint of a name, or if it cannot be deferred.
+func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
 	there := false
 	for _, t := range schema.Tables {
 		i := slices.IndexFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Name == name })
@@ -83,7 +83,7 @@ func canSetConstraint(schema *catalog.Schema, name string, deferred bool) error 
 	return nil
 }
 
-// checkDeferred checks the deferred foreign keys of the block, except for those that are still deferred.
+// checkDeferred runs the block's postponed foreign key checks whose constraints are now immediate.
 func (s *Session) checkDeferred(ctx context.Context) error {
 	var now, later []*foreignKeyCheck
 	for _, c := range s.deferred {
@@ -116,8 +116,8 @@ func (s *Session) checkAllDeferred(ctx context.Context) error {
 	return s.checkDeferred(ctx)
 }
 
-// refusePending refuses to change a table for which foreign keys are still to be checked.
-func (s *Session) refusePending(tx *txn.Tx, command string, t *catalog.Table) error {
+// refusePendingChecks refuses to change a table for which foreign keys are still to be checked.
+func (s *Session) refusePendingChecks(tx *txn.Tx, command string, t *catalog.Table) error {
 	if tx != s.tx || !slices.ContainsFunc(s.deferred, func(c *foreignKeyCheck) bool {
 		return c.From.QualifiedName() == t.QualifiedName() || c.References == t.QualifiedName()
 	}) {

@@ -13,7 +13,7 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 	c := p.change
 	var foreign *foreignKeys
 	if p.references || st.foreign != nil {
-		foreign = st.newForeignKeys(tx, p.schema, now)
+		foreign = st.foreignKeyChecker(tx, p.schema, now)
 	}
 	if c.Conflict != nil {
 		return r, st.executeUpsert(ctx, tx, p, rows, now, r, foreign)
@@ -23,8 +23,8 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 	if c.Merges != nil {
 		return r, st.applyMerge(ctx, tx, c, all, r, foreign)
 	}
-	if st.later != nil {
-		return r, st.later.add(ctx, tx, &changeWithin{of: c, rows: all, foreign: foreign}, r)
+	if st.outerChanges != nil {
+		return r, st.outerChanges.add(ctx, tx, &cteChange{of: c, rows: all, foreign: foreign}, r)
 	}
 	if c.Old { // the next try may lock them
 		st.changed, st.of = all, c.Table
@@ -36,7 +36,7 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 			return nil, err
 		}
 	}
-	if st.tx == nil && st.before == nil && !c.Old && c.Returned == 0 && !c.Returns && all.exceedsChunk() {
+	if st.tx == nil && st.withChanges == nil && !c.Old && c.Returned == 0 && !c.Returns && all.exceedsChunk() {
 		if load, err := st.canBulkLoad(ctx, c.Table); load || err != nil {
 			if err == nil {
 				r.Changed, err = st.insertAsLoad(ctx, tx, c.Table, all)
@@ -54,14 +54,14 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, a
 	if err := st.e.applyChange(ctx, tx, c, all, r); err != nil {
 		return err
 	}
-	if st.before != nil {
-		if err := st.applyChangesWithin(ctx, tx, st.before.last); err != nil {
+	if st.withChanges != nil {
+		if err := st.applyCTEChanges(ctx, tx, st.withChanges.last); err != nil {
 			return err
 		}
 	}
 	st.db.counters.addChange(c.Table, p.command, r.Changed)
 	if foreign != nil {
-		if err := all.each(c, func(rows [][]value.Value) error { return foreign.addChanges(ctx, c, rows) }); err != nil {
+		if err := all.eachDistinctChunk(c, func(rows [][]value.Value) error { return foreign.addChanges(ctx, c, rows) }); err != nil {
 			return err
 		}
 		if err := st.enforceForeignKeys(ctx, foreign); err != nil {
@@ -71,7 +71,7 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, a
 	if len(c.Table.Triggers) == 0 {
 		return nil
 	}
-	return st.fireAfter(ctx, tx, c, time.UnixMicro(now.Int()), func(visit func(changedRow) error) error { return all.changesOf(c, visit) })
+	return st.fireAfter(ctx, tx, c, time.UnixMicro(now.Int()), func(visit func(changedRow) error) error { return all.eachChangedRow(c, visit) })
 }
 
 // executeUpsert is writeChange for INSERT ... ON CONFLICT.
@@ -81,7 +81,7 @@ func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled,
 		return err
 	}
 	st.db.counters.addChange(c.Table, p.command, r.Changed)
-	if st.later == nil {
+	if st.outerChanges == nil {
 		if err := st.enforceForeignKeys(ctx, foreign); err != nil {
 			return err
 		}

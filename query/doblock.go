@@ -53,6 +53,7 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 	}
 }
 
+// runDo interprets the body of a DO block in the open transaction.
 func (s *Session) runDo(ctx context.Context, of *plpgsql.Function) error {
 	f, err := newFrame(ctx, doHost{s}, of, nil, nil)
 	if err == nil {
@@ -88,12 +89,14 @@ func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typ
 	if err == nil {
 		err = r.ReadAll()
 	}
-	return r, inProcedure(err, sql)
+	return r, withProcedureContext(err, sql)
 }
 
-// blockSavepoint names the savepoints of handlers, as no client can.
+// blockSavepoint names the savepoints of exception handlers. No client can use this name.
 const blockSavepoint = "\x00handler"
 
+// guard runs fn under a savepoint, and rolls back to it if fn fails. caught is the error of fn, err that of the
+// savepoint.
 func (h doHost) guard(_ context.Context, fn func() error) (caught, err error) {
 	s := h.s
 	implicit := s.implicit

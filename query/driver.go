@@ -213,14 +213,14 @@ func (r *resultRows) Next(to []driver.Value) error {
 		return io.EOF
 	}
 	for i, v := range r.r.Rows[r.next] {
-		to[i] = native(v)
+		to[i] = toDriverValue(v)
 	}
 	r.next++
 	return nil
 }
 
-// native converts a value to a Go type. Numerics and intervals become strings, which keep all digits.
-func native(v value.Value) driver.Value {
+// toDriverValue converts a value to a Go type. Numerics and intervals become strings, which keep all digits.
+func toDriverValue(v value.Value) driver.Value {
 	if v.Infinite() {
 		return v.String()
 	}

@@ -17,12 +17,12 @@ type droppable struct {
 	name    string // in messages
 	article string
 	missing sqlstate.Code // the error if there is no such object
-	drop    func(st *statement, tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (next *catalog.Schema, err error)
+	drop    func(st *statement, tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (next *catalog.Schema, err error)
 	names   func(schema *catalog.Schema) []string
 }
 
-// A removal is what a DROP removes.
-type removal struct {
+// A dropSet has the objects that a DROP names, and those that it has dropped by CASCADE.
+type dropSet struct {
 	names    map[string]bool // qualified names
 	cascade  bool
 	cascaded []string // descriptions of other objects that were dropped
@@ -36,7 +36,7 @@ var droppables = map[pgquery.ObjectType]*droppable{
 		"view", "a view", sqlstate.UndefinedTable, (*statement).dropView, func(s *catalog.Schema) []string { return s.Names(false) },
 	},
 	pgquery.ObjectType_OBJECT_MATVIEW: {
-		"materialized view", "a materialized view", sqlstate.UndefinedTable, (*statement).dropMaterialized, func(s *catalog.Schema) []string { return s.Names(false) },
+		"materialized view", "a materialized view", sqlstate.UndefinedTable, (*statement).dropMaterializedView, func(s *catalog.Schema) []string { return s.Names(false) },
 	},
 	pgquery.ObjectType_OBJECT_INDEX: {
 		"index", "an index", sqlstate.UndefinedObject, (*statement).dropIndex, func(s *catalog.Schema) []string { return s.Names(true) },
@@ -49,7 +49,7 @@ var droppables = map[pgquery.ObjectType]*droppable{
 // dropObjects runs DROP and TRUNCATE.
 func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (err error) {
 	if s := st.node.GetTruncateStmt(); s != nil {
-		st.skipped = nil
+		st.notices = nil
 		list, err := st.truncatedTables(tx, schema, s)
 		for i := 0; err == nil && i < len(list); i++ {
 			if s.RestartSeqs {
@@ -62,7 +62,7 @@ func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalo
 		return err
 	}
 	d := st.node.GetDropStmt()
-	st.skipped = nil
+	st.notices = nil
 	kind := droppables[d.RemoveType]
 	switch {
 	case d.RemoveType == pgquery.ObjectType_OBJECT_SCHEMA:
@@ -76,7 +76,7 @@ func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalo
 	case kind == nil:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "DROP of anything but tables, views, indexes, sequences, schemas, types, domains, functions and triggers is not supported")
 	}
-	r := &removal{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	r := &dropSet{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 	var names []string
 	for _, n := range d.Objects {
 		name, err := st.droppedName(schema, n.GetList().GetItems(), d.MissingOk)
@@ -141,7 +141,7 @@ func (st *statement) droppedName(schema *catalog.Schema, items []*pgquery.Node, 
 
 // The functions below drop an object, and return nil if there is none of that name.
 
-func (st *statement) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t := schema.Tables[name]
 	if t == nil || t.View != nil {
 		return nil, nil
@@ -149,7 +149,7 @@ func (st *statement) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, 
 	return st.dropRelation(tx, schema, t, r)
 }
 
-func (st *statement) dropView(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropView(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t := schema.Tables[name]
 	if t == nil || !t.IsView() {
 		return nil, nil
@@ -157,7 +157,7 @@ func (st *statement) dropView(tx *txn.Tx, schema *catalog.Schema, name string, r
 	return st.dropRelation(tx, schema, t, r)
 }
 
-func (st *statement) dropMaterialized(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropMaterializedView(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t := schema.Tables[name]
 	if t == nil || !t.IsMaterialized() {
 		return nil, nil
@@ -166,7 +166,7 @@ func (st *statement) dropMaterialized(tx *txn.Tx, schema *catalog.Schema, name s
 }
 
 // dropNamed drops a table, a view or a sequence.
-func (st *statement) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	if t := schema.Tables[name]; t != nil {
 		return st.dropRelation(tx, schema, t, r)
 	}
@@ -174,8 +174,8 @@ func (st *statement) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, 
 }
 
 // dropRelation drops a table or a view.
-func (st *statement) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *removal) (*catalog.Schema, error) {
-	schema, err := st.releaseTable(tx, schema, t, r)
+func (st *statement) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (*catalog.Schema, error) {
+	schema, err := st.dropTableDependents(tx, schema, t, r)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +189,7 @@ func (st *statement) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog
 	return schema.Drop(tx, schema.Tables[t.QualifiedName()])
 }
 
-func (st *statement) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t, x := schema.Index(name)
 	switch {
 	case t == nil:
@@ -198,14 +198,14 @@ func (st *statement) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, 
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop index %s because constraint %s on table %s requires it", x.Name, x.Name, t.Name).
 			With("", "You can drop constraint "+x.Name+" on table "+t.Name+" instead.")
 	}
-	schema, err := releaseIndex(tx, schema, t, x, r)
+	schema, err := dropIndexDependents(tx, schema, t, x, r)
 	if err != nil {
 		return nil, err
 	}
 	return schema.DropIndex(tx, schema.Tables[t.QualifiedName()], x)
 }
 
-func (st *statement) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	q := schema.Sequences[name]
 	if q == nil {
 		return nil, nil

@@ -16,17 +16,17 @@ const (
 	sweepPieces = 16
 )
 
-// removeDropped removes the rows of a table or an index that was just dropped, unless the node calls
-// Maintain, which does so later.
+// removeDropped removes the rows of all dropped tables and indexes, unless the node calls Maintain, which does so
+// later.
 func (e *Engine) removeDropped(ctx context.Context) {
 	if !e.o.Tended {
-		e.sweep(ctx, e.deleteRows)
+		e.sweepDropped(ctx, e.deleteRows)
 	}
 }
 
-// sweep removes the rows of dropped tables and indexes. remove reports whether it has removed all rows
-// of one. After an error the next sweep continues: no query can see the rows.
-func (e *Engine) sweep(ctx context.Context, remove func(ctx context.Context, r *catalog.Remnant) (bool, error)) {
+// sweepDropped removes the rows of dropped tables and indexes, and expires abandoned bulk loads. remove reports whether
+// it has removed all rows of one. After an error the next sweep continues: no query can see the rows.
+func (e *Engine) sweepDropped(ctx context.Context, remove func(ctx context.Context, r *catalog.Remnant) (bool, error)) {
 	var list []catalog.Remnant
 	o := txn.TxOptions{Level: txn.Serializable, Set: true}
 	err := e.run(ctx, o, func(tx *txn.Tx) (err error) {
@@ -81,17 +81,16 @@ func (e *Engine) deleteRange(ctx context.Context, r *catalog.Remnant) (bool, err
 func (e *Engine) deleteRows(ctx context.Context, r *catalog.Remnant) (bool, error) {
 	for bucket := range r.Buckets {
 		start, end := r.Span(bucket)
-		if there, err := e.emptySpan(ctx, r, start, end); !there || err != nil {
+		if there, err := e.deleteSpanRows(ctx, r, start, end); !there || err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// emptySpan removes all rows of a span that is no longer written. A transaction reads what it removes,
-// so it removes fewer pieces of large values than rows. It returns false if the catalog no longer has
-// the remnant.
-func (e *Engine) emptySpan(ctx context.Context, r *catalog.Remnant, start, end string) (there bool, err error) {
+// deleteSpanRows deletes all rows of a span that is no longer written. A transaction reads what it deletes, so it takes
+// fewer chunks of large values than rows. It returns false if the catalog no longer has the remnant.
+func (e *Engine) deleteSpanRows(ctx context.Context, r *catalog.Remnant, start, end string) (there bool, err error) {
 	for done := false; !done; {
 		next := start
 		err := e.run(ctx, txn.TxOptions{Level: txn.Snapshot, Set: true}, func(tx *txn.Tx) error {

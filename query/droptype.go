@@ -20,7 +20,7 @@ func (st *statement) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.
 	var list []*catalog.Type
 	for _, n := range d.Objects {
 		names := n.GetTypeName().Names
-		t, err := st.ownType(schema, names, d.RemoveType == pgquery.ObjectType_OBJECT_DOMAIN, true)
+		t, err := st.findOwnedType(schema, names, d.RemoveType == pgquery.ObjectType_OBJECT_DOMAIN, true)
 		switch code := sqlstate.Of(err); {
 		case d.MissingOk && (code == sqlstate.UndefinedObject || code == sqlstate.UndefinedSchema):
 			_, name := parse.QualifiedName(names)
@@ -33,14 +33,14 @@ func (st *statement) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.
 			list = append(list, t)
 		}
 	}
-	r := &removal{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	r := &dropSet{names: map[string]bool{}, cascade: d.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 	_, err := st.dropAllTypes(ctx, tx, schema, list, r)
 	st.noticeCascade(r.cascaded)
 	return err
 }
 
 // dropAllTypes drops types, domains before the enums that they can need.
-func (st *statement) dropAllTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, r *removal) (_ *catalog.Schema, err error) {
+func (st *statement) dropAllTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, r *dropSet) (_ *catalog.Schema, err error) {
 	slices.SortFunc(list, func(a, b *catalog.Type) int { return cmp.Compare(b.Number, a.Number) })
 	for _, t := range list {
 		if t = schema.Types[t.QualifiedName()]; t == nil {
@@ -60,7 +60,7 @@ type dependent struct {
 }
 
 // dropType drops a type, with CASCADE also what depends on it.
-func (st *statement) dropType(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Type, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropType(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Type, r *dropSet) (*catalog.Schema, error) {
 	for {
 		list := st.dependentsOf(ctx, tx, schema, t, r)
 		if len(list) == 0 {
@@ -83,7 +83,7 @@ func (st *statement) dropType(ctx context.Context, tx *txn.Tx, schema *catalog.S
 }
 
 // dependentsOf returns what depends on a type: tables first, as they can need the domains and functions too.
-func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, of *catalog.Type, r *removal) (list []dependent) {
+func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, of *catalog.Type, r *dropSet) (list []dependent) {
 	for _, t := range sortedTables(schema) {
 		switch {
 		case !t.Dependencies.HasType(of):
@@ -107,11 +107,11 @@ func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catal
 }
 
 // dependentParts returns the columns of a table that have a type, and the other parts whose SQL needs it.
-func (st *statement) dependentParts(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, of *catalog.Type, r *removal) (list []dependent) {
+func (st *statement) dependentParts(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, of *catalog.Type, r *dropSet) (list []dependent) {
 	table := describeRelation(schema, t)
 	alter := func(description, command string) {
 		list = append(list, dependent{description, func() (*catalog.Schema, error) {
-			return st.alterTableBy(ctx, tx, schema, "alter table "+quotedTable(t)+" "+command)
+			return st.alterTableWithSQL(ctx, tx, schema, "alter table "+quotedTable(t)+" "+command)
 		}})
 	}
 	dropColumn := func(name string) { alter("column "+name+" of "+table, "drop column "+quoteName(name)+" cascade") }
@@ -143,8 +143,8 @@ func (st *statement) dependentParts(ctx context.Context, tx *txn.Tx, schema *cat
 	return list
 }
 
-// alterTableBy runs an ALTER TABLE as a part of the statement, and returns the new schema. Outside of a block it can return errRewrite.
-func (st *statement) alterTableBy(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, sql string) (_ *catalog.Schema, err error) {
+// alterTableWithSQL runs an ALTER TABLE as a part of the statement, and returns the new schema. Outside of a block it can return errRewrite.
+func (st *statement) alterTableWithSQL(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, sql string) (_ *catalog.Schema, err error) {
 	one := &statement{Session: st.Session, sql: sql, scan: st.scan}
 	if one.node, err = parseOne(sql); err != nil {
 		return nil, err

@@ -119,7 +119,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e := &Engine{n: n, c: c, o: o, memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
 	e.sortBytes = int(min(sortBytes, max(o.MemoryBytes/8, blockBytes)))
 	e.first = newDatabase(e, "", catalog.First)
-	e.advisory.lasts = advisoryLease
+	e.advisory.leaseDuration = advisoryLease
 	e.notifications.init()
 	e.numbers.known = e.sequenceKeys
 	c.OnAnnounce(e.handleAnnouncement)
@@ -185,9 +185,9 @@ func (e *Engine) uncoveredSpans(span meta.Span) (list []meta.Span) {
 	return list
 }
 
-// splitIntoBuckets creates the shards of a table group: with perBucket, one for each bucket. It continues
-// after ctx has ended, because other statements that write to the group wait for the shards.
-func (e *Engine) splitIntoBuckets(ctx context.Context, g catalog.Group, perBucket bool) error {
+// createGroupShards makes sure that shards cover a table group: with apart, one for each bucket. It continues after ctx
+// has ended, because other statements that write to the group wait for the shards.
+func (e *Engine) createGroupShards(ctx context.Context, g catalog.Group, perBucket bool) error {
 	span := spanOf(g)
 	if len(e.uncoveredSpans(span)) == 0 && (!perBucket || e.isSplit(g)) {
 		return nil
@@ -199,7 +199,7 @@ func (e *Engine) splitIntoBuckets(ctx context.Context, g catalog.Group, perBucke
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
-	rest, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	rest, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	return e.splitAtBuckets(rest, g)
 }

@@ -20,13 +20,13 @@ const retryHint = "The transaction might succeed if retried."
 // asSQL converts an error of a transaction to a sqlstate.Error. Its code tells drivers and pools what
 // to do next. The message is always the same, so that logs can be counted by it; the detail has the
 // rest.
-func asSQL(err error) error { return failure(err, nil) }
+func asSQL(err error) error { return toSQLError(err, nil) }
 
 // asSQL is the function asSQL, and also names the table and the key of a conflict.
-func (d *database) asSQL(err error) error { return failure(err, d.schema.Load()) }
+func (d *database) asSQL(err error) error { return toSQLError(err, d.schema.Load()) }
 
-// failure converts an error to a sqlstate.Error. schema is for the names in messages, and may be nil.
-func failure(err error, schema *catalog.Schema) error {
+// toSQLError converts an error to a sqlstate.Error. schema is for the names in messages, and may be nil.
+func toSQLError(err error, schema *catalog.Schema) error {
 	if err == nil {
 		return nil
 	}
@@ -45,7 +45,7 @@ func failure(err error, schema *catalog.Schema) error {
 	case errors.As(err, &aborted):
 		return abortedError(aborted, schema)
 	case errors.As(err, &missing):
-		return unavailable(missing)
+		return errUnavailable(missing)
 	case errors.Is(err, txn.ErrReadOnly):
 		return sqlstate.Wrap(sqlstate.ReadOnlyTransaction, err, "cannot write in a read-only transaction")
 	case errors.Is(err, txn.ErrStatementStale):
@@ -66,10 +66,10 @@ func failure(err error, schema *catalog.Schema) error {
 	return sqlstate.New(sqlstate.InternalError, "%w", err)
 }
 
-// unavailable is the error of a statement that too few nodes can serve. For code 57P03, pools replace
+// errUnavailable is the error of a statement that too few nodes can serve. For code 57P03, pools replace
 // the connection, and drivers with a list of hosts try the next one. 08006 would say that the
 // connection is broken, which it is not.
-func unavailable(m *cluster.UnavailableError) error {
+func errUnavailable(m *cluster.UnavailableError) error {
 	missing := slices.SortedFunc(slices.Values(m.Missing), func(a, b cluster.MissingNode) int { return cmp.Compare(a.ID, b.ID) })
 	names := make([]string, len(missing))
 	for i, n := range missing {

@@ -25,8 +25,8 @@ type explainOptions struct {
 	json    bool
 }
 
-// explanationOf parses the options of an EXPLAIN.
-func explanationOf(x *pgquery.ExplainStmt) (e explainOptions, err error) {
+// parseExplainOptions parses the options of an EXPLAIN.
+func parseExplainOptions(x *pgquery.ExplainStmt) (e explainOptions, err error) {
 	for _, n := range x.Options {
 		d := n.GetDefElem()
 		on, text := true, d.Arg.GetString_().GetSval()
@@ -78,13 +78,13 @@ func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now v
 	took := time.Since(began)
 	var text string
 	if x.json {
-		b, err := json.MarshalIndent([]any{all.document(p.query, x, took)}, "", "  ")
+		b, err := json.MarshalIndent([]any{all.explainDocument(p.query, x, took)}, "", "  ")
 		if err != nil {
 			return nil, fmt.Errorf("query: explain: %w", err)
 		}
 		text = string(b)
 	} else {
-		text = all.text(p.query, x, took)
+		text = all.explainText(p.query, x, took)
 	}
 	r := &Result{Command: "EXPLAIN", Columns: explainColumns}
 	lines := []string{text}
@@ -97,7 +97,7 @@ func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now v
 	return r, nil
 }
 
-func millis(d time.Duration) string { return fmt.Sprintf("%.3f ms", float64(d)/1e6) }
+func formatMillis(d time.Duration) string { return fmt.Sprintf("%.3f ms", float64(d)/1e6) }
 
 // maxRejected is how many rejected join methods the text lists.
 const maxRejected = 3
@@ -110,7 +110,8 @@ func joinMethods(r plan.Rel) []plan.Alternative {
 	return nil
 }
 
-func alternatives(list []plan.Alternative) string {
+// formatAlternatives lists join methods with their costs.
+func formatAlternatives(list []plan.Alternative) string {
 	text := make([]string, len(list))
 	for i, a := range list {
 		text[i] = fmt.Sprintf("%v %.0f", a.Way, a.Cost)
@@ -118,7 +119,8 @@ func alternatives(list []plan.Alternative) string {
 	return strings.Join(text, ", ")
 }
 
-func (st *statement) text(q *plannedQuery, x explainOptions, took time.Duration) string {
+// explainText returns the output of EXPLAIN in text format. took is the execution time.
+func (st *statement) explainText(q *plannedQuery, x explainOptions, took time.Duration) string {
 	text := plan.Explain(q.Rel, func(r plan.Rel) string {
 		var notes []string
 		if q.rows != nil {
@@ -127,12 +129,12 @@ func (st *statement) text(q *plannedQuery, x explainOptions, took time.Duration)
 		if ways := joinMethods(r); len(ways) > 0 {
 			notes = append(notes, fmt.Sprintf("%v costs %.0f", ways[0].Way, ways[0].Cost))
 			if ways = ways[1:]; len(ways) > 0 {
-				notes = append(notes, "rejected: "+alternatives(ways[:min(len(ways), maxRejected)]))
+				notes = append(notes, "rejected: "+formatAlternatives(ways[:min(len(ways), maxRejected)]))
 			}
 		}
 		if st.report != nil {
 			if c, ok := st.report.Of(r); ok {
-				notes = append(notes, fmt.Sprintf("%d rows in %d batches, %s", c.Rows, c.Batches, millis(c.Time)))
+				notes = append(notes, fmt.Sprintf("%d rows in %d batches, %s", c.Rows, c.Batches, formatMillis(c.Time)))
 				if s, ok := r.(*plan.BloomProbe); ok {
 					in, _ := st.report.Of(s.Input)
 					notes = append(notes, fmt.Sprintf("%d rows left out", in.Rows-c.Rows))
@@ -148,10 +150,10 @@ func (st *statement) text(q *plannedQuery, x explainOptions, took time.Duration)
 		return "  (" + strings.Join(notes, "; ") + ")"
 	})
 	if x.dist {
-		text += st.buckets(q)
+		text += st.explainBuckets(q)
 	}
 	if x.analyze {
-		text += "execution: " + millis(took) + "\n"
+		text += "execution: " + formatMillis(took) + "\n"
 	}
 	if x.verify && plan.Volatile(q.bound.Rel) {
 		text += "not verified: it calls volatile functions, so a plain evaluation has another answer\n"
@@ -161,8 +163,8 @@ func (st *statement) text(q *plannedQuery, x explainOptions, took time.Duration)
 	return text
 }
 
-// buckets lists what each bucket did, and how many were pruned.
-func (st *statement) buckets(q *plannedQuery) string {
+// explainBuckets returns the lines of EXPLAIN (DIST): for each Gather how many buckets it asked, and what each did.
+func (st *statement) explainBuckets(q *plannedQuery) string {
 	var b strings.Builder
 	n := 0
 	var visit func(plan.Rel)
@@ -176,7 +178,7 @@ func (st *statement) buckets(q *plannedQuery) string {
 					continue
 				}
 				buckets[f.Bucket] = true
-				fmt.Fprintf(&lines, "  bucket %d: %d rows read, %d returned, %d bytes, %s", f.Bucket, f.Scan.Rows, f.Rows, f.Bytes, millis(f.Time))
+				fmt.Fprintf(&lines, "  bucket %d: %d rows read, %d returned, %d bytes, %s", f.Bucket, f.Scan.Rows, f.Rows, f.Bytes, formatMillis(f.Time))
 				if f.Scan.Columns+f.Scan.Skipped > 0 {
 					lines.WriteString(", as columns")
 				}
@@ -247,8 +249,8 @@ func relationsIn(q *plan.Query) (list []relationDocument) {
 	return list
 }
 
-// document returns the plan of an EXPLAIN with FORMAT JSON, which like PostgreSQL's is the only element of an array.
-func (st *statement) document(q *plannedQuery, x explainOptions, took time.Duration) any {
+// explainDocument returns the plan of an EXPLAIN with FORMAT JSON, which like PostgreSQL's is the only element of an array.
+func (st *statement) explainDocument(q *plannedQuery, x explainOptions, took time.Duration) any {
 	var of func(r plan.Rel) *operatorDocument
 	of = func(r plan.Rel) *operatorDocument {
 		d := &operatorDocument{Operator: plan.Line(r), Ways: joinMethods(r)}

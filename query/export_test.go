@@ -203,7 +203,7 @@ func (e *Engine) RenewBehind(ctx context.Context, fn func() error) (bool, error)
 			done, err = true, fn()
 		}
 		if err == nil {
-			err = e.first.renew(ctx, tx, s)
+			err = e.first.renewLease(ctx, tx, s)
 		}
 		return err
 	})
@@ -246,7 +246,7 @@ func Entries(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.V
 }
 
 // KeepAdvisoryLocks sets for how long the node keeps its advisory locks without a renewal.
-func (e *Engine) KeepAdvisoryLocks(d time.Duration) { e.advisory.lasts = d }
+func (e *Engine) KeepAdvisoryLocks(d time.Duration) { e.advisory.leaseDuration = d }
 
 // LeaveTemporary ends a session as the death of its node does: without dropping its temporary tables.
 func (s *Session) LeaveTemporary(ctx context.Context) {
@@ -259,7 +259,7 @@ func (e *Engine) KeepNotifications(d time.Duration) { e.notifications.window = d
 
 // NotifyAndDie commits a notification and announces it to no node, as if the session's node had died.
 func (s *Session) NotifyAndDie(ctx context.Context, channel, payload string) error {
-	defer s.dropOutbox()
+	defer s.discardOutbox()
 	return errors.Join(s.notify(channel, payload), s.e.run(ctx, txn.TxOptions{}, s.writeNotifications))
 }
 

@@ -42,7 +42,7 @@ type foreignKeyCheck struct {
 	lookupAt int
 }
 
-// A foreignKeyValue is a key.
+// A foreignKeyValue is one value of a foreign key, or of the key that it references.
 type foreignKeyValue struct {
 	// row is where the referenced table has the key: in a row, or in an entry of a unique index. It is empty if the
 	// table can have no such key, as with a bigint that refers to an integer.
@@ -67,16 +67,17 @@ type foreignKeys struct {
 	scans bool
 }
 
-// newForeignKeys returns the checker for the foreign keys of a statement.
-func (st *statement) newForeignKeys(tx *txn.Tx, schema *catalog.Schema, now value.Value) *foreignKeys {
+// foreignKeyChecker returns a new checker of foreign keys, or that of the outer statement if st is a referential
+// action.
+func (st *statement) foreignKeyChecker(tx *txn.Tx, schema *catalog.Schema, now value.Value) *foreignKeys {
 	if st.foreign != nil { // the change is an action of a foreign key
 		return st.foreign
 	}
 	return &foreignKeys{st: st, tx: tx, schema: schema, began: time.UnixMicro(now.Int())}
 }
 
-// enforceForeignKeys checks the keys that a statement has collected. For a referential action, the outer statement does so
-// later.
+// enforceForeignKeys runs the checks and referential actions queued in f, and leaves deferred checks to the commit of
+// the block. It does nothing if st is itself a referential action: the outer statement does it later.
 func (st *statement) enforceForeignKeys(ctx context.Context, f *foreignKeys) error {
 	if f == nil || f == st.foreign {
 		return nil
@@ -97,7 +98,7 @@ func (st *statement) enforceForeignKeys(ctx context.Context, f *foreignKeys) err
 // maxPendingKeys is how many keys are looked up together.
 const maxPendingKeys = 4_000
 
-// addChanges adds the rows of a change.
+// addChanges queues the checks for the rows of a change.
 func (f *foreignKeys) addChanges(ctx context.Context, c *plan.Change, rows [][]value.Value) error {
 	n := len(c.Table.Columns)
 	for _, row := range rows {
@@ -108,17 +109,18 @@ func (f *foreignKeys) addChanges(ctx context.Context, c *plan.Change, rows [][]v
 		if c.New {
 			next = row[:n]
 		}
-		if err := f.add(ctx, c.Table, old, next); err != nil {
+		if err := f.addRow(ctx, c.Table, old, next); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// add adds a changed row. old is nil if it is new, and next if it was deleted.
-func (f *foreignKeys) add(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
+// addRow queues the checks for a changed row. old is nil if it is new, and next if it was deleted. It looks up
+// referenced keys early when many are queued.
+func (f *foreignKeys) addRow(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	if old != nil {
-		if err := f.addRemoved(ctx, t, old, next); err != nil {
+		if err := f.addRemovedKeys(ctx, t, old, next); err != nil {
 			return err
 		}
 	}
@@ -137,13 +139,13 @@ func (f *foreignKeys) add(ctx context.Context, t *catalog.Table, old, next []val
 		if !refers {
 			continue
 		}
-		c := f.pending(catalog.Referrer{ForeignKey: k, From: t}, keyReferenced)
-		v := foreignKeyValue{values: pick(next, k.Columns)}
-		v.row = c.referencedRow(v.values)
+		c := f.queuedCheck(catalog.Referrer{ForeignKey: k, From: t}, keyReferenced)
+		v := foreignKeyValue{values: pickColumns(next, k.Columns)}
+		v.row = c.referencedKey(v.values)
 		if c.add(v); len(c.keys) < c.lookupAt || f.isDeferred(k) {
 			continue
 		}
-		if err := f.dropPresent(ctx, c); err != nil {
+		if err := f.keepMissingKeys(ctx, c); err != nil {
 			return err
 		}
 		c.lookupAt = max(maxPendingKeys, 2*len(c.keys)) // the statement may still insert the missing ones
@@ -151,16 +153,17 @@ func (f *foreignKeys) add(ctx context.Context, t *catalog.Table, old, next []val
 	return nil
 }
 
-// addRemoved adds the old key of a row, if the row was deleted or its key has changed.
-func (f *foreignKeys) addRemoved(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
+// addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. It deletes the
+// row's existence key, so that transactions that refer to the row conflict.
+func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	released := false
 	for _, r := range f.schema.ReferencesTo(t.QualifiedName()) {
 		if next != nil && sameColumns(r.Referenced, old, next) || slices.ContainsFunc(r.Referenced, func(i int) bool { return old[i].IsNull() }) {
 			continue
 		}
-		v, event := foreignKeyValue{row: keyIn(t, r.Index, old), values: pick(old, r.Referenced)}, keyDeleted
+		v, event := foreignKeyValue{row: storageKey(t, r.Index, old), values: pickColumns(old, r.Referenced)}, keyDeleted
 		if next != nil {
-			v.next, event = pick(next, r.Referenced), keyUpdated
+			v.next, event = pickColumns(next, r.Referenced), keyUpdated
 		}
 		if r.Index == 0 && !released {
 			released = true
@@ -172,13 +175,13 @@ func (f *foreignKeys) addRemoved(ctx context.Context, t *catalog.Table, old, nex
 				return err
 			}
 		}
-		f.pending(r, event).add(v)
+		f.queuedCheck(r, event).add(v)
 	}
 	return nil
 }
 
-// pick returns the values of some columns.
-func pick(values []value.Value, columns []int) []value.Value {
+// pickColumns returns the values of some columns.
+func pickColumns(values []value.Value, columns []int) []value.Value {
 	list := make([]value.Value, len(columns))
 	for i, c := range columns {
 		list[i] = values[c]
@@ -186,8 +189,8 @@ func pick(values []value.Value, columns []int) []value.Value {
 	return list
 }
 
-// spread is the opposite of pick.
-func spread(t *catalog.Table, columns []int, list []value.Value) []value.Value {
+// spreadColumns returns a row of t that has the values of list in some columns, and nulls elsewhere.
+func spreadColumns(t *catalog.Table, columns []int, list []value.Value) []value.Value {
 	values := make([]value.Value, len(t.Columns))
 	for i, c := range columns {
 		values[c] = list[i]
@@ -195,8 +198,8 @@ func spread(t *catalog.Table, columns []int, list []value.Value) []value.Value {
 	return values
 }
 
-// pending returns the check of a foreign key to which rows can be added.
-func (f *foreignKeys) pending(r catalog.Referrer, event foreignKeyEvent) *foreignKeyCheck {
+// queuedCheck returns the queued check for a foreign key and an event. It queues a new one if there is none.
+func (f *foreignKeys) queuedCheck(r catalog.Referrer, event foreignKeyEvent) *foreignKeyCheck {
 	for _, c := range f.queue {
 		if c.event == event && c.ID == r.ID && c.From.QualifiedName() == r.From.QualifiedName() {
 			return c
@@ -207,7 +210,7 @@ func (f *foreignKeys) pending(r catalog.Referrer, event foreignKeyEvent) *foreig
 	return c
 }
 
-// add adds a key. Of equal ones the first counts.
+// add adds a key, unless the check has it already.
 func (c *foreignKeyCheck) add(v foreignKeyValue) {
 	if v.row != "" && c.known[v.row] {
 		return
@@ -216,7 +219,8 @@ func (c *foreignKeyCheck) add(v foreignKeyValue) {
 	c.keys = append(c.keys, v)
 }
 
-// refersToRow reports whether the columns of a foreign key refer to a row: whether none is null.
+// refersToRow reports whether the columns of a foreign key refer to a row: whether none is null. It fails if only some
+// are null under MATCH FULL.
 func refersToRow(t *catalog.Table, k *catalog.ForeignKey, values []value.Value) (bool, error) {
 	nulls := 0
 	for _, i := range k.Columns {
@@ -231,8 +235,9 @@ func refersToRow(t *catalog.Table, k *catalog.ForeignKey, values []value.Value) 
 	return nulls == 0, nil
 }
 
-// keyIn returns where a table has a key: in a row by the primary key, or in an entry of a unique index.
-func keyIn(t *catalog.Table, index uint16, values []value.Value) string {
+// storageKey returns the key under which a table stores the values: that of the row if index is 0, and otherwise that
+// of the entry in the unique index.
+func storageKey(t *catalog.Table, index uint16, values []value.Value) string {
 	if index == 0 {
 		return t.RowKey(values)
 	}
@@ -240,9 +245,9 @@ func keyIn(t *catalog.Table, index uint16, values []value.Value) string {
 	return t.UniqueKey(&t.Indexes[i], values)
 }
 
-// referencedRow returns where the referenced table has the key to which the referencing columns refer. It is empty if
+// referencedKey returns the storage key in the referenced table for values of the referencing columns. It is empty if
 // the table can have no such key.
-func (c *foreignKeyCheck) referencedRow(values []value.Value) string {
+func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
 	key := make([]value.Value, len(values))
 	for i, v := range values {
 		var ok bool
@@ -250,7 +255,7 @@ func (c *foreignKeyCheck) referencedRow(values []value.Value) string {
 			return ""
 		}
 	}
-	return keyIn(c.to, c.Index, spread(c.to, c.Referenced, key))
+	return storageKey(c.to, c.Index, spreadColumns(c.to, c.Referenced, key))
 }
 
 // convertExactly converts a value to a kind. It returns false if there is no equal value of that kind.
@@ -266,8 +271,9 @@ func convertExactly(v value.Value, k value.Kind) (value.Value, bool) {
 	return to, err == nil && value.Compare(back, v) == 0
 }
 
-// dropPresent looks up the keys of some checks, and leaves those that the referenced tables do not have.
-func (f *foreignKeys) dropPresent(ctx context.Context, checks ...*foreignKeyCheck) error {
+// keepMissingKeys looks up the keys of some checks, and keeps in them only those that the referenced tables do not
+// have. It makes the commit fail if a referenced key goes away.
+func (f *foreignKeys) keepMissingKeys(ctx context.Context, checks ...*foreignKeyCheck) error {
 	var rows []string
 	for _, c := range checks {
 		for _, v := range c.keys {
@@ -315,13 +321,13 @@ func (f *foreignKeys) dropPresent(ctx context.Context, checks ...*foreignKeyChec
 // errMissing returns the error for a row that refers to a missing one.
 func (c *foreignKeyCheck) errMissing(v *foreignKeyValue) error {
 	return sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.From.Name, c.Name).
-		With("Key "+c.From.Text(c.Columns, spread(c.From, c.Columns, v.values))+" is not present in table \""+c.to.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)
+		With("Key "+c.From.Text(c.Columns, spreadColumns(c.From, c.Columns, v.values))+" is not present in table \""+c.to.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)
 }
 
 // errReferenced returns the error for a missing row to which others refer.
 func (c *foreignKeyCheck) errReferenced(v *foreignKeyValue) error {
 	return sqlstate.New(sqlstate.ForeignKeyViolation, "update or delete on table %q violates foreign key constraint %q on table %q", c.to.Name, c.Name, c.From.Name).
-		With("Key "+c.to.Text(c.Referenced, spread(c.to, c.Referenced, v.values))+" is still referenced from table \""+c.From.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)
+		With("Key "+c.to.Text(c.Referenced, spreadColumns(c.to, c.Referenced, v.values))+" is still referenced from table \""+c.From.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)
 }
 
 // finish checks all keys, and runs the actions of the foreign keys. These can add more.
@@ -332,7 +338,7 @@ func (f *foreignKeys) finish(ctx context.Context) error {
 			n = len(f.queue)
 		}
 		if n > 0 { // one lookup for several foreign keys
-			if err := f.dropPresent(ctx, f.queue[:n]...); err != nil {
+			if err := f.keepMissingKeys(ctx, f.queue[:n]...); err != nil {
 				return err
 			}
 			for _, c := range f.queue[:n] {
@@ -345,17 +351,17 @@ func (f *foreignKeys) finish(ctx context.Context) error {
 		}
 		c := f.queue[0]
 		f.queue = f.queue[1:]
-		if err := f.check(ctx, c); err != nil {
+		if err := f.enforce(ctx, c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkDeferred checks keys at the commit. Rows that reference missing ones may have been deleted meanwhile.
+// checkDeferred runs deferred checks. A missing key is only a violation if a row still refers to it.
 func (f *foreignKeys) checkDeferred(ctx context.Context, list []*foreignKeyCheck) error {
 	for _, c := range list {
-		err := f.dropPresent(ctx, c)
+		err := f.keepMissingKeys(ctx, c)
 		if err == nil {
 			err = f.refuseReferenced(ctx, c)
 		}
@@ -371,8 +377,9 @@ func (f *foreignKeys) isDeferred(k *catalog.ForeignKey) bool {
 	return !f.immediate && f.st.isDeferred(k)
 }
 
-// check enforces one foreign key, unless it only looks up referenced rows.
-func (f *foreignKeys) check(ctx context.Context, c *foreignKeyCheck) error {
+// enforce handles the deleted or updated keys of a check by its referential action, or defers the check. finish handles
+// the immediate checks of new references.
+func (f *foreignKeys) enforce(ctx context.Context, c *foreignKeyCheck) error {
 	action := map[foreignKeyEvent]catalog.Action{keyDeleted: c.OnDelete, keyUpdated: c.OnUpdate}[c.event]
 	switch action {
 	case catalog.NoAction:
@@ -380,7 +387,7 @@ func (f *foreignKeys) check(ctx context.Context, c *foreignKeyCheck) error {
 			f.deferred = append(f.deferred, c)
 			return nil
 		}
-		if err := f.dropPresent(ctx, c); err != nil {
+		if err := f.keepMissingKeys(ctx, c); err != nil {
 			return err
 		}
 		return f.refuseReferenced(ctx, c)

@@ -28,8 +28,9 @@ type keyStatement struct {
 	rows  []string // the parameters of each key, as a row of VALUES
 }
 
-// eachChunk calls run with the keys, some at a time. With next, each row has the new key too.
-func (f *foreignKeys) eachChunk(ctx context.Context, c *foreignKeyCheck, keys []foreignKeyValue, next bool, run func(s *keyStatement, some []foreignKeyValue) error) error {
+// eachKeyStatement splits the keys into chunks, and calls run for each with a statement that has them as parameters.
+// With next, the new keys are parameters too.
+func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, keys []foreignKeyValue, next bool, run func(s *keyStatement, some []foreignKeyValue) error) error {
 	f.scans = f.prefersScan(ctx, c)
 	defer func() { f.scans = false }()
 	for len(keys) > 0 {
@@ -61,7 +62,7 @@ func (s *keyStatement) addKey(v *foreignKeyValue, next bool) {
 		for i, column := range s.c.Columns {
 			t, x := s.c.From.Columns[column].Type.Bare(), value.Value{}
 			if values != nil {
-				x, _ = convertExactly(values[i], t.Kind) // dropForeign has removed keys that no row can refer to
+				x, _ = convertExactly(values[i], t.Kind) // dropUnrepresentableKeys has removed keys that no row can refer to
 			}
 			s.types, s.args = append(s.types, t), append(s.args, x)
 			list = append(list, "$"+strconv.Itoa(len(s.args)))
@@ -76,8 +77,8 @@ func (s *keyStatement) addKey(v *foreignKeyValue, next bool) {
 	s.rows = append(s.rows, "("+strings.Join(list, ", ")+")")
 }
 
-// dropForeign removes the keys that the referencing columns cannot have, such as a bigint beyond their integers.
-func (c *foreignKeyCheck) dropForeign() {
+// dropUnrepresentableKeys removes the keys that the referencing columns cannot have, such as a bigint beyond their integers.
+func (c *foreignKeyCheck) dropUnrepresentableKeys() {
 	c.keys = slices.DeleteFunc(c.keys, func(v foreignKeyValue) bool {
 		for i, column := range c.Columns {
 			if _, ok := convertExactly(v.values[i], c.From.Columns[column].Type.Kind); !ok {
@@ -88,13 +89,14 @@ func (c *foreignKeyCheck) dropForeign() {
 	})
 }
 
-// The names of the keys in a statement, which has a column for each referencing one. No table can have the first.
+// keysAlias names the VALUES list of keys in a statement. Its leading space keeps it apart from table names.
 const keysAlias = `" keys"`
 
+// keyColumn returns column i of the VALUES list of keys, as SQL.
 func keyColumn(i int) string { return keysAlias + ".k" + strconv.Itoa(i) }
 
-// keys returns the keys as a table.
-func (s *keyStatement) keys() string {
+// valuesSQL returns the keys as a VALUES list for a FROM clause.
+func (s *keyStatement) valuesSQL() string {
 	var names []string
 	for i := range len(s.args) / len(s.rows) {
 		names = append(names, "k"+strconv.Itoa(i))
@@ -102,16 +104,17 @@ func (s *keyStatement) keys() string {
 	return "(values " + strings.Join(s.rows, ", ") + ") " + keysAlias + "(" + strings.Join(names, ", ") + ")"
 }
 
-// matches returns the condition that a row refers to a key.
-func (s *keyStatement) matches() string {
+// matchSQL returns the SQL condition that a referencing row refers to one of the keys.
+func (s *keyStatement) matchSQL() string {
 	list := make([]string, len(s.c.Columns))
 	for i, column := range s.c.Columns {
-		list[i] = s.table() + "." + quoteName(s.c.From.Columns[column].Name) + " = " + keyColumn(i)
+		list[i] = s.tableSQL() + "." + quoteName(s.c.From.Columns[column].Name) + " = " + keyColumn(i)
 	}
 	return strings.Join(list, " and ")
 }
 
-func (s *keyStatement) table() string { return quotedTable(s.c.From) }
+// tableSQL returns the quoted name of the referencing table.
+func (s *keyStatement) tableSQL() string { return quotedTable(s.c.From) }
 
 // run runs a statement of the session, without an effect on the state of the session.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
@@ -136,24 +139,24 @@ func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 
 // refuseReferenced returns an error if a row refers to one of the keys.
 func (f *foreignKeys) refuseReferenced(ctx context.Context, c *foreignKeyCheck) error {
-	c.dropForeign()
+	c.dropUnrepresentableKeys()
 	if f.prefersScan(ctx, c) {
-		return f.scanReferenced(ctx, c)
+		return f.refuseReferencedByScan(ctx, c)
 	}
-	return f.eachChunk(ctx, c, c.keys, false, func(s *keyStatement, some []foreignKeyValue) error {
-		r, err := s.run(ctx, "select * from "+s.keys()+" where exists (select from "+s.table()+" where "+s.matches()+")")
+	return f.eachKeyStatement(ctx, c, c.keys, false, func(s *keyStatement, some []foreignKeyValue) error {
+		r, err := s.run(ctx, "select * from "+s.valuesSQL()+" where exists (select from "+s.tableSQL()+" where "+s.matchSQL()+")")
 		if err != nil || len(r.Rows) == 0 {
 			return err
 		}
 		isReferenced := func(v foreignKeyValue) bool {
 			return slices.ContainsFunc(r.Rows, func(row []value.Value) bool { return s.isKey(row, v) })
 		}
-		return c.errOf(&some[max(slices.IndexFunc(some, isReferenced), 0)])
+		return c.errViolation(&some[max(slices.IndexFunc(some, isReferenced), 0)])
 	})
 }
 
-// errOf returns the error for a key that a row refers to, and that the referenced table does not have.
-func (c *foreignKeyCheck) errOf(v *foreignKeyValue) error {
+// errViolation returns the error for a key that a row refers to, and that the referenced table does not have.
+func (c *foreignKeyCheck) errViolation(v *foreignKeyValue) error {
 	if c.event == keyReferenced {
 		return c.errMissing(v)
 	}
@@ -172,13 +175,13 @@ func (s *keyStatement) isKey(row []value.Value, v foreignKeyValue) bool {
 
 // runAction changes the rows that refer to keys.
 func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action catalog.Action) error {
-	c.dropForeign()
+	c.dropUnrepresentableKeys()
 	if action == catalog.Cascade && c.event == keyUpdated {
 		return f.cascadeUpdate(ctx, c)
 	}
-	err := f.eachChunk(ctx, c, c.keys, false, func(s *keyStatement, _ []foreignKeyValue) error {
+	err := f.eachKeyStatement(ctx, c, c.keys, false, func(s *keyStatement, _ []foreignKeyValue) error {
 		if action == catalog.Cascade {
-			_, err := s.run(ctx, "delete from "+s.table()+" using "+s.keys()+" where "+s.matches())
+			_, err := s.run(ctx, "delete from "+s.tableSQL()+" using "+s.valuesSQL()+" where "+s.matchSQL())
 			return err
 		}
 		columns, to := c.Columns, map[catalog.Action]string{catalog.SetNull: "null", catalog.SetDefault: "default"}[action]
@@ -189,13 +192,13 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 		for i, column := range columns {
 			sets[i] = quoteName(c.From.Columns[column].Name) + " = " + to
 		}
-		_, err := s.run(ctx, "update "+s.table()+" set "+strings.Join(sets, ", ")+" from "+s.keys()+" where "+s.matches())
+		_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
 		return err
 	})
 	if err != nil || action != catalog.SetDefault {
 		return err
 	}
-	if err := f.dropPresent(ctx, c); err != nil { // the default may be the removed key
+	if err := f.keepMissingKeys(ctx, c); err != nil { // the default may be the removed key
 		return err
 	}
 	return f.refuseReferenced(ctx, c)
@@ -204,17 +207,17 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 // cascadeUpdate gives the new keys to the rows that refer to the old ones. If a new key is the old one of another row, the
 // rows that refer to that one must be changed before, or by the same statement.
 func (f *foreignKeys) cascadeUpdate(ctx context.Context, c *foreignKeyCheck) error {
-	return f.eachChunk(ctx, c, c.inCascadeOrder(), true, func(s *keyStatement, _ []foreignKeyValue) error {
+	return f.eachKeyStatement(ctx, c, c.inCascadeOrder(), true, func(s *keyStatement, _ []foreignKeyValue) error {
 		sets := make([]string, len(c.Columns))
 		for i, column := range c.Columns {
 			sets[i] = quoteName(c.From.Columns[column].Name) + " = " + keyColumn(len(c.Columns)+i)
 		}
-		_, err := s.run(ctx, "update "+s.table()+" set "+strings.Join(sets, ", ")+" from "+s.keys()+" where "+s.matches())
+		_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
 		return err
 	})
 }
 
-// inCascadeOrder returns the keys so that each comes after the one that has its new value as the old one.
+// inCascadeOrder orders the keys so that each follows the one whose old value is its new value.
 func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 	place := make(map[string]int, len(c.keys))
 	for i, v := range c.keys {
@@ -226,7 +229,7 @@ func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 		for next, there := i, true; there && !done[next]; {
 			done[next] = true
 			chain = append(chain, next)
-			next, there = place[keyIn(c.to, c.Index, spread(c.to, c.Referenced, c.keys[next].next))]
+			next, there = place[storageKey(c.to, c.Index, spreadColumns(c.to, c.Referenced, c.keys[next].next))]
 		}
 		for _, i := range slices.Backward(chain) {
 			list = append(list, c.keys[i])
@@ -235,9 +238,9 @@ func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 	return list
 }
 
-// statisticsForChecks returns statistics for the statements of foreign keys. They say that tables are large and referencing columns
-// selective, so that rows are looked up by an index if there is one: a scan of the table would conflict with all its
-// writers. If a scan is better, they are empty.
+// statisticsForChecks returns made-up statistics for the statements of foreign keys. They describe tables as large and
+// columns as selective, so that the planner uses an index if there is one: a scan of the table would conflict with all
+// its writers. If a scan is better, they are empty.
 func (f *foreignKeys) statisticsForChecks(now *catalog.AllStatistics) *catalog.AllStatistics {
 	alone := now != nil && now.Alone
 	scans := f.scans

@@ -30,14 +30,14 @@ func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool 
 	return statistics == nil || statistics.Tables[c.From.ID] == nil || statistics.Tables[c.From.ID].Rows < int64(len(c.keys))*rowsPerLookup
 }
 
-// scanReferenced is refuseReferenced by a scan of the table.
-func (f *foreignKeys) scanReferenced(ctx context.Context, c *foreignKeyCheck) error {
+// refuseReferencedByScan is refuseReferenced by a scan of the referencing table.
+func (f *foreignKeys) refuseReferencedByScan(ctx context.Context, c *foreignKeyCheck) error {
 	keys := make(map[string]*foreignKeyValue, len(c.keys))
 	for i := range c.keys {
 		keys[c.keys[i].row] = &c.keys[i]
 	}
 	return f.tx.HoldReads(func() error {
-		for rows, err := range pages(ctx, f.tx, c.From) {
+		for rows, err := range scanTable(ctx, f.tx, c.From) {
 			if err != nil {
 				return err
 			}
@@ -46,12 +46,12 @@ func (f *foreignKeys) scanReferenced(ctx context.Context, c *foreignKeyCheck) er
 				if err != nil {
 					return err
 				}
-				key := pick(values, c.Columns)
+				key := pickColumns(values, c.Columns)
 				if slices.ContainsFunc(key, value.Value.IsNull) {
 					continue
 				}
-				if v := keys[c.referencedRow(key)]; v != nil {
-					return c.errOf(v)
+				if v := keys[c.referencedKey(key)]; v != nil {
+					return c.errViolation(v)
 				}
 			}
 		}

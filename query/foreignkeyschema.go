@@ -44,16 +44,16 @@ func (st *statement) noticeCascade(objects []string) {
 	switch len(objects) {
 	case 0:
 	case 1:
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "%s", text+objects[0]))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "%s", text+objects[0]))
 	default:
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, text+"%d other objects", len(objects)).With(text+strings.Join(objects, "\n"+text), ""))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Success, text+"%d other objects", len(objects)).With(text+strings.Join(objects, "\n"+text), ""))
 	}
 }
 
-// releaseTable drops the foreign keys that refer to a table and the views that read it, which is about to be dropped with others. Without CASCADE it
-// refuses if there are any.
-func (st *statement) releaseTable(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *removal) (*catalog.Schema, error) {
-	if err := st.refusePending(tx, "DROP TABLE", t); err != nil {
+// dropTableDependents drops the foreign keys that refer to a table and the views that read it, before the table is
+// dropped. Without CASCADE it fails if there are any that the statement does not drop itself.
+func (st *statement) dropTableDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (*catalog.Schema, error) {
+	if err := st.refusePendingChecks(tx, "DROP TABLE", t); err != nil {
 		return nil, err
 	}
 	list := slices.DeleteFunc(schema.ReferencesTo(t.QualifiedName()), func(k catalog.Referrer) bool { return r.names[k.From.QualifiedName()] })
@@ -65,11 +65,12 @@ func (st *statement) releaseTable(tx *txn.Tx, schema *catalog.Schema, t *catalog
 	if err != nil {
 		return nil, err
 	}
-	return st.releaseViews(tx, schema, t, -1, t.Kind()+" "+t.Name, r)
+	return st.dropDependentViews(tx, schema, t, -1, t.Kind()+" "+t.Name, r)
 }
 
-// releaseIndex is releaseTable for an index.
-func releaseIndex(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x catalog.Index, r *removal) (*catalog.Schema, error) {
+// dropIndexDependents drops the foreign keys that need an index, before the index is dropped. Without CASCADE it fails
+// if there are any.
+func dropIndexDependents(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, x catalog.Index, r *dropSet) (*catalog.Schema, error) {
 	list := plan.IndexReferrers(schema, t, x)
 	if len(list) > 0 && !r.cascade {
 		return nil, plan.ErrDependents(list, "index "+x.Name, "index "+x.Name)
@@ -98,8 +99,8 @@ func renameReferences(tx *txn.Tx, schema *catalog.Schema, from, to string) (*cat
 	return schema, nil
 }
 
-// truncatedTables returns the tables of a TRUNCATE. With CASCADE these are also the tables that refer to them, and
-// otherwise it refuses if there are other such tables.
+// truncatedTables returns the tables of a TRUNCATE, and checks the privilege on them. With CASCADE it adds the tables
+// that refer to them; without, such a table is an error.
 func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery.TruncateStmt) (list []*catalog.Table, err error) {
 	for _, n := range s.Relations {
 		t, err := plan.Table(schema, st.sql, n.GetRangeVar())
@@ -111,7 +112,7 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 		}
 	}
 	for i := 0; i < len(list); i++ {
-		if err := st.refusePending(tx, "TRUNCATE", list[i]); err != nil {
+		if err := st.refusePendingChecks(tx, "TRUNCATE", list[i]); err != nil {
 			return nil, err
 		}
 		for _, r := range schema.ReferencesTo(list[i].QualifiedName()) {
@@ -122,12 +123,12 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 					With(fmt.Sprintf("Table %q references %q.", r.From.Name, list[i].Name), fmt.Sprintf("Truncate table %q at the same time, or use TRUNCATE ... CASCADE.", r.From.Name))
 			default:
 				list = append(list, r.From)
-				st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "truncate cascades to table %q", r.From.Name))
+				st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "truncate cascades to table %q", r.From.Name))
 			}
 		}
 	}
 	for _, t := range list {
-		if a := st.acts; a != nil {
+		if a := st.cachedAuthority; a != nil {
 			if err := a.require(tableObject(t), catalog.MayTruncate); err != nil {
 				return nil, err
 			}
@@ -136,9 +137,9 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 	return list, nil
 }
 
-// deleteAll deletes all rows of a table in a block, without the checks and actions of foreign keys. So transactions that
-// reference the rows, or insert others, must fail.
-func (st *statement) deleteAll(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error {
+// deleteAllRows deletes all rows of a table in a block, without the checks and actions of foreign keys. If foreign keys
+// involve the table, it makes concurrent transactions fail that refer to its rows or add others.
+func (st *statement) deleteAllRows(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error {
 	one := &statement{Session: st.Session, sql: "delete from " + quotedTable(t), scan: st.scan, trusted: true}
 	if len(t.ForeignKeys) == 0 && len(schema.ReferencesTo(t.QualifiedName())) == 0 {
 		_, err := one.planAndRun(ctx, st.tx, st.began)

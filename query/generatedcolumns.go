@@ -14,17 +14,18 @@ import (
 
 // A compiledCompletion computes the generated columns of a table, and checks its domains, for rows that come from no plan.
 type compiledCompletion struct {
-	places  []int
+	columns []int
 	program *exec.RowExpressions
 	err     error
 }
 
+// compileCompletion compiles the generated columns and the domain checks of a table. An error is part of the result.
 func compileCompletion(t *catalog.Table) *compiledCompletion {
 	bound, err := plan.BindRowCompletion(t)
 	if err != nil {
 		return &compiledCompletion{err: err}
 	}
-	c := &compiledCompletion{places: bound.Places}
+	c := &compiledCompletion{columns: bound.Places}
 	c.program, c.err = exec.CompileRowExpressions(bound.List, bound.Columns, bound.Types)
 	return c
 }
@@ -36,7 +37,7 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 		return nil
 	}
 	compiled := t.Derive("completion", func() any { return compileCompletion(t) }).(*compiledCompletion) //nolint:forcetypeassert // see the function
-	if compiled.err != nil || len(compiled.places) == 0 {
+	if compiled.err != nil || len(compiled.columns) == 0 {
 		return compiled.err
 	}
 	in := exec.Input{Now: value.NewTimestamp(c.s.began.UTC().UnixMicro()), Bucket: -1}
@@ -45,7 +46,7 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 		return err
 	}
 	for i, row := range rows {
-		for j, place := range compiled.places {
+		for j, place := range compiled.columns {
 			row[place] = computed[i][j]
 		}
 	}
@@ -55,7 +56,7 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 // copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which
 // COPY FROM does not accept.
 func (st *statement) copiedColumns(ctx context.Context, r *pgquery.RangeVar) (list []string, err error) {
-	err = st.inside(ctx, func(tx *txn.Tx) error {
+	err = st.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
 		schema, err := st.schemaFor(ctx, tx)
 		if err != nil {
 			return err

@@ -34,12 +34,12 @@ func (st *statement) bindGrant(ctx context.Context, s *pgquery.GrantStmt) (*gran
 		return nil, err
 	}
 	if s.Grantor != nil {
-		if r, err := g.by.spec(s.Grantor); err != nil || r != g.by.id() {
+		if r, err := g.by.resolveRoleSpec(s.Grantor); err != nil || r != g.by.id() {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "grantor must be current user")
 		}
 	}
 	for _, n := range s.Grantees {
-		oid, err := g.by.spec(n.GetRoleSpec())
+		oid, err := g.by.resolveRoleSpec(n.GetRoleSpec())
 		if err != nil {
 			return nil, err
 		}
@@ -69,15 +69,15 @@ func (st *statement) bindGrant(ctx context.Context, s *pgquery.GrantStmt) (*gran
 	return g, nil
 }
 
-// spec returns the OID of a role that a statement names, with PUBLIC.
-func (a *authority) spec(r *pgquery.RoleSpec) (uint32, error) {
+// resolveRoleSpec returns the OID of a role that a statement names, catalog.Everyone for PUBLIC.
+func (a *authority) resolveRoleSpec(r *pgquery.RoleSpec) (uint32, error) {
 	role := a.role
 	var err error
 	switch r.Roletype {
 	case pgquery.RoleSpecType_ROLESPEC_PUBLIC:
 		return catalog.Everyone, nil
 	case pgquery.RoleSpecType_ROLESPEC_CSTRING:
-		role, err = a.named(r.Rolename)
+		role, err = a.findRole(r.Rolename)
 	case pgquery.RoleSpecType_ROLESPEC_SESSION_USER:
 		role = a.user
 	}
@@ -90,7 +90,8 @@ func (a *authority) spec(r *pgquery.RoleSpec) (uint32, error) {
 	return role.OID, nil
 }
 
-// apply returns the access to an object after the statement.
+// apply returns an object's privileges after the statement. It checks what the session may grant, and warns if that is
+// less than the statement asks for.
 func (g *grant) apply(o object) (*catalog.Access, error) {
 	may := g.may
 	if g.all {
@@ -101,7 +102,7 @@ func (g *grant) apply(o object) (*catalog.Access, error) {
 	}
 	by, options := g.grantor(o, may)
 	if options&may != may {
-		if options == 0 && g.by.may(o.kind, o.access) == 0 && (o.in == nil || g.by.may(catalog.TableObject, o.in.Access)&o.kind.All() == 0) {
+		if options == 0 && g.by.privilegesOn(o.kind, o.access) == 0 && (o.in == nil || g.by.privilegesOn(catalog.TableObject, o.in.Access)&o.kind.All() == 0) {
 			return nil, errNoPrivilege(o)
 		}
 		g.warnPartly(o, may&options == 0)
@@ -109,11 +110,12 @@ func (g *grant) apply(o object) (*catalog.Access, error) {
 			return o.access, nil
 		}
 	}
-	return g.change(o.kind, o.access, by, may)
+	return g.applyToGrantees(o.kind, o.access, by, may)
 }
 
-// change applies the statement to the access to an object, or to default privileges.
-func (g *grant) change(k catalog.ObjectKind, access *catalog.Access, by uint32, may catalog.Privileges) (*catalog.Access, error) {
+// applyToGrantees grants or revokes may, with the grantor by, for all grantees of the statement. access is that of an
+// object, or default privileges.
+func (g *grant) applyToGrantees(k catalog.ObjectKind, access *catalog.Access, by uint32, may catalog.Privileges) (*catalog.Access, error) {
 	for _, to := range g.to {
 		item := catalog.Grant{To: to, By: by, May: may}
 		if g.stmt.GrantOption {
@@ -146,9 +148,9 @@ func (g *grant) grantor(o object, may catalog.Privileges) (uint32, catalog.Privi
 	if g.by.super {
 		return o.access.OwnerID(), o.kind.All()
 	}
-	by, most := g.by.id(), o.options(g.by.id())
+	by, most := g.by.id(), o.grantOptions(g.by.id())
 	for _, oid := range slices.Sorted(maps.Keys(g.by.has)) {
-		if p := o.options(oid); len((p & may).Each()) > len((most & may).Each()) {
+		if p := o.grantOptions(oid); len((p & may).Each()) > len((most & may).Each()) {
 			by, most = oid, p
 		}
 	}
@@ -170,16 +172,16 @@ func (g *grant) warnPartly(o object, none bool) {
 	}
 	if o.in != nil {
 		what = strings.Replace(what, "%q", "column %q of relation %q", 1)
-		g.skipped = append(g.skipped, sqlstate.New(code, what, verb, o.name, o.in.Name))
+		g.notices = append(g.notices, sqlstate.New(code, what, verb, o.name, o.in.Name))
 		return
 	}
-	g.skipped = append(g.skipped, sqlstate.New(code, what, verb, o.name))
+	g.notices = append(g.notices, sqlstate.New(code, what, verb, o.name))
 }
 
 // grantIn runs GRANT and REVOKE of privileges on tables, sequences and schemas.
 func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetGrantStmt()
-	st.skipped = nil
+	st.notices = nil
 	g, err := st.bindGrant(ctx, s)
 	if err != nil {
 		return err
@@ -201,7 +203,7 @@ func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sc
 		return nil
 	}
 	if k, ok := builtInKinds[s.Objtype]; ok {
-		return g.onBuiltIn(schema, k)
+		return g.applyToBuiltIns(schema, k)
 	}
 	tables, sequences, err := g.relations(schema)
 	if err != nil {
@@ -321,7 +323,7 @@ func (st *statement) grantOnDatabases(ctx context.Context) error {
 	}
 	for _, n := range g.stmt.Objects {
 		err := st.alterDatabase(ctx, n.GetString_().GetSval(), func(db *catalog.Database) (err error) {
-			st.skipped = nil
+			st.notices = nil
 			db.Access, err = g.apply(databaseObject(db))
 			return err
 		})
@@ -338,8 +340,8 @@ var defaultKinds = map[pgquery.ObjectType]catalog.ObjectKind{
 	pgquery.ObjectType_OBJECT_SCHEMA: catalog.SchemaObject, pgquery.ObjectType_OBJECT_FUNCTION: catalog.FunctionObject, pgquery.ObjectType_OBJECT_TYPE: catalog.TypeObject,
 }
 
-// defaultPrivilegesIn runs ALTER DEFAULT PRIVILEGES.
-func (st *statement) defaultPrivilegesIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
+// alterDefaultPrivilegesIn runs ALTER DEFAULT PRIVILEGES.
+func (st *statement) alterDefaultPrivilegesIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterDefaultPrivilegesStmt()
 	g, err := st.bindGrant(ctx, s.Action)
 	if err != nil {
@@ -362,7 +364,7 @@ func (st *statement) defaultPrivilegesIn(ctx context.Context, tx *txn.Tx, schema
 		}
 		roles = nil
 		for _, n := range list {
-			oid, err := g.by.spec(n.GetRoleSpec())
+			oid, err := g.by.resolveRoleSpec(n.GetRoleSpec())
 			if err != nil {
 				return err
 			}
@@ -388,7 +390,7 @@ func (st *statement) defaultPrivilegesIn(ctx context.Context, tx *txn.Tx, schema
 	}
 	for _, role := range roles {
 		for _, namespace := range namespaces {
-			access, err := g.change(k, schema.DefaultAccess(role, k, namespace), role, may)
+			access, err := g.applyToGrantees(k, schema.DefaultAccess(role, k, namespace), role, may)
 			if err == nil {
 				schema, err = schema.SetDefaultAccess(tx, catalog.DefaultAccess{Role: role, Kind: k, Namespace: namespace, Grants: access.Grants})
 			}

@@ -20,13 +20,14 @@ import (
 // the index; older ones cannot commit any more, since a commit checks its schema. Then the existing
 // rows are backfilled in batches, where the second of two duplicates is found. Then it is read.
 
-// undoAfter bounds how long it takes to remove an index that could not be built.
-const undoAfter = 30 * time.Second
+// undoTimeout bounds the cleanup after a failed or canceled statement, such as the removal of an index that could not
+// be built.
+const undoTimeout = 30 * time.Second
 
-// noticeInverted tells the client that a GIN index makes no query faster.
+// noticeInverted adds a notice if x is a GIN index: it has no entries, and makes no query faster.
 func (st *statement) noticeInverted(x *catalog.Index) {
 	if x.Inverted() {
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "index %q has no entries: queries read the table instead of an index by gin", x.Name))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "index %q has no entries: queries read the table instead of an index by gin", x.Name))
 	}
 }
 
@@ -36,7 +37,7 @@ func (st *statement) createIndex(ctx context.Context) error {
 	var x catalog.Index
 	var in string
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		x, st.skipped = catalog.Index{}, nil
+		x, st.notices = catalog.Index{}, nil
 		name := newIndexName(schema, s)
 		if _, there := schema.Index(name); s.IfNotExists && schema.IsNameTaken(name) && !there.Filling {
 			st.noticeSkipped("relation %q already exists", s.Idxname)
@@ -99,7 +100,7 @@ func (st *statement) buildIndex(ctx context.Context, namespace string, x catalog
 	if err == nil {
 		return nil
 	}
-	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	err = errors.Join(err, st.changeSchema(undo, func(tx *txn.Tx, schema *catalog.Schema) error {
 		t, gone := indexBeingBuilt(schema, namespace, x)
@@ -126,9 +127,9 @@ func indexBeingBuilt(schema *catalog.Schema, namespace string, x catalog.Index) 
 	return t, nil
 }
 
-// addEntries writes the index entries of rows.
+// addEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index.
 func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row) error {
-	list, err := entriesIn(ctx, tx, t, x, rows)
+	list, err := indexEntriesOf(ctx, tx, t, x, rows)
 	if err != nil {
 		return err
 	}
@@ -159,11 +160,12 @@ func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 	return nil
 }
 
-// removeRow deletes a row and its index entries. next is the new version of the row, nil if there is none:
-// entries that both versions have stay. The table and the rows include the values that indexes compute: see withComputed.
+// removeRow deletes a row and its index entries. next is the new version of the row, nil if there is none: keys that
+// both versions have stay, also that of the row itself. The table and the rows include the values that indexes compute:
+// see withComputed.
 func removeRow(ctx context.Context, s rowStore, t *catalog.Table, values, next []value.Value) error {
 	keeps := next != nil && sameColumns(t.Key, next, values)
-	if keeps && !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return !isUnchanged(&x, next, values) }) {
+	if keeps && !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return !isEntryUnchanged(&x, next, values) }) {
 		return nil
 	}
 	list := changedEntries(t, t.EntriesWith(values, nil), next, values)

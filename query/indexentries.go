@@ -22,6 +22,7 @@ type compiledIndexes struct {
 	err     error
 }
 
+// compileIndexes compiles the expressions and predicates of a table's indexes. An error is part of the result.
 func compileIndexes(t *catalog.Table) *compiledIndexes {
 	c := new(compiledIndexes)
 	bound, err := plan.BindIndexExpressions(t)
@@ -35,7 +36,7 @@ func compileIndexes(t *catalog.Table) *compiledIndexes {
 // prepareRows tests new rows with the constraints of their table, and returns them as withComputed does. If one fails, it returns
 // the rows before it, and the error.
 func prepareRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) ([][]value.Value, error) {
-	valid, violation := testRows(ctx, tx, t, rows)
+	valid, violation := enforceChecks(ctx, tx, t, rows)
 	full, err := withComputed(ctx, tx, t, rows[:valid])
 	if err != nil {
 		return full, err
@@ -141,8 +142,8 @@ type indexedRow struct {
 // describe returns the key of the entry for an error's detail.
 func (r *indexedRow) describe() string { return r.table.Text(r.Columns, r.values) }
 
-// entriesIn returns the entries of stored rows in one index.
-func entriesIn(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row) ([]indexedRow, error) {
+// indexEntriesOf returns the entries of stored rows in one index.
+func indexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row) ([]indexedRow, error) {
 	if t.Computes() { // the other indexes cost time, and can fail
 		t = t.Copy()
 		t.Indexes = []catalog.Index{x}

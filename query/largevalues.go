@@ -14,12 +14,12 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// piecesFormat is the cluster format from which on large values are stored in pieces: see
-// catalog.MaxRowBytes. Older nodes cannot read them.
+// piecesFormat is the first cluster format that stores large values out of line, in pieces: see catalog.Large. Older
+// nodes cannot read them.
 const piecesFormat = 2
 
-// inPieces reports whether large values may be stored in pieces.
-func (e *Engine) inPieces() bool {
+// supportsPieces reports whether large values may be stored in pieces.
+func (e *Engine) supportsPieces() bool {
 	s, _ := e.n.View()
 	return s.Format >= piecesFormat
 }
@@ -28,7 +28,7 @@ func (e *Engine) inPieces() bool {
 // large values. The pieces of those in kept exist already.
 func (e *Engine) rowEntries(s rowStore, t *catalog.Table, values []value.Value, kept map[int]row.Large) ([]catalog.Entry, error) {
 	columns := t.LargeColumns(values)
-	if len(columns) == 0 || !e.inPieces() {
+	if len(columns) == 0 || !e.supportsPieces() {
 		return t.Entries(values), nil
 	}
 	large := make(map[int]row.Large, len(columns))
@@ -79,7 +79,7 @@ func releaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, value
 	for _, c := range large.Places {
 		l, err := row.ParseLarge(old[c].Text())
 		if err != nil {
-			return nil, corrupted(t, key, err)
+			return nil, errCorruptRow(t, key, err)
 		}
 		if stay[c] {
 			if kept == nil {
@@ -122,7 +122,7 @@ func readLarge(ctx context.Context, tx *txn.Tx, key string, l row.Large) (string
 	return "", sqlstate.New(sqlstate.DataCorrupted, "value of %d bytes is corrupt: %d bytes were found", l.Bytes, b.Len())
 }
 
-func corrupted(t *catalog.Table, key string, err error) error {
+func errCorruptRow(t *catalog.Table, key string, err error) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q: %w", key, t.Name, err)
 }
 
@@ -135,7 +135,7 @@ func decodeRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key, data stri
 	if err == nil {
 		return values, nil
 	} else if !errors.As(err, &large) {
-		return nil, corrupted(t, key, err)
+		return nil, errCorruptRow(t, key, err)
 	}
 	for _, c := range large.Places {
 		if columns != nil && !slices.Contains(columns, c) {
@@ -143,7 +143,7 @@ func decodeRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key, data stri
 		}
 		l, err := row.ParseLarge(values[c].Text())
 		if err != nil {
-			return nil, corrupted(t, key, err)
+			return nil, errCorruptRow(t, key, err)
 		}
 		text, err := readLarge(ctx, tx, key, l)
 		if err != nil {

@@ -75,8 +75,8 @@ func (s *Session) Notifications() []Notification {
 	return list
 }
 
-// listening returns the channels of the session.
-func (s *Session) listening() []string {
+// listenChannels returns the channels of the session.
+func (s *Session) listenChannels() []string {
 	if s.inbox == nil {
 		return nil
 	}
@@ -104,6 +104,7 @@ type listenChange struct {
 // An outboxMark is a position to which an outbox can be rolled back.
 type outboxMark struct{ notifications, changes int }
 
+// mark returns the current position, for rollbackTo.
 func (o *outbox) mark() outboxMark { return outboxMark{len(o.list), len(o.changes)} }
 
 func (o *outbox) rollbackTo(m outboxMark) {
@@ -140,10 +141,10 @@ func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.
 	return &Result{Command: command}, nil
 }
 
-// maxPayload is the length of a payload in bytes from which on it is refused.
+// maxPayload bounds a payload in bytes: it must be shorter.
 const maxPayload = 8000
 
-// notify queues a notification for the commit. Duplicates within a transaction are sent once.
+// notify queues a notification for the commit of the transaction. It drops duplicates within the transaction.
 func (s *Session) notify(channel, payload string) error {
 	switch {
 	case channel == "":
@@ -207,7 +208,8 @@ func (s *Session) writeNotifications(tx *txn.Tx) error {
 	return nil
 }
 
-// prepareToListen does the part of LISTEN that can fail, before the commit.
+// prepareToListen registers the session as a listener if its transaction has a LISTEN. That can fail, so it precedes
+// the commit.
 func (s *Session) prepareToListen(ctx context.Context) error {
 	if !slices.ContainsFunc(s.outbox.changes, func(c listenChange) bool { return c.begins }) {
 		return nil
@@ -215,11 +217,11 @@ func (s *Session) prepareToListen(ctx context.Context) error {
 	if s.inbox == nil {
 		s.inbox = new(inbox)
 	}
-	return s.e.enterListener(ctx, s)
+	return s.e.addListener(ctx, s)
 }
 
-// flushOutbox is called after a commit: it announces the notifications to the nodes, and changes the channels.
-// Notifications of a transaction that could not write them get one of their own.
+// flushOutbox runs after a commit: it announces the notifications to all nodes, and applies LISTEN and UNLISTEN. It
+// writes the notifications in a new transaction if the committed one could not, or took too long.
 func (s *Session) flushOutbox(ctx context.Context) error {
 	o := &s.outbox
 	if len(o.list) > 0 && (o.key == "" || s.e.notifications.isLate(o.began)) {
@@ -229,7 +231,7 @@ func (s *Session) flushOutbox(ctx context.Context) error {
 	}
 	if len(o.list) > 0 {
 		s.e.announceNotifications(o.key)
-		if len(s.listening()) > 0 { // the client gets its own notifications with the result of the statement
+		if len(s.listenChannels()) > 0 { // the client gets its own notifications with the result of the statement
 			_ = s.e.readNotifications(ctx, o.key) // otherwise watchNotifications reads them
 		}
 	}
@@ -249,19 +251,19 @@ func (s *Session) finishOutbox(ctx context.Context, err error) error {
 	if err == nil {
 		err = s.flushOutbox(ctx)
 	}
-	s.dropOutbox()
+	s.discardOutbox()
 	return s.db.asSQL(err)
 }
 
-// dropOutbox discards the outbox of a transaction that was rolled back.
-func (s *Session) dropOutbox() {
+// discardOutbox discards the pending LISTEN, UNLISTEN and NOTIFY of a transaction.
+func (s *Session) discardOutbox() {
 	entered := len(s.outbox.changes) > 0
-	if s.outbox = (outbox{}); entered && len(s.listening()) == 0 {
-		s.e.notifications.leaveListener(s)
+	if s.outbox = (outbox{}); entered && len(s.listenChannels()) == 0 {
+		s.e.notifications.removeListener(s)
 	}
 }
 
-// changeChannels applies the pending LISTEN and UNLISTEN.
+// changeChannels applies LISTEN and UNLISTEN, and unregisters a session that has no channels left.
 func (s *Session) changeChannels(changes []listenChange) {
 	b := s.inbox
 	if b == nil || len(changes) == 0 {
@@ -281,6 +283,6 @@ func (s *Session) changeChannels(changes []listenChange) {
 	none := len(b.channels) == 0
 	b.mu.Unlock()
 	if none {
-		s.e.notifications.leaveListener(s)
+		s.e.notifications.removeListener(s)
 	}
 }

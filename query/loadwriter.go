@@ -29,9 +29,9 @@ type blockWriter struct {
 	file spill.File
 }
 
-// blockWriter returns a writer that calls write for each block. The caller must call finish or abort.
-func (s *Session) blockWriter(ctx context.Context, sql string, write func(ctx context.Context, block []txn.Row) error) *blockWriter {
-	w := &blockWriter{work: s.parallelWriter(ctx, sql), file: spill.File{FS: s.e.disk.FS, Dir: s.e.disk.Dir}}
+// newBlockWriter returns a writer that calls write for each block. The caller must call finish or abort.
+func (s *Session) newBlockWriter(ctx context.Context, sql string, write func(ctx context.Context, block []txn.Row) error) *blockWriter {
+	w := &blockWriter{work: s.newParallelWriter(ctx, sql), file: spill.File{FS: s.e.disk.FS, Dir: s.e.disk.Dir}}
 	w.Sorter = extsort.New(extsort.Options{
 		PrefixBytes: catalog.IndexPrefixBytes, BlockRows: blockRows, BlockBytes: blockBytes, MemoryBytes: s.e.sortBytes, File: &w.file,
 		Emit: func(block []txn.Row) error {
@@ -71,10 +71,10 @@ type loadTarget struct {
 	visible bool
 }
 
-// loadWriter returns a writer of rows of a table. The caller must call finish or abort.
-func (s *Session) loadWriter(ctx context.Context, sql string, t *catalog.Table, to loadTarget) *loadWriter {
+// newLoadWriter returns a writer of rows of a table. The caller must call finish or abort.
+func (s *Session) newLoadWriter(ctx context.Context, sql string, t *catalog.Table, to loadTarget) *loadWriter {
 	w := &loadWriter{e: s.e, table: t, loadTarget: to}
-	w.blockWriter = s.blockWriter(ctx, sql, w.writeBlock)
+	w.blockWriter = s.newBlockWriter(ctx, sql, w.writeBlock)
 	return w
 }
 
@@ -82,7 +82,7 @@ func (s *Session) loadWriter(ctx context.Context, sql string, t *catalog.Table, 
 func (w *loadWriter) write(rows [][]value.Value) error {
 	t := w.table
 	if w.visible && len(t.Indexes) > 0 {
-		return w.startRows(rows)
+		return w.writeRowsAsync(rows)
 	}
 	full, violation := w.prepareRows(rows)
 	of := t.Computed()
@@ -111,14 +111,15 @@ func (w *loadWriter) write(rows [][]value.Value) error {
 		return violation
 	}
 	if len(large) > 0 {
-		if err := w.startRows(large); err != nil {
+		if err := w.writeRowsAsync(large); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(w.EndBatch(), w.work.failure())
 }
 
-// prepareRows is the function of that name, in a transaction only if the table needs one.
+// prepareRows checks rows and computes their index values, as the function prepareRows does. It begins a transaction
+// only if the table needs one.
 func (w *loadWriter) prepareRows(rows [][]value.Value) (full [][]value.Value, violation error) {
 	if len(w.table.Checks) == 0 && !w.table.Computes() {
 		return rows, nil
@@ -133,11 +134,12 @@ func (w *loadWriter) prepareRows(rows [][]value.Value) (full [][]value.Value, vi
 	return full, violation
 }
 
-// startRows begins to write a copy of rows one by one, with their index entries and the pieces of large values.
-func (w *loadWriter) startRows(rows [][]value.Value) error {
+// writeRowsAsync starts a transaction that writes copies of rows one by one, with their index entries and the pieces of
+// large values.
+func (w *loadWriter) writeRowsAsync(rows [][]value.Value) error {
 	rows = rowsWithCapacity(w.table, rows, 0)
 	return w.work.start(func(ctx context.Context) error {
-		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) error { return w.e.putAll(ctx, tx, t, rows, false, 0, nil) })
+		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) error { return w.e.putRows(ctx, tx, t, rows, false, 0, nil) })
 	})
 }
 
@@ -182,7 +184,8 @@ func (w *loadWriter) isUnchanged(t *catalog.Table) bool {
 	return t == w.table || catalog.SameDefinition(t, w.table)
 }
 
-// putPairs writes pairs whose keys may have been used before.
+// putPairs writes key-value pairs one by one, and fails at a key that exists. If the table has changed, it writes them
+// as rows of t.
 func (w *loadWriter) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pairs []txn.Row) error {
 	if !w.isUnchanged(t) { // all pairs are rows: see write
 		rows := make([][]value.Value, len(pairs))
@@ -192,7 +195,7 @@ func (w *loadWriter) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table,
 				return err
 			}
 		}
-		return w.e.putAll(ctx, tx, t, rows, false, 0, nil)
+		return w.e.putRows(ctx, tx, t, rows, false, 0, nil)
 	}
 	keys := make([]string, len(pairs))
 	for i := range pairs {

@@ -19,7 +19,7 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 	switch {
 	case q.Hidden == 0:
 		return st.runQuery(ctx, tx, q, now)
-	case st.onlyReads():
+	case st.isReadOnly():
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute SELECT FOR UPDATE in a read-only transaction")
 	case plan.HasSkipLocked(q.Locks):
 		rows, err = st.skipLocked(ctx, tx, q, now)
@@ -40,11 +40,10 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 // keepsTransaction reports whether the transaction continues after the query.
 func (st *statement) keepsTransaction() bool { return st.tx != nil || !st.reads }
 
-// queryAndLock returns the rows of a query and locks them. It waits for transactions that hold a lock. Rows
-// that are read by their keys are locked before they are read; not with NOWAIT, which would then fail
-// for a row that the condition excludes. If another row has changed since it was read, the transaction
-// is aborted. The first statement of a block is then tried again, and first locks the rows that it has
-// met.
+// queryAndLock returns the rows of a query and locks them. It waits for transactions that hold a lock. Rows that are
+// read by their keys are locked before they are read; not with NOWAIT, which would then fail for a row that the
+// condition excludes. If another row has changed since it was read, the transaction is aborted. The first statement of
+// a block is then retried, and first locks the rows that the last attempt found.
 func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
 	for i, keys := range st.lockedKeys {
 		if err := lockKeys(ctx, tx, &q.Locks[i], keys); err != nil {
@@ -136,7 +135,7 @@ func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery
 		}
 		some, all := rows, len(rows) < to || len(rows)-to < spare // otherwise, later rows may be free
 		if st.keepsTransaction() {
-			if some, err = lockFree(ctx, tx, q, rows, to); err != nil {
+			if some, err = lockAvailableRows(ctx, tx, q, rows, to); err != nil {
 				return nil, err
 			}
 		}
@@ -146,7 +145,8 @@ func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery
 	}
 }
 
-// limitAndOffset evaluates LIMIT and OFFSET, which every result row has as hidden columns.
+// limitAndOffset returns the range [from, to) of rows that LIMIT and OFFSET select. Every result row r has their values
+// as hidden columns.
 func limitAndOffset(q *plannedQuery, r []value.Value) (from, to int, err error) {
 	n := q.Hidden
 	for _, l := range q.Locks {
@@ -167,8 +167,8 @@ func limitAndOffset(q *plannedQuery, r []value.Value) (from, to int, err error) 
 	return int(offset), int(offset + count.Int()), nil
 }
 
-// lockFree locks as many rows as are wanted, first those without a lock.
-func lockFree(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows [][]value.Value, wanted int) (list [][]value.Value, err error) {
+// lockAvailableRows locks and returns the first wanted rows that no other transaction has locked or changed.
+func lockAvailableRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows [][]value.Value, wanted int) (list [][]value.Value, err error) {
 	for len(rows) > 0 && len(list) < wanted {
 		some := slices.Clone(rows[:min(len(rows), wanted-len(list), rowsPerWrite)])
 		rows = rows[len(some):]
@@ -193,9 +193,9 @@ func lockFree(ctx context.Context, tx *txn.Tx, q *plannedQuery, rows [][]value.V
 // maxBlockTries is how often the first statement of a block is tried.
 const maxBlockTries = 16
 
-// retryBlock restarts a block after a conflict in its first statement, if the client has not seen any
-// results and the conflict may be gone.
-func (s *Session) retryBlock(ctx context.Context, err error) bool {
+// restartBlock replaces the block's transaction by a new one if err is a retryable abort, and reports whether it has.
+// The caller makes sure that the client has seen no results.
+func (s *Session) restartBlock(ctx context.Context, err error) bool {
 	var aborted *txn.AbortedError
 	if !errors.As(err, &aborted) || !aborted.Retry() || ctx.Err() != nil {
 		return false

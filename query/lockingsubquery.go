@@ -15,12 +15,13 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// hasLockingSubqueries reports whether subqueries of the statement lock rows.
-func (st *statement) hasLockingSubqueries() bool {
+// needsSubqueryLocks reports whether the statement's locking subqueries must run as such: their locks outlast the
+// query, or a read-only transaction must refuse them. It does not look for subqueries.
+func (st *statement) needsSubqueryLocks() bool {
 	if x := st.explained; x != nil && !x.analyze && !x.verify {
 		return false
 	}
-	return st.keepsTransaction() || st.onlyReads()
+	return st.keepsTransaction() || st.isReadOnly()
 }
 
 // runLockingSubqueries runs the subqueries that lock rows, each once, and returns the statement with
@@ -41,7 +42,7 @@ func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *co
 		st.lockedKeys = nil
 		one := &statement{
 			Session: st.Session, sql: st.sql, node: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: proto.CloneOf(q)}}, args: st.args, types: all.types,
-			scan: st.scan, reads: st.reads, tries: st.tries, within: true, returned: all.returned,
+			scan: st.scan, reads: st.reads, tries: st.tries, isSubquery: true, returned: all.returned,
 		}
 		r, err := one.planAndRun(ctx, tx, began)
 		if code := sqlstate.Of(err); code == sqlstate.UndefinedColumn || code == sqlstate.UndefinedTable { // it refers to the outer query, where the name is known

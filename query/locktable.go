@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// The modes of LOCK TABLE, from ACCESS SHARE to ACCESS EXCLUSIVE. Those below shareLock exclude only changes of the
+// shareLock is the number of the mode SHARE of LOCK TABLE. The modes below it exclude only changes of the
 // table's definition, which each transaction that uses a table does anyway.
 const shareLock = 5
 
@@ -32,7 +32,7 @@ func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Resul
 			return err
 		}
 		for _, n := range s.Relations {
-			if schema, err = st.lockIn(ctx, schema, n.GetRangeVar(), s); err != nil {
+			if schema, err = st.lockTableNamed(ctx, schema, n.GetRangeVar(), s); err != nil {
 				return err
 			}
 		}
@@ -44,9 +44,10 @@ func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Resul
 	return &Result{Command: "LOCK TABLE"}, err
 }
 
-// lockIn locks a table. At READ COMMITTED the block then sees what others have written while it waited. They may also have
-// given the table another number, and with it another lock. lockIn returns the latest schema.
-func (st *statement) lockIn(ctx context.Context, schema *catalog.Schema, name *pgquery.RangeVar, s *pgquery.LockStmt) (*catalog.Schema, error) {
+// lockTableNamed checks the privilege on a table and locks it. At READ COMMITTED the block then sees what others have
+// written while it waited. They may also have given the table another ID, and with it another lock. It returns the
+// latest schema.
+func (st *statement) lockTableNamed(ctx context.Context, schema *catalog.Schema, name *pgquery.RangeVar, s *pgquery.LockStmt) (*catalog.Schema, error) {
 	for locked := uint32(0); ; {
 		t, err := plan.Table(st.underSearchPath(schema), st.sql, name)
 		if err == nil {

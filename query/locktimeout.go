@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// lockTimeoutKey is the key of lock_timeout in the context of a statement. The requests that lock are far below the session.
+// lockTimeoutKey is the key of lock_timeout in the context of a statement. The code that locks has no session.
 type lockTimeoutKey struct{}
 
 // errLockTimeout is the cause when lock_timeout cancels a request.
@@ -18,7 +18,7 @@ var errLockTimeout = errors.New("lock timeout")
 
 // withLockTimeout applies lock_timeout to the locks that are acquired with the returned context.
 func (s *Session) withLockTimeout(ctx context.Context) context.Context {
-	if d, _ := durationOf(s.now["lock_timeout"]); d > 0 {
+	if d, _ := parseDuration(s.now["lock_timeout"]); d > 0 {
 		return context.WithValue(ctx, lockTimeoutKey{}, d)
 	}
 	return ctx

@@ -10,14 +10,14 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// roleSessions counts the sessions of roles that have a connection limit.
+// roleSessions counts the sessions of each role on this node, for connection limits.
 type roleSessions struct {
 	mu    sync.Mutex
 	count map[uint32]int // guarded by mu; by OID
 }
 
-// enter counts a session, and reports false if there are too many.
-func (r *roleSessions) enter(role *catalog.Role) bool {
+// tryAdd counts a new session of a role. It returns false instead if that exceeds the role's connection limit.
+func (r *roleSessions) tryAdd(role *catalog.Role) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if role.Connections != nil && r.count[role.OID] >= *role.Connections && !role.Superuser {
@@ -30,8 +30,8 @@ func (r *roleSessions) enter(role *catalog.Role) bool {
 	return true
 }
 
-// leave ends a session of a role; 0 means none.
-func (r *roleSessions) leave(role uint32) {
+// remove subtracts a session of the role with an OID. It does nothing for 0.
+func (r *roleSessions) remove(role uint32) {
 	if role == 0 {
 		return
 	}
@@ -42,8 +42,8 @@ func (r *roleSessions) leave(role uint32) {
 	}
 }
 
-// Secret returns the SCRAM secret by which a user logs in. It is empty if the cluster has no role of this name, or the role
-// no password, and no secret at all if the password has expired.
+// Secret returns the SCRAM secret by which a user logs in. It is empty if the cluster has no role of this name, or the
+// role has no password. For an expired password it is a text that is not a valid secret.
 func (e *Engine) Secret(ctx context.Context, user string) (string, error) {
 	roles, err := e.currentRoles(ctx)
 	if err != nil {
@@ -69,13 +69,14 @@ func (s *Session) permitConnect(ctx context.Context, db *catalog.Database) error
 		return nil
 	}
 	a, err := s.authority(ctx)
-	if err == nil && a.may(catalog.DatabaseObject, db.Access)&catalog.MayConnect == 0 {
+	if err == nil && a.privilegesOn(catalog.DatabaseObject, db.Access)&catalog.MayConnect == 0 {
 		err = sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for database %q", db.Name).With("User does not have CONNECT privilege.", "")
 	}
 	return err
 }
 
-// logIn determines the role of a new session.
+// logIn determines the role of a new session, checks LOGIN and the connection limit, and counts the session. A user
+// without a role acts as the first role.
 func (s *Session) logIn(ctx context.Context) error {
 	if s.Client.User == "" {
 		return nil
@@ -90,7 +91,7 @@ func (s *Session) logIn(ctx context.Context) error {
 		return nil
 	case !role.Login:
 		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q is not permitted to log in", role.Name)
-	case !s.e.logins.enter(role):
+	case !s.e.logins.tryAdd(role):
 		return sqlstate.New(sqlstate.TooManyConnections, "too many connections for role %q", role.Name)
 	}
 	s.login = role.OID

@@ -19,10 +19,10 @@ import (
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	list := e.c.LedShards()
 	if slices.ContainsFunc(list, func(h txn.LedShard) bool { return h.Span.Contains(catalog.Home) }) {
-		if err := errors.Join(e.sweepTemporary(ctx), e.sweepBuilds(ctx), e.sweepNotifications(ctx)); err != nil {
+		if err := errors.Join(e.sweepTemporary(ctx), e.abandonDeadBuilds(ctx), e.sweepNotifications(ctx)); err != nil {
 			return err
 		}
-		e.sweep(ctx, e.deleteRange)
+		e.sweepDropped(ctx, e.deleteRange)
 	}
 	for _, h := range list {
 		if h.Bytes(h.Span.Start, h.Span.End) <= bytes {
@@ -30,7 +30,7 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 		}
 		var err error
 		at, ok := splitKey(h.Span, h.Bytes, func(group uint32) (is bool) {
-			is, err = e.isInOneShard(ctx, group)
+			is, err = e.isRangeSharded(ctx, group)
 			return is
 		})
 		if err != nil {
@@ -49,9 +49,9 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 // maxSplitKeyBytes bounds the length of split keys. Rows that only differ after so many bytes are not split.
 const maxSplitKeyBytes = 32
 
-// splitKey returns a key that splits a span into halves of about the same size: the start of a bucket,
-// or any key in a table with one bucket. It returns false if no key leaves at least an eighth on each
-// side. size returns the bytes between two keys.
+// splitKey returns a key that splits a span into halves of about the same size: the start of a bucket, or any key in a
+// group for which whole returns true. It returns false if no key leaves at least an eighth on each side. size returns
+// the bytes between two keys.
 func splitKey(span meta.Span, size func(start, end string) int64, whole func(group uint32) bool) (string, bool) {
 	all := size(span.Start, span.End)
 	below := func(key string) int64 {
@@ -76,8 +76,8 @@ func splitKey(span meta.Span, size func(start, end string) int64, whole func(gro
 	return at, below(at) > all/8 && below(at) < all*7/8 && (span.End == "" || at < span.End)
 }
 
-// isInOneShard reports whether a group has one bucket, which may be split.
-func (e *Engine) isInOneShard(ctx context.Context, group uint32) (is bool, err error) {
+// isRangeSharded reports whether a group is sharded by range, so that it may be split at any key.
+func (e *Engine) isRangeSharded(ctx context.Context, group uint32) (is bool, err error) {
 	err = e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		root, err := catalog.Owner(ctx, tx, group)
 		if err != nil || root == nil {

@@ -31,7 +31,7 @@ func (st *statement) setView(ctx context.Context, name string, v *catalog.View) 
 
 // refreshView runs REFRESH MATERIALIZED VIEW. Others read the old rows until it commits, with CONCURRENTLY and without.
 func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s *pgquery.RefreshMatViewStmt) error {
-	st.skipped = nil
+	st.notices = nil
 	t, err := plan.Relation(schema, st.sql, s.Relation)
 	switch {
 	case err != nil:
@@ -46,7 +46,7 @@ func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s 
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot refresh materialized view %q concurrently", t.SchemaName()+"."+t.Name).
 			With("", "Create a unique index with no WHERE clause on one or more columns of the materialized view.")
 	}
-	if err := st.refusePending(st.tx, "REFRESH MATERIALIZED VIEW", t); err != nil {
+	if err := st.refusePendingChecks(st.tx, "REFRESH MATERIALIZED VIEW", t); err != nil {
 		return err
 	}
 	view, plain := *t.View, t.Copy()

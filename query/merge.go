@@ -18,7 +18,7 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 	if err != nil {
 		return err
 	}
-	var parts []*changeWithin
+	var parts []*cteChange
 	for _, e := range []catalog.Event{catalog.Delete, catalog.Update, catalog.Insert} {
 		of := &plan.Change{Table: c.Table, Old: e != catalog.Insert, New: e != catalog.Delete, Once: true}
 		rows := &changedRows{e: st.e, rows: byEvent[e]}
@@ -27,9 +27,9 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 				return err
 			}
 		}
-		parts, r.Changed = append(parts, &changeWithin{of: of, rows: rows, foreign: foreign}), r.Changed+len(rows.rows)
+		parts, r.Changed = append(parts, &cteChange{of: of, rows: rows, foreign: foreign}), r.Changed+len(rows.rows)
 	}
-	if err := st.applyChangesWithin(ctx, tx, parts); err != nil {
+	if err := st.applyCTEChanges(ctx, tx, parts); err != nil {
 		return err
 	}
 	for e, rows := range byEvent {
@@ -41,7 +41,7 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 // splitMerge partitions the rows of a MERGE by their action, in memory. Each keeps the versions that a change of its kind has.
 func splitMerge(c *plan.Change, all *changedRows) (map[catalog.Event][][]value.Value, error) {
 	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
-	return byEvent, all.all(func(rows [][]value.Value) error {
+	return byEvent, all.eachChunk(func(rows [][]value.Value) error {
 		for _, row := range rows {
 			e := c.Merges[row[2*n].Int()]
 			if e == catalog.Insert {

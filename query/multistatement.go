@@ -93,8 +93,8 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 		return nil
 	}
 	r, err := s.transactionStatement(ctx, &pgquery.TransactionStmt{Kind: pgquery.TransactionStmtKind_TRANS_STMT_COMMIT})
-	s.db.counters.addEnd(r, err)
-	s.activity.rest(s, time.Now())
+	s.db.counters.countTransactionEnd(r, err)
+	s.activity.markIdle(s, time.Now())
 	return err
 }
 

@@ -47,10 +47,10 @@ type notificationQueue struct {
 	lowestNew string             // the lowest key that was announced to the node since its last read; may be empty
 	stop      context.CancelFunc // ends watchNotifications; nil if it does not run
 	last      hlc.Timestamp      // of the last key that the node has made
-	// pending is the lowest key whose announcement has not reached all nodes; may be empty. announced is set while a goroutine
+	// pending is the lowest key whose announcement has not reached all nodes; may be empty. announcing is set while a goroutine
 	// announces, and more if there are new ones.
-	pending         string
-	announces, more bool
+	pending          string
+	announcing, more bool
 
 	wake    chan struct{}
 	reading chan struct{}   // holds a token while a goroutine reads; it guards seen and complete
@@ -67,8 +67,8 @@ func (n *notificationQueue) init() {
 	n.wake, n.reading = make(chan struct{}, 1), make(chan struct{}, 1)
 }
 
-// oldest returns the lowest key that nodes still look for.
-func (n *notificationQueue) oldest() string {
+// oldestKey returns the lowest key that nodes still look for.
+func (n *notificationQueue) oldestKey() string {
 	return catalog.NotificationKey(hlc.At(time.Now().Add(-n.window)), 0)
 }
 
@@ -91,8 +91,9 @@ func (n *notificationQueue) signalNew(key string) {
 	}
 }
 
-// enterListener adds a session that is about to listen. What was committed before is not delivered to it.
-func (e *Engine) enterListener(ctx context.Context, s *Session) error {
+// addListener registers a session that is about to listen, and starts watchNotifications if it is not running. It reads
+// the existing notifications, so that earlier commits are not delivered to the session.
+func (e *Engine) addListener(ctx context.Context, s *Session) error {
 	n := &e.notifications
 	n.mu.Lock()
 	n.listeners[s] = true
@@ -105,8 +106,8 @@ func (e *Engine) enterListener(ctx context.Context, s *Session) error {
 	return e.readNotifications(ctx, "")
 }
 
-// leaveListener removes a session that listens no more.
-func (n *notificationQueue) leaveListener(s *Session) {
+// removeListener unregisters a session, and stops watchNotifications after the last one.
+func (n *notificationQueue) removeListener(s *Session) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if delete(n.listeners, s); len(n.listeners) == 0 && n.stop != nil {
@@ -135,13 +136,13 @@ func (e *Engine) watchNotifications(ctx context.Context) {
 		short, cancel := context.WithTimeout(ctx, n.window/4)
 		err := e.readNotifications(short, from)
 		if cancel(); err != nil && ctx.Err() == nil {
-			e.endBehindListeners()
+			e.endLaggingListeners()
 		}
 	}
 }
 
-// endBehindListeners ends the sessions that listen if notifications may have been missed.
-func (e *Engine) endBehindListeners() {
+// endLaggingListeners ends the sessions that listen if notifications may have been missed.
+func (e *Engine) endLaggingListeners() {
 	n := &e.notifications
 	n.reading <- struct{}{}
 	behind := time.Since(n.complete) > n.window/2
@@ -168,7 +169,7 @@ func (e *Engine) readNotifications(ctx context.Context, from string) error {
 		return context.Cause(ctx)
 	}
 	began := time.Now()
-	oldest := n.oldest()
+	oldest := n.oldestKey()
 	var rows []txn.Row
 	err := e.run(ctx, txn.TxOptions{Level: txn.Strict, Set: true, ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		rows, err = tx.Scan(ctx, max(from, oldest), catalog.NotificationsEnd(), 0)
@@ -232,10 +233,10 @@ func (e *Engine) announceNotifications(key string) {
 		n.pending = key
 	}
 	n.more = true
-	if n.announces {
+	if n.announcing {
 		return
 	}
-	n.announces = true
+	n.announcing = true
 	go func() {
 		for e.announcePending() {
 		}
@@ -247,7 +248,7 @@ func (e *Engine) announcePending() bool {
 	n := &e.notifications
 	n.mu.Lock()
 	if !n.more {
-		n.announces = false
+		n.announcing = false
 		n.mu.Unlock()
 		return false
 	}
@@ -257,7 +258,7 @@ func (e *Engine) announcePending() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), notificationWake)
 	defer cancel()
 	_, err := e.c.AnnounceSubject(ctx, key, 0)
-	if err != nil && key >= n.oldest() {
+	if err != nil && key >= n.oldestKey() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.pending == "" || key < n.pending {

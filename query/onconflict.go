@@ -58,8 +58,8 @@ func (d *writeBuffer) write(w bufferedWrite) error {
 	return nil
 }
 
-// finish applies the writes to the transaction.
-func (d *writeBuffer) finish(ctx context.Context) error {
+// flush applies the writes to the transaction.
+func (d *writeBuffer) flush(ctx context.Context) error {
 	for i, w := range d.list {
 		var err error
 		if w.gone {
@@ -122,7 +122,7 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 				return err
 			}
 		}
-		if err := st.e.put(ctx, d, of, next); err != nil {
+		if err := st.e.putRow(ctx, d, of, next); err != nil {
 			return err
 		}
 		if err := st.recordUpsert(ctx, t, foreign, old, row[:n]); err != nil {
@@ -139,11 +139,11 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 
 // finishUpsert applies the buffered writes, or leaves that to the statement around a WITH query.
 func (st *statement) finishUpsert(ctx context.Context, c *plan.Change, d *writeBuffer, foreign *foreignKeys) error {
-	if st.later != nil {
-		st.later.list = append(st.later.list, &changeWithin{of: c, upserts: d, foreign: foreign})
+	if st.outerChanges != nil {
+		st.outerChanges.list = append(st.outerChanges.list, &cteChange{of: c, upserts: d, foreign: foreign})
 		return nil
 	}
-	return d.finish(ctx)
+	return d.flush(ctx)
 }
 
 // errAffectedTwice returns the error for a conflict with a row that the same statement has written.
@@ -167,7 +167,7 @@ func prepareUpdatedRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, row []
 // recordUpsert records a written row for the checks of foreign keys and for AFTER triggers. old is nil for an inserted row.
 func (st *statement) recordUpsert(ctx context.Context, t *catalog.Table, foreign *foreignKeys, old, row []value.Value) error {
 	if foreign != nil {
-		if err := foreign.add(ctx, t, old, row); err != nil {
+		if err := foreign.addRow(ctx, t, old, row); err != nil {
 			return err
 		}
 	}
@@ -198,8 +198,8 @@ func conflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []in
 	return "", nil
 }
 
-// resolveConflict deletes the existing row. It returns it, and the updated one with what RETURNING needs. The latter is nil
-// if the existing row stays.
+// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes that row. It returns it, and the updated
+// one with what RETURNING needs. It returns nil rows, and deletes nothing, if the WHERE of DO UPDATE is false.
 func (st *statement) resolveConflict(
 	ctx context.Context, d *writeBuffer, p *compiled, key string, values []value.Value, now value.Value,
 ) (old, next []value.Value, err error) {

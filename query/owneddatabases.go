@@ -21,7 +21,7 @@ func (st *statement) changeOwnedDatabases(ctx context.Context) error {
 		for _, name := range slices.Sorted(maps.Keys(dir.Databases)) {
 			old := dir.Databases[name]
 			db := *old
-			if db.Access = withoutOwned(old.Access, from, to); db.Access == old.Access {
+			if db.Access = accessAfterOwned(old.Access, from, to); db.Access == old.Access {
 				continue
 			}
 			if dir, err = dir.Alter(tx, old, &db); err != nil {
@@ -33,8 +33,9 @@ func (st *statement) changeOwnedDatabases(ctx context.Context) error {
 	})
 }
 
-// withoutOwned returns the access to a database after REASSIGN OWNED or DROP OWNED: the same one if nothing changes.
-func withoutOwned(a *catalog.Access, from []uint32, to uint32) *catalog.Access {
+// accessAfterOwned returns the privileges on a database after REASSIGN OWNED, or after DROP OWNED if to is 0. It
+// returns a itself if nothing changes.
+func accessAfterOwned(a *catalog.Access, from []uint32, to uint32) *catalog.Access {
 	for _, role := range from {
 		if to != 0 && a.OwnerID() == role {
 			a = a.WithOwner(to)
@@ -52,7 +53,7 @@ func (st *statement) refuseOwnedDatabases(ctx context.Context, from []uint32, to
 		return err
 	}
 	for name, db := range dir.Databases {
-		if withoutOwned(db.Access, from, to) != db.Access {
+		if accessAfterOwned(db.Access, from, to) != db.Access {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in a transaction block for roles with rights on database %q", st.schemaCommand(), name)
 		}
 	}

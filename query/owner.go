@@ -14,14 +14,14 @@ import (
 
 // newAccess returns the access to a new object of the session's role.
 func (s *Session) newAccess(schema *catalog.Schema, k catalog.ObjectKind, namespace string) *catalog.Access {
-	if s.acts == nil || s.acts.role == nil { // a restore, for example
+	if s.cachedAuthority == nil || s.cachedAuthority.role == nil { // a restore, for example
 		return nil
 	}
-	return schema.AccessFor(s.acts.role.OID, k, namespace)
+	return schema.AccessFor(s.cachedAuthority.role.OID, k, namespace)
 }
 
-// ownerCommand returns the role of ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. It is nil for other statements.
-func ownerCommand(n *pgquery.Node) *pgquery.RoleSpec {
+// ownerToRole returns the role of ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. It is nil for other statements.
+func ownerToRole(n *pgquery.Node) *pgquery.RoleSpec {
 	list := n.GetAlterTableStmt().GetCmds()
 	if len(list) != 1 || list[0].GetAlterTableCmd().Subtype != pgquery.AlterTableType_AT_ChangeOwner {
 		return nil
@@ -32,14 +32,14 @@ func ownerCommand(n *pgquery.Node) *pgquery.RoleSpec {
 // changeOwnerIn runs ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. The sequences of a table's columns get the same owner.
 func (st *statement) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterTableStmt()
-	st.skipped = nil
-	owner, err := st.newOwner(ctx, ownerCommand(st.node))
+	st.notices = nil
+	owner, err := st.newOwner(ctx, ownerToRole(st.node))
 	if err != nil {
 		return err
 	}
 	name := relationName(schema, s.Relation)
 	t, q := schema.Tables[name], schema.Sequences[name]
-	if err := st.mayOwnIn(schema, owner, name); err != nil {
+	if err := st.checkNewOwner(schema, owner, name); err != nil {
 		return err
 	}
 	if q != nil {
@@ -51,7 +51,7 @@ func (st *statement) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *cata
 		return err
 	}
 	if t == nil && schema.IsNameTaken(name) {
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Warning, "cannot change owner of index %q", s.Relation.Relname).With("", "Change the ownership of the index's table instead."))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Warning, "cannot change owner of index %q", s.Relation.Relname).With("", "Change the ownership of the index's table instead."))
 		return nil
 	}
 	if t == nil {
@@ -65,14 +65,15 @@ func (st *statement) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *cata
 	return err
 }
 
-// mayOwnIn returns an error if a role may not create objects in the schema of a relation that it is given. A superuser may give it any.
-func (st *statement) mayOwnIn(schema *catalog.Schema, owner uint32, relation string) error {
-	a := st.acts
+// checkNewOwner returns an error if the new owner of a relation may not create objects in its schema. A superuser's
+// statement skips the check.
+func (st *statement) checkNewOwner(schema *catalog.Schema, owner uint32, relation string) error {
+	a := st.cachedAuthority
 	if a == nil || a.super {
 		return nil
 	}
 	namespace, _ := catalog.SplitName(relation)
-	return a.as(owner).requireCreate(schema, namespace)
+	return a.forRole(owner).requireCreate(schema, namespace)
 }
 
 // changeTableOwner gives a table and the sequences of its columns to a role.
@@ -86,10 +87,10 @@ func changeTableOwner(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, owne
 	return schema, err
 }
 
-// ownedIn runs REASSIGN OWNED and DROP OWNED on the objects of the session's database. DROP OWNED also revokes the roles'
+// changeOwnedIn runs REASSIGN OWNED and DROP OWNED on the objects of the session's database. DROP OWNED also revokes the roles'
 // privileges there.
-func (st *statement) ownedIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
-	st.skipped = nil
+func (st *statement) changeOwnedIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
+	st.notices = nil
 	list, to, err := st.ownedRoles(ctx)
 	if err == nil && st.tx != nil {
 		err = st.refuseOwnedDatabases(ctx, list, to)
@@ -98,7 +99,7 @@ func (st *statement) ownedIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sc
 		if to == 0 {
 			schema, err = st.dropOwned(ctx, tx, schema, list[i])
 		} else {
-			schema, err = reassign(tx, schema, list[i], to)
+			schema, err = reassignOwned(tx, schema, list[i], to)
 		}
 	}
 	return err
@@ -118,7 +119,7 @@ func (st *statement) ownedRoles(ctx context.Context) (from []uint32, to uint32, 
 		}
 	}
 	for _, n := range list {
-		role, err := a.spec(n.GetRoleSpec())
+		role, err := a.resolveRoleSpec(n.GetRoleSpec())
 		switch {
 		case err != nil:
 			return nil, 0, err
@@ -132,8 +133,8 @@ func (st *statement) ownedRoles(ctx context.Context) (from []uint32, to uint32, 
 	return from, to, nil
 }
 
-// reassign gives all that belongs to a role to another one.
-func reassign(tx *txn.Tx, schema *catalog.Schema, from, to uint32) (next *catalog.Schema, err error) {
+// reassignOwned gives all that belongs to a role to another one.
+func reassignOwned(tx *txn.Tx, schema *catalog.Schema, from, to uint32) (next *catalog.Schema, err error) {
 	return changeAccess(tx, schema, func(a *catalog.Access) *catalog.Access {
 		if a.OwnerID() != from {
 			return a
@@ -142,7 +143,7 @@ func reassign(tx *txn.Tx, schema *catalog.Schema, from, to uint32) (next *catalo
 	})
 }
 
-// changeAccess changes the access to all objects of a database.
+// changeAccess applies change to the owner and privileges of all objects of a database.
 func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Access) *catalog.Access) (*catalog.Schema, error) {
 	var err error
 	for _, t := range schema.Tables {
@@ -188,7 +189,7 @@ func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.
 			}
 		}
 	}
-	r := &removal{names: map[string]bool{}, cascade: st.node.GetDropOwnedStmt().Behavior == pgquery.DropBehavior_DROP_CASCADE}
+	r := &dropSet{names: map[string]bool{}, cascade: st.node.GetDropOwnedStmt().Behavior == pgquery.DropBehavior_DROP_CASCADE}
 	schema, err := st.dropOwnedRelations(tx, schema, role, r)
 	if err != nil {
 		return nil, err
@@ -224,7 +225,7 @@ func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.
 }
 
 // dropOwnedRelations drops the tables and views of a role, and those of its sequences that belong to no column.
-func (st *statement) dropOwnedRelations(tx *txn.Tx, schema *catalog.Schema, role uint32, r *removal) (*catalog.Schema, error) {
+func (st *statement) dropOwnedRelations(tx *txn.Tx, schema *catalog.Schema, role uint32, r *dropSet) (*catalog.Schema, error) {
 	var names []string
 	for name, t := range schema.Tables {
 		if t.Access.OwnerID() == role {

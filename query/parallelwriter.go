@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// writersAtOnce is how many transactions write a load at a time, to keep the client, the processors and
+// maxParallelWrites is how many transactions write a load at a time, to keep the client, the processors and
 // the disk busy.
-const writersAtOnce = 4
+const maxParallelWrites = 4
 
-// A parallelWriter runs up to writersAtOnce functions of a statement at a time. The first error cancels
+// A parallelWriter runs up to maxParallelWrites functions of a statement at a time. The first error cancels
 // the others.
 type parallelWriter struct {
 	e     *Engine
@@ -20,14 +20,14 @@ type parallelWriter struct {
 	ctx   context.Context
 }
 
-func (s *Session) parallelWriter(ctx context.Context, sql string) *parallelWriter {
+func (s *Session) newParallelWriter(ctx context.Context, sql string) *parallelWriter {
 	c := &parallelWriter{e: s.e, sql: sql}
 	c.group, c.ctx = errgroup.WithContext(ctx)
-	c.group.SetLimit(writersAtOnce)
+	c.group.SetLimit(maxParallelWrites)
 	return c
 }
 
-// start runs part in a goroutine, and blocks while writersAtOnce are running. A panic in part becomes an error of the
+// start runs part in a goroutine, and blocks while maxParallelWrites are running. A panic in part becomes an error of the
 // statement. start returns the error that canceled the writer, if one did.
 func (c *parallelWriter) start(part func(ctx context.Context) error) error {
 	if err := c.failure(); err != nil {
@@ -37,7 +37,7 @@ func (c *parallelWriter) start(part func(ctx context.Context) error) error {
 	return nil
 }
 
-// recovering returns fn for a goroutine of a statement: a panic becomes an error of the statement.
+// recovering wraps fn for a goroutine of a statement: a panic becomes an error of the statement.
 func (e *Engine) recovering(sql string, fn func() error) func() error {
 	return func() (err error) {
 		defer func() {

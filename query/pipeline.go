@@ -17,7 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// runWithTimeout runs a statement with its timeout.
+// runWithTimeout is run with the session's timeouts, and with the bookkeeping around a statement: it updates activity
+// and statistics, and releases locks and sends notifications if the transaction has ended.
 func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, error) {
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
@@ -25,7 +26,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 		return nil, s.fail(errLocksLost())
 	}
 	began := time.Now()
-	s.activity.begin(s, st.sql, began)
+	s.activity.markActive(s, st.sql, began)
 	r, err := s.run(ctx, st)
 	if s.tx != nil && s.failed && len(s.saved) == 0 {
 		s.tx.Rollback(ctx) // it cannot continue, and others wait for its locks
@@ -43,7 +44,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 			s.text = nil
 		}
 	}
-	return r, timedOut(ctx, err)
+	return r, asTimeoutError(ctx, err)
 }
 
 // run takes a statement from text to rows. The steps are functions of this file:
@@ -83,7 +84,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 		return s.transactionStatement(ctx, t)
 	}
 	if s.failed {
-		return nil, errBlock()
+		return nil, errBlockFailed()
 	}
 	if r, err := st.runUtility(ctx, n); r != nil || err != nil {
 		return r, err
@@ -93,7 +94,7 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 
 // scanText finds the constants of the text, and checks the arguments.
 func (st *statement) scanText() error {
-	if st.as == nil {
+	if st.preparedStmt == nil {
 		if err := st.scan.Scan(st.sql); err != nil {
 			return err
 		}
@@ -133,12 +134,12 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		s.lockedKeys = nil
 		var r *Result
 		err := st.retryInBlock(ctx, func() (err error) {
-			r, err = st.inBlock(ctx)
+			r, err = st.runInBlock(ctx)
 			return err
 		})
 		return r, s.fail(err)
 	}
-	if s.temporary != 0 && !st.reads && endsWithTransaction(s.latestSchema()) {
+	if s.temporary != 0 && !st.reads && hasOnCommitTables(s.latestSchema()) {
 		return st.runInOwnBlock(ctx)
 	}
 	var r *Result
@@ -148,7 +149,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 	}
 	err := s.e.run(ctx, o, func(tx *txn.Tx) (err error) {
 		st.tries++
-		s.dropOutbox() // of an earlier try
+		s.discardOutbox() // of an earlier try
 		if r, err = st.planAndRun(ctx, tx, time.Now()); err != nil {
 			return cmp.Or(tx.AwaitDependencies(ctx), err)
 		}
@@ -163,8 +164,8 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 	return r, nil
 }
 
-// retryInBlock runs a part of a statement of the block. If it is the first one and has a conflict, the block
-// begins again.
+// retryInBlock calls run in the block's transaction. For the first statement of the block it restarts the block after a
+// conflict, and calls run again.
 func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
 	first := !st.used && len(st.saved) == 0
 	if !st.used {
@@ -175,7 +176,7 @@ func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
 	st.used = true
 	sent := st.outbox.mark()
 	err := run()
-	for first && err != nil && st.tries < maxBlockTries && st.retryBlock(ctx, err) {
+	for first && err != nil && st.tries < maxBlockTries && st.restartBlock(ctx, err) {
 		st.tries++
 		st.outbox.rollbackTo(sent)
 		err = run()
@@ -183,10 +184,10 @@ func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
 	return err
 }
 
-// inBlock runs a statement in the transaction of a block. Before the client sees rows, the lack of
+// runInBlock runs a statement in the transaction of a block. Before the client sees rows, the lack of
 // rows, or an error, it waits until the commits that these depend on are durable. So do cursors, whose
 // rows are seen later.
-func (st *statement) inBlock(ctx context.Context) (*Result, error) {
+func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
 	r, err := st.runAtSnapshots(ctx, st.tx)
 	if err != nil || len(r.Rows) > 0 || r.Changed == 0 {
 		err = cmp.Or(st.tx.AwaitDependencies(ctx), err)
@@ -197,13 +198,13 @@ func (st *statement) inBlock(ctx context.Context) (*Result, error) {
 // planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
-	if err == nil && p.query.bound.Procedures && st.tx == nil && st.runs() {
+	if err == nil && p.query.bound.Procedures && st.tx == nil && st.isExecuted() {
 		return nil, errNeedsBlock
 	}
-	if err == nil && p.query.bound.Changes && st.runs() {
-		return st.runChangesWithin(ctx, tx, p, began)
+	if err == nil && p.query.bound.Changes && st.isExecuted() {
+		return st.runWithCTEChanges(ctx, tx, p, began)
 	}
-	if err == nil && p.query.bound.Within && st.hasLockingSubqueries() {
+	if err == nil && p.query.bound.Within && st.needsSubqueryLocks() {
 		if st, err = st.runLockingSubqueries(ctx, tx, p, began); err == nil {
 			p, err = st.plan(ctx, tx)
 		}
@@ -231,7 +232,7 @@ func (st *statement) buildPlan(schema *catalog.Schema, lift bool) (*compiled, er
 
 // runPlan runs the statement by a plan. tx is nil if it reads no table.
 func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
-	if slices.Contains(p.facts, system.Databases) && st.e.manyDatabases(ctx) {
+	if slices.Contains(p.facts, system.Databases) && st.e.supportsDatabases(ctx) {
 		if _, err := st.e.directory(ctx); err != nil { // the session shows the databases
 			return nil, err
 		}
@@ -255,8 +256,8 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	return all.executePlan(ctx, tx, p, now)
 }
 
-// timedOut returns the error of statement_timeout, if that has caused err.
-func timedOut(ctx context.Context, err error) error {
+// asTimeoutError returns the error of statement_timeout if that has caused err, and otherwise err.
+func asTimeoutError(ctx context.Context, err error) error {
 	code := sqlstate.Of(err)
 	// A transaction that is given up while it waits for a lock is aborted, and could run again.
 	if (code == sqlstate.QueryCanceled || code == sqlstate.SerializationFailure) && errors.Is(context.Cause(ctx), errTimeout) {

@@ -45,21 +45,22 @@ type compiled struct {
 // A liftedConstant is a constant of the statement that became a parameter of the plan. Statements that
 // only differ in such constants share the plan.
 type liftedConstant struct {
-	place    int
+	index    int
 	negative bool // preceded by a minus
 	where    bool // in a WHERE clause
 }
 
+// value returns the value of the constant in the text sql, whose constants are list.
 func (l liftedConstant) value(sql string, list []parse.Constant) (value.Value, error) {
 	if l.negative {
-		return list[l.place].Negative(sql)
+		return list[l.index].Negative(sql)
 	}
-	return list[l.place].Value(sql)
+	return list[l.index].Value(sql)
 }
 
-// A fixedConstant is a constant that is part of a plan. place is its index among all constants of the text.
+// A fixedConstant is a constant that is part of a plan. index is its position among all constants of the text.
 type fixedConstant struct {
-	place int
+	index int
 	text  string
 }
 
@@ -67,12 +68,12 @@ type fixedConstant struct {
 // and the lifted ones can be read as values.
 func (c *compiled) fitsText(sql string, list []parse.Constant) bool {
 	for _, f := range c.fixed {
-		if sql[list[f.place].Start:list[f.place].End] != f.text {
+		if sql[list[f.index].Start:list[f.index].End] != f.text {
 			return false
 		}
 	}
 	for _, l := range c.lifted {
-		k := list[l.place]
+		k := list[l.index]
 		if l.where && !l.negative && c.indexed[constantText(sql[k.Start:k.End])] {
 			return false // a plan with this constant may use an index
 		}
@@ -97,7 +98,8 @@ func isClockWord(sql string, k parse.Constant) bool {
 	return word != ""
 }
 
-// cacheable reports whether the fixed constants are short enough to cache the plan.
+// cacheable reports whether the plan can be cached: its fixed constants are short, and it has no data-modifying WITH
+// query.
 func (c *compiled) cacheable() bool {
 	n := 0
 	for _, f := range c.fixed {
@@ -129,7 +131,7 @@ func (st *statement) param(c *compiled, n int) (value.Value, error) {
 	if i := n - 1 - len(st.args); i < len(c.lifted) {
 		return c.lifted[i].value(st.sql, st.scan.Constants)
 	}
-	return st.infoValue(c.facts[n-1-len(st.args)-len(c.lifted)]), nil
+	return st.factValue(c.facts[n-1-len(st.args)-len(c.lifted)]), nil
 }
 
 // Limits of the plan cache. Long statements are not cached, as they rarely repeat.
@@ -245,7 +247,7 @@ func (st *statement) liftConstants(c *compiled, n *pgquery.Node, params []value.
 		c.lifted, params = append(c.lifted, l), append(params, t)
 	}
 	for i, k := range all {
-		if !slices.ContainsFunc(c.lifted, func(l liftedConstant) bool { return l.place == i }) {
+		if !slices.ContainsFunc(c.lifted, func(l liftedConstant) bool { return l.index == i }) {
 			c.fixed = append(c.fixed, fixedConstant{i, strings.Clone(st.sql[k.Start:k.End])}) // cloned, so that the plan does not keep the whole text
 		}
 	}
@@ -268,8 +270,8 @@ func (st *statement) knownTypes() []value.Type {
 	if st.types != nil {
 		return st.types
 	}
-	if st.as != nil {
-		return slices.Clone(st.as.declared)
+	if st.preparedStmt != nil {
+		return slices.Clone(st.preparedStmt.declared)
 	}
 	params := make([]value.Type, len(st.args))
 	for i, v := range st.args {
@@ -293,15 +295,15 @@ func (st *statement) params(c *compiled) ([]value.Value, error) {
 		}
 		list = append(list, v)
 	}
-	return append(list, st.infoValues(c.facts)...), nil
+	return append(list, st.factValues(c.facts)...), nil
 }
 
 // planCacheKey returns the key of a statement in the plan cache.
 func (s *Session) planCacheKey(st *statement) []byte {
 	key := s.text[:0]
-	if st.as != nil {
+	if st.preparedStmt != nil {
 		key = append(key, 0xfd) // a parameter declared as text cannot become another type, as a literal can
-		for _, t := range st.as.declared {
+		for _, t := range st.preparedStmt.declared {
 			if key = append(key, byte(t.Kind)); t != (value.Type{Kind: t.Kind}) {
 				key = fmt.Appendf(key, "%d %t %d %d", t.OID, t.Fixed, t.Scale, t.Element)
 			}
@@ -311,7 +313,7 @@ func (s *Session) planCacheKey(st *statement) []byte {
 			key = append(key, byte(v.Kind()))
 		}
 	}
-	if j := s.now.joins(); j != (plan.JoinOptions{}) {
+	if j := s.now.joinOptions(); j != (plan.JoinOptions{}) {
 		key = append(key, 0xfe, byte(j.Strategy), map[bool]byte{true: 1}[j.Unsifted])
 	}
 	if style := s.now.textStyle(); style != (textStyle{}) {

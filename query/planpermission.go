@@ -9,8 +9,8 @@ import (
 )
 
 // A permission records the last role that was allowed to run a plan. As the privileges on tables are part of the schema
-// that the plan is for, only the roles can change. So a cached plan is checked again if another role runs it, or roles have
-// changed.
+// that the plan is for, only the roles can change. So a cached plan is checked again if another role runs it, or roles
+// have changed.
 type permission struct {
 	roles *catalog.Roles
 	role  uint32
@@ -38,20 +38,20 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 			return denied("permission denied for table %s", f.Relation())
 		}
 	}
-	if err := a.meets(c.schema, c.needs); err != nil {
+	if err := a.requirePrivileges(c.schema, c.needs); err != nil {
 		return err
 	}
 	c.permitted.Store(&permission{a.source.roles, a.id(), a.owner})
 	return nil
 }
 
-// meets returns an error if the role lacks a privilege that a statement needs.
-func (a *authority) meets(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
+// requirePrivileges returns an error if the role lacks a privilege that a statement needs.
+func (a *authority) requirePrivileges(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
 	for _, n := range needs {
 		var err error
 		by := a
 		if n.View != nil {
-			by = a.as(n.View.Access.OwnerID())
+			by = a.forRole(n.View.Access.OwnerID())
 		}
 		if by.super {
 			continue
@@ -60,7 +60,7 @@ func (a *authority) meets(schema *catalog.Schema, needs []plan.RequiredPrivilege
 			if err = by.requireUse(schema, n.Sequence.SchemaName()); err == nil {
 				err = by.require(sequenceObject(n.Sequence), n.May)
 			}
-		} else if err = by.requireUse(schema, n.Table.SchemaName()); err == nil && !by.meetsByColumns(n) {
+		} else if err = by.requireUse(schema, n.Table.SchemaName()); err == nil && !by.hasTableOrColumnPrivileges(n) {
 			err = errNoPrivilege(tableObject(n.Table))
 		}
 		if err != nil {
@@ -70,38 +70,38 @@ func (a *authority) meets(schema *catalog.Schema, needs []plan.RequiredPrivilege
 	return nil
 }
 
-// meetsByColumns reports whether the role has the privileges that a statement needs on a table, or those on the columns that it
+// hasTableOrColumnPrivileges reports whether the role has the privileges that a statement needs on a table, or those on the columns that it
 // names. See plan.RequiredPrivilege.
-func (a *authority) meetsByColumns(n plan.RequiredPrivilege) bool {
+func (a *authority) hasTableOrColumnPrivileges(n plan.RequiredPrivilege) bool {
 	of := n.Table.Access
-	for missing := n.May &^ a.may(catalog.TableObject, of); missing != 0; missing &= missing - 1 {
+	for missing := n.May &^ a.privilegesOn(catalog.TableObject, of); missing != 0; missing &= missing - 1 {
 		one, named := missing&-missing, false
 		for place, may := range n.Columns {
 			if may&one != 0 {
-				if named = true; a.may(catalog.ColumnObject, of.Column(place))&one == 0 {
+				if named = true; a.privilegesOn(catalog.ColumnObject, of.Column(place))&one == 0 {
 					return false
 				}
 			}
 		}
-		if !named && a.mayAnyColumn(of)&one == 0 {
+		if !named && a.privilegesOnAnyColumn(of)&one == 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// mayAnyColumn returns the privileges that the role has on some column of a table.
-func (a *authority) mayAnyColumn(of *catalog.Access) (p catalog.Privileges) {
+// privilegesOnAnyColumn returns the privileges that the role has on some column of a table.
+func (a *authority) privilegesOnAnyColumn(of *catalog.Access) (p catalog.Privileges) {
 	if of != nil {
 		for place := range of.Columns {
-			p |= a.may(catalog.ColumnObject, of.Column(place))
+			p |= a.privilegesOn(catalog.ColumnObject, of.Column(place))
 		}
 	}
 	return p
 }
 
-// needOf returns the need for a privilege on some columns of a table.
-func needOf(t *catalog.Table, may catalog.Privileges, columns []int) plan.RequiredPrivilege {
+// requiredOnColumns returns the requirement of privileges on some columns of a table.
+func requiredOnColumns(t *catalog.Table, may catalog.Privileges, columns []int) plan.RequiredPrivilege {
 	n := plan.RequiredPrivilege{Table: t, May: may, Columns: map[int]catalog.Privileges{}}
 	for _, place := range columns {
 		n.Columns[place] = may

@@ -61,7 +61,7 @@ func (s *Session) prepareWith(ctx context.Context, sql string, declared []value.
 	p := &Prepared{sql: sql}
 	err := s.prepare(ctx, p, declared)
 	if err != nil {
-		return nil, s.fail(timedOut(ctx, err))
+		return nil, s.fail(asTimeoutError(ctx, err))
 	}
 	return p, nil
 }
@@ -82,7 +82,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 		return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
 	}
 	p.declared = append(make([]value.Type, 0, n), declared...)[:n]
-	st := &statement{Session: s, sql: p.sql, scan: &p.scan, as: p}
+	st := &statement{Session: s, sql: p.sql, scan: &p.scan, preparedStmt: p}
 	s.text = s.planCacheKey(st)
 	if st.key = s.text; s.failed || s.plans().find(st.key) == nil {
 		bare, _, err := parse.CutShardClause(p.sql)
@@ -97,7 +97,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 			p.Empty = true
 			return nil
 		case s.failed && st.node.GetTransactionStmt() == nil:
-			return errBlock()
+			return errBlockFailed()
 		case st.node.GetVariableShowStmt() != nil:
 			r, err := s.show(st.node.GetVariableShowStmt().Name)
 			if err == nil {
@@ -105,7 +105,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 			}
 			return err
 		case st.node.GetFetchStmt() != nil:
-			c, err := s.cursor(st.node.GetFetchStmt().Portalname)
+			c, err := s.findCursor(st.node.GetFetchStmt().Portalname)
 			if err == nil && !st.node.GetFetchStmt().Ismove {
 				p.Columns = c.columns
 			}
@@ -126,7 +126,7 @@ func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Typ
 			return nil
 		}
 	}
-	return s.inside(ctx, func(tx *txn.Tx) error { return st.describe(ctx, tx, p) })
+	return s.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error { return st.describe(ctx, tx, p) })
 }
 
 // parseOne parses a text with at most one statement, and returns nil for none.
@@ -171,8 +171,8 @@ func hasPlan(n *pgquery.Node) bool {
 	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil
 }
 
-// inside runs fn in the current block, or in a read-only transaction of its own.
-func (s *Session) inside(ctx context.Context, fn func(tx *txn.Tx) error) error {
+// inBlockOrReadOnly runs fn in the current block, or in a read-only transaction of its own.
+func (s *Session) inBlockOrReadOnly(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	if s.tx != nil {
 		return fn(s.tx)
 	}
@@ -192,7 +192,7 @@ func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) erro
 		err = st.describeIn(schema, p)
 	}
 	if err == nil && st.tx == nil {
-		err = st.db.renew(ctx, tx, schema)
+		err = st.db.renewLease(ctx, tx, schema)
 	}
 	return err
 }
@@ -239,12 +239,12 @@ func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Val
 		return nil, s.fail(sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement requires %d", len(args), len(p.declared)))
 	}
 	p.runs++
-	return s.runWithTimeout(ctx, &statement{Session: s, sql: p.sql, args: args, scan: &p.scan, as: p})
+	return s.runWithTimeout(ctx, &statement{Session: s, sql: p.sql, args: args, scan: &p.scan, preparedStmt: p})
 }
 
-// returns checks that the columns are still those that Prepare has announced. p is nil if the statement
+// checkResultColumns checks that the columns are still those that Prepare has announced. p is nil if the statement
 // was not prepared.
-func (p *Prepared) returns(columns []plan.Output) error {
+func (p *Prepared) checkResultColumns(columns []plan.Output) error {
 	if p == nil || len(columns) == len(p.Columns) && (len(columns) == 0 || &columns[0] == &p.Columns[0]) {
 		return nil
 	}

@@ -66,7 +66,7 @@ func (s *Session) DropPrepared(name string) { delete(s.prepared, name) }
 func (s *Session) preparedStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
 	switch {
 	case n.GetPrepareStmt() != nil:
-		return &Result{Command: "PREPARE"}, s.prepareAs(ctx, st.sql, n.GetPrepareStmt())
+		return &Result{Command: "PREPARE"}, s.runPrepare(ctx, st.sql, n.GetPrepareStmt())
 	case n.GetExecuteStmt() != nil:
 		x := n.GetExecuteStmt()
 		p, err := s.PreparedNamed(x.Name)
@@ -74,12 +74,12 @@ func (s *Session) preparedStatement(ctx context.Context, st *statement, n *pgque
 			err = sqlstate.New(sqlstate.FeatureNotSupported, "EXECUTE of a statement that is an EXECUTE is not supported")
 		}
 		if err == nil {
-			err = st.as.returns(p.Columns)
+			err = st.preparedStmt.checkResultColumns(p.Columns)
 		}
 		if err != nil {
 			return nil, err
 		}
-		args, err := s.arguments(ctx, st, x, p.Params)
+		args, err := s.evalExecuteArgs(ctx, st, x, p.Params)
 		if err != nil {
 			return nil, err
 		}
@@ -107,7 +107,7 @@ func (s *Session) bindTypes(ctx context.Context, sql string, names []*pgquery.No
 	if sqlstate.Of(err) != sqlstate.UndefinedObject {
 		return types, err
 	}
-	err = s.inside(ctx, func(tx *txn.Tx) error {
+	err = s.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
 		schema, err := s.schemaFor(ctx, tx)
 		if err == nil {
 			types, err = plan.BindTypesIn(s.underSearchPath(schema), sql, names)
@@ -117,8 +117,8 @@ func (s *Session) bindTypes(ctx context.Context, sql string, names []*pgquery.No
 	return types, err
 }
 
-// prepareAs runs PREPARE.
-func (s *Session) prepareAs(ctx context.Context, sql string, x *pgquery.PrepareStmt) error {
+// runPrepare runs PREPARE.
+func (s *Session) runPrepare(ctx context.Context, sql string, x *pgquery.PrepareStmt) error {
 	if err := s.CheckPreparedName(x.Name); err != nil {
 		return err
 	}
@@ -135,15 +135,15 @@ func (s *Session) prepareAs(ctx context.Context, sql string, x *pgquery.PrepareS
 	return s.StorePrepared(x.Name, p)
 }
 
-// arguments evaluates the arguments of EXECUTE, and converts them to the types of the parameters.
-func (s *Session) arguments(ctx context.Context, st *statement, x *pgquery.ExecuteStmt, types []value.Type) ([]value.Value, error) {
+// evalExecuteArgs evaluates the arguments of EXECUTE, and converts them to the types of the parameters.
+func (s *Session) evalExecuteArgs(ctx context.Context, st *statement, x *pgquery.ExecuteStmt, types []value.Type) ([]value.Value, error) {
 	if len(x.Params) == 0 {
 		return nil, nil
 	}
 	list := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE}
 	for i, p := range x.Params {
 		if i < len(types) && types[i].Kind.Layout() == value.LayoutFloats && p.GetAConst().GetFval() != nil {
-			p = float(p) // otherwise the literal would be rounded as numeric first
+			p = castToFloat8(p) // otherwise the literal would be rounded as numeric first
 		}
 		list.TargetList = append(list.TargetList, &pgquery.Node{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: p}}})
 	}
@@ -155,7 +155,7 @@ func (s *Session) arguments(ctx context.Context, st *statement, x *pgquery.Execu
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in EXECUTE parameter")
 	}
 	one := *st
-	one.args = append(slices.Clone(st.args), s.infoValues(q.Facts)...)
+	one.args = append(slices.Clone(st.args), s.factValues(q.Facts)...)
 	rows, err := one.runUncached(ctx, nil, q, value.NewTimestamp(time.Now().UTC().UnixMicro()))
 	if err != nil {
 		return nil, err
@@ -163,8 +163,8 @@ func (s *Session) arguments(ctx context.Context, st *statement, x *pgquery.Execu
 	return rows[0], nil
 }
 
-// float casts to double precision.
-func float(n *pgquery.Node) *pgquery.Node {
+// castToFloat8 casts to double precision.
+func castToFloat8(n *pgquery.Node) *pgquery.Node {
 	name := &pgquery.Node{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: "float8"}}}
 	return &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: n, TypeName: &pgquery.TypeName{Names: []*pgquery.Node{name}, Typemod: -1}}}}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// may returns the privileges of the session's role on an object.
-func (a *authority) may(k catalog.ObjectKind, access *catalog.Access) catalog.Privileges {
+// privilegesOn returns the privileges of the session's role on an object.
+func (a *authority) privilegesOn(k catalog.ObjectKind, access *catalog.Access) catalog.Privileges {
 	if a.super {
 		return k.All()
 	}
@@ -29,7 +29,8 @@ func (a *authority) may(k catalog.ObjectKind, access *catalog.Access) catalog.Pr
 	return p
 }
 
-// An object is a table, a column, a sequence, a schema or a database to which a role has access.
+// An object is something with an owner and privileges: a table, a column, a sequence, a function, a type, a schema or a
+// database.
 type object struct {
 	kind   catalog.ObjectKind
 	name   string
@@ -42,7 +43,7 @@ func tableObject(t *catalog.Table) object {
 	return object{kind: catalog.TableObject, name: t.Name, access: t.Access, called: t.Kind()}
 }
 
-// columnObject returns a column of a table to which a role has access.
+// columnObject returns a column of a table as an object of privileges. access is that of the table.
 func columnObject(t *catalog.Table, place int, access *catalog.Access) object {
 	return object{kind: catalog.ColumnObject, name: t.Columns[place].Name, access: access.Column(place), in: t}
 }
@@ -59,8 +60,8 @@ func databaseObject(d *catalog.Database) object {
 	return object{kind: catalog.DatabaseObject, name: d.Name, access: d.Access}
 }
 
-// options returns the privileges on the object that a role may grant. Those on a table count for its columns.
-func (o object) options(role uint32) catalog.Privileges {
+// grantOptions returns the privileges on the object that a role may grant. Those on a table count for its columns.
+func (o object) grantOptions(role uint32) catalog.Privileges {
 	is := map[uint32]bool{role: true}
 	p := o.access.Options(o.kind, is)
 	if o.in != nil {
@@ -71,7 +72,7 @@ func (o object) options(role uint32) catalog.Privileges {
 
 // require returns an error unless the role has all of some privileges on an object.
 func (a *authority) require(o object, all catalog.Privileges) error {
-	if a.may(o.kind, o.access)&all == all {
+	if a.privilegesOn(o.kind, o.access)&all == all {
 		return nil
 	}
 	return errNoPrivilege(o)
@@ -79,19 +80,20 @@ func (a *authority) require(o object, all catalog.Privileges) error {
 
 // requireAny is require for one of several privileges.
 func (a *authority) requireAny(o object, one catalog.Privileges) error {
-	if a.may(o.kind, o.access)&one != 0 {
+	if a.privilegesOn(o.kind, o.access)&one != 0 {
 		return nil
 	}
 	return errNoPrivilege(o)
 }
 
-func (o object) noun() string { return cmp.Or(o.called, o.kind.Name()) }
+// kindName returns what messages call the object, such as "view".
+func (o object) kindName() string { return cmp.Or(o.called, o.kind.Name()) }
 
 func errNoPrivilege(o object) error {
 	if o.in != nil {
 		return denied("permission denied for column %q of relation %q", o.name, o.in.Name)
 	}
-	return denied("permission denied for %s %s", o.noun(), o.name)
+	return denied("permission denied for %s %s", o.kindName(), o.name)
 }
 
 // requireOwner returns an error unless the role has the rights of the object's owner.
@@ -99,7 +101,7 @@ func (a *authority) requireOwner(o object) error {
 	if a.owns(o.access.OwnerID()) {
 		return nil
 	}
-	return denied("must be owner of %s %s", o.noun(), o.name)
+	return denied("must be owner of %s %s", o.kindName(), o.name)
 }
 
 // requireUse returns an error if the role may not use the objects of a schema.

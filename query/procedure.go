@@ -19,7 +19,7 @@ import (
 type procedureHost interface {
 	// run runs a statement. args are the values of its parameters. The node is that of the text, with marked variables.
 	run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (*Result, error)
-	// guard runs fn, and undoes its changes if it fails. That error is caught; err says that they cannot be undone.
+	// guard runs fn, and undoes its changes if it fails. caught is the error of fn; err reports that the undo has failed.
 	guard(ctx context.Context, fn func() error) (caught, err error)
 	notice(n *sqlstate.Error)
 	session() *Session
@@ -37,7 +37,7 @@ type record struct {
 	cells []typedValue
 }
 
-// A frame is a running procedure: its variables, by their place in plpgsql.Function.Datums.
+// A frame is a running procedure: its variables, by their index in plpgsql.Function.Datums.
 type frame struct {
 	host     procedureHost
 	of       *plpgsql.Function
@@ -115,13 +115,14 @@ func (f *frame) declare(ctx context.Context, i int) error {
 	return err
 }
 
+// setFound sets the variable FOUND.
 func (f *frame) setFound(found bool) {
 	if i, ok := f.names["found"]; ok {
 		f.values[i] = typedValue{value.NewBool(found), value.Type{Kind: value.Bool}}
 	}
 }
 
-// lookup returns the value that a reference means, and false if no variable has the name.
+// lookup returns the value of a variable or of a record's field, and false if no variable has the name.
 func (f *frame) lookup(names []string) (v typedValue, ok bool, err error) {
 	if v, ok := f.constant[names[0]]; ok && len(names) == 1 {
 		return v, true, nil
@@ -145,7 +146,7 @@ func (f *frame) lookup(names []string) (v typedValue, ok bool, err error) {
 	return r.cells[at], true, nil
 }
 
-// query runs a statement of the procedure, in which variables can be named.
+// query runs a statement of the procedure. References to variables become its parameters.
 func (f *frame) query(ctx context.Context, sql string) (*Result, error) {
 	n, err := parseOne(sql)
 	if err != nil || n == nil {
@@ -155,7 +156,7 @@ func (f *frame) query(ctx context.Context, sql string) (*Result, error) {
 	if strings.Contains(sql, "$") {
 		args = slices.Clone(f.args)
 	}
-	if changesOrReads(n) {
+	if isQueryOrDML(n) {
 		var bad error
 		parse.MarkVariables(n, func(names []string) int {
 			v, ok, err := f.lookup(names)
@@ -175,8 +176,8 @@ func (f *frame) query(ctx context.Context, sql string) (*Result, error) {
 	return f.host.run(ctx, sql, n, args)
 }
 
-// changesOrReads reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE or MERGE.
-func changesOrReads(n *pgquery.Node) bool {
+// isQueryOrDML reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE or MERGE.
+func isQueryOrDML(n *pgquery.Node) bool {
 	return n.GetSelectStmt() != nil && n.GetSelectStmt().IntoClause == nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil ||
 		n.GetMergeStmt() != nil
 }
@@ -197,8 +198,8 @@ func (f *frame) eval(ctx context.Context, text string) (typedValue, error) {
 	return typedValue{r.Rows[0][0], r.Columns[0].Type}, nil
 }
 
-// test returns whether a condition is true. Null is not.
-func (f *frame) test(ctx context.Context, e *plpgsql.Expr) (bool, error) {
+// evalCondition evaluates a condition. Null counts as false.
+func (f *frame) evalCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
 	v, err := f.eval(ctx, e.Text)
 	if err != nil || v.v.IsNull() {
 		return false, err
@@ -278,10 +279,10 @@ func (f *frame) store(ctx context.Context, to *plpgsql.Wrapped[plpgsql.Datum], r
 		}
 		return nil
 	}
-	return f.assign(ctx, f.place(&to.Of), cell(0))
+	return f.assign(ctx, f.datumIndex(&to.Of), cell(0))
 }
 
-// place returns the place of a variable that a statement has instead of its number.
-func (f *frame) place(d *plpgsql.Datum) int {
+// datumIndex returns the index of a variable that a statement contains by value, and not by its number.
+func (f *frame) datumIndex(d *plpgsql.Datum) int {
 	return slices.IndexFunc(f.of.Datums, func(o plpgsql.Wrapped[plpgsql.Datum]) bool { return o.Of.Name == d.Name && o.Of.Line == d.Line })
 }

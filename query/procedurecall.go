@@ -46,7 +46,7 @@ func (st *statement) newProcedureCalls(ctx context.Context, tx *txn.Tx, began ti
 	return &procedureCalls{st: st, tx: tx, began: began, schema: schema, rows: map[int64][]value.Value{}, simple: map[string]*compiled{}}, nil
 }
 
-// call computes a function of the session for several rows.
+// call evaluates a user-defined function, a trigger or a session function, once for each row of args.
 func (c *procedureCalls) call(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
 	var one func(args []value.Value) (value.Value, error)
 	key, created := f.CreatedKey()
@@ -82,7 +82,7 @@ func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function,
 	for i, v := range args {
 		values[i] = typedValue{v, of.Args[i].Type}
 	}
-	body, err := c.parsed(of)
+	body, err := c.parsedBody(of)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -92,9 +92,9 @@ func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function,
 	}
 	var v typedValue
 	if of.Language == "sql" {
-		v, err = f.runQueries(ctx, of)
+		v, err = f.runSQLFunction(ctx, of)
 	} else {
-		v, err = f.returned(ctx, of)
+		v, err = f.runPLpgSQL(ctx, of)
 	}
 	if err == nil && of.Returns == catalog.ReturnsVoid {
 		return value.NewText(""), nil
@@ -105,20 +105,20 @@ func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function,
 	return v.v, err
 }
 
-// returned runs a function in PL/pgSQL, and returns its result.
-func (f *frame) returned(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
+// runPLpgSQL runs a function in PL/pgSQL, and returns its result.
+func (f *frame) runPLpgSQL(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
 	j, err := f.runOne(ctx, &f.of.Action)
 	switch {
 	case err != nil || of.Returns == catalog.ReturnsVoid:
 		return v, err
-	case j.kind != returns || f.result == nil:
+	case j.kind != jumpReturn || f.result == nil:
 		return v, sqlstate.New(sqlstate.NoReturn, "control reached end of function without RETURN").In("PL/pgSQL function " + of.Name)
 	}
 	return f.eval(ctx, f.result.Text)
 }
 
-// runQueries runs a function in SQL, whose result is the first row of its last statement.
-func (f *frame) runQueries(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
+// runSQLFunction runs a function in SQL, whose result is the first row of its last statement.
+func (f *frame) runSQLFunction(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
 	list, err := parse.Parse(of.Body)
 	if err != nil {
 		return v, err
@@ -139,8 +139,8 @@ func (f *frame) runQueries(ctx context.Context, of *catalog.Function) (v typedVa
 	return v, nil
 }
 
-// parsed returns the tree of a function, which the schema keeps. One in SQL has parameters only.
-func (c *procedureCalls) parsed(of *catalog.Function) (*plpgsql.Function, error) {
+// parsedBody returns the syntax tree of a function, which the schema caches.
+func (c *procedureCalls) parsedBody(of *catalog.Function) (*plpgsql.Function, error) {
 	type result struct {
 		of  *plpgsql.Function
 		err error
@@ -152,6 +152,7 @@ func (c *procedureCalls) parsed(of *catalog.Function) (*plpgsql.Function, error)
 	return r.of, r.err
 }
 
+// parseProcedure parses the body of a function in PL/pgSQL. For one in SQL it returns a tree with the parameters only.
 func parseProcedure(of *catalog.Function) (*plpgsql.Function, error) {
 	if of.Language == "sql" {
 		f := new(plpgsql.Function)
@@ -180,13 +181,14 @@ func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
 
 func (c callHost) session() *Session { return c.st.Session }
 
+// run runs a query or a data change in the transaction of the calling statement, with a copy of its session.
 func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
 	if n == nil {
 		if n, err = parseOne(sql); err != nil {
 			return nil, err
 		}
 	}
-	if !changesOrReads(n) {
+	if !isQueryOrDML(n) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE, DELETE and MERGE").
 			In("SQL statement \"" + strings.TrimSpace(sql) + "\"")
 	}
@@ -208,18 +210,19 @@ func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []t
 	if p := c.simple[key]; p != nil {
 		r, err = one.runPlan(ctx, c.tx, p, c.began)
 	} else if err = one.scanText(); err == nil {
-		r, err = c.runAndKeep(ctx, one, key)
+		r, err = c.runAndCachePlan(ctx, one, key)
 	}
 	if err == nil {
 		err = r.ReadAll()
 	}
 	outer.outbox, outer.deferred, outer.lastSequence, outer.numbers = inner.outbox, inner.deferred, inner.lastSequence, inner.numbers
 	outer.readsTables = outer.readsTables || inner.readsTables
-	return r, inProcedure(err, sql)
+	return r, withProcedureContext(err, sql)
 }
 
-// runAndKeep runs a statement, and keeps its plan if that reads no table: such are most expressions, which run for each row.
-func (c callHost) runAndKeep(ctx context.Context, one *statement, key string) (*Result, error) {
+// runAndCachePlan runs a statement, and caches its plan if that reads no table. Most expressions are like that, and run
+// for each row.
+func (c callHost) runAndCachePlan(ctx context.Context, one *statement, key string) (*Result, error) {
 	p, err := one.plan(ctx, c.tx)
 	if err != nil {
 		return nil, err
@@ -231,6 +234,7 @@ func (c callHost) runAndKeep(ctx context.Context, one *statement, key string) (*
 	return one.runPlan(ctx, c.tx, p, c.began)
 }
 
+// guard runs fn under a savepoint, and rolls back to it if fn fails. caught is the error of fn.
 func (c callHost) guard(_ context.Context, fn func() error) (caught, err error) {
 	s := c.st.Session
 	at, sent, deferred := c.tx.Savepoint(), s.outbox.mark(), slices.Clip(s.deferred)

@@ -26,7 +26,8 @@ var conditions = map[string]sqlstate.Code{
 	"object_not_in_prerequisite_state": sqlstate.NotInPrerequisiteState,
 }
 
-// catches reports whether a condition of EXCEPTION means an error. Nothing catches those that end the transaction or the statement.
+// catches reports whether a condition of EXCEPTION matches an error code. None matches the errors that end the
+// transaction or the statement.
 func catches(condition string, code sqlstate.Code) bool {
 	switch code {
 	case sqlstate.QueryCanceled, sqlstate.SerializationFailure, sqlstate.AdminShutdown:
@@ -59,7 +60,7 @@ func (f *frame) raise(ctx context.Context, s *plpgsql.Statement) error {
 	}
 	e := sqlstate.New(sqlstate.RaiseException, "%s", message)
 	if s.Condition != "" {
-		if e.Code, err = codeOf(s.Condition); err != nil {
+		if e.Code, err = conditionCode(s.Condition); err != nil {
 			return err
 		}
 	}
@@ -70,7 +71,7 @@ func (f *frame) raise(ctx context.Context, s *plpgsql.Statement) error {
 		}
 		switch text := v.v.String(); o.Of.Kind {
 		case 0:
-			if e.Code, err = codeOf(text); err != nil {
+			if e.Code, err = conditionCode(text); err != nil {
 				return err
 			}
 		case 1:
@@ -126,8 +127,8 @@ func (f *frame) raisedMessage(ctx context.Context, s *plpgsql.Statement) (string
 	return b.String(), nil
 }
 
-// codeOf returns the code of a condition or an ERRCODE.
-func codeOf(name string) (sqlstate.Code, error) {
+// conditionCode returns the code of a condition or an ERRCODE.
+func conditionCode(name string) (sqlstate.Code, error) {
 	if c, ok := conditions[name]; ok {
 		return c, nil
 	}
@@ -137,8 +138,9 @@ func codeOf(name string) (sqlstate.Code, error) {
 	return "", sqlstate.New(sqlstate.UndefinedObject, "unrecognized exception condition %q", name)
 }
 
-// inProcedure returns an error of a statement in a procedure. Its position is not one in the client's statement.
-func inProcedure(err error, sql string) error {
+// withProcedureContext adds the text of a procedure's statement to its error as context. It removes the position, which
+// is not one in the client's statement.
+func withProcedureContext(err error, sql string) error {
 	var known *sqlstate.Error
 	if !errors.As(err, &known) || known.Position == 0 && known.Context != "" {
 		return err

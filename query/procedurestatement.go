@@ -11,7 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A jump says how a statement of a procedure ends other than by continuing with the next one.
+// A jump is a transfer of control by a statement of a procedure: EXIT, CONTINUE or RETURN. The zero value continues
+// with the next statement.
 type jump struct {
 	kind  jumpKind
 	label string // of the loop, empty for the innermost
@@ -20,10 +21,10 @@ type jump struct {
 type jumpKind byte
 
 const (
-	next jumpKind = iota
-	leaves
-	continues
-	returns
+	noJump jumpKind = iota
+	jumpExit
+	jumpContinue
+	jumpReturn
 )
 
 // runAll runs statements one after the other.
@@ -32,7 +33,7 @@ func (f *frame) runAll(ctx context.Context, list []plpgsql.Node) (jump, error) {
 		if err := ctx.Err(); err != nil {
 			return jump{}, sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request")
 		}
-		if j, err := f.runOne(ctx, &list[i]); err != nil || j.kind != next {
+		if j, err := f.runOne(ctx, &list[i]); err != nil || j.kind != noJump {
 			return j, err
 		}
 	}
@@ -56,28 +57,28 @@ func (f *frame) runOne(ctx context.Context, n *plpgsql.Node) (j jump, err error)
 			if s.Cond == nil {
 				return true, nil
 			}
-			return f.test(ctx, s.Cond)
+			return f.evalCondition(ctx, s.Cond)
 		})
 	case plpgsql.ForNumbers:
 		return f.runForNumbers(ctx, s)
 	case plpgsql.ForRows:
 		return f.runForRows(ctx, s, func() (*Result, error) { return f.query(ctx, s.Query.Text) })
 	case plpgsql.ForDynamic:
-		return f.runForRows(ctx, s, func() (*Result, error) { return f.dynamic(ctx, s) })
+		return f.runForRows(ctx, s, func() (*Result, error) { return f.runExecute(ctx, s) })
 	case plpgsql.Exit:
 		if s.Cond != nil {
-			if is, err := f.test(ctx, s.Cond); err != nil || !is {
+			if is, err := f.evalCondition(ctx, s.Cond); err != nil || !is {
 				return j, err
 			}
 		}
 		j.label = s.Label
-		if j.kind = continues; s.IsExit {
-			j.kind = leaves
+		if j.kind = jumpContinue; s.IsExit {
+			j.kind = jumpExit
 		}
 		return j, nil
 	case plpgsql.Return:
 		f.result = s.Expr
-		return jump{kind: returns}, nil
+		return jump{kind: jumpReturn}, nil
 	case plpgsql.Raise:
 		return j, f.raise(ctx, s)
 	case plpgsql.SQL, plpgsql.Dynamic, plpgsql.Perform:
@@ -110,17 +111,17 @@ func (f *frame) runBlock(ctx context.Context, s *plpgsql.Statement) (j jump, err
 			return err
 		})
 		if caught != nil && err == nil {
-			j, err = f.handle(ctx, s, caught)
+			j, err = f.runExceptionHandler(ctx, s, caught)
 		}
 	}
-	if err == nil && j.kind == leaves && j.label != "" && j.label == s.Label {
+	if err == nil && j.kind == jumpExit && j.label != "" && j.label == s.Label {
 		j = jump{}
 	}
 	return j, err
 }
 
-// handle runs the handler of an error, or returns the error if there is none.
-func (f *frame) handle(ctx context.Context, s *plpgsql.Statement, caught error) (jump, error) {
+// runExceptionHandler runs the handler of an error, or returns the error if there is none.
+func (f *frame) runExceptionHandler(ctx context.Context, s *plpgsql.Statement, caught error) (jump, error) {
 	for _, h := range s.Exceptions.Of.List {
 		for _, c := range h.Of.Conditions {
 			if !catches(c.Of.Name, sqlstate.Of(caught)) {
@@ -158,7 +159,7 @@ func (f *frame) runAssign(ctx context.Context, s *plpgsql.Statement) error {
 }
 
 func (f *frame) runIf(ctx context.Context, s *plpgsql.Statement) (jump, error) {
-	is, err := f.test(ctx, s.Cond)
+	is, err := f.evalCondition(ctx, s.Cond)
 	if err != nil || is {
 		if err != nil {
 			return jump{}, err
@@ -167,7 +168,7 @@ func (f *frame) runIf(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	}
 	for i := range s.ElseIfs {
 		part := &s.ElseIfs[i].Of
-		if is, err := f.test(ctx, part.Cond); err != nil {
+		if is, err := f.evalCondition(ctx, part.Cond); err != nil {
 			return jump{}, err
 		} else if is {
 			return f.runAll(ctx, part.Stmts)
@@ -186,7 +187,7 @@ func (f *frame) runCase(ctx context.Context, s *plpgsql.Statement) (jump, error)
 	}
 	for i := range s.Whens {
 		part := &s.Whens[i].Of
-		if is, err := f.test(ctx, part.Expr); err != nil {
+		if is, err := f.evalCondition(ctx, part.Expr); err != nil {
 			return jump{}, err
 		} else if is {
 			return f.runAll(ctx, part.Stmts)
@@ -209,14 +210,15 @@ func (f *frame) loop(ctx context.Context, s *plpgsql.Statement, continues func()
 		}
 		j, err := f.runAll(ctx, s.Body)
 		switch own := j.label == "" || j.label == s.Label; {
-		case err != nil || j.kind == returns || j.kind != next && !own:
+		case err != nil || j.kind == jumpReturn || j.kind != noJump && !own:
 			return j, err
-		case j.kind == leaves:
+		case j.kind == jumpExit:
 			return jump{}, nil
 		}
 	}
 }
 
+// runForNumbers runs FOR over a range of integers.
 func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	bound := func(e *plpgsql.Expr) (int64, error) {
 		v, err := f.eval(ctx, e.Text)
@@ -248,8 +250,8 @@ func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, 
 			return jump{}, err
 		}
 	}
-	i := f.place(&s.Var.Of)
-	defer f.bind(s.Var.Of.Name, i)()
+	i := f.datumIndex(&s.Var.Of)
+	defer f.bindLoopVariable(s.Var.Of.Name, i)()
 	n, first := from, true
 	return f.loop(ctx, s, func() (bool, error) {
 		if !first && s.Reverse {
@@ -263,8 +265,8 @@ func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, 
 	})
 }
 
-// bind makes a name mean the variable of a loop. The function that it returns undoes that.
-func (f *frame) bind(name string, i int) (undo func()) {
+// bindLoopVariable makes a name refer to variable i. The function that it returns undoes that.
+func (f *frame) bindLoopVariable(name string, i int) (undo func()) {
 	was, there := f.names[name]
 	f.names[name] = i
 	return func() {
@@ -274,6 +276,7 @@ func (f *frame) bind(name string, i int) (undo func()) {
 	}
 }
 
+// runForRows runs FOR over the rows of a query.
 func (f *frame) runForRows(ctx context.Context, s *plpgsql.Statement, rows func() (*Result, error)) (jump, error) {
 	r, err := rows()
 	if err != nil {
@@ -286,14 +289,14 @@ func (f *frame) runForRows(ctx context.Context, s *plpgsql.Statement, rows func(
 		}
 		return true, f.store(ctx, s.Var, r, r.Rows[i])
 	})
-	if err == nil && j.kind != returns {
+	if err == nil && j.kind != jumpReturn {
 		f.setFound(len(r.Rows) > 0)
 	}
 	return j, err
 }
 
-// dynamic runs EXECUTE.
-func (f *frame) dynamic(ctx context.Context, s *plpgsql.Statement) (*Result, error) {
+// runExecute runs EXECUTE.
+func (f *frame) runExecute(ctx context.Context, s *plpgsql.Statement) (*Result, error) {
 	v, err := f.eval(ctx, s.Query.Text)
 	if err != nil {
 		return nil, err
@@ -324,7 +327,7 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.Statement) error {
 	case s.Expr != nil:
 		r, err = f.query(ctx, s.Expr.Text)
 	default:
-		r, err = f.dynamic(ctx, s)
+		r, err = f.runExecute(ctx, s)
 	}
 	if err != nil {
 		return err

@@ -30,13 +30,14 @@ type progresses struct {
 	list []*progress // guarded by mu
 }
 
-func (s *Session) progress(t *catalog.Table, command string) *progress {
+func (s *Session) newProgress(t *catalog.Table, command string) *progress {
 	return &progress{info: system.Progress{Backend: s.Client.Backend, Database: s.databaseName(), Table: t, Command: command}}
 }
 
-// showIndexProgress lists an index build in pg_stat_progress_create_index until end is called. Index 0 is the primary key.
+// showIndexProgress lists an index build in pg_stat_progress_create_index until end is called. Index 0 is the primary
+// key.
 func (st *statement) showIndexProgress(ctx context.Context, t *catalog.Table, index uint16) (p *progress, end func()) {
-	p = st.progress(t, "CREATE INDEX")
+	p = st.newProgress(t, "CREATE INDEX")
 	p.info.Index = index
 	if statistics := st.db.statistics(ctx); statistics != nil && statistics.Tables[t.ID] != nil {
 		p.info.Total = statistics.Tables[t.ID].Rows

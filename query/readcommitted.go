@@ -17,7 +17,8 @@ import (
 // UPDATE and INSERT ... ON CONFLICT lock the rows that they find. If one has changed since the snapshot, the statement runs
 // again at a later one, and keeps its locks: so it continues with the new row, as EvalPlanQual of PostgreSQL does.
 
-// runAtSnapshots runs a statement of a block.
+// runAtSnapshots runs a statement of a block. At READ COMMITTED it takes a new snapshot, and repeats the statement at a
+// later one while it finds changed rows.
 func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, error) {
 	if !tx.PerStatement() {
 		return st.planAndRun(ctx, tx, st.began)
@@ -55,21 +56,21 @@ func (st *statement) planAtSnapshot(ctx context.Context, tx *txn.Tx) (*compiled,
 			if p.locks() {
 				err = st.db.root.Load().HoldTablesSince(tx, p.tables, l.read)
 			}
-			return st.afterLoads(ctx, tx, p, err)
+			return st.replanAfterLoads(ctx, tx, p, err)
 		}
 	}
 	schema, err := st.schemaFor(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.ReadUnvalidated(func() error { return st.db.renew(ctx, tx, schema) }); err != nil {
+	if err := tx.ReadUnvalidated(func() error { return st.db.renewLease(ctx, tx, schema) }); err != nil {
 		return nil, err
 	}
 	p, err := st.compile(ctx, schema)
 	for i := 0; err == nil && p.locks() && i < len(p.tables); i++ {
 		err = catalog.HoldTableVersion(tx, p.tables[i])
 	}
-	return st.afterLoads(ctx, tx, p, err)
+	return st.replanAfterLoads(ctx, tx, p, err)
 }
 
 // locks reports whether the statement changes or locks rows.
@@ -84,9 +85,9 @@ func (d *database) forgetStaleSchema(err error) {
 	}
 }
 
-// afterLoads returns a plan. If the plan reads tables, it first writes the rows of the block's loads, which changes the
-// schema.
-func (st *statement) afterLoads(ctx context.Context, tx *txn.Tx, p *compiled, err error) (*compiled, error) {
+// replanAfterLoads passes p and err on. If the plan reads tables and the block has bulk loads, it first writes their
+// rows, which changes the schema, and plans again.
+func (st *statement) replanAfterLoads(ctx context.Context, tx *txn.Tx, p *compiled, err error) (*compiled, error) {
 	if err != nil || len(p.tables) == 0 {
 		return p, err
 	}
@@ -102,7 +103,7 @@ func (st *statement) afterLoads(ctx context.Context, tx *txn.Tx, p *compiled, er
 // statementOptions returns the options of a transaction for one statement. There a snapshot is enough for READ COMMITTED:
 // the statement is tried again if a row has changed since.
 func (s *Session) statementOptions() txn.TxOptions {
-	o, _ := s.options()
+	o, _ := s.defaultTxOptions()
 	if o.Level == txn.ReadCommitted {
 		o.Level = txn.Snapshot
 	}
@@ -113,8 +114,9 @@ func (s *Session) statementOptions() txn.TxOptions {
 // memory. Of two blocks that insert more rows with the same keys, the one that commits last fails with 40001.
 const maxLockedInserts = 1 << 14
 
-// checkNewKeys finds out which keys of new rows are free, with one request per shard. It returns a store for putEntries. At
-// READ COMMITTED it locks them: it waits for a transaction that has inserted the same key. So it does with lock_timeout.
+// checkNewKeys finds out which keys of new rows are free, with one request per shard. It returns a store for
+// putEntries. At READ COMMITTED, and with lock_timeout, it locks the keys: it waits for a transaction that has inserted
+// the same key.
 func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string) (rowStore, error) {
 	if !tx.PerStatement() && hasLockTimeout(ctx) && len(keys) <= maxLockedInserts && !hasHiddenKey(t) {
 		if err := lockAll(ctx, tx, keys); err != nil {
@@ -142,8 +144,9 @@ func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []stri
 // hasHiddenKey reports whether a table was declared without a primary key.
 func hasHiddenKey(t *catalog.Table) bool { return t.Columns[t.Key[0]].Hidden }
 
-// removedKeys returns a function for changedRows.lock that adds the keys which a change removes from unique indexes. Another
-// transaction that inserts such a key then waits for the outcome. It returns nil if there are none.
+// removedKeys returns a function for changedRows.lock that adds the keys which a change removes from unique indexes.
+// Another transaction that inserts such a key then waits for the outcome. It returns nil if the table has no unique
+// index.
 func removedKeys(ctx context.Context, tx *txn.Tx, c *plan.Change) func(list []string, row []value.Value) []string {
 	t, n := c.Table, len(c.Table.Columns)
 	if !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique }) {
@@ -161,7 +164,7 @@ func removedKeys(ctx context.Context, tx *txn.Tx, c *plan.Change) func(list []st
 		}
 		for i := range of.Indexes {
 			x := &of.Indexes[i]
-			if !x.Unique || c.New && isUnchanged(x, versions[0], versions[1]) {
+			if !x.Unique || c.New && isEntryUnchanged(x, versions[0], versions[1]) {
 				continue
 			}
 			if e := of.IndexEntry(x, versions[0]); e.Unique {
@@ -179,6 +182,7 @@ type lockedStore struct {
 	taken map[string]bool
 }
 
+// Get reports a key as present, without its value, if it had one when it was locked.
 func (s lockedStore) Get(ctx context.Context, key string) ([]byte, bool, error) {
 	if s.taken[key] {
 		return nil, true, nil
@@ -249,7 +253,7 @@ func (d *writeBuffer) lockToUpdate(ctx context.Context, keys []string) error {
 	return err
 }
 
-// getToUpdate returns a row that the statement will change.
+// getToUpdate returns a row that the statement will change. At READ COMMITTED it locks the row.
 func (d *writeBuffer) getToUpdate(ctx context.Context, key string) ([]byte, bool, error) {
 	_, wrote := d.latest[key]
 	if _, locked := d.locked[key]; wrote || locked || !d.tx.PerStatement() {

@@ -10,8 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// reindex runs REINDEX. Indexes never grow beyond their rows and have no damage of their own, so it only checks that what it names
-// exists.
+// reindex runs REINDEX. Indexes do not bloat here, so it only checks that the object exists and that the role owns it.
 func (st *statement) reindex(ctx context.Context, s *pgquery.ReindexStmt) (*Result, error) {
 	r := &Result{Command: "REINDEX"}
 	a, err := st.authority(ctx)
@@ -22,9 +21,9 @@ func (st *statement) reindex(ctx context.Context, s *pgquery.ReindexStmt) (*Resu
 		if s.Name != "" && s.Name != st.databaseName() {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "can only reindex the currently open database")
 		}
-		return r, a.requireOwner(databaseObject(st.ownDatabase()))
+		return r, a.requireOwner(databaseObject(st.currentDatabase()))
 	}
-	return r, st.inside(ctx, func(tx *txn.Tx) error {
+	return r, st.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
 		schema, err := st.schemaFor(ctx, tx)
 		if err != nil {
 			return err
@@ -48,6 +47,6 @@ func (st *statement) reindex(ctx context.Context, s *pgquery.ReindexStmt) (*Resu
 		case !isTable && s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_TABLE:
 			return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or materialized view", s.Relation.Relname)
 		}
-		return schemaPermit{authority: a, schema: schema}.ownRelation(s.Relation)
+		return schemaPermit{authority: a, schema: schema}.requireRelationOwner(s.Relation)
 	})
 }

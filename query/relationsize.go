@@ -15,14 +15,16 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// sizeProgram is the txn.Program that returns about how many bytes the rows of a span have on a node.
+// sizeProgram is the txn.Program that estimates the bytes of a span on a node.
 const sizeProgram = "query.size"
 
-// countedBytes bounds the rows that sizeOfRows reads.
+// countedBytes bounds the rows that estimateSpanBytes reads.
 const countedBytes = 4 << 20
 
-// sizeOfRows returns the size in the files. New rows are in memory first, so it counts some if the files have few.
-func sizeOfRows(_ context.Context, rows *txn.Rows, _ []byte) ([]byte, error) {
+// estimateSpanBytes implements sizeProgram. It returns the size of a span in the storage files, as a varint. That omits
+// rows that are only in the memtable, so for a small span it also scans up to countedBytes, and returns the larger
+// size.
+func estimateSpanBytes(_ context.Context, rows *txn.Rows, _ []byte) ([]byte, error) {
 	start, end := rows.Span()
 	size := rows.Store().SizeOf(start, end)
 	if size >= countedBytes {
@@ -73,7 +75,7 @@ func (s *Session) relationSizes(ctx context.Context, name string, args [][]value
 	return sizes, err
 }
 
-// databaseSpans returns the keys of a database, which is named or given by its OID.
+// databaseSpans returns the key spans of a database, which v names or gives by its OID.
 func (s *Session) databaseSpans(ctx context.Context, v value.Value) ([]meta.Span, error) {
 	if _, err := s.e.directory(ctx); err != nil {
 		return nil, err
@@ -91,7 +93,7 @@ func (s *Session) databaseSpans(ctx context.Context, v value.Value) ([]meta.Span
 			}
 			return append(list, root.Span()), nil
 		}
-		err := s.inside(ctx, func(tx *txn.Tx) (err error) {
+		err := s.inBlockOrReadOnly(ctx, func(tx *txn.Tx) (err error) {
 			list, err = root.Rows(ctx, tx)
 			return err
 		})

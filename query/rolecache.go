@@ -13,9 +13,9 @@ import (
 // to reload them before it returns. A node also reloads them every rolesAge, and uses none that are older than maxRolesAge.
 // So a change that has not reached a node waits for so long.
 const (
-	rolesAge      = time.Second
-	maxRolesAge   = 3 * time.Second
-	rolesPatience = time.Second // for a read that is not urgent
+	rolesAge            = time.Second
+	maxRolesAge         = 3 * time.Second
+	rolesRefreshTimeout = time.Second // for a read that is not urgent
 )
 
 // A roleCache has the latest known roles of an engine.
@@ -32,7 +32,7 @@ type knownRoles struct {
 	changes uint64
 }
 
-// currentRoles returns the roles of the cluster.
+// currentRoles returns the roles of the cluster from the cache. It reloads them if they have changed or are too old.
 func (e *Engine) currentRoles(ctx context.Context) (*catalog.Roles, error) {
 	k, now := e.roles.latest.Load(), time.Now()
 	if k == nil || k.changes != e.roles.changes.Load() || now.Sub(k.since) > maxRolesAge {
@@ -42,7 +42,7 @@ func (e *Engine) currentRoles(ctx context.Context) (*catalog.Roles, error) {
 		return k.roles, nil
 	}
 	defer e.roles.refreshing.Store(false)
-	short, cancel := context.WithTimeout(ctx, rolesPatience)
+	short, cancel := context.WithTimeout(ctx, rolesRefreshTimeout)
 	defer cancel()
 	if next, err := e.loadRoles(short, txn.TxOptions{Followers: true}); err == nil {
 		return next, nil
@@ -50,7 +50,7 @@ func (e *Engine) currentRoles(ctx context.Context) (*catalog.Roles, error) {
 	return k.roles, nil
 }
 
-// loadRoles reads the roles, and keeps them unless they have changed meanwhile.
+// loadRoles reads the roles, and caches them unless another load was faster.
 func (e *Engine) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalog.Roles, err error) {
 	last, next := e.roles.latest.Load(), &knownRoles{since: time.Now(), changes: e.roles.changes.Load()}
 	var known *catalog.Roles

@@ -35,7 +35,7 @@ func (c *roleChange) create(context.Context) error {
 		return denied("permission denied to create role")
 	case catalog.IsReserved(s.Role):
 		return errReserved(s.Role)
-	case c.isTaken(s.Role):
+	case c.isNameTaken(s.Role):
 		return errRoleExists(s.Role)
 	}
 	if err := c.put(role); err != nil {
@@ -60,8 +60,8 @@ func (c *roleChange) create(context.Context) error {
 	return nil
 }
 
-// isTaken reports whether a new role cannot have a name. It can have that of the session's user, who has none yet.
-func (c *roleChange) isTaken(name string) bool {
+// isNameTaken reports whether a role has a name. The name of the session's user is free while that user has no role.
+func (c *roleChange) isNameTaken(name string) bool {
 	role := c.roles.Find(name)
 	return role != nil && (role.OID != catalog.FirstRole || name == catalog.FirstRoleName)
 }
@@ -79,7 +79,7 @@ func roleOptions(list []*pgquery.Node) (map[string]*pgquery.Node, error) {
 	return all, nil
 }
 
-// applyOptions changes a role, which is a copy still.
+// applyOptions applies options to role, which must be a private copy.
 func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquery.Node) error {
 	flags := map[string]*bool{
 		"superuser": &role.Superuser, "createrole": &role.CreateRole, "createdb": &role.CreateDB, "canlogin": &role.Login,
@@ -105,9 +105,9 @@ func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquer
 				err = sqlstate.New(sqlstate.InvalidParameterValue, "invalid connection limit: %d", n)
 			}
 		case "validUntil":
-			role.ValidUntil, err = expiry(arg.GetString_().GetSval())
+			role.ValidUntil, err = parseValidUntil(arg.GetString_().GetSval())
 		case "sysid":
-			c.skipped = append(c.skipped, sqlstate.New(sqlstate.Success, "SYSID can no longer be specified"))
+			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "SYSID can no longer be specified"))
 		case "addroleto", "rolemembers", "adminmembers":
 		default:
 			err = sqlstate.New(sqlstate.FeatureNotSupported, "option %s of a role is not supported", strings.ToUpper(name))
@@ -119,8 +119,8 @@ func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquer
 	return nil
 }
 
-// secretOf returns what is stored of a password. It may be given as PostgreSQL stores it, as pg_dumpall does. No error has
-// it in its text.
+// secretOf returns the SCRAM secret to store for a password. The password may be a secret already, as in the output of
+// pg_dumpall. No error contains it.
 func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 	password := arg.GetString_().GetSval()
 	if arg == nil {
@@ -137,7 +137,7 @@ func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 		return "", err
 	}
 	if s.Fits("") {
-		c.skipped = append(c.skipped, sqlstate.New(sqlstate.Success, "empty string is not a valid password, clearing password"))
+		c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "empty string is not a valid password, clearing password"))
 		return "", nil
 	}
 	return s.String(), nil
@@ -145,8 +145,8 @@ func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 
 const forever = "infinity"
 
-// expiry checks the time of VALID UNTIL.
-func expiry(text string) (string, error) {
+// parseValidUntil validates and normalizes the time of VALID UNTIL.
+func parseValidUntil(text string) (string, error) {
 	if strings.EqualFold(strings.TrimSpace(text), forever) {
 		return forever, nil
 	}
@@ -165,7 +165,7 @@ func (c *roleChange) alter(context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.mayAlter(old, options); err != nil {
+	if err := c.checkAlter(old, options); err != nil {
 		return err
 	}
 	if n, ok := options["rolemembers"]; ok {
@@ -178,7 +178,7 @@ func (c *roleChange) alter(context.Context) error {
 		}
 		return c.addMembers(s.Role, list, false)
 	}
-	role, err := stored(old)
+	role, err := editableCopy(old)
 	if err != nil {
 		return err
 	}
@@ -188,8 +188,8 @@ func (c *roleChange) alter(context.Context) error {
 	return c.put(role)
 }
 
-// mayAlter checks whether the session's role may change these options of a role.
-func (c *roleChange) mayAlter(role *catalog.Role, options map[string]*pgquery.Node) error {
+// checkAlter checks whether the session's role may change these options of a role.
+func (c *roleChange) checkAlter(role *catalog.Role, options map[string]*pgquery.Node) error {
 	has := func(name string) bool {
 		_, ok := options[name]
 		return ok
@@ -255,8 +255,8 @@ func (c *roleChange) grant(context.Context) error {
 	return nil
 }
 
-// group returns the role whose members are about to change.
-func (c *roleChange) group(of *pgquery.RoleSpec) (*catalog.Role, error) {
+// findGroup returns the role whose members are about to change, and checks that the session may change them.
+func (c *roleChange) findGroup(of *pgquery.RoleSpec) (*catalog.Role, error) {
 	role, err := c.find(of)
 	switch {
 	case err != nil:
@@ -283,7 +283,7 @@ func (c *roleChange) administers(role *catalog.Role) bool {
 
 // addMembers makes roles members of a group.
 func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
-	group, err := c.group(of)
+	group, err := c.findGroup(of)
 	if err != nil {
 		return err
 	}
@@ -292,7 +292,7 @@ func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admi
 		if c.roles.IsIn(group.OID, m.OID) {
 			return sqlstate.New(sqlstate.InvalidGrant, "role %q is a member of role %q", group.Name, m.Name)
 		}
-		role, err := stored(m)
+		role, err := editableCopy(m)
 		if err != nil {
 			return err
 		}
@@ -301,7 +301,7 @@ func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admi
 		case i < 0:
 			role.MemberOf = append(role.MemberOf, catalog.Membership{Role: group.OID, Admin: admin, By: c.by.id()})
 		case role.MemberOf[i].Admin || !admin:
-			c.skipped = append(c.skipped, sqlstate.New(sqlstate.Success, "role %q is already a member of role %q", role.Name, group.Name))
+			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "role %q is already a member of role %q", role.Name, group.Name))
 			continue
 		default:
 			role.MemberOf[i].Admin = true
@@ -315,7 +315,7 @@ func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admi
 
 // removeMembers ends memberships, or only their admin options.
 func (c *roleChange) removeMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
-	group, err := c.group(of)
+	group, err := c.findGroup(of)
 	if err != nil {
 		return err
 	}
@@ -323,10 +323,10 @@ func (c *roleChange) removeMembers(of *pgquery.RoleSpec, list []*catalog.Role, a
 		role := c.roles.Get(m.OID).Copy()
 		i := slices.IndexFunc(role.MemberOf, func(o catalog.Membership) bool { return o.Role == group.OID })
 		if i < 0 {
-			c.skipped = append(c.skipped, sqlstate.New(sqlstate.Warning, "role %q is not a member of role %q", role.Name, group.Name))
+			c.notices = append(c.notices, sqlstate.New(sqlstate.Warning, "role %q is not a member of role %q", role.Name, group.Name))
 			continue
 		}
-		if role, err = stored(role); err != nil {
+		if role, err = editableCopy(role); err != nil {
 			return err
 		}
 		if role.MemberOf[i].Admin = false; !admin {

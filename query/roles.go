@@ -49,7 +49,7 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 	switch {
 	case run == nil:
 		return nil, nil
-	case s.onlyReads():
+	case s.isReadOnly():
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", command)
 	}
 	if err := s.e.requireRoles(ctx, command); err != nil {
@@ -65,7 +65,7 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 	}
 	var next *catalog.Roles
 	change := func(tx *txn.Tx) error {
-		st.skipped = nil
+		st.notices = nil
 		roles, err := catalog.LockRoles(ctx, tx)
 		if err != nil {
 			return err
@@ -97,7 +97,7 @@ func (s *Session) roleStatement(ctx context.Context, st *statement, n *pgquery.N
 
 // requireRoles refuses a statement in a cluster whose format has no roles.
 func (e *Engine) requireRoles(ctx context.Context, command string) error {
-	if e.manyDatabases(ctx) { // the same format introduced roles
+	if e.supportsDatabases(ctx) { // the same format introduced roles
 		return nil
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported before the cluster's upgrade is finished", command).
@@ -127,15 +127,15 @@ func (c *roleChange) find(r *pgquery.RoleSpec) (*catalog.Role, error) {
 	if role := c.roles.Find(r.Rolename); role != nil {
 		return role, nil
 	}
-	return c.by.named(r.Rolename)
+	return c.by.findRole(r.Rolename)
 }
 
 func errNoRole(name string) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", name)
 }
 
-// stored returns a copy of a role that can be changed, and refuses those that are built in.
-func stored(role *catalog.Role) (*catalog.Role, error) {
+// editableCopy returns a copy of a role that can be changed, and refuses those that are built in.
+func editableCopy(role *catalog.Role) (*catalog.Role, error) {
 	if !role.BuiltIn() {
 		return role.Copy(), nil
 	}
@@ -149,6 +149,7 @@ func stored(role *catalog.Role) (*catalog.Role, error) {
 // mayCreateRoles reports whether the session's role may manage ordinary roles.
 func (a *authority) mayCreateRoles() bool { return a.super || a.role != nil && a.role.CreateRole }
 
+// denied returns an error with the code insufficient_privilege.
 func denied(format string, args ...any) error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, format, args...)
 }
@@ -216,7 +217,7 @@ func (c *roleChange) rename(context.Context) error {
 	case !c.by.mayCreateRoles():
 		return denied("permission denied to rename role")
 	}
-	role, err := stored(old)
+	role, err := editableCopy(old)
 	if err == nil {
 		err = c.refuseListed(old)
 	}
@@ -247,7 +248,7 @@ func (c *roleChange) comment(context.Context) error {
 	case !c.by.mayCreateRoles():
 		return denied("must have CREATEROLE privilege")
 	}
-	role, err := stored(old)
+	role, err := editableCopy(old)
 	if err != nil {
 		return err
 	}
@@ -278,7 +279,7 @@ func (c *roleChange) set(ctx context.Context) error {
 	case !c.by.mayCreateRoles() && old.OID != c.by.id():
 		return denied("permission denied")
 	}
-	role, err := stored(old)
+	role, err := editableCopy(old)
 	if err != nil {
 		return err
 	}
@@ -305,8 +306,8 @@ func (c *roleChange) set(ctx context.Context) error {
 	return c.put(role)
 }
 
-// refuseListed returns an error if a role is about to lose its name while the node lets users of that name in by itself:
-// they would have all rights again.
+// refuseListed returns an error if a role that is about to be dropped or renamed has a user of its name in the node's
+// file of users. Without the role, that user would be a superuser.
 func (c *roleChange) refuseListed(role *catalog.Role) error {
 	if c.Client.Listed == nil || !c.Client.Listed.HasUser(role.Name) {
 		return nil

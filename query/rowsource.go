@@ -17,8 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// fragments is the name of the txn.Program that runs fragments for other nodes.
-const fragments = "query.fragment"
+// fragmentProgram is the name of the txn.Program that runs fragments for other nodes.
+const fragmentProgram = "query.fragment"
 
 // Programs returns the programs that an Engine needs on all nodes, for txn.Options.
 func Programs() map[string]txn.Program {
@@ -37,7 +37,7 @@ func programs(m *exec.Memory, mirrors *mirror.Cache, d *sqlstate.Defects) map[st
 	answer := func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 		return s.Answer(ctx, shardSource{rows, mirrors}, arg)
 	}
-	return map[string]txn.Program{fragments: answer, analyzePart: partCounter{mirrors, d}.runProgram, archive.ReadProgram: archive.Program, sizeProgram: sizeOfRows}
+	return map[string]txn.Program{fragmentProgram: answer, analyzePart: partAnalyzer{mirrors, d}.runProgram, archive.ReadProgram: archive.Program, sizeProgram: estimateSpanBytes}
 }
 
 // Default memory limits of a node, for columnar mirrors and for running fragments.
@@ -107,7 +107,7 @@ func (s shardSource) Open(_ context.Context, start, end string) exec.Rows {
 	}
 }
 
-// rowAt returns the row at a key, if there is one.
+// rowAt returns an iterator over the row at a key, if there is one.
 func (s shardSource) rowAt(key string) exec.Rows {
 	return func(visit func(string, []byte) bool) (bool, error) {
 		data, there, err := s.rows.Get(key)
@@ -138,8 +138,8 @@ type txnSource struct {
 	alone bool
 }
 
-// Pages of rows from other nodes grow from firstPage to lastPage rows.
-const firstPage, lastPage = 256, 16 << 10
+// Pages of rows from other nodes grow from firstPageRows to maxPageRows rows.
+const firstPageRows, maxPageRows = 256, 16 << 10
 
 // Open implements exec.Source.
 func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
@@ -147,7 +147,7 @@ func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
 		return s.rowAt(ctx, start)
 	}
 	var page []txn.Row
-	limit := firstPage
+	limit := firstPageRows
 	return func(visit func(string, []byte) bool) (more bool, err error) {
 		for {
 			for len(page) > 0 {
@@ -168,12 +168,13 @@ func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
 			} else {
 				start = page[limit-1].Key + "\x00"
 			}
-			limit = min(4*limit, lastPage)
+			limit = min(4*limit, maxPageRows)
 		}
 	}
 }
 
-// rowAt returns the row at a key, if there is one.
+// rowAt returns an iterator over the row at a key, if there is one. It locks the row first if the statement changes or
+// locks its table.
 func (s txnSource) rowAt(ctx context.Context, key string) exec.Rows {
 	return func(visit func(string, []byte) bool) (bool, error) {
 		get := s.tx.Get
@@ -204,7 +205,7 @@ func (s txnSource) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, erro
 			list = s.callsByShard(&c, list)
 			ends[i] = len(list)
 		}
-		answers, err := s.tx.Compute(ctx, fragments, list)
+		answers, err := s.tx.Compute(ctx, fragmentProgram, list)
 		if errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil {
 			continue // a shard was split or moved meanwhile
 		}
@@ -240,7 +241,7 @@ func (s txnSource) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
 	return list
 }
 
-// runQuery runs a query and returns its rows. report may be nil.
+// runQuery runs a query and returns its rows, except those that go to s.spool or s.unread. report may be nil.
 func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value.Value, now value.Value, report *exec.Report) (rows [][]value.Value, err error) {
 	from := &s
 	in := exec.Input{
@@ -260,7 +261,7 @@ func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value
 			return (*s.unread).Add(b)
 		}
 		if s.unread != nil {
-			size += sizeOf(b)
+			size += batchMemoryBytes(b)
 		}
 		rows = b.AppendValues(rows)
 		return nil
@@ -268,7 +269,7 @@ func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value
 	return rows, err
 }
 
-func sizeOf(b *batch.Batch) (n int64) {
+func batchMemoryBytes(b *batch.Batch) (n int64) {
 	for _, c := range b.Columns {
 		if c != nil {
 			n += c.Bytes()

@@ -13,7 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// applyChange applies a change of rows.
+// applyChange writes the rows of an INSERT, UPDATE or DELETE with their index entries, and adds their count and
+// RETURNING rows to r.
 func (e *Engine) applyChange(ctx context.Context, tx *txn.Tx, c *plan.Change, rows *changedRows, r *Result) error {
 	if rows.more == nil {
 		if err := tx.CheckWriteLimit(countWrites(c, rows.rows)); err != nil { // fails early, before the rows are read again
@@ -21,38 +22,38 @@ func (e *Engine) applyChange(ctx context.Context, tx *txn.Tx, c *plan.Change, ro
 		}
 	}
 	if !c.Old || !c.New || c.KeepsKeys {
-		return rows.each(c, func(some [][]value.Value) error {
-			kept, err := e.removeAll(ctx, tx, c, some)
+		return rows.eachDistinctChunk(c, func(some [][]value.Value) error {
+			kept, err := e.deleteOldRows(ctx, tx, c, some)
 			if err != nil {
 				return err
 			}
-			return e.putChanged(ctx, tx, c, some, kept, r)
+			return e.putNewRows(ctx, tx, c, some, kept, r)
 		})
 	}
 	// All deletions come before all writes, so that rows can swap keys.
 	var kept []map[int]row.Large
-	if err := rows.each(c, func(some [][]value.Value) error {
-		list, err := e.removeAll(ctx, tx, c, some)
+	if err := rows.eachDistinctChunk(c, func(some [][]value.Value) error {
+		list, err := e.deleteOldRows(ctx, tx, c, some)
 		kept = append(kept, list...)
 		return err
 	}); err != nil {
 		return err
 	}
-	return rows.each(c, func(some [][]value.Value) error {
+	return rows.eachDistinctChunk(c, func(some [][]value.Value) error {
 		list := kept[:len(some)]
 		kept = kept[len(some):]
-		return e.putChanged(ctx, tx, c, some, list, r)
+		return e.putNewRows(ctx, tx, c, some, list, r)
 	})
 }
 
-// removeAll deletes the old versions of changed rows. It returns the large values of each row that
-// stay.
-func (e *Engine) removeAll(ctx context.Context, tx *txn.Tx, c *plan.Change, rows [][]value.Value) ([]map[int]row.Large, error) {
+// deleteOldRows deletes the old versions of changed rows, except for the keys that the new versions have too. For each
+// row it returns the large values that the new version keeps.
+func (e *Engine) deleteOldRows(ctx context.Context, tx *txn.Tx, c *plan.Change, rows [][]value.Value) ([]map[int]row.Large, error) {
 	t, kept := c.Table, make([]map[int]row.Large, len(rows))
 	if !c.Old {
 		return kept, nil
 	}
-	old, next := versions(c, rows)
+	old, next := splitVersions(c, rows)
 	before, err := withComputedOrNone(ctx, tx, t, old)
 	if err != nil {
 		return nil, err
@@ -75,8 +76,8 @@ func (e *Engine) removeAll(ctx context.Context, tx *txn.Tx, c *plan.Change, rows
 	return kept, nil
 }
 
-// versions returns the old and the new versions of changed rows. Those that do not exist are nil.
-func versions(c *plan.Change, rows [][]value.Value) (before, after [][]value.Value) {
+// splitVersions returns the old and the new versions of changed rows. Those that do not exist are nil.
+func splitVersions(c *plan.Change, rows [][]value.Value) (before, after [][]value.Value) {
 	n := len(c.Table.Columns)
 	before, after = make([][]value.Value, len(rows)), make([][]value.Value, len(rows))
 	for i, row := range rows {
@@ -90,12 +91,13 @@ func versions(c *plan.Change, rows [][]value.Value) (before, after [][]value.Val
 	return before, after
 }
 
-// putChanged writes the new versions of rows, and adds them to the result for RETURNING.
-func (e *Engine) putChanged(ctx context.Context, tx *txn.Tx, c *plan.Change, rows [][]value.Value, kept []map[int]row.Large, r *Result) error {
+// putNewRows writes the new versions of changed rows, if they have any, and adds the row count and the RETURNING rows
+// to r.
+func (e *Engine) putNewRows(ctx context.Context, tx *txn.Tx, c *plan.Change, rows [][]value.Value, kept []map[int]row.Large, r *Result) error {
 	if c.New {
-		before, next := versions(c, rows)
+		before, next := splitVersions(c, rows)
 		was := func(i int) replacedRow { return replacedRow{before[i], kept[i]} }
-		if err := e.putAll(ctx, tx, c.Table, next, !c.Old, rand.Int64(), was); err != nil {
+		if err := e.putRows(ctx, tx, c.Table, next, !c.Old, rand.Int64(), was); err != nil {
 			return err
 		}
 	}
@@ -108,8 +110,8 @@ func (e *Engine) putChanged(ctx context.Context, tx *txn.Tx, c *plan.Change, row
 	return nil
 }
 
-// A replacedRow is the row that an UPDATE replaces. values is nil if the row is new. kept are the large
-// values that stay.
+// A replacedRow is the row that an UPDATE replaces. values is nil if the row is new. large has, by column, the large
+// values that the new version keeps.
 type replacedRow struct {
 	values []value.Value
 	large  map[int]row.Large
@@ -124,16 +126,16 @@ func changedEntries(t *catalog.Table, list []catalog.Entry, other, values []valu
 	list[0].Unique = false // the row keeps its own key
 	left := list[:1]
 	for i, e := range list[1:] {
-		if e.Key != "" && !isUnchanged(&t.Indexes[i], other, values) {
+		if e.Key != "" && !isEntryUnchanged(&t.Indexes[i], other, values) {
 			left = append(left, e)
 		}
 	}
 	return left
 }
 
-// isUnchanged reports whether two versions of a row with the same primary key have the same entry in an
-// index.
-func isUnchanged(x *catalog.Index, a, b []value.Value) bool {
+// isEntryUnchanged reports whether two versions of a row with the same primary key have the same entry in an index. It
+// returns false while the index is being filled.
+func isEntryUnchanged(x *catalog.Index, a, b []value.Value) bool {
 	there := x.HasEntry(a)
 	return !x.Filling && there == x.HasEntry(b) && (!there || sameColumns(x.Columns, a, b))
 }
@@ -177,7 +179,7 @@ func completeRow(t *catalog.Table, values []value.Value, fresh bool, id int64) e
 		}
 		if c.NotNull && values[i].IsNull() {
 			return sqlstate.New(sqlstate.NotNullViolation, "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				With(failingRow(t, values), "").On(t.QualifiedName(), c.Name, "")
+				With(failingRowDetail(t, values), "").On(t.QualifiedName(), c.Name, "")
 		}
 	}
 	return nil
@@ -197,11 +199,11 @@ func numberRows(t *catalog.Table, rows [][]value.Value, id int64) {
 // rowsPerWrite is how many rows are written at a time.
 const rowsPerWrite = 4_000
 
-// putAll completes rows and writes them. It checks the keys of all rows with one request, so there
-// should be about as many as together. was returns the row that a row replaces; it is nil if all rows
-// are new. In a table without a primary key, new rows get consecutive ids from id on, so that they form
-// a dense key range, which shards write faster.
-func (e *Engine) putAll(
+// putRows completes rows, checks their constraints and writes them. It checks the unique keys of all rows at once, so
+// callers pass about rowsPerWrite rows. was returns the row that a row replaces; it is nil if all rows are new. With
+// fresh, the rows of a table without a primary key get consecutive IDs from id on, so that they form a dense key range,
+// which shards write faster.
+func (e *Engine) putRows(
 	ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value, fresh bool, id int64, was func(i int) replacedRow,
 ) error {
 	full, violation := prepareRows(ctx, tx, t, rows)
@@ -281,8 +283,8 @@ func replacedRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, n int, was 
 	return list, nil
 }
 
-// put writes a row with its index entries. The table and the row include the values that indexes compute: see withComputed.
-func (e *Engine) put(ctx context.Context, s rowStore, t *catalog.Table, values []value.Value) error {
+// putRow writes a row with its index entries. The table and the row include the values that indexes compute: see withComputed.
+func (e *Engine) putRow(ctx context.Context, s rowStore, t *catalog.Table, values []value.Value) error {
 	list, err := e.rowEntries(s, t, values, nil)
 	if err != nil {
 		return err
@@ -313,11 +315,11 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 func errUniqueViolation(t *catalog.Table, constraint, columns string) error {
 	detail := ""
 	if columns != "" {
-		detail = existingKey(columns)
+		detail = duplicateKeyDetail(columns)
 	}
 	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", constraint).
 		With(detail, "").On(t.QualifiedName(), "", constraint)
 }
 
-// existingKey returns the detail of an error of a duplicate key.
-func existingKey(columns string) string { return "Key " + columns + " already exists." }
+// duplicateKeyDetail returns the detail of a unique violation. columns is the key as in (id)=(5).
+func duplicateKeyDetail(columns string) string { return "Key " + columns + " already exists." }

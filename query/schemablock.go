@@ -62,17 +62,17 @@ func (st *statement) changeSchemaInBlock(ctx context.Context) error {
 	case n.GetCreateStmt() != nil:
 		var t *catalog.Table
 		if t, err = st.createTableIn(st.tx, schema); err == nil {
-			err = st.e.splitIntoBuckets(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0) // the block may write rows next
+			err = st.e.createGroupShards(ctx, t.Group, st.shardBy.Buckets+st.e.o.Buckets > 0) // the block may write rows next
 		}
 	case n.GetIndexStmt() != nil:
 		err = st.createIndexInBlock(ctx, schema)
-	case n.GetAlterTableStmt() != nil && ownerCommand(n) == nil:
+	case n.GetAlterTableStmt() != nil && ownerToRole(n) == nil:
 		var a *plan.Alteration
 		if a, err = st.alterTableIn(ctx, st.tx, schema); err == nil && a.Build.Name != "" {
 			err = st.fillIndexInBlock(ctx, catalog.QualifiedName(a.Table.Namespace, a.Build.Name))
 		}
 	default:
-		err = st.changeObjects(ctx)(st.tx, schema)
+		err = st.catalogChange(ctx)(st.tx, schema)
 	}
 	if st.ownSchema != nil {
 		st.ownSchema.schema = nil
@@ -85,7 +85,7 @@ func (st *statement) changeSchemaInBlock(ctx context.Context) error {
 func (st *statement) beginSchemaChange(ctx context.Context) (*catalog.Schema, error) {
 	if st.node.GetCreateStmt() != nil || st.node.GetCreateSeqStmt() != nil || st.node.GetCreateSchemaStmt() != nil || st.node.GetViewStmt() != nil || st.node.GetCreateFunctionStmt() != nil || createTableAsOf(st.node) != nil ||
 		typeStatementOf(st.node).creates {
-		if err := st.createOwnDatabase(ctx); err != nil {
+		if err := st.ensureSessionDatabase(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -115,10 +115,11 @@ func (st *statement) beginSchemaChange(ctx context.Context) (*catalog.Schema, er
 	if err != nil {
 		return nil, err
 	}
-	return st.schemaToChange(ctx, st.tx, schema)
+	return st.prepareSchemaChange(ctx, st.tx, schema)
 }
 
-// commitBlock commits the transaction of the block.
+// commitBlock applies ON COMMIT, writes the notifications, and commits the transaction of the block. If the block has
+// changed the schema, it first waits until all schema leases have ended.
 func (s *Session) commitBlock(ctx context.Context) error {
 	err := s.applyOnCommit(ctx)
 	if err == nil {
@@ -159,7 +160,7 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 	if s.Concurrent {
 		return sqlstate.New(sqlstate.ActiveTransaction, "CREATE INDEX CONCURRENTLY cannot run inside a transaction block")
 	}
-	st.skipped = nil
+	st.notices = nil
 	if s.IfNotExists && schema.IsNameTaken(newIndexName(schema, s)) {
 		st.noticeSkipped("relation %q already exists", s.Idxname)
 		return nil
@@ -169,7 +170,7 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 		return err
 	}
 	if x.ID > 0 {
-		return errUnfinished(x)
+		return errUnfinishedIndex(x)
 	}
 	st.noticeInverted(&x)
 	c := t.Copy()
@@ -183,8 +184,8 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 	return st.fillIndexInBlock(ctx, catalog.QualifiedName(t.Namespace, x.Name))
 }
 
-// errUnfinished refuses to continue an index in a block that another session has begun.
-func errUnfinished(x catalog.Index) error {
+// errUnfinishedIndex is the error of a block that would have to finish an index that another session has begun.
+func errUnfinishedIndex(x catalog.Index) error {
 	return sqlstate.New(sqlstate.ObjectInUse, "index %q is being made by another session, or was left unfinished", x.Name).
 		With("", "Repeat the statement outside of a transaction block, which finishes it.")
 }
@@ -197,7 +198,7 @@ func (st *statement) fillIndexInBlock(ctx context.Context, name string) error {
 		return err
 	}
 	t, x := schema.Index(name)
-	for rows, err := range pages(ctx, st.tx, t) {
+	for rows, err := range scanTable(ctx, st.tx, t) {
 		if err == nil {
 			err = addEntries(ctx, st.tx, t, x, rows)
 		}
@@ -211,19 +212,18 @@ func (st *statement) fillIndexInBlock(ctx context.Context, name string) error {
 	return nil
 }
 
-// errDuplicateKey returns the error of a new primary key whose columns are not unique. It returns other
-// errors unchanged.
-func errDuplicateKey(err error, to *catalog.Table) error {
+// asDuplicatePrimaryKey is asDuplicateRows for violations of the primary key of to. It returns other errors unchanged.
+func asDuplicatePrimaryKey(err error, to *catalog.Table) error {
 	var known *sqlstate.Error
 	if errors.As(err, &known) && known.Code == sqlstate.UniqueViolation && known.Constraint != to.KeyName() {
 		return err
 	}
-	return errNotUnique(err)
+	return asDuplicateRows(err)
 }
 
-// errNotUnique returns the error of existing rows that are duplicates for a new key, instead of that of an INSERT. It
+// asDuplicateRows rewords a unique violation as the error of existing rows that are duplicates for a new key. It
 // returns other errors unchanged.
-func errNotUnique(err error) error {
+func asDuplicateRows(err error) error {
 	var known *sqlstate.Error
 	if !errors.As(err, &known) || known.Code != sqlstate.UniqueViolation {
 		return err
@@ -232,7 +232,7 @@ func errNotUnique(err error) error {
 		With(strings.Replace(known.Detail, "already exists", "is duplicated", 1), "").On(catalog.QualifiedName(known.Schema, known.Table), "", known.Constraint)
 }
 
-// refuseInBlock returns an error for statements that cannot be undone.
+// refuseInBlock returns an error for statements about whole databases, which cannot be rolled back.
 func refuseInBlock(n *pgquery.Node, command string) error {
 	if databaseCommand(n) == "" {
 		return nil

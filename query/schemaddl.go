@@ -17,8 +17,8 @@ import (
 
 // SQL calls a schema what the catalog calls a namespace, as a catalog.Schema is all tables of a database.
 
-// schemaName returns the schema that a statement alters or drops itself, and false for other statements.
-func schemaName(n *pgquery.Node) (name string, ok bool) {
+// alteredSchemaName returns the schema that ALTER SCHEMA or COMMENT ON SCHEMA names, and false for other statements.
+func alteredSchemaName(n *pgquery.Node) (name string, ok bool) {
 	const schema = pgquery.ObjectType_OBJECT_SCHEMA
 	switch {
 	case n.GetRenameStmt().GetRenameType() == schema:
@@ -34,7 +34,7 @@ func schemaName(n *pgquery.Node) (name string, ok bool) {
 // createSchemaIn runs CREATE SCHEMA.
 func (st *statement) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateSchemaStmt()
-	st.skipped = nil
+	st.notices = nil
 	name, access := s.Schemaname, st.newAccess(schema, catalog.SchemaObject, "")
 	if s.Authrole != nil {
 		owner, err := st.newOwner(ctx, s.Authrole)
@@ -42,7 +42,7 @@ func (st *statement) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *cat
 			return err
 		}
 		access = schema.AccessFor(owner, catalog.SchemaObject, "")
-		name = cmp.Or(name, st.acts.roles.NameOf(owner))
+		name = cmp.Or(name, st.cachedAuthority.roles.NameOf(owner))
 	}
 	switch {
 	case system.Exists(schema, name) && s.IfNotExists:
@@ -71,7 +71,7 @@ func checkNewSchema(schema *catalog.Schema, name string) error {
 	return nil
 }
 
-// findSchema returns a schema that a statement alters or drops.
+// findSchema returns the schema with a name. It fails for system schemas, and for the temporary ones of other sessions.
 func findSchema(schema *catalog.Schema, name string) (*catalog.Namespace, error) {
 	switch n := schema.Namespace(name); {
 	case n != nil && (n.Temporary == 0 || name == schema.TemporaryNamespace()):
@@ -84,7 +84,7 @@ func findSchema(schema *catalog.Schema, name string) (*catalog.Namespace, error)
 
 // alterSchemaIn runs ALTER SCHEMA and COMMENT ON SCHEMA.
 func (st *statement) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
-	name, _ := schemaName(st.node)
+	name, _ := alteredSchemaName(st.node)
 	old, err := findSchema(schema, name)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (st *statement) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *cata
 		if err := checkNewSchema(schema, next.Name); err != nil {
 			return err
 		}
-		if schema, err = st.moveAll(tx, schema, old.Name, next.Name); err != nil {
+		if schema, err = st.moveSchemaContents(tx, schema, old.Name, next.Name); err != nil {
 			return err
 		}
 	}
@@ -134,8 +134,9 @@ func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, 
 	return tables, sequences
 }
 
-// moveAll moves all types, tables and sequences of a schema to another one.
-func (st *statement) moveAll(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
+// moveSchemaContents moves all types, tables and sequences of a schema to another one. It fails if the schema has
+// functions.
+func (st *statement) moveSchemaContents(tx *txn.Tx, schema *catalog.Schema, from, to string) (*catalog.Schema, error) {
 	tables, sequences := relationsOf(schema, from)
 	if len(functionsOf(schema, []*catalog.Namespace{{Name: from}})) > 0 {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "renaming a schema that has functions is not supported").With("", "Drop the functions, and create them again.")
@@ -164,7 +165,7 @@ func (st *statement) moveAll(tx *txn.Tx, schema *catalog.Schema, from, to string
 
 // moveTable moves a table to another schema. The sequences of its columns stay where they are.
 func (st *statement) moveTable(tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, to string) (*catalog.Schema, error) {
-	if err := st.refusePending(tx, "ALTER TABLE", old); err != nil {
+	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return nil, err
 	}
 	t := old.Copy()
@@ -182,7 +183,7 @@ func (st *statement) moveTable(tx *txn.Tx, schema *catalog.Schema, old *catalog.
 // setSchemaIn runs ALTER TABLE and ALTER SEQUENCE ... SET SCHEMA.
 func (st *statement) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterObjectSchemaStmt()
-	st.skipped = nil
+	st.notices = nil
 	name := relationName(schema, s.Relation)
 	t, q := schema.Tables[name], schema.Sequences[name]
 	if t == nil && q == nil {
@@ -208,7 +209,7 @@ func (st *statement) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if t.SchemaName() == to.Name {
 		return nil
 	}
-	if err := refuseTaken(schema, t, to.Name); err != nil {
+	if err := refuseNameClash(schema, t, to.Name); err != nil {
 		return err
 	}
 	for _, o := range t.Sequences {
@@ -222,8 +223,8 @@ func (st *statement) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 	return err
 }
 
-// refuseTaken returns an error if a schema has relations with the names of a table, its indexes or its sequences.
-func refuseTaken(schema *catalog.Schema, t *catalog.Table, to string) error {
+// refuseNameClash returns an error if a schema has relations with the names of a table, its indexes or its sequences.
+func refuseNameClash(schema *catalog.Schema, t *catalog.Table, to string) error {
 	names := []string{t.Name}
 	if t.HasPrimaryKey() {
 		names = append(names, t.KeyName())
@@ -293,7 +294,7 @@ func (st *statement) dropSchemas(ctx context.Context, tx *txn.Tx, schema *catalo
 
 // dropContents drops the tables, sequences, functions and types of schemas. Without CASCADE it refuses if there are any.
 func (st *statement) dropContents(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, gone []*catalog.Namespace, d *pgquery.DropStmt) (*catalog.Schema, error) {
-	r := &removal{names: map[string]bool{}, cascade: true}
+	r := &dropSet{names: map[string]bool{}, cascade: true}
 	var names, depends []string
 	for _, n := range gone {
 		tables, sequences := relationsOf(schema, n.Name)
@@ -336,7 +337,7 @@ func (st *statement) dropContents(ctx context.Context, tx *txn.Tx, schema *catal
 			schema = next
 		}
 	}
-	notices := st.skipped
+	notices := st.notices
 	schema, err := st.dropAllTypes(ctx, tx, schema, types, r) // before the functions that domains call
 	if err != nil {
 		return nil, err
@@ -346,7 +347,7 @@ func (st *statement) dropContents(ctx context.Context, tx *txn.Tx, schema *catal
 			return nil, err
 		}
 	}
-	st.skipped = notices // without those about triggers, which are parts of tables
+	st.notices = notices // without those about triggers, which are parts of tables
 	st.noticeCascade(r.cascaded)
 	return schema, nil
 }

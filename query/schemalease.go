@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// Schema leases save statements that only read a read of the catalog: the schema does not change while
+// Schema leases let read-only statements skip the read of the catalog: the schema does not change while
 // a lease lasts. A schema change closes the catalog of its database with a lease barrier, so that no new lease begins, and
 // makes all nodes give up theirs. It then commits at a timestamp above all reads under a lease. If a
 // node does not answer, the change waits until all leases have expired. Safety depends on timestamps
@@ -43,7 +43,7 @@ type leases[T comparable] struct {
 }
 
 const (
-	// leaseSlack is how long a lease lasts beyond txn.Client.Reach.
+	// leaseSlack is how long a lease lasts beyond txn.Client.MaxUncertainty.
 	leaseSlack = 25 * time.Millisecond
 	// maxBarrierAge is the age at which a lease barrier is ignored, because its session has failed.
 	maxBarrierAge = time.Minute
@@ -81,8 +81,8 @@ func (s *leases[T]) giveUp(at hlc.Timestamp) (until hlc.Timestamp) {
 	return hlc.Timestamp(s.horizon.Load())
 }
 
-// begin begins a lease, unless the catalog may have been closed since.
-func (s *leases[T]) begin(l *lease[T], by *txn.Tx) {
+// install makes l the current lease, unless the catalog may have been closed since the transaction by has read it.
+func (s *leases[T]) install(l *lease[T], by *txn.Tx) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if by.At() > s.closed {
@@ -90,7 +90,8 @@ func (s *leases[T]) begin(l *lease[T], by *txn.Tx) {
 	}
 }
 
-// renew begins a lease of the catalog below a root, unless a change is in progress.
+// renew begins a lease of the catalog below a root, unless a change is under way. It removes the closings that failed
+// sessions have left.
 func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *catalog.Root, of T) error {
 	from, until := tx.At(), tx.At().Add(e.c.MaxUncertainty()+leaseSlack)
 	if l := s.latest.Load(); l != nil && l.until >= until {
@@ -103,7 +104,7 @@ func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *cata
 		return err
 	}
 	if len(list) == 0 {
-		s.begin(&lease[T]{of, from, until, tx.At()}, tx)
+		s.install(&lease[T]{of, from, until, tx.At()}, tx)
 		return nil
 	}
 	for _, c := range list {
@@ -160,7 +161,7 @@ func (e *Engine) withClosedCatalog(ctx context.Context, root *catalog.Root, subj
 	if err == nil {
 		return nil
 	}
-	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	return errors.Join(err, e.run(undo, o, func(tx *txn.Tx) error {
 		_, err := c.Remove(undo, tx)
@@ -187,7 +188,7 @@ func (st *statement) dryRunSchemaChange(ctx context.Context, fn func(tx *txn.Tx,
 		}
 		schema, err := st.db.schemaFor(ctx, tx)
 		if err == nil {
-			schema, err = st.schemaToChange(ctx, tx, schema)
+			schema, err = st.prepareSchemaChange(ctx, tx, schema)
 		}
 		if err != nil {
 			return err

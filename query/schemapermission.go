@@ -24,7 +24,7 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 	if st.db.root.Load() == nil && a.role != nil && a.role.CreateDB { // the first table makes the database, which is the role's own
 		return nil
 	}
-	return st.permitByKind(schemaPermit{a, schema, st.ownDatabase()})
+	return st.permitByKind(schemaPermit{a, schema, st.currentDatabase()})
 }
 
 // permitByKind applies the rule for the statement's kind.
@@ -40,21 +40,21 @@ func (st *statement) permitByKind(p schemaPermit) error {
 	case n.GetAlterOwnerStmt().GetObjectType() == pgquery.ObjectType_OBJECT_FUNCTION:
 		return nil // the statement checks the function
 	case n.GetCreateTrigStmt() != nil:
-		return p.ownRelation(n.GetCreateTrigStmt().Relation)
+		return p.requireRelationOwner(n.GetCreateTrigStmt().Relation)
 	case n.GetRefreshMatViewStmt() != nil:
-		return p.ownRelation(n.GetRefreshMatViewStmt().Relation)
+		return p.requireRelationOwner(n.GetRefreshMatViewStmt().Relation)
 	case n.GetViewStmt() != nil:
 		return p.createView(n.GetViewStmt())
 	case createTableAsOf(n) != nil:
-		return p.create(createTableAsOf(n).Into.Rel)
+		return p.createRelation(createTableAsOf(n).Into.Rel)
 	case n.GetCreateSeqStmt() != nil:
-		return p.create(n.GetCreateSeqStmt().Sequence)
+		return p.createRelation(n.GetCreateSeqStmt().Sequence)
 	case n.GetIndexStmt() != nil:
 		return p.createIndex(n.GetIndexStmt())
 	case n.GetAlterTableStmt() != nil:
 		return p.alterTable(n.GetAlterTableStmt())
 	case n.GetAlterSeqStmt() != nil:
-		return p.ownRelation(n.GetAlterSeqStmt().Sequence)
+		return p.requireRelationOwner(n.GetAlterSeqStmt().Sequence)
 	case n.GetTruncateStmt() != nil:
 		return p.truncateAll(n.GetTruncateStmt())
 	case n.GetDropStmt() != nil:
@@ -62,7 +62,7 @@ func (st *statement) permitByKind(p schemaPermit) error {
 	case n.GetCreateSchemaStmt() != nil:
 		return p.require(databaseObject(p.database), catalog.MayCreate)
 	case n.GetAlterObjectSchemaStmt() != nil:
-		if err := p.ownRelation(n.GetAlterObjectSchemaStmt().Relation); err != nil {
+		if err := p.requireRelationOwner(n.GetAlterObjectSchemaStmt().Relation); err != nil {
 			return err
 		}
 		return p.requireCreate(p.schema, n.GetAlterObjectSchemaStmt().Newschema)
@@ -71,7 +71,7 @@ func (st *statement) permitByKind(p schemaPermit) error {
 	case n.GetGrantStmt() != nil, n.GetAlterDefaultPrivilegesStmt() != nil, n.GetReassignOwnedStmt() != nil, n.GetDropOwnedStmt() != nil:
 		return nil // these statements check each object
 	}
-	if name, ok := schemaName(st.node); ok {
+	if name, ok := alteredSchemaName(st.node); ok {
 		return p.alterSchema(name)
 	}
 	if n := st.node.GetRenameStmt(); n != nil && n.Relation != nil {
@@ -102,8 +102,8 @@ func (p schemaPermit) alterSchema(name string) error {
 	return p.require(databaseObject(p.database), catalog.MayCreate)
 }
 
-// ownDatabase returns the session's database as the directory has it.
-func (s *Session) ownDatabase() *catalog.Database {
+// currentDatabase returns the directory's entry of the session's database, or one with only a name if it is not known.
+func (s *Session) currentDatabase() *catalog.Database {
 	if dir, root := s.e.lastDirectory.Load(), s.db.root.Load(); dir != nil && root != nil {
 		for _, db := range dir.Databases {
 			if db.ID == root.ID() {
@@ -114,15 +114,16 @@ func (s *Session) ownDatabase() *catalog.Database {
 	return &catalog.Database{Name: s.databaseName()}
 }
 
-// A schemaPermit checks the parts of a statement that changes the schema.
+// A schemaPermit checks the privileges for a statement that changes the schema. Each method returns an error if the
+// role may not run what it is named after.
 type schemaPermit struct {
 	*authority
 	schema   *catalog.Schema
 	database *catalog.Database
 }
 
-// create checks a new relation.
-func (p schemaPermit) create(r *pgquery.RangeVar) error {
+// createRelation checks a new relation.
+func (p schemaPermit) createRelation(r *pgquery.RangeVar) error {
 	if plan.IsTemporary(p.schema, r) {
 		return p.require(databaseObject(p.database), catalog.MayCreateTemporary)
 	}
@@ -138,7 +139,7 @@ func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
 			return denied("must be owner of function %s", name)
 		}
 	}
-	return p.create(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
+	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
 // changeType checks the schema that gets a type. The statement checks the owner of an existing one.
@@ -150,32 +151,32 @@ func (p schemaPermit) changeType(s typeStatement, n *pgquery.Node) error {
 		return nil
 	}
 	namespace, name := parse.QualifiedName(s.names)
-	return p.create(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
+	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
 // createView checks a new view, or one that gets another query.
 func (p schemaPermit) createView(s *pgquery.ViewStmt) error {
 	if s.Replace {
-		if err := p.ownNamed(plan.NewRelationName(p.schema, s.View)); err != nil {
+		if err := p.requireOwnerOfName(plan.NewRelationName(p.schema, s.View)); err != nil {
 			return err
 		}
 	}
-	return p.create(s.View)
+	return p.createRelation(s.View)
 }
 
 // createTable checks a new table, with the tables whose definitions it copies and to which its foreign keys refer.
 func (p schemaPermit) createTable(s *pgquery.CreateStmt) error {
-	if err := p.create(s.Relation); err != nil {
+	if err := p.createRelation(s.Relation); err != nil {
 		return err
 	}
 	for _, n := range s.TableElts {
 		if like := n.GetTableLikeClause(); like != nil {
-			if err := p.table(like.Relation, catalog.MaySelect); err != nil {
+			if err := p.requireOnTable(like.Relation, catalog.MaySelect); err != nil {
 				return err
 			}
 		}
 		for _, c := range append(n.GetColumnDef().GetConstraints(), n) {
-			if err := p.reference(c.GetConstraint()); err != nil {
+			if err := p.foreignKey(c.GetConstraint()); err != nil {
 				return err
 			}
 		}
@@ -183,8 +184,8 @@ func (p schemaPermit) createTable(s *pgquery.CreateStmt) error {
 	return nil
 }
 
-// reference checks a foreign key, nil for other constraints.
-func (p schemaPermit) reference(c *pgquery.Constraint) error {
+// foreignKey requires REFERENCES on the columns to which a foreign key refers. It accepts other constraints.
+func (p schemaPermit) foreignKey(c *pgquery.Constraint) error {
 	if c.GetPktable() == nil {
 		return nil
 	}
@@ -199,26 +200,28 @@ func (p schemaPermit) reference(c *pgquery.Constraint) error {
 	if columns == nil {
 		columns = t.Key
 	}
-	return p.meets(p.schema, []plan.RequiredPrivilege{needOf(t, catalog.MayReference, columns)})
+	return p.requirePrivileges(p.schema, []plan.RequiredPrivilege{requiredOnColumns(t, catalog.MayReference, columns)})
 }
 
-// table checks privileges on a table.
-func (p schemaPermit) table(r *pgquery.RangeVar, all catalog.Privileges) error {
+// requireOnTable requires privileges on a table, if it exists.
+func (p schemaPermit) requireOnTable(r *pgquery.RangeVar, all catalog.Privileges) error {
 	if t := p.schema.Tables[relationName(p.schema, r)]; t != nil {
-		return p.meets(p.schema, []plan.RequiredPrivilege{{Table: t, May: all}})
+		return p.requirePrivileges(p.schema, []plan.RequiredPrivilege{{Table: t, May: all}})
 	}
 	return nil
 }
 
-func (p schemaPermit) truncate(r *pgquery.RangeVar) error { return p.table(r, catalog.MayTruncate) }
-
-// ownRelation checks the ownership of a table, an index or a sequence.
-func (p schemaPermit) ownRelation(r *pgquery.RangeVar) error {
-	return p.ownNamed(relationName(p.schema, r))
+func (p schemaPermit) truncate(r *pgquery.RangeVar) error {
+	return p.requireOnTable(r, catalog.MayTruncate)
 }
 
-// ownNamed is ownRelation for a qualified name.
-func (p schemaPermit) ownNamed(name string) error {
+// requireRelationOwner requires the ownership of a table, an index or a sequence, if it exists.
+func (p schemaPermit) requireRelationOwner(r *pgquery.RangeVar) error {
+	return p.requireOwnerOfName(relationName(p.schema, r))
+}
+
+// requireOwnerOfName is requireRelationOwner for a qualified name.
+func (p schemaPermit) requireOwnerOfName(name string) error {
 	namespace, bare := catalog.SplitName(name)
 	var err error
 	if t, q := p.schema.Tables[name], p.schema.Sequences[name]; t != nil {
@@ -238,7 +241,7 @@ func (p schemaPermit) ownNamed(name string) error {
 
 // rename checks ALTER ... RENAME of a relation, or of a part of it.
 func (p schemaPermit) rename(s *pgquery.RenameStmt) error {
-	err := p.ownRelation(s.Relation)
+	err := p.requireRelationOwner(s.Relation)
 	if err != nil || s.RenameType == pgquery.ObjectType_OBJECT_COLUMN || s.RenameType == pgquery.ObjectType_OBJECT_TABCONSTRAINT {
 		return err
 	}
@@ -247,7 +250,7 @@ func (p schemaPermit) rename(s *pgquery.RenameStmt) error {
 }
 
 func (p schemaPermit) createIndex(s *pgquery.IndexStmt) error {
-	if err := p.ownRelation(s.Relation); err != nil {
+	if err := p.requireRelationOwner(s.Relation); err != nil {
 		return err
 	}
 	if t := p.schema.Tables[relationName(p.schema, s.Relation)]; t != nil {
@@ -257,13 +260,13 @@ func (p schemaPermit) createIndex(s *pgquery.IndexStmt) error {
 }
 
 func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
-	if err := p.ownRelation(s.Relation); err != nil {
+	if err := p.requireRelationOwner(s.Relation); err != nil {
 		return err
 	}
 	for _, n := range s.Cmds {
 		d := n.GetAlterTableCmd().Def
 		for _, c := range append(d.GetColumnDef().GetConstraints(), d) {
-			err := p.reference(c.GetConstraint())
+			err := p.foreignKey(c.GetConstraint())
 			if k := c.GetConstraint().GetContype(); err == nil && (k == pgquery.ConstrType_CONSTR_PRIMARY || k == pgquery.ConstrType_CONSTR_UNIQUE) {
 				namespace, _ := catalog.SplitName(relationName(p.schema, s.Relation))
 				err = p.requireCreate(p.schema, namespace) // for the index
@@ -284,7 +287,7 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	case pgquery.ObjectType_OBJECT_TRIGGER:
 		for _, n := range s.Objects {
 			items := n.GetList().GetItems()
-			if err := p.ownNamed(p.schema.Lookup(parse.QualifiedName(items[:len(items)-1]))); err != nil {
+			if err := p.requireOwnerOfName(p.schema.Lookup(parse.QualifiedName(items[:len(items)-1]))); err != nil {
 				return err
 			}
 		}
@@ -305,7 +308,7 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 		if n := p.schema.Namespace(in); n != nil && p.owns(n.EffectiveAccess().OwnerID()) {
 			continue
 		}
-		if err := p.ownNamed(qualified); err != nil {
+		if err := p.requireOwnerOfName(qualified); err != nil {
 			return err
 		}
 	}
@@ -323,7 +326,7 @@ func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	if (s.Objtype == pgquery.ObjectType_OBJECT_COLUMN || s.Objtype == pgquery.ObjectType_OBJECT_TABCONSTRAINT) && len(items) > 0 {
 		items = items[:len(items)-1]
 	}
-	return p.ownNamed(p.schema.Lookup(parse.QualifiedName(items)))
+	return p.requireOwnerOfName(p.schema.Lookup(parse.QualifiedName(items)))
 }
 
 // permitLock checks the privileges for LOCK TABLE.

@@ -34,7 +34,7 @@ func (s *Session) underSearchPath(schema *catalog.Schema) *catalog.Schema {
 	for _, name := range listed {
 		switch {
 		case name == sessionUser:
-			name = s.infoValue(system.User).Text()
+			name = s.factValue(system.User).Text()
 		case name == catalog.OwnTemporary && temporary != "":
 			name = temporary
 		case name == catalog.OwnTemporary && creates == "": // the first table makes it
@@ -56,7 +56,7 @@ func (s *Session) underSearchPath(schema *catalog.Schema) *catalog.Schema {
 	return schema.WithSearchPath(path, creates)
 }
 
-// latestSchema returns the schema that the last statement has seen, with the session's search path.
+// latestSchema returns the latest schema that this node or the open block has read, with the session's search path.
 func (s *Session) latestSchema() *catalog.Schema {
 	schema := s.db.schema.Load()
 	if s.ownSchema != nil && s.ownSchema.schema != nil {

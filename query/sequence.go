@@ -33,11 +33,11 @@ const (
 type numberBlock struct {
 	mu sync.Mutex // held while a block is reserved
 	numberRange
-	size   int64 // of the last block
-	resets uint64
-	read   time.Time // when the node began to read the sequence's state
-	taken  time.Time
-	of     uint64 // the incarnation of the sequence
+	size        int64 // of the last block
+	resets      uint64
+	read        time.Time // when the node began to read the sequence's state
+	taken       time.Time
+	incarnation uint64 // the incarnation of the sequence
 	// removed says that numberBlocks does not have it any more.
 	removed bool
 }
@@ -65,13 +65,13 @@ type numberBlocks struct {
 	known func() map[string]bool
 }
 
-// fewBlocks is up to how many blocks a node keeps all.
+// fewBlocks is the number of blocks below which a node evicts none.
 const fewBlocks = 1 << 10
 
 // lock returns the block of a sequence, an empty one if the node has none. The caller must unlock it.
 func (b *numberBlocks) lock(key string) *numberBlock {
 	for {
-		k := b.of(key)
+		k := b.blockFor(key)
 		if k.mu.Lock(); !k.removed {
 			return k
 		}
@@ -79,8 +79,8 @@ func (b *numberBlocks) lock(key string) *numberBlock {
 	}
 }
 
-// of returns the block of numbers that this node has reserved for a sequence, an empty one on first use.
-func (b *numberBlocks) of(key string) *numberBlock {
+// blockFor returns the block of numbers that this node has reserved for a sequence, an empty one on first use.
+func (b *numberBlocks) blockFor(key string) *numberBlock {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if k := b.blocks[key]; k != nil {
@@ -144,16 +144,16 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 	}
 	b := s.e.numbers.lock(key)
 	defer b.mu.Unlock()
-	if b.of != q.Incarnation {
-		b.left, b.of = 0, q.Incarnation
+	if b.incarnation != q.Incarnation {
+		b.left, b.incarnation = 0, q.Incarnation
 	}
 	var list []int64
 	for len(list) < n {
-		if b.left > 0 && !s.e.mayUse(ctx, root, q, b) {
+		if b.left > 0 && !s.e.isBlockValid(ctx, root, q, b) {
 			b.left = 0
 		}
 		if b.left == 0 {
-			if err := s.e.refill(ctx, root, q, b, int64(n-len(list))); err != nil {
+			if err := s.e.refillBlock(ctx, root, q, b, int64(n-len(list))); err != nil {
 				return nil, err
 			}
 		}
@@ -162,8 +162,9 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 	return list, nil
 }
 
-// mayUse reports whether a block is still valid.
-func (e *Engine) mayUse(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock) bool {
+// isBlockValid reports whether the node may still give out the numbers of a block. After blockLease it reads the
+// sequence, and extends the lease unless the sequence was reset.
+func (e *Engine) isBlockValid(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock) bool {
 	if e.isSingleNode() { // resets are made by this process
 		return true
 	}
@@ -183,8 +184,8 @@ func (e *Engine) mayUse(ctx context.Context, root *catalog.Root, q *catalog.Sequ
 	return err == nil && state.Resets == b.resets
 }
 
-// refill reserves a block with at least one number, and about as many as are needed.
-func (e *Engine) refill(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock, needed int64) error {
+// refillBlock reserves new numbers for a block: as many as are needed, more for a busy sequence, and fewer at its end.
+func (e *Engine) refillBlock(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock, needed int64) error {
 	size := int64(1)
 	if time.Since(b.taken) < busyBlock {
 		size = min(2*b.size, maxBlock)
@@ -314,7 +315,8 @@ func (e *Engine) revokeNumbers(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// lastNumber returns the last number of a sequence, or the first one and false if there was none.
+// lastNumber returns the last number that a sequence has given out, or its first one and false if it was never called.
+// With several nodes it is the end of the last reserved block.
 func (s *Session) lastNumber(ctx context.Context, q *catalog.Sequence) (last int64, called bool, err error) {
 	root := s.db.root.Load()
 	var state catalog.SequenceState

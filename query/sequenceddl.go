@@ -19,9 +19,9 @@ import (
 // formatSequences is the cluster format from which on all nodes know sequences.
 const formatSequences = 2
 
-// supportsSequences refuses sequences while nodes of an older release are in the cluster: these would not find the
+// requireSequenceFormat refuses sequences while nodes of an older release are in the cluster: these would not find the
 // defaults of columns.
-func (e *Engine) supportsSequences() error {
+func (e *Engine) requireSequenceFormat() error {
 	if e.supportsFormat(formatSequences) {
 		return nil
 	}
@@ -33,11 +33,11 @@ func sequenceNames(s *catalog.Schema) []string { return slices.Collect(maps.Keys
 // createSequenceIn runs CREATE SEQUENCE.
 func (st *statement) createSequenceIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateSeqStmt()
-	if st.skipped = nil; s.IfNotExists && schema.IsNameTaken(plan.NewRelationName(schema, s.Sequence)) {
+	if st.notices = nil; s.IfNotExists && schema.IsNameTaken(plan.NewRelationName(schema, s.Sequence)) {
 		st.noticeSkipped("relation %q already exists", s.Sequence.Relname)
 		return nil
 	}
-	if err := st.e.supportsSequences(); err != nil {
+	if err := st.e.requireSequenceFormat(); err != nil {
 		return err
 	}
 	c, err := plan.BindCreateSequence(schema, st.sql, s)
@@ -47,13 +47,13 @@ func (st *statement) createSequenceIn(tx *txn.Tx, schema *catalog.Schema) error 
 	c.Sequence.Access = st.newAccess(schema, catalog.SequenceObject, c.Sequence.SchemaName())
 	q, next, err := schema.CreateSequence(tx, c.Sequence)
 	if err == nil && c.OwnerTable != nil {
-		err = setOwner(tx, next, q, c.OwnerTable, c.OwnerColumn)
+		err = setOwningColumn(tx, next, q, c.OwnerTable, c.OwnerColumn)
 	}
 	return err
 }
 
-// setOwner makes a column own a sequence, or none if t is nil.
-func setOwner(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t *catalog.Table, column int) error {
+// setOwningColumn makes a column own a sequence, or none if t is nil.
+func setOwningColumn(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t *catalog.Table, column int) error {
 	if old, i := schema.OwnerOf(q); old != nil {
 		if old.Columns[i].Identity != "" {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot change ownership of identity sequence").
@@ -83,7 +83,7 @@ func setOwner(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t *catalo
 // createColumnSequences creates the sequences of new serial and identity columns, which then own them.
 func (st *statement) createColumnSequences(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, list []plan.ColumnSequence) (*catalog.Schema, error) {
 	if len(list) > 0 {
-		if err := st.e.supportsSequences(); err != nil {
+		if err := st.e.requireSequenceFormat(); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +102,7 @@ func (st *statement) createColumnSequences(tx *txn.Tx, schema *catalog.Schema, t
 // alterSequenceIn runs ALTER SEQUENCE.
 func (st *statement) alterSequenceIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterSeqStmt()
-	st.skipped = nil
+	st.notices = nil
 	old, c, err := plan.BindAlterSequence(schema, st.sql, s)
 	if err != nil {
 		return err
@@ -132,11 +132,12 @@ func (st *statement) alterSequenceIn(ctx context.Context, tx *txn.Tx, schema *ca
 	if !c.Owned {
 		return nil
 	}
-	return setOwner(tx, schema, schema.Sequences[old.QualifiedName()], c.OwnerTable, c.OwnerColumn)
+	return setOwningColumn(tx, schema, schema.Sequences[old.QualifiedName()], c.OwnerTable, c.OwnerColumn)
 }
 
-// returnUnused returns the unused numbers of a sequence that the statement is about to alter.
-func (st *statement) returnUnused(ctx context.Context, name *pgquery.RangeVar) error {
+// returnUnusedNumbers gives the unused numbers of this node's block back to a sequence that the statement is about to
+// alter.
+func (st *statement) returnUnusedNumbers(ctx context.Context, name *pgquery.RangeVar) error {
 	root, schema := st.db.root.Load(), st.latestSchema()
 	q := schema.Sequences[relationName(schema, name)]
 	if root == nil || q == nil {
@@ -151,8 +152,8 @@ func (st *statement) returnUnused(ctx context.Context, name *pgquery.RangeVar) e
 	return nil
 }
 
-// resetSequence makes a sequence begin at a number, or continue if it is nil, and makes all nodes give up their blocks
-// after the commit.
+// resetSequence restarts a sequence at a number, or keeps its position if restart is nil. All nodes discard their
+// blocks after the commit.
 func (st *statement) resetSequence(ctx context.Context, tx *txn.Tx, q *catalog.Sequence, restart *int64) error {
 	root := st.db.root.Load()
 	key := root.SequenceKey(q)
@@ -197,7 +198,7 @@ func renameSequence(tx *txn.Tx, schema *catalog.Schema, old *catalog.Sequence, n
 
 // dropDefaults drops the defaults that call nextval for a sequence, except those of one table. Without cascade it
 // returns an error if a table that stays has any. what names the object that is being dropped.
-func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, what string, r *removal) (*catalog.Schema, error) {
+func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, what string, r *dropSet) (*catalog.Schema, error) {
 	return replaceDefaults(tx, schema, q, except, func(t *catalog.Table, c *catalog.Column, _ string) error {
 		if !r.cascade && !r.names[t.QualifiedName()] {
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).
@@ -208,7 +209,8 @@ func dropDefaults(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, excep
 	})
 }
 
-// replaceDefaults calls fn for copies of the columns whose default calls nextval for a sequence, with that call.
+// replaceDefaults lets fn change the columns whose default calls nextval for a sequence, and stores their tables. It
+// skips the table except. call is the text of that call.
 func replaceDefaults(
 	tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, except *catalog.Table, fn func(t *catalog.Table, c *catalog.Column, call string) error,
 ) (*catalog.Schema, error) {

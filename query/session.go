@@ -170,10 +170,10 @@ type Session struct {
 
 	// login is the OID of the role that has logged in, 0 for a user without one, and acts the session's privileges: see
 	// authority. ownRoles are the roles as the block has changed them, nil if it has not.
-	login    uint32
-	activity *activity // nil if Connect has not made the session
-	acts     *authority
-	ownRoles *catalog.Roles
+	login           uint32
+	activity        *activity // nil if Connect has not made the session
+	cachedAuthority *authority
+	ownRoles        *catalog.Roles
 
 	calls    int                  // how deep created functions and triggers have called each other
 	prepared map[string]*Prepared // by name
@@ -200,8 +200,8 @@ func (s *Session) Close(ctx context.Context) {
 	_ = s.dropTemporary(ctx) // otherwise Maintain does so
 	s.releaseAdvisory(ctx, func(n *lockCount) { *n = lockCount{} })
 	s.disconnect()
-	s.e.activities.leave(s)
-	s.e.logins.leave(s.login)
+	s.e.activities.remove(s)
+	s.e.logins.remove(s.login)
 }
 
 // reset ends the transaction, and closes everything that has rows left.
@@ -225,13 +225,13 @@ func (s *Session) endTransaction(ctx context.Context) {
 	if s.tx != nil {
 		s.tx.Rollback(ctx)
 		s.now, s.kept = s.before, s.before
-		s.closeCursors(func(c *cursor) bool { return !c.stays })
+		s.closeCursors(func(c *cursor) bool { return !c.committed })
 	}
 	s.abandonLoads(ctx)
 	s.tx, s.failed, s.saved, s.used, s.implicit, s.readsTables, s.locksTables = nil, false, nil, false, false, false, false
 	s.releaseBlockLocks(ctx)
 	s.ownRoles, s.readOnly = nil, false
-	s.dropOutbox()
+	s.discardOutbox()
 	s.seen.schema, s.seen.by, s.ownSchema, s.resets, s.deferred, s.constraintModes = nil, nil, nil, nil, nil, nil
 }
 
@@ -242,7 +242,7 @@ func (s *Session) Run(ctx context.Context, sql string, args ...value.Value) (*Re
 	return s.runWithTimeout(ctx, &statement{Session: s, sql: sql, args: args, scan: &s.scan})
 }
 
-func errBlock() error {
+func errBlockFailed() error {
 	return sqlstate.New(sqlstate.FailedTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 }
 
@@ -250,7 +250,7 @@ func errBlock() error {
 // SQL form.
 func (s *Session) Fail(err error) error { return s.fail(err) }
 
-// fail marks the open block as failed, if there is one.
+// fail marks the open block as failed, if there is one, and returns err in its SQL form. It does nothing for nil.
 func (s *Session) fail(err error) error {
 	if err == nil {
 		return nil

@@ -31,8 +31,9 @@ type UserList interface {
 	HasUser(name string) bool
 }
 
-// infoValue returns a session information function, such as current_user.
-func (s *Session) infoValue(f system.Fact) value.Value {
+// factValue returns the value of a session fact, such as current_user, or the rows of a system relation that depends on
+// the session.
+func (s *Session) factValue(f system.Fact) value.Value {
 	port := func(n int) value.Value {
 		if n == 0 {
 			return value.Value{}
@@ -51,14 +52,14 @@ func (s *Session) infoValue(f system.Fact) value.Value {
 	case system.DatabaseName:
 		return value.NewText(s.databaseName())
 	case system.Databases:
-		return function.Table(s.view().DatabaseRows(s.databases()))
+		return function.Table(s.roleView().DatabaseRows(s.databases()))
 	case system.CurrentSchema:
 		if in := s.latestSchema().CreationNamespace(); in != "" {
 			return value.NewText(in)
 		}
 		return value.Value{}
 	case system.CurrentSchemas:
-		return value.NewArray(s.schemas())
+		return value.NewArray(s.currentSchemas())
 	case system.Backend:
 		return value.NewInt(value.Int4, int64(int32(s.Client.Backend)))
 	case system.ServerPort:
@@ -66,7 +67,7 @@ func (s *Session) infoValue(f system.Fact) value.Value {
 	case system.ClientPort:
 		return port(s.Client.ClientPort)
 	case system.Set:
-		return function.Table(s.showAllRows())
+		return function.Table(s.settingValueRows())
 	case system.Settings:
 		return function.Table(s.pgSettingsRows())
 	case system.Statements:
@@ -85,7 +86,7 @@ func (s *Session) infoValue(f system.Fact) value.Value {
 	case system.Spare:
 		return value.Value{}
 	}
-	return function.Table(s.view().Rows(f))
+	return function.Table(s.roleView().Rows(f))
 }
 
 // databases returns the rows of pg_database, sorted by name. The first database has the name that the
@@ -106,19 +107,19 @@ func (s *Session) databases() []*catalog.Database {
 	return list
 }
 
-func (s *Session) infoValues(facts []system.Fact) []value.Value {
+func (s *Session) factValues(facts []system.Fact) []value.Value {
 	if len(facts) == 0 {
 		return nil
 	}
 	list := make([]value.Value, len(facts))
 	for i, f := range facts {
-		list[i] = s.infoValue(f)
+		list[i] = s.factValue(f)
 	}
 	return list
 }
 
-// schemas returns the schemas of search_path that exist, without those that are always searched.
-func (s *Session) schemas() (list []value.Value) {
+// currentSchemas returns the schemas of search_path that exist, without those that are always searched.
+func (s *Session) currentSchemas() (list []value.Value) {
 	named, _ := splitNames(s.Setting(searchPathSetting)) // the setting was checked
 	for _, name := range s.latestSchema().SearchPath() {
 		implicit := name == system.Catalog || catalog.IsTemporary(name)
@@ -132,14 +133,14 @@ func (s *Session) schemas() (list []value.Value) {
 // channelsFact returns the channels on which the session listens.
 func (s *Session) channelsFact() value.Value {
 	var list []value.Value
-	for _, name := range s.listening() {
+	for _, name := range s.listenChannels() {
 		list = append(list, value.NewText(name))
 	}
 	return value.NewArray(list)
 }
 
-// showAllRows returns all settings with their values, including those with names of the client's choice.
-func (s *Session) showAllRows() (rows [][]value.Value) {
+// settingValueRows returns the names and values of all settings, including custom ones.
+func (s *Session) settingValueRows() (rows [][]value.Value) {
 	for _, k := range settingsInOrder {
 		rows = append(rows, []value.Value{value.NewText(k.name), value.NewText(s.Setting(k.name))})
 	}
@@ -162,7 +163,7 @@ func (s *Session) pgSettingsRows() (rows [][]value.Value) {
 	for _, k := range settingsInOrder {
 		bare := func(text string) value.Value {
 			if k.unit != "" {
-				n, _ := k.number(text)
+				n, _ := k.parseNumber(text)
 				return value.NewInt(value.Int8, int64(n))
 			}
 			return value.NewText(text)

@@ -24,8 +24,8 @@ import (
 // one.
 type settings map[string]string
 
-// joins returns how the optimizer joins tables.
-func (s settings) joins() (j plan.JoinOptions) {
+// joinOptions returns the optimizer's options from join_strategy and join_filter.
+func (s settings) joinOptions() (j plan.JoinOptions) {
 	j.Strategy, _ = plan.ParseStrategy(s["join_strategy"])
 	j.Unsifted = s["join_filter"] == "off"
 	return j
@@ -37,11 +37,11 @@ func (s settings) applyStaleness(o *txn.TxOptions) {
 	text := s["read_staleness"]
 	if text != "" && text != "0" {
 		o.Followers = true
-		o.Staleness, _ = durationOf(text)
+		o.Staleness, _ = parseDuration(text)
 	}
 }
 
-// with returns the settings with one changed.
+// with returns a copy in which a setting has a new value, or none if set is false.
 func (s settings) with(name, text string, set bool) settings {
 	next := maps.Clone(s)
 	if next == nil {
@@ -53,7 +53,7 @@ func (s settings) with(name, text string, set bool) settings {
 	return next
 }
 
-// withRoleOf returns the settings with those of others by which the session acts as another role.
+// withRoleOf returns a copy that has the role and the session authorization of other.
 func (s settings) withRoleOf(other settings) settings {
 	for _, name := range []string{roleSetting, sessionSetting} {
 		if text, set := other[name]; set {
@@ -75,7 +75,7 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		_, text, err = s.setting("default_transaction_isolation")
 		return name, text, err
 	case name == "transaction_read_only":
-		return name, onOff(s.onlyReads()), nil
+		return name, onOff(s.isReadOnly()), nil
 	case name == unknownDatabases:
 		answer := catalog.UnknownShared
 		if dir := s.e.lastDirectory.Load(); dir != nil {
@@ -90,14 +90,14 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		text, _ = s.userNames()
 		return name, text, nil
 	case !ok && !set:
-		return "", "", unrecognized(name)
+		return "", "", errUnrecognizedSetting(name)
 	case !set:
 		text = k.first
 	}
 	return cmp.Or(k.name, name), text, nil
 }
 
-func unrecognized(name string) error {
+func errUnrecognizedSetting(name string) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "unrecognized configuration parameter %q", name).SuggestName(name, slices.Collect(maps.Keys(settingsByName)))
 }
 
@@ -124,7 +124,7 @@ func (s *Session) show(name string) (*Result, error) {
 // statements.
 func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
 	if show := n.GetVariableShowStmt(); show != nil {
-		if show.Name == unknownDatabases && s.e.manyDatabases(ctx) {
+		if show.Name == unknownDatabases && s.e.supportsDatabases(ctx) {
 			if _, err := s.e.directory(ctx); err != nil {
 				return nil, err
 			}
@@ -144,7 +144,7 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 			s.changeChannels([]listenChange{{}})
 		}
 		if d.Target == pgquery.DiscardMode_DISCARD_ALL || d.Target == pgquery.DiscardMode_DISCARD_SEQUENCES {
-			s.forgetNumbers()
+			s.discardSequences()
 		}
 		if d.Target == pgquery.DiscardMode_DISCARD_ALL || d.Target == pgquery.DiscardMode_DISCARD_TEMP {
 			if s.tx != nil && s.temporary != 0 {
@@ -182,7 +182,7 @@ func assignedSetting(set *pgquery.VariableSetStmt) (name, text string, err error
 	}
 	var list []string
 	for _, a := range set.Args {
-		word := wordOf(a)
+		word := setValueText(a)
 		if name == searchPathSetting {
 			word = function.QuoteName(word)
 		}
@@ -242,7 +242,7 @@ func checkSetting(name, text string, here bool) (string, error) {
 	own := strings.Contains(name, ".") // a name with a dot is the client's own setting
 	switch {
 	case !ok && !own:
-		return "", unrecognized(name)
+		return "", errUnrecognizedSetting(name)
 	case own || !here:
 		return text, nil
 	case k.check == nil:
@@ -278,12 +278,12 @@ func (s *Session) Setting(name string) string {
 
 // Duration returns the value of a setting that is a duration. 0 means no limit.
 func (s *Session) Duration(name string) time.Duration {
-	d, _ := durationOf(s.Setting(name))
+	d, _ := parseDuration(s.Setting(name))
 	return d
 }
 
-// wordOf returns one value of SET as text.
-func wordOf(n *pgquery.Node) string {
+// setValueText returns one value of SET as text.
+func setValueText(n *pgquery.Node) string {
 	if cast := n.GetTypeCast(); cast != nil {
 		return zoneOfInterval(cast.Arg.GetAConst().GetSval().GetSval())
 	}
@@ -314,22 +314,22 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 		s.before = before
 		return nil
 	}
-	if _, _, err := s.optionsOf(set.Args); err != nil {
+	if _, _, err := s.txOptionsFor(set.Args); err != nil {
 		return err
 	}
 	for _, n := range set.Args {
 		d := n.GetDefElem()
-		text := wordOf(d.Arg)
+		text := setValueText(d.Arg)
 		if d.Defname == "transaction_read_only" {
-			text, _ = truthOf(text)
+			text, _ = parseOnOff(text)
 		}
 		s.now, s.kept = s.now.with("default_"+d.Defname, text, true), s.kept.with("default_"+d.Defname, text, true)
 	}
 	return nil
 }
 
-// options returns the options of a transaction without BEGIN options, and its isolation level as text.
-func (s *Session) options() (o txn.TxOptions, isolation string) {
+// defaultTxOptions returns the options of a transaction without BEGIN options, and its isolation level as text.
+func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
 	_, isolation, _ = s.setting("default_transaction_isolation")
 	o.ReadOnly = s.now["default_transaction_read_only"] == "on"
 	s.setIsolation(&o, isolation)
@@ -357,7 +357,7 @@ var errTimeout = errors.New("statement timeout")
 func (s *Session) withTimeouts(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx = s.withLockTimeout(ctx)
 	if text := s.now["statement_timeout"]; text != "" {
-		if d, _ := durationOf(text); d > 0 {
+		if d, _ := parseDuration(text); d > 0 {
 			return context.WithTimeoutCause(ctx, d, errTimeout)
 		}
 	}

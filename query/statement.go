@@ -23,38 +23,38 @@ import (
 // A statement is a statement that a session runs, with retries if necessary.
 type statement struct {
 	*Session
-	sql        string
-	node       *pgquery.Node // nil if the plan was found by the text
-	args       []value.Value
-	types      []value.Type   // types of args; nil: inferred
-	scan       *parse.Scanner // the constants of the text
-	as         *Prepared      // the prepared statement; may be nil
-	bare       string         // sql without SHARD BY
-	shardBy    parse.ShardClause
-	key        []byte // key in the plan cache; nil: not cached
-	reads      bool   // it changes nothing
-	statistics *catalog.AllStatistics
+	sql          string
+	node         *pgquery.Node // nil if the plan was found by the text
+	args         []value.Value
+	types        []value.Type   // types of args; nil: inferred
+	scan         *parse.Scanner // the constants of the text
+	preparedStmt *Prepared      // the prepared statement; may be nil
+	bare         string         // sql without SHARD BY
+	shardBy      parse.ShardClause
+	key          []byte // key in the plan cache; nil: not cached
+	reads        bool   // it changes nothing
+	statistics   *catalog.AllStatistics
 
-	// args are given parameters, followed by the constants lifted.
+	// In a running plan, args has the client's parameters (given counts them), and then the constants in lifted.
 	lifted []liftedConstant
 	given  int
 
 	explained *explainOptions // options of EXPLAIN; nil for other statements
 	report    *exec.Report    // what operators did; may be nil
-	verify    bool            // check results: see recheck
+	verify    bool            // check results: see verifyResult
 
 	tries      int            // tries so far, outside of a block
 	changes    *catalog.Table // the table whose rows it locks while it reads them; may be nil
 	locks      []plan.Lock    // likewise for SELECT ... FOR UPDATE
 	cursorRows *exec.RowSpool // receives the rows for a cursor; may be nil
 
-	spool    *changedRows          // receives the rows to change; nil: they must be in memory
-	streams  bool                  // the client reads the result in parts
-	within   bool                  // a locking subquery, which runs before the statement around it
-	returned []plan.SubqueryResult // results of such subqueries
+	spool      *changedRows          // receives the rows to change; nil: they must be in memory
+	streams    bool                  // the client reads the result in parts
+	isSubquery bool                  // a locking subquery, which runs before the statement around it
+	returned   []plan.SubqueryResult // results of such subqueries
 
-	later  *changesWithin // the statement is a query of WITH, whose rows are written later; nil for others
-	before *changesWithin // such changes of this statement
+	outerChanges *cteChanges // the statement is a query of WITH, whose rows are written later; nil for others
+	withChanges  *cteChanges // such changes of this statement
 
 	foreign *foreignKeys // the statement is an action of a foreign key; nil for others
 
@@ -62,10 +62,12 @@ type statement struct {
 
 	trusted bool // it is a part of another statement, whose privileges were checked
 
-	skipped []*sqlstate.Error // notices of the last try of a schema change
+	notices []*sqlstate.Error // notices of the last try of a schema change
 }
 
-// plan returns a plan for the schema that a transaction sees.
+// plan returns a plan for the schema that a transaction sees, from a schema lease if it can. Unless the statement only
+// reads outside of a block, the commit then fails if one of its tables is altered. It first writes the block's bulk
+// loads if the statement reads tables.
 func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	if st.statistics = st.db.statistics(ctx); st.foreign != nil {
 		st.statistics = st.foreign.statisticsForChecks(st.statistics)
@@ -93,7 +95,7 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	}
 	p, err := st.compile(ctx, schema)
 	if err == nil && alone && p.change == nil {
-		return p, st.db.renew(ctx, tx, schema)
+		return p, st.db.renewLease(ctx, tx, schema)
 	}
 	for i := 0; err == nil && i < len(p.tables); i++ {
 		err = catalog.HoldTableVersion(tx, p.tables[i])
@@ -112,12 +114,12 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 // executePlan runs the query of a plan with its parameters. It returns the rows, or writes them if the statement is a change.
 func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (*Result, error) {
 	c := p.change
-	if c != nil && (st.onlyReads() || tx.ReadOnly()) {
+	if c != nil && (st.isReadOnly() || tx.ReadOnly()) {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
 	}
 	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
 	if st.setsConfig = false; st.explained == nil {
-		if err := st.as.returns(r.Columns); err != nil {
+		if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +128,7 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
 	if err == nil {
-		err = st.writeChangesWithin(ctx, tx, c, rows)
+		err = st.writeCTEChanges(ctx, tx, c, rows)
 	}
 	if err != nil {
 		st.spool.close()
@@ -153,17 +155,17 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	st.streams = st.Streams && c == nil && !st.within && st.explained == nil && st.cursorRows == nil && st.e.supportsFormat(smallNumerics)
+	st.streams = st.Streams && c == nil && !st.isSubquery && st.explained == nil && st.cursorRows == nil && st.e.supportsFormat(formatWideScale)
 	if st.spool = nil; c != nil && c.Conflict == nil {
 		st.spool = &changedRows{e: st.e}
 	}
-	if p.query.bound.Changes && st.runs() {
+	if p.query.bound.Changes && st.isExecuted() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows is not supported here")
 	}
 	if c == nil || len(c.Table.Triggers) == 0 {
 		return nil
 	}
-	if st.later != nil {
+	if st.outerChanges != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that changes rows of table %q, which has triggers, is not supported", c.Table.Name)
 	}
 	return st.fireForStatement(ctx, tx, c.Table, c.Event(), c.Sets, true, time.UnixMicro(now.Int()))
@@ -185,7 +187,7 @@ func (s *Session) attachUnread(r *Result) {
 // runUncached runs a query whose plan is not cached.
 func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
 	q.Rel = st.now.textStyle().apply(q.Rel)
-	r, err := optimizeQuery(q, st.now.joins(), st.statistics, st.args)
+	r, err := optimizeQuery(q, st.now.joinOptions(), st.statistics, st.args)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +211,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	for i, t := range q.Params {
 		v, err := st.castParameter(params[i], t)
 		if err != nil {
-			return nil, st.atArgument(err, i)
+			return nil, st.withArgumentPosition(err, i)
 		}
 		if v == params[i] { // the usual case needs no copy
 			continue
@@ -238,10 +240,10 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 		st.spool.close() // from an earlier try
 		from.unread, from.inMemory = &st.spool.more, st.e.changeBytes
 	}
-	from.alone = slices.ContainsFunc(params, isNew) && !st.e.supportsFormat(smallNumerics)
+	from.alone = slices.ContainsFunc(params, needsNewFormat) && !st.e.supportsFormat(formatWideScale)
 	rows, err := from.runQuery(ctx, q, params, now, st.report)
 	if err == nil && st.verify {
-		err = st.recheck(ctx, tx, q, params, now, rows)
+		err = st.verifyResult(ctx, tx, q, params, now, rows)
 	}
 	if err != nil || from.spool != nil {
 		return rows, err
@@ -249,13 +251,13 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	return st.e.toStoredForm(rows) // a change may store them
 }
 
-// atArgument adds the position of the constant to an error of an argument, if the argument is a lifted
+// withArgumentPosition adds the position of the constant to an error of an argument, if the argument is a lifted
 // constant.
-func (st *statement) atArgument(err error, arg int) error {
+func (st *statement) withArgumentPosition(err error, arg int) error {
 	var known *sqlstate.Error
 	if i := arg - st.given; i >= 0 && i < len(st.lifted) && errors.As(err, &known) {
 		l := st.lifted[i]
-		at := st.scan.Constants[l.place].Start
+		at := st.scan.Constants[l.index].Start
 		if l.negative {
 			at = strings.LastIndexByte(st.sql[:at], '-')
 		}

@@ -52,13 +52,13 @@ func (s *Session) countStatement(st *statement, began time.Time, r *Result, err 
 	now, rows := time.Now(), 0
 	if r != nil {
 		if rows = max(len(r.Rows), r.Changed); r.Copy == nil { // otherwise the statement continues
-			s.activity.rest(s, now)
+			s.activity.markIdle(s, now)
 		}
 	} else {
-		s.activity.rest(s, now)
+		s.activity.markIdle(s, now)
 	}
 	if s.tx == nil {
-		s.db.counters.addEnd(r, err)
+		s.db.counters.countTransactionEnd(r, err)
 	}
 	if s.db.counters.returned.Add(int64(rows)); err == nil {
 		s.counted = s.e.statements.count(s, st, s.counted, now.Sub(began), rows)
@@ -89,6 +89,7 @@ func (c *statementStatistics) count(s *Session, st *statement, key []byte, took 
 	return key
 }
 
+// add returns the counters for a key. It creates them if they are new, and evicts others if there are too many.
 func (c *statementStatistics) add(s *Session, st *statement, key string) *statementCount {
 	one := &statementCount{
 		login: s.login, database: s.Client.Database, shown: normalizedSQL(st.sql, st.scan), id: int64(xxhash.Sum64(st.scan.Text())), min: math.MaxInt64,
@@ -108,9 +109,9 @@ func (c *statementStatistics) add(s *Session, st *statement, key string) *statem
 	return one
 }
 
-// evict removes the twentieth part of the statements that were called least. The caller holds mu.
+// evict removes the 5% of the statements with the fewest calls. The caller holds mu.
 func (c *statementStatistics) evict() {
-	keys := slices.SortedFunc(maps.Keys(c.all), func(a, b string) int { return cmp.Compare(c.all[a].called(), c.all[b].called()) })
+	keys := slices.SortedFunc(maps.Keys(c.all), func(a, b string) int { return cmp.Compare(c.all[a].callCount(), c.all[b].callCount()) })
 	for _, key := range keys[:len(keys)/20] {
 		delete(c.all, key)
 	}
@@ -123,12 +124,13 @@ func (c *statementStatistics) clear() {
 	c.all, c.reset, c.evicted = nil, time.Now(), 0
 }
 
-func (o *statementCount) called() int64 {
+func (o *statementCount) callCount() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.calls
 }
 
+// add records one call.
 func (o *statementCount) add(took time.Duration, rows int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -165,7 +167,7 @@ func (s *Session) statementRows() [][]value.Value {
 	list := make([]map[string]any, 0, len(all))
 	for _, o := range all {
 		r := map[string]any{"userid": cmp.Or(o.login, catalog.FirstRole), "dbid": s.databaseOID(o.database), "toplevel": true}
-		if s.mayFor(o.login, monitorRole) {
+		if s.hasPrivilegesOf(o.login, monitorRole) {
 			r["queryid"], r["query"] = o.id, o.shown
 		} else {
 			r["query"] = "<insufficient privilege>"
@@ -185,5 +187,5 @@ func (s *Session) statementInfoRows() [][]value.Value {
 	c := &s.e.statements
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return system.RowsOf("pg_stat_statements_info", []map[string]any{{"dealloc": c.evicted, "stats_reset": moment(c.reset)}})
+	return system.RowsOf("pg_stat_statements_info", []map[string]any{{"dealloc": c.evicted, "stats_reset": timestampOrNull(c.reset)}})
 }

@@ -9,23 +9,24 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// smallNumerics is the cluster format from which on numerics can have more than formerScale decimal
+// formatWideScale is the cluster format from which on numerics can have more than legacyMaxScale decimal
 // places. In older formats such numerics are neither stored nor sent to other nodes.
 const (
-	smallNumerics = 2
-	formerScale   = 38
+	formatWideScale = 2
+	legacyMaxScale  = 38
 )
 
-// uuids is the cluster format from which on there are uuids. Nodes of older releases cannot read them.
-const uuids = 2
+// formatUUID is the first cluster format with uuid and the types after it. Nodes of older releases cannot read them.
+const formatUUID = 2
 
-// isNew reports whether nodes whose format is 1 cannot read a value.
-func isNew(v value.Value) bool { return v.Kind() >= value.UUID || isSmall(v) }
+// needsNewFormat reports whether nodes whose format is 1 cannot read a value.
+func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || exceedsLegacyScale(v) }
 
-// checkKinds refuses columns that nodes of older releases do not know.
-func (e *Engine) checkKinds(columns []catalog.Column) error {
+// requireColumnFormat refuses column types and generated columns that nodes of older releases do not know, until the
+// cluster's format is raised.
+func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 	for _, c := range columns {
-		if c.Type.Kind >= value.UUID && !e.supportsFormat(uuids) {
+		if c.Type.Kind >= value.UUID && !e.supportsFormat(formatUUID) {
 			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, c.Type), "Nodes of the old version cannot read it.")
 		}
 		if c.Generated != "" && !e.supportsFormat(catalog.FormatTypes) {
@@ -35,11 +36,13 @@ func (e *Engine) checkKinds(columns []catalog.Column) error {
 	return nil
 }
 
-func isSmall(v value.Value) bool {
-	return v.Kind() == value.Numeric && v.Decimal().Scale() > formerScale
+// exceedsLegacyScale reports whether v is a numeric with more than legacyMaxScale decimal places.
+func exceedsLegacyScale(v value.Value) bool {
+	return v.Kind() == value.Numeric && v.Decimal().Scale() > legacyMaxScale
 }
 
-// errBeforeUpgrade refuses what nodes of older releases do not know, such as "sequences are".
+// errBeforeUpgrade returns the error for a feature that nodes of older releases do not know. what is its subject and
+// verb, such as "sequences are".
 func errBeforeUpgrade(what, detail string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s not supported before the cluster's upgrade is finished", what).
 		With(detail, "When all nodes run the new version, finish the upgrade with phantom upgrade --raise.")
@@ -51,18 +54,18 @@ func (e *Engine) supportsFormat(format uint64) bool {
 	return s != nil && s.Format >= format
 }
 
-// toStoredForm converts rows to the cluster's format: it rounds numerics, or returns an error if little
-// would be left of them.
+// toStoredForm converts rows to the cluster's format. In a legacy format it rounds numerics to legacyMaxScale decimal
+// places, or returns an error if that would lose most of their digits.
 func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
-	if e.supportsFormat(smallNumerics) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, isSmall) }) {
+	if e.supportsFormat(formatWideScale) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, exceedsLegacyScale) }) {
 		return rows, nil
 	}
 	next := make([][]value.Value, len(rows))
 	for i, r := range rows {
 		next[i] = slices.Clone(r)
 		for j, v := range r {
-			if isSmall(v) {
-				d, err := v.Decimal().Within(formerScale)
+			if exceedsLegacyScale(v) {
+				d, err := v.Decimal().Within(legacyMaxScale)
 				if err != nil {
 					return nil, err
 				}

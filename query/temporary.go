@@ -20,6 +20,7 @@ import (
 // temporaryLocks replaces the database name in the keys of these locks. No database can have the name.
 const temporaryLocks = "\x00temporary"
 
+// temporaryLock returns the advisory lock of the temporary schema with a token.
 func temporaryLock(token int64) heldLock {
 	return heldLock{catalog.AdvisoryKey(temporaryLocks, token), advisory.Exclusive}
 }
@@ -41,8 +42,8 @@ func (s *Session) temporaryNamespace(schema *catalog.Schema) string {
 	return ""
 }
 
-// newRelation returns the name of the relation that a statement creates, nil for other statements.
-func newRelation(n *pgquery.Node) *pgquery.RangeVar {
+// createdRelation returns the name of the relation that a statement creates, nil for other statements.
+func createdRelation(n *pgquery.Node) *pgquery.RangeVar {
 	switch {
 	case n.GetCreateStmt() != nil:
 		return n.GetCreateStmt().Relation
@@ -56,15 +57,15 @@ func newRelation(n *pgquery.Node) *pgquery.RangeVar {
 	return nil
 }
 
-// schemaToChange returns the schema that a statement is about to change, as the session sees it, with IDs reserved for new
-// tables.
-func (st *statement) schemaToChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
+// prepareSchemaChange checks the statement's privileges, and returns the schema as the session sees it, with IDs
+// reserved for new tables. For the first temporary relation it creates the session's temporary schema.
+func (st *statement) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
 	schema = st.underSearchPath(schema)
 	if err := st.permitChange(ctx, schema); err != nil {
 		return nil, err
 	}
-	schema, err := schema.Reserve(ctx, tx, st.newTables())
-	r := newRelation(st.node)
+	schema, err := schema.Reserve(ctx, tx, st.maxNewTables())
+	r := createdRelation(st.node)
 	if err != nil || r == nil || !plan.IsTemporary(schema, r) || schema.TemporaryNamespace() != "" {
 		return schema, err
 	}
@@ -72,7 +73,7 @@ func (st *statement) schemaToChange(ctx context.Context, tx *txn.Tx, schema *cat
 		return nil, errBeforeUpgrade("temporary tables are", "")
 	}
 	if st.temporary == 0 {
-		if err := st.holdTemporary(ctx); err != nil {
+		if err := st.lockTemporarySchema(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -82,14 +83,14 @@ func (st *statement) schemaToChange(ctx context.Context, tx *txn.Tx, schema *cat
 	return st.underSearchPath(schema), nil
 }
 
-// holdTemporary acquires the lock of the session's temporary tables.
-func (s *Session) holdTemporary(ctx context.Context) error {
+// lockTemporarySchema acquires the advisory lock that shows that the session of a temporary schema is alive.
+func (s *Session) lockTemporarySchema(ctx context.Context) error {
 	token := rand.Int64()
 	lock := temporaryLock(token)
 	if s.locked == nil {
-		s.beginLocks()
+		s.initAdvisoryLocks()
 	}
-	s.e.enterAdvisory(s, false)
+	s.e.registerAdvisorySession(s, false)
 	granted, err := s.e.acquireAdvisory(ctx, catalog.AdvisoryLocks(temporaryLocks), lock.key, s.claim(lock), false)
 	if err == nil && !granted {
 		err = errors.New("query: the lock of new temporary tables is in use")
@@ -98,7 +99,7 @@ func (s *Session) holdTemporary(ctx context.Context) error {
 		s.releaseAdvisory(ctx, func(*lockCount) {})
 		return err
 	}
-	s.e.enterAdvisory(s, true)
+	s.e.registerAdvisorySession(s, true)
 	s.locked.held[lock] = &lockCount{temporary: true}
 	s.temporary = token
 	return nil
@@ -109,17 +110,17 @@ func (s *Session) dropTemporary(ctx context.Context) error {
 	if s.temporary == 0 || s.locked.lost.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	if err := s.e.dropNamespaceOf(ctx, s.db, s.temporary); err != nil {
+	if err := s.e.dropTemporarySchema(ctx, s.db, s.temporary); err != nil {
 		return err
 	}
-	return s.forgetSchema(ctx)
+	return s.refreshSchema(ctx)
 }
 
-// forgetSchema ends the node's lease of the schema, so that the session sees its own change of temporary tables. Others see no
-// difference, and need not wait for the change.
-func (s *Session) forgetSchema(ctx context.Context) error {
+// refreshSchema reloads the schema and ends the node's lease of it, so that the session sees its own change of
+// temporary tables. Others see no difference, and need not wait for the change.
+func (s *Session) refreshSchema(ctx context.Context) error {
 	return s.e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		_, err := s.db.schemaFor(ctx, tx)
 		s.db.leases.giveUp(tx.At())
@@ -127,8 +128,8 @@ func (s *Session) forgetSchema(ctx context.Context) error {
 	})
 }
 
-// dropNamespaceOf drops the schema for the temporary tables of a session, with all that it has.
-func (e *Engine) dropNamespaceOf(ctx context.Context, db *database, token int64) error {
+// dropTemporarySchema drops the schema for the temporary tables of a session, with all that it has.
+func (e *Engine) dropTemporarySchema(ctx context.Context, db *database, token int64) error {
 	st := &statement{Session: &Session{e: e, db: db}}
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		var gone []*catalog.Namespace
@@ -173,7 +174,7 @@ func (e *Engine) sweepTemporary(ctx context.Context) error {
 		for _, n := range list {
 			alive, err := e.hasSession(ctx, n.Temporary)
 			if err == nil && !alive {
-				err = e.dropNamespaceOf(ctx, e.databaseOf(root), n.Temporary)
+				err = e.dropTemporarySchema(ctx, e.databaseOf(root), n.Temporary)
 			}
 			if err != nil {
 				return err
@@ -189,8 +190,8 @@ func (e *Engine) hasSession(ctx context.Context, token int64) (alive bool, err e
 	return len(l.Holders) > 0, err
 }
 
-// endsWithTransaction reports whether an own temporary table changes when a transaction commits: see catalog.Table.OnCommit.
-func endsWithTransaction(schema *catalog.Schema) bool {
+// hasOnCommitTables reports whether the session has a temporary table with ON COMMIT DROP or DELETE ROWS.
+func hasOnCommitTables(schema *catalog.Schema) bool {
 	own := schema.TemporaryNamespace()
 	if own == "" {
 		return false
@@ -214,7 +215,7 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 	}
 	schema = s.underSearchPath(schema)
 	tables, _ := relationsOf(schema, schema.TemporaryNamespace())
-	if !endsWithTransaction(schema) {
+	if !hasOnCommitTables(schema) {
 		return nil
 	}
 	drop := &statement{Session: s, sql: "drop table "}
@@ -226,9 +227,9 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 			}
 			drop.sql, drop.node = drop.sql+quotedTable(t), new(pgquery.Node)
 		case catalog.OnCommitDelete:
-			some, err := (&statement{Session: s}).filled(ctx, t)
+			some, err := (&statement{Session: s}).tableHasRows(ctx, t)
 			if err == nil && some {
-				err = (&statement{Session: s, scan: &s.scan}).deleteAll(ctx, schema, t)
+				err = (&statement{Session: s, scan: &s.scan}).deleteAllRows(ctx, schema, t)
 			}
 			if err != nil {
 				return err
@@ -244,10 +245,10 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 	return drop.changeSchemaInBlock(ctx)
 }
 
-// runInOwnBlock runs a statement outside of a block in one of its own, so that ON COMMIT of temporary tables applies.
+// runInOwnBlock wraps a statement in a block of its own, as functions, triggers and ON COMMIT of temporary tables need.
 func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
 	err = st.inOwnBlock(ctx, func() error {
-		r, err = st.inBlock(ctx)
+		r, err = st.runInBlock(ctx)
 		return err
 	})
 	return r, st.db.asSQL(err)

@@ -11,23 +11,23 @@ import (
 
 // A textStyle is how values become texts, if settings of the session differ from the defaults.
 type textStyle struct {
-	digits    int                 // of floats; 0: as many as it takes
+	digits    int                 // of floats; 0: the fewest that read back exactly
 	intervals value.IntervalStyle // empty: that of value.Period.String
 	zone      string              // of timestamps with time zone; empty: UTC
 	order     value.DateOrder     // of dates that are read
 }
 
 func (s settings) textStyle() textStyle {
-	style := textStyle{s.digits(), value.IntervalStyle(s["intervalstyle"]), s.zoneName(), s.dateOrder()}
+	style := textStyle{s.floatDigits(), value.IntervalStyle(s["intervalstyle"]), s.zoneName(), s.dateOrder()}
 	if style.intervals == "postgres" {
 		style.intervals = ""
 	}
 	return style
 }
 
-// digits returns the digits of floats in texts, as extra_float_digits sets them. 0 means as many as a
+// floatDigits returns the digits of floats in texts, as extra_float_digits sets them. 0 means as many as a
 // float needs to be read back exactly.
-func (s settings) digits() int {
+func (s settings) floatDigits() int {
 	text := s["extra_float_digits"]
 	if text == "" { // the usual case, which must be fast: it precedes the plan cache
 		return 0
@@ -40,9 +40,10 @@ func (s settings) digits() int {
 
 // floatsAsTexts are functions that write floats, by the number of digits. They only run on this node:
 // others do not know the settings of a session.
-var floatsAsTexts, realsAsTexts = textsOfFloats(value.Float8), textsOfFloats(value.Float4)
+var floatsAsTexts, realsAsTexts = floatFormatters(value.Float8), floatFormatters(value.Float4)
 
-func textsOfFloats(k value.Kind) (all [16]*function.Scalar) {
+// floatFormatters returns the functions that convert floats of a kind to text, indexed by the number of digits.
+func floatFormatters(k value.Kind) (all [16]*function.Scalar) {
 	for digits := range all {
 		all[digits] = function.Local(function.Scalar{Name: "text of float", Args: []value.Kind{k}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
 			if f := args[0].Float(); !math.IsNaN(f) && !math.IsInf(f, 0) {
@@ -65,11 +66,12 @@ var intervalsAsTexts = func() map[value.IntervalStyle]*function.Scalar {
 	return all
 }()
 
-// writer returns the function that writes values of a type in the style, nil if they are written as usual.
-func (t textStyle) writer(of value.Type) *function.Scalar {
+// formatter returns the function that converts values of a type to text in the style, nil if the default conversion
+// applies.
+func (t textStyle) formatter(of value.Type) *function.Scalar {
 	switch {
 	case of.Kind == value.Array:
-		return t.arrayWriter(of)
+		return t.arrayFormatter(of)
 	case of.Kind == value.Float8 && t.digits > 0:
 		return floatsAsTexts[t.digits]
 	case of.Kind == value.Float4 && t.digits > 0:
@@ -80,9 +82,9 @@ func (t textStyle) writer(of value.Type) *function.Scalar {
 	return nil
 }
 
-// arrayWriter is writer for an array type.
-func (t textStyle) arrayWriter(of value.Type) *function.Scalar {
-	f := t.writer(of.ElementType())
+// arrayFormatter is formatter for an array type.
+func (t textStyle) arrayFormatter(of value.Type) *function.Scalar {
+	f := t.formatter(of.ElementType())
 	if f == nil {
 		return nil
 	}
@@ -94,7 +96,7 @@ func (t textStyle) arrayWriter(of value.Type) *function.Scalar {
 	})
 }
 
-// apply replaces the conversions to texts in a query by those of the style, and those between times by those of its time zone.
+// apply rewrites a query for the style: its conversions to text, its time zone, and the order in which dates are read.
 func (t textStyle) apply(r plan.Rel) plan.Rel {
 	if t.order != value.MonthDayYear {
 		r = plan.InDateOrder(r, value.Locale{Zone: zoneNamed(t.zone), Order: t.order})
@@ -112,7 +114,7 @@ func (t textStyle) apply(r plan.Rel) plan.Rel {
 		for i, a := range e.Args {
 			c.Args[i] = within(a)
 			text := (e.Op == plan.Cast || e.Op == plan.Assign) && e.Kind() == value.Text
-			if f := t.writer(a.Type); f != nil && (text || e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null) {
+			if f := t.formatter(a.Type); f != nil && (text || e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null) {
 				c.Args[i] = &plan.Expr{Op: plan.Call, Type: value.Type{Kind: value.Text}, Func: f, Args: []*plan.Expr{c.Args[i]}, At: a.At}
 			}
 		}

@@ -17,8 +17,8 @@ const (
 	utc             = "UTC"
 )
 
-// timeZone accepts a time zone: a name, or hours ahead of UTC.
-func timeZone(text string) (string, bool) {
+// checkTimeZone validates and normalizes a time zone: a name, or hours ahead of UTC.
+func checkTimeZone(text string) (string, bool) {
 	if hours, err := strconv.ParseFloat(text, 64); err == nil {
 		return offsetZone(int(math.Round(hours * 3600))), math.Abs(hours) <= 167
 	}
@@ -73,6 +73,7 @@ func (s *Session) Locale() value.Locale {
 // TimeZone returns the time zone of the session, nil for UTC.
 func (s *Session) TimeZone() *time.Location { return zoneNamed(s.now.zoneName()) }
 
+// zoneNamed returns a time zone, nil for the empty name, which means UTC.
 func zoneNamed(name string) *time.Location {
 	if name == "" {
 		return nil

@@ -82,7 +82,7 @@ func (s *Session) chain(ctx context.Context, t *pgquery.TransactionStmt) error {
 
 // begin begins the transaction of a block.
 func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
-	o, isolation, err := s.optionsOf(options)
+	o, isolation, err := s.txOptionsFor(options)
 	if err != nil {
 		return err
 	}
@@ -117,8 +117,8 @@ func (s *Session) promoteToBlock(options []*pgquery.Node) error {
 	return nil
 }
 
-// onlyReads reports whether the next statement must not change anything.
-func (s *Session) onlyReads() bool {
+// isReadOnly reports whether the next statement must not change anything.
+func (s *Session) isReadOnly() bool {
 	if s.tx != nil {
 		return s.readOnly
 	}
@@ -135,7 +135,7 @@ func (s *Session) savepointStatement(t *pgquery.TransactionStmt) (*Result, error
 			pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO: "ROLLBACK TO SAVEPOINT",
 		}[t.Kind]))
 	case t.Kind != pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO && s.failed:
-		return nil, errBlock()
+		return nil, errBlockFailed()
 	case t.Kind == pgquery.TransactionStmtKind_TRANS_STMT_SAVEPOINT:
 		s.saved = append(s.saved, savepoint{name, s.tx.Savepoint(), s.now, s.kept, s.declared, slices.Clip(s.deferred), s.constraintModes, s.ownRoles, s.outbox.mark()})
 		return &Result{Command: "SAVEPOINT"}, nil
@@ -165,9 +165,9 @@ func (s *Session) savepointStatement(t *pgquery.TransactionStmt) (*Result, error
 	return nil, s.fail(sqlstate.New(sqlstate.InvalidSavepoint, "savepoint %q does not exist", name))
 }
 
-// optionsOf reads the options of BEGIN. It also returns the isolation level as text.
-func (s *Session) optionsOf(list []*pgquery.Node) (o txn.TxOptions, isolation string, err error) {
-	o, isolation = s.options()
+// txOptionsFor reads the options of BEGIN. It also returns the isolation level as text.
+func (s *Session) txOptionsFor(list []*pgquery.Node) (o txn.TxOptions, isolation string, err error) {
+	o, isolation = s.defaultTxOptions()
 	if isolation, err = s.applyBeginOptions(&o, isolation, list); err != nil {
 		return o, "", err
 	}

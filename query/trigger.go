@@ -28,7 +28,8 @@ func (r changedRow) event() catalog.Event {
 	return catalog.Update
 }
 
-// fireBefore implements function.FireTriggers.
+// fireBefore implements function.FireTriggers: it runs the BEFORE row triggers for one row. It returns a number by
+// which firedColumn finds the resulting row, or null if a trigger has suppressed it.
 func (c *procedureCalls) fireBefore(ctx context.Context, args []value.Value) (value.Value, error) {
 	t := c.schema.Tables[args[0].Text()]
 	if t == nil {
@@ -62,7 +63,8 @@ func (c *procedureCalls) fireBefore(ctx context.Context, args []value.Value) (va
 	return value.NewInt(value.Int8, c.last), nil
 }
 
-// firedColumn implements function.FiredColumn. The columns of a row are read in order.
+// firedColumn implements function.FiredColumn: it returns a column of a row that fireBefore has stored. Columns are
+// read in order, and the last one frees the row.
 func (c *procedureCalls) firedColumn(row int64, column int) value.Value {
 	values := c.rows[row]
 	if column == len(values)-1 {
@@ -77,7 +79,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 	if of == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "the function of trigger %q does not exist", g.Name)
 	}
-	body, err := c.parsed(of)
+	body, err := c.parsedBody(of)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +94,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 		same = row.before
 	}
 	if g.Condition != "" {
-		if is, err := f.test(ctx, &plpgsql.Expr{Text: g.Condition}); err != nil || !is {
+		if is, err := f.evalCondition(ctx, &plpgsql.Expr{Text: g.Condition}); err != nil || !is {
 			return same, err
 		}
 	}
@@ -100,7 +102,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 	switch {
 	case err != nil:
 		return nil, err
-	case j.kind != returns || f.result == nil:
+	case j.kind != jumpReturn || f.result == nil:
 		return nil, sqlstate.New(sqlstate.NoReturn, "control reached end of trigger procedure without RETURN").In("PL/pgSQL function " + of.Name)
 	case !g.Before || !g.EachRow:
 		return same, nil
@@ -161,7 +163,8 @@ func (f *frame) setRow(name string, t *catalog.Table, row []value.Value) {
 	f.rows[i] = r
 }
 
-// fireForStatement runs the triggers for each statement, before or after it.
+// fireForStatement runs the statement-level BEFORE or AFTER triggers of an event. sets are the columns that an UPDATE
+// assigns.
 func (st *statement) fireForStatement(ctx context.Context, tx *txn.Tx, t *catalog.Table, e catalog.Event, sets []int, before bool, began time.Time) error {
 	list := t.TriggersFor(e, before, false, sets)
 	if len(list) == 0 {
@@ -201,10 +204,10 @@ func (st *statement) fireAfter(ctx context.Context, tx *txn.Tx, of *plan.Change,
 	return st.fireForStatement(ctx, tx, t, of.Event(), of.Sets, false, began)
 }
 
-// changesOf calls visit for the rows of a change.
-func (c *changedRows) changesOf(of *plan.Change, visit func(r changedRow) error) error {
-	return c.each(of, func(rows [][]value.Value) error {
-		before, after := versions(of, rows)
+// eachChangedRow calls visit with the old and the new version of each row of a change.
+func (c *changedRows) eachChangedRow(of *plan.Change, visit func(r changedRow) error) error {
+	return c.eachDistinctChunk(of, func(rows [][]value.Value) error {
+		before, after := splitVersions(of, rows)
 		for i := range rows {
 			if err := visit(changedRow{before[i], after[i]}); err != nil {
 				return err

@@ -9,11 +9,11 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// truncate runs TRUNCATE in a block, where it cannot replace the table by a new one: it deletes the
+// truncateInBlock runs TRUNCATE in a block, where it cannot replace the table by a new one: it deletes the
 // rows. If the table is empty, the transaction only depends on that, so others can write to it
 // meanwhile.
-func (st *statement) truncate(ctx context.Context, s *pgquery.TruncateStmt) (*Result, error) {
-	st.skipped = nil
+func (st *statement) truncateInBlock(ctx context.Context, s *pgquery.TruncateStmt) (*Result, error) {
+	st.notices = nil
 	schema, err := st.schemaFor(ctx, st.tx)
 	var list []*catalog.Table
 	if err == nil {
@@ -27,12 +27,12 @@ func (st *statement) truncate(ctx context.Context, s *pgquery.TruncateStmt) (*Re
 		return nil, err
 	}
 	for _, t := range list {
-		some, err := st.filled(ctx, t)
+		some, err := st.tableHasRows(ctx, t)
 		if err == nil && s.RestartSeqs {
 			err = st.restartSequences(ctx, st.tx, schema, t)
 		}
 		if err == nil && some {
-			err = st.deleteAll(ctx, schema, t)
+			err = st.deleteAllRows(ctx, schema, t)
 		}
 		if err != nil {
 			return nil, err
@@ -42,8 +42,8 @@ func (st *statement) truncate(ctx context.Context, s *pgquery.TruncateStmt) (*Re
 	return &Result{Command: "TRUNCATE TABLE"}, nil
 }
 
-// filled reports whether a table has rows, written by this block or committed by others.
-func (st *statement) filled(ctx context.Context, t *catalog.Table) (some bool, err error) {
+// tableHasRows reports whether a table has committed rows, or the block has written to it.
+func (st *statement) tableHasRows(ctx context.Context, t *catalog.Table) (some bool, err error) {
 	for bucket := range t.Group.Buckets {
 		if st.tx.Wrote(t.Span(bucket)) {
 			return true, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// commandWords are the commands of statements that are not supported, where PostgreSQL's name of the node says it otherwise.
+// commandWords are the commands of statements that are not supported, where they differ from the name of their node in the syntax tree.
 var commandWords = map[string]string{
 	"Rule": "CREATE RULE", "CreateStats": "CREATE STATISTICS", "CreatePLang": "CREATE LANGUAGE",
 	"CompositeType": "CREATE TYPE of a composite type", "CreateRange": "CREATE TYPE ... AS RANGE", "Define": "CREATE TYPE or CREATE AGGREGATE",

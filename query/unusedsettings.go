@@ -23,13 +23,13 @@ func unusedSettings() (all []setting) {
 		r := rule{kind: f[1], unit: f[3], low: f[4], high: f[5]}
 		switch r.kind {
 		case "bool":
-			r = truth
+			r = boolRule
 		case "enum":
-			r = one(strings.Split(f[4], ",")...)
+			r = oneOf(strings.Split(f[4], ",")...)
 		case "string":
 			r.check = func(text string) (string, bool) { return text, true }
 		default:
-			r.check = r.quantity
+			r.check = r.checkQuantity
 		}
 		first, _ := r.check(f[2])
 		all = append(all, setting{f[0], first, "A setting of PostgreSQL without an effect here.", planning, r})
@@ -64,8 +64,8 @@ func (r rule) units() (list []settingUnit, own float64) {
 	return nil, 1
 }
 
-// number parses a number with or without a unit, and returns it in the setting's own one.
-func (r rule) number(text string) (n float64, ok bool) {
+// parseNumber parses a number with or without a unit, and returns it in the setting's unit.
+func (r rule) parseNumber(text string) (n float64, ok bool) {
 	units, own := r.units()
 	text = strings.TrimSpace(text)
 	digits := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
@@ -80,9 +80,9 @@ func (r rule) number(text string) (n float64, ok bool) {
 	return n, err == nil
 }
 
-// quantity checks a number, and returns it in the largest unit that needs no fraction.
-func (r rule) quantity(text string) (string, bool) {
-	n, ok := r.number(text)
+// checkQuantity checks a number, and returns it in the largest unit that needs no fraction.
+func (r rule) checkQuantity(text string) (string, bool) {
+	n, ok := r.parseNumber(text)
 	if r.kind == "integer" {
 		n = math.RoundToEven(n)
 	}

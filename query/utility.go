@@ -53,7 +53,7 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 		r, err := st.reindex(ctx, n.GetReindexStmt())
 		return r, s.fail(err)
 	case n.GetExplainStmt() != nil:
-		e, err := explanationOf(n.GetExplainStmt())
+		e, err := parseExplainOptions(n.GetExplainStmt())
 		if err != nil {
 			return nil, s.fail(err)
 		}

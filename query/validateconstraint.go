@@ -30,9 +30,10 @@ func (e *Engine) requireConstraintFormat(t *catalog.Table) error {
 		With("Nodes of an earlier version would not enforce them.", "Upgrade all nodes, then run phantom upgrade --raise.")
 }
 
-// preparesValidation decides how the existing rows are checked after old has become a.Table. It returns true if the
-// transaction of the alteration does so, and otherwise leaves the rest to validateLater.
-func (st *statement) preparesValidation(ctx context.Context, tx *txn.Tx, old *catalog.Table, a *plan.Alteration) (bool, error) {
+// prepareValidation decides when the existing rows are checked against the constraints that a adds. It returns true if
+// the transaction of the alteration must do so, and false if the table is empty or validateLater does. Except in the
+// last case it marks the constraints as valid in a.Table.
+func (st *statement) prepareValidation(ctx context.Context, tx *txn.Tx, old *catalog.Table, a *plan.Alteration) (bool, error) {
 	if len(a.Validate) == 0 {
 		return false, nil
 	}
@@ -47,7 +48,8 @@ func (st *statement) preparesValidation(ctx context.Context, tx *txn.Tx, old *ca
 	return some, nil
 }
 
-// validateLater checks the existing rows after constraints were added, and drops these if a row violates them.
+// validateLater checks the existing rows after constraints were added, and marks these as valid. It drops them if a row
+// violates them.
 func (st *statement) validateLater(ctx context.Context, a *plan.Alteration) error {
 	if len(a.Validate) == 0 {
 		return nil
@@ -66,7 +68,7 @@ func (st *statement) validateLater(ctx context.Context, a *plan.Alteration) erro
 	if len(added) == 0 {
 		return err
 	}
-	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoAfter)
+	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	return errors.Join(err, st.changeConstraints(undo, a, func(t *catalog.Table) {
 		t.Checks = slices.DeleteFunc(t.Checks, func(c catalog.Check) bool { return slices.Contains(added, c.ID) })
@@ -108,7 +110,7 @@ func (st *statement) validateRows(ctx context.Context, tx *txn.Tx, schema *catal
 	added := *t
 	added.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool { return !slices.Contains(ids, k.ID) })
 	foreign := &foreignKeys{st: st, tx: tx, schema: schema, immediate: true}
-	for rows, err := range pages(ctx, tx, t) {
+	for rows, err := range scanTable(ctx, tx, t) {
 		if err != nil {
 			return err
 		}
@@ -118,7 +120,7 @@ func (st *statement) validateRows(ctx context.Context, tx *txn.Tx, schema *catal
 				return err
 			}
 		}
-		_, check, err := compiled.violation(ctx, tx, list)
+		_, check, err := compiled.firstViolation(ctx, tx, list)
 		if err != nil {
 			return err
 		}
@@ -126,7 +128,7 @@ func (st *statement) validateRows(ctx context.Context, tx *txn.Tx, schema *catal
 			return sqlstate.New(sqlstate.CheckViolation, "check constraint %q of relation %q is violated by some row", check.Name, t.Name).On(t.QualifiedName(), "", check.Name)
 		}
 		for _, values := range list {
-			if err := foreign.add(ctx, &added, nil, values); err != nil {
+			if err := foreign.addRow(ctx, &added, nil, values); err != nil {
 				return err
 			}
 		}

@@ -17,18 +17,18 @@ import (
 
 // createView runs CREATE VIEW outside of a block. Statements that use the old query of a view end first.
 func (st *statement) createView(ctx context.Context) error {
-	if err := st.createOwnDatabase(ctx); err != nil {
+	if err := st.ensureSessionDatabase(ctx); err != nil {
 		return err
 	}
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		old := schema.Tables[plan.NewRelationName(schema, st.node.GetViewStmt().View)]
 		t, err := st.createViewIn(tx, schema)
 		if err == nil && (old != nil || schema.HidesOthers(t)) {
-			return errHides
+			return errShadows
 		}
 		return err
 	})
-	if errors.Is(err, errHides) {
+	if errors.Is(err, errShadows) {
 		err = st.changeTables(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 			_, err := st.createViewIn(tx, schema)
 			return err
@@ -40,7 +40,7 @@ func (st *statement) createView(ctx context.Context) error {
 // createViewIn creates a view, or gives one another query.
 func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := st.node.GetViewStmt()
-	st.skipped = nil
+	st.notices = nil
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return nil, errBeforeUpgrade("views are", "")
 	}
@@ -57,7 +57,7 @@ func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.
 		return t, err
 	}
 	if catalog.IsTemporary(t.Namespace) && !plan.IsTemporary(schema, s.View) {
-		st.skipped = append(st.skipped, sqlstate.New(sqlstate.Success, "view %q will be a temporary view", t.Name))
+		st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "view %q will be a temporary view", t.Name))
 	}
 	t.Access = st.newAccess(schema, catalog.TableObject, t.SchemaName())
 	t, _, err = schema.CreateView(tx, t)
@@ -91,15 +91,15 @@ func describeRelation(schema *catalog.Schema, t *catalog.Table) string {
 	return t.Kind() + " " + system.QuotedName(schema, t.SchemaName(), t.Name)
 }
 
-// releaseViews drops the views that read a table, or a column of it, which is about to be dropped. what names that. Without CASCADE it
-// refuses if there are any.
-func (st *statement) releaseViews(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int, what string, r *removal) (*catalog.Schema, error) {
+// dropDependentViews drops the views that read a table, or its column if that is not negative, before that is dropped.
+// what names it in errors. Without CASCADE it fails if there are any.
+func (st *statement) dropDependentViews(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int, what string, r *dropSet) (*catalog.Schema, error) {
 	for _, v := range viewsOf(schema, t, column, r.names) {
 		if v = schema.Tables[v.QualifiedName()]; v == nil { // dropped with another view
 			continue
 		}
 		if !r.cascade {
-			return nil, errViews(schema, t, column, what, r)
+			return nil, errDependentViews(schema, t, column, what, r)
 		}
 		r.cascaded = append(r.cascaded, describeRelation(schema, v))
 		var err error
@@ -110,8 +110,8 @@ func (st *statement) releaseViews(tx *txn.Tx, schema *catalog.Schema, t *catalog
 	return schema, nil
 }
 
-// errViews refuses to drop what views read.
-func errViews(schema *catalog.Schema, t *catalog.Table, column int, what string, r *removal) error {
+// errDependentViews returns the error of a DROP without CASCADE, with the views that depend on the object.
+func errDependentViews(schema *catalog.Schema, t *catalog.Table, column int, what string, r *dropSet) error {
 	var lines []string
 	named := map[*catalog.Table]bool{}
 	var add func(list []*catalog.Table, what string)
@@ -129,9 +129,10 @@ func errViews(schema *catalog.Schema, t *catalog.Table, column int, what string,
 		With(strings.Join(lines, "\n"), "Use DROP ... CASCADE to drop the dependent objects too.")
 }
 
-// releaseColumns prepares the views of a table for the columns that ALTER TABLE drops or gives another type.
-func (st *statement) releaseColumns(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
-	r := &removal{names: map[string]bool{}}
+// dropViewsOfColumns drops the views that read a column which ALTER TABLE drops, or fails without CASCADE. It also
+// fails if a view reads a column whose type changes.
+func (st *statement) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
+	r := &dropSet{names: map[string]bool{}}
 	for _, n := range st.node.GetAlterTableStmt().GetCmds() {
 		r.cascade = r.cascade || n.GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
 	}
@@ -141,7 +142,7 @@ func (st *statement) releaseColumns(tx *txn.Tx, schema *catalog.Schema, old, nex
 		switch {
 		case was.Hidden || !is.Dropped() && was.Type == is.Type:
 		case is.Dropped():
-			schema, err = st.releaseViews(tx, schema, old, i, "column "+was.Name+" of table "+old.Name, r)
+			schema, err = st.dropDependentViews(tx, schema, old, i, "column "+was.Name+" of table "+old.Name, r)
 		default:
 			if list := viewsOf(schema, old, i, nil); len(list) > 0 {
 				err = sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
@@ -156,7 +157,7 @@ func (st *statement) releaseColumns(tx *txn.Tx, schema *catalog.Schema, old, nex
 	return schema, nil
 }
 
-// renameInViews changes the queries of the views that read a table which has got another name, or whose columns have. before is the
+// renameInViews changes the queries of the views that read a table which was renamed, or whose columns were. before is the
 // schema in which it had the old ones.
 func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.Table) (*catalog.Schema, error) {
 	for _, v := range viewsOf(before, old, -1, nil) {

@@ -14,10 +14,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// recheck runs a query again without the optimizer, at the same timestamp and from the leaseholders,
-// and reports a defect if the result differs. A query that calls volatile functions has another result each
-// time, and is not compared.
-func (st *statement) recheck(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, rows [][]value.Value) error {
+// verifyResult runs a query again with package naive, at the same timestamp and from the leaseholders, and returns an
+// error if the result differs. A query that calls volatile functions has another result each time, and is not compared.
+func (st *statement) verifyResult(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, rows [][]value.Value) error {
 	if plan.Volatile(q.bound.Rel) {
 		return nil
 	}
@@ -33,7 +32,7 @@ func (st *statement) recheck(ctx context.Context, tx *txn.Tx, q *plannedQuery, p
 	if err != nil {
 		return err
 	}
-	return compareRows(rows, want, limited(q.bound.Rel))
+	return compareRows(rows, want, hasLimit(q.bound.Rel))
 }
 
 // compareRows returns an error if the rows differ, in any order. For a query with a limit it only
@@ -46,13 +45,13 @@ func compareRows(rows, want [][]value.Value, limited bool) error {
 		With("Both read at the same timestamp.", "This is a defect: please report the statement and its EXPLAIN.")
 }
 
-// limited reports whether a query has a limit. Which rows it returns is then often undefined.
-func limited(r plan.Rel) bool {
+// hasLimit reports whether a query has a limit. Which rows it returns is then often undefined.
+func hasLimit(r plan.Rel) bool {
 	if _, ok := r.(*plan.Limit); ok {
 		return true
 	}
 	for _, in := range r.Inputs() {
-		if limited(in) {
+		if hasLimit(in) {
 			return true
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A setting is a setting that can be shown, and perhaps changed.
+// A setting describes a configuration parameter.
 type setting struct {
 	name  string // as SHOW ALL writes it
 	first string // default
@@ -34,13 +34,13 @@ type rule struct {
 
 // The categories of settings.
 const (
-	behaviour = "Client Connection Defaults / Statement Behavior"
-	format    = "Client Connection Defaults / Locale and Formatting"
-	preset    = "Preset Options"
-	logging   = "Reporting and Logging / What to Log"
-	planning  = "Query Tuning / Planner Method Configuration"
-	logs      = "Write-Ahead Log / Settings"
-	former    = "Version and Platform Compatibility / Previous PostgreSQL Versions"
+	behaviour           = "Client Connection Defaults / Statement Behavior"
+	format              = "Client Connection Defaults / Locale and Formatting"
+	preset              = "Preset Options"
+	logging             = "Reporting and Logging / What to Log"
+	planning            = "Query Tuning / Planner Method Configuration"
+	writeAheadLog       = "Write-Ahead Log / Settings"
+	legacyCompatibility = "Version and Platform Compatibility / Previous PostgreSQL Versions"
 )
 
 // settingsInOrder are all settings in the order of SHOW ALL. Most exist because drivers set or read
@@ -48,42 +48,42 @@ const (
 var settingsInOrder = func() []setting {
 	all := []setting{
 		{"application_name", "", "What the client calls itself.", logging, rule{check: func(text string) (string, bool) { return text, true }, kind: "string"}},
-		{"bytea_output", "hex", "How values of bytes are written as text.", behaviour, only("hex")},
-		{"check_function_bodies", "on", "Whether the body of a new function is checked. There are no such functions.", behaviour, truth},
-		{"client_encoding", "UTF8", "The characters of the client.", format, only("UTF8", "utf-8", "unicode").as("string")},
-		{"client_min_messages", "notice", "Of what the client is told.", behaviour, only("notice", "warning", "error", "log", "debug1", "debug2", "debug3", "debug4", "debug5")},
-		{"DateStyle", "ISO, MDY", "How dates are written.", format, rule{kind: "string", check: dateStyle}},
-		{"default_table_access_method", "heap", "How tables are stored.", behaviour, only("heap").as("string")},
-		{"default_tablespace", "", "Where tables are stored.", behaviour, only("", "pg_default").as("string")},
+		{"bytea_output", "hex", "How values of bytes are written as text.", behaviour, synonyms("hex")},
+		{"check_function_bodies", "on", "Whether the body of a new function is checked. There are no such functions.", behaviour, boolRule},
+		{"client_encoding", "UTF8", "The characters of the client.", format, synonyms("UTF8", "utf-8", "unicode").withKind("string")},
+		{"client_min_messages", "notice", "Of what the client is told.", behaviour, synonyms("notice", "warning", "error", "log", "debug1", "debug2", "debug3", "debug4", "debug5")},
+		{"DateStyle", "ISO, MDY", "How dates are written.", format, rule{kind: "string", check: parseDateStyle}},
+		{"default_table_access_method", "heap", "How tables are stored.", behaviour, synonyms("heap").withKind("string")},
+		{"default_tablespace", "", "Where tables are stored.", behaviour, synonyms("", "pg_default").withKind("string")},
 		{"default_transaction_isolation", "serializable", "The isolation level of transactions that ask for none.", behaviour, isolation},
-		{"default_transaction_read_only", "off", "Whether transactions that do not say so only read.", behaviour, truth},
-		{"extra_float_digits", "1", "How many digits of floating-point numbers are written.", format, number(-15, 3)},
-		{"fsync", "on", "Whether COMMIT waits until changes are on disks. It does.", logs, rule{kind: "bool"}},
+		{"default_transaction_read_only", "off", "Whether transactions that do not say so only read.", behaviour, boolRule},
+		{"extra_float_digits", "1", "How many digits of floating-point numbers are written.", format, intRange(-15, 3)},
+		{"fsync", "on", "Whether COMMIT waits until changes are on disks. It does.", writeAheadLog, rule{kind: "bool"}},
 		{"idle_in_transaction_session_timeout", "0", "How long a client may say nothing in a block. 0: for ever.", behaviour, timeout},
 		{"idle_session_timeout", "0", "How long a client may say nothing outside of a block. 0: for ever.", behaviour, timeout},
 		{"integer_datetimes", "on", "Whether times are integers.", preset, rule{kind: "bool"}},
-		{"IntervalStyle", "postgres", "How intervals are written.", format, one("postgres", "postgres_verbose", "sql_standard", "iso_8601")},
-		{"join_filter", "on", "Whether rows are left out of joins by a filter where they are.", planning, truth},
-		{"join_strategy", plan.Cheapest.String(), "How rows come together that are in different shards.", planning, rule{check: strategy, kind: "string"}},
+		{"IntervalStyle", "postgres", "How intervals are written.", format, oneOf("postgres", "postgres_verbose", "sql_standard", "iso_8601")},
+		{"join_filter", "on", "Whether rows are left out of joins by a filter where they are.", planning, boolRule},
+		{"join_strategy", plan.Cheapest.String(), "How rows come together that are in different shards.", planning, rule{check: checkJoinStrategy, kind: "string"}},
 		{"lock_timeout", "0", "How long a statement may wait for a lock. 0: for ever.", behaviour, timeout},
 		{"max_index_keys", "32", "How many columns an index may have.", preset, rule{kind: "integer", low: "32", high: "32"}},
 		{"max_identifier_length", "63", "How long names may be, in bytes.", preset, rule{kind: "integer", low: "63", high: "63"}},
-		{"read_staleness", "0", "Age of the rows that read-only statements may return, or auto.", behaviour, rule{check: staleness, kind: "string"}},
-		{"row_security", "on", "Whether policies filter rows. There are no policies.", behaviour, truth},
-		{searchPathSetting, `"` + sessionUser + `", public`, "The schemas in which tables are looked for.", behaviour, rule{check: path, kind: "string"}},
+		{"read_staleness", "0", "Age of the rows that read-only statements may return, or auto.", behaviour, rule{check: checkStaleness, kind: "string"}},
+		{"row_security", "on", "Whether policies filter rows. There are no policies.", behaviour, boolRule},
+		{searchPathSetting, `"` + sessionUser + `", public`, "The schemas in which tables are looked for.", behaviour, rule{check: checkSearchPath, kind: "string"}},
 		{"server_encoding", "UTF8", "The characters of what is stored.", preset, rule{kind: "string"}},
 		{"server_version", function.Version, "The version of PostgreSQL whose SQL this is.", preset, rule{kind: "string"}},
 		{"server_version_num", "150000", "The same as a number.", preset, rule{kind: "integer", low: "150000", high: "150000"}},
-		{"standard_conforming_strings", "on", "Whether a backslash is nothing special in quotes.", former, only("on", "true", "yes", "1").as("bool")},
+		{"standard_conforming_strings", "on", "Whether a backslash is nothing special in quotes.", legacyCompatibility, synonyms("on", "true", "yes", "1").withKind("bool")},
 		{"statement_timeout", "0", "How long a statement may take. 0: for ever.", behaviour, timeout},
-		{"synchronize_seqscans", "on", "Whether scans of a large table share their reads. They do not.", planning, truth},
-		{"synchronous_commit", "on", "Whether COMMIT waits for disks. It does in any case.", logs, one("on", "off", "local", "remote_write", "remote_apply")},
-		{"TimeZone", utc, "The time zone in which times are shown, and of times without one.", format, rule{check: timeZone, kind: "string"}},
+		{"synchronize_seqscans", "on", "Whether scans of a large table share their reads. They do not.", planning, boolRule},
+		{"synchronous_commit", "on", "Whether COMMIT waits for disks. It does in any case.", writeAheadLog, oneOf("on", "off", "local", "remote_write", "remote_apply")},
+		{"TimeZone", utc, "The time zone in which times are shown, and of times without one.", format, rule{check: checkTimeZone, kind: "string"}},
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction only reads. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{unknownDatabases, "", "What clients get that ask for a database which was never created. It is set by ALTER SYSTEM.", preset, rule{kind: "enum", values: []string{"created", "refused", "shared"}}},
-		{"xmloption", "content", "What XML values are. There are none.", behaviour, one("content", "document")},
-		{"verify", "off", "Whether answers are held against those of a plain evaluation.", "Developer Options", truth},
+		{"xmloption", "content", "What XML values are. There are none.", behaviour, oneOf("content", "document")},
+		{"verify", "off", "Whether answers are held against those of a plain evaluation.", "Developer Options", boolRule},
 	}
 	all = append(all, unusedSettings()...)
 	slices.SortFunc(all, func(a, b setting) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })
@@ -106,68 +106,71 @@ var settingsByName = func() map[string]setting {
 	return all
 }()
 
-// as returns the rule with another kind.
-func (r rule) as(kind string) rule {
+// withKind returns the rule with another kind.
+func (r rule) withKind(kind string) rule {
 	r.kind, r.values = kind, nil
 	return r
 }
 
-// only accepts some texts, and shows the first one for all of them.
-func only(list ...string) rule {
+// synonyms returns a rule that accepts some spellings of one value, and shows the first.
+func synonyms(list ...string) rule {
 	return rule{kind: "enum", values: list[:1], check: func(text string) (string, bool) {
 		return list[0], slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, text) })
 	}}
 }
 
-// one accepts one of some texts.
-func one(list ...string) rule {
+// oneOf returns a rule that accepts one of some texts, in any case.
+func oneOf(list ...string) rule {
 	return rule{kind: "enum", values: list, check: func(text string) (string, bool) {
 		text = strings.ToLower(text)
 		return text, slices.Contains(list, text)
 	}}
 }
 
-func number(low, high int) rule {
+// intRange returns a rule that accepts the integers from low to high.
+func intRange(low, high int) rule {
 	return rule{kind: "integer", low: strconv.Itoa(low), high: strconv.Itoa(high), check: func(text string) (string, bool) {
 		n, err := strconv.Atoi(text)
 		return strconv.Itoa(n), err == nil && n >= low && n <= high
 	}}
 }
 
-var truth = rule{kind: "bool", check: truthOf}
+var boolRule = rule{kind: "bool", check: parseOnOff}
 
-func truthOf(text string) (string, bool) {
+// parseOnOff normalizes a Boolean to "on" or "off". It returns false for other texts.
+func parseOnOff(text string) (string, bool) {
 	v, err := value.Parse(text, value.Type{Kind: value.Bool})
 	return onOff(v.Bool()), err == nil
 }
 
 func onOff(on bool) string { return map[bool]string{true: "on", false: "off"}[on] }
 
-func strategy(text string) (string, bool) {
+// checkJoinStrategy validates and normalizes a value of join_strategy.
+func checkJoinStrategy(text string) (string, bool) {
 	j, ok := plan.ParseStrategy(text)
 	return j.String(), ok
 }
 
-var isolation = one("serializable", "repeatable read", "read committed", "read uncommitted")
+var isolation = oneOf("serializable", "repeatable read", "read committed", "read uncommitted")
 
-// path accepts a list of schemas, which need not exist.
-func path(text string) (string, bool) {
+// checkSearchPath accepts a list of schemas, which need not exist.
+func checkSearchPath(text string) (string, bool) {
 	_, ok := splitNames(text)
 	return text, ok
 }
 
-// Units of a timeout, the longest suffix first.
+// timeUnits are the units of a timeout, the largest first.
 var timeUnits = []struct {
 	name string
 	long time.Duration
 }{{"d", 24 * time.Hour}, {"h", time.Hour}, {"min", time.Minute}, {"s", time.Second}, {"ms", time.Millisecond}}
 
-var timeout = rule{kind: "integer", unit: "ms", low: "0", high: strconv.Itoa(1<<31 - 1), check: timeoutOf}
+var timeout = rule{kind: "integer", unit: "ms", low: "0", high: strconv.Itoa(1<<31 - 1), check: checkTimeout}
 
-// timeoutOf normalizes a duration to the largest unit without a fraction, as SHOW prints it. Without a unit it is in
+// checkTimeout normalizes a duration to the largest unit without a fraction, as SHOW prints it. Without a unit it is in
 // milliseconds.
-func timeoutOf(text string) (string, bool) {
-	d, ok := durationOf(text)
+func checkTimeout(text string) (string, bool) {
+	d, ok := parseDuration(text)
 	if d == 0 {
 		return "0", ok
 	}
@@ -179,20 +182,20 @@ func timeoutOf(text string) (string, bool) {
 	return "", false
 }
 
-// staleness parses read_staleness: a duration, or autoStaleness.
-func staleness(text string) (string, bool) {
+// checkStaleness validates and normalizes read_staleness: a duration, or autoStaleness.
+func checkStaleness(text string) (string, bool) {
 	if strings.EqualFold(text, autoStaleness) {
 		return autoStaleness, true
 	}
-	return timeoutOf(text)
+	return checkTimeout(text)
 }
 
 // autoStaleness is the value of read_staleness for reads that are as recent as followers can serve by
 // themselves.
 const autoStaleness = "auto"
 
-// durationOf parses the value of a time setting: a number with a unit, by default milliseconds.
-func durationOf(text string) (time.Duration, bool) {
+// parseDuration parses the value of a time setting: a number with a unit, by default milliseconds.
+func parseDuration(text string) (time.Duration, bool) {
 	text = strings.TrimSpace(text)
 	end := strings.TrimLeft(text, "0123456789")
 	n, err := strconv.ParseInt(text[:len(text)-len(end)], 10, 32)

@@ -9,24 +9,24 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// tableBatches reads all rows of a table in batches, each in a transaction of its own. The zero value
-// begins with the first row.
-type tableBatches struct {
+// A tablePosition is a position in a scan of all rows of a table, whose batches can be read by different transactions.
+// The zero value is the first row.
+type tablePosition struct {
 	bucket int
 	from   string // first key that remains in the bucket, empty for the whole bucket
 }
 
 // isDone reports whether there are no rows left.
-func (w tableBatches) isDone(t *catalog.Table) bool { return w.bucket == t.Group.Buckets }
+func (w tablePosition) isDone(t *catalog.Table) bool { return w.bucket == t.Group.Buckets }
 
-// rows returns up to limit rows, and the position after them. It can return none before the end.
-func (w tableBatches) rows(ctx context.Context, tx *txn.Tx, t *catalog.Table, limit int) ([]txn.Row, tableBatches, error) {
+// readBatch returns up to limit rows of one bucket, and the position after them. It can return none before the end.
+func (w tablePosition) readBatch(ctx context.Context, tx *txn.Tx, t *catalog.Table, limit int) ([]txn.Row, tablePosition, error) {
 	start, end := t.Span(w.bucket)
 	rows, err := tx.Scan(ctx, max(start, w.from), end, limit)
 	if len(rows) == limit {
-		return rows, tableBatches{w.bucket, rows[limit-1].Key + "\x00"}, err
+		return rows, tablePosition{w.bucket, rows[limit-1].Key + "\x00"}, err
 	}
-	return rows, tableBatches{bucket: w.bucket + 1}, err
+	return rows, tablePosition{bucket: w.bucket + 1}, err
 }
 
 // A batchSize is the number of rows to read at a time, so that a batch takes about batchBytes in memory. It adapts to the
@@ -38,6 +38,7 @@ const (
 	batchBytes = 4 << 20
 )
 
+// rows returns the number of rows for the next batch.
 func (p *batchSize) rows() int {
 	if *p == 0 {
 		*p = firstBatch
@@ -52,8 +53,8 @@ func (p *batchSize) adapt(rows, bytes, most int) {
 	}
 }
 
-// bytesOf estimates the memory of a row's values.
-func bytesOf(row []value.Value) (n int) {
+// rowMemoryBytes estimates the memory of a row's values.
+func rowMemoryBytes(row []value.Value) (n int) {
 	for _, v := range row {
 		n += 8 + len(v.Text())
 	}
@@ -68,12 +69,12 @@ func storedBytes(rows []txn.Row) (bytes int) {
 	return bytes
 }
 
-// pages returns all rows of a table that a transaction sees, in batches. An error ends the sequence.
-func pages(ctx context.Context, tx *txn.Tx, t *catalog.Table) iter.Seq2[[]txn.Row, error] {
+// scanTable returns all rows of a table that a transaction sees, in batches. An error ends the sequence.
+func scanTable(ctx context.Context, tx *txn.Tx, t *catalog.Table) iter.Seq2[[]txn.Row, error] {
 	return func(yield func([]txn.Row, error) bool) {
 		var size batchSize
-		for at := (tableBatches{}); !at.isDone(t); {
-			rows, next, err := at.rows(ctx, tx, t, size.rows())
+		for at := (tablePosition{}); !at.isDone(t); {
+			rows, next, err := at.readBatch(ctx, tx, t, size.rows())
 			if !yield(rows, err) || err != nil {
 				return
 			}

@@ -45,7 +45,7 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 		if c, locks := function.AdvisoryCallOf(f.Name); locks {
 			v, err = s.advisoryFunction(ctx, f.Name, c, next[0])
 		} else {
-			v, err = s.callOnce(ctx, f.Name, next[0])
+			v, err = s.callForRow(ctx, f.Name, next[0])
 		}
 		if err != nil {
 			return nil, err
@@ -55,8 +55,8 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 	return list, nil
 }
 
-// callOnce computes other functions of the session.
-func (s *Session) callOnce(ctx context.Context, name string, args []value.Value) (value.Value, error) {
+// callForRow evaluates a session function for one row, other than nextval and those of sizes and advisory locks.
+func (s *Session) callForRow(ctx context.Context, name string, args []value.Value) (value.Value, error) {
 	switch name {
 	case function.Notify:
 		return s.notifyFunction(args)
@@ -86,8 +86,8 @@ func sleep(ctx context.Context, seconds float64) (value.Value, error) {
 
 // nextval returns the next n numbers of a sequence, and remembers the last for currval.
 func (s *Session) nextval(ctx context.Context, oid int64, n int) ([]int64, error) {
-	q, err := s.sequence(oid)
-	if err == nil && s.onlyReads() {
+	q, err := s.sequenceByOID(oid)
+	if err == nil && s.isReadOnly() {
 		err = sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute nextval() in a read-only transaction")
 	}
 	if err == nil {
@@ -98,24 +98,24 @@ func (s *Session) nextval(ctx context.Context, oid int64, n int) ([]int64, error
 	}
 	list, err := s.nextNumbers(ctx, q, n)
 	if err == nil {
-		s.rememberNumber(oid, list[n-1])
+		s.setCurrval(oid, list[n-1])
 		s.lastSequence = oid
 	}
 	return list, err
 }
 
-func (s *Session) rememberNumber(oid, n int64) {
+func (s *Session) setCurrval(oid, n int64) {
 	if s.numbers == nil {
 		s.numbers = map[int64]int64{}
 	}
 	s.numbers[oid] = n
 }
 
-// forgetNumbers runs DISCARD SEQUENCES.
-func (s *Session) forgetNumbers() { s.numbers, s.lastSequence = nil, 0 }
+// discardSequences runs DISCARD SEQUENCES: it clears currval and lastval.
+func (s *Session) discardSequences() { s.numbers, s.lastSequence = nil, 0 }
 
-// sequence returns a sequence by its OID, which no other relation of the database ever has.
-func (s *Session) sequence(oid int64) (*catalog.Sequence, error) {
+// sequenceByOID returns a sequence by its OID, which no other relation of the database ever has.
+func (s *Session) sequenceByOID(oid int64) (*catalog.Sequence, error) {
 	list := []*catalog.Schema{s.db.schema.Load(), s.db.past.Load()}
 	if s.ownSchema != nil {
 		list = append([]*catalog.Schema{s.ownSchema.schema}, list...)
@@ -145,7 +145,7 @@ func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one c
 	if err != nil || a.super {
 		return err
 	}
-	if t, i := s.latestSchema().OwnerOf(q); t != nil && t.Columns[i].Identity != "" && one&catalog.MayUse != 0 && a.may(catalog.TableObject, t.Access)&catalog.MayInsert != 0 {
+	if t, i := s.latestSchema().OwnerOf(q); t != nil && t.Columns[i].Identity != "" && one&catalog.MayUse != 0 && a.privilegesOn(catalog.TableObject, t.Access)&catalog.MayInsert != 0 {
 		return nil
 	}
 	return a.requireAny(sequenceObject(q), one)
@@ -162,7 +162,7 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 		return long(n), nil
 	}
 	oid := args[0].Int()
-	q, err := s.sequence(oid)
+	q, err := s.sequenceByOID(oid)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -179,7 +179,7 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 		}
 		return long(n), nil
 	case function.Setval:
-		if s.onlyReads() {
+		if s.isReadOnly() {
 			return value.Value{}, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute setval() in a read-only transaction")
 		}
 		n, called := args[1].Int(), len(args) < 3 || args[2].Bool()
@@ -187,7 +187,7 @@ func (s *Session) sequenceFunction(ctx context.Context, name string, args []valu
 			return value.Value{}, err
 		}
 		if called {
-			s.rememberNumber(oid, n)
+			s.setCurrval(oid, n)
 		}
 		return long(n), nil
 	}
