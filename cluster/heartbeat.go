@@ -127,7 +127,7 @@ func (n *Node) sendHeartbeats() {
 	}
 }
 
-// loadInterval is the minimum time between two measurements of the node's loads.
+// loadInterval is the time between two measurements of the node's loads. A LoadWindow below 4 s shortens it.
 const loadInterval = time.Second
 
 // maxHeartbeatsInFlight bounds the heartbeats without a reply.

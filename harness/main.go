@@ -19,8 +19,8 @@ import (
 //	func TestMain(m *testing.M) { harness.Main(m) }
 //
 // It reads parameters and flags, declares the units of its results, bounds a
-// benchmark that hangs, and looks for leaked goroutines afterwards. Nothing is
-// ignored in that search unless an option says so.
+// benchmark that hangs, and looks for leaked goroutines afterwards. That search
+// ignores only the clock of regexp2 and the goroutines that an option names.
 //
 // go test prints standard output and standard error as one text, so a library that
 // logs while a benchmark runs can break its line. Give such a library a logger that

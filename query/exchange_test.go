@@ -43,7 +43,7 @@ func TestExchange(t *testing.T) {
 	said(t, s, "update t set c = repeat(c, 500)")
 	said(t, s, "set join_strategy = repartition")
 	text := said(t, s, "explain (analyze, dist, verify) select count(t.c) from t join u on t.b = u.b")
-	require.Contains(t, text, "gather 1: 0 of 4 buckets were asked: what is sent was joined here")
+	require.Contains(t, text, "gather 1: 0 of 4 buckets were asked: joined on the gateway node")
 
 	// For analyzed tables, EXPLAIN shows the cost of each method.
 	s = w.engines[1].Session()

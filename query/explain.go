@@ -140,7 +140,7 @@ func (st *statement) explainText(q *plannedQuery, x explainOptions, took time.Du
 					notes = append(notes, fmt.Sprintf("%d rows left out", in.Rows-c.Rows))
 				}
 				if c.Spilled > 0 {
-					notes = append(notes, fmt.Sprintf("%d bytes written for want of memory", c.Spilled))
+					notes = append(notes, fmt.Sprintf("%d bytes spilled to disk", c.Spilled))
 				}
 			}
 		}
@@ -190,7 +190,7 @@ func (st *statement) explainBuckets(q *plannedQuery) string {
 				}
 				switch {
 				case f.Parts == 0:
-					lines.WriteString(", rows were read from here")
+					lines.WriteString(", rows were read by the gateway node")
 				case f.Parts > 1:
 					fmt.Fprintf(&lines, ", in %d shards", f.Parts)
 				}
@@ -199,7 +199,7 @@ func (st *statement) explainBuckets(q *plannedQuery) string {
 			asked := len(buckets)
 			fmt.Fprintf(&b, "gather %d: %d of %d buckets were asked", n, asked, g.Group.Buckets)
 			if asked == 0 && len(g.Sent) > 0 {
-				b.WriteString(": what is sent was joined here")
+				b.WriteString(": joined on the gateway node")
 			} else if asked == 0 {
 				b.WriteString(": rows were read by their keys")
 			} else if asked < g.Group.Buckets {

@@ -177,7 +177,7 @@ func TestStatementMemory(t *testing.T) {
 		require.NoError(t, err)
 		for _, line := range r.Rows {
 			if text := line[0].String(); strings.Contains(text, "sort") || strings.Contains(text, "join") {
-				require.Contains(t, text, "bytes written for want of memory")
+				require.Contains(t, text, "bytes spilled to disk")
 			}
 		}
 		files, err := os.ReadDir(dir)

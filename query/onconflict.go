@@ -209,7 +209,7 @@ func (st *statement) resolveConflict(
 		return nil, nil, err
 	}
 	if !there {
-		return nil, nil, sqlstate.New(sqlstate.DataCorrupted, "row at %q of table %q is in an index, and not there", key, t.Name)
+		return nil, nil, sqlstate.New(sqlstate.DataCorrupted, "an index entry refers to the missing row %q of table %q", key, t.Name)
 	}
 	if old, err = decodeRow(ctx, d.tx, t, key, string(b)); err != nil {
 		return nil, nil, err

@@ -31,7 +31,9 @@ type progresses struct {
 }
 
 func (s *Session) newProgress(t *catalog.Table, command string) *progress {
-	return &progress{info: system.Progress{Backend: s.Client.Backend, Database: s.databaseName(), Table: t, Command: command}}
+	name := s.databaseName()
+	oid, _ := s.databaseOID(name).(uint32)
+	return &progress{info: system.Progress{Backend: s.Client.Backend, Database: name, DatabaseOID: oid, Table: t, Command: command}}
 }
 
 // showIndexProgress lists an index build in pg_stat_progress_create_index until end is called. Index 0 is the primary

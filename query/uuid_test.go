@@ -70,7 +70,7 @@ func TestUUIDsBeforeUpgrade(t *testing.T) {
 	play(t, s, []step{{"select i from t where name = '" + id + "'::uuid::text and i < 5", []string{"1"}}, {"select count(distinct gen_random_uuid()) from t", []string{"2"}}})
 	rows, err := rowsOf(t, s, "explain (analyze, dist) select count(*), $1::uuid from t", value.NewText(id))
 	require.NoError(t, err)
-	require.Contains(t, fmt.Sprint(rows), "rows were read from here", "the parameters go with each fragment")
+	require.Contains(t, fmt.Sprint(rows), "rows were read by the gateway node", "the parameters go with each fragment")
 	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
 	_, err = w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
 	require.NoError(t, err)

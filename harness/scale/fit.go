@@ -52,7 +52,7 @@ func (e *FewError) Error() string {
 	return fmt.Sprintf("scale: %d sizes: expected %d or more for the three parameters of the law and their error", e.Sizes, MinSizes)
 }
 
-// FitLaw fits the law to points by least squares. Several points of one size count as one, their median,
+// FitLaw fits the Universal Scalability Law by least squares. Several points of one size count as one, their median,
 // because errors that they share would otherwise seem smaller than they are. It returns a *FewError if there
 // are fewer than MinSizes sizes, and another error for sizes below 1 and throughputs that are not positive.
 //

@@ -51,7 +51,7 @@ func (f *Folder) createLocked(ctx context.Context, n Node, o *CreateOptions) (*M
 	if !o.Full {
 		last, err := f.Manifest("")
 		if err != nil && !errors.Is(err, ErrUnfinished) {
-			return nil, fmt.Errorf("%w; --full does without it", err)
+			return nil, fmt.Errorf("%w; use --full to ignore earlier backups", err)
 		}
 		if last != nil {
 			known = last.Ranges

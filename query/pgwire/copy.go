@@ -78,8 +78,8 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 // sendCopyRow sends a row as a CopyData message, and counts it in the COPY's progress.
 func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
 	b := c.out.startMessage()
+	at := len(b) // after earlier messages
 	if f := &r.Copy.CopyFormat; f.Binary {
-		at := len(b)
 		if b, err = appendRow(b, row, r.Columns, []int16{formatBinary}, textStyle{}); err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
 	} else {
 		b = appendLine(b, row, f, c.style)
 	}
-	r.Copy.Count(1, len(b)-5)
+	r.Copy.Count(1, len(b)-at-5)
 	c.out.finishMessage(b)
 	return c.out.err
 }

@@ -88,7 +88,7 @@ func TestLoadAppearsAtOnce(t *testing.T) {
 		exec(other, "insert into t values (-1, -1)")
 		require.Equal(t, 1, count(t, other, "select count(*) from t"))
 		require.Eventually(t, func() bool {
-			return count(t, other, "select count(*) from pg_stat_progress_copy where relid = 't'::regclass and tuples_processed = 4500 and bytes_processed > 30000 and type = 'PIPE'") == 1
+			return count(t, other, "select count(*) from pg_stat_progress_copy where datid = (select oid from pg_database where datname = current_database()) and relid = 't'::regclass and tuples_processed = 4500 and bytes_processed > 30000 and type = 'PIPE'") == 1
 		}, 10*time.Second, 10*time.Millisecond)
 		exec(busy, "insert into u values (2)")
 		require.NoError(t, p.end(), i)

@@ -280,7 +280,6 @@ func decodeFixedSize(data []byte, oid uint32, k value.Kind) (value.Value, error)
 	for _, b := range data[:min(len(data), 8)] {
 		n = n<<8 | int64(b)
 	}
-	var v value.Value
 	switch {
 	case oid == oidOID:
 		return value.NewInt(value.Int8, n), nil
@@ -302,14 +301,40 @@ func decodeFixedSize(data []byte, oid uint32, k value.Kind) (value.Value, error)
 		return value.NewInterval(value.Period{
 			Micros: n, Days: int32(binary.BigEndian.Uint32(data[8:])), Months: int32(binary.BigEndian.Uint32(data[12:])),
 		}), nil
+	case k == value.Time && (n < 0 || n > (24*time.Hour).Microseconds()):
+		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "time out of range")
+	case k == value.Time:
+		return value.NewTime(n), nil
 	case k == value.Date:
-		v = value.NewDate(int64(int32(n)) + epochDays)
-	case n > math.MaxInt64-epochMicros:
-		return v, sqlstate.New(sqlstate.DatetimeOutOfRange, "timestamp out of range")
-	case k == value.Timestamp:
-		v = value.NewTimestamp(n + epochMicros)
-	default:
-		v = value.NewTimestampTZ(n + epochMicros)
+		return decodeDate(int32(n))
 	}
+	return decodeTimestamp(n, k)
+}
+
+// decodeDate converts days since PostgreSQL's epoch. The highest and the lowest number mean infinity and -infinity.
+func decodeDate(days int32) (value.Value, error) {
+	switch days {
+	case math.MaxInt32:
+		return value.NewDate(value.InfiniteFuture), nil
+	case math.MinInt32:
+		return value.NewDate(value.InfinitePast), nil
+	}
+	v := value.NewDate(int64(days) + epochDays)
+	return v, value.Check(v)
+}
+
+// decodeTimestamp is decodeDate for microseconds, with or without a time zone.
+func decodeTimestamp(micros int64, k value.Kind) (value.Value, error) {
+	timestamp := value.NewTimestampTZ
+	if k == value.Timestamp {
+		timestamp = value.NewTimestamp
+	}
+	switch {
+	case micros == value.InfiniteFuture, micros == value.InfinitePast:
+		return timestamp(micros), nil
+	case micros >= math.MaxInt64-epochMicros:
+		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "timestamp out of range")
+	}
+	v := timestamp(micros + epochMicros)
 	return v, value.Check(v)
 }

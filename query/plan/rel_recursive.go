@@ -84,7 +84,8 @@ func workingTables(r Rel) map[ID]bool {
 	return found
 }
 
-// recursive estimates the rows of a recursive query as PostgreSQL does: ten steps.
+// recursive assumes recursionSteps steps, each with as many rows as First. It estimates Next only to record the
+// statistics of its columns.
 func (e *Estimator) recursive(r *Recursive) float64 {
 	first, _ := e.Rows(r.First), e.Rows(r.Next)
 	for _, id := range r.Columns {
@@ -93,12 +94,16 @@ func (e *Estimator) recursive(r *Recursive) float64 {
 	return recursionSteps * first
 }
 
-// workingTable estimates the rows of one step.
+// workingTable assumes workingTableRows distinct rows as the input of a step.
 func (e *Estimator) workingTable(r *WorkingTable) float64 {
 	for _, id := range r.Columns {
-		e.setStats(id, columnStats{distinct: recursionSteps})
+		e.setStats(id, columnStats{distinct: workingTableRows})
 	}
-	return recursionSteps
+	return workingTableRows
 }
 
-const recursionSteps = 10
+// Guesses: nothing is known about a recursion before it runs.
+const (
+	recursionSteps   = 10
+	workingTableRows = 10
+)

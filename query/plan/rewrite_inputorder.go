@@ -6,8 +6,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// dependsOnOrder reports whether the result depends on the order of the input rows. That includes sums of
-// floats.
+// dependsOnOrder reports whether the result depends on the order of the input rows. That includes all aggregates
+// with a float result, and none with an ORDER BY of its own.
 func (a *Aggregation) dependsOnOrder() bool {
 	return len(a.Order) == 0 && (a.collectsRows() || a.Type().Kind.Layout() == value.LayoutFloats)
 }
@@ -17,7 +17,7 @@ func (a *Aggregation) collectsRows() bool {
 	return a.Func.Gathers()
 }
 
-// withoutOrder removes the sort of an operator.
+// withoutOrder removes the sort of an operator. A sort below a Limit stays.
 func withoutOrder(r Rel) Rel {
 	_, r = orderOf(r)
 	return r
@@ -52,7 +52,7 @@ func orderOf(r Rel) ([]Key, Rel) {
 	return nil, r
 }
 
-// withExplicitOrder gives aggregates that depend on the order of a sorted input an ORDER BY of their own, so
+// withExplicitOrder gives aggregates that collect rows (not float sums) the sort keys of their input, so
 // that rewrites of the input need not keep its order.
 func (r *Aggregate) withExplicitOrder() *Aggregate {
 	if !slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return len(a.Order) == 0 && a.collectsRows() }) {

@@ -75,6 +75,9 @@ func (w *pgCatalog) eachKey(visit func(c *constraint)) {
 	})
 }
 
+// hasTriggers includes foreign keys, which PostgreSQL implements by triggers. psql shows them only if it is true.
+func (w *pgCatalog) hasTriggers(t *table) bool { return len(t.Triggers) > 0 || w.hasForeignKey(t) }
+
 // hasForeignKey reports whether a table has foreign keys, or others refer to it.
 func (w *pgCatalog) hasForeignKey(t *table) bool {
 	return len(t.ForeignKeys) > 0 || slices.ContainsFunc(w.constraints(), func(c *constraint) bool { return c.to == t })

@@ -9,6 +9,8 @@ import (
 type Progress struct {
 	Backend  uint32 // process ID of the session
 	Database string
+	// DatabaseOID is the OID of Database.
+	DatabaseOID uint32
 	// Table is the target of the statement. It is nil for COPY of a query.
 	Table *catalog.Table
 	Index uint16
@@ -28,7 +30,7 @@ func ProgressRows(f Fact, list []Progress) [][]value.Value {
 	of := Find(Catalog, relation)
 	return of.rows(func(add func(row)) {
 		for _, p := range list {
-			r := row{"pid": int(int32(p.Backend)), "datid": databaseOID, "datname": p.Database, "relid": 0, "command": p.Command}
+			r := row{"pid": int(int32(p.Backend)), "datid": p.DatabaseOID, "datname": p.Database, "relid": 0, "command": p.Command}
 			if p.Table != nil {
 				r["relid"] = tableOID(p.Table)
 			}

@@ -13,11 +13,11 @@ import (
 func TestProgressRows(t *testing.T) {
 	of := &catalog.Table{ID: 7, Name: "t"}
 	list := []Progress{
-		{Backend: 3, Database: "shop", Table: of, Command: "COPY FROM", Type: "PIPE", Rows: 10, Bytes: 200},
+		{Backend: 3, Database: "shop", DatabaseOID: 17000, Table: of, Command: "COPY FROM", Type: "PIPE", Rows: 10, Bytes: 200},
 		{Backend: 4, Database: "shop", Table: of, Index: 2, Command: "CREATE INDEX", Phase: "building", Rows: 30, Total: 50},
 	}
 	for f, want := range map[Fact]map[string]string{
-		CopyProgress: {"pid": "3", "datname": "shop", "command": "COPY FROM", "type": "PIPE", "bytes_processed": "200", "bytes_total": "0", "tuples_processed": "10"},
+		CopyProgress: {"pid": "3", "datid": "17000", "datname": "shop", "command": "COPY FROM", "type": "PIPE", "bytes_processed": "200", "bytes_total": "0", "tuples_processed": "10"},
 		IndexProgress: {
 			"pid": "4", "datname": "shop", "command": "CREATE INDEX", "phase": "building", "tuples_done": "30", "tuples_total": "50", "blocks_total": "0", "index_relid": value.NewInt(value.Int8, int64(tableOID(of)+3)).String(),
 		},

@@ -42,7 +42,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 		if x == nil {
 			r["relacl"] = encodeAccess(t.Access)
 			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, len(t.Columns), len(t.indexes) > 0, "d"
-			r["relchecks"], r["relhastriggers"] = len(t.Checks), w.hasForeignKey(t) || len(t.Triggers) > 0 // psql shows foreign keys only if there are triggers
+			r["relchecks"], r["relhastriggers"] = len(t.Checks), w.hasTriggers(t)
 			if t.View != nil {
 				r["relkind"], r["relhasrules"], r["relispopulated"] = "m", true, !t.View.Unfilled
 			}
@@ -288,7 +288,7 @@ func fillTables(w *pgCatalog, add func(row)) {
 		if t.View != nil {
 			continue
 		}
-		add(row{"schemaname": t.schema, "tablename": t.Name, "tableowner": encodeOwner(t.Access), "hasindexes": len(t.indexes) > 0, "hasrules": false, "hastriggers": false, "rowsecurity": false})
+		add(row{"schemaname": t.schema, "tablename": t.Name, "tableowner": encodeOwner(t.Access), "hasindexes": len(t.indexes) > 0, "hasrules": false, "hastriggers": w.hasTriggers(t), "rowsecurity": false})
 	}
 }
 

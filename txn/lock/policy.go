@@ -57,6 +57,7 @@ func (firstComeFirstServed) review(t *Table, o *owner) {
 // detect lets all requests wait, and breaks deadlocks. A node of the database uses this policy.
 type detect struct{ firstComeFirstServed }
 
+// schedule grants the requests without a conflict, then breaks the deadlocks that w closes.
 func (detect) schedule(t *Table, w *waiter) {
 	t.grantWaiters(w.queue)
 	t.breakCycles(w.owner)

@@ -6,6 +6,7 @@ create table cc_k (a int check (a > 0) check (a < 10), b bigint, c text check (l
 alter table cc_k add constraint late check (a > 4) not valid;
 select conname, contype, conkey, confkey, conrelid::regclass, confrelid::regclass, confupdtype, confdeltype, confmatchtype, condeferrable, condeferred, convalidated, connoinherit, confdelsetcols, conislocal from pg_constraint where conrelid in ('cc_c'::regclass, 'cc_p'::regclass) order by conname;
 select relname, relchecks, relhastriggers from pg_class where relname in ('cc_c', 'cc_p', 'cc_k') order by 1;
+select tablename, hastriggers from pg_tables where tablename in ('cc_c', 'cc_p', 'cc_k') order by 1;
 select c.conname, x.relname from pg_constraint c join pg_class x on x.oid = c.conindid where c.conrelid in ('cc_c'::regclass, 'cc_p'::regclass) order by 1;
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid in ('cc_c'::regclass, 'cc_p'::regclass) order by conname;
 select conname, conkey, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'cc_k'::regclass order by conname;

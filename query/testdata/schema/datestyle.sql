@@ -11,6 +11,10 @@ show datestyle;
 set datestyle = ymd;
 select '24/02/03'::date, '24 Feb 3'::date;
 select '02/03/2024'::date;
+-- A cached plan has the order of its session.
+select '01/02/03'::date, ('01/02/0' || i)::date from t where i = 3;
+set datestyle = dmy;
+select '01/02/03'::date, ('01/02/0' || i)::date from t where i = 3;
 reset datestyle;
 select '02/03/2024'::date;
 select '13/02/2024'::date;

@@ -15,7 +15,7 @@ type PartialColumnar interface {
 }
 
 // columnsInRange switches from rows to columns after the first batch, where zone maps can skip groups of rows.
-// The columns can have rows outside the key range; the filter above removes them, as the range comes
+// It discards the rows read so far. The columns can have rows outside the key range; the filter above removes them, as the range comes
 // from its condition. That only works for a single range in the bucket, and not in a backward scan.
 // Otherwise columnsInRange returns nil, and the scan continues with rows.
 func (s *scanIter) columnsInRange() cursor {
