@@ -47,7 +47,7 @@ func run(m *testing.M, ignore []goleak.Option) int {
 		return 2
 	}
 	if flag.NArg() > 0 {
-		rejectArguments(os.Stderr, flag.Args())
+		printUnexpectedArguments(os.Stderr, flag.Args())
 		return 2
 	}
 	currentParams.Store(p)
@@ -143,8 +143,8 @@ func printConfiguration(out io.Writer, p *params) error {
 	return nil
 }
 
-// rejectArguments prints an error for positional arguments.
-func rejectArguments(out io.Writer, args []string) {
+// printUnexpectedArguments prints an error for positional arguments.
+func printUnexpectedArguments(out io.Writer, args []string) {
 	fmt.Fprintf(out, "# harness: unexpected arguments: %s\n", strings.Join(args, " "))
 	fmt.Fprintln(out, "# A -phantom flag in front of the packages makes go test run one directory and hand")
 	fmt.Fprintln(out, "# it the packages as arguments. Set the environment (PHANTOM_NODES=5 go test ./...)")

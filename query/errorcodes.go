@@ -103,7 +103,7 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 	}
 	code, message := sqlstate.SerializationFailure, abortMessages[a.Reason]
 	switch {
-	case a.Reason == txn.NoRoom:
+	case a.Reason == txn.DiskFull:
 		return sqlstate.Wrap(sqlstate.DiskFull, a, "could not write rows: the disk of a node is nearly full").
 			With(a.Text, "Free disk space, or add nodes. The space of deleted rows and dropped tables is freed after some minutes.")
 	case a.Reason == txn.Deadlock:

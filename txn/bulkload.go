@@ -178,7 +178,7 @@ func (s *leaseholder) checkFreeSpace() error {
 	if enough {
 		return nil
 	}
-	return &Refusal{Reason: NoRoom, Text: fmt.Sprintf("Node %d has %d MB left.", s.p.node.Load().ID(), free>>20)}
+	return &Refusal{Reason: DiskFull, Text: fmt.Sprintf("Node %d has %d MB left.", s.p.node.Load().ID(), free>>20)}
 }
 
 // fill writes packed rows into the gaps that contain keys, and returns the commit timestamp.

@@ -58,12 +58,12 @@ const (
 	// Occupied: Fill found a row, an intent or a lock in the span to fill. Put can write there.
 	Occupied
 
-	// NoRoom: the disk of a shard's leader is nearly full, and the transaction writes many rows.
-	NoRoom
+	// DiskFull: the disk of a shard's leader is nearly full, and the transaction writes many rows.
+	DiskFull
 )
 
 func (r Reason) String() string {
-	if r < Conflict || r > NoRoom {
+	if r < Conflict || r > DiskFull {
 		return fmt.Sprintf("reason %d", byte(r))
 	}
 	return [...]string{
@@ -125,7 +125,7 @@ func (e *Refusal) details() string {
 // Retry reports whether the transaction may succeed if it is run again from its beginning.
 func (e *AbortedError) Retry() bool {
 	switch e.Reason {
-	case OutOfRange, NoCounter, RolledBack, TooLarge, Occupied, NoRoom:
+	case OutOfRange, NoCounter, RolledBack, TooLarge, Occupied, DiskFull:
 		return false
 	}
 	return true

@@ -70,7 +70,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			s.nextFunc, s.visit, s.skip = s.next, s.addRow, s.skipGroup
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
-		s.r, s.access, s.onlySpan, s.rows, s.mirrorRows, s.size, s.known, s.descent, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
+		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
 		if s.counts = nil; r.counts != nil {
 			s.counts = &r.counts[at]
 		}
@@ -100,13 +100,13 @@ type scanIter struct {
 	cutoff        keyCutoff
 	order         keyOrder
 	greatestFirst bool // a top-N sort above wants the greatest values of a column first; later rows often have them
-	// descent is the backward scan of the current span, nil for a forward one.
-	descent    *backwardSpans
-	rows       Rows
-	mirrorRows cursor // columns of the current bucket, nil when reading rows
-	size       int
-	out        batch.Batch
-	counts     *Counts // nil without a report
+	// backward is the backward scan of the current span, nil for a forward one.
+	backward     *backwardSpans
+	rows         Rows
+	columnCursor cursor // columns of the current bucket, nil when reading rows
+	size         int
+	out          batch.Batch
+	counts       *Counts // nil without a report
 
 	// The rows read: each key and its row in bytes, and where they end.
 	bytes []byte
@@ -133,15 +133,15 @@ func (s *scanIter) next() (*batch.Batch, error) {
 			s.onlySpan = s.spans[0]
 		}
 	}
-	if s.mirrorRows != nil {
-		b, err := s.mirrorRows()
+	if s.columnCursor != nil {
+		b, err := s.columnCursor()
 		if b != nil || err != nil {
 			if s.counts != nil {
 				s.counts.Columns++
 			}
 			return b, err
 		}
-		s.mirrorRows = nil
+		s.columnCursor = nil
 	}
 	s.bytes, s.ends = s.bytes[:0], s.ends[:0]
 	if n := s.out.Rows; s.rows != nil && n > 0 && s.cutoff.filter > 0 && s.cutoff.endsAt(s.r, s.out.Columns[s.cutoff.column].Ints[n-1]) {
@@ -155,13 +155,13 @@ func (s *scanIter) next() (*batch.Batch, error) {
 		return nil, err
 	}
 	if len(s.ends) == 0 {
-		if s.mirrorRows != nil {
+		if s.columnCursor != nil {
 			return s.next()
 		}
 		return nil, nil
 	}
 	if s.size == firstBatchRows && s.rows != nil && !firstRows {
-		if s.mirrorRows = s.columnsInRange(); s.mirrorRows != nil {
+		if s.columnCursor = s.switchToCachedColumns(); s.columnCursor != nil {
 			return s.next()
 		}
 	}
@@ -173,13 +173,13 @@ func (s *scanIter) next() (*batch.Batch, error) {
 }
 
 // readRows reads the key-value pairs of one batch into s.bytes. It stops before a span that is available as columns, and sets
-// s.mirrorRows for it.
+// s.columnCursor for it.
 func (s *scanIter) readRows() error {
 	for len(s.ends) < 2*s.size && len(s.bytes) < batchBytes {
-		if s.rows == nil && s.descent != nil {
+		if s.rows == nil && s.backward != nil {
 			at, more := s.nextRange()
 			if !more {
-				s.descent = nil
+				s.backward = nil
 				continue
 			}
 			s.rows = s.r.input.Source.Open(s.r.ctx, at.start, at.end)
@@ -189,11 +189,11 @@ func (s *scanIter) readRows() error {
 				break
 			}
 			at := s.spans[0]
-			s.mirrorRows = s.columnsOf(at)
-			if s.spans = s.spans[1:]; s.mirrorRows != nil {
+			s.columnCursor = s.columnsOf(at)
+			if s.spans = s.spans[1:]; s.columnCursor != nil {
 				break
 			}
-			if s.descent = s.scanBackward(at); s.descent != nil {
+			if s.backward = s.scanBackward(at); s.backward != nil {
 				continue
 			}
 			s.rows = s.r.input.Source.Open(s.r.ctx, at.start, at.end)
@@ -203,8 +203,8 @@ func (s *scanIter) readRows() error {
 		if err != nil {
 			return err
 		}
-		if s.descent != nil && len(s.ends) > had {
-			s.descent.found = true
+		if s.backward != nil && len(s.ends) > had {
+			s.backward.found = true
 		}
 		if !more {
 			s.rows = nil

@@ -130,7 +130,7 @@ func (d *backwardSpans) key(v int64) string {
 
 // nextRange returns the next lower key range of a backward scan. It returns false if no row below can match.
 func (s *scanIter) nextRange() (at span, more bool) {
-	d := s.descent
+	d := s.backward
 	if d.done || s.cutoff.endsBackwardAt(s.r, d.high) {
 		return at, false
 	}

@@ -14,13 +14,13 @@ type PartialColumnar interface {
 	CachedColumns(t *catalog.Table, bucket int, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error)
 }
 
-// columnsInRange switches from rows to columns after the first batch, where zone maps can skip groups of rows.
+// switchToCachedColumns switches from rows to columns after the first batch, where zone maps can skip groups of rows.
 // It discards the rows read so far. The columns can have rows outside the key range; the filter above removes them, as the range comes
 // from its condition. That only works for a single range in the bucket, and not in a backward scan.
-// Otherwise columnsInRange returns nil, and the scan continues with rows.
-func (s *scanIter) columnsInRange() cursor {
+// Otherwise switchToCachedColumns returns nil, and the scan continues with rows.
+func (s *scanIter) switchToCachedColumns() cursor {
 	c, ok := s.r.input.Source.(PartialColumnar)
-	if !ok || s.table.Index != 0 || s.descent != nil || s.onlySpan.end == "" {
+	if !ok || s.table.Index != 0 || s.backward != nil || s.onlySpan.end == "" {
 		return nil
 	}
 	next := c.CachedColumns(s.table, s.onlySpan.bucket, s.onlySpan.start, s.onlySpan.end, s.columns, s.skip)

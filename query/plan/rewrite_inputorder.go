@@ -19,24 +19,24 @@ func (a *Aggregation) collectsRows() bool {
 
 // withoutOrder removes the sort of an operator. A sort below a Limit stays.
 func withoutOrder(r Rel) Rel {
-	_, r = orderOf(r)
+	_, r = splitSort(r)
 	return r
 }
 
-// orderOf returns the sort keys of an operator, nil if it has none, and the operator without the sort. That
+// splitSort returns the sort keys of an operator, nil if it has none, and the operator without the sort. That
 // operator also returns the columns of the keys.
-func orderOf(r Rel) ([]Key, Rel) {
+func splitSort(r Rel) ([]Key, Rel) {
 	switch r := r.(type) {
 	case *Sort:
 		return r.Keys, r.Input
 	case *Filter:
-		keys, in := orderOf(r.Input)
+		keys, in := splitSort(r.Input)
 		return keys, &Filter{in, r.Cond}
 	case *Limit: // the order determines which rows the limit returns
-		keys, _ := orderOf(r.Input)
+		keys, _ := splitSort(r.Input)
 		return keys, r
 	case *Project:
-		keys, in := orderOf(r.Input)
+		keys, in := splitSort(r.Input)
 		c := &Project{Input: in, Columns: slices.Clip(r.Columns)}
 		there := outputs(c)
 		for _, k := range keys {
@@ -58,7 +58,7 @@ func (r *Aggregate) withExplicitOrder() *Aggregate {
 	if !slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return len(a.Order) == 0 && a.collectsRows() }) {
 		return r
 	}
-	keys, in := orderOf(r.Input)
+	keys, in := splitSort(r.Input)
 	if keys == nil {
 		return r
 	}

@@ -9,16 +9,16 @@ type conflictPolicy interface {
 	ordersByAge() bool
 	// allowsWaiting reports whether a blocked request may stay in its queue.
 	allowsWaiting() bool
-	// resolve handles the conflicts of a blocked request. If the request must not wait, it returns an error and
+	// resolveConflicts handles the conflicts of a blocked request. If the request must not wait, it returns an error and
 	// changes nothing.
-	resolve(t *Table, w *waiter) error
+	resolveConflicts(t *Table, w *waiter) error
 	// schedule grants the requests of a queue that w has just entered.
 	schedule(t *Table, w *waiter)
 	// waiting is called when a request begins to wait.
 	waiting(t *Table, w *waiter)
-	// review handles the requests that wait for an owner whose locks or requests have changed. See updateWaits and
+	// recheckWaiters handles the requests that wait for an owner whose locks or requests have changed. See updateWaits and
 	// removeHold.
-	review(t *Table, o *owner)
+	recheckWaiters(t *Table, o *owner)
 }
 
 var conflictPolicies = [...]conflictPolicy{WoundWait: woundWait{}, WaitDie: waitDie{}, NoWait: noWait{}, Detect: detect{}}
@@ -26,14 +26,14 @@ var conflictPolicies = [...]conflictPolicy{WoundWait: woundWait{}, WaitDie: wait
 // firstComeFirstServed is the behaviour that the policies override.
 type firstComeFirstServed struct{}
 
-func (firstComeFirstServed) ordersByAge() bool             { return false }
-func (firstComeFirstServed) allowsWaiting() bool           { return true }
-func (firstComeFirstServed) resolve(*Table, *waiter) error { return nil }
-func (firstComeFirstServed) schedule(t *Table, w *waiter)  { t.grantWaiters(w.queue) }
-func (firstComeFirstServed) waiting(*Table, *waiter)       {}
+func (firstComeFirstServed) ordersByAge() bool                      { return false }
+func (firstComeFirstServed) allowsWaiting() bool                    { return true }
+func (firstComeFirstServed) resolveConflicts(*Table, *waiter) error { return nil }
+func (firstComeFirstServed) schedule(t *Table, w *waiter)           { t.grantWaiters(w.queue) }
+func (firstComeFirstServed) waiting(*Table, *waiter)                {}
 
-// review resolves the conflicts of the requests for the owner's keys again.
-func (firstComeFirstServed) review(t *Table, o *owner) {
+// recheckWaiters resolves the conflicts of the requests for the owner's keys again.
+func (firstComeFirstServed) recheckWaiters(t *Table, o *owner) {
 	var keys []string
 	for _, h := range o.holds {
 		keys = append(keys, h.queue.key)
@@ -47,7 +47,7 @@ func (firstComeFirstServed) review(t *Table, o *owner) {
 			if !w.queued {
 				continue
 			}
-			if err := t.policy.resolve(t, w); err != nil {
+			if err := t.policy.resolveConflicts(t, w); err != nil {
 				t.failWait(w, err)
 			}
 		}
@@ -71,8 +71,8 @@ func (detect) waiting(t *Table, w *waiter) {
 	}
 }
 
-// review breaks the deadlocks that an owner's changed requests have closed.
-func (detect) review(t *Table, o *owner) { t.breakCycles(o) }
+// recheckWaiters breaks the deadlocks that an owner's changed requests have closed.
+func (detect) recheckWaiters(t *Table, o *owner) { t.breakCycles(o) }
 
 type noWait struct{ firstComeFirstServed }
 
@@ -82,8 +82,8 @@ type woundWait struct{ firstComeFirstServed }
 
 func (woundWait) ordersByAge() bool { return true }
 
-// resolve wounds younger holders. Requests ahead in the queue are older: see "Queues" in the package comment.
-func (woundWait) resolve(t *Table, w *waiter) error {
+// resolveConflicts wounds younger holders. Requests ahead in the queue are older: see "Queues" in the package comment.
+func (woundWait) resolveConflicts(t *Table, w *waiter) error {
 	var victims []id.Key
 	for _, h := range w.conflictingHolds() {
 		if h.owner.prepared == 0 && w.owner.id.Compare(h.owner.id) < 0 {
@@ -98,8 +98,8 @@ func (woundWait) resolve(t *Table, w *waiter) error {
 
 type waitDie struct{ firstComeFirstServed }
 
-// resolve returns a *DieError if the request would wait for an older owner.
-func (waitDie) resolve(t *Table, w *waiter) error {
+// resolveConflicts returns a *DieError if the request would wait for an older owner.
+func (waitDie) resolveConflicts(t *Table, w *waiter) error {
 	if by, dies := w.olderConflict(); dies {
 		t.stats.Dies++
 		return &DieError{Owner: w.owner.id, By: by, Key: w.queue.key}

@@ -45,7 +45,7 @@ func (t *Table) enqueue(o *owner, q *queue, mode Mode, upgrade bool) (*waiter, e
 			t.dequeue(w)
 			return nil, t.overloaded(o, q)
 		}
-		if err := t.policy.resolve(t, w); err != nil {
+		if err := t.policy.resolveConflicts(t, w); err != nil {
 			t.dequeue(w)
 			t.forgetUnusedOwner(o)
 			t.forgetUnusedQueue(q)

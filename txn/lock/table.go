@@ -288,7 +288,7 @@ func (t *Table) unlock() {
 		o := t.owners[t.toReview[len(t.toReview)-1]]
 		t.toReview = t.toReview[:len(t.toReview)-1]
 		if o != nil {
-			t.policy.review(t, o)
+			t.policy.recheckWaiters(t, o)
 		}
 	}
 	after := t.afterUnlock

@@ -6,9 +6,9 @@ import "github.com/cockroachdb/pebble/v2/vfs"
 // 20 times as much it is a twentieth.
 const minFreeBytes = 1 << 30
 
-// HasRoom reports whether there is enough free disk space for bulk writes, and how much is free. A file system that does not report
+// HasFreeSpace reports whether there is enough free disk space for bulk writes, and how much is free. A file system that does not report
 // its usage counts as having enough.
-func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
+func HasFreeSpace(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
 	u, err := fs.GetDiskUsage(dir)
 	if err != nil {
 		return 0, true
@@ -18,5 +18,5 @@ func HasRoom(fs vfs.FS, dir string) (freeBytes uint64, enough bool) {
 
 // HasFreeSpace reports whether the disk of the store has enough free space for bulk writes, and how much is free.
 func (s *Store) HasFreeSpace() (freeBytes uint64, enough bool) {
-	return HasRoom(s.e.opts.FS, s.e.opts.Dir)
+	return HasFreeSpace(s.e.opts.FS, s.e.opts.Dir)
 }

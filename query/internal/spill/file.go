@@ -45,7 +45,7 @@ func (f *File) Write(b []byte) (Block, error) {
 	}
 	at := Block{int64(len(b)), f.size, xxhash.Sum64(b)}
 	if f.size/checkBytes != (f.size+at.Bytes)/checkBytes {
-		if free, enough := mvcc.HasRoom(f.FS, f.Dir); !enough {
+		if free, enough := mvcc.HasFreeSpace(f.FS, f.Dir); !enough {
 			return Block{}, withMemoryDetail(sqlstate.New(sqlstate.DiskFull, "could not write to a temporary file: the disk has %d MB left", free>>20))
 		}
 	}
