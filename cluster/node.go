@@ -132,7 +132,7 @@ func (n *Node) Joined(ctx context.Context) error {
 func (n *Node) Done() <-chan struct{} { return n.ctx.Done() }
 
 // Err returns why the node stopped, or has to be stopped: it was removed, a copy of its directory
-// runs, or its disk fails. It returns nil while the node works.
+// runs, or its disk fails. It returns nil while the node works; Close itself sets no error.
 func (n *Node) Err() error {
 	if err := n.fatal.Load(); err != nil {
 		return *err

@@ -4,7 +4,7 @@ package harness
 
 import "os"
 
-// fileSystem returns the name of the file system of dir, "unknown" if the call fails.
+// fileSystem returns "unknown": only Linux and macOS report the file system.
 func fileSystem(string) string { return "unknown" }
 
 // flush makes the data of f durable.

@@ -108,7 +108,7 @@ func (s *leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc
 	return r.Close()
 }
 
-// validateGuards is validateReads for guards.
+// validateGuards returns a Refusal if a guarded span has changed between its own since timestamp and at.
 func (s *leaseholder) validateGuards(txn id.Key, guards []guardedSpans, at hlc.Timestamp) error {
 	for _, g := range guards {
 		if err := s.validateReads(txn, g.spans, g.since, at); err != nil {

@@ -4,6 +4,5 @@ package measure
 
 import "time"
 
-// CPU returns the processor time of this process: all threads, in user mode and in the kernel. ok is false if
-// the platform does not provide it.
+// CPU returns false: this platform does not provide the processor time of a process.
 func CPU() (user, system time.Duration, ok bool) { return 0, 0, false }

@@ -2,5 +2,5 @@
 
 package measure
 
-// platformSources returns the sources of this platform, other than processor time.
+// platformSources returns nil: this platform has no counters of its own.
 func platformSources() []source { return nil }

@@ -104,7 +104,8 @@ func (m *Model) WriteHTML(w io.Writer) error {
 // maxOverlay is the maximum number of curves in one chart, which is the number of distinguishable colours.
 const maxOverlay = 6
 
-// limitCases returns the subsystems with at most limit cases, and the number of these.
+// limitCases keeps the first limit cases across all subsystems, drops empty benchmarks and subsystems, and returns the
+// number kept.
 func limitCases(all []Subsystem, limit int) (list []Subsystem, n int) {
 	for _, f := range all {
 		kept := Subsystem{Name: f.Name, Title: f.Title}

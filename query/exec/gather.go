@@ -320,10 +320,10 @@ func (o *gatherOp) readAnswers(answered *spiller, parts []cursor, answers [][]by
 		size += len(b)
 	}
 	if size <= smallAnswersBytes {
-		all, err := mergeAnswers(answers, o.Order, by, &o.layout)
+		all, err := mergeEncodedRuns(answers, o.Order, by, &o.layout)
 		return append(parts, all), err
 	}
-	if all, err := sortAnswers(answered, answers, o.Order, by, &o.layout); all != nil || err != nil {
+	if all, err := radixSortEncodedRuns(answered, answers, o.Order, by, &o.layout); all != nil || err != nil {
 		return append(parts, all), err
 	}
 	for i := range answers {

@@ -37,8 +37,8 @@ func mergeSorted(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
 	return m.next
 }
 
-// mergeAnswers merges the rows of sorted answers. It decodes all of them at once.
-func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
+// mergeEncodedRuns merges the rows of sorted answers. It decodes all of them at once.
+func mergeEncodedRuns(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	all, ends := &batch.Batch{Columns: newVectors(l)}, make([]int, len(answers))
 	from := receiver{layout: l, out: batch.Batch{Columns: newVectors(l)}}
 	for i := range answers {
@@ -67,9 +67,9 @@ func mergeAnswers(answers [][]byte, keys []plan.Key, by []int, l *layout) (curso
 	return m.next, nil
 }
 
-// sortAnswers sorts the rows of sorted answers again: for many rows, a radix sort is faster than a merge. It returns
+// radixSortEncodedRuns sorts the rows of sorted answers again: for many rows, a radix sort is faster than a merge. It returns
 // nil if the keys do not suit a radix sort, or the rows do not fit in memory.
-func sortAnswers(answered *spiller, answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
+func radixSortEncodedRuns(answered *spiller, answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	for _, at := range by {
 		if !integral(l.kinds[at]) {
 			return nil, nil

@@ -344,7 +344,7 @@ func toNumber(a args) (value.Value, error) {
 	return value.Parse(text, value.Type{Kind: value.Numeric})
 }
 
-// TimestampOfText is the timestamp without time zone that to_timestamp reads. Its blank keeps it from being called by name.
+// TimestampOfText names the internal function behind to_timestamp(text, text). The spaces keep SQL from calling it by name.
 const TimestampOfText = "timestamp of text"
 
 var fromCharFunctions = []Scalar{

@@ -2,8 +2,8 @@ package plan
 
 import "slices"
 
-// maxGrown bounds the size of conditions that grow when they are pushed through projections.
-const maxGrown = 200
+// maxPushedExprNodes bounds the size of conditions that grow when they are pushed through projections.
+const maxPushedExprNodes = 200
 
 // PushDown pushes conditions down: into join conditions, to one side of a join, and below projections and
 // aggregates. It turns outer joins into inner ones if conditions above reject their null rows. The result of the
@@ -88,7 +88,7 @@ func (r *Join) push(conds []*Expr, full columnSet) Rel {
 		}
 		on, conds = append(on, conds...), nil
 		on = append(on, impliedConditions(on, equalitiesBelow(c.Right, equalitiesBelow(c.Left, nil)))...)
-		on = append(on, impliedBySide(on, ofLeft, ofRight)...)
+		on = append(on, impliedByDisjunction(on, ofLeft, ofRight)...)
 	} else {
 		left, conds = splitConditions(conds, notRight)
 	}
@@ -241,9 +241,9 @@ func isCheapConstant(e *Expr) bool {
 	return e.Op == Constant || e.Op == Param || e.Op == Now || (e.Op == Assign || e.Op == Cast) && isCheapConstant(e.Args[0])
 }
 
-// impliedBySide returns conditions on a single side that follow from an OR: (a and b) or (c and d) implies a or
+// impliedByDisjunction returns conditions on a single side that follow from an OR: (a and b) or (c and d) implies a or
 // c, where a and c refer to one side. The OR itself must still be tested.
-func impliedBySide(on []*Expr, sides ...columnSet) (list []*Expr) {
+func impliedByDisjunction(on []*Expr, sides ...columnSet) (list []*Expr) {
 	for _, e := range on {
 		if e.Op != Or || len(e.Args) > maxSame {
 			continue
@@ -301,7 +301,7 @@ func (r *Project) splitPushable(conds []*Expr) (below, above []*Expr) {
 			continue
 		}
 		// A condition that refers to a column twice can double in size at each projection.
-		if n := substitute(c, by); exprSize(n, maxNodes) <= max(exprSize(c, maxNodes), maxGrown) {
+		if n := substitute(c, by); exprSize(n, maxNodes) <= max(exprSize(c, maxNodes), maxPushedExprNodes) {
 			below = append(below, n)
 		} else {
 			above = append(above, c)

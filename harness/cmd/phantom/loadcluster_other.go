@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool"
 )
 
+// startLoadClusterWith fails: a local cluster needs the signals of Unix.
 func startLoadClusterWith(int, bool, ...string) (loadtool.Cluster, error) {
 	return nil, errors.New("--nodes needs the signals of Linux or macOS")
 }

@@ -4,5 +4,5 @@ package main
 
 import "math"
 
-// openFileLimit returns the limit of open files, as far as it is known.
+// openFileLimit returns the highest number: this platform has no such limit to ask for.
 func openFileLimit() uint64 { return math.MaxUint64 }

@@ -37,7 +37,7 @@ var errStop = errors.New("jsonpath: enough")
 // Values calls visit for each value that the path finds, until that returns false. vars is an object with the variables.
 func (p *Path) Values(d, vars jsonb.Doc, visit func(jsonb.Doc) bool) error {
 	r := &run{Path: p, root: d, vars: vars, lenient: !p.strict}
-	err := r.evalExpr(p.root, d, !p.strict, func(d jsonb.Doc) error {
+	err := r.evalExpr(p.root, d, func(d jsonb.Doc) error {
 		if !visit(d) {
 			return errStop
 		}
@@ -72,7 +72,7 @@ func truthOf(b bool) truth {
 }
 
 // evalExpr evaluates an expression, and calls found for each value. at is the item that @ means.
-func (r *run) evalExpr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
+func (r *run) evalExpr(e *expr, at jsonb.Doc, found emit) error {
 	next := func(d jsonb.Doc) error { return r.evalSteps(e.steps, d, found) }
 	switch {
 	case e.isPredicate():
@@ -87,7 +87,7 @@ func (r *run) evalExpr(e *expr, at jsonb.Doc, unwrap bool, found emit) error {
 		}
 		return next(d)
 	case e.op == "()":
-		return r.evalExpr(e.left, at, unwrap, next)
+		return r.evalExpr(e.left, at, next)
 	case e.op == "literal":
 		return next(e.value)
 	case e.op == "$":
@@ -119,7 +119,7 @@ func decimalToDoc(d value.Decimal) jsonb.Doc {
 
 // items returns the values of an expression. With unwrap, in lax mode, it replaces arrays by their elements.
 func (r *run) items(e *expr, at jsonb.Doc, unwrap bool) (list []jsonb.Doc, err error) {
-	err = r.evalExpr(e, at, !r.strict, func(d jsonb.Doc) error {
+	err = r.evalExpr(e, at, func(d jsonb.Doc) error {
 		if unwrap && !r.strict && d.Type() == jsonb.Array {
 			for i := range d.Len() {
 				list = append(list, d.Value(i))
