@@ -24,7 +24,7 @@ const (
 // certainly had no effect.
 type UnavailableError struct {
 	Shard meta.ShardID
-	// Nodes have the shard's voters. Missing are those of them that are silent.
+	// Nodes are the nodes of all the shard's voters. Missing are the silent ones.
 	Nodes, Missing []MissingNode
 }
 

@@ -25,7 +25,7 @@ type Summary struct {
 	Low, High float64
 }
 
-// Summarize returns the summary of at least one value.
+// Summarize returns the summary of at least one value. It sorts values in place.
 func Summarize(values []float64) Summary {
 	if len(values) == 0 {
 		panic("results: summary of no values")
@@ -46,8 +46,8 @@ func (s Summary) Bounded() bool { return !math.IsInf(s.Low, 0) && !math.IsInf(s.
 // median is.
 func (s Summary) Covers(v float64) bool { return s.Bounded() && s.Low <= v && v <= s.High }
 
-// Over returns the quotient of two summaries. Its interval covers the worst cases, and so has at least
-// the confidence of each.
+// Over returns the quotient s/b. Its interval, from s.Low/b.High to s.High/b.Low, covers the true quotient whenever both
+// intervals cover their medians. It is [0, +Inf) unless both are bounded and b.Low is positive.
 func (s Summary) Over(b Summary) Summary {
 	r := Summary{N: min(s.N, b.N), Median: s.Median / b.Median, Low: 0, High: math.Inf(1)}
 	if s.Bounded() && b.Bounded() && b.Low > 0 {

@@ -9,8 +9,8 @@ import (
 )
 
 // Describe returns the table to which a key belongs, the name of its primary key or index, and the columns with
-// their values, as in (id)=(5), if the key has them. The table is nil if the schema does not have it, or if the
-// key is not that of a row.
+// their values, as in (id)=(5), if the key has them. The table is nil if the key belongs to no row and no index
+// of this schema.
 func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	if s == nil || len(key) < prefixBytes || key[:len(Prefix)] != Prefix {
 		return nil, "", ""
@@ -37,8 +37,8 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	return t, index, columns
 }
 
-// DescribeDuplicate returns the constraint that is violated if two rows of the table have the same key-value pair, and its
-// columns as Describe does.
+// DescribeDuplicate returns the constraint that a second write of key violates, and its columns as Describe does. data is
+// the value at key.
 func (t *Table) DescribeDuplicate(key, data string) (constraint, columns string) {
 	t = t.Computed()
 	if x := t.IndexByID(indexOfKey(key)); x != nil {

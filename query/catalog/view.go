@@ -13,7 +13,8 @@ const FormatViews = 2
 type View struct {
 	// Query is SQL in which all relations have their namespaces, so that it means the same under each search path.
 	Query string
-	// Materialized says that the table has the rows which the query had at the last REFRESH. Until the first one it is Unfilled.
+	// Materialized says that the table stores the query's rows as of its creation or last REFRESH. It is Unfilled after
+	// WITH NO DATA.
 	Materialized bool `json:",omitempty"`
 	Unfilled     bool `json:",omitempty"`
 }
@@ -35,7 +36,8 @@ func (t *Table) Kind() string {
 	return "table"
 }
 
-// CreateView creates a view. It returns the view with its IDs, and the new schema.
+// CreateView creates a view. It returns the view with its IDs, and the new schema. The caller must check that the cluster
+// supports FormatViews.
 func (s *Schema) CreateView(tx *txn.Tx, t *Table) (created *Table, next *Schema, err error) {
 	c := *t
 	next = s.nextVersion()

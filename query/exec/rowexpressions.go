@@ -10,7 +10,7 @@ import (
 
 // RowExpressions are compiled expressions on the columns of one row, such as those of indexes. They are safe for
 // concurrent use.
-type RowExpressions struct{ of *Conditions }
+type RowExpressions struct{ compiled *Conditions }
 
 // CompileRowExpressions compiles expressions on rows, whose columns have the given IDs and types.
 func CompileRowExpressions(list []*plan.Expr, columns []plan.ID, types []value.Type) (*RowExpressions, error) {
@@ -21,24 +21,24 @@ func CompileRowExpressions(list []*plan.Expr, columns []plan.ID, types []value.T
 	return &RowExpressions{c}, nil
 }
 
-// Eval appends the value of each expression to the values of each row, in place: to[i] gets those of rows[i]. An error
-// can be that of any row.
+// Eval evaluates the expressions on each rows[i], and appends their values to to[i]. If several rows fail, it returns
+// the error of any one of them.
 func (x *RowExpressions) Eval(ctx context.Context, in *Input, rows, to [][]value.Value) error {
 	for start := 0; start < len(rows); start += batch.Size {
 		end := min(start+batch.Size, len(rows))
-		if err := x.eval(ctx, in, rows[start:end], to[start:end]); err != nil {
+		if err := x.evalBatch(ctx, in, rows[start:end], to[start:end]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// eval evaluates the expressions for each row, and appends their values to the rows of to.
-func (x *RowExpressions) eval(ctx context.Context, in *Input, rows, to [][]value.Value) error {
-	b := x.of.batchOf(rows)
-	r := x.of.program.begin(ctx, in, nil)
-	defer x.of.program.recycle(r)
-	for _, e := range x.of.list {
+// evalBatch is Eval for at most batch.Size rows.
+func (x *RowExpressions) evalBatch(ctx context.Context, in *Input, rows, to [][]value.Value) error {
+	b := x.compiled.batchOf(rows)
+	r := x.compiled.program.begin(ctx, in, nil)
+	defer x.compiled.program.recycle(r)
+	for _, e := range x.compiled.list {
 		selected := batch.All(len(rows))
 		if e.fixed {
 			selected = batch.All(1)

@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// columnType returns the type of an operator's column.
+// columnType returns the type of an operator's column, or the zero Type if it finds none.
 func columnType(r Rel, id ID) value.Type {
 	switch r := r.(type) {
 	case *Scan:

@@ -89,7 +89,8 @@ func (s *Store) ingestVersions(h *Header, b *Block) error {
 	return nil
 }
 
-// noteIngested starts the background work that ingested rows need.
+// noteIngested wakes the goroutine that merges small SSTables, and starts a memtable flush after each MemTableBytes of
+// ingested rows.
 func (e *Engine) noteIngested(bytes int) {
 	select {
 	case e.ingested <- struct{}{}:

@@ -48,7 +48,8 @@ func main() {
 
 func systemNames() string { return strings.Join(slices.Sorted(maps.Keys(systems)), ", ") }
 
-// run serves the clients of one server until in or ctx ends.
+// run serves a server's clients over the PostgreSQL protocol until in or ctx ends. It connects to server if that is a URL,
+// and starts the system of that name otherwise.
 func run(ctx context.Context, server string, in io.Reader, out io.Writer) (err error) {
 	name, _, isRunning := strings.Cut(server, "://")
 	sys, ok := systems[name]

@@ -36,7 +36,7 @@ func mergePoints(list []Point) Point {
 	return all
 }
 
-// fold merges columns of numbers element by element, and ignores unknown ones.
+// fold merges columns of numbers element by element, and skips NaN, which means unknown.
 func fold(columns []artifact.Floats, merge func(a, b float64) float64) artifact.Floats {
 	all := append(artifact.Floats(nil), columns[0]...)
 	for _, column := range columns[1:] {

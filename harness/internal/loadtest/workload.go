@@ -32,7 +32,7 @@ type Workload struct {
 	Retries func() int64
 	// Ended is called with each operation, from many goroutines: its due time, its end time and its error. Default: nothing.
 	Ended func(due, end time.Duration, err error)
-	// Watch is called with each slice of the run when it is over. Default: nothing.
+	// Watch is called at the end of each slice, with that slice. Default: nothing.
 	Watch func(Slice)
 }
 
@@ -55,7 +55,7 @@ func (w *Workload) Run(ctx context.Context, s load.Schedule, length time.Duratio
 type run struct {
 	*Workload
 	clock       measure.Clock
-	waitsFor    string // what operations wait for; "" in a closed loop
+	waitsFor    string // what queued operations wait for, in overload messages; "" marks a closed loop
 	queue       *queue
 	clients     sync.WaitGroup
 	waiting     atomic.Int64                            // operations that wait for a client
@@ -70,6 +70,7 @@ type run struct {
 	slicer sync.WaitGroup
 }
 
+// newRun returns a run whose clock has started. It has no phase and no goroutine until beginPhase.
 func (w *Workload) newRun(waitsFor string) *run {
 	r := &run{Workload: w, waitsFor: waitsFor, queue: newQueue(), clock: measure.StartClock(), stop: make(chan struct{})}
 	r.backlog = r.queue.waiting
@@ -160,10 +161,10 @@ func (r *run) phaseResult(p *phaseState) *Result {
 		return result
 	}
 	result.Lag = p.lag.Histogram()
-	result.Invalid = pace.Late(summarize(result.Lag), summarize(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
+	result.Invalid = pace.Late(paceTimes(result.Lag), paceTimes(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
 	return result
 }
 
-func summarize(h *measure.Histogram) pace.Times {
+func paceTimes(h *measure.Histogram) pace.Times {
 	return pace.Times{Count: h.Count(), Mean: h.Mean(), P99: h.Quantile(0.99)}
 }
