@@ -22,13 +22,14 @@ type openSnapshots [16]struct {
 
 // A snapshotLink links a transaction into its list.
 type snapshotLink struct {
-	oldest     hlc.Timestamp // the lower one of the initial read timestamp and the start timestamp
+	oldest     hlc.Timestamp // the highest GC threshold at which the transaction can read and write
 	next, prev *Tx
 }
 
 // add registers a transaction, so that garbage collection keeps the versions that it can read.
 func (s *openSnapshots) add(t *Tx) {
-	t.link.oldest = min(t.at, t.id.Start)
+	// Shards refuse the writes of a transaction that began at or below their GC threshold.
+	t.link.oldest = min(t.at, t.id.Start.Prev())
 	l := &s[t.id.Seq%uint64(len(s))]
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -231,7 +231,7 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 	for _, key := range []string{"00", "60"} {
 		w.put(c, key, "old")
 	}
-	long, err := c.Begin(ctx, txn.TxOptions{})
+	long, err := c.Begin(ctx, txn.TxOptions{Set: true, Level: txn.Snapshot}) // what it reads is overwritten
 	require.NoError(t, err)
 	w.rewrite(c, 6*retention, "00", "60")
 	for _, key := range []string{"00", "60"} {
@@ -239,7 +239,7 @@ func TestOpenTransactionsKeepWhatTheyRead(t *testing.T) {
 		require.Equal(t, "old", value)
 	}
 	require.NoError(t, long.Put("01", []byte("by an old transaction")))
-	long.Rollback(ctx)
+	require.NoError(t, long.Commit(ctx))
 	swept := func() bool {
 		w.put(c, "00", "new")
 		return w.versions("00", long.At()) == 0
