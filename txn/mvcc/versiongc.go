@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -30,7 +31,7 @@ type removal struct {
 	left                      [tableEnd]int
 }
 
-// Sweep garbage-collects up to about limit versions that no reader at or above the GC threshold can see.
+// Sweep visits about limit versions, and removes those that no reader at or above the GC threshold can see.
 // After the last version it removes the Aborted records and prevented intents of transactions that began at or
 // below the threshold. It continues where the last call stopped, and reports whether it has reached the end.
 //
@@ -134,17 +135,24 @@ func (s *Store) collectVersions(generation uint64, span meta.Span, threshold hlc
 	if err != nil {
 		return g, "", err
 	}
-	r.withReplaced = true            // a replaced version would become visible once the one that replaces it is removed
-	key, seen, below := "", 0, false // below: a version at or below the threshold was visited
-	err = r.walkVersions(span.Start, span.End, func(string) hlc.Timestamp { return threshold }, func(k string, v *Version) (versionCursor, error) {
-		if k != key || seen == 0 {
-			if seen >= limit {
-				next = k
-				return done, nil
-			}
-			key, below = k, false
+	r.withReplaced = true   // a replaced version would become visible once the one that replaces it is removed
+	seen, below := 0, false // below: a version of this key at or below the threshold was visited
+	// Keys without such a version count too, or one call would read all rows that were loaded recently.
+	beginKey := func(k string) hlc.Timestamp {
+		if seen >= max(limit, 1) {
+			next = cmp.Or(next, k)
+			return hlc.Max // any version is visited, which ends the walk
 		}
-		seen++
+		seen, below = seen+1, false
+		return threshold
+	}
+	err = r.walkVersions(span.Start, span.End, beginKey, func(k string, v *Version) (versionCursor, error) {
+		if next != "" {
+			return done, nil
+		}
+		if below {
+			seen++
+		}
 		if below || v.Deleted {
 			g.removed++
 			_ = g.batch.Delete(appendVersion(nil, s.shard, k, r.storedAt), nil) // fails only on a committed batch

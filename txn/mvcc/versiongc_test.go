@@ -109,6 +109,21 @@ func TestSweepInSteps(t *testing.T) {
 	require.Zero(t, r.sweep())
 }
 
+// Keys that have only versions above the threshold count towards the limit of a call.
+func TestSweepOfNewKeysIsBounded(t *testing.T) {
+	r := newRig(t)
+	r.apply(r.put(1, 1, "z", "x"), r.put(2, 2, "z", "y"))
+	r.apply(r.put(3, 20, "a", "x"), r.put(4, 20, "b", "x"), r.put(5, 20, "c", "x"), r.put(6, 20, "d", "x"))
+	r.must(Header{Closed: 9})
+	r.must(Header{}, threshold(9))
+	for i, want := range []int{0, 0, 1} {
+		n, ended, err := r.s.Sweep(2, all)
+		require.NoError(t, err)
+		require.Equal(t, want, n)
+		require.Equal(t, i == 2, ended)
+	}
+}
+
 // After a complete sweep, the next one begins only when the threshold has risen or the contents
 // were replaced. Nearly all shards are idle.
 func TestSweepWaitsForHigherThreshold(t *testing.T) {
