@@ -156,9 +156,9 @@ func (st *statement) explainText(q *plannedQuery, x explainOptions, took time.Du
 		text += "execution: " + formatMillis(took) + "\n"
 	}
 	if x.verify && plan.Volatile(q.bound.Rel) {
-		text += "not verified: it calls volatile functions, so a plain evaluation has another answer\n"
+		text += "not verified: it calls volatile functions, so the reference evaluator has another answer\n"
 	} else if x.verify {
-		text += "verified: a plain evaluation at the same timestamp has the same answer\n"
+		text += "verified: the reference evaluator has the same answer at the same timestamp\n"
 	}
 	return text
 }
