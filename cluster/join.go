@@ -93,6 +93,7 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 }
 
 // requestJoin sends a Join, or a Rejoin if the node lost its folder, and copies the member's view.
+// After a Rejoin it records the loss in the new folder.
 func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster uint64, member consensus.NodeID, address string) (meta.Answer, error) {
 	former, err := n.previousNodeID(ctx, tr, member, address)
 	if err != nil {

@@ -151,9 +151,9 @@ func (m *livenessMonitor) declareAll() {
 	m.undeclared = nil
 }
 
-// declare proposes a declaration of the detector. It does nothing if the node was removed
-// meanwhile. If the outcome is unknown or the node's condition has changed, it drops the detector,
-// so that the next tick starts a new one from the State.
+// declare proposes to the meta group that a node is live, suspect or dead, as the detector has decided. It does
+// nothing if the node was removed meanwhile. If the outcome is unknown or the node's condition has changed, it drops
+// the detector, so that the next tick starts a new one from the State.
 func (m *livenessMonitor) declare(a liveness.Action) {
 	c := declaredConditions[a.Kind]
 	machine, ok := m.n.metaMachine()

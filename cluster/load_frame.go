@@ -29,7 +29,8 @@ func (m *loadMeter) nextFrame(to consensus.NodeID) *loadFrame {
 	return m.nextFrameOf(to, m.roundedLoads)
 }
 
-// nextFrameOf is nextFrame with another source of loads, for tests. mu must be held.
+// nextFrameOf implements nextFrame: it builds the frame from the difference between loads() and the loads that node
+// to has confirmed. A new receiver gets all loads. mu must be held.
 func (m *loadMeter) nextFrameOf(to consensus.NodeID, loads func() map[meta.ShardID]shardLoad) *loadFrame {
 	if to != m.receiver {
 		m.receiver, m.confirmed, m.confirmedLoads, m.pending = to, 0, nil, false

@@ -86,7 +86,8 @@ type replicaLoad struct {
 // A sizedStore is a store that knows its size.
 type sizedStore interface{ SizeBytes() int64 }
 
-// measure updates the exponentially weighted averages of all replicas.
+// measure samples the size of each replica, and updates the exponentially weighted averages of its operations and
+// processor time. It records lost replicas as stopped, and forgets those that the node no longer has.
 func (m *loadMeter) measure(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -172,10 +172,12 @@ func (r *rebalancer) fenceLeft(ctx context.Context, m *meta.Move, left *shard.He
 	return err == nil
 }
 
+// newFence returns the command that forbids a merge in its left shard.
 func newFence(left *shard.Header, move uint64) *shard.Control {
 	return &shard.Control{Kind: shard.Fence, Generation: left.Generation, Move: move}
 }
 
+// newThaw returns the command that unfreezes the right shard of a merge that was given up.
 func newThaw(h *shard.Header, move uint64) *shard.Control {
 	return &shard.Control{Kind: shard.Thaw, Generation: h.Generation, Move: move}
 }

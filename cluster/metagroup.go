@@ -10,7 +10,8 @@ import (
 // metaGroup is the Raft group of meta.MetaShard.
 const metaGroup = consensus.GroupID(meta.MetaShard)
 
-// createMetaGroup creates the meta group of a new cluster.
+// createMetaGroup creates the meta group of a new cluster with this node as its only voter, and campaigns. It does
+// nothing if the replica exists.
 func (n *Node) createMetaGroup() error {
 	first := consensus.Member{Replica: 1, Node: n.id.Node}
 	if _, err := n.host.Status(metaGroup); err == nil {

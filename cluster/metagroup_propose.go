@@ -125,6 +125,7 @@ func isNotSent(err error) bool {
 	return false
 }
 
+// servePropose proposes another node's command to the meta group, and replies with the outcome and what follows it.
 func (n *Node) servePropose(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	outcome, answer := n.proposeLocally(ctx, req)
 	return append([]byte{outcome}, answer...), nil

@@ -54,7 +54,8 @@ func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 	}
 }
 
-// requestLatestIndex asks the i-th candidate for the index of the latest change.
+// requestLatestIndex asks a member of the meta group for the index of the latest change. i is the number of the
+// attempt, which selects the member.
 func (n *Node) requestLatestIndex(ctx context.Context, i int) (uint64, error) {
 	to, ok := n.metaGroupTarget(i)
 	if !ok {

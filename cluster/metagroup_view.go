@@ -84,7 +84,7 @@ func (v *clusterView) isCurrent(s *meta.State) bool {
 	return s.Index >= v.state.Load().Index && s.Index >= v.latestChange.Load()
 }
 
-// recordLatestChange records a change that the leader reported.
+// recordLatestChange raises latestChange to changed, the index of a change that the leader reported.
 func (v *clusterView) recordLatestChange(changed uint64) {
 	for {
 		old := v.latestChange.Load()

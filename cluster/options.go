@@ -69,6 +69,7 @@ type Options struct {
 	_      struct{}
 }
 
+// withDefaults returns o with its defaults set, and an error for the first invalid option.
 func (o Options) withDefaults() (Options, error) {
 	if o.Interval == 0 {
 		o.Interval = 50 * time.Millisecond

@@ -53,7 +53,7 @@ func changesSpan(s *meta.State, sh *meta.Shard) bool {
 }
 
 // replicasBefore returns a shard's nodes before a move, whatever its progress, since the plan
-// treats pending moves as done.
+// treats pending moves as done. It may modify nodes, the shard's present nodes.
 func replicasBefore(m *meta.Move, nodes []placement.NodeID) []placement.NodeID {
 	from, to := placement.NodeID(m.From), placement.NodeID(m.To)
 	nodes = slices.DeleteFunc(nodes, func(id placement.NodeID) bool { return id == to })

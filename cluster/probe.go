@@ -15,7 +15,8 @@ const (
 	serviceProbe = "cluster.probe"
 )
 
-// probe pings a node directly and asks the nodes in a.Via to do the same.
+// probe pings a node directly and asks the nodes in a.Via to do the same. It passes each result to the failure
+// detector, and returns when all have answered or timed out.
 func (m *livenessMonitor) probe(a liveness.Action) {
 	ctx, cancel := context.WithTimeout(m.n.ctx, attemptTimeout)
 	defer cancel()

@@ -88,7 +88,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 }
 
 // hasEnded reports whether the move is no longer in the State: another rebalancer ended it, or its
-// shard is gone.
+// shard is gone. It also returns true if this node has no replica of the meta group.
 func (r *rebalancer) hasEnded(m *meta.Move) bool {
 	machine, ok := r.n.metaMachine()
 	if !ok {
@@ -115,7 +115,9 @@ func (r *rebalancer) requestLeader(ctx context.Context, request shardRequest) (s
 	return r.n.requestLeader(ctx, request)
 }
 
-// moveState returns what the next step of a replica move depends on.
+// moveState collects the inputs of nextReplicaStep: the Raft status st of the shard's leader, its
+// commit index at the previous poll, which members are live, and whether the target node is gone,
+// dead or draining.
 func (r *rebalancer) moveState(m *meta.Move, st consensus.Status, committedBefore uint64) replicaMoveState {
 	state := r.n.view.state.Load()
 	moveState := replicaMoveState{status: st, committedBefore: committedBefore, attainable: attainableReplicas(state, m.Shard), isLive: func(member consensus.Member) bool {

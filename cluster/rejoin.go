@@ -42,6 +42,7 @@ func (l *lostFolder) write(fs vfs.FS, dir string) error {
 	return nil
 }
 
+// readLostFolder reads lost.json in dir. Without that file it returns an empty lostFolder.
 func readLostFolder(fs vfs.FS, dir string) (*lostFolder, error) {
 	l := new(lostFolder)
 	b, err := folder.ReadFile(fs, fs.PathJoin(dir, lostFolderName))

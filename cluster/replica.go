@@ -31,7 +31,7 @@ func (n *Node) Replica(id meta.ShardID) (*Replica, error) {
 	return r, nil
 }
 
-// initReplica initializes r like Replica, without an allocation.
+// initReplica sets r to this node's replica of a shard. It fails like Node.Replica, and saves its allocation.
 func (n *Node) initReplica(id meta.ShardID, r *Replica) error {
 	sm, err := n.host.Machine(consensus.GroupID(id))
 	if err != nil {
@@ -63,14 +63,16 @@ func (r *Replica) Leads() bool {
 	return r.n.host.Leader(consensus.GroupID(r.id)).Node == r.n.id.Node
 }
 
-// Lease calls consensus.Host.Lease for the shard.
+// Lease returns the shard's lease if this node holds it and has applied all committed entries, so that a local read
+// is linearizable. See consensus.Host.Lease.
 func (r *Replica) Lease() (consensus.Lease, bool) { return r.n.host.Lease(consensus.GroupID(r.id)) }
 
-// Holds calls consensus.Host.Holds for the shard.
+// Holds returns the shard's lease if this node holds it, even if committed entries are not applied yet. See
+// consensus.Host.Holds.
 func (r *Replica) Holds() (consensus.Lease, bool) { return r.n.host.Holds(consensus.GroupID(r.id)) }
 
-// ReadIndex calls consensus.Host.ReadIndex for the shard. It returns an *UnavailableError if too
-// few of the shard's nodes are reachable.
+// ReadIndex waits until a read of the replica's store is linearizable: see consensus.Host.ReadIndex. It returns an
+// *UnavailableError if too few of the shard's nodes are reachable.
 func (r *Replica) ReadIndex(ctx context.Context) error {
 	ctx, cancel := r.n.whileAvailable(ctx, r.id)
 	defer cancel()

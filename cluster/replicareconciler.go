@@ -15,7 +15,7 @@ const (
 )
 
 // reconcileReplicas creates and removes this node's replicas as the State of the meta group
-// requires.
+// requires. It runs after each change of the State, until the node closes.
 func (n *Node) reconcileReplicas() {
 	r := replicaReconciler{n: n, pending: map[meta.ShardID]bool{}}
 	for n.ctx.Err() == nil {
@@ -36,8 +36,8 @@ type replicaReconciler struct {
 	pending   map[meta.ShardID]bool // shards whose replica does not match yet
 }
 
-// reconcile processes the shards that changed since the last State and those that are still
-// pending.
+// reconcile creates or removes the replicas of the shards that changed since the last State or are
+// still pending. Shards that are not done stay pending.
 func (r *replicaReconciler) reconcile(s *meta.State) {
 	if r.n.isSuperseded(s) { // the State describes the replicas of another folder
 		return

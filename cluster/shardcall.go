@@ -84,7 +84,8 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 var ErrSplit = errors.New("the span is in more than one shard")
 
 // chooseTarget returns the node to ask for a shard: its last known leader unless that is silent,
-// else its members in turn.
+// else its members in turn. i counts the attempts from 0; every fourth goes to the members in turn
+// even if a leader is known.
 func (n *Node) chooseTarget(route Route, i int) consensus.NodeID {
 	leader := n.host.Leader(consensus.GroupID(route.Shard)).Node
 	if leader == 0 {

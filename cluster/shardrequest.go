@@ -102,7 +102,7 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 }
 
 // flushReplica makes durable what the local replica has applied, and returns its status. For a
-// frozen shard, TooLarge is final.
+// frozen shard, TooLarge is final. After an error the reply is empty.
 func (n *Node) flushReplica(ctx context.Context, id meta.ShardID) shardReply {
 	r, err := n.Replica(id)
 	if err != nil {

@@ -51,7 +51,7 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 }
 
 // nextSplitStep returns the next step of a split, which is done when the shard's log has applied it
-// and the new shard has a leader.
+// and the new shard has a leader. It also reports an applied split to the meta group.
 func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shardReply) moveStep {
 	h := reply.Header
 	switch {

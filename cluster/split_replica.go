@@ -46,10 +46,10 @@ func (n *Node) localMachine(id meta.ShardID) (*shard.Machine, error) {
 	return nil, fmt.Errorf("cluster: node %d has no replica of shard %d", n.id.Node, id)
 }
 
-// forkReplica creates, in the background, this node's replica of a shard that was split from
-// parent, and calls release once the new shard has committed an entry. It is called on a worker
-// when the split is applied, and before the Host runs if the node crashed before the new shard had
-// committed an entry.
+// forkReplica creates, in the background, this node's replica of a shard that was split from parent, and calls release
+// once the new shard has committed an entry. If this node leads parent, it also reports parent and campaigns for the
+// new shard. It is called on a worker when the split is applied, and before the Host runs if the node crashed before
+// the new shard had committed an entry.
 func (n *Node) forkReplica(parent, child meta.ShardID, f *consensus.Fork, release func()) {
 	n.splitReplicas.adjust(child, 1)
 	n.background.Go(func() {

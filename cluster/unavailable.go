@@ -83,8 +83,8 @@ func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited tim
 	return &UnavailableError{Shard: id, Nodes: all, Missing: missing}
 }
 
-// whileAvailable returns a context that is cancelled when the shard becomes unavailable, with the
-// *UnavailableError as its cause.
+// whileAvailable returns a context that is cancelled when the shard becomes unavailable, with the *UnavailableError
+// as its cause. A goroutine polls the shard until the context ends.
 func (n *Node) whileAvailable(ctx context.Context, id meta.ShardID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

@@ -21,7 +21,7 @@ type Sim struct {
 
 const simPrefix = "sim:"
 
-// Who implements Wire.
+// Who implements Wire. It returns the cluster ID and the node ID of the running node at addr.
 func (w *Sim) Who(_ context.Context, addr string) (uint64, consensus.NodeID, error) {
 	digits, ok := strings.CutPrefix(addr, simPrefix)
 	id, err := strconv.ParseUint(digits, 10, 64)
@@ -34,7 +34,7 @@ func (w *Sim) Who(_ context.Context, addr string) (uint64, consensus.NodeID, err
 	return cluster, consensus.NodeID(id), nil
 }
 
-// Open implements Wire.
+// Open implements Wire. It attaches a node to the network, and returns its transport and address.
 func (w *Sim) Open(cluster uint64, node consensus.NodeID, _ func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

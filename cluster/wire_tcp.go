@@ -36,7 +36,7 @@ func (w *TCP) SetTLS(config *tls.Config) error {
 	return nil
 }
 
-// Who implements Wire.
+// Who implements Wire. It asks the node at addr for its cluster and its id.
 func (w *TCP) Who(ctx context.Context, addr string) (uint64, consensus.NodeID, error) {
 	w.mu.Lock()
 	config := cmp.Or(w.tls, w.Options.TLS)
@@ -44,7 +44,7 @@ func (w *TCP) Who(ctx context.Context, addr string) (uint64, consensus.NodeID, e
 	return transport.Identify(ctx, addr, config)
 }
 
-// Open implements Wire.
+// Open implements Wire. It starts to listen, and returns the node's transport and its advertised address.
 func (w *TCP) Open(cluster uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -59,7 +59,8 @@ func (a *applyBatch) reset(t *applyTask) {
 	}
 }
 
-// addEntry decodes an entry and decides what to do with each of its commands.
+// addEntry decodes an entry and adds its commands to the batch. It executes at once those that open or expire
+// sessions. own is the proposal that waits for the results on this node, or nil.
 func (a *applyBatch) addEntry(e *pb.Entry, own *batch) error {
 	var err error
 	a.decoded, err = decodeBatch(a.decoded[:0], e.GetData(), a.task.r.host.opts.Format)

@@ -67,7 +67,8 @@ func (p *applyPool) submit(t *applyTask) {
 	p.notEmpty.Signal()
 }
 
-// asyncApplyDone completes a task of the pool on the replica's worker, and applies the backlog.
+// asyncApplyDone completes a task of the pool on the replica's worker. Then it applies the backlog, and continues a
+// snapshot installation that waits for the machine.
 func (r *replica) asyncApplyDone(t *applyTask) {
 	r.applying = false
 	r.releaseMachine()

@@ -90,7 +90,7 @@ func decodeBatch(dst []decodedCommand, data []byte, known uint64) ([]decodedComm
 	return dst, nil
 }
 
-// isStandalone reports whether an entry holds a standalone command.
+// isStandalone reports whether an entry holds a commandAlone, which the machine must apply in a batch of its own.
 func isStandalone(e *pb.Entry) bool {
 	data := e.GetData()
 	if e.GetType() != pb.EntryNormal || len(data) <= batchHeaderBytes {

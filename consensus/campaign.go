@@ -66,8 +66,8 @@ func (r *replica) afterVoteRequest(m *pb.Message) {
 	}
 }
 
-// votersBelow counts the voters on supported nodes whose id is lower than this replica's. It skips
-// the replica except.
+// votersBelow counts the voters whose id is lower than this replica's, on nodes that this node supports
+// because their heartbeats arrive. It skips the replica except.
 func (r *replica) votersBelow(except ReplicaID) (n int) {
 	for _, m := range r.config.members {
 		if m.Replica < r.id && m.Replica != except && r.config.isVoter(m.Replica) && r.host.peers.find(m.Node).isSupported() {

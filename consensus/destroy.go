@@ -68,7 +68,8 @@ type tombstone struct {
 	done raftlog.Completion
 }
 
-// Written implements raftlog.Completion.
+// Written implements raftlog.Completion. It lets the machine be deleted, or fails the host if the write failed, and
+// then calls t.done.
 func (t *tombstone) Written(err error) {
 	r := t.r
 	r.runOnWorker(func() {
@@ -115,9 +116,9 @@ func (r *replica) runOnWorker(fn func()) {
 	r.worker.postDeferred(input{kind: inputCall, h: r.host, msg: &call{fn: fn, done: make(chan struct{})}})
 }
 
-// runInBackground runs work, which uses the machine and may wait for a disk, on a new goroutine,
-// and afterwards runs then on the worker. It logs an error of work. The machine stays open until
-// work is done. If the host is stopping, Host.stop runs work and then does not run.
+// runInBackground calls work, which uses the machine and may wait for a disk, on a new goroutine, and logs its error
+// under the name what. The callback then, if not nil, runs afterwards on the worker. The machine stays open until
+// work is done. If the host is stopping, Host.stop calls work, and the callback is dropped.
 func (r *replica) runInBackground(what string, work func() error, then func()) {
 	do := func() error {
 		if err := work(); err != nil {
@@ -176,9 +177,9 @@ func (r *replica) close() []func() error {
 	return append(rest, r.sm.Close)
 }
 
-// failPending completes all calls that clients wait for: as rejected if they never reached Raft,
-// else as unknown. The queue is safe to clear from any goroutine. The worker's state is cleared on
-// the worker, or after the worker has stopped.
+// failPending completes all calls that clients wait for with the cause why: as rejected if they never reached Raft,
+// else as unknown. It also gives up the lease. onWorker says that the caller is the worker, or that the worker has
+// stopped; otherwise failWorkerPending is posted to the worker.
 func (r *replica) failPending(why error, onWorker bool) {
 	r.mu.Lock()
 	r.stopErr = why

@@ -26,7 +26,8 @@ type Fork struct {
 	Write func(w io.Writer, at State) error
 }
 
-// config returns the configuration of the new group.
+// config returns the parent's configuration, which the new group inherits. It fails if that is
+// joint, if it lacks replica id on node, or if the view is not from before the entry.
 func (f *Fork) config(g GroupID, node NodeID, id ReplicaID) (*config, error) {
 	c, err := decodeConfig(f.View.Row(rowConfig))
 	if err != nil {

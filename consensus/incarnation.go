@@ -55,9 +55,9 @@ func (i incarnation) next(epoch uint64, lease time.Duration) (incarnation, error
 	return incarnation{epoch, max(i.maxLease, lease)}, nil
 }
 
-// beginIncarnation chooses the epoch of this start and makes it durable before the node receives
-// anything or gives support in it. If an epoch were used twice, other nodes would take the node for
-// its earlier incarnation, whose support it has forgotten.
+// beginIncarnation chooses the epoch of this start and makes it durable before the node receives anything or gives
+// support in it. If an epoch were used twice, other nodes would take the node for its earlier incarnation, whose
+// support it has forgotten. A node with recovered replicas does not vote until that support has expired.
 func (h *Host) beginIncarnation(recovered []raftlog.Info) error {
 	last, err := decodeIncarnation(h.log.Meta())
 	if err != nil {

@@ -51,7 +51,7 @@ func (r *replica) decodeRows(state State) (machineState, error) {
 	return at, nil
 }
 
-// setMachineState makes state the present state of the replica.
+// setMachineState sets the replica's session table, configuration and applied index from state.
 func (r *replica) setMachineState(state *machineState) {
 	r.sessions = state.sessions
 	r.setConfig(state.config)
@@ -59,7 +59,8 @@ func (r *replica) setMachineState(state *machineState) {
 	r.machineApplied.Store(state.index)
 }
 
-// setConfig makes c the present configuration.
+// setConfig makes c the replica's configuration, publishes it to other goroutines, and updates the host's references
+// to peers.
 func (r *replica) setConfig(c *config) {
 	r.host.peers.updateRefs(c, r.config)
 	r.config = c

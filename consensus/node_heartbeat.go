@@ -103,7 +103,8 @@ type heartbeatEffect struct {
 	restarted  bool // the sender has a new epoch, so its leaders are gone
 }
 
-// recordHeartbeat updates the support in both directions.
+// recordHeartbeat extends this node's support for the sender by Options.LeaseDuration, and records the sender's
+// support for this node that the heartbeat acknowledges. It ignores a heartbeat that is older than the last one.
 func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeatEffect) {
 	o := &t.h.opts
 	p.mu.Lock()

@@ -72,8 +72,8 @@ func NewPool(o PoolOptions) (*Pool, error) {
 	return p, nil
 }
 
-// Run handles inputs until none are left, and returns how much it did. Only for a manual pool, from
-// one goroutine.
+// Run handles inputs, deferred ones included, until none are left. It returns 0 if there was
+// nothing to do. Only for a manual pool, from one goroutine.
 func (p *Pool) Run() int {
 	total := 0
 	w := p.workers[0]

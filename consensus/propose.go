@@ -160,7 +160,7 @@ func (r *replica) notLeaderError() error {
 	return &NotLeaderError{Group: r.group, Leader: lead, Node: r.publishedConfig.Load().node(lead)}
 }
 
-// finishBatch completes a batch and releases its quota.
+// finishBatch releases the quota of a batch, and wakes the callers that wait for it. err is nil if it was applied.
 func (r *replica) finishBatch(b *batch, err error) {
 	r.releaseQuota(b.bytes)
 	b.finish(err)

@@ -6,11 +6,11 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// proposeBatches proposes the queued batches, each as one entry. A batch waits until the replica's
-// previous batch is durable locally, so the latency of the log sets the size of the batches, and a
-// slow network is filled with as many batches as the log can write in a round trip. Full batches do
-// not wait: they cannot grow, and a disk writes several at once in little more time than one.
-// delayBatch makes the one exception.
+// proposeBatches proposes the queued batches, each as one entry. A batch waits until the replica's previous batch is
+// durable locally, so the latency of the log sets the size of the batches, and a slow network is filled with as many
+// batches as the log can write in a round trip. Full batches do not wait: they cannot grow, and a disk writes several
+// at once in little more time than one. delayBatch makes the one exception. A replica that is not the leader rejects
+// its queue instead.
 func (r *replica) proposeBatches() {
 	if r.role != raft.StateLeader {
 		r.batchDelay = batchDelay{}
@@ -42,7 +42,8 @@ func (r *replica) proposeBatches() {
 // of 256 KiB it matches what the log puts into one of its frames.
 const maxUnstable = 4
 
-// canPropose reports whether the oldest queued batch may be proposed.
+// canPropose reports whether the oldest queued batch may be proposed: no earlier one waits for the local log, or it
+// is full and fewer than maxUnstable wait.
 func (r *replica) canPropose() bool {
 	n := r.unstable + len(r.proposed)
 	if n == 0 || n >= maxUnstable {

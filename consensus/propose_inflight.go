@@ -8,9 +8,9 @@ import (
 )
 
 // assignIndexes records index and term of the replica's own batches among the entries of an append,
-// and returns their number. A leader's entries of its own term are its proposals, in the order of
-// proposing. Entries without data start a term or leave a joint configuration, and belong to no
-// batch.
+// moves them from proposed to inflight, and returns their number. A leader's entries of its own term
+// are its proposals, in the order of proposing. Entries without data start a term or leave a joint
+// configuration, and belong to no batch.
 func (r *replica) assignIndexes(entries []*pb.Entry) int {
 	if len(r.proposed) == 0 || r.role != raft.StateLeader {
 		return 0

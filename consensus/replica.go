@@ -106,6 +106,7 @@ type storage struct {
 	r *replica
 }
 
+// InitialState implements raft.Storage. It raises the HardState's commit index to the applied index if it is lower.
 func (s storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	hs := s.HardState()
 	if hs == nil {
@@ -118,6 +119,7 @@ func (s storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return hs, s.r.config.state, nil
 }
 
+// Snapshot implements raft.Storage. It takes a view of the machine to send, and returns only its metadata.
 func (s storage) Snapshot() (*pb.Snapshot, error) { return s.r.snapshotMetadata() }
 
 // rowConfig is the key of the row that holds the configuration.

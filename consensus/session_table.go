@@ -46,7 +46,8 @@ func sessionKey(id uint64) []byte {
 }
 
 // open adds a session and returns its row. The limits come with the command, because a replica's
-// own options must not influence replicated state. Ids ascend.
+// own options must not influence replicated state: limit bounds the number of sessions, and
+// maxResult the bytes of a stored result. index is that of the command. Ids ascend.
 func (s *sessionTable) open(id, index, limit, maxResult uint64) (Row, error) {
 	if uint64(len(s.byID)) >= limit {
 		return Row{}, fmt.Errorf("%w: %d of %d", ErrTooManySessions, len(s.byID), limit)
@@ -174,7 +175,7 @@ func (s *sessionTable) loadRow(row Row) error {
 	return nil
 }
 
-// finishLoad validates the restored rows, which may arrive in any order.
+// finishLoad sorts the session ids and validates the restored rows, which may arrive in any order.
 func (s *sessionTable) finishLoad() error {
 	slices.Sort(s.order)
 	for _, id := range s.order {

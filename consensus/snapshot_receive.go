@@ -38,7 +38,8 @@ func (r *replica) verifyStaged(s Staged, meta *pb.SnapshotMetadata) (*stagedSnap
 	return nil, errors.Join(err, s.Discard())
 }
 
-// receive stages a snapshot that another node streams.
+// receive stages a snapshot that another node streams, within SnapshotTimeout, and closes conn. It replies with the
+// byte 1 if staging fails or all receive slots are in use.
 func (s *snapshotter) receive(ctx context.Context, from NodeID, conn io.ReadWriteCloser) {
 	defer func() { _ = conn.Close() }()
 	if !tryAcquire(s.receiveSlots) {
@@ -100,6 +101,7 @@ func (s *snapshotter) stage(from NodeID, conn io.ReadWriteCloser) error {
 	return err
 }
 
+// readSnapshotHeader reads the group and the MsgSnap with which a snapshot stream begins.
 func readSnapshotHeader(r io.Reader) (GroupID, *pb.Message, error) {
 	var head [12]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -95,7 +95,8 @@ type logPin struct {
 	until   time.Duration
 }
 
-// releaseView returns the view that no MsgSnap has used, if any, and frees its slot.
+// releaseView detaches the view that no MsgSnap has used, if any, and frees its send slot. The
+// caller must close the returned view.
 func (r *replica) releaseView() View {
 	v := r.snapshotView
 	if v != nil {

@@ -67,6 +67,7 @@ func (h *Host) Status(g GroupID) (Status, error) {
 	return s, err
 }
 
+// status returns the replica's Status. It must run on the replica's worker.
 func (r *replica) status() Status {
 	b := r.rn.Status()
 	s := Status{

@@ -134,7 +134,8 @@ func (w *worker) takeInbox() []input {
 	return in
 }
 
-// loop processes the groups of the worker whenever it is woken, until none has work.
+// loop is the worker's goroutine. Whenever it is woken, it runs passes until one finds no work. It returns when the
+// pool quits.
 func (w *worker) loop() {
 	for {
 		select {

@@ -144,8 +144,8 @@ func (x *capacitySearch) warmUpRate() float64 {
 // maxOffered bounds the rate, in operations per second. The load generator itself is the bottleneck beyond it.
 const maxOffered = 1e6
 
-// bisect doubles or halves the rate until the capacity lies between two measured rates, then halves the
-// interval between them.
+// bisect doubles or halves the rate until the capacity lies between two measured rates, then narrows the
+// interval at its geometric mean.
 func (x *capacitySearch) bisect(rate float64) {
 	for x.steps < maxSteps && x.hasTime() {
 		enough := x.measureStep(rate)

@@ -196,9 +196,9 @@ func (c *clientPool) idleTime() (sum time.Duration) {
 	return sum
 }
 
-// recordOperation counts one operation and records its latency. It reports whether that took so long that the
-// clock must be read again. Latencies of failed operations are not recorded, as quick failures would improve
-// the distribution.
+// recordOperation counts one operation and records its latency. slow reports that the recording itself took so long
+// that the caller must read the clock again. Latencies of failed operations are not recorded, as quick failures
+// would improve the distribution.
 func (m *worker) recordOperation(err error, took time.Duration) (slow bool) {
 	m.Iter++
 	m.ops++
@@ -229,7 +229,7 @@ func (c *clientPool) drain() {
 }
 
 // warmUp runs the operations before the measurement: the number asked for, or 5 % of the count or of the
-// length, and at least one for each client.
+// length, and at least one for each client. It runs none if asked is negative.
 func (c *clientPool) warmUp(asked, count int, length time.Duration) {
 	if asked < 0 {
 		return

@@ -84,7 +84,7 @@ func (c *clientPool) repeatLoop(count int, took time.Duration) {
 }
 
 // estimateRemaining estimates how many iterations of b.Loop remain: the exact number with a count, otherwise an
-// estimate from the rate so far.
+// estimate from the rate so far. given is the number of issued operations, and done that of finished ones.
 //
 // Issued but unfinished operations must not count: at the beginning these are nearly all, so permits would grow
 // within one round trip, and b.Loop, which would see iterations that take no time, would request a hundred

@@ -22,7 +22,7 @@ type deferredOutput struct {
 	remarks []string // for standard error
 }
 
-// maxDeferredLines bounds the deferred lines: 32 kinds of 180 cases in 28 samples.
+// maxDeferredLines bounds the deferred lines, and likewise the remarks.
 const maxDeferredLines = 100_000
 
 // line queues a benchmark line for standard output. Beyond maxDeferredLines it is dropped.
@@ -94,7 +94,7 @@ func (w *watcher) addKind(k artifact.Kind) {
 	}
 }
 
-// markInvalid records the case as missing.
+// markInvalid stores why the sample is invalid, so that its case is later recorded as missing. w may be nil.
 func (w *watcher) markInvalid(why string) {
 	if w != nil {
 		w.invalid = why

@@ -89,6 +89,7 @@ func medianFlushTime(f *os.File, sync func(*os.File) error) *artifact.Probe {
 	return medianTime(times)
 }
 
+// medianTime sorts times in place, and returns their median and count as a Probe.
 func medianTime(times []time.Duration) *artifact.Probe {
 	slices.Sort(times)
 	return &artifact.Probe{P50: int64(times[len(times)/2]), Count: len(times)}

@@ -64,7 +64,8 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	m.reportAllocations(b, b.N)
 }
 
-// warmUpEvents runs the events before the measurement and returns their number.
+// warmUpEvents runs asked events before the measurement, one if asked is 0 and none if it is negative. It ignores
+// their errors, and returns their number.
 func warmUpEvents(asked int, op func(i int) (Event, error)) int {
 	if asked == 0 {
 		asked = 1

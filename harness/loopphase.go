@@ -67,8 +67,8 @@ func (c *clientPool) runPhase(s *loopPhase) {
 	c.drain()
 }
 
-// awaitWorkers waits until all workers have joined. Otherwise the first one could finish very short operations
-// before the last one starts.
+// awaitWorkers marks the calling worker as started, and waits until all are. Otherwise the first one could finish
+// very short operations before the last one starts.
 func (s *loopPhase) awaitWorkers() {
 	s.unstarted.Done()
 	s.unstarted.Wait()

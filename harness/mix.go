@@ -53,6 +53,7 @@ func (m *worker) chooseKind() {
 	}
 }
 
+// resetKinds discards the recorded latencies and the counts of all kinds.
 func (m *worker) resetKinds() {
 	for i := range m.kinds {
 		k := &m.kinds[i]

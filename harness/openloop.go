@@ -22,6 +22,7 @@ type openLoopStats struct {
 	timeline *latencyTimeline
 }
 
+// reset discards the recorded lags and completion times before a new pass.
 func (o *openLoopStats) reset() {
 	if o.lag != nil {
 		o.lag.Discard()

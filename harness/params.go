@@ -158,9 +158,11 @@ func (p *params) number(key string) int {
 	panic(fmt.Sprintf("harness: parameter %q has no default", key))
 }
 
+// transactions and queries return the parameters of these names: as given, or else the defaults of the mode.
 func (p *params) transactions() int { return p.number("transactions") }
 func (p *params) queries() int      { return p.number("queries") }
 
+// duration returns how long a case that draws a series runs: as given, or else the default of the mode.
 func (p *params) duration() time.Duration {
 	if p.given["duration"] {
 		return p.seriesLength

@@ -110,7 +110,8 @@ func startProfiles(b *testing.B, l *artifactWriter) *profiler {
 // wants reports whether a profile was requested.
 func (p *profiler) wants(name string) bool { return p != nil && slices.Contains(p.names, name) }
 
-// start starts the CPU profile and the trace last, so that they do not include the start of the others.
+// start starts the requested profiles. The trace and the CPU profile come last, so that they do not include the
+// start of the others.
 func (p *profiler) start() error {
 	var errs []error
 	if p.wants("mutex") {
@@ -190,7 +191,7 @@ func (p *profiler) writeDelta(name string, before *profile.Profile) error {
 	return errors.Join(delta.Write(f), f.Close())
 }
 
-// snapshotProfile returns the current state of a runtime profile.
+// snapshotProfile returns the current state of a runtime profile. For the heap it runs a garbage collection first.
 func snapshotProfile(name string) (*profile.Profile, error) {
 	if name == "heap" {
 		// The heap profile is that of the last collection.

@@ -146,7 +146,8 @@ func finiteOrNil(v float64) *float64 {
 	return &v
 }
 
-// gcShare returns the share of the processor time that garbage collection took.
+// gcShare returns one meter with the share of the processor time that garbage collection took, or none if m lacks the
+// readings.
 func gcShare(m artifact.Meters) []artifact.Meter {
 	gc, ok := m.Meter("gc-cpu")
 	user, hasUser := m.Meter("cpu-user")

@@ -91,8 +91,8 @@ func (t *trial) stop() {
 	}
 }
 
-// runClosedLoop measures a closed loop. b.Loop cannot run twice, so a second pass repeats the number of
-// operations of the first, in permits of the same size.
+// runClosedLoop measures a closed loop, and a second pass if the first is inconsistent. b.Loop cannot run twice, so
+// the second pass repeats the number of operations of the first, in permits of the same size.
 func (t *trial) runClosedLoop() {
 	t.start()
 	if len(t.clients.workers) == 1 {

@@ -14,8 +14,8 @@ import (
 // dies, the leaseholder of the catalog does: otherwise all writes would maintain an index that no query reads, and a table would
 // stay read-only.
 
-// beginBuild records that this node builds an index or a primary key. It returns 0 if older releases are in the cluster, which do
-// not know such records.
+// beginBuild records that this node builds an index or a primary key, and returns the build's ID. It returns 0 if
+// older releases are in the cluster, which do not know such records.
 func (st *statement) beginBuild(tx *txn.Tx, schema *catalog.Schema) (uint64, error) {
 	if !st.e.supportsFormat(mvcc.FormatFill) {
 		return 0, nil

@@ -57,7 +57,8 @@ func (st *statement) copyRows(ctx context.Context, old, to *catalog.Table) error
 	return asDuplicatePrimaryKey(w.finish(), to)
 }
 
-// movingTable is tableBeingMoved in a transaction.
+// movingTable returns, as tx sees it, the table whose rows are being copied to the table to. It fails if that move is
+// no longer under way.
 func (st *statement) movingTable(ctx context.Context, tx *txn.Tx, to *catalog.Table) (*catalog.Table, error) {
 	schema, err := st.db.schemaFor(ctx, tx)
 	if err != nil {
@@ -73,9 +74,9 @@ type bucketCursor struct {
 	unsent []txn.Row // read, and not yet in a batch
 }
 
-// readInLockstep sends all rows of the table that is being moved to the table to. Each batch has the rows of all
-// buckets up to the same old key. So rows that were loaded in the order of the new key stay in order from batch to
-// batch, and need not be sorted in a file.
+// readInLockstep reads all rows of the table that is being moved (to is its new definition), and sends them on
+// batches. Each batch has the rows of all buckets up to the same old key. So rows that were loaded in the order of
+// the new key stay in order from batch to batch, and need not be sorted in a file.
 func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batches chan<- []txn.Row) error {
 	var cursors []bucketCursor
 	var size batchSize
@@ -108,7 +109,8 @@ func (st *statement) readInLockstep(ctx context.Context, to *catalog.Table, batc
 	return nil
 }
 
-// refillCursors returns copies of cursors that have limit unsent rows, or have ended.
+// refillCursors returns a copy of cursors in which each has read on until it has limit unsent rows or its bucket
+// ends.
 func refillCursors(ctx context.Context, tx *txn.Tx, t *catalog.Table, cursors []bucketCursor, limit int) ([]bucketCursor, error) {
 	cursors = slices.Clone(cursors)
 	for i := range cursors {

@@ -30,7 +30,8 @@ type lockCount struct {
 	temporary      bool // it is that of the session's temporary tables, which it keeps until its end
 }
 
-// advisoryFunction computes a function of advisory locks.
+// advisoryFunction runs a function of the pg_advisory_lock family: as c says, it acquires or releases the lock that
+// args identify, or it releases all session-level locks.
 func (s *Session) advisoryFunction(ctx context.Context, name string, c function.AdvisoryCall, args []value.Value) (value.Value, error) {
 	if name == function.AdvisoryUnlockAll {
 		s.releaseAdvisory(ctx, func(n *lockCount) { n.session = 0 })

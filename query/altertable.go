@@ -35,7 +35,8 @@ func (st *statement) alterTable(ctx context.Context) error {
 	return st.validateLater(ctx, a)
 }
 
-// alterTableIn changes the definition of a table, and leaves a new index to be filled.
+// alterTableIn binds the ALTER TABLE and applies it in tx, in place or by rewriting the rows. Outside of a block it
+// returns errRewrite if a.Rewrites is set. The caller must fill the new index a.Build, if there is one.
 func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (a *plan.Alteration, err error) {
 	s := st.node.GetAlterTableStmt()
 	st.notices = nil
@@ -174,7 +175,8 @@ func (st *statement) findsRow(ctx context.Context, tx *txn.Tx, schema *catalog.S
 	return len(rows) > 0, err
 }
 
-// rewriteTable replaces a table by its new form, whose rows the transaction writes too.
+// rewriteTable replaces old by a.Table, under new keys. It reads and converts all rows, writes them to the new table
+// in tx, and validates the constraints.
 func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *plan.Alteration) error {
 	one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, spool: &changedRows{e: st.e}}
 	q, err := a.BindRows(schema, st.sql)

@@ -32,7 +32,7 @@ func (st *statement) alterTypeIn(ctx context.Context, tx *txn.Tx, schema *catalo
 
 func renamesLabel(s *pgquery.AlterEnumStmt) bool { return s.GetOldVal() != "" }
 
-// bindAlterType applies the statement to a copy of a type.
+// bindAlterType applies the statement to t, which the caller has copied. It does not write the catalog.
 func (st *statement) bindAlterType(ctx context.Context, schema *catalog.Schema, t *catalog.Type) error {
 	switch n := st.node; {
 	case n.GetAlterEnumStmt() != nil:
@@ -98,7 +98,8 @@ func renameDomainCheck(t *catalog.Type, from, to string) error {
 	}
 }
 
-// alterType replaces a type. It refuses if stored SQL is no longer valid then: the catalog does not know which literals are labels.
+// alterType replaces the type old by t in the catalog, and returns the new schema. It fails if the stored SQL of a
+// domain, table or view no longer binds: the catalog cannot tell which literals are enum labels, to rewrite them.
 func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catalog.Schema, error) {
 	next, err := schema.AlterType(tx, old, t)
 	if err != nil {

@@ -21,7 +21,8 @@ const (
 )
 
 // analyze runs ANALYZE: it reads tables, and stores their statistics. It uses transactions of its own,
-// also in a block, so it does not see the changes of the block.
+// also in a block, so it does not see the changes of the block. It also runs VACUUM, which only checks its tables
+// unless it has the option ANALYZE.
 func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Result, error) {
 	command := "ANALYZE"
 	if s.IsVacuumcmd { // old versions are removed automatically

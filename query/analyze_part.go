@@ -54,7 +54,8 @@ type partAnalyzer struct {
 	defects *sqlstate.Defects
 }
 
-// runProgram is the txn.Program.
+// runProgram implements analyzePart: it decodes a partRequest from arg, collects statistics of rows, and returns an
+// encoded partAnswer.
 func (p partAnalyzer) runProgram(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	var q partRequest
 	if err := gob.NewDecoder(bytes.NewReader(arg)).Decode(&q); err != nil {
@@ -222,8 +223,9 @@ func (c *tableAnalysis) analyzeOnLeaseholder(ctx context.Context, span meta.Span
 	return a.Next, c.merge(part)
 }
 
-// analyzeLocally is analyzeOnLeaseholder that reads the rows to this node. It serves clusters with nodes of the first
-// release, which do not know analyzePart.
+// analyzeLocally reads one page of a span's rows to this node, and merges their statistics into the total. It returns
+// the first key that remains, empty at the end. It is the fallback after a split, and for clusters with nodes that do
+// not know analyzePart.
 func (c *tableAnalysis) analyzeLocally(ctx context.Context, span meta.Span) (next string, err error) {
 	c.mu.Lock()
 	limit := c.page.rows()
@@ -250,6 +252,7 @@ func (c *tableAnalysis) analyzeLocally(ctx context.Context, span meta.Span) (nex
 	return next, c.merge(part)
 }
 
+// merge adds the statistics of a part to the total.
 func (c *tableAnalysis) merge(part *catalog.StatisticsCollector) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

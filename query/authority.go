@@ -73,8 +73,8 @@ func (s *Session) knownAuthority() *authority {
 	return s.authorityFrom(roles)
 }
 
-// newAuthority determines the role that a session acts as. login is the role that has logged in. A role that was dropped,
-// or that the user may no longer assume, has no privileges.
+// newAuthority determines the role that a session acts as. login is the role that has logged in, and name the user
+// name that the client sent. A role that was dropped, or that the user may no longer assume, has no privileges.
 func newAuthority(from authoritySource, login uint32, name string) *authority {
 	a := &authority{source: from, roles: from.roles, owner: databaseOwner(from.directory, from.root)}
 	if login == catalog.FirstRole {
@@ -158,7 +158,8 @@ func (s *Session) newOwner(ctx context.Context, r *pgquery.RoleSpec) (uint32, er
 	return role.OID, nil
 }
 
-// checkRoleSetting checks whether the session may act as another role.
+// checkRoleSetting returns an error unless the session may assign the role named text to the setting name, which is
+// role or session_authorization.
 func (s *Session) checkRoleSetting(ctx context.Context, name, text string) error {
 	a, err := s.authority(ctx)
 	if err != nil {
@@ -204,7 +205,7 @@ func (s *Session) roleView() *system.View {
 	return &system.View{Roles: a.roles, Role: a.id(), Owner: a.owner, Databases: s.e.lastDirectory.Load()}
 }
 
-// rolesFact returns the fact system.Roles.
+// rolesFact returns roleView encoded as the value of the session fact system.Roles. It caches the encoding.
 func (s *Session) rolesFact() value.Value {
 	v := s.roleView()
 	if s.cachedAuthority == nil {

@@ -82,8 +82,8 @@ func restoresTable(message string) bool {
 	return err == nil && q.Table != ""
 }
 
-// Backup carries out a command of package backup, whose functions take an Engine to back up and
-// restore from the process of a node.
+// Backup runs one command of the backup and restore protocol on the first database, and returns its answer. With
+// it, package backup can use an Engine directly, inside the process of a node.
 func (e *Engine) Backup(ctx context.Context, command string, message []byte) ([]byte, error) {
 	return e.first.archive.Do(ctx, command, message)
 }

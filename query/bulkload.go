@@ -41,7 +41,7 @@ type bulkLoad struct {
 
 // canBulkLoad reports whether a statement that writes many rows can be a load: the table is empty, and the
 // transaction has written nothing except other loads. It must not have locked tables either, for which publishing the load
-// would wait. The foreign keys of a table are checked in the transaction that writes its rows.
+// would wait. Savepoints rule a load out, as do the table's foreign keys, triggers, a move or an index backfill.
 func (s *Session) canBulkLoad(ctx context.Context, t *catalog.Table) (bool, error) {
 	if s.tx != nil && (s.ownSchema != nil || s.locksTables) {
 		return false, nil
@@ -62,7 +62,8 @@ func hasIndexBackfill(t *catalog.Table) bool {
 	return slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Filling })
 }
 
-// beginLoad begins a load. Its caller calls publish or abandon.
+// beginLoad records a bulk load of t in the catalog, creates its writer, and starts renewLoop in a goroutine. The
+// caller must call publish or abandon.
 func (s *Session) beginLoad(ctx context.Context, t *catalog.Table, sql string) (*bulkLoad, error) {
 	l := &bulkLoad{st: &statement{Session: s, sql: sql}, idle: make(chan struct{})}
 	err := l.st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {

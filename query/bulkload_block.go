@@ -20,7 +20,8 @@ func (s *Session) readingTx() *txn.Tx {
 	return nil
 }
 
-// publishLoads publishes the loads of a block, before its transaction commits.
+// publishLoads makes the rows of the block's bulk loads visible, before its transaction commits. If they cannot be
+// published as they are, it writes them in the transaction instead.
 func (s *Session) publishLoads(ctx context.Context) error {
 	if len(s.loaded) == 0 {
 		return nil
@@ -36,7 +37,8 @@ func (s *Session) publishLoads(ctx context.Context) error {
 	return nil
 }
 
-// writeLoadsInBlock writes the rows of the block's loads in the block's transaction.
+// writeLoadsInBlock copies the rows of the block's unpublished bulk loads into the block's transaction, and discards
+// the loads. An error fails the block.
 func (s *Session) writeLoadsInBlock(ctx context.Context) error {
 	for len(s.loaded) > 0 && !s.failed {
 		l := s.loaded[0]

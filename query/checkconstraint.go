@@ -20,7 +20,7 @@ type compiledChecks struct {
 	err        error
 }
 
-// compileChecks compiles CHECK constraints of a table.
+// compileChecks binds and compiles CHECK constraints of a table. It keeps an error for firstViolation to return.
 func compileChecks(t *catalog.Table, list []catalog.Check) *compiledChecks {
 	c := new(compiledChecks)
 	if c.bound, c.err = plan.BindChecks(t, list); c.err == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// commentIn runs COMMENT ON.
+// commentIn runs COMMENT ON in tx: it stores the comment of a relation, column, index or constraint in the catalog.
 func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCommentStmt()
 	items := s.Object.GetList().GetItems()

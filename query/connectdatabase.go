@@ -60,8 +60,9 @@ func errNoDirectory(err error) error {
 		With("", "Most nodes must be up, and reach each other.")
 }
 
-// enterDatabase finds the database that the client has named. The session begins with the settings of the database and of
-// its role.
+// enterDatabase attaches the session to the database that the client has named, checks the CONNECT privilege, and
+// applies the settings of the database and the role. By the setting unknown_databases, an unknown name is an error,
+// the first database, or an empty database that its first table creates.
 func (s *Session) enterDatabase(ctx context.Context) error {
 	e, c := s.e, &s.Client
 	if c.Database == "" {

@@ -278,14 +278,16 @@ func (c *Copy) maybeBeginLoad(ctx context.Context) error {
 	return err
 }
 
-// write writes the collected rows.
+// write writes the collected rows by writeRows, and adds the line of the client's data to a constraint violation.
 func (c *Copy) write(ctx context.Context) error {
 	rows, lines := c.rows, c.lines
 	c.lines = lines[:0]
 	return c.locateViolation(c.writeRows(ctx), rows, lines)
 }
 
-// writeRows is write, with errors that name no line.
+// writeRows completes the collected rows, and passes them to the bulk load or to the writer of COPY WITH (FREEZE).
+// Without either it inserts them in the session's transaction, fires their triggers and queues their foreign key
+// checks.
 func (c *Copy) writeRows(ctx context.Context) error {
 	if !c.wrote && c.load == nil && len(c.s.loaded) > 0 { // a few rows, in a block with loads
 		if err := c.maybeBeginLoad(ctx); err != nil {
@@ -338,7 +340,8 @@ func (c *Copy) sendToLoadWriter(to *loadWriter, rows [][]value.Value, id int64) 
 	return to.write(rows)
 }
 
-// frozenTable returns the table of COPY WITH (FREEZE) in one of its transactions.
+// frozenTable returns the table of COPY WITH (FREEZE) as tx sees it, and makes tx fail if its definition changes. It
+// returns an error if the table was replaced, has other columns or is being moved since the COPY began.
 func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
 	schema, err := c.s.db.schemaFor(ctx, tx)
 	if err != nil {
@@ -351,7 +354,8 @@ func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, err
 	return t, catalog.HoldTableVersion(tx, t)
 }
 
-// Done ends a COPY from the client, and returns the number of rows.
+// Done ends a COPY from the client: it writes the remaining rows, fires the AFTER statement triggers, checks foreign
+// keys, publishes a bulk load, and commits an implicit block that ends with the COPY. It returns the number of rows.
 func (c *Copy) Done(ctx context.Context) (int, error) {
 	var err error
 	if len(c.rows) > 0 {

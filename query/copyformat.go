@@ -33,7 +33,7 @@ type CopyFormat struct {
 // copyOptions are the options of a COPY as text, by name.
 type copyOptions map[string]string
 
-// parseCopyFormat reads the options of a COPY.
+// parseCopyFormat returns the format that the options of a COPY specify, validated. in is true for COPY FROM.
 func parseCopyFormat(list []*pgquery.Node, in bool) (f CopyFormat, err error) {
 	o, err := f.readOptions(list)
 	if err != nil {
@@ -148,7 +148,8 @@ func (f *CopyFormat) check(o copyOptions, in bool) error {
 	return nil
 }
 
-// bindOptions sets the options that name columns.
+// bindOptions resolves the column names of FORCE_QUOTE, FORCE_NULL and FORCE_NOT_NULL to flags by column. It returns
+// an error for a name that is not among the COPY's columns.
 func (c *Copy) bindOptions() error {
 	for _, o := range []struct {
 		name string

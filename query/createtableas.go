@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// createTableAsOf returns a statement as CREATE TABLE AS, into which it converts SELECT INTO. It returns nil for other
-// statements.
+// createTableAsOf returns the CREATE TABLE AS statement in n, or the equivalent of a SELECT INTO. It returns nil for
+// other statements.
 func createTableAsOf(n *pgquery.Node) *pgquery.CreateTableAsStmt {
 	if s := n.GetSelectStmt(); s != nil && s.IntoClause != nil {
 		query := &pgquery.SelectStmt{
@@ -26,8 +26,8 @@ func createTableAsOf(n *pgquery.Node) *pgquery.CreateTableAsStmt {
 	return n.GetCreateTableAsStmt()
 }
 
-// createTableAs creates a table and fills it with the rows of a query, in the transaction of the block. It returns the
-// number of rows.
+// createTableAs creates a table or a materialized view, and fills it with the rows of a query, in the transaction of
+// the block. It returns the number of rows.
 func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, s *pgquery.CreateTableAsStmt) (rows int, err error) {
 	if st.notices = nil; s.IfNotExists && schema.IsNameTaken(plan.NewRelationName(schema, s.Into.Rel)) {
 		st.noticeSkipped("relation %q already exists", s.Into.Rel.Relname)

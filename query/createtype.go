@@ -59,7 +59,7 @@ func typeStatementOf(n *pgquery.Node) typeStatement {
 	return typeStatement{}
 }
 
-// changeTypeIn runs a typeStatement.
+// changeTypeIn runs a CREATE, ALTER or COMMENT of an enum or a domain in tx.
 func (st *statement) changeTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := typeStatementOf(st.node)
 	st.notices = nil
@@ -103,7 +103,8 @@ func (st *statement) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStat
 	return err
 }
 
-// nameType gives a type a name that must be free.
+// nameType sets the namespace and name of t. It fails if a type or table has the name, or if the namespace is missing
+// or temporary.
 func nameType(schema *catalog.Schema, t *catalog.Type, namespace, name string) error {
 	switch qualified := catalog.QualifiedName(namespace, name); {
 	case namespace == "":

@@ -73,7 +73,8 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 	return c.columns, true
 }
 
-// declare runs the query of a cursor. Its rows are kept in a RowSpool, so there can be any number of them.
+// declare runs DECLARE: it runs the query to its end and opens a cursor on the rows. They are kept in a RowSpool,
+// so there can be any number of them.
 func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.DeclareCursorStmt) error {
 	hold := d.Options&cursorHold != 0
 	switch {

@@ -97,8 +97,8 @@ func (d *database) exists(ctx context.Context, root *catalog.Root) (is bool, err
 	return is, err
 }
 
-// findRoot returns the root of a database that was created after its sessions had connected, nil if there
-// is none.
+// findRoot looks up a database that did not exist when its sessions connected, and stores its root in d. It returns
+// nil if the database still does not exist.
 func (d *database) findRoot(ctx context.Context, tx *txn.Tx) (*catalog.Root, error) {
 	dir, err := d.e.directoryIn(ctx, tx)
 	if err != nil || dir.Databases[d.name] == nil {
@@ -211,9 +211,10 @@ const inUse = hlc.Timestamp(1<<63 - 1)
 
 var errInUse = errors.New("query: the database is in use")
 
-// handleAnnouncement handles the announcement of a change that another node is about to make, or has made: to the catalog,
-// to roles, or to the state of a sequence, a notification queue or an advisory lock. It discards what this node has cached of
-// it, and returns the timestamp until which the node's schema leases last.
+// handleAnnouncement handles the announcement of a change that another node is about to make, or has made: to the
+// catalog, to roles, or to the state of a sequence, a notification queue or an advisory lock. It discards what this
+// node has cached of it, or wakes its waiters, and returns the timestamp until which the node's schema leases last.
+// For DROP DATABASE it returns inUse if the database has sessions here; with FORCE it ends them.
 func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc.Timestamp) {
 	switch subject {
 	case catalog.First.Subject():

@@ -72,7 +72,7 @@ func (st *statement) runDatabaseCommand(ctx context.Context, command string) err
 		})
 	case n.GetAlterDatabaseStmt() != nil:
 		s := n.GetAlterDatabaseStmt()
-		return st.alterDatabase(ctx, s.Dbname, func(db *catalog.Database) error { return st.setDatabaseOptions(nil, db, s.Options) })
+		return st.alterDatabase(ctx, s.Dbname, func(db *catalog.Database) error { return st.checkDatabaseOptions(nil, db, s.Options) })
 	case n.GetAlterDatabaseSetStmt() != nil:
 		return st.setDatabaseDefaults(ctx, n.GetAlterDatabaseSetStmt().Dbname, n.GetAlterDatabaseSetStmt().Setstmt)
 	case n.GetAlterRoleSetStmt() != nil:
@@ -137,7 +137,7 @@ func (st *statement) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt
 				With("", fmt.Sprintf("To have this name lead to the tables of %[1]q, use ALTER DATABASE %[1]q RENAME TO %[2]q. To have unknown names be empty databases, use ALTER SYSTEM SET unknown_databases = created.", first.Name, s.Dbname))
 		}
 		db := catalog.Database{Name: s.Dbname, Access: access}
-		if err := st.setDatabaseOptions(dir, &db, s.Options); err != nil {
+		if err := st.checkDatabaseOptions(dir, &db, s.Options); err != nil {
 			return nil, err
 		}
 		if dir.Databases[s.Dbname] != nil {
@@ -352,15 +352,16 @@ func (st *statement) alterSystem(ctx context.Context, s *pgquery.VariableSetStmt
 	})
 }
 
-// setDatabaseOptions applies the options of CREATE DATABASE to db, or with a nil dir those of ALTER DATABASE.
-func (st *statement) setDatabaseOptions(dir *catalog.Directory, db *catalog.Database, options []*pgquery.Node) error {
+// checkDatabaseOptions checks the options of CREATE DATABASE, or with a nil dir those of ALTER DATABASE. No option
+// changes db.
+func (st *statement) checkDatabaseOptions(dir *catalog.Directory, db *catalog.Database, options []*pgquery.Node) error {
 	for _, n := range options {
 		o := n.GetDefElem()
 		text, given := optionText(o.Arg)
 		if !given { // DEFAULT
 			continue
 		}
-		if err := st.setDatabaseOption(dir, db, o.Defname, text); err != nil {
+		if err := st.checkDatabaseOption(dir, db, o.Defname, text); err != nil {
 			return err
 		}
 	}
@@ -391,9 +392,9 @@ var templateDatabases = []string{"template0", "template1"}
 // byteOrderLocales are the locales that order texts by their bytes, which is the only order supported.
 var byteOrderLocales = []string{"c", "posix", "c.utf-8", "c.utf8"}
 
-// setDatabaseOption applies one option. It accepts options of PostgreSQL only with the values that describe
-// every database here.
-func (st *statement) setDatabaseOption(dir *catalog.Directory, db *catalog.Database, name, text string) error {
+// checkDatabaseOption checks one option, and does not change db. It accepts options of PostgreSQL only with the values
+// that describe every database here. For another locale than C it adds a notice.
+func (st *statement) checkDatabaseOption(dir *catalog.Directory, db *catalog.Database, name, text string) error {
 	lower := strings.ToLower(text)
 	switch name {
 	case "owner", "strategy", "collation_version", "locale_provider":

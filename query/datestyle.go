@@ -35,7 +35,7 @@ func parseDateStyle(text string) (string, bool) {
 
 const isoStyle = "ISO"
 
-// withOrder completes the value of DateStyle by the order of the current one.
+// withOrder returns text, a new value of DateStyle. If that is only "ISO", it appends the date order of current.
 func withOrder(text, current string) string {
 	if _, order, found := strings.Cut(current, ","); found && text == isoStyle {
 		return text + "," + order

@@ -228,7 +228,7 @@ func (st *statement) catalogChange(ctx context.Context) func(tx *txn.Tx, schema 
 	return func(tx *txn.Tx, schema *catalog.Schema) error { return st.dropObjects(ctx, tx, schema) }
 }
 
-// renameIn runs ALTER ... RENAME.
+// renameIn runs ALTER ... RENAME in tx. It also updates the foreign keys and views that use the old name.
 func (st *statement) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetRenameStmt()
 	if q := schema.Sequences[relationName(schema, s.Relation)]; q != nil && s.RenameType != pgquery.ObjectType_OBJECT_COLUMN {
@@ -319,7 +319,8 @@ func (st *statement) maxNewTables() int {
 // no session may keep using the old catalog.
 var errShadows = errors.New("the new table has the name of another one")
 
-// createTable runs CREATE TABLE.
+// createTable runs CREATE TABLE outside of a block, and then creates the table's shards. It first creates the
+// session's database if that does not exist yet.
 func (st *statement) createTable(ctx context.Context) error {
 	var t *catalog.Table
 	closed := false
@@ -362,7 +363,8 @@ func (st *statement) bucketsOfTable() int {
 	return cmp.Or(st.shardBy.Buckets, st.e.o.Buckets, defaultBuckets)
 }
 
-// createTableIn creates a table. With IF NOT EXISTS it can return the existing one.
+// createTableIn adds the table of CREATE TABLE and its sequences to the catalog in tx, without creating shards. With
+// IF NOT EXISTS it can return the existing table.
 func (st *statement) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := st.node.GetCreateStmt()
 	st.notices = nil

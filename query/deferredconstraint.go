@@ -65,7 +65,7 @@ func (s *Session) constraintsStatement(ctx context.Context, st *statement, n *pg
 	return &Result{Command: command}, nil
 }
 
-// checkSetConstraint returns an error if there is no constraint of a name, or if it cannot be deferred.
+// checkSetConstraint returns an error if no constraint has the name, or if deferred is set and one is not DEFERRABLE.
 func checkSetConstraint(schema *catalog.Schema, name string, deferred bool) error {
 	there := false
 	for _, t := range schema.Tables {
@@ -110,7 +110,7 @@ func (s *Session) checkDeferred(ctx context.Context) error {
 	return err
 }
 
-// checkAllDeferred checks the deferred foreign keys of the block before its commit.
+// checkAllDeferred makes all constraints immediate and runs the block's postponed foreign key checks, before a commit.
 func (s *Session) checkAllDeferred(ctx context.Context) error {
 	s.constraintModes = constraintModes{"": false}
 	return s.checkDeferred(ctx)

@@ -74,7 +74,8 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, a
 	return st.fireAfter(ctx, tx, c, time.UnixMicro(now.Int()), func(visit func(changedRow) error) error { return all.eachChangedRow(c, visit) })
 }
 
-// executeUpsert is writeChange for INSERT ... ON CONFLICT.
+// executeUpsert writes the rows of INSERT ... ON CONFLICT, enforces foreign keys unless an outer statement does, and
+// fires the AFTER triggers.
 func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
 	c := p.change
 	if err := st.upsert(ctx, tx, p, rows, now, r, foreign); err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// doStatement runs DO: in the open block, or in one of its own. It returns nil for other statements.
+// doStatement runs DO: in the open block, or in one of its own, which it retries after a serialization failure. It
+// returns nil for other statements.
 func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
 	if n.GetDoStmt() == nil {
 		return nil, nil
@@ -69,6 +70,8 @@ func (h doHost) notice(n *sqlstate.Error) { h.s.notice(n) }
 
 func (h doHost) session() *Session { return h.s }
 
+// run runs one SQL statement of the DO block in the session's transaction, and reads all its rows. It refuses
+// transaction commands and COPY. n is sql parsed, or nil.
 func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
 	s := h.s
 	if n.GetTransactionStmt() != nil || n.GetCopyStmt() != nil {

@@ -152,6 +152,7 @@ func (c *conn) QueryContext(ctx context.Context, text string, args []driver.Name
 	return &resultRows{r: r}, nil
 }
 
+// run converts the positional arguments of database/sql to values, and runs a statement in the session.
 func (c *conn) run(ctx context.Context, text string, args []driver.NamedValue) (*Result, error) {
 	values := make([]value.Value, len(args))
 	for i, a := range args {

@@ -139,7 +139,8 @@ func (st *statement) droppedName(schema *catalog.Schema, items []*pgquery.Node, 
 	return "", sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", space)
 }
 
-// The functions below drop an object, and return nil if there is none of that name.
+// The functions below drop an object, with CASCADE also its dependents, and return the schema without it. They
+// return nil if there is no object of their kind with that name.
 
 func (st *statement) dropTable(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {
 	t := schema.Tables[name]

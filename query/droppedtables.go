@@ -53,7 +53,8 @@ func (e *Engine) sweepDropped(ctx context.Context, remove func(ctx context.Conte
 }
 
 // deleteRange removes the rows of a dropped table with a range deletion for each bucket, once no
-// transaction reads a time before the drop.
+// transaction reads a time before the drop. It reports whether all are gone. In a cluster format without range
+// deletions it uses deleteRows.
 func (e *Engine) deleteRange(ctx context.Context, r *catalog.Remnant) (bool, error) {
 	if v, _ := e.n.View(); v.Format < mvcc.FormatFill {
 		return e.deleteRows(ctx, r)
@@ -88,8 +89,8 @@ func (e *Engine) deleteRows(ctx context.Context, r *catalog.Remnant) (bool, erro
 	return true, nil
 }
 
-// deleteSpanRows deletes all rows of a span that is no longer written. A transaction reads what it deletes, so it takes
-// fewer chunks of large values than rows. It returns false if the catalog no longer has the remnant.
+// deleteSpanRows deletes all rows of a span that is no longer written, in transactions of at most sweepRows rows or
+// sweepPieces chunks of large values: each reads what it deletes. It returns false if r is no longer in the catalog.
 func (e *Engine) deleteSpanRows(ctx context.Context, r *catalog.Remnant, start, end string) (there bool, err error) {
 	for done := false; !done; {
 		next := start

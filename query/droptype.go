@@ -39,7 +39,8 @@ func (st *statement) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.
 	return err
 }
 
-// dropAllTypes drops types, domains before the enums that they can need.
+// dropAllTypes drops the types in list and returns the new schema. It sorts list, newest first, so that domains are
+// dropped before the enums that they can need.
 func (st *statement) dropAllTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, list []*catalog.Type, r *dropSet) (_ *catalog.Schema, err error) {
 	slices.SortFunc(list, func(a, b *catalog.Type) int { return cmp.Compare(b.Number, a.Number) })
 	for _, t := range list {
@@ -106,7 +107,8 @@ func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catal
 	return list
 }
 
-// dependentParts returns the columns of a table that have a type, and the other parts whose SQL needs it.
+// dependentParts returns the columns of t that have the given type, and its generated columns, defaults, checks,
+// indexes and triggers whose SQL uses that type. Each has a function that drops it.
 func (st *statement) dependentParts(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, of *catalog.Type, r *dropSet) (list []dependent) {
 	table := describeRelation(schema, t)
 	alter := func(description, command string) {

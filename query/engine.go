@@ -185,8 +185,8 @@ func (e *Engine) uncoveredSpans(span meta.Span) (list []meta.Span) {
 	return list
 }
 
-// createGroupShards makes sure that shards cover a table group: with apart, one for each bucket. It continues after ctx
-// has ended, because other statements that write to the group wait for the shards.
+// createGroupShards makes sure that shards cover a table group: with perBucket, one for each bucket. Then it
+// continues after ctx has ended, because other statements that write to the group wait for the shards.
 func (e *Engine) createGroupShards(ctx context.Context, g catalog.Group, perBucket bool) error {
 	span := spanOf(g)
 	if len(e.uncoveredSpans(span)) == 0 && (!perBucket || e.isSplit(g)) {

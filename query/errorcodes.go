@@ -22,7 +22,8 @@ const retryHint = "The transaction might succeed if retried."
 // rest.
 func asSQL(err error) error { return toSQLError(err, nil) }
 
-// asSQL is the function asSQL, and also names the table and the key of a conflict.
+// asSQL converts an error to a sqlstate.Error. It uses the database's schema to name the table and the key of a
+// conflict.
 func (d *database) asSQL(err error) error { return toSQLError(err, d.schema.Load()) }
 
 // toSQLError converts an error to a sqlstate.Error. schema is for the names in messages, and may be nil.

@@ -63,7 +63,7 @@ func parseExplainOptions(x *pgquery.ExplainStmt) (e explainOptions, err error) {
 // explainColumns are the columns of EXPLAIN's result.
 var explainColumns = []plan.Output{{Name: "QUERY PLAN", Type: value.Type{Kind: value.Text}}}
 
-// explain runs EXPLAIN. With ANALYZE it runs the statement too.
+// explain runs EXPLAIN. With ANALYZE or VERIFY it runs the statement too.
 func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (*Result, error) {
 	x := *st.explained
 	all := *st

@@ -13,7 +13,8 @@ import (
 // uuid_generate_v4, or whose views are. Programs create them before they make their tables.
 var builtInExtensions = []string{"pg_stat_statements", "pgcrypto", "plpgsql", "uuid-ossp"}
 
-// extensionStatement runs CREATE and DROP EXTENSION. There is nothing to install or to remove.
+// extensionStatement runs CREATE and DROP EXTENSION. They only check that the name is one of builtInExtensions: there
+// is nothing to install or to remove. It returns nil for other statements.
 func (s *Session) extensionStatement(_ context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
 	if c := n.GetCreateExtensionStmt(); c != nil {
 		if !slices.Contains(builtInExtensions, c.Extname) {

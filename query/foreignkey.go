@@ -324,7 +324,7 @@ func (c *foreignKeyCheck) errMissing(v *foreignKeyValue) error {
 		With("Key "+c.From.Text(c.Columns, spreadColumns(c.From, c.Columns, v.values))+" is not present in table \""+c.to.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)
 }
 
-// errReferenced returns the error for a missing row to which others refer.
+// errReferenced returns the error for a deleted or updated key to which rows still refer.
 func (c *foreignKeyCheck) errReferenced(v *foreignKeyValue) error {
 	return sqlstate.New(sqlstate.ForeignKeyViolation, "update or delete on table %q violates foreign key constraint %q on table %q", c.to.Name, c.Name, c.From.Name).
 		With("Key "+c.to.Text(c.Referenced, spreadColumns(c.to, c.Referenced, v.values))+" is still referenced from table \""+c.From.Name+"\".", "").On(c.From.QualifiedName(), "", c.Name)

@@ -116,7 +116,8 @@ func (s *keyStatement) matchSQL() string {
 // tableSQL returns the quoted name of the referencing table.
 func (s *keyStatement) tableSQL() string { return quotedTable(s.c.From) }
 
-// run runs a statement of the session, without an effect on the state of the session.
+// run runs sql with the keys as its parameters, in the transaction of the check and on a copy of the session. Only
+// queued notifications carry over to the session.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	f := s.f
 	inner := *f.st.Session
@@ -173,7 +174,8 @@ func (s *keyStatement) isKey(row []value.Value, v foreignKeyValue) bool {
 	return true
 }
 
-// runAction changes the rows that refer to keys.
+// runAction applies CASCADE, SET NULL or SET DEFAULT to the rows that refer to deleted or updated keys. After SET
+// DEFAULT it returns an error if a row still refers to a removed key.
 func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action catalog.Action) error {
 	c.dropUnrepresentableKeys()
 	if action == catalog.Cascade && c.event == keyUpdated {

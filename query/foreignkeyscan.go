@@ -15,7 +15,7 @@ const (
 	rowsPerLookup = 100
 )
 
-// prefersScan reports whether the rows that refer to the keys are found by a scan of the table.
+// prefersScan reports whether one scan of the referencing table is likely cheaper than a lookup of each key.
 func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool {
 	if !slices.ContainsFunc(c.From.Indexes, func(x catalog.Index) bool {
 		return !x.Filling && !x.Computes() && slices.Contains(c.Columns, x.Columns[0])
@@ -30,7 +30,8 @@ func (f *foreignKeys) prefersScan(ctx context.Context, c *foreignKeyCheck) bool 
 	return statistics == nil || statistics.Tables[c.From.ID] == nil || statistics.Tables[c.From.ID].Rows < int64(len(c.keys))*rowsPerLookup
 }
 
-// refuseReferencedByScan is refuseReferenced by a scan of the referencing table.
+// refuseReferencedByScan scans the referencing table, and returns a foreign key violation if a row refers to one of
+// c's keys. The commit fails if the scanned span changes before it.
 func (f *foreignKeys) refuseReferencedByScan(ctx context.Context, c *foreignKeyCheck) error {
 	keys := make(map[string]*foreignKeyValue, len(c.keys))
 	for i := range c.keys {

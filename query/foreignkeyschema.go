@@ -29,7 +29,7 @@ func dropForeignKeys(tx *txn.Tx, schema *catalog.Schema, list []catalog.Referrer
 	return schema, nil
 }
 
-// describeForeignKeys returns foreign keys as noticeCascade lists them.
+// describeForeignKeys returns "constraint c on table t" for each foreign key, for the notice of CASCADE.
 func describeForeignKeys(schema *catalog.Schema, list []catalog.Referrer) []string {
 	lines := make([]string, len(list))
 	for i, r := range list {

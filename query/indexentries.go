@@ -81,9 +81,9 @@ func rowsWithCapacity(t *catalog.Table, rows [][]value.Value, spare int) [][]val
 	return list
 }
 
-// withComputedOrNone is withComputed for rows that are in the table, and for their next versions before these are checked. A
-// row for which an index cannot be computed has no entry there: it is older than the index, whose backfill is going to
-// fail, or is refused when it is written. Rows can be nil.
+// withComputedOrNone returns rows with the computed columns of their indexes, like withComputed, but an index that
+// cannot be computed for a row gets no entry and causes no error. Such a row is older than the index, whose backfill
+// is going to fail, or is refused when it is written. Nil rows stay nil.
 func withComputedOrNone(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) ([][]value.Value, error) {
 	if !t.Computes() {
 		return rows, nil

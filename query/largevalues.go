@@ -24,8 +24,8 @@ func (e *Engine) supportsPieces() bool {
 	return s.Format >= piecesFormat
 }
 
-// rowEntries returns the entries of a row as catalog.Table.Entries does, and writes the pieces of its
-// large values. The pieces of those in kept exist already.
+// rowEntries returns the key-value pairs of a row and its index entries, without writing them. It does write the
+// pieces of the row's large values to s, except for the columns in kept, whose pieces exist already.
 func (e *Engine) rowEntries(s rowStore, t *catalog.Table, values []value.Value, kept map[int]row.Large) ([]catalog.Entry, error) {
 	columns := t.LargeColumns(values)
 	if len(columns) == 0 || !e.supportsPieces() {
@@ -97,7 +97,7 @@ func releaseLargeValues(ctx context.Context, s rowStore, t *catalog.Table, value
 	return kept, nil
 }
 
-// Large implements exec.LargeValueSource.
+// Large reads a large value of the row at key from its pieces. It implements exec.LargeValueSource.
 func (s txnSource) Large(ctx context.Context, key string, l row.Large) (string, error) {
 	return readLarge(ctx, s.tx, key, l)
 }

@@ -255,7 +255,8 @@ func (s *Session) finishOutbox(ctx context.Context, err error) error {
 	return s.db.asSQL(err)
 }
 
-// discardOutbox discards the pending LISTEN, UNLISTEN and NOTIFY of a transaction.
+// discardOutbox discards the pending LISTEN, UNLISTEN and NOTIFY of a transaction. If that leaves the session without
+// channels, it also undoes the registration of prepareToListen.
 func (s *Session) discardOutbox() {
 	entered := len(s.outbox.changes) > 0
 	if s.outbox = (outbox{}); entered && len(s.listenChannels()) == 0 {

@@ -78,7 +78,8 @@ func (s *Session) newLoadWriter(ctx context.Context, sql string, t *catalog.Tabl
 	return w
 }
 
-// write checks and writes a batch of rows, and does not keep them. Their hidden row ids must be set.
+// write checks a batch of rows and queues them and their index entries for writing, which only finish completes. It
+// does not keep the rows. Their hidden row ids must be set.
 func (w *loadWriter) write(rows [][]value.Value) error {
 	t := w.table
 	if w.visible && len(t.Indexes) > 0 {
@@ -118,8 +119,8 @@ func (w *loadWriter) write(rows [][]value.Value) error {
 	return cmp.Or(w.EndBatch(), w.work.failure())
 }
 
-// prepareRows checks rows and computes their index values, as the function prepareRows does. It begins a transaction
-// only if the table needs one.
+// prepareRows tests rows against the table's CHECK constraints, and returns them with their computed index values.
+// If one fails, it returns the rows before it. It begins a transaction only if the table needs one.
 func (w *loadWriter) prepareRows(rows [][]value.Value) (full [][]value.Value, violation error) {
 	if len(w.table.Checks) == 0 && !w.table.Computes() {
 		return rows, nil
@@ -178,8 +179,8 @@ func (w *loadWriter) writeBlock(ctx context.Context, block []txn.Row) error {
 	return nil
 }
 
-// isUnchanged reports whether the pairs that were encoded by w.table are all that t needs. A visible table can get an index or a
-// constraint meanwhile.
+// isUnchanged reports whether t still has the definition of w.table, by which the rows were encoded. A visible table
+// can get an index or a constraint meanwhile.
 func (w *loadWriter) isUnchanged(t *catalog.Table) bool {
 	return t == w.table || catalog.SameDefinition(t, w.table)
 }

@@ -37,7 +37,8 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 	return rows, nil
 }
 
-// keepsTransaction reports whether the transaction continues after the query.
+// keepsTransaction reports whether the transaction continues after the query, so that row locks matter: the query is
+// in a block, or is part of a statement that writes.
 func (st *statement) keepsTransaction() bool { return st.tx != nil || !st.reads }
 
 // queryAndLock returns the rows of a query and locks them. It waits for transactions that hold a lock. Rows that are
@@ -71,8 +72,8 @@ func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, q *plannedQue
 	return rows, nil
 }
 
-// lockedKey returns the key of the row that a result row locks, empty if there is none, as after an outer
-// join.
+// lockedKey returns the key of the table row that the result row r locks for q.Locks[lock]. It is empty if there is
+// none, as after an outer join.
 func lockedKey(q *plannedQuery, lock int, r []value.Value) string {
 	t, hidden := q.Locks[lock].Table, r[len(r)-q.Hidden:]
 	values := make([]value.Value, len(t.Columns))
@@ -84,7 +85,8 @@ func lockedKey(q *plannedQuery, lock int, r []value.Value) string {
 	return t.RowKey(values)
 }
 
-// lockKeys locks rows of a table by their keys.
+// lockKeys locks rows by their keys in the mode of l. It waits for other holders, or with NOWAIT fails if there is
+// one.
 func lockKeys(ctx context.Context, tx *txn.Tx, l *plan.Lock, keys []string) error {
 	var left map[string]bool
 	err := awaitLock(ctx, func(ctx context.Context) (err error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// needsSubqueryLocks reports whether the statement's locking subqueries must run as such: their locks outlast the
-// query, or a read-only transaction must refuse them. It does not look for subqueries.
+// needsSubqueryLocks reports whether FOR UPDATE or FOR SHARE in a subquery would have an effect: the locks outlast the
+// query, or a read-only transaction must refuse them. It does not check that there is such a subquery.
 func (st *statement) needsSubqueryLocks() bool {
 	if x := st.explained; x != nil && !x.analyze && !x.verify {
 		return false

@@ -69,7 +69,8 @@ func (st *statement) lockTableNamed(ctx context.Context, schema *catalog.Schema,
 	}
 }
 
-// lockOne locks one table, and makes the commit fail if the table was replaced by then.
+// lockOne locks one table in the mode of s. Modes below SHARE take no lock, and only make the commit fail if the table
+// was replaced by then. Modes above SHARE also change the table's version, unless the transaction is read-only.
 func (st *statement) lockOne(ctx context.Context, t *catalog.Table, s *pgquery.LockStmt) error {
 	if !st.tx.PerStatement() || s.Mode < shareLock {
 		if err := catalog.HoldTableVersion(st.tx, t); err != nil || s.Mode < shareLock {

@@ -51,7 +51,8 @@ func lockAll(ctx context.Context, tx *txn.Tx, keys []string) error {
 	})
 }
 
-// getToWrite reads a row that the transaction will write, and locks it.
+// getToWrite reads a row that the transaction will write, and locks it. The value may be one that another transaction
+// is about to commit: see txn.Tx.SpeculativeGetForUpdate.
 func getToWrite(ctx context.Context, tx *txn.Tx, key string) (b []byte, there bool, err error) {
 	err = awaitLock(ctx, func(ctx context.Context) (err error) {
 		b, there, err = tx.SpeculativeGetForUpdate(ctx, key)

@@ -76,7 +76,7 @@ func (s *Session) permitConnect(ctx context.Context, db *catalog.Database) error
 }
 
 // logIn determines the role of a new session, checks LOGIN and the connection limit, and counts the session. A user
-// without a role acts as the first role.
+// without a role acts as catalog.FirstRole, without these checks.
 func (s *Session) logIn(ctx context.Context) error {
 	if s.Client.User == "" {
 		return nil

@@ -29,7 +29,8 @@ func (st *statement) setView(ctx context.Context, name string, v *catalog.View) 
 	return err
 }
 
-// refreshView runs REFRESH MATERIALIZED VIEW. Others read the old rows until it commits, with CONCURRENTLY and without.
+// refreshView truncates a materialized view and fills it from its query, in the open transaction. Others read the old
+// rows until that commits, with CONCURRENTLY and without.
 func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s *pgquery.RefreshMatViewStmt) error {
 	st.notices = nil
 	t, err := plan.Relation(schema, st.sql, s.Relation)

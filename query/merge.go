@@ -38,7 +38,8 @@ func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change,
 	return st.enforceForeignKeys(ctx, foreign)
 }
 
-// splitMerge partitions the rows of a MERGE by their action, in memory. Each keeps the versions that a change of its kind has.
+// splitMerge groups the rows of a MERGE by their action, in memory. An insert keeps only the new values, the others
+// the old and the new ones. It returns an error if the statement affects a target row twice.
 func splitMerge(c *plan.Change, all *changedRows) (map[catalog.Event][][]value.Value, error) {
 	n, byEvent, seen := len(c.Table.Columns), map[catalog.Event][][]value.Value{}, map[string]bool{}
 	return byEvent, all.eachChunk(func(rows [][]value.Value) error {

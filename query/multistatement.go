@@ -98,7 +98,8 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	return err
 }
 
-// beginShared begins the shared transaction, unless it has begun.
+// beginShared begins the transaction of the implicit block. It does nothing outside of BeginImplicitBlock, or if a
+// transaction is open.
 func (s *Session) beginShared(ctx context.Context) error {
 	if !s.together || s.tx != nil {
 		return nil
@@ -108,7 +109,8 @@ func (s *Session) beginShared(ctx context.Context) error {
 	return err
 }
 
-// shareSchemaChange prepares a schema change among several statements: it shares their transaction, if it can.
+// shareSchemaChange chooses the transaction of a schema change. After BeginStatements, and if the change can run in a
+// block, it begins the implicit block's transaction. Otherwise it calls endShared.
 func (s *Session) shareSchemaChange(ctx context.Context, can bool) error {
 	if s.several && can {
 		return s.beginShared(ctx)
@@ -116,7 +118,8 @@ func (s *Session) shareSchemaChange(ctx context.Context, can bool) error {
 	return s.endShared(ctx)
 }
 
-// endShared commits the shared transaction before a statement that needs its own.
+// endShared commits the implicit block's transaction before a statement that needs its own, unless it has written
+// something: then it stays open. Later statements share a new transaction.
 func (s *Session) endShared(ctx context.Context) error {
 	if !s.implicit || s.tx.Wrote("", "") {
 		return nil
@@ -148,7 +151,8 @@ func (s *Session) State() State {
 	return InBlock
 }
 
-// warn sends a warning. Without Session.Warn it returns an error instead.
+// warn sends err to the client as a warning, and returns an empty result with the tag command. Without Session.Warn
+// it returns err instead.
 func (s *Session) warn(err *sqlstate.Error, command string) (*Result, error) {
 	if s.Warn == nil {
 		return nil, err

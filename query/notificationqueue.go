@@ -116,7 +116,8 @@ func (n *notificationQueue) removeListener(s *Session) {
 	}
 }
 
-// watchNotifications delivers notifications to the sessions of the node.
+// watchNotifications reads and delivers notifications after each announcement and periodically, until ctx ends or
+// the node stops. If reads fail for too long, it ends the sessions that listen.
 func (e *Engine) watchNotifications(ctx context.Context) {
 	n, tick := &e.notifications, time.NewTicker(e.notifications.window/20)
 	defer tick.Stop()
@@ -243,7 +244,8 @@ func (e *Engine) announceNotifications(key string) {
 	}()
 }
 
-// announcePending does one round of announceNotifications. It returns false if there is nothing left to do.
+// announcePending announces the lowest pending key to all nodes, and keeps it pending if that fails. It returns
+// false, without announcing, if no new key has arrived since the last call.
 func (e *Engine) announcePending() bool {
 	n := &e.notifications
 	n.mu.Lock()

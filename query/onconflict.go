@@ -77,7 +77,8 @@ func (d *writeBuffer) flush(ctx context.Context) error {
 	return nil
 }
 
-// upsert inserts rows one by one, and runs ON CONFLICT for those whose keys exist. foreign may be nil.
+// upsert inserts rows one by one, and runs ON CONFLICT for those whose keys exist. It adds the row count and the
+// RETURNING rows to r. foreign collects the foreign key checks, and may be nil.
 func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
 	c := p.change
 	t, n := c.Table, len(c.Table.Columns)
@@ -137,7 +138,8 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 	return st.finishUpsert(ctx, c, d, foreign)
 }
 
-// finishUpsert applies the buffered writes, or leaves that to the statement around a WITH query.
+// finishUpsert flushes the buffered writes to the transaction. In a data-modifying CTE it queues them for the outer
+// statement instead.
 func (st *statement) finishUpsert(ctx context.Context, c *plan.Change, d *writeBuffer, foreign *foreignKeys) error {
 	if st.outerChanges != nil {
 		st.outerChanges.list = append(st.outerChanges.list, &cteChange{of: c, upserts: d, foreign: foreign})

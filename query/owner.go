@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// newAccess returns the access to a new object of the session's role.
+// newAccess returns the owner and the default privileges of an object that the session creates. It returns nil if the
+// session has no role.
 func (s *Session) newAccess(schema *catalog.Schema, k catalog.ObjectKind, namespace string) *catalog.Access {
 	if s.cachedAuthority == nil || s.cachedAuthority.role == nil { // a restore, for example
 		return nil

@@ -49,7 +49,7 @@ func (e *Engine) recovering(sql string, fn func() error) func() error {
 	}
 }
 
-// failure returns the error that has canceled the writer, nil if none has.
+// failure returns nil unless the writer is canceled. Then it waits for the running parts, and returns the first error.
 func (c *parallelWriter) failure() error {
 	if err := context.Cause(c.ctx); err != nil {
 		return cmp.Or(c.group.Wait(), err)

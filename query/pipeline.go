@@ -17,8 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// runWithTimeout is run with the session's timeouts, and with the bookkeeping around a statement: it updates activity
-// and statistics, and releases locks and sends notifications if the transaction has ended.
+// runWithTimeout runs a statement under the session's timeouts, and updates activity and statistics. It rolls back a
+// failed block that has no savepoint. If the transaction has ended, it releases locks and sends notifications.
 func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, error) {
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
@@ -92,7 +92,8 @@ func (s *Session) run(ctx context.Context, st *statement) (r *Result, err error)
 	return s.runInTransaction(ctx, st)
 }
 
-// scanText finds the constants of the text, and checks the arguments.
+// scanText tokenizes the SQL text to find its constants, unless the statement is prepared. It returns an error if the
+// value of an argument is invalid.
 func (st *statement) scanText() error {
 	if st.preparedStmt == nil {
 		if err := st.scan.Scan(st.sql); err != nil {
@@ -230,7 +231,7 @@ func (st *statement) buildPlan(schema *catalog.Schema, lift bool) (*compiled, er
 	return c, st.optimize(c, q, lift)
 }
 
-// runPlan runs the statement by a plan. tx is nil if it reads no table.
+// runPlan executes plan p with the statement's arguments, or explains it for EXPLAIN. tx is nil if p reads no table.
 func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
 	if slices.Contains(p.facts, system.Databases) && st.e.supportsDatabases(ctx) {
 		if _, err := st.e.directory(ctx); err != nil { // the session shows the databases

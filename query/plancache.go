@@ -188,7 +188,7 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 	return c, nil
 }
 
-// findPlan returns a plan from the cache, or a new one.
+// findPlan returns a plan from the cache, or builds one and caches it if possible. It checks no privileges.
 func (st *statement) findPlan(schema *catalog.Schema) (*compiled, error) {
 	schema = st.underSearchPath(schema)
 	if st.key != nil {
@@ -298,7 +298,8 @@ func (st *statement) params(c *compiled) ([]value.Value, error) {
 	return append(list, st.factValues(c.facts)...), nil
 }
 
-// planCacheKey returns the key of a statement in the plan cache.
+// planCacheKey returns the key of a statement in the plan cache: the parameter types, the settings that affect
+// planning, and the text without constants. It may overwrite the buffer s.text.
 func (s *Session) planCacheKey(st *statement) []byte {
 	key := s.text[:0]
 	if st.preparedStmt != nil {

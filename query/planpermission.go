@@ -20,7 +20,8 @@ type permission struct {
 // permitted is the latest permission of a plan.
 type permitted struct{ atomic.Pointer[permission] }
 
-// permit checks whether the session may run a plan.
+// permit returns an error if the session's role lacks a privilege that a plan needs. It caches a success in the plan.
+// Trusted statements and the actions of foreign keys are not checked.
 func (st *statement) permit(ctx context.Context, c *compiled) error {
 	if st.trusted || st.foreign != nil { // an action of a foreign key, which its table's owner has allowed
 		return nil

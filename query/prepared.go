@@ -54,7 +54,8 @@ func (s *Session) Prepare(ctx context.Context, sql string, declared []value.Kind
 	return s.prepareWith(ctx, sql, types)
 }
 
-// prepareWith is Prepare for all types, including arrays and char(n).
+// prepareWith implements Prepare, under the session's timeouts. It takes whole types, such as arrays and char(n),
+// instead of kinds. An error fails the transaction block.
 func (s *Session) prepareWith(ctx context.Context, sql string, declared []value.Type) (*Prepared, error) {
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
@@ -151,7 +152,8 @@ const maxParsedBytes, maxParsed = 16, 64
 
 var parsedCount atomic.Int32
 
-// parseCached is parseOne with that cache. The result must not be changed.
+// parseCached parses at most one statement, and caches the trees of short transaction statements in
+// parsedStatements. The result must not be changed.
 func parseCached(sql string) (*pgquery.Node, error) {
 	if len(sql) > maxParsedBytes {
 		return parseOne(sql)
@@ -179,8 +181,8 @@ func (s *Session) inBlockOrReadOnly(ctx context.Context, fn func(tx *txn.Tx) err
 	return s.e.run(ctx, txn.TxOptions{ReadOnly: true}, fn)
 }
 
-// describe determines the parameters and columns of a statement, with the schema that a transaction
-// sees.
+// describe sets p.Params and p.Columns by the schema that tx sees. Outside of a block it first tries the leased
+// schema, and otherwise loads the schema and renews the lease.
 func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) error {
 	if st.tx == nil {
 		if l := st.db.leases.covering(tx); l != nil && st.describeIn(l.of, p) == nil {
@@ -197,7 +199,7 @@ func (st *statement) describe(ctx context.Context, tx *txn.Tx, p *Prepared) erro
 	return err
 }
 
-// describeIn is describe with a known schema. It uses a cached plan if there is one.
+// describeIn sets p.Params and p.Columns from a cached plan for schema, or else by binding the statement.
 func (st *statement) describeIn(schema *catalog.Schema, p *Prepared) (err error) {
 	schema = st.underSearchPath(schema)
 	n := len(p.declared)

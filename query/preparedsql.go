@@ -56,14 +56,14 @@ func (s *Session) PreparedNamed(name string) (*Prepared, error) {
 	return nil, sqlstate.New(sqlstate.InvalidStatementName, "prepared statement %q does not exist", name)
 }
 
-// FindPrepared is PreparedNamed for a name in bytes. It returns nil if there is none.
+// FindPrepared returns the statement with a name, nil if there is none. Unlike PreparedNamed it takes bytes.
 func (s *Session) FindPrepared(name []byte) *Prepared { return s.prepared[string(name)] }
 
 // DropPrepared removes the statement with a name, if there is one.
 func (s *Session) DropPrepared(name string) { delete(s.prepared, name) }
 
-// preparedStatement runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.
-func (s *Session) preparedStatement(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
+// runPreparedCommand runs PREPARE, EXECUTE and DEALLOCATE. It returns nil for other statements.
+func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
 	switch {
 	case n.GetPrepareStmt() != nil:
 		return &Result{Command: "PREPARE"}, s.runPrepare(ctx, st.sql, n.GetPrepareStmt())
@@ -135,7 +135,8 @@ func (s *Session) runPrepare(ctx context.Context, sql string, x *pgquery.Prepare
 	return s.StorePrepared(x.Name, p)
 }
 
-// evalExecuteArgs evaluates the arguments of EXECUTE, and converts them to the types of the parameters.
+// evalExecuteArgs evaluates the arguments of EXECUTE. It does not convert them to types, those of the parameters: it
+// only reads a decimal literal as float8 if its parameter is a float.
 func (s *Session) evalExecuteArgs(ctx context.Context, st *statement, x *pgquery.ExecuteStmt, types []value.Type) ([]value.Value, error) {
 	if len(x.Params) == 0 {
 		return nil, nil

@@ -182,7 +182,7 @@ func isQueryOrDML(n *pgquery.Node) bool {
 		n.GetMergeStmt() != nil
 }
 
-// eval returns the value of an expression.
+// eval runs an expression as a SELECT with the procedure's variables, and returns its one value, null without a row.
 func (f *frame) eval(ctx context.Context, text string) (typedValue, error) {
 	r, err := f.query(ctx, "select "+text)
 	switch {
@@ -282,7 +282,7 @@ func (f *frame) store(ctx context.Context, to *plpgsql.Wrapped[plpgsql.Datum], r
 	return f.assign(ctx, f.datumIndex(&to.Of), cell(0))
 }
 
-// datumIndex returns the index of a variable that a statement contains by value, and not by its number.
+// datumIndex finds a variable in Datums by its name and line, for statements that embed it without its index.
 func (f *frame) datumIndex(d *plpgsql.Datum) int {
 	return slices.IndexFunc(f.of.Datums, func(o plpgsql.Wrapped[plpgsql.Datum]) bool { return o.Of.Name == d.Name && o.Of.Line == d.Line })
 }

@@ -181,7 +181,8 @@ func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
 
 func (c callHost) session() *Session { return c.st.Session }
 
-// run runs a query or a data change in the transaction of the calling statement, with a copy of its session.
+// run runs a query or a data change in the transaction of the calling statement, with a copy of its session, and reads
+// all its rows. n is the syntax tree of sql, or nil to parse it.
 func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
 	if n == nil {
 		if n, err = parseOne(sql); err != nil {

@@ -26,8 +26,8 @@ var conditions = map[string]sqlstate.Code{
 	"object_not_in_prerequisite_state": sqlstate.NotInPrerequisiteState,
 }
 
-// catches reports whether a condition of EXCEPTION matches an error code. None matches the errors that end the
-// transaction or the statement.
+// catches reports whether a condition of an EXCEPTION clause matches an error code. No condition matches a
+// cancellation, a serialization failure or a shutdown.
 func catches(condition string, code sqlstate.Code) bool {
 	switch code {
 	case sqlstate.QueryCanceled, sqlstate.SerializationFailure, sqlstate.AdminShutdown:
@@ -46,7 +46,8 @@ const (
 	raiseException = 21
 )
 
-// raise runs RAISE.
+// raise runs RAISE. At level EXCEPTION it returns the error; at INFO, NOTICE and WARNING it sends a notice. Without
+// parameters it returns the error that the handler has caught.
 func (f *frame) raise(ctx context.Context, s *plpgsql.Statement) error {
 	if s.Message == "" && s.Condition == "" && len(s.Options) == 0 {
 		if f.caught == nil {

@@ -27,7 +27,7 @@ const (
 	jumpReturn
 )
 
-// runAll runs statements one after the other.
+// runAll runs PL/pgSQL statements in order until one fails or jumps, and returns that jump.
 func (f *frame) runAll(ctx context.Context, list []plpgsql.Node) (jump, error) {
 	for i := range list {
 		if err := ctx.Err(); err != nil {
@@ -199,7 +199,8 @@ func (f *frame) runCase(ctx context.Context, s *plpgsql.Statement) (jump, error)
 	return f.runAll(ctx, s.ElseStmts)
 }
 
-// loop runs the body of a loop as long as continues returns true.
+// loop runs the body of a loop as long as continues returns true. It handles its own EXIT and CONTINUE, and returns
+// other jumps.
 func (f *frame) loop(ctx context.Context, s *plpgsql.Statement, continues func() (bool, error)) (jump, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -295,7 +296,7 @@ func (f *frame) runForRows(ctx context.Context, s *plpgsql.Statement, rows func(
 	return j, err
 }
 
-// runExecute runs EXECUTE.
+// runExecute evaluates the query string and the USING arguments of an EXECUTE, and runs that SQL.
 func (f *frame) runExecute(ctx context.Context, s *plpgsql.Statement) (*Result, error) {
 	v, err := f.eval(ctx, s.Query.Text)
 	if err != nil {
@@ -317,7 +318,8 @@ func (f *frame) runExecute(ctx context.Context, s *plpgsql.Statement) (*Result, 
 	return f.host.run(ctx, v.v.Text(), n, args)
 }
 
-// runSQL runs a statement, PERFORM or EXECUTE.
+// runSQL runs an SQL statement, PERFORM or EXECUTE. It sets ROW_COUNT and, except for EXECUTE, FOUND. With INTO it
+// stores the first row in the target.
 func (f *frame) runSQL(ctx context.Context, s *plpgsql.Statement) error {
 	var r *Result
 	var err error

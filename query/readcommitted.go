@@ -44,9 +44,9 @@ func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, e
 	}
 }
 
-// planAtSnapshot is plan for a block at READ COMMITTED, whose statements can see different schemas. Most find the schema by
-// a lease. That may lack new indexes, so the commit of a change validates that no definition has changed since the lease
-// has read the catalog.
+// planAtSnapshot compiles a statement of a block at READ COMMITTED, whose statements can see different schemas. It
+// uses the leased schema if it can, and otherwise reads the catalog and renews the lease. A leased schema may lack new
+// indexes. So if the statement changes or locks rows, the commit validates that its tables' definitions are unchanged.
 func (st *statement) planAtSnapshot(ctx context.Context, tx *txn.Tx) (*compiled, error) {
 	if st.foreign != nil { // an action of a foreign key works with the schema of its statement
 		return st.compile(ctx, st.seen.schema)
@@ -243,7 +243,7 @@ func (d *writeBuffer) lockNewRows(ctx context.Context, t *catalog.Table, arbiter
 	return nil
 }
 
-// lockToUpdate locks keys, and reads a single one by the same request.
+// lockToUpdate locks keys for an update. If there is only one, the same request reads its value into d.locked.
 func (d *writeBuffer) lockToUpdate(ctx context.Context, keys []string) error {
 	if len(keys) != 1 {
 		return lockAll(ctx, d.tx, keys)

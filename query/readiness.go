@@ -8,10 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Ready returns nil if the node can run statements, and otherwise an error of package sqlstate with the
-// reason. It reads a row of the catalog from the leaseholder, as every statement depends on that: so
-// the clocks agree, a majority is up, and this node reaches it. ctx bounds the time. Some seconds after
-// a majority was lost, it fails at once.
+// Ready returns nil if the node can run statements, and otherwise the reason: an error of package sqlstate, unless
+// ctx has ended. It reads a row of the catalog from the leaseholder, as every statement depends on that: so the clocks
+// agree, a majority is up, and this node reaches it. Some seconds after a majority was lost, it fails at once.
 func (e *Engine) Ready(ctx context.Context) error {
 	if err := e.n.Available(catalog.Home); err != nil {
 		return asSQL(err)

@@ -31,7 +31,8 @@ func ProgramsWithin(bytes int64, d *sqlstate.Defects) map[string]txn.Program {
 	return programs(exec.NewMemory(bytes/2), mirror.New(bytes/2), d)
 }
 
-// programs returns the programs of a node. mirrors may be nil.
+// programs returns, by name, the txn.Programs that run query fragments, collect statistics, read rows for backups
+// and estimate the size of spans. mirrors may be nil.
 func programs(m *exec.Memory, mirrors *mirror.Cache, d *sqlstate.Defects) map[string]txn.Program {
 	s := exec.NewServer(m, d)
 	answer := func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
@@ -52,7 +53,8 @@ type shardSource struct {
 	mirrors *mirror.Cache
 }
 
-// Columns implements exec.Columnar.
+// Columns returns an iterator over batches of the span from the table's columnar mirror, nil without mirrors. It
+// implements exec.Columnar.
 func (s shardSource) Columns(t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	if s.mirrors == nil {
 		return nil
@@ -61,7 +63,7 @@ func (s shardSource) Columns(t *catalog.Table, start, end string, columns []int,
 	return s.mirrors.Open(s.rows, t, max(start, from), min(end, to), columns, skip)
 }
 
-// ColumnsBackward implements exec.Backward.
+// ColumnsBackward is like Columns, but reads from the end of the span. It implements exec.Backward.
 func (s shardSource) ColumnsBackward(t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	if s.mirrors == nil {
 		return nil
@@ -70,7 +72,8 @@ func (s shardSource) ColumnsBackward(t *catalog.Table, start, end string, column
 	return s.mirrors.OpenBackward(s.rows, t, max(start, from), min(end, to), columns, skip)
 }
 
-// CachedColumns implements exec.PartialColumnar.
+// CachedColumns returns an iterator over the batches of a bucket from its columnar mirror. It returns nil if the
+// mirror does not exist yet, or if the replica lacks a part of [start, end). It implements exec.PartialColumnar.
 func (s shardSource) CachedColumns(t *catalog.Table, bucket int, start, end string, columns []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	if from, to := s.rows.Span(); s.mirrors == nil || start < from || end > to {
 		return nil // the replica only has a part of the bucket
@@ -79,13 +82,13 @@ func (s shardSource) CachedColumns(t *catalog.Table, bucket int, start, end stri
 	return s.mirrors.OpenKnown(s.rows, t, first, bucketEnd, columns, skip)
 }
 
-// Replica implements exec.ReplicaSource.
+// Replica returns the node of the replica, and whether it leads its shard. It implements exec.ReplicaSource.
 func (s shardSource) Replica() exec.Replica {
 	node, leads := s.rows.Replica()
 	return exec.Replica{Node: node, Leads: leads}
 }
 
-// Open implements exec.Source. It only returns rows of this replica.
+// Open returns an iterator over this replica's rows in [start, end). It implements exec.Source.
 func (s shardSource) Open(_ context.Context, start, end string) exec.Rows {
 	from, to := s.rows.Span()
 	if end == start+"\x00" && start >= from && start < to {
@@ -141,7 +144,8 @@ type txnSource struct {
 // Pages of rows from other nodes grow from firstPageRows to maxPageRows rows.
 const firstPageRows, maxPageRows = 256, 16 << 10
 
-// Open implements exec.Source.
+// Open returns an iterator over the rows in [start, end), which the transaction reads in growing pages. It implements
+// exec.Source.
 func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
 	if end == start+"\x00" {
 		return s.rowAt(ctx, start)
@@ -196,8 +200,9 @@ func (s txnSource) rowAt(ctx context.Context, key string) exec.Rows {
 	}
 }
 
-// Ask implements exec.Remote. Other nodes do not see the transaction's own writes, so where it has
-// written, the fragment runs on this node.
+// Ask runs fragments on the shards of their spans, and returns the answers by call and shard. It implements
+// exec.Remote. A call without answers is left to this node, as where the transaction has written: other nodes do not
+// see its writes.
 func (s txnSource) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, error) {
 	for {
 		list, ends := make([]txn.Call, 0, len(calls)), make([]int, len(calls)) // by call: where its parts end in list

@@ -117,8 +117,9 @@ type replacedRow struct {
 	large  map[int]row.Large
 }
 
-// changedEntries returns the entries of a row that its other version does not have. The row itself is
-// always one of them. Indexes in which the row has no entry are left out.
+// changedEntries filters list, the key-value pairs of the row values, in place. It keeps the row itself, and the
+// index entries that other, the row's other version, does not have. other may be nil. If the primary key is
+// unchanged, the row's own pair loses its Unique flag.
 func changedEntries(t *catalog.Table, list []catalog.Entry, other, values []value.Value) []catalog.Entry {
 	if other == nil || !sameColumns(t.Key, other, values) {
 		return slices.DeleteFunc(list, func(e catalog.Entry) bool { return e.Key == "" })
@@ -166,7 +167,8 @@ func countWrites(c *plan.Change, rows [][]value.Value) (total int) {
 	return total
 }
 
-// completeRow sets the hidden row id of a fresh row in a table without a primary key, and rejects nulls in NOT NULL columns.
+// completeRow sets dropped columns to null and, if the row is fresh (inserted), its hidden row id to id. It returns
+// an error for a null in a NOT NULL column.
 func completeRow(t *catalog.Table, values []value.Value, fresh bool, id int64) error {
 	for i := range t.Columns {
 		c := &t.Columns[i]

@@ -90,8 +90,8 @@ func (s *leases[T]) install(l *lease[T], by *txn.Tx) {
 	}
 }
 
-// renew begins a lease of the catalog below a root, unless a change is under way. It removes the closings that failed
-// sessions have left.
+// renew begins a lease on of, the catalog below a root as tx has read it, unless a change is under way. It removes the
+// lease barriers that failed sessions have left.
 func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *catalog.Root, of T) error {
 	from, until := tx.At(), tx.At().Add(e.c.MaxUncertainty()+leaseSlack)
 	if l := s.latest.Load(); l != nil && l.until >= until {
@@ -121,7 +121,8 @@ func (s *leases[T]) renew(ctx context.Context, e *Engine, tx *txn.Tx, root *cata
 	return nil
 }
 
-// changeTables is changeSchema for existing tables. It waits until no statement uses the old schema.
+// changeTables changes existing tables. It runs fn twice: in a dry run to find errors, and in a transaction of its own
+// when no statement uses the old schema any more.
 func (st *statement) changeTables(ctx context.Context, fn func(tx *txn.Tx, schema *catalog.Schema) error) error {
 	// Find errors first, as they need no wait.
 	if err := st.dryRunSchemaChange(ctx, fn); err != nil {
@@ -197,7 +198,7 @@ func (st *statement) dryRunSchemaChange(ctx context.Context, fn func(tx *txn.Tx,
 	})
 }
 
-// dryRun runs a transaction and rolls it back, to find its error.
+// dryRun runs a transaction and rolls it back, to find its error. It returns nil if the transaction is aborted.
 func (e *Engine) dryRun(ctx context.Context, fn func(tx *txn.Tx) error) error {
 	if err := e.ensureShards(ctx); err != nil {
 		return err

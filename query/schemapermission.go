@@ -90,7 +90,7 @@ func (p schemaPermit) truncateAll(s *pgquery.TruncateStmt) error {
 	return nil
 }
 
-// alterSchema checks ALTER SCHEMA.
+// alterSchema requires the ownership of a schema, if it exists, and CREATE on the database.
 func (p schemaPermit) alterSchema(name string) error {
 	n := p.schema.Namespace(name)
 	if n == nil {
@@ -122,7 +122,7 @@ type schemaPermit struct {
 	database *catalog.Database
 }
 
-// createRelation checks a new relation.
+// createRelation requires CREATE on the schema of a new relation, or TEMPORARY on the database for a temporary one.
 func (p schemaPermit) createRelation(r *pgquery.RangeVar) error {
 	if plan.IsTemporary(p.schema, r) {
 		return p.require(databaseObject(p.database), catalog.MayCreateTemporary)
@@ -131,7 +131,8 @@ func (p schemaPermit) createRelation(r *pgquery.RangeVar) error {
 	return p.requireCreate(p.schema, namespace)
 }
 
-// createFunction checks a new function, or one that gets another body.
+// createFunction requires CREATE on the function's schema, and for OR REPLACE the ownership of all functions with
+// its name.
 func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
 	namespace, name := parse.QualifiedName(s.Funcname)
 	for _, f := range p.schema.FunctionsNamed(namespace, name) {
@@ -142,7 +143,8 @@ func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
 	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
-// changeType checks the schema that gets a type. The statement checks the owner of an existing one.
+// changeType requires CREATE on the schema in which a type is created or to which it moves. The statement checks the
+// owner of an existing type.
 func (p schemaPermit) changeType(s typeStatement, n *pgquery.Node) error {
 	if move := n.GetAlterObjectSchemaStmt(); move != nil {
 		return p.requireCreate(p.schema, move.Newschema)
@@ -154,7 +156,7 @@ func (p schemaPermit) changeType(s typeStatement, n *pgquery.Node) error {
 	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
-// createView checks a new view, or one that gets another query.
+// createView requires the privileges for a new relation, and for OR REPLACE the ownership of the existing view.
 func (p schemaPermit) createView(s *pgquery.ViewStmt) error {
 	if s.Replace {
 		if err := p.requireOwnerOfName(plan.NewRelationName(p.schema, s.View)); err != nil {
@@ -220,7 +222,8 @@ func (p schemaPermit) requireRelationOwner(r *pgquery.RangeVar) error {
 	return p.requireOwnerOfName(relationName(p.schema, r))
 }
 
-// requireOwnerOfName is requireRelationOwner for a qualified name.
+// requireOwnerOfName requires the ownership of the table, index or sequence with a qualified name, and USAGE on its
+// schema. It returns nil if there is no such relation.
 func (p schemaPermit) requireOwnerOfName(name string) error {
 	namespace, bare := catalog.SplitName(name)
 	var err error
@@ -249,6 +252,7 @@ func (p schemaPermit) rename(s *pgquery.RenameStmt) error {
 	return p.requireCreate(p.schema, namespace)
 }
 
+// createIndex requires the ownership of the table, and CREATE on its schema.
 func (p schemaPermit) createIndex(s *pgquery.IndexStmt) error {
 	if err := p.requireRelationOwner(s.Relation); err != nil {
 		return err
@@ -259,6 +263,8 @@ func (p schemaPermit) createIndex(s *pgquery.IndexStmt) error {
 	return nil
 }
 
+// alterTable requires the ownership of the table, REFERENCES for a new foreign key, and CREATE on the schema for a
+// new primary key or unique constraint.
 func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 	if err := p.requireRelationOwner(s.Relation); err != nil {
 		return err
@@ -315,6 +321,7 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	return nil
 }
 
+// comment requires the ownership of the schema or relation that COMMENT ON names.
 func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	items := s.Object.GetList().GetItems()
 	if s.Objtype == pgquery.ObjectType_OBJECT_SCHEMA {

@@ -15,7 +15,8 @@ const (
 	sessionUser       = "$user"
 )
 
-// underSearchPath returns a schema as the session sees it: with its search path. nil stays nil.
+// underSearchPath returns a schema with the session's effective search path: $user resolved, missing or forbidden
+// namespaces left out, and the temporary namespace and pg_catalog first unless listed. nil stays nil.
 func (s *Session) underSearchPath(schema *catalog.Schema) *catalog.Schema {
 	if schema == nil {
 		return nil

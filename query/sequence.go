@@ -68,7 +68,7 @@ type numberBlocks struct {
 // fewBlocks is the number of blocks below which a node evicts none.
 const fewBlocks = 1 << 10
 
-// lock returns the block of a sequence, an empty one if the node has none. The caller must unlock it.
+// lock returns the block of a sequence with its mutex held, an empty one if the node has none. The caller unlocks it.
 func (b *numberBlocks) lock(key string) *numberBlock {
 	for {
 		k := b.blockFor(key)
@@ -261,7 +261,8 @@ func errSequenceEnd(q *catalog.Sequence) error {
 	return sqlstate.New(sqlstate.SequenceLimitExceeded, "nextval: reached minimum value of sequence %q (%d)", q.Name, q.Min)
 }
 
-// setSequence sets the state of a sequence, for all nodes.
+// setSequence implements setval. It commits the new state in a transaction of its own and revokes the blocks of all
+// nodes, unless the session's transaction has written the sequence: then it writes there.
 func (s *Session) setSequence(ctx context.Context, q *catalog.Sequence, last int64, called bool) error {
 	if last < q.Min || last > q.Max {
 		return sqlstate.New(sqlstate.NumericOutOfRange, "setval: value %d is out of bounds for sequence %q (%d..%d)", last, q.Name, q.Min, q.Max)
@@ -284,7 +285,8 @@ func (s *Session) setSequence(ctx context.Context, q *catalog.Sequence, last int
 	return s.e.revokeNumbers(ctx, key)
 }
 
-// revokeNumbers returns when no node uses a block of a sequence any more that it had reserved before.
+// revokeNumbers makes all nodes give up their blocks of the sequences with these keys. If a node does not answer, it
+// waits until blockLease has passed.
 func (e *Engine) revokeNumbers(ctx context.Context, keys ...string) error {
 	due := time.Now().Add(blockLease)
 	for _, key := range keys {

@@ -52,7 +52,8 @@ func (st *statement) createSequenceIn(tx *txn.Tx, schema *catalog.Schema) error 
 	return err
 }
 
-// setOwningColumn makes a column own a sequence, or none if t is nil.
+// setOwningColumn implements OWNED BY: it detaches q from its present column, and attaches it to a column of t unless
+// t is nil. It refuses for the sequence of an identity column.
 func setOwningColumn(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t *catalog.Table, column int) error {
 	if old, i := schema.OwnerOf(q); old != nil {
 		if old.Columns[i].Identity != "" {
@@ -237,7 +238,8 @@ func replaceDefaults(
 	return schema, nil
 }
 
-// alterSequencesOf changes the sequences of columns that ALTER TABLE adds or changes.
+// alterSequencesOf creates, drops and alters the sequences of the serial and identity columns that an ALTER TABLE
+// changes. It returns the new schema.
 func (st *statement) alterSequencesOf(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, a *plan.Alteration) (*catalog.Schema, error) {
 	schema, err := st.createColumnSequences(tx, schema, a.Table, a.Sequences)
 	if err != nil {

@@ -193,7 +193,8 @@ type savepoint struct {
 	outbox    outboxMark
 }
 
-// Close rolls back the open block, closes all cursors, and leaves the database.
+// Close rolls back the open block and closes all cursors. It ends the session's LISTENs, drops its temporary tables,
+// releases its advisory locks, and leaves the database.
 func (s *Session) Close(ctx context.Context) {
 	s.reset(ctx)
 	s.changeChannels([]listenChange{{}})
@@ -204,7 +205,7 @@ func (s *Session) Close(ctx context.Context) {
 	s.e.logins.remove(s.login)
 }
 
-// reset ends the transaction, and closes everything that has rows left.
+// reset rolls back the open transaction, discards the unread rows of the last result, and closes all cursors.
 func (s *Session) reset(ctx context.Context) {
 	s.endTransaction(ctx)
 	s.closeUnread()

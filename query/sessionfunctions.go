@@ -151,7 +151,8 @@ func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one c
 	return a.requireAny(sequenceObject(q), one)
 }
 
-// sequenceFunction computes the functions of sequences other than nextval.
+// sequenceFunction evaluates lastval, currval, setval, or an internal function that reads a sequence's state
+// (SequenceState, SequenceLast).
 func (s *Session) sequenceFunction(ctx context.Context, name string, args []value.Value) (value.Value, error) {
 	long := func(n int64) value.Value { return value.NewInt(value.Int8, n) }
 	if name == function.Lastval {

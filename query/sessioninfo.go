@@ -130,7 +130,7 @@ func (s *Session) currentSchemas() (list []value.Value) {
 	return list
 }
 
-// channelsFact returns the channels on which the session listens.
+// channelsFact returns the channels on which the session listens (LISTEN), as an array of texts.
 func (s *Session) channelsFact() value.Value {
 	var list []value.Value
 	for _, name := range s.listenChannels() {

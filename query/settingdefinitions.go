@@ -106,7 +106,7 @@ var settingsByName = func() map[string]setting {
 	return all
 }()
 
-// withKind returns the rule with another kind.
+// withKind returns the rule with another kind, and without its list of enum values.
 func (r rule) withKind(kind string) rule {
 	r.kind, r.values = kind, nil
 	return r

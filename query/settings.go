@@ -175,7 +175,8 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 	return &Result{Command: map[bool]string{true: "SET", false: "RESET"}[here]}, nil
 }
 
-// assignedSetting returns the setting that a statement changes, in lower case, and its new value.
+// assignedSetting returns the setting that a statement changes, in lower case, and its new value after checkSetting.
+// The name is empty for RESET ALL.
 func assignedSetting(set *pgquery.VariableSetStmt) (name, text string, err error) {
 	if name = strings.ToLower(set.Name); name == "" {
 		return "", "", nil
@@ -336,7 +337,7 @@ func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
 	return o, isolation
 }
 
-// setIsolation sets a transaction's isolation level: the one with this name, or a stricter one.
+// setIsolation sets the level in o for an SQL isolation level: the one with this name, or a stricter one.
 func (s *Session) setIsolation(o *txn.TxOptions, isolation string) {
 	switch {
 	case isolation == "repeatable read":

@@ -184,7 +184,7 @@ func (s *Session) attachUnread(r *Result) {
 	}
 }
 
-// runUncached runs a query whose plan is not cached.
+// runUncached optimizes and runs a bound query, without the plan cache. It rewrites q for the session's text style.
 func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query, now value.Value) ([][]value.Value, error) {
 	q.Rel = st.now.textStyle().apply(q.Rel)
 	r, err := optimizeQuery(q, st.now.joinOptions(), st.statistics, st.args)
@@ -202,7 +202,8 @@ func (s *Session) castParameter(v value.Value, t value.Type) (value.Value, error
 	return value.Cast(v, t)
 }
 
-// runQuery runs a query and returns its rows.
+// runQuery casts the arguments to the parameter types of an optimized query, runs it, and returns its rows. Rows may
+// instead go to the statement's cursor, or to a temporary file for a streamed result or a large change.
 func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) ([][]value.Value, error) {
 	if len(q.Params) != len(st.args) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "bind message supplies %d parameters, but the statement requires %d", len(st.args), len(q.Params))

@@ -47,7 +47,8 @@ type statementCount struct {
 	squares         float64 // the sum of the squared differences from the mean, in ms²
 }
 
-// countStatement counts a statement that has ended, and notes that the session waits for its client.
+// countStatement adds a statement that has ended to the counters of its database, and to pg_stat_statements if it
+// succeeded. It marks the session as idle unless a COPY follows.
 func (s *Session) countStatement(st *statement, began time.Time, r *Result, err error) {
 	now, rows := time.Now(), 0
 	if r != nil {
@@ -83,14 +84,14 @@ func (c *statementStatistics) count(s *Session, st *statement, key []byte, took 
 	one := c.all[string(key)]
 	c.mu.RUnlock()
 	if one == nil {
-		one = c.add(s, st, string(key))
+		one = c.countersFor(s, st, string(key))
 	}
 	one.add(took, rows)
 	return key
 }
 
-// add returns the counters for a key. It creates them if they are new, and evicts others if there are too many.
-func (c *statementStatistics) add(s *Session, st *statement, key string) *statementCount {
+// countersFor returns the counters for a key. It creates them if they are new, and evicts others if there are too many.
+func (c *statementStatistics) countersFor(s *Session, st *statement, key string) *statementCount {
 	one := &statementCount{
 		login: s.login, database: s.Client.Database, shown: normalizedSQL(st.sql, st.scan), id: int64(xxhash.Sum64(st.scan.Text())), min: math.MaxInt64,
 	}

@@ -83,7 +83,8 @@ func (st *statement) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema
 	return st.underSearchPath(schema), nil
 }
 
-// lockTemporarySchema acquires the advisory lock that shows that the session of a temporary schema is alive.
+// lockTemporarySchema draws the session's random token, s.temporary, and acquires its advisory lock. The lock shows
+// that the session of a temporary schema is alive.
 func (s *Session) lockTemporarySchema(ctx context.Context) error {
 	token := rand.Int64()
 	lock := temporaryLock(token)

@@ -98,7 +98,7 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 	return nil
 }
 
-// promoteToBlock turns the shared transaction into a block. Its earlier statements are part of the
+// promoteToBlock turns the implicit transaction into a block, for BEGIN. Its earlier statements are part of the
 // block, so BEGIN can only make the rest read-only.
 func (s *Session) promoteToBlock(options []*pgquery.Node) error {
 	has := txn.TxOptions{ReadOnly: s.readOnly}

@@ -29,7 +29,8 @@ func (r changedRow) event() catalog.Event {
 }
 
 // fireBefore implements function.FireTriggers: it runs the BEFORE row triggers for one row. It returns a number by
-// which firedColumn finds the resulting row, or null if a trigger has suppressed it.
+// which firedColumn finds the resulting row, or null if a trigger has suppressed it. args are the table's name, the
+// event, the trigger names separated by NUL, and the columns of the old and then the new row.
 func (c *procedureCalls) fireBefore(ctx context.Context, args []value.Value) (value.Value, error) {
 	t := c.schema.Tables[args[0].Text()]
 	if t == nil {
@@ -177,7 +178,8 @@ func (st *statement) fireForStatement(ctx context.Context, tx *txn.Tx, t *catalo
 	return err
 }
 
-// fireAfter runs the triggers after a change: for each row, and then for the statement. each calls a function for all rows.
+// fireAfter runs the AFTER triggers of a change: for each row, and then for the statement. each iterates over the
+// changed rows.
 func (st *statement) fireAfter(ctx context.Context, tx *txn.Tx, of *plan.Change, began time.Time, each func(visit func(r changedRow) error) error) error {
 	t := of.Table
 	if slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return !g.Before && g.EachRow && !g.Disabled }) {

@@ -10,8 +10,7 @@ import (
 )
 
 // truncateInBlock runs TRUNCATE in a block, where it cannot replace the table by a new one: it deletes the
-// rows. If the table is empty, the transaction only depends on that, so others can write to it
-// meanwhile.
+// rows. It skips a table for which tableHasRows is false, so others can write to that meanwhile.
 func (st *statement) truncateInBlock(ctx context.Context, s *pgquery.TruncateStmt) (*Result, error) {
 	st.notices = nil
 	schema, err := st.schemaFor(ctx, st.tx)
@@ -42,7 +41,8 @@ func (st *statement) truncateInBlock(ctx context.Context, s *pgquery.TruncateStm
 	return &Result{Command: "TRUNCATE TABLE"}, nil
 }
 
-// tableHasRows reports whether a table has committed rows, or the block has written to it.
+// tableHasRows reports whether the block has written to a table, or the table has committed rows. It reads these in a
+// transaction of its own, so the block does not depend on the result.
 func (st *statement) tableHasRows(ctx context.Context, t *catalog.Table) (some bool, err error) {
 	for bucket := range t.Group.Buckets {
 		if st.tx.Wrote(t.Span(bucket)) {

@@ -16,7 +16,8 @@ import (
 //go:embed unusedsettings.txt
 var unusedText string
 
-// unusedSettings returns these settings. Programs set them, and read them again.
+// unusedSettings parses unusedText into the PostgreSQL settings that have no effect here. Clients set them, and read
+// them again.
 func unusedSettings() (all []setting) {
 	for line := range strings.Lines(unusedText) {
 		f := strings.Split(strings.TrimSpace(line)+strings.Repeat("|", 5), "|")

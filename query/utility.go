@@ -16,7 +16,7 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 	if r := parse.CrossDatabaseReference(st.scan.Text(), n, s.databaseName()); r != nil {
 		return nil, s.fail(errOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.bare, int(r.Location))))
 	}
-	for _, run := range []func(context.Context, *statement, *pgquery.Node) (*Result, error){s.settingStatement, s.constraintsStatement, s.preparedStatement, s.cursorStatement, s.extensionStatement, s.roleStatement, s.backup, s.listenStatement, s.doStatement} {
+	for _, run := range []func(context.Context, *statement, *pgquery.Node) (*Result, error){s.settingStatement, s.constraintsStatement, s.runPreparedCommand, s.cursorStatement, s.extensionStatement, s.roleStatement, s.backup, s.listenStatement, s.doStatement} {
 		if r, err := run(ctx, st, n); r != nil || err != nil {
 			return r, s.fail(err)
 		}

@@ -64,7 +64,8 @@ func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.
 	return t, err
 }
 
-// viewsOf returns the views that read a table, or if column is not negative that column of it. Those that are dropped too are left out.
+// viewsOf returns the views that read a table, or if column is not negative that column of it. It leaves out the views
+// whose qualified names are in gone.
 func viewsOf(schema *catalog.Schema, t *catalog.Table, column int, gone map[string]bool) (list []*catalog.Table) {
 	for name, v := range schema.Tables {
 		if v.View == nil || gone[name] {

@@ -55,7 +55,8 @@ const maxSubject = 1 << 10
 
 func (t *announcer) init() { t.token, t.startingNodes = make(chan struct{}, 1), map[uint64]time.Time{} }
 
-// OnAnnounce registers fn. Announce and AnnounceSubject, called on any node, return after fn has.
+// OnAnnounce registers fn to run on this node for each announcement. Announce and AnnounceSubject, called on any node,
+// return only after fn has returned.
 func (c *Client) OnAnnounce(fn AnnounceFunc) {
 	c.p.announcer.mu.Lock()
 	defer c.p.announcer.mu.Unlock()
@@ -94,10 +95,10 @@ func (p *Participant) checkNodeList() error {
 // depend on them.
 const announceLiveTimeout = 50 * time.Millisecond
 
-// announceToLive returns when transactions that begin on live nodes will see a commit at ts,
-// provided that their clocks agree with this one. Most commit timestamps have passed when the
-// commit is applied. Under a new lease they are ahead by the clock bound for a while, and a client
-// expects to read its writes through any live node.
+// announceToLive announces a commit timestamp to the live nodes if it is ahead of the wall clock, so that a client
+// reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout, and
+// ignores errors. Most commit timestamps have passed when the commit is applied. Under a new lease they are ahead by
+// the clock bound for a while.
 func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
 	ahead := ts.Sub(hlc.At(p.clock.Wall()))
 	if ahead <= 0 {
@@ -163,7 +164,7 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 	inParallel(len(list), func(i int) {
 		b, err := p.node.Load().CallNode(ctx, list[i], serviceAnnounce, req)
 		if err == nil {
-			r := decode(b)
+			r := newReader(b)
 			now := r.ts()
 			untils[i] = r.ts()
 			if err = r.finish(serviceAnnounce); err == nil {
@@ -183,7 +184,7 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 // serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks
 // for it. It replies with its own clock and the highest result of the callbacks.
 func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-	r := decode(req)
+	r := newReader(req)
 	at, notify, subject := r.ts(), r.Bool(), ""
 	if len(r.Rest) > 0 {
 		subject = r.Text(maxSubject)
@@ -232,8 +233,9 @@ func (p *Participant) announceTargets(all bool) (list []consensus.NodeID) {
 	return list
 }
 
-// advancePastAnnouncements advances the clock above all timestamps announced before this node began. known is set if
-// the list of nodes is complete as of began.
+// advancePastAnnouncements advances the clock above all timestamps announced before this node began, by asking all
+// nodes for their clocks. known is set if the list of nodes is complete as of began. If it is not, or a node does not
+// answer, the call sleeps until the clock bound and maxNodeListAge have passed since began.
 func (p *Participant) advancePastAnnouncements(began time.Time, known bool) {
 	ctx, cancel := context.WithTimeout(p.ctx, compareTimeout)
 	defer cancel()

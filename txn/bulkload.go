@@ -84,7 +84,7 @@ func (t *Tx) Fill(rows []Row) (int, error) {
 
 // DependOn makes the commit of t fail if a key that another transaction has read changes before it.
 // The other transaction must be read-only. If a key has changed already, DependOn aborts the other
-// transaction and returns its *AbortedError.
+// transaction and returns its *AbortedError. The keys join the read set of t, so t must be Serializable or Strict.
 func (t *Tx) DependOn(ctx context.Context, other *Tx) error {
 	if err := errors.Join(t.checkOpen("depend"), other.checkOpen("be depended on")); err != nil {
 		return err
@@ -109,7 +109,8 @@ func (t *Tx) DependOn(ctx context.Context, other *Tx) error {
 	return nil
 }
 
-// commitFill is commitOnce for a transaction with Fill.
+// commitFill tries once to commit a transaction with Fill, by one request to its shard, at a timestamp of at least at.
+// It returns the commit timestamp, or a Refusal if the shard has been split.
 func (t *Tx) commitFill(ctx context.Context, at hlc.Timestamp) (hlc.Timestamp, error) {
 	if err := t.confirmEarlyReads(ctx); err != nil {
 		return 0, err
@@ -141,7 +142,7 @@ func (f *fillRequest) encode() []byte {
 }
 
 func parseFill(b []byte) (f fillRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	f = fillRequest{txn: r.txn(), at: r.ts(), read: r.ts(), fixedTimestamp: r.Bool(), spans: r.spans()}
 	f.block, r.Rest = r.Rest, nil
 	return f, r.finish(serviceFill)

@@ -58,7 +58,7 @@ func (c *Client) AwaitClears(ctx context.Context) error {
 
 // serveClear replies whether it has removed the span: see clear.
 func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	dropped, until := r.ts(), r.ts()
 	if err := r.finish(serviceClear); err != nil {
 		return nil, err

@@ -76,6 +76,7 @@ type ClientOptions struct {
 	_        struct{}
 }
 
+// withDefaults returns o with its defaults set, and an error if an option is invalid.
 func (o ClientOptions) withDefaults() (ClientOptions, error) {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = 256 << 20
@@ -314,7 +315,7 @@ func (t *Tx) runAndCommit(ctx context.Context, fn func(*Tx) error) error {
 	return t.Finish(ctx)
 }
 
-// backoff sleeps before another try. The time doubles with each try, up to 12.8 ms, and is random.
+// backoff sleeps for a random time before another try. The mean doubles with each try, up to 12.8 ms.
 func backoff(ctx context.Context, try int) {
 	d := time.Duration(1<<min(try, 8)) * 50 * time.Microsecond
 	timer := time.NewTimer(d/2 + rand.N(d))

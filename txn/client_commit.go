@@ -233,7 +233,8 @@ func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at 
 	return spans, true, t.refreshReads(ctx, away, at)
 }
 
-// commitInShard commits in one shard. If the shard does not answer, it finds out the outcome.
+// commitInShard sends the encoded commit request body to a service of the shard that has the spans writes and reads,
+// and returns the commit timestamp. If the response leaves the outcome unknown, it looks the outcome up.
 func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span, reads []meta.Span, body []byte) (hlc.Timestamp, error) {
 	span := writes
 	for _, sp := range reads {
@@ -255,7 +256,7 @@ func (t *Tx) commitInShard(ctx context.Context, service string, writes meta.Span
 // parseCommitted decodes the response to a writeRequest that commits. After a malformed response
 // the outcome is unknown.
 func parseCommitted(b []byte) (hlc.Timestamp, error) {
-	r := decode(b)
+	r := newReader(b)
 	err := r.checkAnswer(serviceWrite)
 	if errors.As(err, new(*Refusal)) || errors.As(err, new(*TooOldError)) {
 		return 0, err

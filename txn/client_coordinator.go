@@ -25,7 +25,9 @@ const maxUnresolvedCommits = 4096
 // intents of a transaction must not stay because one of its shards has no leader.
 const coordinatorIdleTimeout = 3 * time.Second
 
-// commitParts commits a transaction of several parts.
+// commitParts commits a transaction that writes several parts, at ts or later, and returns the commit timestamp. It
+// chooses the protocol, assigns the reads to the parts that validate them, refreshes the other reads, and runs the
+// coordinator.
 func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timestamp) (hlc.Timestamp, error) {
 	c := &committer{t: t, p: t.c.p, parts: parts, firstCommitterWins: t.level == Snapshot && t.points.len()+len(t.spans) > 0}
 	spans := t.spansToValidate()
@@ -161,7 +163,8 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	return 0, why
 }
 
-// finish completes the transaction after the client knows the outcome.
+// finish drives the coordinator until the intents are resolved, or no shard has answered for coordinatorIdleTimeout.
+// It then unregisters the transaction and frees its slot among the node's commits.
 func (c *committer) finish() {
 	defer func() { <-c.p.commits }()
 	ctx, cancel := context.WithCancel(c.p.ctx)
@@ -179,7 +182,8 @@ func (c *committer) finish() {
 	}
 }
 
-// runUntil handles replies until the condition is met or ctx ends.
+// runUntil handles replies until the condition is met. If ctx ends, it makes the coordinator give up. It also fails
+// if the node closes, or if the anchor's shard is unavailable before the outcome is known.
 func (c *committer) runUntil(ctx context.Context, until func() bool) error {
 	for !until() {
 		if c.anchorUnavailable && !c.acked {
@@ -374,7 +378,8 @@ func (c *committer) retryPart(ctx context.Context, a partReply) {
 	c.handleOutputs(ctx, c.machine.Step(in))
 }
 
-// splitPart divides a part whose shard was split.
+// splitPart divides part i, whose shard was split, and makes the coordinator continue with the new parts. It
+// refreshes the reads that no new part covers, and gives up the commit if that fails.
 func (c *committer) splitPart(ctx context.Context, i int) {
 	old := c.parts[i]
 	list, spans, guards := c.t.splitWrites(old.writes), old.spans, old.guards

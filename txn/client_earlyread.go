@@ -29,8 +29,8 @@ func (t *Tx) AwaitDependencies(ctx context.Context) error {
 	return t.abortIfRefused(ctx, t.confirmEarlyReads(ctx))
 }
 
-// confirmEarlyReads is AwaitDependencies for a commit, which ends the transaction itself. After an error some reads
-// remain unconfirmed.
+// confirmEarlyReads locks each key of uncommittedReads again, and checks that the version read is now committed.
+// It does not abort the transaction. After an error some reads remain unconfirmed.
 func (t *Tx) confirmEarlyReads(ctx context.Context) error {
 	for key, from := range t.uncommittedReads {
 		body := (&lockRequest{readView: readView{txn: t.id.Key, at: t.at}, key: key, mode: lock.Exclusive}).encode()
@@ -51,7 +51,7 @@ func (t *Tx) confirmEarlyReads(ctx context.Context) error {
 
 // confirm returns an error unless the response to a lockRequest is about the same version.
 func (f versionID) confirm(key string, answer []byte) error {
-	r := decode(answer)
+	r := newReader(answer)
 	if err := r.checkAnswer(serviceLock); err != nil {
 		return err
 	}

@@ -65,7 +65,8 @@ func (p *stragglerTimer) stop() {
 	p.timer.Stop()
 }
 
-// callNodeHedged is callNode, and repeats the calls on other nodes if that takes too long.
+// callNodeHedged runs a program's calls on v.node. If stragglers fires first and the hedge budget allows, it repeats
+// them on other replicas. It returns the first result, and cancels the other request.
 func (t *Tx) callNodeHedged(ctx context.Context, program string, v *nodeCalls, stragglers *stragglerTimer) callResults {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -30,6 +30,7 @@ const (
 	writeOverheadBytes = 16
 )
 
+// sizeOf returns the approximate bytes of a write in a command.
 func sizeOf(w *mvcc.Write) int { return len(w.Key) + len(w.Value) + writeOverheadBytes }
 
 // sizeOfAll returns the approximate size of writes in a request or a command, to allocate buffers.

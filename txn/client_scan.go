@@ -109,7 +109,7 @@ func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int) ([]Row, s
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceScan); err != nil {
 		return nil, scanPosition{}, err
 	}

@@ -65,7 +65,8 @@ func (t *Tx) Stream(ctx context.Context) error {
 	return t.stream(ctx)
 }
 
-// stream sends the buffered writes to their shards as provisional versions.
+// stream sends the buffered writes to their shards as provisional versions, and removes them from the buffer. Writes
+// that must become intents stay there. If a prewrite fails, it rolls the transaction back.
 func (t *Tx) stream(ctx context.Context) error {
 	if err := t.confirmEarlyReads(ctx); err != nil {
 		return t.abortIfRefused(ctx, err)
@@ -191,8 +192,8 @@ func (t *Tx) retryPrewrite(ctx context.Context, b *block, at hlc.Timestamp) erro
 	}
 }
 
-// prewrite writes a block to its shard, or to several if the shard was split. Repeating it writes
-// the same versions at the same timestamp.
+// prewrite writes a block to its shard, or to several if the shard was split. On success it records the timestamps in
+// b and frees b.writes. Repeating a failed call writes the same versions at the same timestamp.
 func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	q := &prewriteRequest{txn: t.id, at: at, read: t.at, firstCommitterWins: t.level == Snapshot && t.points.len()+len(t.spans) > 0, since: t.sinceOf(b.writes), block: packWrites(b.writes)}
 	end := t.noteWaiting(b.span.Start)
@@ -204,7 +205,7 @@ func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
-	r := decode(answer)
+	r := newReader(answer)
 	if err := r.checkAnswer(servicePrewrite); err != nil {
 		return err
 	}
@@ -248,7 +249,8 @@ func packWrites(writes []mvcc.Write) []byte {
 	return p.Pack()
 }
 
-// blockPart returns a block as a part of a commit.
+// blockPart returns the shardPart by which a block takes part in the commit protocol. Its first key stands for all of
+// its writes.
 func blockPart(b *block) *shardPart {
 	return &shardPart{bounds: b.span, block: b, writes: []mvcc.Write{{Key: b.span.Start, Kind: mvcc.Put}}}
 }
@@ -264,8 +266,8 @@ func (b *block) resolve(ctx context.Context, p *Participant, m commit.Resolve, w
 	return commit.ResolveReply{Keys: m.Keys}, p.resolveProvisionalIn(ctx, b.span, m.Txn.Key, ts)
 }
 
-// abortStreamed aborts the transaction's blocks in the shards. If a shard does not answer, the next
-// request that meets the block aborts it.
+// abortStreamed marks the transaction as aborted, and aborts its blocks in the shards in the background. If a shard
+// does not answer, the next request that meets the block aborts it.
 func (t *Tx) abortStreamed() {
 	list, txn, p := t.streamed, t.id.Key, t.c.p
 	t.streamed = nil

@@ -20,6 +20,7 @@ type timestampSource interface {
 	commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error
 }
 
+// newTimestampSource wraps source in the rules for its kind: the node's clock, a timestamp oracle, or any other.
 func newTimestampSource(p *Participant, source hlc.Source) timestampSource {
 	switch source := source.(type) {
 	case *hlc.Clock:

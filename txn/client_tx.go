@@ -120,7 +120,7 @@ func (t *Tx) ReadsFollowers() bool { return t.readsFollowers }
 // nodes.
 func (t *Tx) MakeStrict() { t.level = Strict }
 
-// checkOpen returns an error if the transaction has ended.
+// checkOpen returns an error if the transaction has ended. what names the attempted operation in it.
 func (t *Tx) checkOpen(what string) error {
 	if t.ended != nil {
 		return fmt.Errorf("txn: %s in %v: %w", what, t.id.Key, t.ended)
@@ -219,7 +219,7 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 		if err != nil {
 			return nil, false, err
 		}
-		r := decode(b)
+		r := newReader(b)
 		if err := r.checkAnswer(service); err != nil {
 			return nil, false, err
 		}
@@ -257,7 +257,8 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 	}
 }
 
-// noteLocks records that the transaction may have locks at keys.
+// noteLocks records that the transaction may have locks at keys. With the first lock it registers the transaction as
+// open, for status requests.
 func (t *Tx) noteLocks(keys ...string) {
 	if len(t.locked) == 0 {
 		t.c.p.registry.begin(t.id.Key)
@@ -297,7 +298,7 @@ func (t *Tx) refreshReads(ctx context.Context, spans []meta.Span, to hlc.Timesta
 			body := (&refreshRequest{txn: t.id.Key, after: t.at, at: to, spans: parts[i].spans}).encode()
 			b, err := t.c.callRead(ctx, serviceRefresh, parts[i].span, body)
 			if err == nil {
-				err = decode(b).checkAnswer(serviceRefresh)
+				err = newReader(b).checkAnswer(serviceRefresh)
 			}
 			errs[i] = err
 		})

@@ -33,7 +33,8 @@ func (t *Tx) AddBounded(key string, delta, low, high int64) error {
 	return t.write(mvcc.Write{Key: key, Kind: mvcc.Add, Delta: delta, Min: low, Max: high})
 }
 
-// write buffers a write until the commit. A later write to the same key replaces it.
+// write buffers a write until the commit. A later write to the same key replaces it, except that an
+// addition is merged with it. If that merge is refused, write aborts the transaction.
 func (t *Tx) write(w mvcc.Write) error {
 	if err := errors.Join(t.checkOpen("write"), checkKey(w.Key)); err != nil {
 		return err

@@ -78,7 +78,7 @@ func (p *Participant) ClockOffsets() hlc.Verdict { return *p.clockMonitor.verdic
 
 // CheckClock returns a *SkewedError if the node's clock is wrong, so that it must serve nothing. It
 // also does so if the clock was set since the last comparison: the next one could find it wrong,
-// and reads and writes until then could be inconsistent.
+// and reads and writes until then could be inconsistent. It then fences the node and triggers a comparison.
 func (p *Participant) CheckClock() error {
 	k := &p.clockMonitor
 	if why := k.failure.Load(); why != nil {
@@ -221,7 +221,7 @@ func (p *Participant) measureOffsets(peers []uint64) {
 				return
 			}
 			p.roundTrips.record(peer, time.Since(began))
-			r := decode(b)
+			r := newReader(b)
 			t.Shown = time.Unix(0, int64(r.Uint64()))
 			if err = r.finish(serviceClock); err == nil {
 				err = p.clockMonitor.offsets.Add(peer, t)

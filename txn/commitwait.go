@@ -40,7 +40,8 @@ func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timest
 	return p.awaitClock(ctx, every)
 }
 
-// commitWait does not wait for a strict commit: no wait orders the timestamps of an unknown source.
+// commitWait announces a commit to the live nodes, unless it is strict. For a strict commit it does nothing: no wait
+// orders the timestamps of an unknown source.
 func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
 	if level != Strict {
 		s.p.announceToLive(ctx, ts)

@@ -52,7 +52,8 @@ func (r *Rows) Complete() bool { return r.unresolved == nil }
 // not read with Scan or Get must report versions in that interval with ObserveVersion.
 func (r *Rows) At() (at, horizon hlc.Timestamp) { return r.view.at, r.view.horizon }
 
-// ObserveVersion reports a version at ts, above the read timestamp.
+// ObserveVersion records that the program has met a version at ts in the uncertainty interval.
+// Compute then advances the read timestamp and repeats the calls.
 func (r *Rows) ObserveVersion(ts hlc.Timestamp) { r.above = max(r.above, ts) }
 
 // Scan calls visit for each row in [start, end), in order of keys, until visit returns false. The
@@ -93,6 +94,7 @@ func (r *Rows) Get(key string) (value []byte, there bool, err error) {
 	return v.Value, err == nil && v.Exists(), err
 }
 
+// openReader opens the MVCC reader for the read timestamp, unless it is open.
 func (r *Rows) openReader() (err error) {
 	if r.r == nil {
 		r.r, err = readerAt(r.replica, r.store, r.view.at)

@@ -35,7 +35,7 @@ func (s *txnStatus) open() bool {
 	return s.state == txnOpen || s.state == txnPushable || s.state == txnDeciding
 }
 
-// commitsAbove reports whether an open transaction can only commit above a timestamp.
+// commitsAbove reports whether an open transaction can only commit above ts. s must be the answer to a push above ts.
 func (s *txnStatus) commitsAbove(ts hlc.Timestamp) bool {
 	return s.state == txnPushable || s.state == txnDeciding && s.ts > ts
 }
@@ -90,6 +90,7 @@ func (c *coordinatorRegistry) waitsOutside(span meta.Span, list []id.Key) bool {
 	})
 }
 
+// nextSeq returns the sequence number for the ID of the node's next transaction.
 func (c *coordinatorRegistry) nextSeq() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,6 +98,7 @@ func (c *coordinatorRegistry) nextSeq() uint64 {
 	return c.seq
 }
 
+// set replaces the status of a transaction.
 func (c *coordinatorRegistry) set(txn id.Key, s txnStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,6 +114,7 @@ func (c *coordinatorRegistry) begin(txn id.Key) {
 	}
 }
 
+// drop forgets the status of a transaction. Status requests then get txnUnknown.
 func (c *coordinatorRegistry) drop(txn id.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +160,7 @@ func (c *coordinatorRegistry) fixCommitTimestamp(txn id.Key, low hlc.Timestamp) 
 
 // serveStatus returns the status of a transaction of this node, and pushes it above the request's timestamp.
 func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := decode(req)
+	r := newReader(req)
 	txn, above, oldFormat := r.txnKey(), hlc.Timestamp(0), len(r.Rest) == 0
 	if !oldFormat {
 		above = r.ts()
@@ -190,7 +193,7 @@ func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Times
 		return txnStatus{}, err
 	}
 	p.roundTrips.record(txn.Node, time.Since(began))
-	r := decode(b)
+	r := newReader(b)
 	s := txnStatus{state: r.Byte(), ts: r.ts()}
 	return s, r.finish(serviceStatus)
 }

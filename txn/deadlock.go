@@ -79,7 +79,7 @@ func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.Node
 
 // serveWaitsElsewhere replies whether any of the requested transactions may wait for a lock outside of a span.
 func (p *Participant) serveWaitsElsewhere(_ context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := decode(req)
+	r := newReader(req)
 	spans, list := r.spans(), r.txnKeys()
 	if len(spans) != 1 {
 		r.Fail()
@@ -125,7 +125,7 @@ func (p *Participant) askWaitsFor(ctx context.Context, txn id.Key, cycle []id.Ke
 	if err != nil {
 		return nil, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	list := r.txnKeys()
 	return list, r.finish(serviceWaits)
 }
@@ -151,7 +151,7 @@ func (r *reader) txnKeys() (list []id.Key) {
 // serveWaits replies with the transactions for which a transaction of this node waits. It forwards the request to
 // serveEdges in every shard at which it may wait.
 func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
-	r := decode(req)
+	r := newReader(req)
 	txn, _ := r.txnKey(), r.txnKeys()
 	if err := r.finish(serviceWaits); err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []
 	inParallel(len(keys), func(i int) {
 		var b []byte
 		if b, errs[i] = p.node.Load().Call(ctx, serviceEdges, keys[i], req); errs[i] == nil {
-			r := decode(b)
+			r := newReader(b)
 			if errs[i] = r.checkAnswer(serviceEdges); errs[i] == nil {
 				lists[i] = r.txnKeys()
 			}
@@ -174,10 +174,10 @@ func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []
 	return appendTxnKeys(nil, all), nil
 }
 
-// serveEdges returns the transactions that one waits for here, and aborts it if it is the victim of
-// a cycle.
+// serveEdges replies with the transactions for which the requested one waits in this shard's lock table. If it waits
+// and the request has a cycle, serveEdges aborts it as the victim.
 func (p *Participant) serveEdges(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	txn, cycle := r.txnKey(), r.txnKeys()
 	if err := r.finish(serviceEdges); err != nil {
 		return nil, err

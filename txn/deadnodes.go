@@ -160,7 +160,7 @@ func appendTxns(b []byte, list []id.Txn) []byte {
 }
 
 func parseOutcomes(b []byte, want int) (list []commit.Record, err error) {
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceOutcomes); err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func parseOutcomes(b []byte, want int) (list []commit.Record, err error) {
 // transaction without a record is aborted for good, because the fence prevents one. Latches are not
 // needed: the version that proves a commit exists before the record is removed.
 func (p *Participant) serveOutcomes(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	var txns []id.Txn
 	nodes := map[nodeEpoch]bool{}
 	for n := r.Count(resolveBatch); n > 0 && !r.Bad; n-- {

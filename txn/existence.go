@@ -99,7 +99,8 @@ func (t *Tx) Exist(ctx context.Context, keys []string) ([]bool, error) {
 	return list, nil
 }
 
-// readExistence calls visit for each of some keys, with whether it has a value at the read timestamp.
+// readExistence asks the shards in parallel whether the keys of the point spans in todo have values, and calls visit
+// for each. If it meets a newer version, it advances the read timestamp and asks again. It overwrites todo.
 func (t *Tx) readExistence(ctx context.Context, todo []meta.Span, visit func(key string, there bool)) error {
 	for len(todo) > 0 {
 		parts := t.groupByShard(todo)
@@ -150,7 +151,7 @@ func (t *Tx) readExistenceInShard(ctx context.Context, p *shardSpans) (f existRe
 	if err != nil {
 		return f, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceExist); err != nil {
 		return f, err
 	}
@@ -176,7 +177,7 @@ func (q *existRequest) encode() []byte {
 }
 
 func parseExist(b []byte) (q existRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	q.readView = r.readView()
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
 		q.keys = append(q.keys, r.key())
@@ -260,15 +261,15 @@ func (s *leaseholder) existUncontended(b *[]byte, q *existRequest) (above hlc.Ti
 	return above, true, nil
 }
 
-// existByGet is existUncontended for keys with intents. It reads one key after the other, and
-// waits where necessary.
+// existByGet appends for each key whether it has a value, and returns the latest timestamp found.
+// It reads one key after the other, and waits for the intents of other transactions.
 func (s *leaseholder) existByGet(ctx context.Context, b *[]byte, q *existRequest) (above hlc.Timestamp, err error) {
 	for _, key := range q.keys {
 		one, err := s.get(ctx, &getRequest{q.readView, key})
 		if err != nil {
 			return 0, err
 		}
-		r := decode(one[1:])
+		r := newReader(one[1:])
 		above = max(above, r.ts())
 		_, ts, there := r.version()
 		above = max(above, ts)

@@ -125,7 +125,7 @@ func LockVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error
 	if err != nil {
 		return err
 	}
-	return decode(b).checkAnswer(serviceLock)
+	return newReader(b).checkAnswer(serviceLock)
 }
 
 // CommitOnce sends a request to commit a transaction in one shard.
@@ -135,7 +135,7 @@ func CommitOnce(ctx context.Context, n *cluster.Node, txn id.Txn, writes ...mvcc
 	if err != nil {
 		return 0, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceWrite); err != nil {
 		return 0, err
 	}
@@ -454,7 +454,7 @@ func StreamVia(ctx context.Context, n *cluster.Node, txn id.Txn, key, value stri
 	if err != nil {
 		return err
 	}
-	return decode(b).checkAnswer(servicePrewrite)
+	return newReader(b).checkAnswer(servicePrewrite)
 }
 
 // StreamToStore writes provisional versions of a transaction to the store of a shard, also outside of
@@ -480,5 +480,5 @@ func ResolveProvisionalVia(ctx context.Context, n *cluster.Node, txn id.Txn, key
 	if err != nil {
 		return err
 	}
-	return decode(b).checkAnswer(serviceResolveProvisional)
+	return newReader(b).checkAnswer(serviceResolveProvisional)
 }

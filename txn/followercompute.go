@@ -239,7 +239,7 @@ func (q *nodeComputeRequest) encode() []byte {
 
 // parseNodeCompute decodes a request. The arguments alias b.
 func parseNodeCompute(b []byte) (q nodeComputeRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	q.readView, q.program = r.readView(), r.Text(maxText)
 	for n := r.Count(maxSpans); n > 0 && !r.Bad; n-- {
 		q.calls = append(q.calls, Call{Start: r.key(), End: r.key(), Arg: r.Bytes(maxNodeComputeBytes)})
@@ -261,7 +261,7 @@ func appendNodeResults(b []byte, answers [][]byte) []byte {
 }
 
 func parseNodeResults(b []byte, n int) ([][]byte, error) {
-	r, answers := decode(b), make([][]byte, n)
+	r, answers := newReader(b), make([][]byte, n)
 	for i := range answers {
 		if r.Bool() {
 			answers[i] = r.Bytes(maxNodeComputeBytes)

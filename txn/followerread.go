@@ -94,7 +94,8 @@ func (p *Participant) readLocal(ts hlc.Timestamp, span meta.Span, fn func(*clust
 	return f, err
 }
 
-// readLocal is Participant.readLocal at the transaction's read timestamp.
+// readLocal calls fn to read a span from this node's own replica, if that has closed the
+// transaction's read timestamp, and counts the follower read. See Participant.readLocal.
 func (t *Tx) readLocal(span meta.Span, fn func(*mvcc.Store) error) (localRead, error) {
 	f, err := t.c.p.readLocal(t.at, span, func(_ *cluster.Replica, store *mvcc.Store) error { return fn(store) })
 	if f == readLocally && err == nil {
@@ -169,14 +170,14 @@ func (t *Tx) scanLocal(span meta.Span, limit int) (rows []Row, next, ask string,
 // A closeLimiter limits the commands that close timestamps of a shard without writes.
 type closeLimiter struct {
 	inProgress sync.Mutex // held while a command is in progress
-	last       time.Time  // guarded by mu; time of the latest command
+	last       time.Time  // guarded by inProgress; time of the latest command
 }
 
 // closeThen returns a handler that starts to close the request's read timestamp in the background, and then calls
 // h.
 func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) func(context.Context, *leaseholder, *cluster.Request) ([]byte, error) {
 	return func(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-		r := decode(q.Body)
+		r := newReader(q.Body)
 		if l := r.readView(); !r.Bad {
 			s.closeTimestamp(l.at)
 		}

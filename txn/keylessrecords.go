@@ -92,7 +92,7 @@ func askUnresolved(ctx context.Context, n *cluster.Node, span meta.Span, list []
 	if err != nil {
 		return nil, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceUnresolved); err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func askUnresolved(ctx context.Context, n *cluster.Node, span meta.Span, list []
 
 // serveUnresolved replies for each requested transaction whether it has intents or open provisional versions here.
 func (p *Participant) serveUnresolved(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	b := []byte{answerOK}
 	for n := r.Count(maxKeylessRecords); n > 0 && !r.Bad; n-- {
 		b = codec.AppendBool(b, s.hasWrites(r.txn().Key))

@@ -82,7 +82,9 @@ func (p *Participant) leaseholder(ctx context.Context, r *cluster.Replica, gener
 // cannot confirm its leadership, and may not learn of another leader.
 func isStalled(r *cluster.Replica) bool { return r.Node().Host().Stalled() }
 
-// leaseholderInTerm is leaseholder for a given term.
+// leaseholderInTerm returns the shard's leaseholder for a Raft term and a generation, once its lease has begun. If
+// there is none it creates one, and acquires the lease in the background. An outdated term or generation is
+// errLeaseEnded.
 func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica, term, generation uint64) (*leaseholder, error) {
 	if err := p.awaitClockCheck(ctx); err != nil {
 		return nil, err
@@ -120,7 +122,8 @@ func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica,
 	}
 }
 
-// newLeaseholder creates a leaseholder whose lease has not begun. The caller holds mu.
+// newLeaseholder creates a leaseholder whose lease has not begun, and shuts down old, its predecessor, if there is
+// one. The caller holds mu.
 func (p *Participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.Header, old *leaseholder) *leaseholder {
 	own := *r // a copy, because r belongs to a request
 	s := &leaseholder{
@@ -207,6 +210,7 @@ func (s *leaseholder) prepareRead(at hlc.Timestamp) error {
 	return s.recordRead(at)
 }
 
+// lockMode returns the lock that a kind of write needs: lock.Add for an addition to a counter, otherwise exclusive.
 func lockMode(k mvcc.Kind) lock.Mode {
 	if k == mvcc.Add {
 		return lock.Add
@@ -214,6 +218,7 @@ func lockMode(k mvcc.Kind) lock.Mode {
 	return lock.Exclusive
 }
 
+// latchMode returns the latch that a kind of write needs: latch.Add for an addition to a counter, otherwise a write.
 func latchMode(k mvcc.Kind) latch.Mode {
 	if k == mvcc.Add {
 		return latch.Add

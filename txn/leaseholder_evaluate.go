@@ -150,7 +150,8 @@ func (s *leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys [
 	}
 }
 
-// appendEffect encodes an effect except for new intents.
+// appendEffect appends the mvcc operations of an effect: it resolves or prevents intents, and writes or deletes the
+// record. It leaves out new intents.
 func appendEffect(b []byte, txn id.Txn, e *commit.Effect) []byte {
 	for _, key := range e.Commit {
 		b = mvcc.AppendResolve(b, txn.Key, key, e.CommitTS)

@@ -60,8 +60,8 @@ func (s *leaseholder) hasIntents(keys []string) (some bool) {
 	return some
 }
 
-// latchGaps latches the gaps that contain the keys, together with others. It returns no gaps, and holds no latch,
-// unless findGaps reports that the keys are absent.
+// latchGaps acquires span latches on the gaps around the keys, and the latches in others. It returns no gaps, and
+// holds no latch, unless findGaps reports the keys as absent both before and after the latches are acquired.
 func (s *leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged bool, mode latch.Mode, others []latch.Want) (latch.Guard, []meta.Span, error) {
 	list, absent, err := s.findGaps(keys, allowMerged)
 	if !absent || err != nil {
@@ -83,8 +83,8 @@ func (s *leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged 
 	return guard, list, nil
 }
 
-// absentInGaps reports whether all requested keys are absent, and records the read of their gaps at the transaction's
-// timestamp.
+// absentInGaps reports whether all requested keys lie in empty gaps, and then records the read of the gaps at the
+// transaction's timestamp. False does not mean that a key exists: see findGaps.
 func (s *leaseholder) absentInGaps(ctx context.Context, q *existRequest) (bool, error) {
 	guard, list, err := s.latchGaps(ctx, q.keys, false, latch.Read, nil)
 	if list == nil || err != nil {
@@ -101,8 +101,9 @@ func (s *leaseholder) absentInGaps(ctx context.Context, q *existRequest) (bool, 
 	return true, r.Close()
 }
 
-// acquireGaps is acquire for a transaction that writes into gaps only; otherwise it returns nil. It removes the reads of
-// written keys from w.spans: an empty gap proves that they have not changed.
+// acquireGaps latches a write request by gap instead of by key, if it only puts new, unlocked keys. Otherwise it
+// returns nil, and the caller uses acquire. It removes the reads of written keys from w.spans: an empty gap proves
+// that they have not changed.
 func (s *leaseholder) acquireGaps(ctx context.Context, w *writeRequest) (*requestLocks, error) {
 	if len(w.writes) < gapKeys || len(w.dependencies) > 0 || slices.ContainsFunc(w.writes, func(wr mvcc.Write) bool { return wr.Kind != mvcc.Put }) {
 		return nil, nil

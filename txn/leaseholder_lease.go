@@ -48,7 +48,7 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 }
 
 // trackWrites starts a cache of write timestamps, with which conflict checks need not read rows. It
-// must assume that all keys were written at low: a version may be ahead of its writer's clock by
+// assumes that all keys were written three clock bounds ahead: a version may be ahead of its writer's clock by
 // the clock bound, which may itself be ahead of this clock by the bound; if that clock was set, the
 // version may be ahead of the closed timestamp of its command.
 func (s *leaseholder) trackWrites() error {

@@ -26,7 +26,7 @@ func (s *leaseholder) servePrepare(ctx context.Context, w *writeRequest) ([]byte
 
 // parsePrepared decodes the response of servePrepare.
 func parsePrepared(b []byte) (commit.PrepareReply, error) {
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceWrite); err != nil {
 		return commit.PrepareReply{}, err
 	}

@@ -55,7 +55,7 @@ func (q *prewriteRequest) encode() []byte {
 const prewriteSince = 2
 
 func parsePrewrite(b []byte) (q prewriteRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	q = prewriteRequest{txn: r.txn(), at: r.ts(), read: r.ts()}
 	switch r.Byte() {
 	case 0:
@@ -152,8 +152,8 @@ func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, keys []s
 	return max(lowest, s.store.State().Closed.Next()), stored, nil
 }
 
-// acquireSpan is acquire for a request with many keys. If none is locked, one span latch from the
-// first to the last key is enough.
+// acquireSpan latches the sorted keys of a large write with one span latch, and takes no lock per key. If a key is
+// locked or has another transaction's provisional version, it falls back to acquire, which waits key by key.
 func (s *leaseholder) acquireSpan(ctx context.Context, w *writeRequest, keys []string) (*requestLocks, error) {
 	want := []latch.Want{latch.Span(keys[0], keys[len(keys)-1]+"\x00", latch.Write)}
 	if anchor := w.txn.Anchor; s.span.Contains(anchor) && (anchor < keys[0] || anchor > keys[len(keys)-1]) {
@@ -233,7 +233,8 @@ func (s *leaseholder) blockingProvisional(l *readView, span meta.Span) (in *mvcc
 	return in
 }
 
-// blockingProvisionalAt is blockingProvisional for one key.
+// blockingProvisionalAt returns an open transaction that a read of key must wait for, or nil. Unlike
+// blockingProvisional it checks in the store that the key itself has a provisional version.
 func (s *leaseholder) blockingProvisionalAt(l *readView, key string) (*mvcc.Provisional, error) {
 	if s.blockingProvisional(l, point(key)) == nil {
 		return nil, nil
@@ -274,7 +275,7 @@ func (s *leaseholder) conflictingProvisional(
 }
 
 func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	txn, ts := r.txnKey(), r.ts()
 	if err := r.finish(serviceResolveProvisional); err != nil {
 		return nil, err
@@ -316,7 +317,7 @@ func (p *Participant) resolveProvisionalIn(ctx context.Context, span meta.Span, 
 				case err != nil:
 					return err
 				default:
-					if err := decode(b).checkAnswer(serviceResolveProvisional); err != nil {
+					if err := newReader(b).checkAnswer(serviceResolveProvisional); err != nil {
 						return err
 					}
 				}

@@ -47,7 +47,7 @@ type statusQuery struct {
 	above        hlc.Timestamp // highest read timestamp
 	horizon      hlc.Timestamp // highest end of an uncertainty interval
 	older        bool          // one of the readers is an older transaction
-	answered     chan struct{} // closed after yes and failed are set
+	answered     chan struct{} // closed after commitsAbove and failed are set
 	commitsAbove bool          // the transaction will commit above horizon, if at all
 	failed       bool          // the coordinator did not answer
 }
@@ -69,8 +69,8 @@ func (s *leaseholder) knownCommit(txn id.Key) (hlc.Timestamp, bool) {
 	}
 }
 
-// push pushes the holder of a lock that another transaction wants, if the holder has prepared
-// something in this shard.
+// push starts to find out the outcome of holder, for whose lock the transaction by waits: see runPush. It does not
+// block. If the holder's prepared writes are not applied yet, a goroutine waits for them first.
 func (s *leaseholder) push(holder, by id.Key) {
 	pushHolder := func() bool {
 		txn, holds := s.store.OpenTransaction(holder)
@@ -105,8 +105,8 @@ func (s *leaseholder) pushTxn(txn id.Txn, by id.Key) *push {
 	return p
 }
 
-// pushRead makes a read push a transaction. It returns a nil query if the commit timestamp is
-// fixed; then the read must wait for the outcome.
+// pushRead adds a read to the next statusQuery, which asks the coordinator of txn to commit above the read. It starts
+// the push if needed. The query is nil if the commit timestamp is fixed; then the read must wait for the outcome.
 func (s *leaseholder) pushRead(txn id.Txn, l *readView) (*push, *statusQuery) {
 	p := s.pushTxn(txn, id.Key{})
 	s.mu.Lock()
@@ -135,8 +135,9 @@ func (s *leaseholder) awaitIntent(ctx context.Context, in *mvcc.Intent, l *readV
 	return s.awaitTxn(ctx, in.Txn, in.Write.Kind == mvcc.Add, l)
 }
 
-// awaitTxn is awaitIntent for all writes of a transaction in this shard. If ended is set, knowing the
-// commit timestamp is not enough.
+// awaitTxn pushes a transaction for the read l. It waits until the transaction's writes in this shard are resolved,
+// its commit timestamp is known, or it will commit above the read, which it records in l.passed. If ended is set, a
+// commit timestamp that is known already does not end the wait.
 func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *readView) error {
 	p, q := s.pushRead(txn, l)
 	known := p.known
@@ -185,8 +186,8 @@ func (s *leaseholder) takeQuery(p *push) *statusQuery {
 	return q
 }
 
-// answerReads completes a query. It reports whether an older transaction must keep waiting for this
-// one.
+// answerReads passes the coordinator's status, or the error of asking for it, to the reads that wait for q, which may
+// be nil. It reports whether an older transaction must keep waiting for the pushed one.
 func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err error) (older bool) {
 	if q == nil {
 		return false

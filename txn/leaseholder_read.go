@@ -125,7 +125,8 @@ func (s *leaseholder) get(ctx context.Context, g *getRequest) ([]byte, error) {
 	}
 }
 
-// readKey reads a key. committed is a write that is committed and still an intent, or nil.
+// readKey reads a key from the store and returns the encoded response of get. The caller holds the latch. committed is
+// a write that is committed and still an intent, or nil.
 func (s *leaseholder) readKey(g *getRequest, committed *mvcc.Version) ([]byte, error) {
 	r, err := s.readerAs(g.txn, g.at)
 	if err != nil {
@@ -158,7 +159,7 @@ func (s *leaseholder) readerAs(txn id.Key, at hlc.Timestamp) (*mvcc.Reader, erro
 	return r, err
 }
 
-// readerAt is reader for the store of any replica.
+// readerAt returns a reader of a replica's store, or a TooOldError if at is below the GC threshold.
 func readerAt(from *cluster.Replica, store *mvcc.Store, at hlc.Timestamp) (*mvcc.Reader, error) {
 	r, err := store.Reader()
 	if err != nil {

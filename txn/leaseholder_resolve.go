@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// serveCommit executes a request of the atomic commit protocol.
+// serveCommit decodes a request of the atomic commit protocol, executes it, and encodes the reply or the refusal.
 func (p *Participant) serveCommit(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	m, err := parseCommitRequest(q.Body)
 	if err != nil {
@@ -77,7 +77,8 @@ func (s *leaseholder) executeInHalves(ctx context.Context, m commit.Request, key
 	return mergeReplies(replies[:]), nil
 }
 
-// executeOnce executes a request of the atomic commit protocol on the current state of the shard.
+// executeOnce executes a request of the atomic commit protocol with at most one Raft command. It returns ErrTooLarge
+// if that does not fit in the log. A request that may abort the transaction first fails its waits for locks.
 func (s *leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply commit.Reply, err error) {
 	switch m := m.(type) {
 	case commit.Decide:
@@ -107,9 +108,11 @@ func (s *leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply 
 	return reply, err
 }
 
+// asReply returns its arguments, with the reply converted to the interface commit.Reply.
 func asReply[R commit.Reply](e commit.Effect, r R) (commit.Effect, commit.Reply) { return e, r }
 
-// abortWaits fails requests of a transaction that wait for locks.
+// abortWaits aborts a transaction in the lock table: its waiting requests fail as wounded at key, and its locks that
+// are not prepared are released.
 func (s *leaseholder) abortWaits(txn id.Txn, key string) {
 	s.locks.Abort(txn.Key, &lock.WoundedError{Owner: txn.Key, Key: key})
 }

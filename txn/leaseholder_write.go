@@ -61,8 +61,8 @@ type requestLocks struct {
 	released     []earlyRelease
 }
 
-// release releases the latches, and the locks of keys without an intent. Intents keep their locks until the
-// transaction ends.
+// release removes the request's pending versions, and releases its latches and the locks of keys without an intent.
+// Intents keep their locks until the transaction ends. It does nothing if h is detached.
 func (h *requestLocks) release() {
 	if h.detached {
 		return
@@ -162,7 +162,7 @@ func wantReads(want []latch.Want, spans []meta.Span) []latch.Want {
 	return want
 }
 
-// checkConflicts is checkConflict for all writes of a request.
+// checkConflicts returns a Refusal if another transaction has a conflicting intent at a key that w writes.
 func (s *leaseholder) checkConflicts(w *writeRequest) error {
 	for i := range w.writes {
 		if err := s.checkConflict(w.txn.Key, w.writes[i].Key, w.writes[i].Kind == mvcc.Add); err != nil {
@@ -172,10 +172,9 @@ func (s *leaseholder) checkConflicts(w *writeRequest) error {
 	return nil
 }
 
-// checkConflict returns a Refusal if another transaction has a conflicting intent at a key;
-// additions do not conflict with each other. That happens if the transaction was wounded after it
-// acquired the lock and before it got the latch: the next lock holder may have written an intent
-// since.
+// checkConflict pushes another transaction that has a conflicting intent at key, and returns a Refusal. Additions
+// (add) do not conflict with each other. Such an intent exists if txn was wounded after it acquired the lock and
+// before it got the latch: the next lock holder may have written since.
 func (s *leaseholder) checkConflict(txn id.Key, key string, add bool) error {
 	for _, in := range s.store.Intents(key) {
 		if in.Txn.Key != txn && !(add && in.Write.Kind == mvcc.Add) {

@@ -54,8 +54,9 @@ func (t *Tx) withoutLocked(keys []string, mode lock.Mode) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return t.guards[key].mode >= mode })
 }
 
-// lockMany is Lock. It calls locked, unless that is nil, for each key with whether it has a value, and then does not move
-// the read timestamp.
+// lockMany locks keys with one parallel request per shard, and returns the skipped ones. It advances the read
+// timestamp to their latest version. If locked is not nil, it instead calls it for each locked key, with whether
+// the key has a value.
 func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked func(key string, there bool)) (skipped map[string]bool, err error) {
 	if err := t.checkOpen("lock"); err != nil {
 		return nil, err
@@ -156,7 +157,7 @@ func (t *Tx) lockShard(ctx context.Context, p *shardSpans, c *LockOptions, exist
 	if err != nil {
 		return nil, err
 	}
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceLockMany); err != nil {
 		return nil, err
 	}
@@ -191,7 +192,7 @@ func (q *lockManyRequest) encode() []byte {
 }
 
 func parseLockMany(b []byte) (q lockManyRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	q.readView, q.mode, q.noWait = r.readView(), lock.Mode(r.Byte()), r.Bool()
 	if q.mode < lock.Shared || q.mode > lock.Exclusive {
 		r.Fail()
@@ -219,7 +220,7 @@ func (p *Participant) serveLockMany(ctx context.Context, s *leaseholder, q *clus
 	return encodeRefusal(s.lockMany(ctx, q.Span, &c))
 }
 
-// lockMany acquires locks in the order of the request.
+// lockMany acquires locks in the order of the request, and returns the encoded lockResult of each key.
 func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyRequest) ([]byte, error) {
 	b := []byte{answerOK}
 	for _, key := range q.keys {
@@ -255,7 +256,7 @@ func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, noWait bool) 
 	if err != nil {
 		return f, err
 	}
-	r := decode(one[1:])
+	r := newReader(one[1:])
 	_ = r.ts()
 	_, f.ts, f.there = r.version()
 	return f, nil
@@ -279,7 +280,8 @@ func (s *leaseholder) hasOpenWriter(ctx context.Context, g *lockRequest) (bool, 
 const maxLockTries = 16
 
 // tryLock acquires a lock unless an open transaction holds it. A holder that has ended, or commits
-// in this shard only, releases the lock in a moment.
+// in this shard only, releases the lock in a moment, so it retries up to maxLockTries times. It aborts
+// a holder whose coordinator is gone.
 func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest) (busy bool, err error) {
 	var conflict *lock.ConflictError
 	for n := range maxLockTries {

@@ -28,7 +28,8 @@ const (
 	sweepBatch = 1 << 12
 )
 
-// maintain runs garbage collection and recovery for this node's replicas.
+// maintain runs garbage collection and recovery for this node's replicas, and aborts abandoned lock holders. It
+// repeats that every maintenanceInterval until the participant closes.
 func (p *Participant) maintain() {
 	for p.ctx.Err() == nil {
 		p.forEachReplica(p.maintainReplica)
@@ -175,7 +176,8 @@ func (s *leaseholder) isAbandonedCheckDue(at, now hlc.Timestamp) bool {
 }
 
 // recoverIfAbandoned recovers a transaction with old intents or an old record, unless its coordinator
-// still works on it. No request waits for it, so the coordinator gets up to maxGrace.
+// still works on it. No request waits for it, so the coordinator gets up to maxGrace. ago is the age of the
+// transaction's write. The work runs in the background.
 func (s *leaseholder) recoverIfAbandoned(txn id.Txn, ago time.Duration) {
 	s.p.background.Go(func() {
 		st, err := s.p.askStatus(s.ctx, txn.Key, 0)
@@ -228,7 +230,7 @@ func (p *Participant) abortAbandonedBlockers() {
 	})
 }
 
-// unprotect removes expired protections, and reports whether it succeeded.
+// unprotect proposes to remove the named protections from garbage collection, and reports whether it succeeded.
 func (s *leaseholder) unprotect(names []uint64) bool {
 	h := s.header()
 	b := mvcc.AppendHeader(nil, &h)
@@ -242,7 +244,8 @@ func (s *leaseholder) unprotect(names []uint64) bool {
 	return err == nil
 }
 
-// raiseThreshold raises the GC threshold.
+// raiseThreshold proposes a higher GC threshold, and waits for the result. It ignores a failure: the next round of
+// maintenance tries again.
 func (s *leaseholder) raiseThreshold(threshold hlc.Timestamp) {
 	h := s.header()
 	b := mvcc.AppendHeader(nil, &h)

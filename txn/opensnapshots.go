@@ -75,9 +75,9 @@ func (s *openSnapshots) oldest(from, to hlc.Timestamp) (oldest hlc.Timestamp) {
 // openLogInterval is the interval of log messages about transactions that delay garbage collection.
 const openLogInterval = 5 * time.Minute
 
-// protectSnapshots makes all shards keep the snapshot of the oldest open transaction of this node.
-// It renews one protection for as long as there is such a transaction. Most transactions end before
-// they need one.
+// protectSnapshots is a loop that runs until the participant stops. It makes all shards keep the snapshot of this
+// node's oldest open transaction, and renews that protection for as long as there is one. It ignores transactions
+// older than MaxSnapshotAge, and those younger than a quarter of Retention, which most never reach.
 func (p *Participant) protectSnapshots() {
 	every, lasts := max(p.o.Retention/8, time.Millisecond), 4*p.o.Retention // renewed after half of its duration
 	g := protectRequest{name: rand.Uint64()}

@@ -34,13 +34,15 @@ func NewOracle(n *cluster.Node, key string) *hlc.OracleClient {
 			if err != nil {
 				return 0, fmt.Errorf("txn: oracle at %q: %w", key, err)
 			}
-			r := decode(b)
+			r := newReader(b)
 			first := r.ts()
 			return first, r.finish(serviceTimestamps)
 		}
 	})
 }
 
+// serveTimestamps allocates the requested number of timestamps from the leaseholder's oracle, and
+// replies with the first.
 func (p *Participant) serveTimestamps(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	count, n := binary.Uvarint(q.Body)
 	if n != len(q.Body) || count == 0 || count > hlc.MaxBatch {
@@ -91,7 +93,7 @@ func (s *oracleSource) Timestamp(ctx context.Context) (hlc.Timestamp, error) {
 	return ts, err
 }
 
-// commitWait waits at every level until the oracle has passed ts.
+// commitWait waits, whatever the isolation level, until the oracle has passed ts.
 func (s *oracleSource) commitWait(ctx context.Context, _ Level, ts hlc.Timestamp) error {
 	for ts > hlc.Timestamp(s.lastIssued.Load()) {
 		at, err := s.Timestamp(ctx)

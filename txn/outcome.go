@@ -29,7 +29,7 @@ func (c *Client) Outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 	return c.p.outcome(ctx, txn)
 }
 
-// outcome recovers a transaction and returns its outcome.
+// outcome runs transaction recovery, which aborts txn unless it has committed, and waits for the result.
 func (p *Participant) outcome(ctx context.Context, txn id.Txn) (Outcome, error) {
 	r := p.recover(txn, commit.Hint{Abort: commit.Abandoned})
 	if err := p.awaitOutcome(ctx, r.known, txn.Anchor); err != nil {
@@ -46,7 +46,8 @@ func (p *Participant) outcome(ctx context.Context, txn id.Txn) (Outcome, error) 
 	return Outcome{}, nil
 }
 
-// resolveUnknown returns the outcome of a commit request without a response.
+// resolveUnknown recovers a transaction whose commit request got no response, and returns its commit timestamp. It
+// returns a Refusal if the transaction is aborted, and an error that wraps why if the outcome stays unknown.
 func (c *Client) resolveUnknown(ctx context.Context, txn id.Txn, why error) (hlc.Timestamp, error) {
 	o, err := c.Outcome(ctx, txn)
 	switch {
@@ -77,6 +78,7 @@ func (p *Participant) awaitOutcome(ctx context.Context, known <-chan struct{}, k
 	}
 }
 
+// sleep waits for d, or until ctx ends.
 func sleep(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -95,7 +95,7 @@ func (p *Participant) Join(o *cluster.Options) {
 }
 
 // Serve starts the participant's background work on a node that was started with the options of
-// Join. The participant closes with the node, which waits for its work.
+// Join. That work is cancelled when the node stops; Close waits for it.
 func (p *Participant) Serve(n *cluster.Node) {
 	p.node.Store(n)
 	p.background.Go(p.maintain)
@@ -147,7 +147,8 @@ func (p *Participant) Close() {
 
 var errClosed = fmt.Errorf("txn: participant: %w", consensus.ErrClosed)
 
-// withLeaseholder returns the handler of a service that only a shard's leaseholder provides.
+// withLeaseholder returns a handler that finds the shard's leaseholder and calls h with it. If h fails after the lease
+// has ended, the handler returns the lease's error; after ctx has ended, it adds ErrRejected. ErrUnknown always stays.
 func (p *Participant) withLeaseholder(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) cluster.Handler {
 	return func(ctx context.Context, r *cluster.Request) ([]byte, error) {
 		s, err := p.leaseholder(ctx, r.Replica, r.Generation)

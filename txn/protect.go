@@ -32,7 +32,7 @@ func (g *protectRequest) encode() []byte {
 }
 
 func parseProtect(b []byte) (g protectRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	g = protectRequest{name: r.Uint64(), at: r.ts(), until: r.ts()}
 	return g, r.finish(serviceProtect)
 }
@@ -149,7 +149,7 @@ func (c *Client) sendProtectionToShard(ctx context.Context, span meta.Span, at h
 	if err != nil {
 		return err
 	}
-	r := decode(b)
+	r := newReader(b)
 	answer := r.Byte()
 	if answer > protectFull {
 		r.Fail()

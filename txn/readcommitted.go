@@ -90,7 +90,8 @@ func (t *Tx) staleStatement(err error, at hlc.Timestamp) error {
 	return ErrStatementStale
 }
 
-// addGuard guards a key. The earliest guard of a key counts, because the transaction may depend on what it has read then.
+// addGuard makes the commit validate that key has not changed after since. mode is the transaction's lock on it, 0 for
+// none. The earliest guard of a key counts, because the transaction may depend on what it has read then.
 func (t *Tx) addGuard(key string, since hlc.Timestamp, mode lock.Mode) {
 	if t.guards == nil {
 		t.guards = map[string]guard{}
@@ -131,7 +132,8 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 	return unguarded // MakeStrict was called; the read set says what must not have changed
 }
 
-// sinceOf returns writeSince for each of some final writes. It is nil if the transaction did not begin at ReadCommitted.
+// sinceOf returns, for each of the buffered writes, the timestamp since which no other transaction may have written
+// its key: see writeSince. It is nil if the transaction did not begin at ReadCommitted.
 func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
 	if !t.guarding {
 		return nil
@@ -146,7 +148,8 @@ func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
 	return list
 }
 
-// guardsToValidate returns what must not have changed at the commit, except for the written keys.
+// guardsToValidate returns the spans that must not have changed at the commit, grouped by timestamp, except for the
+// written keys. If there are too many, it merges them into fewer spans under the earliest timestamp.
 func (t *Tx) guardsToValidate() (list []guardedSpans) {
 	bySince := map[hlc.Timestamp][]meta.Span{}
 	count := 0
@@ -183,7 +186,7 @@ func guardSpans(guards []guardedSpans) (list []meta.Span) {
 	return list
 }
 
-// clipGuards is clip for guards.
+// clipGuards splits guards into the parts inside and outside of bounds. Each part keeps its timestamp.
 func clipGuards(bounds meta.Span, guards []guardedSpans) (in, out []guardedSpans) {
 	for _, g := range guards {
 		with, without := clip(bounds, g.spans)
@@ -224,7 +227,7 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 			}
 			b, err := t.c.callRead(ctx, serviceRefresh, span, c.encode())
 			if err == nil {
-				err = decode(b).checkAnswer(serviceRefresh)
+				err = newReader(b).checkAnswer(serviceRefresh)
 			}
 			errs[i] = err
 		})
@@ -239,7 +242,8 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 	return nil
 }
 
-// limitGuards is limitSpans for guards.
+// limitGuards keeps the guards of a request, with, if they and its other latches number at most maxLatches. Otherwise
+// it moves all of them to before, the guards that are validated before the request.
 func limitGuards(with, before []guardedSpans, others int) (in, rest []guardedSpans) {
 	if others+len(guardSpans(with)) > maxLatches {
 		return nil, append(before, with...)

@@ -49,7 +49,7 @@ type recovery struct {
 	err      error
 }
 
-// recover starts the recovery of a transaction, or returns the one that is running.
+// recover starts the recovery of a transaction in the background, or returns the one that is running.
 func (p *Participant) recover(txn id.Txn, h commit.Hint) *recovery {
 	p.recoveries.mu.Lock()
 	defer p.recoveries.mu.Unlock()
@@ -81,7 +81,8 @@ func (r *recovery) fail() {
 	close(r.known)
 }
 
-// run runs a recovery to its end. The caller has acquired a slot.
+// run drives the state machine m until it finishes or the node closes: it sends m's requests, retries them with
+// backoff, and publishes the outcome. The caller has acquired a slot, which run releases.
 func (r *recovery) run(p *Participant, m *commit.Recovery) {
 	slots := p.recoveries.slots
 	defer func() { <-slots }()

@@ -21,7 +21,8 @@ type roundTrips struct {
 
 func (t *roundTrips) init() { t.byNode, t.measuring = map[uint64]time.Duration{}, map[uint64]bool{} }
 
-// timeout returns the timeout of a request to a node.
+// timeout returns the timeout of a request to a node: twice its estimated round trip, but at least statusTimeout and
+// at most maxStatusTimeout.
 func (t *roundTrips) timeout(node uint64) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

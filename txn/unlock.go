@@ -16,8 +16,8 @@ type unlockRequest struct {
 
 func (u *unlockRequest) encode() []byte { return appendKeys(u.txn.Append(nil), u.keys) }
 
-// unlock releases all locks without waiting for responses. Waiting transactions get the locks when
-// the request arrives.
+// unlock releases all locks by background requests to their shards, and ignores the responses. Unless
+// the transaction is finishing, it also drops it from the node's registry.
 func (t *Tx) unlock(context.Context) {
 	if !t.finishing {
 		t.c.p.registry.drop(t.id.Key)
@@ -43,7 +43,7 @@ func (t *Tx) unlock(context.Context) {
 
 // serveUnlock releases the locks of a transaction, except those of its intents.
 func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	u := unlockRequest{txn: r.txnKey(), keys: r.keys()}
 	if err := r.finish(serviceUnlock); err != nil {
 		return nil, err

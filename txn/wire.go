@@ -35,7 +35,8 @@ func appendTS(b []byte, ts hlc.Timestamp) []byte {
 // A reader decodes messages.
 type reader struct{ codec.Reader }
 
-func decode(b []byte) *reader { return &reader{codec.Read(b)} }
+// newReader returns a reader of the message b.
+func newReader(b []byte) *reader { return &reader{codec.Read(b)} }
 
 func (r *reader) ts() hlc.Timestamp { return hlc.Timestamp(r.Uint64()) }
 
@@ -113,7 +114,7 @@ type getRequest struct {
 }
 
 func parseGet(q *cluster.Request) (g getRequest, err error) {
-	r := decode(q.Body)
+	r := newReader(q.Body)
 	g.readView, g.key = r.readView(), q.Span.Start
 	return g, r.finish(serviceGet)
 }
@@ -130,7 +131,7 @@ func (s *scanRequest) encode() []byte {
 }
 
 func parseScan(b []byte) (s scanRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	s.readView, s.span, s.limit = r.readView(), meta.Span{Start: r.key(), End: r.key()}, int(r.Uvarint())
 	return s, r.finish(serviceScan)
 }
@@ -148,7 +149,7 @@ func (c *computeRequest) encode() []byte {
 
 // parseCompute decodes a computeRequest. The name and the argument alias b.
 func parseCompute(b []byte) (c computeRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	c.readView, c.program = r.readView(), r.Bytes(maxText)
 	c.arg, r.Rest = r.Rest, nil
 	return c, r.finish(serviceCompute)
@@ -169,13 +170,15 @@ func encodeComputed(b []byte, above hlc.Timestamp, err error) ([]byte, error) {
 	return b, err
 }
 
+// parseComputed decodes a response of encodeComputed: the program's result, which aliases b, and the latest timestamp
+// above the read timestamp. It returns a refusal as the error.
 func parseComputed(b []byte) (answer []byte, above hlc.Timestamp, err error) {
 	last := len(b) - 1
 	if last >= hlc.Size && b[last] == answerOK {
 		at := last - hlc.Size
 		return b[:at:at], hlc.Timestamp(binary.BigEndian.Uint64(b[at:])), nil
 	}
-	r := decode(b[:max(last, 0)])
+	r := newReader(b[:max(last, 0)])
 	if err := r.checkAnswer(serviceCompute); err != nil {
 		return nil, 0, err
 	}
@@ -202,7 +205,7 @@ func appendLocked(v *mvcc.Version, early bool) []byte {
 }
 
 func parseLock(b []byte) (l lockRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	l.readView, l.key, l.mode, l.early = r.readView(), r.key(), lock.Mode(r.Byte()), r.Bool()
 	if l.mode < lock.Shared || l.mode > lock.Exclusive {
 		r.Fail()
@@ -262,7 +265,7 @@ func (r *reader) guards() (list []guardedSpans) {
 }
 
 func parseRefresh(b []byte) (c refreshRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	c = refreshRequest{txn: r.txnKey(), after: r.ts(), at: r.ts(), spans: r.spans()}
 	c.guards = r.guards()
 	return c, r.finish(serviceRefresh)
@@ -399,7 +402,7 @@ func (r *reader) keys() (list []string) {
 }
 
 func parseWrite(b []byte) (w writeRequest, err error) {
-	r := decode(b)
+	r := newReader(b)
 	w = writeRequest{txn: r.txn(), mode: writeMode(r.Byte()), at: r.ts(), read: r.ts(), fixedTimestamp: r.Bool(), firstCommitterWins: r.Bool(), spans: r.spans()}
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
 		w.writes = append(w.writes, r.write())
@@ -420,6 +423,7 @@ func parseWrite(b []byte) (w writeRequest, err error) {
 	return w, r.finish(serviceWrite)
 }
 
+// write decodes one write of a writeRequest, with a copy of its value.
 func (r *reader) write() mvcc.Write {
 	w, rest, err := mvcc.DecodeWrite(r.Rest)
 	if err != nil {

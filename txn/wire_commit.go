@@ -46,7 +46,7 @@ func encodeCommitRequest(m commit.Request) []byte {
 }
 
 func parseCommitRequest(b []byte) (m commit.Request, err error) {
-	r := decode(b)
+	r := newReader(b)
 	kind := r.Byte()
 	txn := r.txn()
 	switch kind {
@@ -112,7 +112,7 @@ func encodeCommitReply(m commit.Reply) []byte {
 
 // parseCommitReply decodes the reply to a request.
 func parseCommitReply(to commit.Request, b []byte) (m commit.Reply, err error) {
-	r := decode(b)
+	r := newReader(b)
 	if err := r.checkAnswer(serviceCommit); err != nil {
 		return nil, err
 	}
@@ -132,6 +132,7 @@ func parseCommitReply(to commit.Request, b []byte) (m commit.Reply, err error) {
 	return m, r.finish(serviceCommit)
 }
 
+// preventReply decodes the reply to a Prevent of keys: a finding and a timestamp for each.
 func (r *reader) preventReply(keys []string) commit.PreventReply {
 	m := commit.PreventReply{Keys: make([]commit.Found, len(keys))}
 	if n := r.Count(maxKeys); n != len(keys) {

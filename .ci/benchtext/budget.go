@@ -40,7 +40,7 @@ var shares = []share{
 
 // checkBudget estimates the duration of the quick mode, from a run of every case
 // once: the time of each package there is that of booting, and every case adds
-// its length.
+// its length. It prints the estimate to w, and returns the limits that it exceeds.
 func checkBudget(file string, w io.Writer) (problems []string, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -95,7 +95,7 @@ func checkLines(files []string, set *results.Set) (problems []string, err error)
 // unit as the tools print it.
 type cell struct{ pkg, unit, name, file string }
 
-// cells are those that the tools should print.
+// cells returns the table cells that benchstat must print for a set of results.
 func cells(set *results.Set) map[cell]bool {
 	want := map[cell]bool{}
 	for _, s := range set.Samples {
@@ -106,8 +106,8 @@ func cells(set *results.Set) map[cell]bool {
 	return want
 }
 
-// tidy is the unit under which the tools print a value: a time that is zero
-// stays in nanoseconds there, since only values that change are scaled.
+// tidy returns the unit under which benchstat prints a value, such as sec/op for ns/op. A zero keeps its unit, because
+// benchstat only converts units whose value changes.
 func tidy(v results.Value) string {
 	if scaled, unit := benchunit.Tidy(v.Value, v.Unit); scaled != v.Value {
 		return unit
@@ -115,6 +115,7 @@ func tidy(v results.Value) string {
 	return v.Unit
 }
 
+// fullName returns the name of a sample's benchmark, with the number of processors unless it is 1.
 func fullName(s *results.Sample) string {
 	if s.Procs == 1 {
 		return s.Name
@@ -153,8 +154,8 @@ func checkTables(files []string, set *results.Set) ([]string, error) {
 	return problems, nil
 }
 
-// checkPivot has benchstat make columns of the numbers of clients, in the first
-// file, and counts the throughputs.
+// checkPivot runs benchstat -col=/clients on the first file. It reports a problem unless the tables have every ops/s
+// value, and a column for each number of clients.
 func checkPivot(files []string, set *results.Set) ([]string, error) {
 	const unit = "ops/s"
 	text, notes, err := benchstat("-format=csv", "-col=/clients", "-filter=.unit:"+unit, files[0])
@@ -191,7 +192,7 @@ func checkPivot(files []string, set *results.Set) ([]string, error) {
 	return problems, nil
 }
 
-// checkFilter has benchfilter pass all results of each file.
+// checkFilter runs each file through benchfilter with a filter that matches all, and reports lost or damaged results.
 func checkFilter(files []string, set *results.Set) (problems []string, err error) {
 	for _, file := range files {
 		text, _, err := tool("benchfilter", "run", "golang.org/x/perf/cmd/benchfilter", "*", file)
@@ -222,6 +223,7 @@ func benchstat(args ...string) (out, notes []byte, err error) {
 	return tool("benchstat", append([]string{"tool", "benchstat"}, args...)...)
 }
 
+// tool runs the go command with args, and returns its standard output and standard error. name is for errors.
 func tool(name string, args ...string) (out, notes []byte, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.Command("go", args...)

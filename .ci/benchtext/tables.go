@@ -56,6 +56,7 @@ func readTables(text []byte) (tables []table, err error) {
 	return tables, nil
 }
 
+// readTable converts the CSV records of one block. It lists the cells that have a value, without the geomean row.
 func readTable(pkg string, records [][]string) table {
 	names, units := records[0], records[1]
 	t := table{pkg: pkg, unit: units[1]}

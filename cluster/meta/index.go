@@ -119,6 +119,7 @@ func (s *State) setShard(sh *Shard) {
 	s.shardsByStart.Set(sh.Span.Start, sh.ID)
 }
 
+// setMove replaces the record of a shard's move, and marks the placement as changed.
 func (s *State) setMove(m *Move) {
 	s.markPlacementChanged()
 	s.moves.Set(m.Shard, m)

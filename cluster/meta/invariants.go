@@ -43,6 +43,8 @@ func (s *State) Check() error {
 	return nil
 }
 
+// checkNode checks that a node's id was allocated, that it has an epoch and an address exactly if it has started, and
+// that the address index points to it.
 func (s *State) checkNode(n *Node) error {
 	switch at, _ := s.nodesByAddress.Get(n.Address); {
 	case n.ID == 0 || uint64(n.ID) > s.lastIDs.node:
@@ -55,6 +57,7 @@ func (s *State) checkNode(n *Node) error {
 	return nil
 }
 
+// checkUnused checks that the ranges of unused node ids are disjoint and below the last id, and contain no node's id.
 func (s *State) checkUnused() (err error) {
 	before := uint64(0)
 	s.unusedIDs.Scan(func(first, last uint64) bool {
@@ -72,6 +75,8 @@ func (s *State) checkUnused() (err error) {
 	return err
 }
 
+// checkShard checks that a shard's ids were allocated, that its members are on distinct known nodes, that the span
+// index points to it, and that a merge of it has a move.
 func (s *State) checkShard(sh *Shard) error {
 	var nodes []consensus.NodeID
 	for _, m := range sh.Members {

@@ -38,7 +38,7 @@ type Shard struct {
 	Into ShardID
 }
 
-// On returns the member on a node.
+// On returns the shard's replica on node n, and false if it has none there.
 func (sh *Shard) On(n consensus.NodeID) (Member, bool) {
 	for _, m := range sh.Members {
 		if m.Node == n {

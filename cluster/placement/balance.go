@@ -42,7 +42,8 @@ func (p *planner) balance() {
 }
 
 // mostUnbalanced returns the active load with the largest deviation, and node -1 if all are
-// balanced. It skips nodes that must become empty, which repair takes care of.
+// balanced. It first marks the loads beyond their tolerance as active in state. It skips stuck loads, and nodes
+// that must become empty, which repair takes care of.
 func (p *planner) mostUnbalanced(state balanceState) (at nodeLoad, deviation float64) {
 	at.node = -1
 	largest := p.options.Settle
@@ -72,7 +73,7 @@ type candidate struct {
 	change          float64 // of the cost; the lowest is best
 }
 
-// offer replaces the candidate by a move that lowers the cost more.
+// offer replaces the candidate by the given move if that lowers the cost more.
 func (c *candidate) offer(kind Kind, shard, from, to int, change float64) {
 	if change < c.change {
 		*c = candidate{kind, shard, from, to, change}

@@ -1,6 +1,7 @@
 package placement
 
-// computeDiversities fills the table of diversities.
+// computeDiversities sets l.diversities to the diversity of each pair of nodes, and l.noLocalities if no node has a
+// locality.
 func (l *layout) computeDiversities() {
 	l.noLocalities = true
 	for i := range l.nodes {

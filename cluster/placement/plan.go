@@ -40,7 +40,8 @@ type planner struct {
 // isFull reports whether the plan has reached Options.MaxMoves.
 func (p *planner) isFull() bool { return len(p.Moves) >= p.options.MaxMoves }
 
-// addMove applies a move and adds it to the plan.
+// addMove applies a move to the layout and adds it to the plan. shard, from and to are indexes in the layout; a
+// negative from or to means no node.
 func (p *planner) addMove(kind Kind, shard, from, to int, why string) {
 	m := Move{Kind: kind, Shard: p.shards[shard].ID, Why: why}
 	if from >= 0 {

@@ -101,6 +101,8 @@ func (s State) Check() error {
 // maxValue bounds loads and capacities, so that sums of their squares stay finite.
 const maxValue = 1e30
 
+// check returns an error if the shard's replicas, leader, Want or load are invalid. nodes are the
+// known nodes.
 func (s *Shard) check(nodes map[NodeID]bool) error {
 	for i, n := range s.Replicas {
 		if !nodes[n] {

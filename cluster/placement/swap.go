@@ -4,8 +4,9 @@ import (
 	"slices"
 )
 
-// bestSwap returns the replica swap that balances a load best, and shard -1 if there is none. It
-// moves leaders only if no follower helps.
+// bestSwap returns the replica move that lowers the cost most: onto at.node if deviation is
+// negative, else away from it. Its shard is -1 if there is none. It moves leaders only if no
+// follower helps.
 func (p *planner) bestSwap(at nodeLoad, deviation float64) candidate {
 	c, n := noCandidate, at.node
 	if deviation < 0 {
@@ -16,7 +17,8 @@ func (p *planner) bestSwap(at nodeLoad, deviation float64) candidate {
 	return c
 }
 
-// offerSwapsFrom offers to move the node's replicas of some shards elsewhere.
+// offerSwapsFrom tries moving node n's replica of each of the shards to each other node, and keeps
+// the best move in best.
 func (p *planner) offerSwapsFrom(n int, shards []int, best *candidate) {
 	if p.nodes[n].outgoing >= p.options.PerNode {
 		return
@@ -35,7 +37,8 @@ func (p *planner) offerSwapsFrom(n int, shards []int, best *candidate) {
 	}
 }
 
-// offerSwapsTo offers to move followers from other nodes to the node.
+// offerSwapsTo tries moving each follower on another node to node n, and keeps the best move in
+// best.
 func (p *planner) offerSwapsTo(n int, best *candidate) {
 	if !p.nodes[n].acceptsReplica(&p.options) {
 		return
@@ -53,9 +56,9 @@ func (p *planner) offerSwapsTo(n int, best *candidate) {
 	}
 }
 
-// offerSwap offers to move a replica unless it gains too little, the target has a replica already,
-// a constraint forbids it or the diversity score would drop. relief is the change of cost on node
-// from.
+// offerSwap stores the move of a replica in best if it lowers the cost more. It does not if the
+// move gains too little, the target has a replica already, a constraint forbids it or the diversity
+// score would drop. relief is the change of cost on node from.
 func (p *planner) offerSwap(best *candidate, shard, from, to int, relief float64) {
 	sh := &p.shards[shard]
 	change := relief + p.nodes[to].costChange(sh.loadOn(from), 1)

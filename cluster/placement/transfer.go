@@ -6,7 +6,8 @@ import (
 
 // bestTransfer returns the transfer of leadership that balances a load best, and shard -1 if there
 // is none. deferred is true if a transfer would help but its nodes are at their limit. The caller
-// then waits instead of copying replicas.
+// then waits instead of copying replicas. With a positive deviation the node of at gives up a
+// leadership, otherwise it gains one.
 func (p *planner) bestTransfer(at nodeLoad, deviation float64) (now candidate, deferred bool) {
 	now, later := noCandidate, noCandidate
 	switch {
@@ -19,8 +20,8 @@ func (p *planner) bestTransfer(at nodeLoad, deviation float64) (now candidate, d
 	return now, now.shard < 0 && later.shard >= 0
 }
 
-// offerTransfer offers a transfer of leadership if it lowers the cost enough: to now, or to later
-// if one of its nodes is at its limit of transfers.
+// offerTransfer stores a transfer of leadership in now if it lowers the cost enough, and more than
+// the candidate there. It uses later instead if one of the two nodes is at its limit of transfers.
 func (p *planner) offerTransfer(now, later *candidate, shard, from, to int) {
 	if p.nodes[to].Condition != Live {
 		return
@@ -37,8 +38,8 @@ func (p *planner) offerTransfer(now, later *candidate, shard, from, to int) {
 	}
 }
 
-// mayTransfer reports whether node to is live, and both nodes stay within their limit with more
-// further transfers.
+// mayTransfer reports whether node to is live, and both nodes stay within their limit of transfers.
+// more is the number of transfers to add.
 func (p *planner) mayTransfer(from, to, more int) bool {
 	limit := 4*p.options.PerNode - more
 	return p.nodes[to].Condition == Live && p.nodes[from].transfers <= limit && p.nodes[to].transfers <= limit

@@ -49,7 +49,8 @@ func isApplied(h *Header, c *Control) bool {
 	return false
 }
 
-// changeHeader applies c and returns the new header, or nil if c does not fit the current one.
+// changeHeader applies c: it stores and publishes the new header, and writes the answer to results. It returns the
+// new header, or nil and changes nothing if c does not fit the current header h.
 func (m *Machine) changeHeader(b *consensus.Batch, h *Header, c *Control, results []consensus.Result) (*Header, error) {
 	next := *h
 	next.readLimit = ""

@@ -92,7 +92,7 @@ func (m *Machine) extractHeader(s *consensus.State) (*Header, error) {
 	return h, nil
 }
 
-// Open implements consensus.StateMachine.
+// Open implements consensus.StateMachine. It opens the store, loads the header, and restores the pending splits.
 func (m *Machine) Open() (consensus.State, error) {
 	s, err := m.store.Open()
 	if err != nil {
@@ -106,7 +106,8 @@ func (m *Machine) Open() (consensus.State, error) {
 	return m.restorePendingSplits(s)
 }
 
-// Refuses implements consensus.Refuser.
+// Refuses implements consensus.Refuser. It returns a stale answer with the current header for a store command of
+// another generation, or while the shard accepts no commands.
 func (m *Machine) Refuses(command []byte) (answer []byte, ok bool) {
 	h := m.header.Load()
 	if generation, _, known := parseStoreCommand(command); known && (generation != h.Generation || !h.acceptsCommands()) {
@@ -115,7 +116,8 @@ func (m *Machine) Refuses(command []byte) (answer []byte, ok bool) {
 	return nil, false
 }
 
-// Apply implements consensus.StateMachine.
+// Apply implements consensus.StateMachine. It applies a control command itself. It passes store commands of the
+// current generation to the store, and answers the others as stale or malformed.
 func (m *Machine) Apply(b *consensus.Batch, results []consensus.Result) error {
 	if b.Alone && (len(b.Commands[0]) == 0 || b.Commands[0][0] != kindStore) {
 		return m.applyControl(b, results)

@@ -90,7 +90,8 @@ type stagedSnapshot struct {
 
 func (s *stagedSnapshot) State() consensus.State { return s.state }
 
-// Install waits until no split is pending, because it replaces the store that holds their data.
+// Install replaces the store's data and the shard's header by those of the snapshot. It first waits until no split is
+// pending, because the store holds their data.
 func (s *stagedSnapshot) Install(ctx context.Context) error {
 	if err := s.m.awaitNoPendingSplits(ctx); err != nil {
 		return err

@@ -34,7 +34,7 @@ type Stores interface {
 	Close() error
 }
 
-// IndependentStores is a Stores whose Stores share nothing, such as a log.
+// IndependentStores adapts a function to Stores, for Stores that share no log or other resource.
 type IndependentStores func(id meta.ShardID) (Store, error)
 
 // Store implements Stores.

@@ -246,7 +246,8 @@ func (m *Machine) loadCheckpoint() (state, error) {
 	return state{}, damage
 }
 
-// readCheckpoint reads the checkpoint of an index.
+// readCheckpoint reads the checkpoint file name. The error wraps stream.ErrDamaged if the file has
+// another index, or data after its end.
 func readCheckpoint(fs vfs.FS, name string, index uint64) (state, error) {
 	file, err := fs.Open(name, vfs.SequentialReadsOption)
 	if err != nil {

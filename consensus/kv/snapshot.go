@@ -19,6 +19,7 @@ func (s *state) writeTo(ctx context.Context, w io.Writer) (int64, error) {
 	return c.Close()
 }
 
+// encode writes the index, the term, the Host's rows and the pairs to c. If ctx ends, it makes c fail.
 func (s *state) encode(ctx context.Context, c *stream.Writer) {
 	c.Uint64(s.index)
 	c.Uint64(s.term)

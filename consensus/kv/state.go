@@ -57,6 +57,7 @@ func (t *optionalTree) clone() *optionalTree {
 	return &optionalTree{*t.tree.IsoCopy()}
 }
 
+// clone returns a copy-on-write copy of the state, which later changes of s do not affect.
 func (s *state) clone() state {
 	frozen := *s
 	frozen.data, frozen.rows = s.data.clone(), s.rows.clone()
@@ -117,6 +118,7 @@ func (s *state) setPair(t *optionalTree, key, value []byte) (replaced bool) {
 	return replaced
 }
 
+// deletePair deletes key from t, which is data or rows, and updates s.bytes.
 func (s *state) deletePair(t *optionalTree, key []byte) (removed bool) {
 	old, removed := t.Delete(unsafeString(key))
 	if removed {

@@ -11,7 +11,8 @@ const keepBufferBytes = 4 << 20
 // Flush writes the buffer, syncs it if a Completion waits, and calls the Completions in order on
 // this goroutine. With Inline the caller must call it; otherwise it runs ahead of the flusher.
 // Concurrent calls are safe: each waits for the running flush and then writes the rest. It returns
-// the error that stopped the Disk, if any. Completions must not call it.
+// the error that stopped the Disk, if any. Completions must not call it. With Inline it also
+// collects garbage when that is due.
 func (d *Disk) Flush() error {
 	d.flush(false)
 	if d.opts.Inline && d.needsGC() {
@@ -25,7 +26,8 @@ func (d *Disk) Flush() error {
 	return d.Err()
 }
 
-// flushLoop runs the flusher.
+// flushLoop flushes whenever it is woken, until stopFlusher is closed. It signals prepareWake when
+// garbage collection is due.
 func (d *Disk) flushLoop() {
 	for {
 		select {

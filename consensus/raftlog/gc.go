@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// prepareLoop runs the preparer, which preallocates and collects segments.
+// prepareLoop garbage collects old segments and preallocates a spare one at each wake-up, until the Disk closes.
 func (d *Disk) prepareLoop() {
 	for {
 		select {
@@ -224,7 +224,8 @@ func (d *Disk) copyEntries(g *Group, s *segment, uncached []uncachedEntry) (m re
 	return m, uncached[len(list):], nil
 }
 
-// apply makes the index refer to the copies.
+// apply points the group's index at the copies, and moves their live bytes to the new segments. It skips entries that
+// were truncated or replaced meanwhile.
 func (m *relocation) apply() {
 	g := m.g
 	g.mu.Lock()

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// recoverLog finds and replays the segments, and repairs a torn end.
+// recoverLog finds and replays the segments, and repairs a torn end. Without segments it starts an empty log with a
+// new store id.
 func (d *Disk) recoverLog() error {
 	nums, err := d.listSegments()
 	if err != nil {
@@ -210,7 +211,7 @@ func (d *Disk) rewriteUnsynced(sc *scanner, end position) error {
 
 // truncateAt durably ends the log at end: it removes later segments and fills the rest of the last
 // one with zeros. Zeros that are already there do not suffice, because an earlier truncation may
-// have failed to sync them.
+// have failed to sync them. The next write goes to end.
 func (d *Disk) truncateAt(end position) error {
 	for last := d.segments[len(d.segments)-1]; last.num > end.seg; last = d.segments[len(d.segments)-1] {
 		// Last one first, so that a crash leaves no gap.

@@ -199,8 +199,8 @@ func (g *Group) finishReplay() error {
 	return nil
 }
 
-// reloadOwner reads the groups of a closed or crashed owner back from the segments. The caller
-// holds gcLock, so that no segment is recycled.
+// reloadOwner flushes the log and reads the groups of a closed or crashed owner back from the segments, if they are
+// stale. A read error fails the disk. The caller holds gcLock, so that no segment is recycled.
 func (d *Disk) reloadOwner(o *owner) error {
 	d.mu.Lock()
 	stale := o.stale

@@ -19,8 +19,8 @@ const (
 	maxReadBuffers = 2
 )
 
-// readUncached reads the missing entries of list, which starts at index lo. It returns false if a
-// segment was recycled meanwhile.
+// readUncached reads the missing entries from their segments into list, which starts at index lo. It returns false if
+// a segment was recycled meanwhile. A read error or a damaged record fails the whole Disk.
 func (g *Group) readUncached(list []*pb.Entry, missing []uncachedEntry, lo uint64) (bool, error) {
 	g.mu.Lock()
 	d, owner := g.log.disk, g.log.owner

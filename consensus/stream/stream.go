@@ -201,7 +201,7 @@ func (r *Reader) Uint64() (uint64, error) {
 	return binary.LittleEndian.Uint64(word[:]), nil
 }
 
-// Length reads a length and checks that it is at most limit.
+// Length reads a uvarint and checks that it is at most limit. what names the length in the error.
 func (r *Reader) Length(what string, limit int) (int, error) {
 	n, err := binary.ReadUvarint(r)
 	if err != nil {

@@ -152,7 +152,8 @@ func (d *decoder) bytes(what string) []byte {
 	return d.body[d.at-n : d.at : d.at]
 }
 
-// allocNumber stores v in the allocated numbers. It returns nil if there are too few.
+// allocNumber returns a pointer to v, taken from the preallocated d.numbers. If these are used up,
+// it fails the decoder and returns nil.
 func (d *decoder) allocNumber(v uint64) *uint64 {
 	if len(d.numbers) == 0 {
 		d.fail("more numbers than announced")

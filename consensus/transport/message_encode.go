@@ -18,6 +18,8 @@ func appendBody(dst []byte, m []Message, sum messageSize) []byte {
 	return dst
 }
 
+// appendCounts appends the numbers of messages, Raft messages, entries and uint64s with which a frame's body begins,
+// so that the decoder can allocate them at once.
 func appendCounts(dst []byte, count int, sum messageSize) []byte {
 	dst = binary.AppendUvarint(dst, uint64(count))
 	dst = binary.AppendUvarint(dst, uint64(sum.messages))

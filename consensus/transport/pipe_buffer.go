@@ -41,6 +41,7 @@ func (buf *pipeBuffer) useLink(link *simLink, out, in *counters) {
 	buf.link, buf.out, buf.in = link, out, in
 }
 
+// signal sends on c unless that would block.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -95,8 +96,8 @@ func (buf *pipeBuffer) awaitSpace(p *pipe, n int) error {
 	}
 }
 
-// reserveLink reserves bandwidth for a chunk and returns when it arrives. It waits while the link
-// is reserved too far ahead, so that messages are not delayed.
+// reserveLink reserves bandwidth for a chunk and returns its arrival time. It waits while the link is reserved too
+// far ahead, so that messages are not delayed.
 func (buf *pipeBuffer) reserveLink(p *pipe, n int) (time.Duration, error) {
 	if buf.link == nil {
 		return 0, nil

@@ -44,7 +44,7 @@ func (s *Sim) newCallEpoch() *callEpoch {
 	return e
 }
 
-// Break implements Breaker.
+// Break fails the running calls to a node with ErrBroken. It implements Breaker.
 func (s *Sim) Break(to NodeID) {
 	if to != s.id {
 		s.route(to).callEpoch.Swap(s.newCallEpoch()).cancel()
@@ -81,8 +81,8 @@ func (s *Sim) route(to NodeID) route {
 	return r
 }
 
-// tryEnter starts a delivery or handler. It returns false if the node is closed, else exit must
-// follow.
+// tryEnter counts a delivery or handler as active, so that Close waits for it. It returns false if
+// the node is closed, else exit must follow.
 func (s *Sim) tryEnter() bool {
 	s.active.Add(1)
 	if s.closed.Load() {
@@ -107,7 +107,8 @@ func (s *Sim) signalDrained() {
 	}
 }
 
-// Send implements Transport.
+// Send delivers messages to a node, subject to the link's delays and faults. On a manual network
+// it holds them instead. It implements Transport.
 func (s *Sim) Send(to NodeID, c Class, m []Message) {
 	if len(m) == 0 {
 		return
@@ -266,5 +267,5 @@ func (s *Sim) Close() error {
 	return nil
 }
 
-// MessageLimit implements Transport.
+// MessageLimit returns 0: a Sim does not limit the size of messages. It implements Transport.
 func (s *Sim) MessageLimit() int64 { return 0 }

@@ -98,7 +98,8 @@ func (l *simLink) setState(options Link, cut bool) {
 }
 
 // schedule reserves bandwidth for bytes sent now and returns when they arrive. If ordered is set,
-// that is not before earlier messages of the class. The caller holds the link's mutex.
+// that is not before earlier messages of the class. Otherwise it adds a delay, so that later messages overtake this
+// one. The caller holds the link's mutex.
 func (l *simLink) schedule(c *linkState, class Class, bytes int, ordered bool) time.Duration {
 	at := l.net.elapsed()
 	if c.BytesPerSecond > 0 {

@@ -25,8 +25,8 @@ type heldMessage struct {
 	delivery
 }
 
-// holdMessages draws the fate of each message and holds it until Deliver. A reordered message is
-// placed before a random one on the same link.
+// holdMessages queues copies of d's messages until Deliver. It drops, duplicates or reorders each at
+// random, by the rates in cond. A reordered message is placed before a random one on the same link.
 func (s *Sim) holdMessages(cond *linkState, d delivery) {
 	n, link := s.net, d.link
 	h := &n.manual

@@ -29,7 +29,7 @@ func (t *TCP) setDeadPeerTimeouts(log *slog.Logger, c net.Conn, use purpose) {
 	}
 }
 
-// dial connects to a node and performs the handshake. Its errors wrap ErrUnreachable.
+// dial calls connect, and wraps its errors in ErrUnreachable.
 func (t *TCP) dial(ctx context.Context, to NodeID, use purpose) (net.Conn, error) {
 	c, err := t.connect(ctx, to, use)
 	if err != nil {
@@ -38,7 +38,8 @@ func (t *TCP) dial(ctx context.Context, to NodeID, use purpose) (net.Conn, error
 	return c, nil
 }
 
-// connect opens a connection to a node for one purpose, and does the handshake.
+// connect opens a connection to a node for one purpose and does the handshake, within DialTimeout. It registers the
+// connection with trackConn.
 func (t *TCP) connect(ctx context.Context, to NodeID, use purpose) (net.Conn, error) {
 	addr, err := t.resolve(to)
 	if err != nil {

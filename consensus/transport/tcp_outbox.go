@@ -69,7 +69,8 @@ func newOutbox(t *TCP, to NodeID, use purpose) *outbox {
 	}
 }
 
-// enqueue queues messages, and drops those that exceed a limit.
+// enqueue queues messages and wakes the sender's goroutine, which it starts at first use. It drops messages that
+// exceed OutboxBytes or a frame, and then reports the node as unreachable.
 func (o *outbox) enqueue(c Class, m []Message) {
 	dropped, report, warn := 0, false, false
 	o.mu.Lock()

@@ -49,7 +49,7 @@ func (t *TCP) SetTLS(config *tls.Config) error {
 	return nil
 }
 
-// checkOwnCertificates returns an error for a certificate that other nodes would reject.
+// checkOwnCertificates returns an error for a certificate that does not name this node. It does not verify the chain.
 // Certificates returned by functions are not known yet.
 func (t *TCP) checkOwnCertificates(list []tls.Certificate) error {
 	for i, c := range list {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// adviseDiskSync detects operations that wait for the disk: a sync, as measured by itself, is a large part of
-// the latency.
+// adviseDiskSync returns advice if a bare sync of the machine's disk takes a large part of the median latency,
+// otherwise nil.
 func adviseDiskSync(c *Case) *Advice {
 	p50, each := c.median("p50-ns"), c.median("fsyncs/op")
 	if p50 == 0 || each == 0 || c.key("disk") != "sync" || c.Machine == nil || c.Machine.Disk == nil {

@@ -2,7 +2,7 @@ package artifact
 
 import "math"
 
-// A boundLine is a result line of a folder that Bind has matched. kind is -1 for the sample's main line.
+// A boundLine is a result line of a folder, which Bind can match once. kind is -1 for the sample's main line.
 type boundLine struct {
 	folder *Folder
 	kind   int

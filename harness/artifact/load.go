@@ -83,7 +83,7 @@ func load(dir string, limit int) (*Tree, error) {
 	return t, nil
 }
 
-// add reads one record into the tree.
+// add reads the sample, missing case or environment in the file at path, and adds it to the tree.
 func (t *Tree) add(path string) error {
 	dir, name := filepath.Split(path)
 	switch name {

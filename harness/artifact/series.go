@@ -48,6 +48,8 @@ func (s *Series) Column(name string) (Column, bool) {
 	return Column{}, false
 }
 
+// check validates the schema and the size limits, that Ends ascend, and that each column is valid, unique and as long
+// as Ends.
 func (s *Series) check() error {
 	if err := checkSchema(s.Schema); err != nil {
 		return err
@@ -113,6 +115,7 @@ func (m *Meters) Meter(name string) (Meter, bool) {
 	return Meter{}, false
 }
 
+// check validates the schema, the number of meters, and each meter's name, unit and kind.
 func (m *Meters) check() error {
 	if err := checkSchema(m.Schema); err != nil {
 		return err

@@ -131,7 +131,8 @@ func (p *parser) addError(line int, format string, args ...any) {
 	p.errs = append(p.errs, &SyntaxError{p.file, line, fmt.Errorf(format, args...)})
 }
 
-// parseLine parses one line.
+// parseLine handles one line: the head of an entry, a "name: value" field, an indented continuation of that field,
+// a comment, or an empty line, which ends the entry.
 func (p *parser) parseLine(text string) {
 	trimmed := strings.TrimSpace(text)
 	switch {

@@ -98,8 +98,8 @@ func (e *Entry) missingPoints(points []point) string {
 	return ""
 }
 
-// judgeEfficiency judges the scaling efficiency: the throughput per node at the largest size, relative to the
-// smallest.
+// judgeEfficiency sets f's summary and verdict from the scaling efficiency: the throughput per node with Entry.To
+// nodes, relative to that with Entry.From nodes.
 func (f *Finding) judgeEfficiency(points []point) {
 	at := func(n int) results.Summary {
 		return points[slices.IndexFunc(points, func(p point) bool { return p.n == n })].perNode

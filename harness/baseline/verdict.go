@@ -328,7 +328,7 @@ func (f *Finding) noteImprovement(above bool) {
 }
 
 // Status returns the exit status for some findings: 1 if an expectation was missed, else 3 if one is missing,
-// within noise or known to be missed, or if there are none, else 0.
+// within noise or known to be missed, or if none has passed, else 0.
 func Status(list []Finding) int {
 	status := 3
 	for _, f := range list {

@@ -118,6 +118,7 @@ func (e Event) exclusionKey() string {
 	return fmt.Sprintf("%s %d", kind, e.Nodes[0])
 }
 
+// validateEvent checks the kind, the nodes and the times of one event, without regard to other events.
 func (p Plan) validateEvent(e Event) error {
 	want, kind := 1, e.Kind
 	if p.isInjectedByTarget(e) {
@@ -159,7 +160,7 @@ func (p Plan) validateEvent(e Event) error {
 	return p.validateLivenessEvent(e)
 }
 
-// validateLivenessEvent checks an event of the liveness phase.
+// validateLivenessEvent checks that an event of the liveness phase ends within the plan and spares the core.
 func (p Plan) validateLivenessEvent(e Event) error {
 	if e.End() > p.Safety+p.Liveness {
 		return fmt.Errorf("ends after the plan (%v)", p.Safety+p.Liveness)

@@ -184,6 +184,7 @@ func (r *runner) stopError(ctx context.Context) error {
 	return fmt.Errorf("fault: plan of seed %d stopped at %v: %w", r.plan.Seed, time.Since(r.began), context.Cause(ctx))
 }
 
+// runStep reports the step's phase, or heals its event if that is active, and injects it if not.
 func (r *runner) runStep(ctx context.Context, s step) error {
 	switch {
 	case s.event < 0:

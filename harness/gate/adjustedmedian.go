@@ -54,10 +54,11 @@ func (u unit) median(pairs []Pair, side func(Pair) Values) float64 {
 	return results.Summarize(list).Median
 }
 
-// Change formats the effect for a reader who sees Base and Head. A ratio to 0 has no meaningful number.
+// Change formats the relative change from Base to Head, such as "+5.0 %". It returns "from 0" if only Base is 0.
 func (r *Row) Change() string { return formatChange(r.Base, r.Head, r.Effect) }
 
-// formatChange formats an effect, or says that one side is 0.
+// formatChange formats an effect in percent. It returns "from 0" if only the base is 0, and -100 % if only the head
+// is.
 func formatChange(ofBase, ofHead float64, effect Share) string {
 	switch {
 	case ofBase == 0 && ofHead > 0:

@@ -284,7 +284,8 @@ func (r *Row) setEstimate(e Estimate) {
 	r.Effect, r.Low, r.High, r.P, r.Pairs = shareOf(e.Center), shareOf(e.Low), shareOf(e.High), e.P, e.N
 }
 
-// setUnflaggedVerdict sets the verdict of a row that neither regressed nor improved, by its interval.
+// setUnflaggedVerdict sets the verdict by the confidence interval: Invalid with too few pairs, Equivalent within the
+// floor, Unstable if the interval is too wide to decide, and Inconclusive otherwise.
 func (r *Row) setUnflaggedVerdict(e Estimate) {
 	switch floor := r.logFloor(); {
 	case e.N < MinPairs:
@@ -298,8 +299,9 @@ func (r *Row) setUnflaggedVerdict(e Estimate) {
 	}
 }
 
-// judgeExactCounter judges a counter that must not vary. If it varies, the row is unstable, or a regression if every
-// run of the head is worse than every run of the base.
+// judgeExactCounter judges a counter that must not vary, so any difference between the sides counts. d has the log
+// ratios of the pairs. If the counter varies, the row is unstable, or a regression if every run of the head is worse
+// than every run of the base.
 func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 	r.setEstimate(Estimate{N: len(d), Center: d[0], Low: d[0], High: d[0], P: 1})
 	steady, gap := true, math.Inf(1) // gap: how much worse the best head is than the worst base
@@ -326,7 +328,7 @@ func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 	r.Verdict = r.direction(d[0])
 }
 
-// direction returns the verdict for a real effect.
+// direction returns Regress if a log ratio is in the unit's worse direction, and Improve otherwise.
 func (r *Row) direction(effect float64) Verdict {
 	if effect*r.unit.worseSign() > 0 {
 		return Regress

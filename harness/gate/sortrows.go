@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// WorstFirst sorts rows for a reader: regressions first, then possible ones and those that could not be judged,
-// accepted ones, improvements, inconclusive ones and equivalent ones. Within each group the benchmark with the
-// largest effect comes first, with all of its rows.
+// WorstFirst returns a sorted copy of rows for a reader: regressions first, then possible ones and those that could
+// not be judged, accepted ones, improvements, inconclusive ones and equivalent ones. Within each group the benchmark
+// with the largest effect comes first, with all of its rows.
 func WorstFirst(rows []*Row) []*Row {
 	type group struct {
 		place          int

@@ -119,8 +119,8 @@ func noiseOf(s *Series, equal bool) noiseModel {
 	return n
 }
 
-// sample selects random pairs, and swaps the sides of some. If there are enough pairs, it selects each at most
-// once.
+// sample returns the indexes of count random pairs, each with a random sign: -1 swaps its sides. If there are enough
+// pairs, it selects each at most once.
 func (n *noiseModel) sample(random *rand.Rand, count int) (pairs []int, signs []float64) {
 	order := random.Perm(n.pairs)
 	for i := range count {
@@ -150,8 +150,8 @@ func (n *noiseModel) simulateGate(random *rand.Rand, p Plan) []*retest {
 	return again
 }
 
-// rescreen applies the screen to the first p.Screen of the simulated log ratios d. If it flags them, rescreen returns a
-// copy of the row with the remaining ratios, otherwise nil.
+// rescreen runs the gate's first stage, a signed-rank test, on the first p.Screen simulated log ratios in d. If the
+// effect is significant and above the row's floor, it returns a copy of the row with the remaining ratios, else nil.
 func (r *Row) rescreen(d []float64, p Plan) *retest {
 	first := d[:p.Screen]
 	if signedRankP(first) >= alpha {

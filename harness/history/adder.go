@@ -18,7 +18,8 @@ type Adder struct {
 // Adder returns an Adder. It does not notice runs that other processes add after its first Add.
 func (s *Store) Adder() *Adder { return &Adder{store: s} }
 
-// Add does what Store.Add does.
+// Add stores a run with its benchmark text, and returns its ID. If the store has an intact run with the same text and
+// commit, Add returns that one's ID and false.
 func (a *Adder) Add(r Run, text []byte) (id string, added bool, err error) {
 	r.Schema = Schema
 	if err := r.check(); err != nil {

@@ -111,7 +111,8 @@ func (d *divider) maxEnergySplit(xs []float64, may []bool) (at int, score float6
 // outlierDeviations is how many standard deviations from the median a point still has its full weight.
 const outlierDeviations = 4
 
-// clipOutliers limits the distance of outliers, so that a single point cannot cause a split.
+// clipOutliers returns the values clamped to outlierDeviations standard deviations around their median, so that
+// a single point cannot cause a split. It does not change xs.
 func clipOutliers(xs []float64) []float64 {
 	reach := outlierDeviations * robustStdDev(xs)
 	if reach == 0 {

@@ -60,6 +60,7 @@ func checkSchema(record []byte) error {
 	return nil
 }
 
+// check returns an error if the run has an older schema, a malformed commit or an implausible start time.
 func (r *Run) check() error {
 	switch {
 	case r.Schema < Schema:
@@ -72,7 +73,7 @@ func (r *Run) check() error {
 	return nil
 }
 
-// id returns the ID of a run with a text.
+// id computes the run's ID from its start time and a checksum of its commit and of text, its benchmark results.
 func (r *Run) id(text []byte) string {
 	return r.Environment.Start.UTC().Format(timeForm) + "-" + checksum(slices.Concat([]byte(r.Environment.Commit+"\n"), text))[:12]
 }
@@ -97,7 +98,8 @@ func (r *Run) encode(text []byte) ([]byte, error) {
 	return slices.Concat([]byte(headerPrefix+checksum(rest)+"\n"), rest), nil
 }
 
-// decode parses the file of a run. Its errors say what is wrong with the file.
+// decode parses the file of the run id, and returns the run and its benchmark text. It verifies the checksum and the
+// ID. Its errors say what is wrong with the file.
 func decode(id string, file []byte) (*Run, []byte, error) {
 	first, rest, _ := bytes.Cut(file, []byte("\n"))
 	sum, marked := strings.CutPrefix(string(first), headerPrefix)

@@ -204,7 +204,9 @@ func (s *Series) findChanges(today bool) (list []Change) {
 	return append(list, s.stepChanges(xs, edges[from:], may, now)...)
 }
 
-// stepChanges returns the confirmed changes at the edges.
+// stepChanges returns a classified change for each edge that confirmedEdges keeps. Level i has the values xs from
+// edges[i] up to edges[i+1]. may[i] says that point i has a new commit, so that a level can begin there. now is as
+// in classify.
 func (s *Series) stepChanges(xs []float64, edges []int, may []bool, now []float64) (list []Change) {
 	edges = confirmedEdges(xs, slices.Clone(edges), classOf(s.Unit).floor())
 	level := func(i int) float64 { return median(xs[edges[i]:edges[i+1]]) }
@@ -242,8 +244,9 @@ func (s *Series) newChange(before, after float64, at, early, late int) Change {
 	return c
 }
 
-// classify classifies the change between two levels. now are the points of the current level; it is
-// empty if another level was accepted since.
+// classify decides whether the change at the middle one of three edges is due to the machine, an
+// improvement, a regression, or a regression that has ended. now are the points of the current
+// level; it is empty if another level was accepted since.
 func (s *Series) classify(c *Change, edges []int, now []float64) State {
 	of := func(xs []float64) (before, after []float64) { return xs[edges[0]:edges[1]], xs[edges[1]:edges[2]] }
 	for _, part := range s.references() {
@@ -274,7 +277,8 @@ func (s *Series) classify(c *Change, edges []int, now []float64) State {
 }
 
 // confirmedEdges removes the least certain edge until the levels on both sides of each remaining one
-// differ by rank and by the floor.
+// differ significantly in a rank test, and their medians by at least the fraction floor. It modifies
+// edges.
 func confirmedEdges(xs []float64, edges []int, floor float64) []int {
 	for {
 		weakest, least := 0, minRankZ
@@ -326,7 +330,8 @@ func isDrift(xs []float64, edges []int, floor float64) bool {
 // that are still plausible. 95 % of the true ones are within it.
 const plausibleLoss = 6
 
-// plausibleSpan returns the first and the last plausible position of the middle one of three edges.
+// plausibleSpan returns the first and the last position at which the middle one of three edges would fit xs nearly
+// as well: see plausibleLoss. It only considers positions for which may is true.
 func plausibleSpan(xs []float64, edges []int, may []bool) (early, late int) {
 	a, at, b := edges[0], edges[1], edges[2]
 	n, best := float64(b-a), absoluteDeviations(xs[a:at])+absoluteDeviations(xs[at:b])

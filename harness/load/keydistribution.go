@@ -19,6 +19,7 @@ type Keys interface {
 // maxKeys keeps numbers exact in the floating point of the distributions.
 const maxKeys = 1 << 50
 
+// checkKeys returns an error unless n, a number of keys, is 1 to maxKeys. what names the distribution in the error.
 func checkKeys(what string, n uint64) error {
 	if n < 1 || n > maxKeys {
 		return fmt.Errorf("load: %s: %d keys: want 1 to %d", what, n, uint64(maxKeys))
@@ -155,6 +156,7 @@ func splitMix64(x uint64) uint64 {
 	return x ^ x>>31
 }
 
+// checkTheta returns an error unless the Zipfian skew theta is in (0, 1). what names the distribution in the error.
 func checkTheta(what string, theta float64) error {
 	if !(theta > 0 && theta < 1) || math.IsNaN(theta) {
 		return fmt.Errorf("load: %s: a theta of %v: want more than 0 and less than 1", what, theta)

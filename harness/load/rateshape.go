@@ -52,8 +52,9 @@ type rampShape struct{ from, to float64 }
 
 func (r rampShape) mean() float64 { return (r.from + r.to) / 2 }
 
-// timeOf solves from*u + (to-from)*u^2/2 = share*mean for u. It uses the form of the root that does not divide
-// by the difference of the rates, so that equal rates are no special case.
+// timeOf returns the fraction u of the period at which a share of all operations has arrived. It solves
+// from*u + (to-from)*u^2/2 = share*mean, with the form of the root that does not divide by the difference of the
+// rates, so that equal rates are no special case.
 func (r rampShape) timeOf(share float64) float64 {
 	sum := r.from + r.to
 	root := math.Sqrt(r.from*r.from + (r.to-r.from)*sum*share)

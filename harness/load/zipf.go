@@ -40,7 +40,7 @@ func (s *zetaSums) distribution(keys uint64) Zipfian {
 	return z
 }
 
-// Key returns the rank of a key: 0 is the most popular.
+// Key draws a random key and returns its rank: 0 is the most popular.
 func (z Zipfian) Key(r *rand.Rand) uint64 { return z.keyAt(r.Float64()) }
 
 // keyAt returns the key for a uniform random number in [0, 1).

@@ -23,7 +23,7 @@ type sparseBuckets []byte
 // maxPacked is the most bytes that a bucket takes.
 const maxPacked = binary.MaxVarintLen32 + binary.MaxVarintLen64
 
-// append returns p with another bucket after the last one.
+// append returns p with bucket and its count added. last is the highest bucket in p, 0 if p is empty.
 func (p sparseBuckets) append(last, bucket int32, count int64) sparseBuckets {
 	return binary.AppendUvarint(binary.AppendUvarint(p, uint64(bucket-last)), uint64(count))
 }
@@ -166,6 +166,7 @@ func newIntervalCounts() *intervalCounts {
 	return t
 }
 
+// clear resets the totals and the range of used buckets. It does not zero counts: capture does.
 func (t *intervalCounts) clear() {
 	t.low, t.high = int32(buckets), -1
 	t.Capture = Capture{}

@@ -29,7 +29,9 @@ func (c *counter) start() {
 	c.frequency, c.first = f, readTicks()
 }
 
-func (c counter) isStarted() bool      { return c.frequency > 0 }
+func (c counter) isStarted() bool { return c.frequency > 0 }
+
+// since returns the time since start.
 func (c counter) since() time.Duration { return ticksToDuration(readTicks()-c.first, c.frequency) }
 
 // readTicks reads the performance counter. It calls the function by its address, because LazyProc.Call

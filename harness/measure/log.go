@@ -151,6 +151,7 @@ func parseField(text, prefix string) (float64, bool) {
 // would overflow.
 const maxStamp = 9e9
 
+// parseInterval parses a line of a log: [Tag=name,]start,length,max,histogram.
 func parseInterval(text string) (Interval, error) {
 	var in Interval
 	if rest, ok := strings.CutPrefix(text, "Tag="); ok {

@@ -55,6 +55,7 @@ func OpenMeters() *Meters {
 	return openMeters(rt, append([]source{rt, cpuSource{}}, platformSources()...))
 }
 
+// openMeters reads sources once, and lists the meters that have a value. rt provides the runtime's histograms.
 func openMeters(rt *runtimeSource, sources []source) *Meters {
 	m := &Meters{sources: sources, runtime: rt, histograms: rt.emptyHistograms()}
 	var every []Meter
@@ -112,6 +113,7 @@ func (m *Meters) Read(s *Snapshot) {
 	m.runtime.copyHistograms(s.Spreads)
 }
 
+// readAll reads every source into m.all.
 func (m *Meters) readAll() {
 	rest := m.all
 	for _, s := range m.sources {

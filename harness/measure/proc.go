@@ -33,7 +33,7 @@ type procSource struct {
 
 func (p *procSource) meters() []Meter { return p.list }
 
-// close may be called twice.
+// close closes the file. It may be called twice.
 func (p *procSource) close() error {
 	if err := p.file.Close(); !errors.Is(err, os.ErrClosed) {
 		return err
@@ -144,7 +144,7 @@ func statMeters() []Meter {
 	}
 }
 
-// parseStat parses the line with the sums over all processors.
+// parseStat parses the first line of /proc/stat, the sums over all processors, into the values of statMeters.
 func parseStat(text []byte, into []float64) {
 	rest, ok := bytes.CutPrefix(text, []byte("cpu "))
 	if !ok {
@@ -161,6 +161,7 @@ func parseStat(text []byte, into []float64) {
 	into[2] = ticks[7] * clockTick
 }
 
+// pressureMeters returns the meters name-some and name-full of a pressure stall information (PSI) file.
 func pressureMeters(name string) []Meter {
 	return []Meter{
 		{Name: name + "-some", Unit: "ns", Kind: Counter},

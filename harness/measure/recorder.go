@@ -148,7 +148,8 @@ func (r *Recorder) Record(d time.Duration) (flushed bool) {
 	return true
 }
 
-// Fail counts a failed operation. Its latency must not be recorded.
+// Fail counts a failed operation if the pool is watched, and does nothing otherwise. The operation's latency must
+// not be recorded.
 func (r *Recorder) Fail() {
 	if r.watched {
 		r.failed.Add(1)

@@ -20,6 +20,7 @@ var usageMeters = []Meter{
 func (usageSource) meters() []Meter { return usageMeters }
 func (usageSource) close() error    { return nil }
 
+// read stores the counters in the order of usageMeters, or NaN if getrusage fails.
 func (usageSource) read(into []float64) {
 	var ru syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &ru); err != nil {

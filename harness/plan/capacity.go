@@ -104,8 +104,8 @@ func (c *Capacity) Headroom(load float64) float64 { return 1 - load/c.LowerBound
 const minNodes = 3
 
 // Nodes returns how many machines a load needs if one of them can fail. The capacity is that of the given
-// number of machines, and each may use at most share of its own, in (0, 1]. It takes into account how much more
-// the busiest machine did than the mean.
+// number of machines, and each may use at most share of its own, in (0, 1]. It allows for an uneven load by
+// dividing the capacity by 1 + Uneven. The result is at least minNodes.
 func (c *Capacity) Nodes(load float64, machines int, share float64) int {
 	each := c.LowerBound() / float64(machines) * share / (1 + c.Uneven)
 	return max(minNodes, int(math.Ceil(load/each-1e-9))+1)

@@ -200,7 +200,7 @@ func (b *builder) pathOf(p advice.Path, r row) Path {
 	return out
 }
 
-// evidenceOf returns the evidence that the report has of a row.
+// evidenceOf returns the Evidence of the report's case for a row, nil if it has none.
 func (b *builder) evidenceOf(r row) *Evidence {
 	for _, c := range b.benchmarkOf(r).Cases {
 		if c.ID == r.id {

@@ -58,7 +58,8 @@ func Build(in Input) (*Model, error) {
 	return m, nil
 }
 
-// withMissing adds the cases that the artifacts record as missing, unless the text already mentions them.
+// withMissing returns the set with the cases that the artifacts record as missing, unless the text already mentions
+// them. It does not change set.
 func withMissing(set *results.Set, tree *artifact.Tree) *results.Set {
 	if tree == nil {
 		return set
@@ -223,7 +224,8 @@ func newQuantity(unit string, s results.Summary) Quantity {
 	return q
 }
 
-// addRow adds a row to the report as a case of its benchmark.
+// addRow summarizes the valid samples of a row, and adds them to the report as a case of its benchmark. With charts
+// it also reads the row's artifacts.
 func (b *builder) addRow(r row, charts bool) error {
 	c := Case{ID: r.id, Name: r.Name, Processors: r.Procs, Mode: r.Mode, Machine: r.machine}
 	values := map[string][]float64{}

@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// addNotices collects the problems that a reader must know before any result.
+// addNotices adds the warnings that precede the results: mixed machines, failed or interrupted runs, unreadable
+// lines, skipped samples, and the findings of the harness.
 func (b *builder) addNotices() {
 	add := func(kind, where, format string, args ...any) {
 		b.model.Notices = append(b.model.Notices, Notice{Kind: kind, Where: where, Text: fmt.Sprintf(format, args...)})

@@ -13,7 +13,7 @@ import (
 // A Number is a formatted value. The unit is separate, so that a page can style it.
 type Number struct{ Digits, Unit string }
 
-// NumberOf formats a value with three significant digits, and a count exactly.
+// NumberOf formats a value as formatNumber does, but a whole count below 1000 without decimals.
 func NumberOf(v float64, unit string) Number {
 	n := formatNumber(v, unit)
 	if v == math.Trunc(v) && math.Abs(v) < 1000 && !isNanoseconds(unit) && !slices.Contains(shares, unit) {
@@ -82,7 +82,7 @@ func isBytes(unit string) bool {
 	return unit == "B" || strings.HasSuffix(unit, "-B") || strings.HasPrefix(unit, "B/") || strings.Contains(unit, "-B/")
 }
 
-// formatNanoseconds formats nanoseconds.
+// formatNanoseconds formats a time with three significant digits, in s, ms, µs or ns.
 func formatNanoseconds(ns float64) Number {
 	for _, u := range []struct {
 		size float64

@@ -75,7 +75,7 @@ func (b *builder) sortSubsystems() {
 }
 
 // shortenCaseNames labels each case with the parts of its name that differ between the cases, and moves the
-// common parts to the benchmark.
+// common parts to the benchmark. If machines is set, each label also has the number of the case's machine.
 func shortenCaseNames(x *Benchmark, machines bool) {
 	parts := func(c Case) []string { return strings.Split(c.Name, "/")[1:] }
 	common := slices.Clone(parts(x.Cases[0]))

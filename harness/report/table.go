@@ -164,7 +164,8 @@ func (c *Case) noiseText() string {
 	return "–"
 }
 
-// drawLatencyRanges sets the glyphs if the table has latencies.
+// drawLatencyRanges places p50, p99 and the maximum of each row on a common logarithmic axis: it sets the rows' Range,
+// and Axis and RangeAt. It does nothing without latencies.
 func (g *grid) drawLatencyRanges() {
 	low, high := math.Inf(1), 0.0
 	get := func(c *Case, units ...string) float64 {
@@ -240,7 +241,7 @@ func (e *Expectation) intervalText() string {
 	return fmt.Sprintf("%v to %v", low, high)
 }
 
-// marginText formats the margin with its sign.
+// marginText formats Margin as a signed percentage, or returns a dash if there is none to show.
 func (e *Expectation) marginText() string {
 	if marginBar(*e) == nil {
 		return "–"

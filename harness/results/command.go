@@ -100,7 +100,7 @@ func GateOf(cases []Case) Command {
 		"--packages="+strings.Join(slices.Compact(packages), ","), "--bench="+strings.Join(slices.Compact(patterns), "|"))}
 }
 
-// setKey changes the value of a key in a benchmark's name.
+// setKey returns a benchmark's name with the value of one key=value part replaced.
 func setKey(name string, to Key) string {
 	parts := strings.Split(name, "/")
 	for i, part := range parts {

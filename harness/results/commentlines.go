@@ -93,7 +93,8 @@ func (p *parser) addSkip(pkg string, n int) {
 	p.set.Skips = append(p.set.Skips, Skip{Package: pkg, Name: name, Why: why, File: p.file, Line: p.lines[n-1].Number})
 }
 
-// setPackage sets the package of results without a header, from the last line of their run.
+// setPackage sets the package of results without a header, from last, the ok or FAIL line of their run. name is the
+// index in p.names after the run's last result.
 func (p *parser) setPackage(s *packageOutput, last string, name int) {
 	if f := strings.Fields(last); s.pkg == "" && len(f) > 1 {
 		for _, n := range p.names[s.first:name] {
@@ -213,7 +214,7 @@ func (p *parser) whyEmpty(blank bool) string {
 	return want
 }
 
-// textAfter returns the text between a prefix and the next space.
+// textAfter returns the text between a prefix and the next space or tab, shortened by truncate.
 func textAfter(line, prefix string) string {
 	rest := strings.TrimPrefix(line, prefix)
 	if i := strings.IndexAny(rest, " \t"); i >= 0 {

@@ -50,7 +50,8 @@ func (p *parser) addProblem(kind Kind, line int, format string, args ...any) {
 // text returns a line.
 func (p *parser) text(line int) string { return p.lines[line-1].Text }
 
-// parseResults reads the lines that benchfmt understands.
+// parseResults adds the file's result lines to the set as samples, its Unit lines as unit metadata, and malformed
+// lines as problems.
 func (p *parser) parseResults() {
 	var text strings.Builder
 	for i, line := range p.lines {

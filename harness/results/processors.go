@@ -43,7 +43,7 @@ func (p *parser) resolveNames() {
 	}
 }
 
-// splitAtDash splits a name at its last dash, if digits follow.
+// splitAtDash splits the suffix -N off a name as the number of processors, which is 1 without such a suffix.
 func splitAtDash(full string) (name string, procs int) {
 	if i := strings.LastIndexByte(full, '-'); i > 0 {
 		if n, ok := parseProcs(full[i+1:]); ok {
@@ -123,7 +123,8 @@ func splitProcs(full string) (name string, procs int) {
 	return full, 0
 }
 
-// assumeOneProcessor interprets the names as those of a run on one processor, and perhaps on others.
+// assumeOneProcessor returns the number of processors for each name, assuming that -cpu included 1. A suffix -N counts
+// as processors only if most of the benchmarks also occur with it.
 func (r *run) assumeOneProcessor() map[string]int {
 	// Names that cannot have a suffix, and how many of them each number of processors is appended to.
 	whole, with := map[string]bool{}, map[int]int{}

@@ -198,7 +198,7 @@ func (g *candidateCurve) curve(tree *artifact.Tree) *Curve {
 	return c
 }
 
-// setRates sets the throughput of a step, and reports whether the row has the unit that the curve compares.
+// setRates sets the step's Rate, PerCPU and Work from a row. It returns false if the row lacks the rates that c needs.
 func (s *Step) setRates(c *Curve, row *results.Row) bool {
 	rates, each := ratesOf(row), ratesPerCPU(row)
 	if len(rates) == 0 || slices.Min(rates) <= 0 || c.projected() && len(each) == 0 {
@@ -239,6 +239,7 @@ func ratesPerCPU(row *results.Row) (list []float64) {
 	return list
 }
 
+// scaleSummary returns s with its median and its bounds multiplied by f.
 func scaleSummary(s results.Summary, f float64) results.Summary {
 	return results.Summary{N: s.N, Median: s.Median * f, Low: s.Low * f, High: s.High * f}
 }

@@ -77,7 +77,8 @@ func resourceUses(c *Curve, row *results.Row, tree *artifact.Tree) []Use {
 }
 
 // noteMeterUses computes the utilization by other programs, of the disk and of mutexes from the meters of a
-// sample, and passes each to note. It ignores samples without readable artifacts.
+// sample, and passes each to note. It ignores samples without readable artifacts. It finds the sample's folder with
+// tree.Bind, which returns each folder only once.
 func noteMeterUses(s *results.Sample, tree *artifact.Tree, note func(resource string, share float64, from string)) {
 	name, values := "Benchmark"+s.Name, map[string]float64{}
 	if s.Procs != 1 {

@@ -142,8 +142,8 @@ func (c *Call) Failed() { c.end(failed, callAnswer{}, get, put, remove, add) }
 // Unknown ends a call that may or may not have an effect, now or later.
 func (c *Call) Unknown() { c.end(unknown, callAnswer{}, get, put, remove, add) }
 
-// end records the result. It panics if the call has already ended, or if the result does not fit its operation:
-// that is a defect of the test.
+// end records the result and the time of return. It panics if the call already has a known result, or if its
+// action is not among allowed: that is a defect of the test.
 func (c *Call) end(e callResult, a callAnswer, allowed ...action) {
 	returned := time.Since(c.history.began)
 	if !slices.Contains(allowed, c.action) {

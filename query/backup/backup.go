@@ -148,7 +148,8 @@ func (t *backupRun) renewHold(ctx context.Context, fail context.CancelCauseFunc)
 // ever smaller.
 const mergeBelowBytes = 1 << 18
 
-// rangesToCopy splits the backup into ranges: those of earlier backups, and elsewhere shards.
+// rangesToCopy splits the snapshot's keys into ranges to read. It keeps the ranges of earlier backups, so that
+// unchanged blocks can be reused, and cuts the rest at shard boundaries.
 func rangesToCopy(s *archive.Snapshot, known []Range) (list []Range) {
 	for _, area := range spansToCopy(s) {
 		for _, r := range mergeSmallRanges(withGaps(area, known)) {
@@ -166,7 +167,7 @@ func rangesToCopy(s *archive.Snapshot, known []Range) (list []Range) {
 	return list
 }
 
-// spansToCopy returns the parts of the backup that lie in shards.
+// spansToCopy returns the parts of s.Areas that shards cover. It does not cut them between adjacent shards.
 func spansToCopy(s *archive.Snapshot) (list []archive.Span) {
 	var whole []archive.Span
 	for _, span := range s.Shards {

@@ -18,7 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blockName returns the path of a block, with slashes.
+// blockName returns the path of a block relative to the folder or archive, with slashes.
 func blockName(digest []byte) string {
 	name := hex.EncodeToString(digest)
 	return path.Join("blocks", name[:2], name)
@@ -139,6 +139,7 @@ func (f *Folder) Manifest(name string) (*Manifest, error) {
 	return parseManifest(name, b)
 }
 
+// blockPath returns the path of a block's file in the file system, including the folder.
 func (f *Folder) blockPath(digest []byte) string {
 	return filepath.Join(f.dir, filepath.FromSlash(blockName(digest)))
 }

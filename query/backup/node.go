@@ -13,7 +13,7 @@ type Node interface {
 	Backup(ctx context.Context, command string, message []byte) ([]byte, error)
 }
 
-// call sends a command with data, and splits the answer into a header and data.
+// call sends a command with a header and data. It decodes the response's header into answer, and returns its data.
 func call(ctx context.Context, n Node, command string, header any, data []byte, answer any) ([]byte, error) {
 	message, err := archive.Encode(header, data)
 	if err != nil {

@@ -105,7 +105,8 @@ type restoreRun struct {
 	unrecorded [][]byte // starts of ranges that the cluster has not recorded yet; guarded by mu
 }
 
-// newRestoreRun reads the manifest and prepares the request of a restore.
+// newRestoreRun reads the manifest and the catalog of a backup, and builds the request of a restore. It fills in the
+// defaults of o.Database and o.As.
 func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error) {
 	m, err := from.Manifest(o.Name)
 	if err != nil {

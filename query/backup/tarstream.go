@@ -16,8 +16,10 @@ type stream struct {
 	modTime time.Time
 }
 
+// has always returns false: an archive has no blocks of earlier backups.
 func (s *stream) has([]byte) bool { return false }
 
+// put writes a block unless the archive has its digest already, and returns the bytes written.
 func (s *stream) put(digest, data []byte) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,6 +41,7 @@ func (s *stream) writeFile(name string, data []byte) error {
 	return nil
 }
 
+// finish writes the manifest as the last file, and closes the archive.
 func (s *stream) finish(m *Manifest) error {
 	b, err := m.encode()
 	if err != nil {

@@ -48,7 +48,7 @@ func (b *Batch) Len() int {
 	return b.Rows
 }
 
-// AppendValues appends the selected rows, value by value.
+// AppendValues converts each selected row to a slice of values, and appends these to rows.
 func (b *Batch) AppendValues(rows [][]value.Value) [][]value.Value {
 	buffer := make([]value.Value, b.Len()*len(b.Columns))
 	for _, i := range b.SelectedRows() {

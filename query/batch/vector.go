@@ -86,7 +86,7 @@ func (v *Vector) SetNull(i int) {
 	v.Nulls[i] = true
 }
 
-// Value returns a value.
+// Value returns the value in row i, which may be null.
 func (v *Vector) Value(i int) value.Value {
 	if v.Null(i) {
 		return value.Value{}

@@ -302,6 +302,7 @@ func (r *batchReader) readInts(to []int64) {
 	}
 }
 
+// readDecimals decodes what appendDecimals has written into v.
 func (r *batchReader) readDecimals(v *Vector) {
 	scale := r.byte()
 	if scale != mixedScales {
@@ -329,6 +330,7 @@ func (r *batchReader) readDecimals(v *Vector) {
 	}
 }
 
+// readTexts decodes the lengths and then the bytes of a column of texts into v.
 func (r *batchReader) readTexts(v *Vector) {
 	v.Ints = setLength(v.Ints, len(v.Texts))
 	defer func() { v.Ints = v.Ints[:0] }()

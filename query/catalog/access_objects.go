@@ -35,8 +35,8 @@ func (s *Schema) SetNamespaceAccess(tx *txn.Tx, n *Namespace, a *Access) (next *
 	return next, next.putNamespace(tx, &c)
 }
 
-// EffectiveAccess returns the access to a namespace. The initial PublicNamespace of a database belongs to the database's owner,
-// and all roles have USAGE on it.
+// EffectiveAccess returns the owner and the grants of a namespace. The initial PublicNamespace of a database belongs
+// to the database's owner, and all roles have USAGE on it.
 func (n *Namespace) EffectiveAccess() *Access {
 	if n.Access != nil || n.Name != PublicNamespace || n.Number != 0 {
 		return n.Access

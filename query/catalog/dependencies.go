@@ -22,7 +22,7 @@ func (d *Dependencies) HasType(t *Type) bool {
 	return d != nil && slices.ContainsFunc(d.Types, func(o *Type) bool { return o.Number == t.Number })
 }
 
-// HasFunction is like HasType.
+// HasFunction reports whether a function is among the dependencies, which may be nil.
 func (d *Dependencies) HasFunction(f *Function) bool {
 	return d != nil && slices.ContainsFunc(d.Functions, func(o *Function) bool { return o.Number == f.Number })
 }
@@ -146,7 +146,8 @@ func (s *Schema) DependenciesOf(t *Table) *Dependencies {
 	return &c.Dependencies
 }
 
-// DomainDependencies returns what a domain needs. An enum needs nothing.
+// DomainDependencies returns the types and functions that a domain's base type, default and checks use. An enum has
+// none.
 func (s *Schema) DomainDependencies(t *Type) *Dependencies {
 	c := collector{schema: s, seen: map[any]bool{t: true}}
 	c.addDomain(t.Domain)
@@ -173,6 +174,7 @@ func (c *collector) markSeen(object any) bool {
 // addValueType adds the enum of a type or of its elements, if it has one.
 func (c *collector) addValueType(v value.Type) { c.addType(c.schema.EnumOf(v)) }
 
+// addType adds a type once, after its own dependencies. It ignores nil.
 func (c *collector) addType(t *Type) {
 	if t != nil && c.markSeen(t) {
 		c.addDomain(t.Domain)
@@ -180,6 +182,7 @@ func (c *collector) addType(t *Type) {
 	}
 }
 
+// addDomain adds the dependencies of a domain's base type, default and checks, but not the domain itself.
 func (c *collector) addDomain(d *Domain) {
 	if d == nil {
 		return
@@ -191,6 +194,7 @@ func (c *collector) addDomain(d *Domain) {
 	}
 }
 
+// addFunction adds a function once, after the types of its signature and the dependencies of an SQL body.
 func (c *collector) addFunction(f *Function) {
 	if !c.markSeen(f) {
 		return

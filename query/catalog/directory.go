@@ -35,7 +35,8 @@ type Database struct {
 // Root returns the location of the database's catalog.
 func (d *Database) Root() *Root { return RootOf(d.ID) }
 
-// Ordinal returns a number that identifies the database, 0 for the first one.
+// Ordinal returns a small number that identifies the database: 0 for the first one, and otherwise the position of its
+// first block of IDs, from 1.
 func (d *Database) Ordinal() uint32 {
 	if d.ID == 0 {
 		return 0
@@ -155,6 +156,7 @@ func (d *Directory) nextVersion() *Directory {
 	return &Directory{Version: d.Version + 1, Unknown: d.Unknown, Databases: maps.Clone(d.Databases)}
 }
 
+// saveVersion writes the directory's version and its policy for unknown databases.
 func (d *Directory) saveVersion(tx *txn.Tx) error {
 	return tx.Put(directoryKey, append(binary.BigEndian.AppendUint64(nil, d.Version), byte(d.Unknown)))
 }

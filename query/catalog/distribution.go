@@ -132,8 +132,8 @@ func (d *Distribution) Equal(v value.Value) float64 {
 	return max(rest, 0) / float64(max(d.Distinct-int64(len(d.Common)), 1))
 }
 
-// Below returns the share of rows with a smaller value, or with an equal one if or is set. If above is set it
-// returns the share of the remaining rows that are not null.
+// Below returns the estimated selectivity of column < v, or of column <= v if or is set. With above it returns that of
+// the opposite comparison: column >= v, or column > v if or is set.
 func (d *Distribution) Below(v value.Value, or, above bool) float64 {
 	share, rest := 0.0, 1-d.Nulls
 	for i, c := range d.Common {

@@ -24,7 +24,8 @@ const (
 	idBlockOwnerKeys = clusterKeys + "owner/" // maps the first ID of a block to the ID of its database
 )
 
-// Reserve reserves IDs for n more tables, which the transaction is about to create.
+// Reserve reserves IDs for n more tables, which the transaction is about to create. It returns s if that has enough
+// left, and otherwise a copy with new blocks of IDs.
 func (s *Schema) Reserve(ctx context.Context, tx *txn.Tx, n int) (*Schema, error) {
 	if uint64(s.Next)+uint64(n) <= uint64(s.idLimit()) {
 		return s, nil

@@ -29,8 +29,8 @@ func (t *Table) HasExactValue(column int) bool {
 	return t.Index == 0 || slices.Contains(t.Owned, column) || t.isDecodableFromKey(column)
 }
 
-// entryDecoder returns the Decoder of a table of index entries. It decodes the columns of the indexed table's primary key
-// from the value of an entry, and the others from its key.
+// entryDecoder adds the fields of a table of index entries to d, and returns d. The indexed table's primary key comes
+// from the value of an entry, the other columns from its key. to has each column's vector, -1 to skip it.
 func (t *Table) entryDecoder(d *Decoder, to []int) *Decoder {
 	for _, c := range t.Key {
 		f := field{kind: t.Columns[c].Type.Kind, vector: to[c]}

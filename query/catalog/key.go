@@ -189,7 +189,7 @@ func (t *Table) Entries(values []value.Value) []Entry {
 	return t.EntriesWith(values, t.AppendRow(nil, values))
 }
 
-// EntriesWith is Entries with another encoding of the row.
+// EntriesWith returns the key-value pairs of a row as Entries does, with data as the value at the primary key.
 func (t *Table) EntriesWith(values []value.Value, data []byte) []Entry {
 	list := []Entry{{Key: t.RowKey(values), Value: data, Unique: true, Name: t.KeyName(), Columns: t.Key}}
 	for i := range t.Indexes {

@@ -19,7 +19,7 @@ type LeaseBarrier struct {
 	At hlc.Timestamp
 }
 
-// Close is Root.Close for the first database.
+// Close writes a LeaseBarrier to the catalog of the first database: see Root.Close.
 func Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) { return First.Close(tx, at) }
 
 // Close writes a LeaseBarrier to the catalog. at is the timestamp of the transaction that began it. It must remain

@@ -70,7 +70,7 @@ func (r *Remnant) Hold(ctx context.Context, tx *txn.Tx) (bool, error) {
 	return true, tx.Hold(r.key())
 }
 
-// Forget deletes the record when all keys are removed.
+// Forget deletes the remnant's record. The caller must have removed all its keys.
 func (r *Remnant) Forget(tx *txn.Tx) error { return tx.Delete(r.key()) }
 
 // recordRemnant records the remnant of an index, or with index 0 that of a whole table.

@@ -85,7 +85,8 @@ func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error)
 	return r.Value, nil
 }
 
-// defaultWithRolesOf is objectWithRolesOf for default privileges. It returns nil if there is no role of that name.
+// defaultWithRolesOf maps the roles in a stored DefaultAccess from those of the backup to those of this cluster. It
+// returns nil if this cluster lacks the role whose defaults they are.
 func defaultWithRolesOf(record []byte, from, to *Roles) ([]byte, error) {
 	var d DefaultAccess
 	if err := json.Unmarshal(record, &d); err != nil {

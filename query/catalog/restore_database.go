@@ -43,7 +43,8 @@ func (r *Renumbering) renumberSequence(row *txn.Row) ([]byte, error) {
 	return json.Marshal(q)
 }
 
-// ReserveDatabase gives a database of a backup new IDs. PublishDatabase creates it when its rows are restored.
+// ReserveDatabase allocates new IDs for the backup's database name, which is restored under the name as. It returns
+// them, and where the rows move. PublishDatabase creates the database when its rows are restored.
 func (b Backup) ReserveDatabase(ctx context.Context, tx *txn.Tx, name, as string) (*Renumbering, []Relocation, error) {
 	d, err := CreateDirectory(ctx, tx)
 	if err != nil {
@@ -88,7 +89,8 @@ func (b Backup) ReserveDatabase(ctx context.Context, tx *txn.Tx, name, as string
 	return r, list, nil
 }
 
-// PublishDatabase creates a reserved database.
+// PublishDatabase creates the database as: it writes the catalog of the backup's database name with the IDs in r, and
+// adds it to the directory.
 func (b Backup) PublishDatabase(ctx context.Context, tx *txn.Tx, name, as string, r *Renumbering) error {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil {

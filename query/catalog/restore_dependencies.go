@@ -73,6 +73,7 @@ func (t *Type) includes(o *Type) bool {
 // OID of one type can be the old OID of another.
 type typeChanges []typeChange
 
+// valueType converts v by the first change that applies to it. It returns v if none does.
 func (list typeChanges) valueType(v value.Type) value.Type {
 	for _, c := range list {
 		if c.old.IsTypeOf(v) {

@@ -118,7 +118,7 @@ func (r *Roles) SeenBy(user string) *Roles {
 	return &c
 }
 
-// first returns the first role.
+// first returns the initial superuser (see FirstRole), under the name that SeenBy has set unless another role has it.
 func (r *Roles) first() *Role {
 	name := FirstRoleName
 	if r.firstName != "" && r.byName[r.firstName] == nil {
@@ -325,10 +325,11 @@ func (r *Roles) memberships(oid, owner uint32, inherit bool) map[uint32]bool {
 // database.
 func (r *Roles) Inherited(oid, owner uint32) map[uint32]bool { return r.memberships(oid, owner, true) }
 
-// IsIn reports whether role oid is the role of, or a direct or indirect member of it.
+// IsIn reports whether role oid is a direct or indirect member of the second role, or is that role.
 func (r *Roles) IsIn(oid, of uint32) bool { return r.memberships(oid, 0, false)[of] }
 
-// Member is IsIn for a session, where superusers are members of all roles. owner is the owner of the session's database.
+// Member reports whether role oid is, or is a member of, the second role. Unlike for IsIn, a superuser is a member of
+// all roles, and owner, who owns the session's database, is a member of DatabaseOwner.
 func (r *Roles) Member(oid, of, owner uint32) bool {
 	if role := r.Get(oid); role == nil || role.Superuser {
 		return role != nil

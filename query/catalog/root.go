@@ -47,7 +47,8 @@ func RootOf(id uint32) *Root {
 // ID returns the ID of the database.
 func (r *Root) ID() uint32 { return r.id }
 
-// Subject returns the subject of announcements of changes below the root.
+// Subject returns the name under which nodes announce changes of this catalog to each other: its key prefix, or
+// "" for the first database.
 func (r *Root) Subject() string {
 	if r == First {
 		return "" // as in releases with a single database

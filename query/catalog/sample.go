@@ -41,7 +41,8 @@ func (s *sample) add(r sampledRow) {
 	}
 }
 
-// shrink lowers the threshold until the sample has at most maxSample rows and that many bytes.
+// shrink drops the rows with the highest tags, and lowers the threshold, until at most maxSample rows and most bytes
+// remain. It keeps at least one row.
 func (s *sample) shrink(most int) {
 	if len(s.rows) <= maxSample && s.bytes <= most {
 		return

@@ -56,6 +56,7 @@ func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
 	}
 }
 
+// searchPath returns the schema's search path, or defaultPath if it has none.
 func (s *Schema) searchPath() *searchPath {
 	if s.path == nil {
 		return &defaultPath

@@ -72,7 +72,8 @@ func newSketch(columns int, sparse bool) *hyperloglog.Sketch {
 	return s
 }
 
-// Add counts a stored row. It can return errors of earlier rows.
+// Add buffers a stored row, and adds the buffer to the statistics when it is a full batch. So it can return errors
+// of earlier rows.
 func (c *StatisticsCollector) Add(key string, data []byte) error {
 	if c.decoder == nil {
 		c.decoder = c.table.BatchDecoder()
@@ -103,7 +104,8 @@ func largeValueHash(l row.Large) (string, error) {
 	return fmt.Sprintf("%*d %08x", maxSampledTextBytes, l.Bytes, l.Sum), nil
 }
 
-// AddBatch counts rows with all columns of the table.
+// AddBatch adds the selected rows of a batch to the row and null counts, the sketches and the sample. The batch must
+// have all columns of the table.
 func (c *StatisticsCollector) AddBatch(b *batch.Batch) {
 	rows := b.SelectedRows()
 	c.rows += int64(len(rows))

@@ -18,7 +18,8 @@ type encodedCount struct {
 	Sample    []string
 }
 
-// Encode encodes the collector for DecodeStatisticsCollector.
+// Encode encodes the collector for DecodeStatisticsCollector. It first flushes the collector, and shrinks its sample
+// to sentSampleBytes.
 func (c *StatisticsCollector) Encode() ([]byte, error) {
 	if err := c.flush(); err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ func (r *Root) Load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 	return s, errors.Join(err, tx.Hold(r.definitionsKey))
 }
 
-// HoldSchema is Root.HoldSchema for the first database.
+// HoldSchema makes tx fail if tables of the first database have changed since it loaded them: see Root.HoldSchema.
 func HoldSchema(tx *txn.Tx) error { return First.HoldSchema(tx) }
 
 // HoldSchema makes a transaction that is about to change tables fail if another one has changed tables since it
@@ -102,10 +102,10 @@ func (r *Root) decodeVersion(b []byte, there bool) (*Schema, error) {
 	return s, nil
 }
 
-// GobEncode implements gob.GobEncoder.
+// GobEncode encodes the table as JSON. It implements gob.GobEncoder.
 func (t *Table) GobEncode() ([]byte, error) { return json.Marshal(t) }
 
-// GobDecode implements gob.GobDecoder.
+// GobDecode decodes a table from JSON and sets its derived fields. It implements gob.GobDecoder.
 func (t *Table) GobDecode(b []byte) error {
 	if err := json.Unmarshal(b, t); err != nil {
 		return err
@@ -325,6 +325,7 @@ func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
 	return err
 }
 
+// saveVersion writes the database's version row: the schema's version and its ID counters. See decodeVersion.
 func (s *Schema) saveVersion(tx *txn.Tx) error {
 	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, s.Version), s.Next)
 	if s.rootOrFirst().id != 0 {

@@ -15,8 +15,8 @@ type Move struct {
 	Build uint64 `json:",omitempty"`
 }
 
-// BeginMove starts to copy a table to another definition with its own IDs, and returns that. FinishMove makes
-// it the table; AbortMove abandons it. A move that another session has begun is abandoned.
+// BeginMove records that the rows of old will be copied to the definition t, and returns t with new IDs. The caller
+// copies the rows, and then calls FinishMove or AbortMove. An earlier unfinished move of old is abandoned.
 func (s *Schema) BeginMove(tx *txn.Tx, old, t *Table, build uint64) (to *Table, err error) {
 	next, err := s.withoutTable(tx, old)
 	if err != nil {
@@ -82,7 +82,7 @@ func (s *Schema) assignNewID(old, t *Table) (to *Table, err error) {
 	return to, s.assignID(to, old.Group.Method, old.Group.Buckets, shard)
 }
 
-// AbortMove ends a move. The table is writable again.
+// AbortMove cancels the move of t, and schedules the removal of the copied rows. The table is writable again.
 func (s *Schema) AbortMove(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	if err = abandonMove(tx, t); err != nil {
 		return nil, err

@@ -140,6 +140,7 @@ func parseType(r *txn.Row) (*Type, error) {
 	return t, nil
 }
 
+// addType adds a type to the schema in memory. Unlike putType it stores nothing.
 func (s *Schema) addType(t *Type) {
 	if s.Types == nil {
 		s.Types = map[string]*Type{}

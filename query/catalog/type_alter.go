@@ -108,7 +108,8 @@ func (c typeChange) literal(of value.Type, text string) string {
 	return c.next.ValueType().Enum.Relabel(v).String()
 }
 
-// defaultOf gives a default that is a literal of the enum the new labels.
+// defaultOf returns a DEFAULT expression with the new labels if it is a literal of the changed enum. It returns other
+// expressions unchanged.
 func (c typeChange) defaultOf(of value.Type, sql string) string {
 	if !c.old.IsTypeOf(of) {
 		return sql

@@ -133,8 +133,8 @@ func nullTest(s *plan.Scan, x *plan.Expr) (column int, null bool) {
 	return slices.Index(s.Columns, x.Args[0].ID), null
 }
 
-// columnValues recognizes a condition that lists the possible values of a column. Otherwise the list is
-// empty.
+// columnValues recognizes column = value, or an OR of such equalities on one column, and returns the column's index
+// and the compiled values. Otherwise the list is empty.
 func (c *compiler) columnValues(s *plan.Scan, x *plan.Expr) (column int, list []expr, err error) {
 	parts := []*plan.Expr{x}
 	if x.Op == plan.Or {
@@ -270,7 +270,8 @@ func compareTexts(a, b string) int {
 	return 0
 }
 
-// appendMatching appends the spans of the rows in which columns have the given values.
+// appendMatching appends a span for each bucket that can have rows in which columns have the given values. The known
+// prefix of the primary key, and the bounds of its next column, narrow each span.
 func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value, list []span) ([]span, error) {
 	t := a.table
 	known := func(i int) bool { return slices.Contains(columns, i) }

@@ -456,6 +456,7 @@ func (s *genericState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 	return nil
 }
 
+// bytes estimates the memory of the state with that many groups.
 func (s *genericState) bytes(groups int) int64 {
 	n := s.aggregateInput.bytes(groups) + int64(128*groups)
 	if s.ordered != nil {

@@ -96,7 +96,8 @@ func integerLoop(o value.Op, k value.Kind) func(out, x, y *batch.Vector, rows []
 	}
 }
 
-// floatLoop is integerLoop for float8.
+// floatLoop returns a loop for an operator on float8, nil if there is none. The loop stops at a result that is zero or
+// not finite, and returns the index of that row in rows, or -1 at the end.
 func floatLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	switch o {
 	case value.Add, value.Sub, value.Mul, value.Div:
@@ -127,7 +128,8 @@ func floatLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	}
 }
 
-// decimalLoop is integerLoop for numerics.
+// decimalLoop returns a loop for an operator on numerics, nil if there is none. The loop stops at an error, and
+// returns the index of that row in rows, or -1 at the end.
 func decimalLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	var f func(a, b value.Decimal) (value.Decimal, error)
 	switch o {

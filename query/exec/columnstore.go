@@ -50,7 +50,7 @@ func valueBytes(k value.Kind) int64 {
 	return 10
 }
 
-// cloneTexts copies texts into one allocation, and returns its size. Otherwise each text would keep the
+// cloneTexts replaces the texts by copies in one allocation, and returns its size. Otherwise each text would keep the
 // whole block alive that it was read from.
 func cloneTexts(texts []string) int64 {
 	total := 0

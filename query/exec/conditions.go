@@ -71,8 +71,8 @@ func (c *Conditions) batchOf(rows [][]value.Value) *batch.Batch {
 	return &b
 }
 
-// firstFalse returns the first row that violates a condition, and the condition's index. row is -1 if all
-// rows satisfy all conditions. Null satisfies a condition.
+// firstFalse evaluates the conditions on one batch of rows. It returns the first row for which one is false (-1 if
+// none), and the condition's index. Unlike FirstFalse, it does not find the row that causes an error.
 func (c *Conditions) firstFalse(ctx context.Context, in *Input, rows [][]value.Value) (row, condition int, err error) {
 	b := c.batchOf(rows)
 	r := c.program.begin(ctx, in, nil)

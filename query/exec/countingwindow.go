@@ -32,7 +32,7 @@ func (o *windowOp) canStream() bool {
 	})
 }
 
-// stream starts a countingWindow.
+// stream returns a cursor over the input rows with their ranks appended, computed without buffering rows.
 func (o *windowOp) stream(r *run) cursor {
 	n := &countingWindow{windowOp: o, next: o.in(r), results: make([]batch.Vector, len(o.funcs))}
 	n.out.Columns = make([]*batch.Vector, len(o.inputColumns), len(o.inputColumns)+len(o.funcs))

@@ -23,8 +23,9 @@ const (
 	minSlots       = 1 << 14
 )
 
-// lookupDirect is lookup for a single integer column. It returns how many of the rows it has looked up:
-// fewer than all if a new key is too far from the others.
+// lookupDirect writes the key number of each row of an integer column to numbers, using the directTable. An unknown
+// key is inserted if add is set, and otherwise gets -1. It returns how many of the rows it has looked up: fewer than
+// all if a new key is too far from the others.
 func (t *hashTable) lookupDirect(v *batch.Vector, rows, numbers []int32, add bool) int {
 	d, fresh := t.direct, rows
 	if len(v.Nulls) == 0 {
@@ -69,8 +70,8 @@ func (t *hashTable) lookupDirect(v *batch.Vector, rows, numbers []int32, add boo
 	return len(rows)
 }
 
-// withoutNumber appends the rows whose number is -1 to list. It does not branch: which rows these are
-// cannot be predicted.
+// withoutNumber returns the rows whose key number is -1, in the memory of list. It does not branch: which rows
+// these are cannot be predicted.
 func withoutNumber(rows, numbers, list []int32) []int32 {
 	list = slices.Grow(list, len(rows))[:len(rows)]
 	n := 0
@@ -147,7 +148,7 @@ func (d *directTable) extend(v *batch.Vector, rows []int32, count int) bool {
 	return true
 }
 
-// useHashing replaces the directTable by hashes.
+// useHashing drops the directTable, and builds hash slots for the keys so far.
 func (t *hashTable) useHashing() {
 	t.direct = nil
 	slots := 64

@@ -80,8 +80,8 @@ type exchangeBuffer struct {
 	key           []byte
 }
 
-// partitionRows encodes the rows of an operator, by the bucket that receives them. It returns errTooLarge
-// if they exceed the limits.
+// partitionRows runs op, the fragment's i-th input, and returns its encoded rows by the bucket that receives them.
+// It returns errTooLarge if they exceed the limits.
 func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 	columns := o.Sent[i].Outputs()
 	from, err := o.layouts[i].indexes(columns)

@@ -43,6 +43,7 @@ type filterIter struct {
 	nextFunc cursor // the method value next, kept to allocate it once
 }
 
+// next returns the next input batch with only the matching rows selected. The selection may be empty.
 func (f *filterIter) next() (*batch.Batch, error) {
 	b, err := f.input()
 	if b == nil || err != nil {

@@ -29,6 +29,7 @@ type fragment struct {
 	Result []plan.ID
 }
 
+// init registers the operators that a fragment can contain with gob.
 func init() {
 	for _, r := range []plan.Rel{
 		&plan.Scan{}, &plan.Filter{}, &plan.Project{}, &plan.Join{}, &plan.Aggregate{}, &plan.Partial{}, &plan.Sort{}, &plan.Limit{},
@@ -67,7 +68,7 @@ func appendLengthPrefixed(b, v []byte) []byte {
 // append appends the encoding of the request to b.
 func (q *request) append(b []byte) []byte { return q.appendBucketPart(q.appendCommon(b)) }
 
-// appendCommon appends the part that is the same for all buckets.
+// appendCommon encodes the fields that are the same for all buckets: the fragment, now, report and params.
 func (q *request) appendCommon(b []byte) []byte {
 	b = appendLengthPrefixed(binary.LittleEndian.AppendUint64(b, q.name), q.fragment)
 	b = binary.AppendVarint(b, q.now.Int())
@@ -88,7 +89,7 @@ func (q *request) appendCommon(b []byte) []byte {
 	return batch.Append(b, &params)
 }
 
-// appendBucketPart appends the part for one bucket.
+// appendBucketPart encodes the fields that differ by bucket: its number, inputs and keys.
 func (q *request) appendBucketPart(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(q.bucket))
 	b = binary.AppendUvarint(b, uint64(len(q.inputs)))

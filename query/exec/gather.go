@@ -186,7 +186,8 @@ func appendTables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
 	return list
 }
 
-// begin runs the fragment and returns its rows. The input lives as long as the run.
+// begin computes the fragment's parameters and inputs, runs it on the nodes of its buckets, and returns its rows. It
+// runs the fragment on this node if the inputs are too large to send, or if planCalls returns no calls.
 func (g *gatherIter) begin() (cursor, error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	*in = *r.input
@@ -401,7 +402,8 @@ const maxSentBytes = 8 << 20
 // the fragment on this node, or runs a subquery again for each row.
 var errTooLarge = errors.New("exec: the rows exceed the limit")
 
-// encodeRows encodes the rows of an operator. It returns errTooLarge if they exceed the limits.
+// encodeRows runs op, which computes Sent[i], and encodes its rows. It reserves their memory. It returns errTooLarge
+// if they exceed maxSentBytes or the memory limit.
 func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error) {
 	from, err := o.layouts[i].indexes(o.Sent[i].Outputs())
 	if err != nil {

@@ -121,7 +121,7 @@ func (g *groupIter) aggregatePartition(p *groupPartition) (*hashPartitions, erro
 	return of.overflow, err
 }
 
-// partitionInput partitions the rows before they are grouped.
+// partitionInput reads the rows of p again, and spills all of them to partitions by the hash of their group.
 func (g *groupIter) partitionInput(p *groupPartition) (*hashPartitions, error) {
 	d := g.newPartitions(&g.groupOp.inputLayout, p.depth)
 	keys := make([]*batch.Vector, len(g.groupColumns))
@@ -177,7 +177,8 @@ type groupTable struct {
 // maxSpareGroups is the most groups of a table whose buffers are used again.
 const maxSpareGroups = 1 << 14
 
-// newTable returns a table without groups.
+// newTable returns an empty table for rows that have been partitioned that many times. It reuses the last table
+// unless that was large.
 func (g *groupIter) newTable(times int) *groupTable {
 	n := g.last
 	if n == nil || n.groups.count > maxSpareGroups {

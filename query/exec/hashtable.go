@@ -264,7 +264,7 @@ func hashOf(v *batch.Vector, i int) uint64 {
 	return uint64(v.Ints[i])
 }
 
-// hashDecimal ignores trailing zeros after the decimal point: 1.50 equals 1.5.
+// hashDecimal returns a hash of d that ignores trailing zeros after the decimal point: 1.50 equals 1.5.
 func hashDecimal(d value.Decimal) uint64 {
 	hi, lo := d.Bits()
 	scale := d.Scale()

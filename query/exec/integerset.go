@@ -103,8 +103,9 @@ func (in *aggregateInput) packWithGroups(v *batch.Vector, rows, groups []int32) 
 	return in.pairs
 }
 
-// distinctIntegers is distinctRows for one integer argument. It returns false once the integers of a group are
-// too sparse for bitmaps, and moves those so far to in.seen.
+// distinctIntegers returns the rows whose integer argument is new in their group, for a DISTINCT aggregate, and adds
+// them to the bitmaps. After a spill it defers such rows and returns none. It returns false once the integers are too
+// sparse or too large for bitmaps, and moves those so far to the hash table in.seen.
 func (in *aggregateInput) distinctIntegers(r *run, args []*batch.Vector, rows, groups []int32) ([]int32, bool) {
 	v := args[len(args)-1]
 	of := in.packWithGroups(v, rows, groups)
@@ -128,7 +129,8 @@ func (in *aggregateInput) distinctIntegers(r *run, args []*batch.Vector, rows, g
 	return in.unseen, true
 }
 
-// addSeen adds integers of the integerSet to in.seen.
+// addSeen unpacks integers of the integerSet into group and argument, and adds them to the hash table in.seen. It
+// overwrites list.
 func (in *aggregateInput) addSeen(list []int64, k value.Kind) {
 	columns := []*batch.Vector{{Kind: k, Ints: list}}
 	if !in.ungrouped {

@@ -225,7 +225,8 @@ func (p *joinProbe) evalKeys(b *batch.Batch, rows []int32, by []expr) (keys []*b
 	return keys, keyed, nil
 }
 
-// lookupKeys returns the key number of each row, by the row's index, and the rows that can match.
+// lookupKeys computes the join keys of rows and looks them up in the hash table; with add it inserts new ones. numbers
+// has each key's number in the table by the row's index, -1 for none. keyed are the rows that can match.
 func (p *joinProbe) lookupKeys(b *batch.Batch, rows []int32, by []expr, add bool) (numbers, keyed []int32, err error) {
 	if len(p.numbers) < b.Rows {
 		p.numbers = make([]int32, max(b.Rows, batch.Size))
@@ -398,7 +399,7 @@ func (p *joinProbe) joinInPlace() (*batch.Batch, error) {
 	return out, err
 }
 
-// withNumber returns the rows that have a key number. room is the buffer for the result.
+// withNumber returns the rows whose key is in the hash table: their number is not negative. It reuses buffer.
 func withNumber(rows, numbers, buffer []int32) []int32 {
 	buffer = slices.Grow(buffer[:0], len(rows))[:len(rows)]
 	n := 0

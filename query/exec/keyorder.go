@@ -17,7 +17,9 @@ type keyOrder struct {
 // maxFirstRows is the largest N for which rows are read.
 const maxFirstRows = 256
 
-// keyOrder finds the sort among the filters of the operators above. conditions are all those of the scan.
+// keyOrder returns the top-N sort above the scan s that orders by the first primary key column, ascending. It returns
+// the zero keyOrder if there is none, if the scan uses an index, or if it has conditions on other columns. conditions
+// is the number of all its conditions.
 func (c *compiler) keyOrder(s *plan.Scan, a *accessPath, columns []int, conditions int) keyOrder {
 	first := s.Table.Key[0]
 	used := len(a.ranges[first])
@@ -36,7 +38,8 @@ func (c *compiler) keyOrder(s *plan.Scan, a *accessPath, columns []int, conditio
 	return keyOrder{}
 }
 
-// readsFirstRows reports whether the scan reads rows until the sort has enough.
+// readsFirstRows reports whether the scan reads row by row and stops early, because a top-N sort above it needs at
+// most maxFirstRows rows in key order.
 func (s *scanIter) readsFirstRows() bool {
 	if s.order.filter == 0 {
 		return false
@@ -45,7 +48,7 @@ func (s *scanIter) readsFirstRows() bool {
 	return m.boundary != nil && m.limit <= maxFirstRows
 }
 
-// hasFirstRows reports whether the rows read so far hold the first N: the last of them comes after the boundary.
+// hasFirstRows reports whether the scan can stop: its last row sorts after the N-th row that the top-N sort has.
 func (s *scanIter) hasFirstRows() bool {
 	last := s.r.minMaxFilters[s.order.filter-1].boundary
 	v := s.out.Columns[s.order.column]

@@ -103,7 +103,8 @@ func rowByRow(next cursor) cursor {
 	}
 }
 
-// runRight computes the right side of a lateral join for the only row of b, and stores its rows as one chain.
+// runRight computes the right side of a lateral join for the only row of b. It makes the result the probe's build
+// side, with all rows in one hash chain that this row matches.
 func (p *joinProbe) runRight(q *subquery, b *batch.Batch) error {
 	row := b.Pick[0]
 	of, err := q.outerValues(p.r, b, b.Pick)

@@ -87,7 +87,8 @@ func (x *localExchange) releaseAnswers() {
 // localName returns a name that no server knows, for requests that only a localExchange can serve.
 func localName(name uint64) uint64 { return ^name }
 
-// materializeInput reads the rows of an operator into memory. It returns errTooLarge if they do not fit.
+// materializeInput runs op, which computes Sent[i], and keeps its rows in memory. It returns errTooLarge if they do
+// not fit.
 func (g *gatherIter) materializeInput(op operator, i int) (*columnStore, error) {
 	o, r := g.gatherOp, g.r
 	columns := o.Sent[i].Outputs()
@@ -310,7 +311,7 @@ func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *column
 }
 
 // visitSentKeys computes the keys of received rows, and calls visit for each batch until it returns false.
-// from is the index of the batch's first row.
+// from is the index of the batch's first row, and keyed are the rows whose keys can match.
 func (b *hashJoin) visitSentKeys(sent *columnStore, visit func(from int, rows []int32, keys []*batch.Vector, keyed []int32) bool) error {
 	from := 0
 	for next := sent.sliceCursor(); ; {

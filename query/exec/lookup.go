@@ -167,8 +167,8 @@ func spansInBucket(list []span, bucket int) []span {
 	return list[from:to]
 }
 
-// appendEncodedSpans encodes spans of one bucket: 0 for nil, otherwise the length + 1 and the ends. An empty
-// end means a single key.
+// appendEncodedSpans encodes spans of one bucket: 0 for nil, otherwise their number + 1 and then the start and end of
+// each. An empty end means a single key.
 func appendEncodedSpans(b []byte, list []span) []byte {
 	if list == nil {
 		return append(b, 0)

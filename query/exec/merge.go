@@ -28,7 +28,8 @@ type mergeInput struct {
 	rows  []int32
 }
 
-// mergeSorted merges sorted cursors with the same layout. Rows with equal keys keep the order of the cursors.
+// mergeSorted merges sorted cursors with the same layout. by has the column of each key. Rows with equal keys keep the
+// order of the cursors.
 func mergeSorted(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
 	m := &mergeIter{keys: keys, keyColumns: by, out: batch.Batch{Columns: newVectors(l)}}
 	for i, next := range parts {
@@ -37,7 +38,7 @@ func mergeSorted(parts []cursor, keys []plan.Key, by []int, l *layout) cursor {
 	return m.next
 }
 
-// mergeEncodedRuns merges the rows of sorted answers. It decodes all of them at once.
+// mergeEncodedRuns merges answers, each a sorted run of encoded rows from a fragment. It decodes all of them at once.
 func mergeEncodedRuns(answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	all, ends := &batch.Batch{Columns: newVectors(l)}, make([]int, len(answers))
 	from := receiver{layout: l, out: batch.Batch{Columns: newVectors(l)}}
@@ -68,7 +69,7 @@ func mergeEncodedRuns(answers [][]byte, keys []plan.Key, by []int, l *layout) (c
 }
 
 // radixSortEncodedRuns sorts the rows of sorted answers again: for many rows, a radix sort is faster than a merge. It returns
-// nil if the keys do not suit a radix sort, or the rows do not fit in memory.
+// nil if the keys do not suit a radix sort, or the rows do not fit in memory. It charges that memory to answered.
 func radixSortEncodedRuns(answered *spiller, answers [][]byte, keys []plan.Key, by []int, l *layout) (cursor, error) {
 	for _, at := range by {
 		if !integral(l.kinds[at]) {

@@ -28,8 +28,8 @@ type filteredColumn struct {
 	keys   []plan.Key // of a top-N sort, nil for a join
 }
 
-// passesFilters reports whether filters on an operator's rows hold for the rows of its first input
-// as well.
+// passesFilters reports whether min-max filters can be pushed through an operator to its first
+// input.
 func passesFilters(r plan.Rel) bool {
 	switch r := r.(type) {
 	case *plan.Scan, *plan.Filter, *plan.Project, *plan.BloomProbe:

@@ -171,7 +171,8 @@ func selectCompared(t plan.Test, x, y side, rows, out []int32) []int32 {
 	return selectOrdered(x.Ints, y.Ints, x.mask, y.mask, equal, want, rows, out)
 }
 
-// selectOrdered returns the rows for which a = b (with equal) or a < b has the wanted result.
+// selectOrdered writes to out, and returns, the rows for which a = b (with equal) or a < b has the result want. x and
+// y are the index masks of a and b: see side.
 func selectOrdered[T int64 | string](a, b []T, x, y int32, equal, want bool, rows, out []int32) []int32 {
 	n := 0
 	// No branch, as the results cannot be predicted: see rowsInRange.

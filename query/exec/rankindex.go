@@ -24,7 +24,7 @@ type rankWord struct {
 const rankWordBytes = 16
 
 // newRankIndex returns the index of some rows' integers, and how many distinct ones there are. It is
-// nil if it would have more words than there are rows. It reuses buffer.
+// nil if it would have more than 64 words and more words than there are rows. It reuses buffer.
 func newRankIndex(of []int64, rows []int32, buffer []rankWord) (x *rankIndex, count int) {
 	x = &rankIndex{low: math.MaxInt64, high: math.MinInt64}
 	for _, i := range rows {
@@ -50,7 +50,8 @@ func newRankIndex(of []int64, rows []int32, buffer []rankWord) (x *rankIndex, co
 	return x, count
 }
 
-// find writes the numbers of some rows' integers, -1 for those that are not in the set.
+// find sets numbers[i] to the rank of of[i] in the set for each i in rows, or to -1 if it is not in
+// the set.
 func (x *rankIndex) find(of []int64, rows, numbers []int32) {
 	low, words := uint64(x.low), x.words
 	if len(words) == 1 {

@@ -45,6 +45,7 @@ func newNeeds(list []plan.ID) needs {
 	return n
 }
 
+// begin starts a run of the recursive query, and returns the cursor of its rows.
 func (o *recursiveOp) begin(r *run) cursor {
 	s := &recursion{recursiveOp: o, r: r}
 	if o.Distinct {

@@ -67,7 +67,7 @@ type fragmentReport struct {
 	Replica *Replica `json:",omitempty"`
 }
 
-// encode encodes the report of a fragment.
+// encode returns the counts of the fragment p as JSON, with the replica that it read if rows is a ReplicaSource.
 func (r *Report) encode(p *Program, rows Source) ([]byte, error) {
 	t := fragmentReport{Counts: r.counts(p)}
 	if at, ok := rows.(ReplicaSource); ok {

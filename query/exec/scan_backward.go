@@ -26,7 +26,8 @@ type keyCutoff struct {
 	desc   bool // the top-N sort above wants the greatest values first
 }
 
-// keyCutoff finds the cutoff among the filters of the operators above.
+// keyCutoff selects the min-max filter on the table's first key column that can end the scan early, preferably
+// that of a descending sort. It returns the zero value if there is none.
 func (c *compiler) keyCutoff(t *catalog.Table, ids []int, l *layout, columns []filteredColumn) (of keyCutoff) {
 	for _, m := range columns {
 		if i := l.index(m.id); i >= 0 && ids[i] == t.Key[0] && integral(l.kinds[i]) && (of.filter == 0 || m.desc) {

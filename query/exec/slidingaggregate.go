@@ -72,6 +72,7 @@ func (m *slidingAggregate) account(bytes int64) error {
 	return m.window.reserve(more)
 }
 
+// fill computes the aggregate for the partition's rows [from, to), and writes the results to out from index at on.
 func (m *slidingAggregate) fill(out *batch.Vector, at, from, to int) error {
 	if at == 0 { // a new batch
 		m.sent = 0
@@ -199,6 +200,7 @@ func (m *slidingMinMax) begin(p *partition) {
 	m.candidates = m.candidates[:0]
 }
 
+// fill writes the minimum or maximum of the frame of each row in [from, to) to out, from index at on.
 func (m *slidingMinMax) fill(out *batch.Vector, at, from, to int) error {
 	if at == 0 {
 		m.sent = 0

@@ -260,7 +260,7 @@ func (s *sortIter) mergeRuns() (cursor, error) {
 	return s.releaseAtEnd(selectColumns(mergeSorted(cursors(s.runs), s.keys, s.keyIndexes, s.layout), columns)), nil
 }
 
-// cursors returns cursors of some streams.
+// cursors opens a cursor on each spilled stream.
 func cursors(list []*spillStream) []cursor {
 	next := make([]cursor, len(list))
 	for i, s := range list {

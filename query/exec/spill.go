@@ -14,7 +14,7 @@ type Disk struct {
 	Dir string // must exist
 }
 
-// file returns a temporary file on the disk.
+// file returns a spill file in d.Dir. The call itself creates nothing on disk.
 func (d *Disk) file() spill.File { return spill.File{FS: d.FS, Dir: d.Dir} }
 
 // A spiller is the part of an operator that can write rows to the file of its run.
@@ -190,7 +190,7 @@ func (s *spiller) newPartitions(l *layout, times int) *hashPartitions {
 	return d
 }
 
-// add adds some rows of a batch. hashes are in the order of rows.
+// add appends each of the given rows of b to the partition that its hash selects. hashes are in the order of rows.
 func (d *hashPartitions) add(b *batch.Batch, rows []int32, hashes []uint64) error {
 	for n, i := range rows {
 		p := hashes[n] >> d.shift % hashFanout

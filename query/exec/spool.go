@@ -12,7 +12,8 @@ type spool struct {
 	layout layout
 }
 
-// needsSpool reports whether an operator should be a spool.
+// needsSpool reports whether to cache the rows of an operator in a correlated subquery: it runs fragments on other
+// nodes, its rows are the same for each outer row, and it is not below a spool.
 func (c *compiler) needsSpool(r plan.Rel) bool {
 	if len(c.outer.ids) == 0 || c.spooled || !hasGather(r) || plan.Volatile(r) || plan.ReadsWorkingTable(r) {
 		return false
@@ -38,7 +39,7 @@ func hasGather(r plan.Rel) bool {
 	return false
 }
 
-// spool compiles a spool.
+// spool compiles r below a spool, which caches its rows for later outer rows.
 func (c *compiler) spool(r plan.Rel, need needs) (operator, layout, error) {
 	// Filters that the operators above derive for one outer row do not hold for the next.
 	filters := c.filteredColumns

@@ -61,7 +61,8 @@ func (s *sortIter) clearBoundary() {
 	}
 }
 
-// setBoundary sets the boundary. The new one must come before the old one.
+// setBoundary makes a row of keys the boundary, and narrows the filter of the scans below. The new boundary must come
+// before the old one.
 func (s *sortIter) setBoundary(keys []*batch.Vector, row int32) {
 	s.boundary.clear()
 	if s.boundary.append(keys, []int32{row}); s.filter >= 0 && integral(s.boundary.columns[0].Kind) {

@@ -57,7 +57,8 @@ func callWithoutSession(_ context.Context, f *function.Scalar, args [][]value.Va
 	return list, nil
 }
 
-// let compiles Let. The value is one more column for the second argument.
+// let compiles a Let expression: it evaluates the first argument once per row, and then the second, which reads that
+// value as the column x.ID.
 func (c *compiler) let(x *plan.Expr, l *layout) (expr, error) {
 	v, err := c.expr(x.Args[0], l)
 	if err != nil {

@@ -37,7 +37,8 @@ func (f *compiledWindowFunction) newFrameTracker(r *run) (frameTracker, error) {
 	return c, err
 }
 
-// evalOffset evaluates the offset of a bound.
+// evalOffset evaluates by, and sets the bound's offset and, for ROWS and GROUPS, its count. It refuses null and a
+// negative count; name is "starting" or "ending", for these errors.
 func (e *frameBound) evalOffset(r *run, by expr, unit plan.Unit, name string) error {
 	if by.eval == nil {
 		return nil

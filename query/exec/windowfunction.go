@@ -19,7 +19,7 @@ type windowFunction interface {
 // maxPages is the maximum number of pages of a partition that a function holds at a time.
 const maxPages = 6
 
-// begin returns the window function for a run.
+// begin evaluates the operands that are the same for all rows, and returns a new windowFunction for one run.
 func (f *compiledWindowFunction) begin(w *windowIter) (windowFunction, error) {
 	c, r := *f, w.r
 	c.args = slices.Clone(f.args)

@@ -36,7 +36,7 @@ type windowIter struct {
 	space   []batch.Vector
 }
 
-// begin starts the operator for an execution.
+// begin starts the input, and returns a cursor of its rows with the results of the window functions.
 func (o *windowOp) begin(r *run) cursor {
 	w := &windowIter{spiller: spiller{reservation: reservation{r: r}, reportIndex: o.reportIndex}, windowOp: o, next: o.in(r), rows: newColumnStore(&o.layout)}
 	w.space = make([]batch.Vector, len(o.layout.ids)-1+len(o.funcs))
@@ -46,7 +46,7 @@ func (o *windowOp) begin(r *run) cursor {
 	return w.releaseAtEnd(w.nextBatch)
 }
 
-// nextBatch returns the next rows.
+// nextBatch returns the next rows with their results, nil at the end. It reads input until a partition is complete.
 func (w *windowIter) nextBatch() (*batch.Batch, error) {
 	for {
 		switch {
@@ -227,7 +227,8 @@ func (w *windowIter) finishSpilledPartition(n int) error {
 	return nil
 }
 
-// startFunctions starts the functions. If the partition on disk is complete they begin with it.
+// startFunctions creates the state of each window function at the first call. If the partition on disk is complete, it
+// reserves memory for its pages and makes it the functions' current partition.
 func (w *windowIter) startFunctions() error {
 	for i := len(w.funcs); i < len(w.windowOp.funcs); i++ {
 		f, err := w.windowOp.funcs[i].begin(w)
@@ -289,14 +290,15 @@ func (w *windowIter) fromMemory() (*batch.Batch, error) {
 	return &w.out, nil
 }
 
-// resizeResults resizes the result vectors.
+// resizeResults resets the output vector of each window function to a number of rows.
 func (w *windowIter) resizeResults(rows int) {
 	for i, f := range w.windowOp.funcs {
 		w.space[len(w.inputColumns)+i].Reset(f.kind, rows)
 	}
 }
 
-// fill computes the results for the rows [from, to) of a partition.
+// fill computes the results for the rows [from, to) of the current partition, and writes them to the output from row
+// at on.
 func (w *windowIter) fill(at, from, to int) error {
 	for i, f := range w.funcs {
 		if err := f.fill(&w.space[len(w.inputColumns)+i], at, from, to); err != nil {

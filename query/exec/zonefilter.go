@@ -19,8 +19,8 @@ type zoneCondition struct {
 	sortKeys     []sortedBy // the leading keys of the top-N sort that sets minMaxFilter; may be nil
 }
 
-// zoneConditions returns the conditions on columns that are not integral, lists of several values, and conditions on
-// nulls. scan adds the comparisons of integral columns.
+// zoneConditions returns the path's conditions that zone maps can test: IS [NOT] NULL, IN lists, and comparisons of
+// columns that are not integral. scan adds the comparisons of integral columns.
 func (a *accessPath) zoneConditions() (list []zoneCondition) {
 	of := func(column int) bool { return !integral(a.table.Columns[column].Type.Kind) || len(a.equal[column]) > 1 }
 	for column := range a.table.Columns {
@@ -99,7 +99,7 @@ func (s *zoneCondition) values(r *run, list []value.Value) []value.Value {
 	return list
 }
 
-// mayMatch reports whether a group with this zone can have a matching row.
+// mayMatch reports whether a group with this zone can have a matching row. with is the result of values.
 func (s *zoneCondition) mayMatch(z *batch.Zone, with []value.Value) bool {
 	if len(s.operands) == 0 && s.null {
 		return z.Nulls > 0

@@ -121,7 +121,7 @@ var arrayFunctions = []Scalar{
 // dimensionFrom1 returns a dimension of length n whose subscripts begin at 1.
 func dimensionFrom1(n int) value.Dimension { return value.Dimension{Lower: 1, Length: n} }
 
-// arrayOf implements ArrayOf.
+// arrayOf implements ARRAY[...]. Arguments that are arrays must have equal dimensions, and the result has one more.
 func arrayOf(a args) (value.Value, error) {
 	if !slices.ContainsFunc(a, func(v value.Value) bool { return v.Kind() == value.Array }) {
 		return value.NewArray(a), nil
@@ -148,7 +148,7 @@ func errDimensions(n int) error {
 	return sqlstate.New(sqlstate.ProgramLimit, "number of array dimensions (%d) exceeds the maximum allowed (%d)", n, value.MaxDimensions)
 }
 
-// elementOf implements ElementOf.
+// elementOf returns the element of the array a[0] at the subscripts a[1:], null if there is none.
 func elementOf(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) != len(a)-1 {
@@ -165,7 +165,7 @@ func elementOf(a args) (value.Value, error) {
 	return a[0].Elements()[at], nil
 }
 
-// sliceOf implements SliceOf.
+// sliceOf returns a slice of the array a[0]. a[1:] has the first and the last subscript of each dimension.
 func sliceOf(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) == 0 || len(dimensions) < (len(a)-1)/2 {
@@ -271,6 +271,7 @@ func notDistinct(x, y value.Value) bool {
 	return x.IsNull() && y.IsNull() || !x.IsNull() && !y.IsNull() && value.Compare(x, y) == 0
 }
 
+// removeElement implements array_remove: it removes all elements equal to a[1].
 func removeElement(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
@@ -286,6 +287,7 @@ func removeElement(a args) (value.Value, error) {
 	return value.NewArray(items, value.Dimension{Lower: dimensions[0].Lower, Length: len(items)}), nil
 }
 
+// replaceElement implements array_replace: it replaces all elements equal to a[1] by a[2].
 func replaceElement(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
@@ -340,7 +342,8 @@ func arrayPositions(a args) (value.Value, error) {
 	return value.NewArray(found), nil
 }
 
-// arrayBound returns a function of an array and the number of a dimension. It is null if there is no such dimension.
+// arrayBound returns a SQL function such as array_length(array, n), which applies f to dimension n of the array. Its
+// result is null if there is no such dimension.
 func arrayBound(f func(value.Dimension) int) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		dimensions, n := a[0].Dimensions(), a[1].Int()

@@ -50,6 +50,7 @@ func checkBitIndex(a args) error {
 	return nil
 }
 
+// setBitOfString implements set_bit(bits, index, bit). The index counts from 0 at the left.
 func setBitOfString(a args) (value.Value, error) {
 	if err := checkBitIndex(a); err != nil {
 		return value.Value{}, err

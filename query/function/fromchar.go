@@ -202,7 +202,8 @@ func (r *timeReader) readWord(name string, words []string, set func(i int)) erro
 	return r.invalidValueError(name, r.rest[:min(len(name), len(r.rest))], "The given value did not match any of the allowed values for this field.")
 }
 
-// readName is readWord for names of months and days. It also accepts their first three letters.
+// readName reads the name of a month or a day, and calls set with its index. It accepts the first three letters, and
+// also the full name if the pattern is longer than three letters.
 func (r *timeReader) readName(pattern string, names []string, set func(i int)) error {
 	if len(pattern) > 3 {
 		if err := r.readWord(pattern, names, set); err == nil {

@@ -189,6 +189,7 @@ func errNotObject(name string, t jsonb.Type) error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "cannot call %s on a scalar", name)
 }
 
+// jsonSet implements jsonb_set(target, path, value [, create_if_missing]).
 func jsonSet(a args) (value.Value, error) {
 	edit := jsonb.Set
 	if len(a) > 3 && !a[3].Bool() {
@@ -231,6 +232,7 @@ func jsonSetLax(a args) (value.Value, error) {
 	return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, `null_value_treatment must be "delete_key", "return_target", "use_json_null", or "raise_exception"`)
 }
 
+// jsonInsert implements jsonb_insert(target, path, value [, insert_after]).
 func jsonInsert(a args) (value.Value, error) {
 	edit := jsonb.InsertBefore
 	if len(a) > 3 && a[3].Bool() {

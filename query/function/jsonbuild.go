@@ -45,10 +45,10 @@ var jsonBuilders = []Scalar{
 	{Name: "json_build_array", Result: value.JSON, call: buildJSONArray},
 	{Name: "jsonb_build_array", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildJSONBArray},
 	{Name: "jsonb_build_array", Result: value.JSONB, call: buildJSONBArray},
-	{Name: "json_object", Args: kind{texts}, Result: value.JSON, call: objectOfTexts},
-	{Name: "json_object", Args: kind{texts, texts}, Result: value.JSON, call: objectOfTexts},
-	{Name: "jsonb_object", Args: kind{texts}, Result: value.JSONB, call: documentOfTexts},
-	{Name: "jsonb_object", Args: kind{texts, texts}, Result: value.JSONB, call: documentOfTexts},
+	{Name: "json_object", Args: kind{texts}, Result: value.JSON, call: jsonObjectOfTexts},
+	{Name: "json_object", Args: kind{texts, texts}, Result: value.JSON, call: jsonObjectOfTexts},
+	{Name: "jsonb_object", Args: kind{texts}, Result: value.JSONB, call: jsonbObjectOfTexts},
+	{Name: "jsonb_object", Args: kind{texts, texts}, Result: value.JSONB, call: jsonbObjectOfTexts},
 }
 
 func toJSON(a args) (value.Value, error) { return value.NewJSON(string(appendJSON(nil, a[0]))), nil }
@@ -107,7 +107,7 @@ func checkKeyKind(key value.Value) error {
 	return nil
 }
 
-// documentKey returns the text of a key of a jsonb. Dates and times are written as in values.
+// documentKey returns the text of a key of a jsonb. Dates and timestamps are in ISO 8601, as in JSON values.
 func documentKey(key value.Value) string {
 	if key.Kind().Day() {
 		return strings.Trim(string(appendJSON(nil, key)), `"`)
@@ -201,8 +201,8 @@ func checkKeysNotNull(pairs args) error {
 	return nil
 }
 
-// objectOfTexts implements json_object.
-func objectOfTexts(a args) (value.Value, error) {
+// jsonObjectOfTexts implements json_object.
+func jsonObjectOfTexts(a args) (value.Value, error) {
 	pairs, err := pairsOfTexts(a)
 	if err != nil {
 		return value.Value{}, err
@@ -210,8 +210,8 @@ func objectOfTexts(a args) (value.Value, error) {
 	return jsonObject(pairs, ", ", " : ")
 }
 
-// documentOfTexts implements jsonb_object.
-func documentOfTexts(a args) (value.Value, error) {
+// jsonbObjectOfTexts implements jsonb_object.
+func jsonbObjectOfTexts(a args) (value.Value, error) {
 	pairs, err := pairsOfTexts(a)
 	if err != nil {
 		return value.Value{}, err
@@ -263,7 +263,8 @@ func appendJSON(b []byte, v value.Value) []byte {
 	return jsonb.AppendQuoted(b, jsonString(v))
 }
 
-// appendJSONArray writes the next items of an array with some dimensions, and removes them.
+// appendJSONArray appends nested JSON arrays of the given dimensions. It consumes their elements from the front of
+// *items.
 func appendJSONArray(b []byte, items *[]value.Value, dimensions []value.Dimension) []byte {
 	b = append(b, '[')
 	for i := 0; len(dimensions) > 0 && i < dimensions[0].Length; i++ {

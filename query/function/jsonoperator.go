@@ -99,7 +99,7 @@ func jsonbAtPath(a args) (jsonb.Doc, bool) {
 	return a[0].Document().Path(path)
 }
 
-// jsonAtPath is jsonbAtPath for a json.
+// jsonAtPath returns the part of the json a[0] at the path a[1], and false if there is none.
 func jsonAtPath(a args) (t jsonb.Text, ok bool, err error) {
 	path, ok, err := elementTexts(a[1])
 	if err != nil || !ok {
@@ -133,7 +133,8 @@ func hasKeys(a args, all bool) (value.Value, error) {
 	return value.NewBool(all), nil
 }
 
-// editPath edits a jsonb at a path.
+// editPath returns d with an edit, such as a deletion, applied at path, an array of texts. v is the new value, if the
+// edit has one.
 func editPath(d jsonb.Doc, path value.Value, edit jsonb.Edit, v jsonb.Node) (value.Value, error) {
 	steps, ok, err := elementTexts(path)
 	if err == nil && !ok {

@@ -93,7 +93,7 @@ func (c pathCall) values(n int) (list []jsonb.Member, err error) {
 	return list, err
 }
 
-// ignores reports whether an error counts as no result.
+// ignores reports whether an error counts as no result: a data exception (SQLSTATE class 22) in a silent call.
 func (c pathCall) ignores(err error) bool {
 	return c.silent && strings.HasPrefix(string(sqlstate.Of(err)), "22")
 }

@@ -205,7 +205,8 @@ func legacyElementAt(a args) (value.Value, error) {
 	return value.Value{}, err
 }
 
-// seriesStep returns number n, from 0, of the series between the first two arguments; null after the last one.
+// seriesStep takes the arguments from, to and n. It returns from+n, or null if that exceeds to. It fails for a series
+// of more than MaxSeries numbers.
 func seriesStep(a args) (value.Value, error) {
 	from, to, n := a[0].Int(), a[1].Int(), a[2].Int()
 	switch {

@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
+// makeTime implements make_time. Its arguments are hours, minutes and seconds.
 func makeTime(a args) (value.Value, error) {
 	v, err := value.TimestampOf(1970, 1, 1, a[0].Int(), a[1].Int(), a[2].Float())
 	if err != nil {

@@ -26,8 +26,8 @@ func fallibleFloatFunction(f func(x float64) (float64, error)) func(args) (value
 	}
 }
 
-// nonzeroFloatFunction is for functions that are zero at most for 0 and infinity. Any other zero is an underflow
-// error.
+// nonzeroFloatFunction converts a function on floats, such as exp, to one on values. A zero result of a finite
+// argument other than 0 is an underflow error.
 func nonzeroFloatFunction(f func(float64) float64) func(args) (value.Value, error) {
 	return fallibleFloatFunction(func(x float64) (float64, error) {
 		y := f(x)

@@ -103,8 +103,8 @@ func abbreviateNetwork(a args) (value.Value, error) {
 	return value.NewText(string(strconv.AppendInt(append(b, '/'), int64(bits), 10))), nil
 }
 
-// mapAddressBytes returns an inet whose bytes of computes from those of v's address and netmask. n is its prefix
-// length; a negative n keeps that of v.
+// mapAddressBytes returns an inet in which each byte is of(byte of v's address, byte of v's netmask). n is its prefix
+// length, limited to the address's; a negative n keeps that of v.
 func mapAddressBytes(v value.Value, n int, of func(b, mask byte) byte) value.Value {
 	addr, bits := v.Network()
 	b := addr.AsSlice()
@@ -176,7 +176,7 @@ func subtractAddresses(a args) (value.Value, error) {
 	return value.NewInt(value.Int8, n.Int64()), nil
 }
 
-// combineAddresses implements & and |.
+// combineAddresses implements & and | of two inets by applying of to each pair of bytes. name is for errors.
 func combineAddresses(a args, name string, of func(x, y byte) byte) (value.Value, error) {
 	x, y := networkOf(a[0]), networkOf(a[1])
 	if x.addr.Is4() != y.addr.Is4() {

@@ -107,8 +107,9 @@ func rejectGlobalFlag(name, flags, instead string) error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "%s() does not support the \"global\" option", name).With("", hint)
 }
 
-// searchOf returns the search of a function whose first arguments are a text and a pattern. start and flags are the
-// indexes of optional arguments. It rejects the flag g, and then suggests the function instead, if there is one.
+// searchOf compiles the search of the SQL function name, whose first arguments are a text and a pattern. start and
+// flags are the indexes of optional arguments in a. The flag g is an error, whose hint names the function in instead,
+// if any.
 func searchOf(name, instead string, a args, start, flags int) (*search, error) {
 	letters := optionalText(a, flags)
 	if err := rejectGlobalFlag(name, letters, instead); err != nil {
@@ -217,7 +218,8 @@ func regexpReplaceFrom(a args) (value.Value, error) {
 	return s.replace([][]int{m}, a[2].Text())
 }
 
-// replace replaces matches. In the replacement \1 to \9 are groups, and \& the match.
+// replace returns the text with each match in found replaced by with, in which \1 to \9 are groups and \& is the
+// match.
 func (s *search) replace(found [][]int, with string) (value.Value, error) {
 	var b strings.Builder
 	at := 0

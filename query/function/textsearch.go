@@ -146,6 +146,7 @@ func queryOf(v value.Value) (*textsearch.Query, error) {
 	return q, err
 }
 
+// matchQuery implements tsvector @@ tsquery.
 func matchQuery(v textsearch.Vector, query value.Value) (value.Value, error) {
 	q, err := queryOf(query)
 	return value.NewBool(q.Matches(v)), err
@@ -160,7 +161,8 @@ func matchText(document, query value.Value) (value.Value, error) {
 	return matchQuery(v, query)
 }
 
-// joinQueries joins two queries. A third argument is the distance of a phrase.
+// joinQueries combines the tsqueries a[0] and a[1] with the operator op. A third argument is the distance of a
+// phrase.
 func joinQueries(a args, op textsearch.Operator) (value.Value, error) {
 	left, err := queryOf(a[0])
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Executed runs plans with package exec.
+// Executed optimizes q, runs it on the tables d with package exec, and returns its rows.
 func Executed(ctx context.Context, q *plan.Query, d *Tables) ([][]value.Value, error) {
 	return runPlan(ctx, plan.Optimize(q, nil), d, exec.Input{})
 }
@@ -55,7 +55,8 @@ func Columnar(rows func(plan.Rel) float64, group int) Answer {
 	return distributedAnswer(plan.JoinOptions{}, rows, 0, group)
 }
 
-// distributedAnswer runs distributed plans with all options. A limit of 0 bytes means none.
+// distributedAnswer returns an Answer that distributes each plan and runs its fragments on a simulated server. bytes
+// limits the memory, 0 for no limit. group is the number of rows per columnar group, 0 to read rows.
 func distributedAnswer(j plan.JoinOptions, rows func(plan.Rel) float64, bytes int64, group int) Answer {
 	r := &remoteServer{server: exec.NewServer(nil, new(sqlstate.Defects)), groupRows: group}
 	return func(ctx context.Context, q *plan.Query, d *Tables) ([][]value.Value, error) {
@@ -240,7 +241,7 @@ func (c columnarRange) CachedColumns(t *catalog.Table, bucket int, start, end st
 	return c.columnarBatches(t, c.d.keysBetween(t.Span(bucket)), list, skip)
 }
 
-// ColumnsBackward implements exec.Backward.
+// ColumnsBackward implements exec.BackwardColumnar: it returns the groups of rows from the last one to the first.
 func (c columnarRange) ColumnsBackward(t *catalog.Table, start, end string, list []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	left := c.d.keysBetween(max(start, c.start), min(end, c.end))
 	next := c.columnarBatches(t, nil, list, skip)

@@ -123,7 +123,7 @@ func (d *Tables) runQuery(ctx context.Context, q *plan.Query) ([][]value.Value, 
 	return rows, err
 }
 
-// scan implements naive.Input.Scan.
+// scan implements naive.Input.Scan: it calls visit for each row of t in key order. It caches the decoded rows.
 func (d *Tables) scan(_ context.Context, t *catalog.Table, visit func([]value.Value) error) error {
 	rows, there := d.decoded[t.Name]
 	if !there {
@@ -193,6 +193,8 @@ func (d *Tables) setTable(name string, t *catalog.Table) {
 	d.schema = catalog.Schema{Tables: tables}
 }
 
+// createIndex runs CREATE INDEX, and adds the entries of the existing rows. It refuses expression and partial
+// indexes.
 func (d *Tables) createIndex(ctx context.Context, sql string, s *pgquery.IndexStmt) error {
 	t, x, err := plan.BindIndex(&d.schema, sql, s)
 	if err != nil {
@@ -215,6 +217,7 @@ func (d *Tables) createIndex(ctx context.Context, sql string, s *pgquery.IndexSt
 	})
 }
 
+// dropTables runs DROP TABLE. The stored rows stay, unreachable.
 func (d *Tables) dropTables(s *pgquery.DropStmt) error {
 	for _, n := range s.Objects {
 		items := n.GetList().GetItems()

@@ -30,7 +30,7 @@ func newGroup(like []*batch.Vector) *group {
 	return g
 }
 
-// add appends a version that is valid since the timestamp from.
+// add appends a version that is valid since the timestamp from. Its values are the first of each vector in row.
 func (g *group) add(row []*batch.Vector, from hlc.Timestamp) {
 	for i, c := range g.columns {
 		c.AppendValue(row[i], 0)

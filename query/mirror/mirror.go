@@ -99,7 +99,7 @@ func (m *mirror) abandonForRebuild() {
 var errFull = errors.New("mirror: the memory limit is exceeded")
 
 // build starts to observe the store and reads the existing rows. It abandons the mirror if that fails, or if the rows
-// take more than room bytes.
+// take more than maxBytes.
 func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
 	err := errUnread
 	defer func() { m.finishBuild(err) }() // also after a panic: otherwise pending would grow forever
@@ -243,7 +243,8 @@ func (m *mirror) apply(c *mvcc.Change) {
 	}
 }
 
-// Applied implements mvcc.Observer.
+// Applied implements mvcc.Observer. It applies the changes in the mirror's range, or queues them during the build. It
+// abandons a mirror that has had many changes and no read.
 func (m *mirror) Applied(_ uint64, changes []mvcc.Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -269,7 +270,7 @@ func (m *mirror) Applied(_ uint64, changes []mvcc.Change) {
 	}
 }
 
-// Reset implements mvcc.Observer.
+// Reset implements mvcc.Observer. It abandons the mirror, so that the next read builds it again.
 func (m *mirror) Reset(uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -302,7 +303,8 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 }
 
 // read returns a cursor of the rows that are visible at a timestamp. The cursor must not be used after it has
-// returned no rows. The caller holds mu.
+// returned no rows. It omits sealed groups for whose zone maps skip returns true. With back it returns the last
+// group first. The caller holds mu.
 func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
 	r, ok := scanPool.Get().(*scan)
 	if !ok {

@@ -8,7 +8,7 @@ import (
 
 var null value.Value
 
-// eval computes an expression for the rows in the frame.
+// eval evaluates an expression for the current row, whose columns are in e.frame.
 func (e *evaluator) eval(x *plan.Expr) (value.Value, error) {
 	switch x.Op {
 	case plan.Constant:

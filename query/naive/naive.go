@@ -146,7 +146,7 @@ func (e *evaluator) filter(r *plan.Filter) (out [][]value.Value, err error) {
 	return out, err
 }
 
-// holds reports whether a condition is true, not false or null.
+// holds reports whether a condition is true for the current row, not false or null. A nil condition holds.
 func (e *evaluator) holds(x *plan.Expr) (bool, error) {
 	if x == nil {
 		return true, nil

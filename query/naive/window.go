@@ -210,7 +210,7 @@ func (p *partition) frame(f *plan.Frame, row int) (list []int, err error) {
 }
 
 // bound returns a function that compares rows with a frame bound: negative for those before it, 0 for those at
-// it, positive for those after it.
+// it, positive for those after it. For UNBOUNDED it is always 0. name, "starting" or "ending", is for errors.
 func (p *partition) bound(f *plan.Frame, b *plan.Bound, name string, row int) (func(i int) int, error) {
 	if b.Open {
 		return func(int) int { return 0 }, nil

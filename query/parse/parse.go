@@ -74,7 +74,7 @@ func Statement(n *pgquery.Node) (string, error) {
 	return "", fmt.Errorf("parse: write a statement: %w", err)
 }
 
-// Procedures returns the functions in PL/pgSQL that a text creates as JSON, in the form of libpg_query.
+// Procedures parses the PL/pgSQL functions that sql creates, and returns their parse trees as libpg_query's JSON.
 func Procedures(sql string) (string, error) {
 	text, err := procedures(sql)
 	if err != nil {

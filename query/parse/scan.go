@@ -71,7 +71,8 @@ func errTooLong(sql string) error {
 		With("", "Use parameters for long values, or COPY for many rows.")
 }
 
-// Scan scans a statement. It reports no syntax errors: Parse does.
+// Scan splits a statement into its normalized Text and its Constants, and sets Params. It fails only for a statement
+// above MaxBytes: Parse reports syntax errors.
 func (s *Scanner) Scan(sql string) error {
 	s.Constants, s.Params, s.text, s.sql = s.Constants[:0], 0, s.text[:0], sql
 	if len(sql) > MaxBytes {
@@ -286,7 +287,7 @@ func (s *Scanner) dollar(sql string, i int) int {
 	return s.addConstant(String, i, end+1+n+len(tag))
 }
 
-// number scans a number.
+// number records the numeric literal at i as an Integer, Long or Decimal constant, and returns its end.
 func (s *Scanner) number(sql string, i int) int {
 	end, class := i, Integer
 	digits := func() {

@@ -6,7 +6,7 @@ import "strings"
 type Part struct{ Start, End int }
 
 // Split returns the positions of the statements in a text, which are separated by semicolons. It omits empty
-// ones.
+// ones, except that a text with no semicolon before its end is returned whole, even if it is empty.
 func Split(sql string) (list []Part) {
 	if i := strings.IndexByte(sql, ';'); i < 0 || strings.Trim(sql[i:], "; \t\r\n") == "" {
 		return []Part{{0, len(sql)}}

@@ -71,7 +71,7 @@ func appendVector(b []byte, v value.Value, of value.Type) ([]byte, error) {
 	return appendArray(b, value.NewArray(list, value.Dimension{Length: len(list)}), of)
 }
 
-// parseArray parses an array in binary.
+// parseArray decodes an array in PostgreSQL's binary format, which names the element type.
 func parseArray(data []byte) (value.Value, error) {
 	bad := func() (value.Value, error) {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "incorrect binary data format: an array of %d bytes", len(data))

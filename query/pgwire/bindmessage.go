@@ -17,6 +17,7 @@ type bindMessage struct {
 
 var errBind = errors.New("malformed Bind message")
 
+// decode parses the body of a Bind message into m. It returns errBind if the body is malformed.
 func (m *bindMessage) decode(b []byte) error {
 	m.formats, m.params, m.results = m.formats[:0], m.params[:0], m.results[:0]
 	var found [2]bool

@@ -248,7 +248,8 @@ func errShutdown() error {
 	return newConnectionEnd(sqlstate.AdminShutdown, "terminating connection due to administrator command")
 }
 
-// readyForQuery sends a ReadyForQuery message, with the transaction status, and flushes the output.
+// readyForQuery sends a ReadyForQuery message, flushes the output and sets the idle timeout. Outside of a transaction
+// block it first closes the portals and sends the notifications, and returns errShutdown if the server is draining.
 func (c *conn) readyForQuery() error {
 	state := c.session.State()
 	if state == query.Idle {
@@ -300,7 +301,8 @@ func (c *conn) sendNotifications() {
 // STDIN was cancelled.
 func (c *conn) interruptRead() { _ = c.net.SetReadDeadline(time.Unix(1, 0)) }
 
-// beginStatement returns the context of a statement. finishStatement or endCancellation must follow.
+// beginStatement marks a statement as running, so that it can be canceled, starts the timer of watchPeer and returns
+// the statement's context. finishStatement or endCancellation must follow.
 func (c *conn) beginStatement() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -340,7 +342,8 @@ func (c *conn) finishStatement(began time.Time, err error) {
 	c.endCancellation()
 }
 
-// endCancellation ends a statement, so that a late cancel request does not cancel the next one.
+// endCancellation marks the statement as no longer running, and replaces its context if that was canceled. So a late
+// cancel request does not cancel the next statement.
 func (c *conn) endCancellation() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

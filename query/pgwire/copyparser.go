@@ -87,7 +87,8 @@ func (l *copyParser) finish(row func([][]byte) error) error {
 	return nil
 }
 
-// parseRow parses a row and returns its length, or 0 if it is incomplete.
+// parseRow parses the first row of data and calls row with its fields, unless it is the header or the end marker. It
+// returns the bytes consumed, 0 if the row is incomplete.
 func (l *copyParser) parseRow(data []byte, row func([][]byte) error) (int, error) {
 	if l.Binary {
 		return l.parseBinary(data, row)
@@ -199,7 +200,7 @@ func (l *copyParser) endOfLine(data []byte) int {
 	return -1
 }
 
-// parseText parses a line of the text format.
+// parseText splits a line of the text format into l.fields, and unescapes them. A null is nil.
 func (l *copyParser) parseText(line []byte) {
 	for begin, i := 0, 0; ; i++ {
 		if i < len(line) && line[i] == '\\' {
@@ -268,7 +269,8 @@ func hexDigit(c byte) byte {
 	return 0xff
 }
 
-// parseCSV parses a line of CSV. A quoted field is never null, except in columns with FORCE_NULL.
+// parseCSV splits a line of CSV into l.fields, and unquotes them. A quoted field is never null, except in columns
+// with FORCE_NULL.
 func (l *copyParser) parseCSV(line []byte) {
 	for i := 0; ; i++ {
 		from, quoted, open := len(l.unescaped), false, false
@@ -306,7 +308,8 @@ func (l *copyParser) parseCSV(line []byte) {
 // isOptionSet reports whether an option of COPY is set for a column.
 func isOptionSet(columns []bool, at int) bool { return at < len(columns) && columns[at] }
 
-// parseBinary parses a row of the binary format, or the header before the first one.
+// parseBinary parses a row of the binary format and calls row with its fields, or consumes the header or the
+// trailer. It returns the bytes consumed, 0 if it needs more data.
 func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, error) {
 	if !l.headerRead {
 		if len(data) < len(copySignature)+8 {

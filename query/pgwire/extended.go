@@ -41,7 +41,8 @@ func (p *portal) close() {
 	}
 }
 
-// handleExtended handles a message of the extended query protocol.
+// handleExtended handles a message of the extended query protocol. If that fails, it sends the error to the client and
+// skips messages until the next Sync. It only returns errors of the connection.
 func (c *conn) handleExtended(kind byte, body []byte) error {
 	var err error
 	c.pendingSync = true
@@ -131,7 +132,7 @@ func (c *conn) parse(body []byte) error {
 	return nil
 }
 
-// parameterOIDs returns the type OIDs of a statement's parameters.
+// parameterOIDs returns the type OIDs of a statement's parameters. It caches them in p.Types and returns that slice.
 func parameterOIDs(p *query.Prepared) []uint32 {
 	if p.Types == nil && len(p.Params) > 0 {
 		p.Types = make([]uint32, len(p.Params))

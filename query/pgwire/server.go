@@ -182,7 +182,8 @@ func isLocalAddress(a net.Addr) bool {
 // authenticated yet, cancel requests, and clients that are about to be refused.
 const maxUnauthenticated = 100
 
-// accept starts the goroutine of a new connection.
+// accept registers a new connection and starts its goroutine. It rejects the connection during Shutdown, or if there
+// are too many.
 func (s *Server) accept(n net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -113,7 +113,8 @@ func (c *conn) HasUser(user string) bool {
 	return known
 }
 
-// readStartupMessage handles SSLRequest, GSSENCRequest and CancelRequest, and returns the StartupMessage.
+// readStartupMessage handles SSLRequest, GSSENCRequest and CancelRequest, and returns the StartupMessage. A
+// CancelRequest ends the connection. If the server has TLS, it refuses remote clients that do not use it.
 func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 	for encrypted := false; ; {
 		body, err := c.in.readFrame(0, 0)
@@ -151,7 +152,8 @@ func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 }
 
 // startTLS responds to an SSLRequest, and performs the handshake if the server has TLS. It returns an error if the client
-// has sent more bytes with the request: an attacker may have injected them (CVE-2021-23214).
+// has sent more bytes with the request: an attacker may have injected them (CVE-2021-23214). It reports whether the
+// connection is now encrypted.
 func (c *conn) startTLS() (bool, error) {
 	if c.in.end > c.in.begin {
 		return false, newConnectionEnd(sqlstate.ProtocolViolation, "received unencrypted data after SSL request")

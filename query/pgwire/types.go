@@ -232,7 +232,8 @@ func (c *conn) decodeParameter(data []byte, oid uint32, k value.Kind, format int
 	return decodeParameter(data, oid, k, format)
 }
 
-// decodeParameter decodes a parameter of a declared type, whose kind is k.
+// decodeParameter decodes a parameter in text or binary format, without the session's settings. oid is its declared
+// type and k its kind. An enum, or an array in text format, is returned as text.
 func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
 	if k == value.Enum || k == value.Array && format == formatText { // which the statement parses by its type
 		k, format = value.Text, formatText
@@ -323,7 +324,8 @@ func decodeDate(days int32) (value.Value, error) {
 	return v, value.Check(v)
 }
 
-// decodeTimestamp is decodeDate for microseconds, with or without a time zone.
+// decodeTimestamp converts microseconds since PostgreSQL's epoch to a timestamp of kind k. The highest and the lowest
+// number mean infinity and -infinity.
 func decodeTimestamp(micros int64, k value.Kind) (value.Value, error) {
 	timestamp := value.NewTimestampTZ
 	if k == value.Timestamp {

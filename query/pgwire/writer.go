@@ -31,7 +31,8 @@ func (w *messageWriter) finishMessage(b []byte) {
 	}
 }
 
-// send sends a message.
+// send encodes a message into the buffer, which is written when it is nearly full or at flush. flush returns any
+// error.
 func (w *messageWriter) send(m pgproto3.BackendMessage) {
 	b, err := m.Encode(w.startMessage())
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// aggregate binds a call of an aggregate function. In a subquery it may belong to an outer query: see
-// aggregateScope.
+// aggregate binds a call of an aggregate function, adds it to its query's aggregates unless an equal one is there, and
+// returns its result column. In a subquery the call may belong to an outer query: see aggregateScope.
 func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*Expr, error) {
 	at := b.positionOf(f.Location)
 	a, typ, err := b.bindAggregation(s, f, name)

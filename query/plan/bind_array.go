@@ -167,7 +167,8 @@ func (b *binder) castArray(e *Expr, t value.Type, at int) (*Expr, error) {
 	return convert(e, t), nil
 }
 
-// mapElements returns an array whose elements are computed from those of another one.
+// mapElements returns an expression for the array that results from applying with to each element of list. to is the
+// type of the new elements.
 func mapElements(list *Expr, to value.Type, with func(item *Expr) *Expr) *Expr {
 	item := &Expr{Op: Column, Type: list.Type.ElementType(), At: list.At}
 	e := with(item)
@@ -184,7 +185,8 @@ func mapElements(list *Expr, to value.Type, with func(item *Expr) *Expr) *Expr {
 	return &Expr{Op: Call, Type: value.ArrayOf(to), Func: f, Args: []*Expr{list}, At: list.At}
 }
 
-// applyTo evaluates an expression with the given values of columns. It has the limits of Apply.
+// applyTo evaluates an expression with the given values of columns. It supports constants, columns and the operators
+// that Expr.Apply evaluates.
 func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 	switch e.Op {
 	case Constant:

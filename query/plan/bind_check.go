@@ -38,7 +38,7 @@ func BindChecks(t *catalog.Table, list []catalog.Check) (*Checks, error) {
 	return c, nil
 }
 
-// storedCondition binds the condition of a CHECK constraint in the catalog.
+// storedCondition parses and binds the SQL of a stored CHECK constraint. The result has no positions.
 func (b *binder) storedCondition(s *scope, sql string) (*Expr, error) {
 	n, err := parseExpr(sql)
 	if err != nil {
@@ -71,7 +71,8 @@ func (b *binder) rowScope(t *catalog.Table) *scope {
 	return &scope{sources: []*source{row}, place: constraintPlace}
 }
 
-// checkCondition binds the condition of a CHECK constraint.
+// checkCondition binds the condition of a CHECK constraint. It refuses subqueries, parameters and functions of the
+// session.
 func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*Expr, error) {
 	e, err := b.condition(s, n, "CHECK")
 	switch {
@@ -87,7 +88,8 @@ func (b *binder) checkCondition(s *scope, n *pgquery.Node) (*Expr, error) {
 	return e, nil
 }
 
-// addCheck adds a CHECK constraint to a table, and returns its ID.
+// addCheck binds and names a CHECK constraint, adds it to a table as not yet validated, and returns its ID. It also
+// updates the table's Dependencies.
 func (b *binder) addCheck(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
 	if c.IsNoInherit {

@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// distinctOn binds the expressions of DISTINCT ON as sort keys. There are none for DISTINCT alone.
+// distinctOn binds the expressions of DISTINCT ON as sort keys. There are none for DISTINCT alone. They can refer to
+// the select list (out and exprs), and must match the leading keys of ORDER BY (order).
 func (b *binder) distinctOn(s *scope, list []*pgquery.Node, out []namedColumn, exprs []*Expr, order []Key) (on []Key, err error) {
 	if len(list) == 0 || list[0].Node == nil {
 		return nil, nil

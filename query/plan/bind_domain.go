@@ -155,7 +155,7 @@ func BindAlterDomain(schema *catalog.Schema, sql string, t *catalog.Type, s *pgq
 	return nil
 }
 
-// VerifyDomain is VerifyTable for a domain.
+// VerifyDomain returns an error if the stored default or a CHECK constraint of a domain does not bind in schema.
 func VerifyDomain(schema *catalog.Schema, t *catalog.Type) error {
 	b := &binder{schema: schema}
 	e, err := b.defaultOrNull(&catalog.Column{Type: t.Domain.Base, Domain: t.QualifiedName()})

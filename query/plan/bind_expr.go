@@ -276,7 +276,8 @@ func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	return b.overloadedCall(name, args, at)
 }
 
-// overloadedCall adapts the calls that have no overload of their own, and then chooses the overload.
+// overloadedCall rewrites the calls that have no overload of their own: length of a bytea, date_part of a date, age
+// with one argument, and a relation given by name. It then resolves the overload by callFunction.
 func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error) {
 	if name == "length" && len(args) == 1 && args[0].Kind() == value.Bytea {
 		name = "octet_length"
@@ -364,7 +365,8 @@ func (b *binder) cast(s *scope, c *pgquery.TypeCast) (*Expr, error) {
 	return b.castAs(s, c, t, fields)
 }
 
-// castAs binds a CAST whose type is resolved.
+// castAs binds the operand of a CAST and converts it to t, the resolved type. fields are those of an interval type, as
+// in '1:30'::interval hour to minute.
 func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields value.IntervalFields) (*Expr, error) {
 	if x := c.Arg.GetAArrayExpr(); x != nil && t.Kind == value.Array {
 		return b.castArrayItems(s, x, t)
@@ -383,7 +385,8 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields valu
 	return b.castTo(e, t, b.positionOf(c.Location))
 }
 
-// castTo binds the cast of an expression to a type.
+// castTo converts a bound expression to t by the rules of explicit casts, or returns an error if there is no such
+// cast.
 func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 	if differentEnums(e.Type, t) {
 		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)

@@ -84,8 +84,8 @@ func foreignKeyColumns(t *catalog.Table, names []*pgquery.Node) (columns []int, 
 	return columns, nil
 }
 
-// resolveReferencedKey sets k.Referenced and k.Index to the key of the table of that k refers to: the primary key, or
-// the unique key of the named columns.
+// resolveReferencedKey sets k.Referenced and k.Index to a key of the referenced table: the unique key with the named
+// columns, or the primary key if there are no names.
 func (b *binder) resolveReferencedKey(k *catalog.ForeignKey, of *catalog.Table, names []*pgquery.Node) (err error) {
 	if len(names) == 0 {
 		if !of.HasPrimaryKey() {

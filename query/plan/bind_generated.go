@@ -118,9 +118,9 @@ func (b *binder) completeRow(t *catalog.Table, row []*Expr, changed func(column 
 	return out, nil
 }
 
-// withCompletedRow applies completeRow to next, the new row of an INSERT or UPDATE. old is nil for an INSERT. It
-// returns a projection over rel that computes the changed columns once and keeps those of others, the statement's other
-// tables, and the completed row.
+// withCompletedRow applies completeRow to next, the new row of an INSERT or UPDATE. old is nil for an INSERT, and
+// others are the statement's other tables. It returns a projection over rel that keeps their columns and computes
+// the changed ones once, and the completed row, which refers to that projection.
 func (b *binder) withCompletedRow(t *catalog.Table, rel Rel, old []namedColumn, next []*Expr, others []*source) (Rel, []*Expr, error) {
 	if next == nil || !t.CompletesRows() {
 		return rel, next, nil

@@ -12,7 +12,8 @@ import (
 // ginClasses are the operator classes of gin, with the kinds that they accept. All but jsonb_path_ops are defaults.
 var ginClasses = map[string]value.Kind{"array_ops": value.Array, "jsonb_ops": value.JSONB, "jsonb_path_ops": value.JSONB, "tsvector_ops": value.TSVector}
 
-// bindGinForm is bindIndexForm for a GIN index.
+// bindGinForm sets x.Form from CREATE INDEX ... USING gin: the operator classes and storage parameters. It refuses
+// UNIQUE, INCLUDE and sort orders.
 func bindGinForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
 	refuse := func(what string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "access method \"gin\" does not support %s", what)

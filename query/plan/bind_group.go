@@ -111,7 +111,8 @@ func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys 
 	return out, nil
 }
 
-// newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression.
+// newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression. If a table's
+// whole primary key is grouped, it also groups by that table's other columns.
 func (g *groups) newAggregate(rel Rel, s *scope) (*Aggregate, []ID) {
 	b := g.binder
 	before := &Project{Input: rel}

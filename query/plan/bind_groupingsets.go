@@ -83,7 +83,8 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 	return plain, nil
 }
 
-// unionOfSets returns the union of a query for each set. It notes which expressions are null in each.
+// unionOfSets returns the UNION ALL of one copy of the query of for each grouping set. all are the expressions of all
+// sets. It records those that a copy does not group by in b.absentGroups.
 func (b *binder) unionOfSets(of *pgquery.SelectStmt, all []*pgquery.Node, sets [][]*pgquery.Node) (union *pgquery.SelectStmt) {
 	for _, set := range sets {
 		next := proto.Clone(of).(*pgquery.SelectStmt) //nolint:forcetypeassert // a clone has the type
@@ -246,7 +247,8 @@ func replaceGrouping(in *pgquery.Node, grouped func(n *pgquery.Node) bool) {
 	})
 }
 
-// bindAbsent binds the grouping expressions that are null in a query of a grouping set.
+// bindAbsent binds the grouping expressions that are not in the grouping set of the query of, and adds them to
+// g.absent. out and exprs are the query's result columns, to which GROUP BY can refer.
 func (b *binder) bindAbsent(s *scope, g *groups, of *pgquery.SelectStmt, out []namedColumn, exprs []*Expr) error {
 	for _, n := range b.absentGroups[of] {
 		e, err := b.outputOrExpr(s, n, out, exprs, "GROUP BY", false)

@@ -29,7 +29,8 @@ func (b *binder) in(s *scope, x *pgquery.A_Expr, negative bool) (*Expr, error) {
 	})
 }
 
-// inList binds a comparison of the first expression of a list with the others.
+// inList binds list[0] IN (list[1:]) as an OR of equalities, or with negative as NOT IN. It may convert the elements
+// of list in place.
 func (b *binder) inList(s *scope, list []*Expr, negative bool, at int) (*Expr, error) {
 	left, one := list[0], &Expr{Op: Or, Type: boolean, At: at}
 	// Elements that do not depend on the row are converted to a common type if there is one. The others are compared

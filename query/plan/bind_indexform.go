@@ -69,7 +69,7 @@ func (b *binder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.In
 	return nil
 }
 
-// storageParameters returns the options of WITH as PostgreSQL shows them.
+// storageParameters returns the options of WITH as PostgreSQL shows them, or an error for one that is not in known.
 func storageParameters(options []*pgquery.Node, known ...string) (string, error) {
 	var with []string
 	for _, n := range options {

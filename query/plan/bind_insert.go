@@ -192,7 +192,8 @@ func isSingleTable(rel Rel) bool {
 }
 
 // buildChange builds a Change from rel, the columns old of the existing row and the expressions next of the new
-// row. Either is nil if there is no such row.
+// row. Either is nil if there is no such row. It adds the triggers and the generated columns of t, and binds
+// RETURNING: r names the table there, and s has the statement's other tables.
 func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next []*Expr, s *scope, r *pgquery.RangeVar, returning []*pgquery.Node) (*Change, error) {
 	if err := refuseWhileMoving(t); err != nil {
 		return nil, err
@@ -273,7 +274,8 @@ func (b *binder) returningScope(c *Change, p *Project, row []namedColumn, s *sco
 	return &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}, nil
 }
 
-// bindReturning binds RETURNING above p, whose columns are all. It returns these followed by the returned columns.
+// bindReturning binds RETURNING as a projection above p, and makes that the root of c.Rows. all are the columns of p.
+// It returns these followed by the returned columns.
 func (b *binder) bindReturning(c *Change, p *Project, all []namedColumn, in *scope, returning []*pgquery.Node) ([]namedColumn, error) {
 	targets, err := b.targets(in, returning)
 	if err != nil {
@@ -362,7 +364,7 @@ func (b *binder) insertColumns(t *catalog.Table, list []*pgquery.Node) (columns 
 	return columns, nil
 }
 
-// expandDefaults replaces DEFAULT in VALUES lists by the default of the column.
+// expandDefaults replaces DEFAULT in VALUES lists by the default of the column. It modifies the syntax tree q.
 func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectStmt) {
 	for _, list := range q.ValuesLists {
 		for i, n := range list.GetList().GetItems() {

@@ -130,7 +130,7 @@ func (b *binder) rowDocument(s *scope, src *source, at int) (*Expr, error) {
 	return &Expr{Op: Case, Type: row.Type, Args: []*Expr{missing, {Op: Constant, Type: row.Type}, row}, At: at}, nil
 }
 
-// isRowDocument reports whether an expression is what argument returns for a row.
+// isRowDocument reports whether an expression is a whole row converted to JSON, as binder.argument builds it.
 func isRowDocument(e *Expr) bool {
 	return e.Op == Call && e.Func.Name == function.RowAsJSON || e.Op == Case && isRowDocument(e.Args[len(e.Args)-1])
 }

@@ -136,7 +136,8 @@ var documentRecords = map[string]string{
 	"json_to_record": "record", "jsonb_to_record": "record", "json_to_recordset": "recordset", "jsonb_to_recordset": "recordset",
 }
 
-// recordsFromDocument binds a call of one of documentRecords in FROM. Each column is the JSON member with its name.
+// recordsFromDocument binds a call of json_to_record or one of its variants in FROM. Each column is the JSON member
+// with its name. of is "record" for one row, or "recordset" for a row per element of an array.
 func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of string) (Rel, []*source, error) {
 	f := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
 	at := b.positionOf(f.Location)

@@ -137,7 +137,8 @@ func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []m
 	return clauses, nil
 }
 
-// mergeAction binds what a WHEN clause does, and returns its new row.
+// mergeAction binds the action of a WHEN clause, and records the privilege that it needs. It returns the kind of
+// change, empty for DO NOTHING, and the new row of an INSERT or UPDATE.
 func (b *binder) mergeAction(t *catalog.Table, s *scope, when *pgquery.MergeWhenClause) (event catalog.Event, next []*Expr, err error) {
 	switch when.CommandType {
 	case pgquery.CmdType_CMD_UPDATE:

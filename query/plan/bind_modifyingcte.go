@@ -53,7 +53,8 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int) (*pgquery.WithCl
 	return w, w.Ctes[i].GetCommonTableExpr().Ctequery.GetSelectStmt(), nil
 }
 
-// ReplaceWithQuery returns a WITH clause whose i-th query is the n-th result: see ResultPlaceholder.
+// ReplaceWithQuery returns a copy of a WITH clause in which the i-th query is replaced by ResultPlaceholder(n), which
+// stands for the RETURNING rows of a query that the session runs first.
 func ReplaceWithQuery(w *pgquery.WithClause, i, n int) *pgquery.WithClause {
 	c := &pgquery.WithClause{Ctes: slices.Clone(w.Ctes), Recursive: w.Recursive, Location: w.Location}
 	e := w.Ctes[i].GetCommonTableExpr()

@@ -190,6 +190,7 @@ type binder struct {
 	names *resolvedNames
 }
 
+// newID allocates the next column ID of the plan.
 func (b *binder) newID() ID {
 	b.last++
 	return b.last

@@ -93,7 +93,8 @@ func refuseOtherKind(t *catalog.Table, named pgquery.ObjectType) error {
 	return nil
 }
 
-// renameIndex binds a RENAME of an index. t is nil if there is no secondary index of that name.
+// renameIndex binds a RENAME of the index x of t, and returns the old and the new table definition. t is nil if there
+// is no secondary index of that name; it then renames the primary key with that name.
 func (b *binder) renameIndex(s *pgquery.RenameStmt, t *catalog.Table, x catalog.Index) (old, next *catalog.Table, err error) {
 	name := s.Relation.Relname
 	if t == nil {

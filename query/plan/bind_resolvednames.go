@@ -66,18 +66,21 @@ func (n *resolvedNames) addColumn(s, around *scope, of *source, c *namedColumn) 
 	n.columns[n.current] = append(n.columns[n.current], resolvedColumn{of, c.name, !hidden})
 }
 
+// addTable records that r names the table t, and is bound as src.
 func (n *resolvedNames) addTable(r *pgquery.RangeVar, t *catalog.Table, src *source) {
 	if n != nil {
 		n.tables[r], n.sources[src] = t, r
 	}
 }
 
+// addFunction records that the call f resolves to a user-defined function.
 func (n *resolvedNames) addFunction(f *pgquery.FuncCall, of *catalog.Function) {
 	if n != nil {
 		n.created[f] = of
 	}
 }
 
+// addSystem records that r names a system relation.
 func (n *resolvedNames) addSystem(r *pgquery.RangeVar, of *system.Relation) {
 	if n != nil {
 		n.system[r] = of
@@ -215,7 +218,7 @@ func (n *resolvedNames) isResult(by *pgquery.Node, name string) bool {
 	return len(r.GetFields()) == 1 && r.Fields[0].GetString_().GetSval() == name && len(n.columns[r]) == 0
 }
 
-// selectFrom returns a query for the rows of another one whose columns are column1, column2 and so on, with names for them.
+// selectFrom wraps q, a VALUES query, in a SELECT that renames column1, column2 and so on to names.
 func selectFrom(q *pgquery.SelectStmt, names []string) *pgquery.SelectStmt {
 	const alias = "*VALUES*"
 	outer := &pgquery.SelectStmt{LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT, Op: pgquery.SetOperation_SETOP_NONE}

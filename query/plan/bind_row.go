@@ -55,24 +55,25 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 	case "<>", "!=":
 		return each(pgquery.BoolExprType_OR_EXPR), nil
 	case "<", ">", "<=", ">=":
-		return orderNode(name, left, right, x.Location), nil
+		return rowInequalityNode(name, left, right, x.Location), nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(b.positionOf(x.Location))
 }
 
-// orderNode writes (a, b) < (x, y) as a <= x and (a < x or b < y). The first condition is for indexes.
-func orderNode(name string, left, right []*pgquery.Node, at int32) *pgquery.Node {
+// rowInequalityNode writes (a, b) < (x, y) as a <= x and (a < x or b < y). The first condition is for indexes.
+func rowInequalityNode(name string, left, right []*pgquery.Node, at int32) *pgquery.Node {
 	compare := func(name string) *pgquery.Node {
 		return comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, name, left[0], right[0], at)
 	}
 	if len(left) == 1 {
 		return compare(name)
 	}
-	rest := orderNode(name, left[1:], right[1:], at)
+	rest := rowInequalityNode(name, left[1:], right[1:], at)
 	return logicNode(pgquery.BoolExprType_AND_EXPR, at, compare(name[:1]+"="), logicNode(pgquery.BoolExprType_OR_EXPR, at, compare(name[:1]), rest))
 }
 
-// rowInList writes (a, b) IN ((1, 2), (3, 4)) as comparisons.
+// rowInList rewrites (a, b) IN ((1, 2), (3, 4)) as comparisons; name is "<>" for NOT IN. It returns nil if the left
+// operand is not a row.
 func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error) {
 	if x.Lexpr.GetRowExpr() == nil {
 		return nil, nil

@@ -112,7 +112,8 @@ func (c *cte) noteReference(r *pgquery.RangeVar) bool {
 }
 
 // resolveColumn resolves a column by its name, and by its table name if source is not empty. It searches the
-// scopes from the inside out.
+// scopes from the inside out, and marks those that it passes as correlated. It records that the statement needs the
+// SELECT privilege on the column. at is the position for errors.
 func (b *binder) resolveColumn(s *scope, source, name string, at int) (*Expr, error) {
 	for around := s; around != nil; around = around.outer {
 		var found *namedColumn

@@ -471,7 +471,8 @@ type distinctness struct {
 	keys    int
 }
 
-// project computes the columns of the result. It removes duplicates, and sorts the rows.
+// project adds the operators that end a SELECT to rel: the projection of exprs to the columns out, DISTINCT or
+// DISTINCT ON, and the sort by keys. It sets the types in out.
 func (b *binder) project(rel Rel, out []namedColumn, exprs []*Expr, keys []Key, distinct distinctness) (Rel, []namedColumn, error) {
 	p := &Project{Input: rel}
 	for i, e := range exprs {

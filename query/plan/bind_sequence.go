@@ -82,7 +82,8 @@ func (given sequenceOptionSet) readNumber(name string, to *int64) (err error) {
 	return err
 }
 
-// sequenceOptions applies the options of a sequence. first says that the sequence is new.
+// sequenceOptions applies the options of CREATE or ALTER SEQUENCE to c, and validates the result. first says that the
+// sequence is new, so that missing options get their defaults.
 func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, first bool) error {
 	given := sequenceOptionSet{}
 	for _, n := range options {

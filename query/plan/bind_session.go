@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// sessionValue returns a session fact as a hidden parameter after those of the statement.
+// sessionValue returns a reference to a value that the session supplies at run time, such as the current user. The
+// value is a hidden parameter after those of the statement, which the first use adds.
 func (b *binder) sessionValue(f system.Fact, at int) *Expr {
 	if f == system.CurrentSchema || f == system.CurrentSchemas { // the search path has only those that exist
 		b.readsSystemTables = true

@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// storedSQL returns an expression that was just bound as the catalog stores it: with the schemas of user-defined types and
-// functions, so that it means the same under each search path.
+// storedSQL returns the SQL text that the catalog stores for n, which b has just bound. It qualifies user-defined
+// types and functions with their schemas, so that the text means the same under each search path.
 func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
 	text, err := deparse(n)
 	if err != nil || len(b.schema.Types)+len(b.called) == 0 {

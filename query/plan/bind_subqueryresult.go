@@ -27,7 +27,7 @@ func ResultPlaceholder(n int) *pgquery.SelectStmt {
 	}}
 }
 
-// resultFor returns the result that a query represents, nil for an ordinary query.
+// resultFor returns the subquery result for which s is a ResultPlaceholder, nil for an ordinary query.
 func (b *binder) resultFor(s *pgquery.SelectStmt) *SubqueryResult {
 	if len(b.returned) == 0 || len(s.TargetList) != 1 {
 		return nil
@@ -39,7 +39,8 @@ func (b *binder) resultFor(s *pgquery.SelectStmt) *SubqueryResult {
 	return &b.returned[n-1]
 }
 
-// returnedRows binds the rows of a result. With loose, its literals keep the type unknown.
+// returnedRows returns the rows of a subquery result as a Values operator, with its columns. A column of untyped
+// literals becomes text, unless loose is set.
 func (b *binder) returnedRows(r *SubqueryResult, loose bool) (Rel, []namedColumn) {
 	v := &Values{}
 	out := make([]namedColumn, len(r.Columns))

@@ -348,7 +348,8 @@ func errNoFunction(name string, args []*Expr, at int) error {
 	return err
 }
 
-// convertArguments converts arguments to the parameter kinds of a function.
+// convertArguments converts arguments to the parameter kinds of a function. kind returns that of parameter i;
+// value.Null accepts any type.
 func (b *binder) convertArguments(args []*Expr, kind func(i int) value.Kind) ([]*Expr, error) {
 	fit := make([]*Expr, len(args))
 	for i, a := range args {

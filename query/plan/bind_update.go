@@ -103,7 +103,8 @@ func (w *changedRows) others() *scope {
 	return &scope{ctes: w.scope.ctes, sources: w.scope.sources[1:]}
 }
 
-// bindChangedRows binds the table, WITH, FROM or USING, and WHERE of an UPDATE or DELETE.
+// bindChangedRows binds the table, WITH, FROM or USING, and WHERE of an UPDATE or DELETE. may is the privilege that
+// the statement needs on the table.
 func (b *binder) bindChangedRows(may catalog.Privileges, r *pgquery.RangeVar, with *pgquery.WithClause, from []*pgquery.Node, cond *pgquery.Node) (*changedRows, error) {
 	t, err := b.table(r)
 	if err != nil {

@@ -112,7 +112,7 @@ type distributor struct {
 	reduced map[*Join]bool
 }
 
-// A fragment is the part of a plan that runs in each bucket of a table group, while it is built.
+// A fragment is a Gather under construction: the part of a plan that runs in each bucket of a table group.
 type fragment struct {
 	Gather
 	// partitionedBy has, for each partitioning column, the columns that are equal to it. It is nil if these

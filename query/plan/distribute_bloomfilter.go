@@ -93,8 +93,8 @@ func (s *bloomPlacer) place(r Rel) Rel {
 	return rebuild(r, s.place, s.placeInSubqueries)
 }
 
-// placeBetweenSent adds a filter to joins within a fragment whose sides are both sent to it. The side that was
-// sent first is read first.
+// placeBetweenSent adds filters for the joins in g's fragment whose sides are both inputs that are sent to it. It
+// changes g.Sent. The build side must come first there, because the inputs are read in order.
 func (s *bloomPlacer) placeBetweenSent(g *Gather) {
 	r := g.Input
 	for {

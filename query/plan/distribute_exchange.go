@@ -96,7 +96,9 @@ func (x *joinInput) partitionColumns(y *joinInput) (by []ID) {
 	return by
 }
 
-// route joins a fragment with another side, each of whose rows is sent to the bucket with its matches.
+// route joins a fragment with another side, each of whose rows is sent to the bucket with its matches. by are the
+// columns of from that select the bucket. toRight says that to is the right side of the join. It returns nil if the
+// join cannot run in the fragment.
 func (d *distributor) route(r *Join, to, from *joinInput, by []ID, toRight bool) *fragment {
 	f := d.joinInFragment(to.fragment, from.gatherRows(d), r, toRight)
 	if f == nil {
@@ -137,18 +139,19 @@ func singletons(list []ID) []columnSet {
 	return sets
 }
 
-// partitionLast sets the partitioning columns of the rows that were sent last.
+// partitionLast makes the last input in s.Sent partitioned over the buckets by the columns by, instead of broadcast.
 func (s *fragment) partitionLast(by []ID) {
 	s.Divided = s.partitionings()
 	s.Divided[len(s.Sent)-1] = by
 }
 
-// partitionings returns the partitioning columns of all that is sent, with nil for the missing ones.
+// partitionings returns the partitioning columns of each input in s.Sent, nil for one that is broadcast.
 func (s *fragment) partitionings() [][]ID {
 	return append(slices.Clone(s.Divided), make([][]ID, len(s.Sent)-len(s.Divided))...)
 }
 
-// renumberReceived returns the fragment's operator with others added to the number of each Received.
+// renumberReceived returns the fragment's plan for the case that its sent inputs come after a number of others: each
+// Received has its index raised by others.
 func (s *fragment) renumberReceived(others int) Rel {
 	if others == 0 || len(s.Sent) == 0 {
 		return s.Input

@@ -150,7 +150,8 @@ func (r *Scan) boundsColumn(column int, c *Expr) (about, point bool) {
 	return false, false
 }
 
-// scanIndex reads index entries and looks up their rows.
+// scanIndex plans a scan of the index entries of w, with a lookup of their rows in s. It returns a fragment if
+// entries and rows are colocated, otherwise an operator that gathers both.
 func (d *distributor) scanIndex(s *Scan, w *indexPath) (Rel, *fragment) {
 	entries, cond := d.indexEntries(w.scan, w.entries, w.conds)
 	rows, keys, same := d.rowsOfEntries(s, entries)
@@ -212,7 +213,8 @@ func (d *distributor) indexLookupOption(r *Join, few *joinInput, s *Scan, f *Fil
 	return best
 }
 
-// newIndexLookup joins rows with index entries, and these with their rows.
+// newIndexLookup plans the join r as two lookups: from the rows of few into the index of by keys, and from its
+// entries into the table s. conds are the conditions of the first lookup, and f is the filter on s.
 func (d *distributor) newIndexLookup(r *Join, few *joinInput, s *Scan, f *Filter, of *catalog.Table, keys, conds []*Expr) *Lookup {
 	entries, on := d.indexEntries(s, of, conds)
 	rows, owner, same := d.rowsOfEntries(s, entries)
@@ -276,6 +278,7 @@ func (d *distributor) rowsOfEntries(s, entries *Scan) (rows *Scan, keys []*Expr,
 	return rows, keys, conjunction(on)
 }
 
+// newID allocates a column ID.
 func (d *distributor) newID() ID {
 	d.lastID++
 	return d.lastID

@@ -18,7 +18,7 @@ type joinInput struct {
 	joinKeys []ID      // columns that the join equates with those of the other side, in order
 }
 
-// distributeSide distributes a side of a join.
+// distributeSide plans a side of a join as a fragment or in one place, and estimates its rows and cost.
 func (d *distributor) distributeSide(r Rel) joinInput {
 	h := joinInput{input: r}
 	h.rel, h.fragment = d.distribute(r)
@@ -73,7 +73,8 @@ type joinOption struct {
 	build      func(*Join) (Rel, *fragment)
 }
 
-// join distributes a join by the cheapest method.
+// join distributes a join by the first possible method of joinOptions. With statistics and the strategy Cheapest, it
+// tries r.way first. It returns either an operator that runs in one place, or a fragment.
 func (d *distributor) join(r *Join) (Rel, *fragment) {
 	if r.Lateral {
 		return d.lateralJoin(r), nil
@@ -167,7 +168,8 @@ func (d *distributor) joinOptions(r *Join, x, y *joinInput) (list []joinOption) 
 	return list
 }
 
-// joinColocated joins two fragments whose matching rows are in the same bucket.
+// joinColocated joins two fragments whose matching rows are in the same bucket. It returns nil if the join condition
+// cannot run in a fragment.
 func (d *distributor) joinColocated(r *Join, l, s *fragment) *fragment {
 	both := *l
 	both.Given = slices.Concat(l.Given, s.Given)

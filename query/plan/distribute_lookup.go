@@ -101,8 +101,8 @@ func subqueries(e *Expr) (list []Rel) {
 	return list
 }
 
-// lookupOption returns the cheapest way to look up matches in one side, by its primary key or an index. It
-// returns nil if there is none.
+// lookupOption returns the cheapest way to look up each row of few in the side in, by its primary key or an index,
+// labelled with the method w. It returns nil if there is none.
 func (d *distributor) lookupOption(r *Join, few, in *joinInput, w JoinMethod) *joinOption {
 	conds := conjuncts(r.On)
 	f, _ := in.input.(*Filter)

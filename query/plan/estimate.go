@@ -59,6 +59,7 @@ func (e *Estimator) columnStats(id ID) columnStats {
 	return columnStats{distinct: defaultDistinct}
 }
 
+// setStats records the statistics of a column, with at least one distinct value.
 func (e *Estimator) setStats(id ID, f columnStats) {
 	if int(id) >= len(e.stats) {
 		e.stats = append(e.stats, make([]columnStats, int(id)+64-len(e.stats))...)
@@ -407,7 +408,8 @@ func (e *Estimator) selectivity(c *Expr) float64 {
 	return defaultRange
 }
 
-// comparisonSelectivity estimates the selectivity of a comparison.
+// comparisonSelectivity returns the share of rows for which a comparison is true. It uses the column's distribution
+// against a constant, and otherwise sampling, the numbers of distinct values or a default.
 func (e *Estimator) comparisonSelectivity(c *Expr) float64 {
 	x, y, test := c.Args[0], c.Args[1], c.Test
 	if x.Op == Constant || x.Op == Param {

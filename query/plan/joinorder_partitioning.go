@@ -91,7 +91,7 @@ func (g *joinGraph) lookupKeys(r Rel, s *Scan) (list []lookupKey) {
 	return list
 }
 
-// shareEqualColumn reports whether two sets of leaves both have a column of a hash class.
+// shareEqualColumn reports whether a and b both have a column of the hash class with index spot.
 func (g *joinGraph) shareEqualColumn(spot int, a, b leafSet) bool {
 	return g.hashClasses[spot]&a != 0 && g.hashClasses[spot]&b != 0
 }
@@ -187,7 +187,8 @@ func (g *joinGraph) considerLookups(l, r *joinPlan, j *joinCosts) {
 	}
 }
 
-// addPlan adds a candidate for the current set of leaves. It keeps the cheapest one for each partitioning.
+// addPlan adds the join of l and r by method w to the candidates for the current set of leaves, unless one with the
+// same partitioning is at least as cheap. at is the index of the result's partitioning, and home its homeLeaf.
 func (g *joinGraph) addPlan(l, r *joinPlan, w JoinMethod, at, home int, cost, rows float64) {
 	i := slices.IndexFunc(g.candidates, func(p joinPlan) bool { return p.partitioning == at })
 	if i < 0 {
@@ -199,8 +200,8 @@ func (g *joinGraph) addPlan(l, r *joinPlan, w JoinMethod, at, home int, cost, ro
 	g.candidates[i] = joinPlan{l, r, l.leaves | r.leaves, rows, cost, w, at, home}
 }
 
-// pruneDominated returns the candidates, the cheapest first. It drops those that cost more than to repartition
-// the rows of the cheapest one.
+// pruneDominated moves the candidates to g.kept and returns them, the cheapest first. It drops those that cost more
+// than the cheapest one plus a repartitioning of its rows.
 func (g *joinGraph) pruneDominated() []joinPlan {
 	if len(g.candidates) == 0 {
 		return nil

@@ -49,6 +49,7 @@ type optimizer struct {
 	secondPass bool
 }
 
+// newID allocates the next column ID of the plan.
 func (o *optimizer) newID() ID {
 	o.lastID++
 	return o.lastID

@@ -52,6 +52,7 @@ func (s columnSet) remove(id ID) {
 	}
 }
 
+// grow extends the bitmap to at least n words.
 func (s *columnSet) grow(n int) {
 	if n > len(*s) {
 		next := make(columnSet, n)

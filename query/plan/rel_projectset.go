@@ -105,7 +105,8 @@ func (r *ProjectSet) push(conds []*Expr, full columnSet) Rel {
 	return addFilter(&c, above)
 }
 
-// projectSetFanout estimates how many rows the operator returns for each input row.
+// projectSetFanout estimates how many rows the operator returns for each input row. It also records the distinct
+// counts of the columns that the operator adds.
 func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
 	most := 1.0
 	for i := range r.Runs {

@@ -152,7 +152,8 @@ func (r *Window) partitionColumns() (s columnSet) {
 	return s
 }
 
-// push pushes the conditions that select whole partitions below the operator.
+// push pushes the conditions that use only partition columns below the operator, and puts the others in a filter
+// above it. Rows with a null in one of the columns full may be left out.
 func (r *Window) push(conds []*Expr, full columnSet) Rel {
 	by := r.partitionColumns()
 	others := outputs(r)
@@ -177,7 +178,8 @@ func (r *Window) prune(need columnSet) Rel {
 	return c.rebuild(prune(r.Input, requiredColumns(&c, need)), pruneSubs)
 }
 
-// window computes window functions in the fragments, if each partition is within one bucket.
+// window distributes a Window. If each partition is within one bucket, it returns a fragment that computes the
+// functions. Otherwise it returns an operator that computes them after the rows are gathered.
 func (d *distributor) window(r *Window) (Rel, *fragment) {
 	in, s := d.distributeSorted(r.Input)
 	if s == nil {

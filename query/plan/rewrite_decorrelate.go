@@ -90,7 +90,8 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 	return nil, false
 }
 
-// extractConditions moves the conditions that refer to outer columns to conds, and returns the others.
+// extractConditions moves the conditions that refer to outer columns to p.conds, and returns the others. It reports
+// false if one of the former has a subquery.
 func (p *decorrelator) extractConditions(conds []*Expr) (own []*Expr, ok bool) {
 	for _, c := range conds {
 		if c = substitute(c, p.deferred); !references(c).intersects(p.outer) {

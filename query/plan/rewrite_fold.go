@@ -101,8 +101,8 @@ func isRowIndependent(e *Expr) bool {
 	return !found
 }
 
-// dateAgainstTimestamp rewrites a comparison of a date with a timestamp as one of two dates, so that the column
-// is not converted. It returns nil for = and <>.
+// dateAgainstTimestamp rewrites e, a comparison of the column date with the timestamp moment, as one of two dates, so
+// that the column is not converted. mirrored says that date is the right operand. It returns nil for = and <>.
 func dateAgainstTimestamp(e, date, moment *Expr, mirrored bool) *Expr {
 	test := e.Test
 	if mirrored {
@@ -137,7 +137,7 @@ func constantFor(e *Expr, v value.Value) *Expr {
 // isNull reports whether an expression is the constant null.
 func isNull(e *Expr) bool { return e.Op == Constant && e.Value.IsNull() }
 
-// isBoolConstant reports whether an expression is the boolean constant truth.
+// isBoolConstant reports whether e is a boolean constant whose value equals the argument truth.
 func isBoolConstant(e *Expr, truth bool) bool {
 	return e.Op == Constant && !e.Value.IsNull() && e.Value.Bool() == truth
 }
@@ -220,7 +220,8 @@ func factorOr(e *Expr, list []*Expr) *Expr {
 	return conjunction(append(all, conjuncts(fold(&or))...))
 }
 
-// negate returns the negation of an expression without NOT, nil if there is none.
+// negate returns NOT e in a form without a NOT at the top, by inverting a comparison or by De Morgan's laws. It
+// returns nil if e has no such form.
 func negate(e *Expr) *Expr {
 	c := *e
 	switch e.Op {

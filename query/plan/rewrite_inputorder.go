@@ -12,7 +12,7 @@ func (a *Aggregation) dependsOnOrder() bool {
 	return len(a.Order) == 0 && (a.collectsRows() || a.Type().Kind.Layout() == value.LayoutFloats)
 }
 
-// collectsRows reports whether the aggregate returns all input values in order.
+// collectsRows reports whether the aggregate's result lists its input values in order, as that of string_agg does.
 func (a *Aggregation) collectsRows() bool {
 	return a.Func.Gathers()
 }

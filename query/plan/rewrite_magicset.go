@@ -76,13 +76,15 @@ type lateralInliner struct {
 	outer columnSet
 }
 
+// isCorrelated reports whether r refers to a column of the outer rows.
 func (e *lateralInliner) isCorrelated(r Rel) bool {
 	var s columnSet
 	s.addRelReferences(r)
 	return s.intersects(e.outer)
 }
 
-// inline returns the lateral join of in with r. It reports false if that is not possible.
+// inline rewrites the lateral join of in with r without a lateral join: it pushes in down through r to the first
+// uncorrelated operator, and cross-joins it there. It reports false if that is not possible.
 func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	if !e.isCorrelated(r) {
 		return &Join{Left: in, Right: r}, true

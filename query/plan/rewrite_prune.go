@@ -2,7 +2,8 @@ package plan
 
 import "slices"
 
-// prune removes the columns that no operator above needs.
+// prune returns r without the columns that are not in need, the set that the operators above use. It also removes the
+// left joins, aggregations and projections that become redundant.
 func prune(r Rel, need columnSet) Rel {
 	switch r := r.(type) {
 	case *Scan:
@@ -102,7 +103,7 @@ func requiredColumns(r Rel, more columnSet) columnSet {
 	return s
 }
 
-// pruneSubs prunes the subqueries of an expression.
+// pruneSubs returns e with the unused columns of its subqueries removed.
 func pruneSubs(e *Expr) *Expr {
 	return e.Rewrite(func(e *Expr) *Expr {
 		if e.Sub == nil {

@@ -10,8 +10,8 @@ const maxPushedExprNodes = 200
 // query is the same, but it may report another one of several errors.
 func PushDown(r Rel) Rel { return push(r, nil, nil) }
 
-// push returns an operator with the rows for which all conditions are true. Rows with a null in one of the
-// columns full may be missing.
+// push returns r filtered by conds, with each condition as far down as it can go. full are the null-rejected columns:
+// operators above discard rows with a null in one of them, so the result may omit such rows.
 func push(r Rel, conds []*Expr, full columnSet) Rel {
 	switch r := r.(type) {
 	case *Filter:
@@ -331,7 +331,7 @@ func (r *Set) push(conds []*Expr) Rel {
 	return &c
 }
 
-// rewriteDeep rewrites an expression including its subqueries.
+// rewriteDeep applies fn to the nodes of an expression like Expr.Rewrite, and also to those within its subqueries.
 func rewriteDeep(e *Expr, fn func(*Expr) *Expr) *Expr {
 	return e.Rewrite(func(e *Expr) *Expr {
 		n := fn(e)

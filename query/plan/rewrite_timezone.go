@@ -49,6 +49,7 @@ type zoneRewriter struct {
 	fields                                []*function.Scalar
 }
 
+// localFunction wraps call as a scalar function that only this node can evaluate.
 func (*zoneRewriter) localFunction(name string, args kinds, result value.Kind, call func([]value.Value) (value.Value, error)) *function.Scalar {
 	return function.Local(function.Scalar{Name: name, Args: args, Result: result}, call)
 }
@@ -108,7 +109,7 @@ func (z *zoneRewriter) timezone(e *Expr, from value.Kind) *Expr {
 	return callOf(scalarFunction("timezone", value.Text, from), textConstant(z.zone.String()), e)
 }
 
-// callOf returns a call whose arguments have the right types.
+// callOf returns a call of f without converting args, which must have the right types already.
 func callOf(f *function.Scalar, args ...*Expr) *Expr {
 	return &Expr{Op: Call, Type: value.Type{Kind: f.Result}, Func: f, Args: args, At: args[len(args)-1].At}
 }

@@ -276,8 +276,8 @@ func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 	return v
 }
 
-// joinedValue returns the value of a subquery's column after the left join. It accounts for outer rows without a
-// match.
+// joinedValue returns the value of a subquery's column after the left join. For an outer row without a match that
+// is the subquery's value over no rows, such as 0 for count. It reports false if no column identifies such rows.
 func (p *decorrelator) joinedValue(right Rel, id ID, t value.Type) (*Expr, bool) {
 	v, none := columnRef(id, t), &Expr{Op: Constant, Type: t}
 	if n := p.overNoRows[id]; n != nil {

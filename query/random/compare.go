@@ -109,7 +109,7 @@ func Compare(t testing.TB, seed uint64, statements int, ask Ask, run Run) Counts
 	return c.counts
 }
 
-// reportFirst reports the first statement with a wrong answer, reduced.
+// reportFirst runs the statements, and fails the test with a shrunk form of the first that gets a wrong answer.
 func (c *comparison) reportFirst(seed uint64, s *Schema, list []*Statement) {
 	c.t.Helper()
 	if d := c.findDifference(s, list); d != nil {

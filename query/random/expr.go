@@ -115,7 +115,8 @@ func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
 	return g.fillTemplate(s, k, pick(g.Rand, all), depth-1)
 }
 
-// fillTemplate fills in a template.
+// fillTemplate returns an expression of kind k from a template (see exprForms). It replaces each placeholder by a
+// random literal, operator or expression of at most depth levels.
 func (g *generator) fillTemplate(s *scope, k value.Kind, text string, depth int) *node {
 	likely := g.availableKind(s)
 	n := &node{kind: nodeKind(k)}

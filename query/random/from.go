@@ -103,7 +103,7 @@ func (g *generator) tableSource(s *scope) (*node, []rowExpr) {
 	return n, t.rowExprs(name + ".")
 }
 
-// rowExprs returns the table's columns, prefixed by the table's alias. It leaves out those with trailing blanks.
+// rowExprs returns the table's columns with the prefix name, such as "t1." or "". It leaves out blank-padded columns.
 func (t *table) rowExprs(name string) (list []rowExpr) {
 	for _, c := range t.columns {
 		if !c.padded {
@@ -122,7 +122,8 @@ func derivedColumns(name string, kinds []value.Kind) []rowExpr {
 	return list
 }
 
-// joinUsing generates a join of two tables USING a column that both have.
+// joinUsing generates a join of two tables USING a column that both have, and its scope. It returns nil if there is no
+// such column.
 func (g *generator) joinUsing(s *scope) (*node, *scope) {
 	for _, i := range g.Perm(len(g.schema.tables)) {
 		for _, j := range g.Perm(len(g.schema.tables)) {

@@ -122,7 +122,7 @@ func columnNames(n int) []string {
 	return list
 }
 
-// totalOrder returns an ORDER BY list that has all columns.
+// totalOrder returns an ORDER BY list with the positions of all columns, in random order and with random directions.
 func (g *generator) totalOrder(columns int) string {
 	by := make([]string, columns)
 	for i, c := range g.Perm(columns) {

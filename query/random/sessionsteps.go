@@ -83,7 +83,8 @@ func (w *sessionGenerator) transaction() {
 	}
 }
 
-// preparedStatement generates a prepared statement with an array as its parameter.
+// preparedStatement generates PREPARE, EXECUTE and DEALLOCATE for a query with an array parameter. It generates
+// nothing if the table that it picks has no int4 column.
 func (w *sessionGenerator) preparedStatement() {
 	name, t := pick(w.Rand, []string{"a", "b"}), &w.schema.tables[w.IntN(len(w.schema.tables))]
 	if i := slices.IndexFunc(t.columns, func(c column) bool { return c.kind == value.Int4 }); i >= 0 {

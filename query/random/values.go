@@ -184,7 +184,7 @@ func valueExpression(r *rand.Rand) (form string, args []string) {
 // quoteText returns a string literal.
 func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// edgeConstant returns an edge case of a type, or rarely a null.
+// edgeConstant returns the SQL of a random edge case of a type with its cast, or rarely of a null.
 func edgeConstant(r *rand.Rand, typ string) string {
 	i := slices.IndexFunc(edgeTypes, func(e edgeType) bool { return e.typ == typ })
 	if r.IntN(15) == 0 {

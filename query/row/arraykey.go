@@ -24,6 +24,8 @@ func appendArray(b []byte, v value.Value) []byte {
 	return appendEscaped(append(b, present), string(append(inside, byte(v.ElementKind()))))
 }
 
+// decodeArray decodes an array key that appendArray wrote, and returns the bytes after it. It fails for an array of
+// intervals, whose keys do not determine their values.
 func decodeArray(b string) (value.Value, string, error) {
 	all, after, err := decodeEscaped(b, value.Bytea)
 	inside := all.Text()

@@ -105,5 +105,5 @@ func appendHeader(b []byte, values int) (_ []byte, start int) {
 	return b, start
 }
 
-// Large returns the indexes of the values so far that are references: see ParseLarge.
+// Large returns the indexes of the values read so far that are references to large values: see ParseLarge.
 func (r *Reader) Large() []int { return r.large }

@@ -11,6 +11,7 @@ import (
 // Append encodes the values of a row.
 func Append(b []byte, values []value.Value) []byte { return AppendLarge(b, values, nil) }
 
+// appendValue encodes one value, which must not be null, without its kind.
 func appendValue(b []byte, v *value.Value) []byte {
 	switch v.Kind() {
 	case value.UUID:
@@ -68,7 +69,8 @@ func Read(b string, columns int) (Reader, error) {
 	return r, err
 }
 
-// Begin decodes the number of columns and the bitmap of nulls.
+// Begin decodes the row's number of columns and its bitmap of nulls. It returns ErrMalformed if the row has more than
+// columns.
 func (r *Reader) Begin(columns int) error {
 	u := r.uvarint()
 	if r.bad || u > uint64(columns) {

@@ -62,7 +62,7 @@ func Parse(text string) (records []Record, err error) {
 	return records, nil
 }
 
-// parse parses a record. Directives without an empty line between them can follow.
+// parse fills in r from its lines: comments and conditions such as skipif, then a statement, a query or a directive.
 func (r *Record) parse(lines []string) error {
 	for i, line := range lines {
 		words := strings.Fields(line)
@@ -102,6 +102,7 @@ func (r *Record) parse(lines []string) error {
 	return nil
 }
 
+// parseStatement parses a statement record. words follow "statement" on its line, and rest are the lines of SQL.
 func (r *Record) parseStatement(words, rest []string) (err error) {
 	if len(words) == 0 {
 		return fmt.Errorf("statement: expected ok, error or count")
@@ -125,6 +126,8 @@ func (r *Record) parseStatement(words, rest []string) (err error) {
 	return r.setSQL(rest)
 }
 
+// parseQuery parses a query record. words are its column types, sort mode and label. rest are the lines of SQL, then
+// "----" and the expected results.
 func (r *Record) parseQuery(words, rest []string) error {
 	r.kind, r.sort = query, "nosort"
 	if len(words) == 0 || strings.Trim(words[0], "IRT") != "" {

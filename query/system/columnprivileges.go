@@ -35,7 +35,8 @@ func hasColumnPrivilege(w *pgCatalog, a values) (value.Value, error) {
 	return on(tableAccess)
 }
 
-// columnAccess returns the access to a column that an argument names. The kind is 0 if there is no column of a number.
+// columnAccess returns the owner and grants of a column of the relation of. column is a name, or a number from 1.
+// An unknown name is an error; for an unknown number the kind is 0.
 func (w *pgCatalog) columnAccess(of, column value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	if err != nil || o == nil {

@@ -48,7 +48,8 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	return list
 }
 
-// constraintOID returns the OID of a constraint without an index. Its ID is none of an index.
+// constraintOID returns the OID of a CHECK or FOREIGN KEY constraint. It differs from the OIDs of indexes, because
+// constraints and indexes share one sequence of IDs.
 func (t *table) constraintOID(id uint16) uint32 { return t.oid + 1 + uint32(id) }
 
 // allConstraints returns the constraints of all tables.
@@ -75,7 +76,8 @@ func (w *pgCatalog) eachKey(visit func(c *constraint)) {
 	})
 }
 
-// hasTriggers includes foreign keys, which PostgreSQL implements by triggers. psql shows them only if it is true.
+// hasTriggers returns relhastriggers: whether a table has triggers or takes part in a foreign key. PostgreSQL
+// implements foreign keys by triggers, and psql shows them only if this is true.
 func (w *pgCatalog) hasTriggers(t *table) bool { return len(t.Triggers) > 0 || w.hasForeignKey(t) }
 
 // hasForeignKey reports whether a table has foreign keys, or others refer to it.

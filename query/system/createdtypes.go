@@ -187,7 +187,8 @@ func fillDomainConstraints(w *pgCatalog, add func(row)) {
 	})
 }
 
-// domainConstraintText is constraintText for domains.
+// domainConstraintText returns the definition of the domain's CHECK constraint with the OID of, as
+// pg_get_constraintdef shows it. It is null if there is none.
 func (w *pgCatalog) domainConstraintText(of uint32, pretty bool) (text value.Value) {
 	w.eachDomainCheck(func(t *catalog.Type, c *catalog.Check, oid uint32) {
 		if oid == of {

@@ -11,7 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// operation writes an operator. It returns false if PostgreSQL's form is not known.
+// operation formats an operator expression, including LIKE, IN, ANY, ALL and BETWEEN, as pg_get_expr does. It returns
+// false for forms that it does not support.
 func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 	name := e.Name[len(e.Name)-1].GetString_().GetSval()
 	switch e.Kind {
@@ -41,7 +42,7 @@ func (w *expressionWriter) operation(e *pgquery.A_Expr) (expressionText, bool) {
 	return expressionText{}, false
 }
 
-// simpleOperation writes an operator with its operands, with the casts and parentheses that pg_get_expr adds.
+// simpleOperation formats a prefix or infix operator such as + or ||, with the casts that pg_get_expr adds.
 func (w *expressionWriter) simpleOperation(name string, e *pgquery.A_Expr) (expressionText, bool) {
 	if e.Lexpr == nil {
 		right := w.write(e.Rexpr)
@@ -78,7 +79,7 @@ var jsonOperands = map[string]uint32{
 	"@>": kindOIDs[value.JSONB], "<@": kindOIDs[value.JSONB],
 }
 
-// jsonOperation writes an operator of jsonOperands.
+// jsonOperation formats a JSON operator such as ->. It casts an untyped right side to the type with the OID operand.
 func (w *expressionWriter) jsonOperation(name string, operand uint32, left, right expressionText) expressionText {
 	if right.typ == 0 {
 		right = w.castTo(right, operand)
@@ -93,7 +94,7 @@ func (w *expressionWriter) jsonOperation(name string, operand uint32, left, righ
 	return t
 }
 
-// binary writes an operator between two operands.
+// binary formats "left name right", with parentheses by precedence. It gives the result the type boolean.
 func (w *expressionWriter) binary(name string, left, right expressionText, prec precedence) expressionText {
 	first := prec
 	if prec == multiply || prec == add { // these associate to the left
@@ -102,7 +103,8 @@ func (w *expressionWriter) binary(name string, left, right expressionText, prec 
 	return w.enclose(expressionText{w.parenthesize(left, first).text + " " + name + " " + w.parenthesize(right, prec).text, prec, booleanOID})
 }
 
-// membership writes IN, and the comparison with the elements of an array.
+// membership formats IN, ANY and ALL as "of name word (ARRAY[items])". name is the comparison operator, and word is
+// ANY or ALL. = ANY with a single item becomes a plain equality.
 func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pgquery.Node, word string) expressionText {
 	list := w.writeWithCommonType(append([]*pgquery.Node{of}, items...), true)
 	if len(items) == 1 && word == "ANY" && name == "=" {

@@ -122,7 +122,7 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 	return w.enclose(expressionText{text, operator, opaqueOID})
 }
 
-// enclose adds the parentheses that PostgreSQL writes around each operator unless it writes pretty.
+// enclose puts an expression in parentheses unless w.pretty is set, as PostgreSQL does with each operator.
 func (w *expressionWriter) enclose(t expressionText) expressionText {
 	if !w.pretty {
 		t.text, t.prec = "("+t.text+")", atom

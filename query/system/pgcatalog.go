@@ -141,7 +141,7 @@ func (w *pgCatalog) register(o *object) {
 	w.byName[catalog.QualifiedName(o.schema, o.name)] = o.oid
 }
 
-// findRelation returns the OID of a table or an index. The name may be qualified and quoted, as in SQL.
+// findRelation returns the OID of a user's or a system relation. The name may be qualified and quoted, as in SQL.
 func (w *pgCatalog) findRelation(name string) (uint32, bool) {
 	schema, name := splitName(name)
 	if r := Lookup(w.schema, schema, name); r != nil {
@@ -151,7 +151,8 @@ func (w *pgCatalog) findRelation(name string) (uint32, bool) {
 	return oid, ok
 }
 
-// findColumn finds a column of a table. The table's name is SQL, the column's is not.
+// findColumn returns a user's table and the position of its column. relation may be qualified and quoted, as in SQL;
+// column is taken literally.
 func (w *pgCatalog) findColumn(relation, column string) (*table, int, error) {
 	oid, ok := w.findRelation(relation)
 	if !ok {

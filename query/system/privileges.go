@@ -25,7 +25,8 @@ var roleColumns = map[string]string{
 	"grantor": ownerName, "grantee": ownerName,
 }
 
-// RoleNames returns the function that writes the names of roles in the column. It is empty for most columns.
+// RoleNames returns the name of the SQL function that converts the role OIDs in the column to role names. It is
+// empty for most columns.
 func (c *Column) RoleNames() string { return roleColumns[c.Name] }
 
 // encodeAccess returns the privileges on an object for accessNames, null if nothing was granted or revoked.
@@ -56,7 +57,7 @@ func encodeOwner(a *catalog.Access) string { return strconv.Itoa(int(a.OwnerID()
 // accessList is the type aclitem[].
 var accessList = types[typeACL].valueType()
 
-// accessText writes privileges like PostgreSQL.
+// accessText returns grants as an aclitem[] in PostgreSQL's form, with the names of roles.
 func (v *View) accessText(list []catalog.Grant) value.Value {
 	return arrayOfText(catalog.AccessText(list, func(oid uint32) string {
 		name := v.Roles.NameOf(oid)
@@ -70,6 +71,7 @@ func (v *View) accessText(list []catalog.Grant) value.Value {
 	}), accessList)
 }
 
+// init registers the SQL functions that format and test privileges.
 func init() {
 	functions[accessNames] = []catalogFunction{{kindList{value.Array, value.Text}, accessList, func(w *pgCatalog, a values) (value.Value, error) {
 		var list []catalog.Grant
@@ -144,6 +146,8 @@ func (v *View) role(of value.Value) (*catalog.Role, bool, error) {
 }
 
 // hasPrivilege implements has_table_privilege and the like. args are the role, which can be missing, and the object.
+// text lists privileges, of which one suffices. fact has the encoded roles, and find looks up the object. The result
+// is null for an unknown OID.
 func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, find func(w *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error)) (value.Value, error) {
 	v := w.decodeRoles(fact)
 	role := v.Roles.Get(v.Role)
@@ -219,7 +223,7 @@ func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *ca
 	return catalog.TableObject, systemAccess, nil
 }
 
-// sequenceAccess is tableAccess for a sequence.
+// sequenceAccess returns the privileges on a sequence, given by name or OID. Another kind of relation is an error.
 func sequenceAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	switch {
@@ -231,7 +235,7 @@ func sequenceAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, 
 	return catalog.SequenceObject, o.sequence.Access, nil
 }
 
-// schemaAccess is tableAccess for a schema.
+// schemaAccess returns the privileges on a schema, given by name or OID. All roles may use the system schemas.
 func schemaAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	for name, oid := range w.namespaces {
 		if of.Kind() == value.Text && of.Text() != name || of.Kind() != value.Text && uint32(of.Int()) != oid {
@@ -248,7 +252,7 @@ func schemaAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *c
 	return 0, nil, sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", of.Text())
 }
 
-// databaseAccess is tableAccess for a database. An unknown name has the default privileges.
+// databaseAccess returns the privileges on a database, given by name or OID. An unknown name has the default ones.
 func databaseAccess(_ *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	for name, d := range v.Databases.Databases {
 		if of.Kind() == value.Text && of.Text() == name || of.Kind() != value.Text && uint32(of.Int()) == DatabaseOID(d) {

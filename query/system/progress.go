@@ -21,7 +21,8 @@ type Progress struct {
 	Total int64
 }
 
-// ProgressRows returns the rows of the relation whose rows are the fact f, CopyProgress or IndexProgress.
+// ProgressRows returns the rows of pg_stat_progress_copy if f is CopyProgress, and of pg_stat_progress_create_index
+// if it is IndexProgress. It skips the other kind of statement in list.
 func ProgressRows(f Fact, list []Progress) [][]value.Value {
 	relation := "pg_stat_progress_copy"
 	if f == IndexProgress {

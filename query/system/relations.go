@@ -20,7 +20,8 @@ const (
 // namespaces has the OIDs of the schemas that each database begins with.
 var namespaces = map[string]uint32{Catalog: 11, Information: 13207, Public: 2200}
 
-// IsSchema reports whether each database has the schema from its beginning. See Exists for others.
+// IsSchema reports whether name is a built-in schema: pg_catalog, information_schema or public. See Exists for
+// others.
 func IsSchema(name string) bool { return namespaces[name] != 0 }
 
 // A Relation is a table or a view of the system catalog or of the information schema.
@@ -115,8 +116,8 @@ var keywords = &Relation{Schema: Catalog, Name: "pg_get_keywords", Columns: []Co
 // tableOptions describes the rows of pg_options_to_table(). There are none, as no object has such options.
 var tableOptions = &Relation{Schema: Catalog, Name: "pg_options_to_table", Columns: []Column{{Name: "option_name", Type: text}, {Name: "option_value", Type: text}}}
 
-// ReturnedBy describes the rows of a function that is called with so many arguments and returns several columns. It returns
-// nil if there is no such function.
+// ReturnedBy returns the result columns of the built-in table function name with args arguments, as a Relation. It
+// returns nil if there is no such function.
 func ReturnedBy(name string, args int) *Relation {
 	switch {
 	case name == keywords.Name && args == 0:
@@ -149,7 +150,8 @@ func (r *Relation) Rows(s *catalog.Schema) (rows [][]value.Value) {
 // zeroRows are the relations whose counters are 0 because there is nothing to count.
 var zeroRows = map[string]bool{"pg_stat_bgwriter": true, "pg_stat_archiver": true, "pg_stat_wal": true}
 
-// RowsOf converts rows of a relation of pg_catalog, each with values by column name. Missing columns are null.
+// RowsOf converts rows of a relation of pg_catalog, each with values by column name. Missing columns are null, or
+// zero if they are NOT NULL.
 func RowsOf(name string, list []map[string]any) [][]value.Value {
 	return Find(Catalog, name).rows(func(add func(row)) {
 		for _, r := range list {

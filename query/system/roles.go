@@ -35,7 +35,7 @@ type decodedView struct {
 	View
 }
 
-// Encode returns the fact Roles.
+// Encode returns the view as a text of JSON without secrets. That is the value of the session fact Roles.
 func (v *View) Encode() value.Value {
 	e := encodedView{First: v.Roles.NameOf(catalog.FirstRole), Role: v.Role, Owner: v.Owner}
 	for _, r := range v.Roles.Created() {
@@ -50,7 +50,7 @@ func (v *View) Encode() value.Value {
 	return value.NewText(string(b))
 }
 
-// decodeRoles decodes a fact Roles. It caches the last result, as all calls of a statement pass the same one.
+// decodeRoles reverses View.Encode. It caches the last result, as all calls of a statement pass the same one.
 func (w *pgCatalog) decodeRoles(fact value.Value) *View {
 	last := w.view.Load()
 	if text := fact.Text(); last == nil || last.text != text {

@@ -46,6 +46,7 @@ func QuotedName(s *catalog.Schema, schema, name string) string {
 // quotedName returns the name of a relation as SQL, with its schema only if the search path does not find it.
 func (w *pgCatalog) quotedName(o *object) string { return QuotedName(w.schema, o.schema, o.name) }
 
+// qualifiedName returns the name of a relation as SQL, always with its schema.
 func (o *object) qualifiedName() string {
 	return function.QuoteName(o.schema) + "." + function.QuoteName(o.name)
 }

@@ -92,7 +92,7 @@ func queryText(s *pgquery.SelectStmt) string {
 	return text
 }
 
-// viewText implements pg_get_viewdef. It returns null if there is no such view.
+// viewText implements pg_get_viewdef, for a view's name or OID. It returns null if there is no such view.
 func viewText(w *pgCatalog, a values) (value.Value, error) {
 	oid := uint32(0)
 	if a[0].Kind() == value.Text {

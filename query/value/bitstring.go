@@ -38,7 +38,8 @@ func parseBits(text string, k Kind) (Value, error) {
 	return Value{kind: k, s: string(b)}, nil
 }
 
-// appendBits appends the lowest bits of an integer. Beyond 64 they repeat its sign.
+// appendBits appends the lowest count bits of n as the digits 0 and 1, the highest first. Beyond 64 they repeat its
+// sign.
 func appendBits(b []byte, n int64, count int) []byte {
 	for i := count - 1; i >= 0; i-- {
 		b = append(b, '0'+byte(n>>i&1))

@@ -50,7 +50,7 @@ func checkedTimestamp(us int64, k Kind) (Value, error) {
 	return NewInt(k, us), nil
 }
 
-// parseDay parses a date of ISO 8601, and returns the text after it.
+// parseDay parses a date of ISO 8601, or "epoch". It returns the days since 1970, and the text after the date.
 func parseDay(text string) (day int64, rest string, err error) {
 	switch word := strings.ToLower(text); {
 	case word == "epoch":

@@ -153,7 +153,7 @@ func (m *dateTimeFields) setMonthName(month int) error {
 	return nil
 }
 
-// readDate reads several parts with separators: a date, or the name of a time zone.
+// readDate reads a token with separators: a date such as 2001-02-03, or a time zone such as Europe/Berlin.
 func (m *dateTimeFields) readDate(text string) error {
 	if m.has == wholeDate || isLetter(text[0]) && strings.Contains(text, "/") && !isMonth(text[:strings.IndexByte(text, '/')]) {
 		return m.setZone(text)
@@ -189,7 +189,8 @@ func (m *dateTimeFields) readDate(text string) error {
 	return nil
 }
 
-// readNumber reads digits: a number of a date, or several without separators.
+// readNumber reads a numeric token: one field of a date, a whole date such as 19990108 or 1999.008, or after the date
+// a time such as 040506.
 func (m *dateTimeFields) readNumber(text string) error {
 	whole, fraction, point := strings.Cut(text, ".")
 	switch {

@@ -161,7 +161,7 @@ func (d Decimal) Add(e Decimal) (Decimal, error) {
 	return decimalOfCoefficient(x.Add(x, y), int(scale))
 }
 
-// withScale returns d with a scale of at least its own, and false if the digits do not fit.
+// withScale pads d with zeros to scale, which must be at least d's. It returns false if the digits do not fit.
 func (d Decimal) withScale(scale uint8) (Decimal, bool) {
 	if scale == d.scale {
 		return d, true
@@ -296,7 +296,8 @@ func (d Decimal) Mod(e Decimal) (Decimal, error) {
 	return decimalOfCoefficient(x.Rem(x, e.coefficientAt(scale)), int(scale))
 }
 
-// Round returns the number with a scale, rounded half away from zero.
+// Round rounds half away from zero to scale digits after the point, or pads with zeros. A negative scale rounds to
+// tens, hundreds and so on.
 func (d Decimal) Round(scale int) (Decimal, error) {
 	switch {
 	case scale == int(d.scale):

@@ -49,7 +49,7 @@ func (d Decimal) Sqrt() (Decimal, error) {
 	return d.SqrtTo(resultScale(weight*2+1, d))
 }
 
-// SqrtTo returns the square root of a non-negative number with a scale.
+// SqrtTo returns the square root of a non-negative number, rounded to scale digits after the decimal point.
 func (d Decimal) SqrtTo(scale int) (Decimal, error) {
 	return roundFloat(new(big.Float).SetPrec(floatPrecisionBits).Sqrt(d.bigFloat()), scale)
 }

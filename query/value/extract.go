@@ -211,5 +211,5 @@ func truncatePeriod(name string, p Period) (Value, error) {
 	return NewInterval(Period{Months: p.Months, Days: p.Days}), nil
 }
 
-// floorMultiple returns the largest multiple of n that is not above a number.
+// floorMultiple rounds day down to a multiple of n, also if it is negative.
 func floorMultiple(day, n int64) int64 { return day - ((day%n)+n)%n }

@@ -35,7 +35,8 @@ func appendInfinity(b []byte, n int64) []byte {
 	return append(b, "infinity"...)
 }
 
-// calculateInfinite adds or subtracts where a date or timestamp is infinite. The result is a; a difference of two is an error.
+// calculateInfinite returns a + b or a - b if an operand is an infinite date or timestamp. An interval or a number b
+// leaves a unchanged. If b is a date or timestamp too, it returns an error.
 func calculateInfinite(a, b Value) (Value, error) {
 	if b.kind.Day() {
 		return Value{}, errInfiniteDifference()

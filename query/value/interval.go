@@ -230,7 +230,7 @@ func parseNumber(f string) (n int64, part float64, months bool, err error) {
 	return n, part, months, nil
 }
 
-// parseClock parses a time in microseconds. Hours can exceed 24. Two numbers are hours and minutes, or
+// parseClock parses [+-]h:m[:s] and returns microseconds. Hours can exceed 24. Two numbers are hours and minutes, or
 // minutes and seconds if minutes is set or the second number has a fraction.
 func parseClock(f string, minutes bool) (int64, error) {
 	text := strings.TrimLeft(f, "+-")

@@ -181,7 +181,7 @@ var units, fieldNames = func() (m map[string]unit, fields map[string]string) {
 	return m, fields
 }()
 
-// ParsePeriod is ParseInterval with the unit of numbers without one, usually "second".
+// ParsePeriod parses an interval. last is the unit of numbers that have none, usually "second".
 //
 // Deprecated: use [ParseInterval], which supports all interval fields.
 func ParsePeriod(text, last string) (Period, error) {

@@ -92,7 +92,8 @@ func formatFloat(f float64) string {
 	return strconv.FormatFloat(f, 'f', -1, 64)
 }
 
-// formatReal is formatFloat for a real.
+// formatReal returns the shortest text that parses to the same float32, with an exponent where PostgreSQL writes
+// one.
 func formatReal(f float64) string {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return formatFloat(f)

@@ -34,7 +34,7 @@ func errInvalidTime(text string) error {
 	return sqlstate.New(sqlstate.InvalidDatetime, "invalid input syntax for type time: %q", text)
 }
 
-// parseZonedClock parses a time that may have a time zone.
+// parseZonedClock returns the microseconds since midnight of a time of day. It ignores a time zone after it.
 func parseZonedClock(text string) (int64, error) {
 	before, zone := cutNamedZone(text)
 	if zone == nil {
@@ -49,8 +49,8 @@ func parseZonedClock(text string) (int64, error) {
 	return parseTime(before)
 }
 
-// resultOfTimes is Result where an operand is a time of day. Operators without an overload for times treat it as an
-// interval.
+// resultOfTimes returns the operand and result kinds of an arithmetic operator with a time of day as an operand, and
+// false if there is no such operator. Operators without an overload for times treat it as an interval.
 func resultOfTimes(o Op, a, b Kind) (left, right, result Kind, ok bool) {
 	switch {
 	case a == Time && b == Interval && (o == Add || o == Sub):
@@ -73,7 +73,8 @@ func resultOfTimes(o Op, a, b Kind) (left, right, result Kind, ok bool) {
 	return Result(o, asInterval(a), asInterval(b))
 }
 
-// calculateTimes is Calculate for the operators of resultOfTimes.
+// calculateTimes computes time + interval, time - interval, time - time or date + time. A resulting time of day
+// wraps around at midnight.
 func calculateTimes(o Op, a, b Value) (Value, error) {
 	if b.kind == Time && o == Add {
 		a, b = b, a

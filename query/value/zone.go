@@ -90,7 +90,7 @@ func offsetAt(zone *time.Location, at int64) int64 {
 	return timezone.Offset(zone, floorSeconds(at)) * microsPerSecond
 }
 
-// offsetOfLocal is offsetAt for a local time of the zone.
+// offsetOfLocal returns how far a zone is ahead of UTC when its clocks show the time local, in microseconds.
 func offsetOfLocal(zone *time.Location, local int64) int64 {
 	if isInfinite(local) {
 		return 0

@@ -81,6 +81,7 @@ func NewCoordinator(p Plan) (*Coordinator, error) {
 	return c, nil
 }
 
+// addPart appends a part, and marks it as the anchor if it has the transaction's anchor key.
 func (c *Coordinator) addPart(p part) {
 	p.anchor = slices.Contains(p.keys, c.plan.Txn.Anchor)
 	c.parts = append(c.parts, p)
@@ -220,7 +221,8 @@ func (c *Coordinator) handleReply(i int, reply Reply) {
 	}
 }
 
-// handlePrepareReply processes the reply to a Prepare.
+// handlePrepareReply marks a part as prepared, and proceeds to commit after the last one. A refusal aborts the
+// transaction. If the part reports it as committed already, the intents are resolved.
 func (c *Coordinator) handlePrepareReply(p *part, r PrepareReply) {
 	switch r.Answer {
 	case Prepared:
@@ -268,6 +270,7 @@ func (c *Coordinator) decideCommit(ts hlc.Timestamp, certain bool) {
 	c.sendPending()
 }
 
+// handleRefreshed commits at the pushed timestamp if the refresh of the reads succeeded, and aborts otherwise.
 func (c *Coordinator) handleRefreshed(ok bool) {
 	if !ok {
 		c.abort(RefreshFailed, true)
@@ -300,7 +303,8 @@ func (c *Coordinator) abort(why Reason, certain bool) {
 	c.sendPending()
 }
 
-// handleDecision processes the anchor's decision. The anchor has resolved its own part in the same step.
+// handleDecision adopts the outcome that the anchor has recorded, and resolves the other parts. The anchor has
+// resolved its own part p in the same step.
 func (c *Coordinator) handleDecision(p *part, o Outcome) {
 	c.checkOutcome(o)
 	if o.Status == Expired && c.acked {
@@ -341,6 +345,7 @@ func (c *Coordinator) resolveParts(o Outcome) {
 	c.finishResolving()
 }
 
+// acknowledge emits the Ack output, which lets the driver report the outcome to the client.
 func (c *Coordinator) acknowledge(o Outcome) {
 	c.acked = true
 	c.out = append(c.out, Output{Kind: Ack, Outcome: o})
@@ -359,6 +364,7 @@ func (c *Coordinator) finishResolving() {
 	}
 }
 
+// finish enters the last phase and emits the Finished output.
 func (c *Coordinator) finish() {
 	c.phase = finished
 	c.out = append(c.out, Output{Kind: Finished})

@@ -138,7 +138,8 @@ func (l Local) Prepare(m Prepare, ts hlc.Timestamp) (Effect, PrepareReply) {
 	return e, PrepareReply{TS: latest}
 }
 
-// checkConflicts refuses a Prepare if other transactions have written the keys or hold them.
+// checkConflicts returns the reply to a Prepare that must stop: Refused after a write conflict or a refusal of the
+// lock table, Blocked if another transaction has an intent at a key.
 func (l Local) checkConflicts() (r PrepareReply, stop bool) {
 	for _, k := range l.Keys {
 		if k.Conflict && k.Intent == 0 {
@@ -158,6 +159,8 @@ func (l Local) checkConflicts() (r PrepareReply, stop bool) {
 	return PrepareReply{}, false
 }
 
+// refuse returns no effect and a Refused reply, which is Clean if the transaction has no intent at the keys. final
+// says that a repeated request would be refused too.
 func (l Local) refuse(why Reason, final bool) (Effect, PrepareReply) {
 	clean := !slices.ContainsFunc(l.Keys, Key.hasIntent)
 	return Effect{}, PrepareReply{Answer: Refused, Reason: why, Final: final, Clean: clean}

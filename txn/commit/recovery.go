@@ -63,7 +63,7 @@ func NewRecovery(t id.Txn, h Hint) *Recovery {
 	return r
 }
 
-// addKeys adds keys of the transaction.
+// addKeys merges keys into the sorted keys of the transaction, and marks all of them as unanswered.
 func (r *Recovery) addKeys(keys []string) {
 	r.keys = append(slices.Clip(r.keys), keys...)
 	slices.Sort(r.keys)
@@ -173,7 +173,8 @@ func (r *Recovery) handleReply(reply Reply) {
 	}
 }
 
-// handleRecord processes the record that the anchor has returned.
+// handleRecord chooses the next stage by the transaction's record. Pending ends the recovery, Staging starts the check
+// of the promised keys, and any other status starts to resolve the intents.
 func (r *Recovery) handleRecord(rec Record) {
 	r.addKeys(rec.Keys)
 	switch rec.Status {
@@ -251,6 +252,7 @@ func (r *Recovery) finishResolving() {
 	}
 }
 
+// finish ends the recovery and outputs Finished.
 func (r *Recovery) finish() {
 	r.stage = recovered
 	r.out = append(r.out, Output{Kind: Finished})

@@ -37,7 +37,7 @@ type window struct {
 	next  int
 }
 
-// NewOffsets returns an estimator for a bound. See Clock.
+// NewOffsets returns an estimator. bound is the largest tolerated offset between two clocks; see Clock.
 func NewOffsets(bound time.Duration) *Offsets {
 	return &Offsets{bound: bound, peers: map[uint64]*window{}}
 }

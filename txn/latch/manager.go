@@ -106,7 +106,8 @@ func (m *Manager) resultAfterWait(s *set) (Guard, error) {
 	return Guard{set: s, seq: s.seq}, nil
 }
 
-// abandon removes a set whose context has ended.
+// abandon withdraws the request s after ctx has ended, even if it was granted meanwhile. It returns the cause of ctx,
+// or the error of Close.
 func (m *Manager) abandon(ctx context.Context, s *set) (Guard, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -165,7 +165,8 @@ func (m *Manager) remove(s *set) {
 	}
 }
 
-// admitNext is Guard.AdmitNext. The caller holds mu.
+// admitNext implements Guard.AdmitNext: it changes the write latches of s on keys to the mode passedOn, and unblocks
+// the waiters that this mode admits. The caller holds mu.
 func (m *Manager) admitNext(s *set, keys []string) {
 	for i := range s.latches {
 		if x := &s.latches[i]; x.Mode >= Write && !x.span && slices.Contains(keys, x.start) {
@@ -203,7 +204,7 @@ func (m *Manager) advance(q *queue) {
 	}
 }
 
-// unblock removes one of the latches that block a set, and grants it after the last.
+// unblock decrements the number of latches that block s. At zero it wakes s if that waits.
 func (m *Manager) unblock(s *set) {
 	s.count--
 	if s.count == 0 && s.waits() {

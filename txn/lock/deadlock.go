@@ -47,7 +47,7 @@ func (t *Table) findCycle(o *owner) []id.Key {
 	return nil
 }
 
-// searchPath returns the owners on the path by which a search has reached one.
+// searchPath returns the owners on the path of the last waits-for search, from its start to o.
 func searchPath(o *owner) (all []id.Key) {
 	for ; o != nil; o = o.from {
 		all = append(all, o.id)

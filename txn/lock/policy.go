@@ -63,7 +63,7 @@ func (detect) schedule(t *Table, w *waiter) {
 	t.breakCycles(w.owner)
 }
 
-// waiting reports the edges of the waits-for graph, for deadlocks across tables.
+// waiting queues a call of Options.Blocked with the owners that w's owner waits for, for deadlocks across tables.
 func (detect) waiting(t *Table, w *waiter) {
 	if t.opts.Blocked != nil {
 		o, q, waitsFor := w.owner, w.queue, w.owner.waitsFor()

@@ -107,6 +107,7 @@ func (t *Table) Restore(who id.Key, mode Mode, keys ...string) error {
 	return nil
 }
 
+// validatePrepared is validateRequest that also refuses Shared and Update, which cannot be prepared.
 func validatePrepared(who id.Key, mode Mode) error {
 	if mode == Shared || mode == Update {
 		return fmt.Errorf("lock: transaction %v: prepared %v, expected %v or %v", who, mode, Exclusive, Add)

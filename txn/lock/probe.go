@@ -9,9 +9,9 @@ import (
 // A Probe finds deadlocks over several tables by edge chasing (Chandy, Misra and Haas, 1983): it follows the
 // waits-for graph from a transaction that has begun to wait. If it returns there, it has found a cycle.
 //
-// It is pure. Its driver asks all tables in which the transaction that the probe is at may wait for which transactions
-// that waits, calls Step, and passes on the probes that Step returns. Of several probes of one initiator at the same
-// transaction one is enough.
+// It is pure. Its driver finds the transactions that At waits for, in all lock tables where it may wait. It then calls
+// Step, and passes on the probes that Step returns. Of several probes of one initiator at the same transaction one is
+// enough.
 type Probe struct {
 	// Path has the transactions that it has visited. The first is its initiator, and
 	// each waited for the next one.

@@ -175,7 +175,8 @@ func (q *queue) insertionPoint(w *waiter, byAge bool) (prev *waiter) {
 	return prev
 }
 
-// sameGroup reports whether two requests of one owner belong next to each other.
+// sameGroup reports whether o is another request of the same owner for the same key, and both or neither are
+// upgrades. Such requests stay adjacent in the queue.
 func (w *waiter) sameGroup(o *waiter) bool {
 	return o != w && o.owner == w.owner && o.queue == w.queue && o.upgrade == w.upgrade
 }

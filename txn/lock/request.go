@@ -98,7 +98,7 @@ func (t *Table) grant(o *owner, q *queue, own *hold, mode Mode) *hold {
 	return h
 }
 
-// newHold grants a lock to an owner.
+// newHold creates a hold, or reuses a free one, and links it to its owner and its queue. It checks no conflicts.
 func (t *Table) newHold(o *owner, q *queue, mode Mode) (h *hold) {
 	if n := len(t.freeHolds); n > 0 {
 		h, t.freeHolds = t.freeHolds[n-1], t.freeHolds[:n-1]
@@ -112,6 +112,7 @@ func (t *Table) newHold(o *owner, q *queue, mode Mode) (h *hold) {
 	return h
 }
 
+// setMode changes the mode of a hold, and updates its queue's counts by mode.
 func (t *Table) setMode(h *hold, mode Mode) {
 	h.queue.held[h.mode]--
 	h.mode = mode

@@ -13,7 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// Apply implements consensus.StateMachine.
+// Apply implements consensus.StateMachine. It runs the commands of b in one Pebble batch, and puts their encoded
+// answers in results.
 func (s *Store) Apply(b *consensus.Batch, results []consensus.Result) error {
 	return s.applyBatch(b, func(a *applier) error {
 		for i, c := range b.Commands {
@@ -113,6 +114,7 @@ type stagedVersion struct {
 	v   Version
 }
 
+// begin resets the applier for the next batch of s, with a new Pebble batch and a copy of the store's state.
 func (a *applier) begin(s *Store) {
 	a.s, a.batch, a.state, a.changed = s, s.e.db.NewBatch(), *s.state.Load(), false
 	a.staged, a.changes, a.observed, a.absorbed, a.cleared = a.staged[:0], nil, len(s.observers) > 0, false, nil
@@ -200,7 +202,7 @@ func (a *applier) stageDelete(key []byte) {
 	_ = a.batch.Delete(key, nil) // fails only on a committed batch
 }
 
-// stageHostRows stages rows of the Host.
+// stageHostRows adds to the batch the rows that consensus.Host keeps in the store. A nil value deletes its row.
 func (a *applier) stageHostRows(rows []consensus.Row) error {
 	for _, r := range rows {
 		if len(r.Key) >= MaxKeyBytes || len(r.Value) > MaxValueBytes {
@@ -341,7 +343,7 @@ func (a *applier) checkCommand(h *Header) (Answer, error) {
 	return a.checkAdditions(h)
 }
 
-// checkOperation checks an operation against the replicated state in memory.
+// checkOperation returns Done if the replicated state in memory permits an operation, and otherwise why it is refused.
 func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 	st := &a.state
 	switch o.kind {
@@ -474,7 +476,8 @@ func (a *applier) applyState(st *State, o *operation) {
 	}
 }
 
-// stageVersion stages a version.
+// stageVersion adds a version of key to the batch, and drops the key's cached counter. It calls the store's onVersion
+// hook, and records the change for observers.
 func (a *applier) stageVersion(key string, v *Version) {
 	a.value = appendVersionValue(a.value[:0], v)
 	a.stageSet(appendVersion(a.buf[:0], a.s.shard, key, v.TS), a.value)
@@ -493,7 +496,7 @@ func (a *applier) stageVersion(key string, v *Version) {
 	}
 }
 
-// stageWrite stages a version of the header's writer.
+// stageWrite stages the put, delete or counter addition of o as a version with the header's timestamp and writer.
 func (a *applier) stageWrite(h *Header, o *operation) error {
 	w := &o.write
 	if w.Kind == Add {

@@ -65,7 +65,7 @@ func (p *Packer) beginRow(key string) {
 	p.raw = codec.AppendText(p.raw, key)
 }
 
-// Grow reserves memory for more rows of that size.
+// Grow reserves memory for that many more bytes of rows.
 func (p *Packer) Grow(bytes int) {
 	if p.raw == nil {
 		p.raw = make([]byte, countBytes, countBytes+bytes)

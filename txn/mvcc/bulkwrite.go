@@ -13,16 +13,16 @@ import (
 // FormatFill is the first cluster format in which all replicas support AppendFill and AppendClear.
 const FormatFill = 2
 
-// AppendFill writes the rows of a packed Block as versions of the header's writer at the header's timestamp.
-// The leaseholder must have checked that their keys have no versions and no intents. The command requires
-// FormatFill.
+// AppendFill appends to b an operation that writes the rows of a packed Block as versions of the header's writer at
+// the header's timestamp. The leaseholder must have checked that their keys have no versions and no intents. The
+// command requires FormatFill.
 func AppendFill(b, packed []byte) []byte {
 	return append(binary.AppendUvarint(append(b, opFill), uint64(len(packed))), packed...)
 }
 
-// AppendClear removes all versions in [start, end), for example those of a dropped table. No transaction may
-// read or write there at or above ts. It is refused as Protected while the GC threshold is below ts. An empty
-// end means no upper bound. The command requires FormatFill.
+// AppendClear appends to b an operation that removes all versions in [start, end), such as those of a dropped table.
+// No transaction may read or write there at or above ts. It is refused as Protected while the GC threshold is below
+// ts. An empty end means no upper bound. The command requires FormatFill.
 func AppendClear(b []byte, start, end string, ts hlc.Timestamp) []byte {
 	b = codec.AppendText(codec.AppendText(append(b, opClear), start), end)
 	return binary.BigEndian.AppendUint64(b, uint64(ts))
@@ -45,7 +45,8 @@ func (f *stagedBlock) version(key string) (v Version, found bool) {
 	return Version{TS: f.ts, Writer: f.writer, Value: f.block.value(i)}, true
 }
 
-// stageFill stages the rows of a block, or ingests them.
+// stageFill applies a bulk write and reports its span to the OnBulkWrite hook. It ingests a large block into the
+// storage engine if it can, and otherwise adds the rows to the batch as versions.
 func (a *applier) stageFill(h *Header, b *Block) {
 	clear(a.s.counters)
 	span := b.span()
@@ -66,8 +67,8 @@ func (a *applier) stageFill(h *Header, b *Block) {
 	})
 }
 
-// setVersions stages the rows of a block as versions with a flag. If each is not nil, it is called for every
-// row.
+// setVersions adds the rows of a block to the batch, as versions of h's writer at h's timestamp. A nil value is a
+// tombstone, and flag is ORed into each version's kind. If each is not nil, it is called for every row.
 func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key string, value []byte)) {
 	put, deleted := h.Writer.Append([]byte{byte(Put) | flag}), h.Writer.Append([]byte{byte(Delete) | flag})
 	suffix := append(h.TS.AppendDescending(nil), hlc.Size+1)

@@ -125,7 +125,8 @@ const (
 	opDeleteProvisional
 )
 
-// AppendWrite writes a version of the header's writer at the header's timestamp.
+// AppendWrite appends an operation to command b that writes a version of the header's writer at the header's
+// timestamp. Like the other Append functions it only encodes: the operation takes effect when the command is applied.
 func AppendWrite(b []byte, w *Write) []byte { return appendWrite(append(b, opWrite), w) }
 
 // AppendIntent writes an intent of the header's writer, whose anchor is given.
@@ -146,6 +147,7 @@ func DecodeWrite(b []byte) (w Write, rest []byte, err error) {
 	return w, r.Rest, nil
 }
 
+// appendWrite appends the kind, key and operands of a write, without an operation code.
 func appendWrite(b []byte, w *Write) []byte {
 	b = codec.AppendText(append(b, byte(w.Kind)), w.Key)
 	switch w.Kind {
@@ -277,6 +279,7 @@ var errMalformed = errors.New("malformed")
 // zero.
 type reader struct{ codec.Reader }
 
+// read returns a reader that decodes b.
 func read(b []byte) reader { return reader{codec.Read(b)} }
 
 func (r *reader) timestamp() hlc.Timestamp { return hlc.Timestamp(r.Uint64()) }

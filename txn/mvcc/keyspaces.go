@@ -55,7 +55,7 @@ func bounds(shard uint64, t table, start, end string) (lower, upper []byte) {
 	return lower, appendKey(nil, shard, t+1, "")
 }
 
-// cutKey splits a Pebble key. It returns the suffix without its length byte.
+// cutKey splits a Pebble key into its table, user key and suffix. The suffix lacks its length byte.
 func cutKey(b []byte) (t table, key string, suffix []byte, err error) {
 	n := suffixOffset(b)
 	if n <= prefixBytes || b[n-1] != 0 {

@@ -28,7 +28,7 @@ type observer struct {
 	start, end string
 }
 
-// notify passes changes on if one of them is in the observer's span. Many tables can share a store, and most
+// notify passes all changes to the observer if at least one is in its span. Many tables can share a store, and most
 // of them are idle.
 func (o *observer) notify(index uint64, changes []Change) {
 	for i := range changes {

@@ -130,7 +130,8 @@ func (s *Store) ProvisionalAt(key string) (found *Provisional, err error) {
 	return r.findOpenProvisionalAndClose(key)
 }
 
-// findOpenProvisionalAndClose is ProvisionalAt. It closes the reader.
+// findOpenProvisionalAndClose returns the open transaction whose provisional version is the latest at a key, apart
+// from aborted ones, or nil. It closes the reader.
 func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, err error) {
 	r.key = appendVersion(r.key[:0], r.s.shard, key, hlc.Max)
 	for ok := r.it.SeekPrefixGE(r.key); ok; ok = r.it.Next() {
@@ -194,6 +195,7 @@ func (a *applier) setProvisional(p *Provisional) {
 	a.stageOwnRow(provisionalRow(p.Txn.Key), p.encode())
 }
 
+// dropProvisional removes a transaction's entry from the commit table, and stages the deletion of its row.
 func (a *applier) dropProvisional(txn id.Key) {
 	a.mutableTable().remove(txn)
 	a.dropped = append(a.dropped, txn)
@@ -213,6 +215,7 @@ func (a *applier) restrictProvisional(start, end string) {
 	})
 }
 
+// provisionalRow returns the key of the row that stores a transaction's entry of the commit table.
 func provisionalRow(txn id.Key) string { return string(txn.Append([]byte{rowProvisional})) }
 
 // A provisionalBlock is a Block whose rows are staged as provisional versions.

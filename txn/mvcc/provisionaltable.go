@@ -74,7 +74,8 @@ func (t *commitTable) remove(txn id.Key) {
 	t.open.Delete(tableEntry{txn: txn})
 }
 
-// merge returns the union of two tables. Only one of them may know the outcome of a transaction.
+// merge returns the union of two tables. It combines the entries of a transaction that is in both, as one of them
+// may not know the outcome yet.
 func (t *commitTable) merge(o *commitTable) *commitTable {
 	if o == nil {
 		return t
@@ -90,7 +91,8 @@ func (t *commitTable) merge(o *commitTable) *commitTable {
 	return next
 }
 
-// withEarlier returns the table with those of the given entries that only an earlier table has.
+// withEarlier returns a table in which the entries of the dropped transactions are restored from an earlier table.
+// It does not change t.
 func (t *commitTable) withEarlier(earlier *commitTable, dropped []id.Key) *commitTable {
 	if len(dropped) == 0 {
 		return t

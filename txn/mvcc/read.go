@@ -19,7 +19,8 @@ func versionAt(it *pebble.Iterator) (v Version, err error) {
 	return v, err
 }
 
-// decodeAt is versionAt into v, which saves scans a copy for each row.
+// decodeAt decodes the version at an iterator's position into v. Unlike versionAt, it saves scans a copy for each
+// row.
 func (v *Version) decodeAt(it *pebble.Iterator) error {
 	k := it.Key()
 	n := suffixOffset(k)
@@ -238,7 +239,8 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 	return r.walkIterator(it, from, visit)
 }
 
-// walkIterator is walkVersions on an iterator with these bounds.
+// walkIterator does the work of walkVersions on an iterator that is already bounded to the span. It skips
+// provisional versions that the reader must not see.
 func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Timestamp, visit func(key string, v *Version) (versionCursor, error)) error {
 	var key string
 	var seekKey []byte

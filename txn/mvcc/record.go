@@ -56,6 +56,7 @@ func (r *Record) append(b []byte) []byte {
 	return b
 }
 
+// record decodes what Record.append wrote. It marks r as bad if the bytes are malformed.
 func (r *reader) record() *Record {
 	rec := &Record{Txn: r.txn(), Status: Status(r.Byte())}
 	switch r.Byte() {

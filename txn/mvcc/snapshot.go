@@ -71,7 +71,7 @@ func (f *snapshotView) withSnapshot(fn func(*pebble.Snapshot) error) error {
 // Position implements consensus.View.
 func (f *snapshotView) Position() (index, term uint64) { return f.index, f.term }
 
-// Row implements consensus.View.
+// Row implements consensus.View. It returns the value of one of the Host's rows, nil if it is missing or unreadable.
 func (f *snapshotView) Row(key []byte) (value []byte) {
 	f.recordError(f.withSnapshot(func(snap *pebble.Snapshot) error {
 		b, closer, err := snap.Get(appendKey(nil, f.s.shard, tableRows, string(rowHost)+string(key)))
@@ -103,7 +103,7 @@ func (f *snapshotView) readError() error {
 	return nil
 }
 
-// State implements consensus.View.
+// State implements consensus.View. It returns the view's index and term, and reads all rows of the Host.
 func (f *snapshotView) State() consensus.State {
 	s := consensus.State{Index: f.index, Term: f.term}
 	f.recordError(f.withSnapshot(func(snap *pebble.Snapshot) error {
@@ -153,7 +153,8 @@ func (f *snapshotView) closeSnapshot() error {
 // WriteTo implements consensus.View.
 func (f *snapshotView) WriteTo(w io.Writer) (int64, error) { return f.write(w, "", "", f.State()) }
 
-// WritePart implements shard.Part.
+// WritePart implements shard.Part. It writes a snapshot stream of the keys in [start, end), with the position and the
+// Host's rows of at.
 func (f *snapshotView) WritePart(w io.Writer, start, end string, at consensus.State) error {
 	_, err := f.write(w, start, end, at)
 	return err
@@ -269,7 +270,7 @@ type stagedSnapshot struct {
 	hasPosition bool  // the stream has a position
 }
 
-// read writes a stream to files.
+// read decodes and checks the entries of a snapshot stream, and writes them to the staged SSTables.
 func (st *stagedSnapshot) read(c *stream.Reader) error {
 	var last, key, value []byte
 	for {
@@ -326,7 +327,7 @@ func (st *stagedSnapshot) addEntry(last, key, value []byte) error {
 	return st.files.add(key, value)
 }
 
-// addRow decodes a row of the first table.
+// addRow decodes a row of tableRows into st: a row of the Host, the position, or a part of the store's own state.
 func (st *stagedSnapshot) addRow(name string, value []byte) error {
 	switch {
 	case name == "":

@@ -63,7 +63,8 @@ func (s *Store) dropMemory(start, end string) {
 	clear(s.counters)
 }
 
-// Absorb implements shard.Store. It stages all absorbed rows in one batch in memory. Pebble permits 4 GiB;
+// Absorb implements shard.Store: it applies b, and with it merges the state and the rows in [start, end) of the
+// right neighbour's view into this store. It stages all absorbed rows in one batch in memory. Pebble permits 4 GiB;
 // cluster.Options.MaxMergeBytes keeps it far smaller.
 func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end string) error {
 	f, ok := from.(*snapshotView)

@@ -66,7 +66,8 @@ func (t *stagedTables) createFile() error {
 	return err
 }
 
-// add adds an entry. Keys must ascend.
+// add writes an entry to the present SSTable. Beyond tableBytes it starts a new one, but never between the versions of
+// one key. Keys must ascend.
 func (t *stagedTables) add(key, value []byte) error {
 	prefix := key[:suffixOffset(key)]
 	if t.w != nil && t.bytes > tableBytes && !bytes.Equal(prefix, t.last) {
@@ -84,7 +85,7 @@ func (t *stagedTables) add(key, value []byte) error {
 	return t.w.Set(key, value)
 }
 
-// finishFile finishes the present file, which replaces all rows below a key.
+// finishFile adds the range deletion of [t.start, to) to the present file and closes it. The next file starts at to.
 func (t *stagedTables) finishFile(to []byte) error {
 	w := t.w
 	t.w = nil
@@ -93,7 +94,7 @@ func (t *stagedTables) finishFile(to []byte) error {
 	return err
 }
 
-// finish finishes the last file.
+// finish closes the last file, with a range deletion up to the end of the store's keys.
 func (t *stagedTables) finish() error { return t.finishFile(appendKey(nil, t.s.shard, tableEnd, "")) }
 
 // discard removes the files.

@@ -108,8 +108,8 @@ func parsePosition(b []byte) (p position, err error) {
 	return p, nil
 }
 
-// Kinds of rows, the first byte of their keys. The Host's rows sort first, because a snapshot's reader needs them
-// before all others.
+// Kinds of rows, the first byte of their keys. Their table sorts first, because a snapshot's reader needs the Host's
+// rows before the data.
 const (
 	rowHost        = 'h'
 	rowFence       = 'f'
@@ -123,7 +123,8 @@ func numberedRow(kind byte, n uint64) string {
 	return string(binary.BigEndian.AppendUint64([]byte{kind}, n))
 }
 
-// loadRow decodes a row of the store's own state. No other goroutine uses s yet.
+// loadRow decodes a stored fence, protection or entry of the commit table, and adds it to s. No other goroutine uses s
+// yet.
 func (s *State) loadRow(row string, value []byte) error {
 	switch {
 	case row[0] == rowProvisional:

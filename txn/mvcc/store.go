@@ -115,8 +115,8 @@ func (s *Store) Open() (consensus.State, error) {
 	return consensus.State{Index: s.applied.Load(), Term: s.term, Rows: rows}, nil
 }
 
-// loadDurable finds out up to which index the store is durable. An earlier Store of the shard may have
-// written later rows that are not flushed yet.
+// loadDurable sets the durable index from the position that Pebble has flushed. An earlier Store of the shard may
+// have written later rows that are not flushed yet.
 func (s *Store) loadDurable() error {
 	durable := s.resetDurable()
 	it, err := s.e.db.NewIter(&pebble.IterOptions{OnlyReadGuaranteedDurable: true})
@@ -258,7 +258,7 @@ func (s *Store) positionKey() []byte {
 	return appendKey(nil, s.shard, tableRows, string([]byte{rowPosition}))
 }
 
-// readPosition reads the position through an iterator.
+// readPosition reads the store's position (its applied index and term) through it. ok is false if none is stored.
 func (s *Store) readPosition(it *pebble.Iterator) (p position, ok bool, err error) {
 	key := s.positionKey()
 	if !it.SeekGE(key) || !comparer.Equal(it.Key(), key) {
@@ -278,7 +278,8 @@ func raise(shared *atomic.Uint64, index uint64) {
 	}
 }
 
-// resetDurable gives the store a new durable index. A refresh that began before raises the old one.
+// resetDurable replaces the store's durable index by a new counter at 0, and returns it. A concurrent refresh that
+// began earlier raises only the old counter.
 func (s *Store) resetDurable() *atomic.Uint64 {
 	durable := new(atomic.Uint64)
 	s.durable.Store(durable)

@@ -94,7 +94,7 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 
 // applyRemoval commits a removal, unless err is set or the store's contents were replaced since the rows were
 // read. In that case a version may no longer have a later one: the new contents can come from a replica that
-// has swept less. It reports whether it has committed the removal.
+// has swept less. It always closes the removal's batch, and reports whether it has committed it.
 func (s *Store) applyRemoval(r *removal, err error) (ok bool, _ error) {
 	if err == nil {
 		ok, err = s.commitRemoval(r)
@@ -105,8 +105,8 @@ func (s *Store) applyRemoval(r *removal, err error) (ok bool, _ error) {
 	return ok, nil
 }
 
-// commitRemoval commits a batch of garbage collection. It returns false if the store was replaced by a snapshot
-// meanwhile.
+// commitRemoval writes a removal's batch to Pebble without a sync, and updates the store's counts of Aborted records
+// and prevented intents. It returns false and does nothing if a snapshot has replaced the store meanwhile.
 func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

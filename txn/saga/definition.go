@@ -108,7 +108,8 @@ func (r Retry) withDefaults() Retry {
 
 func (r *Retry) isBounded() bool { return r.Attempts != 0 || r.Deadline != 0 }
 
-// backoff returns the pause after the n-th failure, with n from 1 and a random spread in [0, 1).
+// backoff returns the pause after the n-th failure: Initial doubled n-1 times, at most Max, times 0.5 + spread. The
+// caller draws spread from [0, 1).
 func (r *Retry) backoff(n int, spread float64) time.Duration {
 	d := r.Max
 	if shift := n - 1; shift < 40 && r.Initial < r.Max>>shift {

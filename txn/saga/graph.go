@@ -62,7 +62,8 @@ func (g *graph) index(name string) int {
 	return slices.IndexFunc(g.steps, func(s Step) bool { return s.Name == name })
 }
 
-// checkNames checks the number of steps, and that names are valid and unique.
+// checkNames checks the number of steps, and that names are valid and unique. Like the other passes of compile, it
+// returns the first flaw (0 if none), the step that has it, and another step that is involved.
 func (g *graph) checkNames() (Flaw, string, string) {
 	switch {
 	case len(g.name) == 0 || len(g.name) > maxName:

@@ -15,7 +15,8 @@ var (
 	errAlreadyStarted = errors.New("saga: it was started already") // by another run, under the same ID
 )
 
-// runJob executes a job and returns its result.
+// runJob executes one job of a saga and returns its result. It stores a step's record, checks the outcome of an
+// earlier call, calls an external system, or runs the step's action or its compensation in a transaction.
 func (r *run) runJob(j *job) jobResult {
 	if j.kind == writeRecord {
 		return r.commitJob(j, func(tx *txn.Tx, rec *record) error {

@@ -23,7 +23,9 @@ const (
 const maxHome = 256 // bytes of a home or of a prefix from Step.At
 
 func headerKey(id ID) string { return id.Home + reserved + kindHeader + id.Name }
-func openKey(id ID) string   { return id.Home + reserved + kindOpen + id.Name }
+
+// openKey returns the key of the row that marks a saga as unfinished.
+func openKey(id ID) string { return id.Home + reserved + kindOpen + id.Name }
 
 // stepKey returns the key of a step's record. at has the prefix of each step's row, or is nil if all rows are
 // at home. A row elsewhere has the home in its key, because sagas of different homes can have the same name.
@@ -37,6 +39,7 @@ func stepKey(id ID, at []string, step int) string {
 
 func leaseKey(home, name string) string { return home + reserved + kindLease + name }
 
+// sweptKey returns the key of the row with the timestamp of the last sweep of a home.
 func sweptKey(home string) string { return home + reserved + kindSwept }
 
 func lockKey(key string) string { return key + reserved + kindLock }

@@ -93,7 +93,8 @@ func (o *Orchestrator) releaseLease(ctx context.Context) error {
 	return nil
 }
 
-// renewLeasePeriodically renews the lease until the orchestrator is closed.
+// renewLeasePeriodically renews the lease until the orchestrator is closed. It stops the orchestrator's steps
+// if a newer incarnation has taken the lease.
 func (o *Orchestrator) renewLeasePeriodically() {
 	o.runPeriodically(o.opts.Lease/3, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, o.opts.Lease)

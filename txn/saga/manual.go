@@ -43,9 +43,8 @@ func (o *Orchestrator) Retry(ctx context.Context, id ID) error {
 	})
 }
 
-// Resolve gives the outcome of a parked call, of a step or of its compensation. If the call has happened,
-// output becomes the step's output. If not, the call is repeated, unless it was a step's and the saga
-// compensates.
+// Resolve tells a saga whether a parked call, a step's Do or Undo, has happened. If a Do has happened, output
+// becomes the step's output. A call that has not happened is repeated, unless it is a Do and the saga compensates.
 func (o *Orchestrator) Resolve(ctx context.Context, id ID, step string, v Verdict, output []byte) error {
 	switch {
 	case v != Happened && v != NotHappened:

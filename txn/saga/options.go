@@ -44,6 +44,7 @@ type Options struct {
 	_      struct{}
 }
 
+// withDefaults returns the options with their defaults and with Homes sorted and unique. It fails if one is invalid.
 func (o Options) withDefaults() (Options, error) {
 	if o.Limit == 0 {
 		o.Limit = 1024

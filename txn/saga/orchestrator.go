@@ -100,7 +100,7 @@ func (o *Orchestrator) Close(ctx context.Context) error {
 	return err
 }
 
-// stopSteps prevents further steps from starting. Later errors give the first reason.
+// stopSteps prevents further steps from starting, and records why for closeReason. Only the first call has an effect.
 func (o *Orchestrator) stopSteps(why error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

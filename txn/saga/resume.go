@@ -77,8 +77,8 @@ func (o *Orchestrator) TakeOver(ctx context.Context, id ID) error {
 	return err
 }
 
-// resumeSaga takes over a saga and runs it. It returns false if the saga runs here already, has a live
-// orchestrator, or no longer exists. With force it takes over from a live orchestrator too.
+// resumeSaga takes over a saga and runs it in a new goroutine. It returns false if the saga runs here already, has
+// a live orchestrator, or no longer exists. With force it takes over from a live orchestrator too.
 func (o *Orchestrator) resumeSaga(ctx context.Context, id ID, force bool) (bool, error) {
 	r, mine, err := o.admit(ctx, id, true)
 	if err != nil || !mine {
@@ -98,7 +98,8 @@ func (o *Orchestrator) resumeSaga(ctx context.Context, id ID, force bool) (bool,
 	return true, nil
 }
 
-// forEachAbandoned calls fn for each unfinished saga of a home whose orchestrator has no valid lease.
+// forEachAbandoned calls fn for each unfinished saga of a home whose orchestrator has no valid lease. It includes o's
+// own sagas, because an earlier takeover may have failed after its commit.
 func (o *Orchestrator) forEachAbandoned(ctx context.Context, home string, fn func(ID)) error {
 	from, to := spanOf(home, kindOpen)
 	for prefix := len(from); from != ""; {
@@ -171,7 +172,8 @@ type abandonedScanPacer struct {
 // maxSkippedScans bounds the number of scans skipped in a row.
 const maxSkippedScans = 15
 
-// due reports whether to scan now.
+// due loads the leases and reports whether to scan now: if they have changed since the last scan, if they cannot be
+// read, or after maxSkippedScans.
 func (w *abandonedScanPacer) due(ctx context.Context, o *Orchestrator) bool {
 	now, err := o.loadLeases(ctx)
 	if err == nil && w.skipped < maxSkippedScans && maps.Equal(now, w.scannedLeases) {

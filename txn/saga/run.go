@@ -295,7 +295,8 @@ func (r *run) clearUnsentCall(res *jobResult) {
 	}
 }
 
-// handleCommitted updates the run after a transaction has committed.
+// handleCommitted adopts the step record and the header that a job has committed, and handles a deferred failure. p is
+// nil for a job without a step. The first header closes r.stored.
 func (r *run) handleCommitted(p *stepProgress, res *jobResult, now time.Time) {
 	r.txFailures = 0
 	if p != nil {

@@ -84,7 +84,8 @@ func (h *header) sameStart(o *header) bool {
 	return h.name == o.name && h.version == o.version && bytes.Equal(h.input, o.input)
 }
 
-// joinExisting returns a handle of a saga that was started before or by another orchestrator.
+// joinExisting returns a handle of a saga that was started before or by another orchestrator. It returns a
+// *DifferentError if the stored definition or input differ from h.
 func (o *Orchestrator) joinExisting(ctx context.Context, id ID, h *header) (*Saga, error) {
 	existing, err := o.loadSaga(ctx, id)
 	if err != nil {

@@ -29,7 +29,7 @@ type interval struct {
 // beforeEnd reports whether a key is before the end of an interval.
 func beforeEnd(key, end string) bool { return end == "" || key < end }
 
-// maxExcept returns the highest timestamp at which other transactions have read a key in a range.
+// maxExcept returns the highest timestamp of a range read that covers key, ignoring the transaction except.
 func (s *spans) maxExcept(key string, except id.Key) (ts hlc.Timestamp) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -38,6 +38,8 @@ func main() {
 	}
 }
 
+// compare returns the incompatible changes between the modules in two folders, sorted: those of the exported API, and
+// removed flags, variables, routes and benchmarks.
 func compare(before, after string) ([]string, error) {
 	was, err := load(before)
 	if err != nil {
@@ -91,7 +93,8 @@ func load(dir string) (*apidiff.Module, error) {
 	return m, nil
 }
 
-// excuse leaves out what a file gives a reason for.
+// excuse removes from missing the messages that the file of exceptions lists. It returns an error for an exception
+// that has no reason or matches no message.
 func excuse(missing []string, file string) ([]string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -44,7 +44,8 @@ func surface(dir string) ([]string, error) {
 	return slices.Compact(list), err
 }
 
-// fileSurface is the surface of one file of a package.
+// fileSurface lists the flags, environment variables, routes and benchmarks that a Go file defines. in is the folder
+// of its package, and name its base name.
 func fileSurface(in, name string, file *ast.File) (list []string) {
 	test := strings.HasSuffix(name, "_test.go")
 	for _, d := range file.Decls {
@@ -77,7 +78,8 @@ func fileSurface(in, name string, file *ast.File) (list []string) {
 	return list
 }
 
-// call returns the public name that a call defines, from the function's name and its first string.
+// call returns the kind ("flag", "command" or "route") and the name of what a call defines, judging by the
+// function's name and its first string. Both are empty for other calls.
 func call(c *ast.CallExpr) (kind, text string) {
 	f, ok := c.Fun.(*ast.SelectorExpr)
 	if !ok {
@@ -103,7 +105,7 @@ func call(c *ast.CallExpr) (kind, text string) {
 	return "", ""
 }
 
-// literal is the text of a literal, empty for anything else.
+// literal returns the value of a string literal, "" for any other expression.
 func literal(e ast.Expr) string {
 	l, ok := e.(*ast.BasicLit)
 	if !ok || l.Kind != token.STRING {

@@ -60,6 +60,8 @@ type pkg struct {
 	limit time.Duration // timeout of the tests of a mutant
 }
 
+// run tries up to count mutants of args in the order that seed selects, and writes the summary to out. It starts no
+// mutant after until. Mutants that do not compile do not count.
 func run(out io.Writer, args []string, seed uint64, count int, until time.Time) error {
 	work, err := os.MkdirTemp("", "m") // short, for tests that put sockets there
 	if err != nil {
@@ -200,7 +202,7 @@ const (
 	invalid  = "does not compile"
 )
 
-// try runs the tests of the mutant.
+// try runs the tests with the mutant, and returns survived, killed or invalid. work is a folder for temporary files.
 func (m *mutant) try(work string) (string, error) {
 	path := filepath.Join(m.pkg.Module.Dir, filepath.FromSlash(m.file))
 	source, err := os.ReadFile(path)

@@ -95,7 +95,7 @@ func mutants(path, name string) ([]mutant, error) {
 	return list, nil
 }
 
-// guards reports whether an if statement does nothing but leave.
+// guards reports whether an if statement is a guard clause: it has no else, and its body is one return or branch.
 func guards(s *ast.IfStmt) bool {
 	if s.Else != nil || len(s.Body.List) != 1 {
 		return false

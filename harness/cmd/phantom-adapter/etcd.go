@@ -118,6 +118,7 @@ func (s etcdStore) count(ctx context.Context, table string) (int64, error) {
 	return r.Count, nil
 }
 
+// insert writes a record unless its key exists, and reports whether it did.
 func (s etcdStore) insert(ctx context.Context, table, key string, r record) (bool, error) {
 	key = etcdKey(table, key)
 	reply, err := s.client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).Then(clientv3.OpPut(key, encodeRecord(r))).Commit()
@@ -153,6 +154,7 @@ func (s etcdStore) remove(ctx context.Context, table, key string) error {
 	return err
 }
 
+// load writes the records in one etcd transaction, overwriting existing ones.
 func (s etcdStore) load(ctx context.Context, table string, records map[string]record) error {
 	var puts []clientv3.Op
 	for key, r := range records {

@@ -63,8 +63,10 @@ type keyValueSession struct{ *keyValueDB }
 
 // isolation is the strongest level, whichever the client has asked for: a transaction is one atomic operation.
 func (keyValueSession) isolation() string { return "serializable" }
-func (keyValueSession) status() byte      { return 'I' }
-func (keyValueSession) close()            {}
+
+// status is always 'I', PostgreSQL's transaction status for idle.
+func (keyValueSession) status() byte { return 'I' }
+func (keyValueSession) close()       {}
 
 func (db *keyValueDB) exec(ctx context.Context, s statement) (result, error) {
 	op, err := parseOperation(s)

@@ -37,6 +37,7 @@ type parser struct {
 	op     operation
 }
 
+// parseOperation parses a statement of one of the forms listed at operation, and returns an error for any other.
 func parseOperation(s statement) (*operation, error) {
 	p := &parser{rest: s, op: operation{verb: s[0].name(), limit: -1}}
 	switch {
@@ -141,6 +142,7 @@ func (p *parser) parseUpdate() {
 	p.parseKeyCondition()
 }
 
+// parseKeyCondition parses "where k = v" into the operation's keyColumn and key.
 func (p *parser) parseKeyCondition() {
 	p.expect("where")
 	p.op.keyColumn = p.identifier()

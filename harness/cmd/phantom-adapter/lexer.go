@@ -71,7 +71,7 @@ func isWordByte(c byte) bool {
 // is reports whether the token equals a keyword or punctuation, ignoring case.
 func (t token) is(word string) bool { return strings.EqualFold(t.text, word) }
 
-// name returns the token as an identifier.
+// name returns the token as an identifier: unquoted if it has double quotes, and otherwise in lower case.
 func (t token) name() string {
 	if t.text[0] == '"' {
 		return t.unquote()
@@ -85,7 +85,7 @@ func (t token) unquote() string {
 	return strings.ReplaceAll(t.text[1:len(t.text)-1], q+q, q)
 }
 
-// quote is the inverse of unquote.
+// quote encloses text in the quote character q, and doubles each q within it.
 func quote(text, q string) string { return q + strings.ReplaceAll(text, q, q+q) + q }
 
 func (s statement) hasPrefix(words ...string) bool {

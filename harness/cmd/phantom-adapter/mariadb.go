@@ -18,6 +18,7 @@ import (
 // mariaDB is a MariaDB server. Each session has its own connection.
 type mariaDB struct{ pool *sql.DB }
 
+// connectMariaDB opens the database at a URL such as mariadb://user:password@db1:3306/database.
 func connectMariaDB(_ context.Context, address string) (database, error) {
 	u, err := url.Parse(address)
 	if err != nil || len(u.Path) < 2 { // the error would quote the password
@@ -29,6 +30,7 @@ func connectMariaDB(_ context.Context, address string) (database, error) {
 	return openMariaDB(config)
 }
 
+// openMariaDB sets the SQL mode and UTC in config, and returns a database that connects when it is first used.
 func openMariaDB(config *mysql.Config) (database, error) {
 	config.Logger = &mysql.NopLogger{} // clients get the errors
 	config.Params = map[string]string{"sql_mode": "'" + sqlMode + "'", "time_zone": "'+00:00'"}
@@ -167,6 +169,8 @@ func (s *mariaDBSession) exec(ctx context.Context, st statement) (result, error)
 	return r, err
 }
 
+// translateAndRun translates a statement to MariaDB's dialect, runs the resulting statements, and returns the result
+// of the last one.
 func (s *mariaDBSession) translateAndRun(ctx context.Context, st statement) (r result, err error) {
 	texts, err := translate(st, s.state == 'T')
 	for i := 0; i < len(texts) && err == nil; i++ {

@@ -122,6 +122,7 @@ func (s redisStore) count(ctx context.Context, table string) (int64, error) {
 	return s.client.ZCard(ctx, redisKeys(table, "")[1]).Result()
 }
 
+// insert writes a record unless its key exists, and reports whether it did.
 func (s redisStore) insert(ctx context.Context, table, key string, r record) (bool, error) {
 	return insertScript.Run(ctx, s.client, redisKeys(table, key), appendFields([]any{key}, r)...).Bool()
 }
@@ -140,6 +141,7 @@ func (s redisStore) remove(ctx context.Context, table, key string) error {
 	return err
 }
 
+// load writes the records in one Redis transaction, whether or not they exist.
 func (s redisStore) load(ctx context.Context, table string, records map[string]record) error {
 	_, err := s.client.TxPipelined(ctx, func(p redis.Pipeliner) error {
 		for key, r := range records {

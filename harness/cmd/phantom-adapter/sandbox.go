@@ -22,6 +22,7 @@ type sandbox struct {
 	exited  chan struct{}
 }
 
+// newSandbox creates the temporary folders for a server's sockets and data.
 func newSandbox() (*sandbox, error) {
 	sockets, err := os.MkdirTemp("", "phantom-adapter")
 	if err != nil {
@@ -83,7 +84,7 @@ func (b *sandbox) start(ctx context.Context, program string, args []string, conn
 	}
 }
 
-// tryConnect returns a database only if it answers.
+// tryConnect connects once, and returns the database if it answers a request within a second.
 func tryConnect(ctx context.Context, connect func(context.Context) (database, error)) (database, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -65,6 +65,7 @@ func makeAuthority(dir string) error {
 	return writeNew(dir, "ca.crt", cert, 0o644)
 }
 
+// readAuthority loads ca.crt and ca.key from dir, and takes the cluster ID from the certificate's common name.
 func readAuthority(dir string) (*authority, error) {
 	file := filepath.Join(dir, "ca.crt")
 	pair, err := tls.LoadX509KeyPair(file, filepath.Join(dir, "ca.key"))
@@ -79,7 +80,7 @@ func readAuthority(dir string) (*authority, error) {
 	return &authority{cluster, pair.Leaf, pair.PrivateKey, encodePEM("CERTIFICATE", pair.Leaf.Raw)}, nil
 }
 
-// sign issues a certificate. It returns the certificate and its key in PEM format.
+// sign issues a certificate for s that is valid for length. It returns the certificate and its new key in PEM format.
 func (a *authority) sign(s subject, length time.Duration) (cert, key []byte, err error) {
 	template := newCertificate(s.name, length)
 	template.KeyUsage, template.URIs = x509.KeyUsageDigitalSignature, s.uris

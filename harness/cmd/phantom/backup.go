@@ -154,7 +154,8 @@ func listBackups(c *cli.Console, folder string) error {
 	return errors.Join(append(bad, err, f.Close())...)
 }
 
-// progressDisplay returns a function that displays the progress of a backup or a restore.
+// progressDisplay returns a function that displays the bytes and the rate of a backup or a restore. done is the verb
+// after the bytes, such as "read".
 func progressDisplay(p *cli.Progress, done string) func(backup.Progress) {
 	began := time.Now()
 	return func(at backup.Progress) {

@@ -64,7 +64,8 @@ func runCert(_ context.Context, c *cli.Console, self *cli.Command, args []string
 	return cli.StatusOK
 }
 
-// writeFiles writes the files and returns their folder.
+// writeFiles creates the authority, node certificate or client certificate that the arguments ask for. It returns the
+// folder of the new files.
 func (s *certSpec) writeFiles() (string, error) {
 	if s.days < 1 || s.days > 3650 {
 		return "", fmt.Errorf("--days is %d, expected 1 to 3650", s.days)
@@ -91,7 +92,8 @@ func (s *certSpec) writeFiles() (string, error) {
 	return "", errors.New("expected authority, node with a number and the names of its host, or client with a user; phantom cert -h explains")
 }
 
-// issue signs a certificate, and writes a folder with all files that its holder needs.
+// issue signs a certificate for the subject that of returns. It creates folder in s.dir, with ca.crt, <file>.crt and
+// <file>.key, and returns its path.
 func (s *certSpec) issue(folder, file string, of func(*authority) subject) (string, error) {
 	a, err := readAuthority(s.dir)
 	if err != nil {

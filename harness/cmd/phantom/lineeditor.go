@@ -52,7 +52,8 @@ func (k *lineEditor) readLine(ctx context.Context, prompt string) (string, error
 // plainCommands are commands that people type without a backslash. None is the beginning of a statement.
 var plainCommands = map[string]string{"help": `\?`, "quit": `\q`, "exit": `\q`}
 
-// interact runs the statements that are typed in, until the input or ctx ends.
+// interact runs the statements and backslash commands that the user types, until \q or the end of the input or of
+// ctx. It returns the exit status.
 func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 	fmt.Fprintf(s.c.Out, "%s at %s; \\q quits, phantom sql -h shows help\n", s.conn.ParameterStatus("server_version"), s.conn.Conn().RemoteAddr())
 	text := ""

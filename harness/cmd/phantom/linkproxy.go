@@ -48,6 +48,7 @@ func (l *linkProxy) takeBlockedCount() int {
 	return n
 }
 
+// close closes all connections, and waits for the proxy's goroutines.
 func (l *linkProxy) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -81,7 +82,7 @@ func (l *linkProxy) track(c net.Conn) {
 	}
 }
 
-// serve accepts the connections to a node.
+// serve accepts the connections to node m until its listener fails, and forwards each in a goroutine.
 func (l *linkProxy) serve(m *localNode) {
 	for {
 		c, err := m.proxy.Accept()
@@ -93,7 +94,8 @@ func (l *linkProxy) serve(m *localNode) {
 	}
 }
 
-// forward forwards a connection. Its first bytes name both nodes: see hello in package transport.
+// forward dials node m and relays c in both directions until one side closes. The first bytes of c name both nodes:
+// see hello in package transport.
 func (l *linkProxy) forward(c net.Conn, m *localNode) {
 	defer c.Close()
 	hello := make([]byte, 36)
@@ -122,7 +124,7 @@ func (l *linkProxy) forward(c net.Conn, m *localNode) {
 	both.Wait()
 }
 
-// copy forwards the data of one link.
+// copy relays data in one direction, and pauses while the link by is cut. At the end it closes both connections.
 func (l *linkProxy) copy(to, from net.Conn, by link) {
 	defer to.Close()
 	defer from.Close()

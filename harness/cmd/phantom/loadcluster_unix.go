@@ -82,12 +82,14 @@ func (c *loadCluster) Affected() int {
 	return n
 }
 
+// Crash kills a node's process.
 func (c *loadCluster) Crash(node uint64) error {
 	c.affected++
 	c.kill(int(node))
 	return nil
 }
 
+// Stop shuts a node down gracefully.
 func (c *loadCluster) Stop(node uint64) error {
 	c.affected++
 	return c.shutDown(int(node))
@@ -102,6 +104,7 @@ func (c *loadCluster) Pause(node uint64) error {
 
 func (c *loadCluster) Resume(node uint64) error { return c.setPaused(int(node), false) }
 
+// Cut blocks the link from one node to another, until Heal.
 func (c *loadCluster) Cut(from, to uint64) error {
 	c.links.setCut(from, to, true)
 	return nil
@@ -112,6 +115,7 @@ func (c *loadCluster) Heal(from, to uint64) error {
 	return nil
 }
 
+// SlowDisk delays each sync of a node. A delay of 0 ends the fault.
 func (c *loadCluster) SlowDisk(node uint64, delay time.Duration) error {
 	return c.injectFault(int(node), fmt.Sprint("slow ", delay))
 }
@@ -167,8 +171,8 @@ func (c *loadCluster) End(e fault.Event) error {
 // diskFullTimeout is how long a node may survive a full disk.
 const diskFullTimeout = 20 * time.Second
 
-// fillDisk keeps a node's disk full until the node has stopped. Its files grow in steps, so fillDisk inserts large
-// rows in addition to the load.
+// fillDisk makes a node's disk full, and waits up to diskFullTimeout for the node to stop. Its files grow in steps, so
+// fillDisk inserts large rows in addition to the load. The disk stays full until End.
 func (c *loadCluster) fillDisk(ctx context.Context, node int) error {
 	if err := c.injectFault(node, "full "+filepath.Join(c.dir, fmt.Sprint("node", node))); err != nil {
 		return err

@@ -202,7 +202,7 @@ func (f *localCluster) awaitServing(i int) bool {
 	return true
 }
 
-// reap waits for a process to exit after a signal.
+// reap marks a node as down, waits for its process to exit after a signal, and returns the exit error.
 func (m *localNode) reap() error {
 	m.mu.Lock()
 	m.sql, m.http = "", ""
@@ -371,6 +371,7 @@ func (f *localCluster) sqlAddress(i int) (string, error) {
 	return clientAddress(m.sql), nil
 }
 
+// clientAddress returns the connection URL for a node's SQL address, as user test and without TLS.
 func clientAddress(sql string) string { return "postgres://test@" + sql + "/?sslmode=disable" }
 
 // isolate partitions a node from all others, or heals that partition.

@@ -71,6 +71,7 @@ type probeConfig struct {
 	p99, lag time.Duration // p99: latency of reads and writes; lag: until other nodes see a write
 }
 
+// runProbe runs phantom probe: it probes the nodes, prints the findings, and returns the exit status.
 func runProbe(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	config, err := readProbeConfig(c, self, args)
 	if errors.Is(err, cli.ErrHelp) || errors.Is(err, errReported) {

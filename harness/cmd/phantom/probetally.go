@@ -123,7 +123,7 @@ func (t *tally) downtime() time.Duration {
 	return t.down + t.clock.Now() - begin
 }
 
-// errorClass returns the class of an SQLSTATE, or timeout or connection if there is none.
+// errorClass returns the first two characters of an error's SQLSTATE, or else "timeout" or "connection".
 func errorClass(err error) string {
 	var said *pgconn.PgError
 	switch {

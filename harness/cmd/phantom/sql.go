@@ -74,6 +74,8 @@ type shell struct {
 	inline bool      // the rows follow the statement in the script, as pg_dump writes them
 }
 
+// runSQL runs phantom sql: it connects, and runs the statements of -c, of standard input, or of an interactive
+// session. It returns the exit status.
 func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s := &shell{c: c}
 	fs := flag.NewFlagSet("sql", flag.ContinueOnError)
@@ -123,8 +125,8 @@ func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []strin
 	return cli.StatusOK
 }
 
-// readUntil returns the result of read, or an error when ctx ends. read then continues in the background until
-// the process ends.
+// readUntil calls read in a goroutine and returns its result, or an error if ctx ends first. read then continues in
+// the background.
 func readUntil[T any](ctx context.Context, read func() (T, error)) (T, error) {
 	type answer struct {
 		value T

@@ -23,7 +23,8 @@ type copyCommand struct {
 	to   io.Writer
 }
 
-// isClientCopy sets copies if a statement is a COPY FROM STDIN or a COPY TO STDOUT. in says that it is a COPY FROM.
+// isClientCopy reports in copies whether a statement is a COPY FROM STDIN or a COPY TO STDOUT. in is true for COPY
+// FROM.
 func isClientCopy(statement string) (in, copies bool) {
 	if word, _, _ := strings.Cut(strings.TrimSpace(statement), " "); !strings.EqualFold(word, "copy") {
 		return false, false

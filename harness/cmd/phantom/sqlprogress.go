@@ -42,8 +42,8 @@ func (s *shell) showProgress(ctx context.Context) (stop func()) {
 	}
 }
 
-// followStatement reports the progress of a session's statement until ctx ends. It stops silently after an
-// error, because the statement itself continues.
+// followStatement polls the progress of the statement of session pid over a second connection, and passes it to
+// report, until ctx ends. It stops silently after an error, because the statement itself continues.
 func followStatement(ctx context.Context, config *pgconn.Config, pid uint32, report func(string)) {
 	var conn *pgconn.PgConn
 	defer func() {

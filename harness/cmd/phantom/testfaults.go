@@ -14,8 +14,9 @@ import (
 // configuration files outlive the test that they were written for.
 const testFaultsFlag = "test-faults"
 
-// injectFaults injects disk and clock faults by commands on standard input. The returned context ends at the end of
-// the input, which is the end of the test.
+// injectFaults marks the node's folder as one for tests, and configures a file system and a clock that can fail. A
+// goroutine controls them by commands on standard input. The returned context ends at the end of the input, which is
+// the end of the test.
 func (n *server) injectFaults(ctx context.Context, c *cli.Console) (context.Context, error) {
 	if err := nodefault.Mark(n.config.node.Dir); err != nil {
 		return ctx, fmt.Errorf("--%s: %w", testFaultsFlag, err)

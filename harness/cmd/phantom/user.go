@@ -33,6 +33,7 @@ Exit status: 0 if the line was printed; 2 if not.
 	}
 }
 
+// runUser runs phantom user: it reads a password from standard input, and prints the name with its SCRAM verifier.
 func runUser(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	rest, err := self.Parse(c, flag.NewFlagSet("user", flag.ContinueOnError), args)
 	if err != nil {

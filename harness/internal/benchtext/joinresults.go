@@ -22,8 +22,8 @@ var lastLines = []string{"PASS", "FAIL", "ok ", "ok\t", "pkg: ", "goos: ", "--- 
 // maxResultBytes bounds the length of a result that is joined from several lines.
 const maxResultBytes = 4 << 10
 
-// joinResults joins names with their values if these are on separate lines, and results that were wrapped in a
-// mail.
+// joinResults puts each benchmark result on one line, if log output has separated its name from its values or a mail
+// has wrapped it. It overwrites lines.
 func joinResults(lines []Line) []Line {
 	name := -1   // the line of the last name without figures
 	result := -1 // the last line, if it is a result

@@ -45,7 +45,8 @@ func verifyAdvice(ctx context.Context, c *cli.Console, list []report.Bottleneck)
 	return nil
 }
 
-// measureAdvice measures pairs of runs in alternating order, so that a drift of the machine's speed has no effect.
+// measureAdvice runs a benchmark without and with the advised change, and returns the median pair and the verdict.
+// The order in the pairs alternates, so that a drift of the machine's speed has no effect.
 func measureAdvice(ctx context.Context, c *cli.Console, root string, a *report.Advised) *report.Outcome {
 	if slices.Contains(a.WhatIf.Env, "PHANTOM_TARGET=ADDRESSES") {
 		return &report.Outcome{Verdict: "not run: the results do not have the address of the server"}
@@ -79,7 +80,7 @@ func medianPair(from, to []float64) (float64, float64) {
 	return from[middle], to[middle]
 }
 
-// measureOnce runs one sample and returns its value in a unit, for a kind of operation.
+// measureOnce runs cmd with go test -count=1 in root, and returns the value in a unit for a kind of operation.
 func measureOnce(ctx context.Context, c *cli.Console, root string, cmd results.Command, unit, kind string) (float64, error) {
 	args := slices.DeleteFunc(slices.Clone(cmd.Args), func(a string) bool { return strings.HasPrefix(a, "-count=") })
 	args = slices.Insert(args, 1, "-C", root, "-count=1")

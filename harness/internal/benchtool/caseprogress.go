@@ -24,7 +24,7 @@ type caseProgress struct {
 	began          time.Time     // start of the first case
 }
 
-// begin sets the cases to measure, and the number of samples for each.
+// begin sets the cases to measure and the number of samples for each, and starts to show the progress line.
 func (p *caseProgress) begin(cases []benchCase, times int) {
 	p.mu.Lock()
 	p.cases, p.samplesPerCase, p.estimate, p.began = cases, times, estimateTotal(cases, times), time.Now()
@@ -53,8 +53,8 @@ func (p *caseProgress) countSample(pkg, name string) {
 	}
 }
 
-// find returns the index of a case. It searches forward first, because names only repeat if a case is measured
-// with several numbers of processors.
+// find returns the index of a case, or -1. It starts at the current case and wraps around, because a name repeats if
+// its case is measured with several numbers of processors.
 func (p *caseProgress) find(pkg, name string) int {
 	for k := range p.cases {
 		i := (p.current + k) % len(p.cases)
@@ -103,7 +103,7 @@ func (p *caseProgress) line() string {
 	return fmt.Sprintf("[%d/%d] %s, about %s to go%s", min(p.done+1, all), all, cli.Clock(elapsed), cli.Clock(left), now)
 }
 
-// shortCase returns a case's name without the parts that all names share.
+// shortCase returns a case's short package name, and its name without the prefix Benchmark.
 func shortCase(b benchCase) string {
 	return shortPackage(b.pkg) + " " + strings.TrimPrefix(b.name, "Benchmark")
 }

@@ -273,6 +273,7 @@ func formatSampleCount(f baseline.Finding) string {
 	return strconv.Itoa(f.Summary.N)
 }
 
+// formatMargin formats the finding's margin as a signed percentage, "-" without samples.
 func formatMargin(f baseline.Finding) string {
 	if f.Summary.N == 0 {
 		return "-"

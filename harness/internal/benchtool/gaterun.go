@@ -212,7 +212,8 @@ func (m *gateRun) seriesWithPairs() []gate.Series {
 	return list
 }
 
-// screenCases measures the first pairs of all benchmarks. The time of the first round determines how many there are.
+// screenCases measures the screening pairs of all benchmarks, and returns the plan that it followed. With a budget,
+// the time of the first round determines the number of pairs, and slow benchmarks may be dropped.
 func (m *gateRun) screenCases(ctx context.Context) (gate.Plan, error) {
 	plan, fixed := m.spec.plan, m.spec.budget == 0
 	if p := m.journal.plan(); p != nil {

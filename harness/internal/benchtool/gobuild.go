@@ -27,7 +27,8 @@ func (s *side) readGoEnv(ctx context.Context, c *cli.Console) (g goEnv, err erro
 	return g, err
 }
 
-// configureBuild gives both sides the build settings of the working tree, and prepares the checked-out ones.
+// configureBuild resolves the modules of checked-out sides with the working tree's GOWORK, and runs --prepare in them.
+// It records the Go version and GOFLAGS of each side.
 func (m *gateRun) configureBuild(ctx context.Context) error {
 	own, err := (&side{dir: m.root}).readGoEnv(ctx, m.c)
 	if err != nil && m.sides[0].dir+m.sides[1].dir != "" {

@@ -144,7 +144,8 @@ func (j *journal) pairs(stage gate.Stage, b gateCase) []gate.Pair {
 	return list
 }
 
-// betterDirections returns the better direction of units that only the benchmark has, from their declarations or names.
+// betterDirections returns for each of a benchmark's own units, which the harness does not know, whether higher or
+// lower values are better, as results.Set.Better does.
 func (j *journal) betterDirections(b gateCase) map[string]int {
 	better := map[string]int{}
 	for _, line := range j.lines {
@@ -166,7 +167,8 @@ func (j *journal) betterDirections(b gateCase) map[string]int {
 	return better
 }
 
-// plainRun returns the size of a benchmark's run without the harness, the zero value for one with it.
+// plainRun returns the operations, allocated bytes and duration of the head's first valid run of a benchmark. It
+// returns the zero value if the benchmark uses this harness.
 func (j *journal) plainRun(b gateCase) (r plainRun) {
 	for _, line := range j.lines {
 		if line.Stage == "" || line.Failed != "" || line.Package != b.pkg || line.Benchmark != b.name {
@@ -215,7 +217,7 @@ func (j *journal) dropReason(b gateCase) string {
 	return ""
 }
 
-// cause returns the cause for a benchmark, nil if it was not analysed yet.
+// cause returns the stored analysis of why a benchmark regressed, nil if there is none yet.
 func (j *journal) cause(b gateCase) *gate.Cause {
 	for _, line := range j.lines {
 		if c := line.Cause; c != nil && c.Package == b.pkg && c.Benchmark == b.name {

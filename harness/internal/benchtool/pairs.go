@@ -72,7 +72,8 @@ func (m *gateRun) describeStage(stage gate.Stage, pair, pairs, left int) string 
 	return text + ": "
 }
 
-// measurePair measures a pair of a benchmark. After several failures the benchmark becomes invalid.
+// measurePair runs base and head of case i once each, appends the pair to the journal, and returns the time spent.
+// It repeats a failed pair; after maxAttempts the benchmark becomes invalid.
 func (m *gateRun) measurePair(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, i int) (time.Duration, error) {
 	b := m.cases[i]
 	begin := time.Now()

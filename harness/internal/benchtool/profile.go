@@ -83,7 +83,8 @@ func (m *gateRun) profileSides(ctx context.Context, i int, length plainRun) (bot
 	return both, nil
 }
 
-// longerRunsHint returns the flags for profiles that are longer by a factor.
+// longerRunsHint returns the end of a note: the flags for runs that are longer by a factor, or that such runs would
+// take too long.
 func (m *gateRun) longerRunsHint(times float64) string {
 	if count, ok := strings.CutSuffix(m.spec.benchtime, "x"); ok {
 		n, _ := strconv.ParseFloat(count, 64)
@@ -156,7 +157,8 @@ func (m *gateRun) profilePlain(ctx context.Context, b gateCase, side, n int, dir
 	return to.add(dir, cpu, heap, length.operations+1) // package testing tries a single one first
 }
 
-// add reads the profiles of a run.
+// add reads the CPU and heap profiles of a run from the files cpu and heap in dir, and adds them to c with the run's
+// number of operations.
 func (c *sideProfiles) add(dir, cpu, heap string, operations int) error {
 	for name, to := range map[string]*gate.Profile{cpu: &c.cpu, heap: &c.heap} {
 		p, err := readProfile(filepath.Join(dir, name))

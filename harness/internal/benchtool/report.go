@@ -136,8 +136,8 @@ func sharedCase(set *results.Set) string {
 	return ""
 }
 
-// writeComparisonReport writes a comparison instead of a report if the files are of two versions, which must not share a
-// median.
+// writeComparisonReport writes a comparison of the old and the new file instead of a report, and returns the exit
+// status. twice is a benchmark that both files have, for errors.
 func (s *reportSpec) writeComparisonReport(c *cli.Console, set *results.Set, twice string) int {
 	var err error
 	switch {

@@ -43,6 +43,7 @@ func (p *precision) String() string {
 }
 
 // runRounds runs go test once per round. Rounds distribute temporary disturbances of the machine over all cases.
+// With --precision, later rounds run only the cases that are not precise enough. A failed round ends the run.
 func (s *runSpec) runRounds(ctx context.Context, c *cli.Console, args []string, r *recorder, cases []benchCase, out *cli.LineWriter) (status int, err error) {
 	for round := range s.rounds {
 		if round > 0 && s.precision > 0 {

@@ -62,6 +62,7 @@ type runSpec struct {
 	packages, extra                        []string
 }
 
+// parseRun parses and checks the arguments of the run command, and fills in the defaults. It prints its errors.
 func parseRun(c *cli.Console, self *cli.Command, args []string) (*runSpec, error) {
 	s := &runSpec{bench: "."}
 	fs := flag.NewFlagSet("run", flag.ContinueOnError)
@@ -181,7 +182,7 @@ func (s *runSpec) listArgs() []string {
 	return slices.Concat(flags, []string{"-count=1", "-benchtime=1x"}, s.packages)
 }
 
-// setLengths sets the length of the listed cases if a flag determines it.
+// setLengths sets the benchtime of all cases if --benchtime or a flag of go test gives one.
 func (s *runSpec) setLengths(cases []benchCase) {
 	length := s.benchtime
 	for _, flag := range s.extra {
@@ -201,7 +202,7 @@ func isOutsideModule(packages []string) bool {
 	return err != nil && slices.ContainsFunc(packages, func(p string) bool { return strings.HasPrefix(p, ".") && !strings.HasSuffix(p, ".go") })
 }
 
-// measureArgs returns the arguments of go test for the measurement.
+// measureArgs returns the arguments of go test for the measurement. It creates the folder of --artifacts.
 func (s *runSpec) measureArgs() ([]string, error) {
 	args := s.goArgs()
 	if s.artifacts == "" {
@@ -217,6 +218,8 @@ func (s *runSpec) measureArgs() ([]string, error) {
 	return append([]string{"test", "-artifacts", "-outputdir=" + dir}, args[1:]...), nil
 }
 
+// runBenchmarks runs the run command: it lists the cases, and measures them unless --list is set. It returns the exit
+// status.
 func runBenchmarks(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parseRun(c, self, args)
 	if err != nil {

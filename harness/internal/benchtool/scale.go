@@ -161,7 +161,8 @@ func (s *scaleSpec) parseSizes(text string) error {
 	return nil
 }
 
-// selectBenchmarks sets the defaults for the benchmarks and the output file.
+// selectBenchmarks sets the packages, benchmarks and output file of s.run, with defaults for those not given. With
+// --virtual it also chooses the mode and the sizes. It fails if the output file exists.
 func (s *scaleSpec) selectBenchmarks(c *cli.Console, packages []string) error {
 	r := &s.run
 	switch {
@@ -223,7 +224,8 @@ func runScale(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	return status
 }
 
-// sweep measures all sizes in rounds, with every other one in reverse order, and writes the output to a file.
+// sweep runs go test for each size, in rounds, with every other round in reverse order. It writes the output to a
+// file, stores the results in s.measured, and returns the highest exit status.
 func (s *scaleSpec) sweep(ctx context.Context, c *cli.Console) (status int, err error) {
 	args, err := s.run.measureArgs()
 	if err != nil {
@@ -307,7 +309,8 @@ func (s *scaleSpec) envOf(size int) []string {
 	return append(s.run.env(), fmt.Sprintf("PHANTOM_%s=%d", strings.ToUpper(string(s.axis)), size))
 }
 
-// printCurves prints the curves of the result files.
+// printCurves prints the scaling curves of the sweep or of the result files, as text, Markdown or JSON. It returns
+// the exit status.
 func (s *scaleSpec) printCurves(c *cli.Console) (status int, err error) {
 	set := s.measured
 	if set == nil {

@@ -19,7 +19,8 @@ import (
 // casesFile lists the benchmarks by which the changes of a module are measured.
 const casesFile = "testdata/gate"
 
-// casesAreFixed reports whether the module has selected the benchmarks.
+// casesAreFixed reports whether the benchmarks come from the module's casesFile, and not from flags or from the
+// changed code.
 func (m *gateRun) casesAreFixed() bool {
 	return m.spec.bench == "" && m.spec.packages == "" && m.sides[0].dir+m.sides[1].dir != "" && !m.selectsChanged
 }
@@ -91,7 +92,8 @@ func (m *gateRun) readCases() error {
 	return nil
 }
 
-// selectCases lists the benchmarks of both sides, and records those that only one side has.
+// selectCases chooses the benchmarks to measure from those of both sides, and fits them to the time budget unless
+// they are fixed. It fills m.cases, and m.series with an empty series and the bands of each.
 func (m *gateRun) selectCases(ctx context.Context) error {
 	bench, fixed := m.spec.bench, m.casesAreFixed()
 	switch {

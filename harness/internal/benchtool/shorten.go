@@ -11,8 +11,9 @@ import (
 // below them.
 const maxTableRows = 15
 
-// selectRows returns the rows of a table that are worth reading, and a summary of the others. rows must be sorted,
-// worst first. Rows for which kept returns true always remain.
+// selectRows shortens a table of more than maxTableRows rows, unless all is set. It keeps the rows for which kept
+// returns true, and those that are not Equivalent until it has maxTableRows. others counts the rest by verdict. rows
+// must be sorted, worst first.
 func selectRows[R any](rows []R, all bool, verdict func(R) gate.Verdict, kept func(R) bool) (shown []R, others string) {
 	if all || len(rows) <= maxTableRows {
 		return rows, ""

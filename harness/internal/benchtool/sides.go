@@ -43,7 +43,8 @@ type testBinary struct {
 	sources map[string]string
 }
 
-// chooseSides resolves the two versions, and checks out revisions.
+// chooseSides sets m.sides to the base and the head, and checks out those that are revisions. A base that is given as
+// a revision is first resolved by forkPoint.
 func (m *gateRun) chooseSides(ctx context.Context) (err error) {
 	s := m.spec
 	if s.equal {
@@ -175,8 +176,8 @@ func (m *gateRun) checkOutSubmodules(ctx context.Context, from, tree string) err
 	return nil
 }
 
-// removeWorktree removes a tree if it exists. git locks an incomplete tree, so it needs --force twice, and only
-// removes one without its .git file if the folder is gone.
+// removeWorktree deletes the folder of a git worktree and unregisters it, if it exists. git locks an incomplete tree,
+// so it needs --force twice, and only removes one without its .git file if the folder is gone.
 func (m *gateRun) removeWorktree(tree string) error {
 	if err := os.RemoveAll(tree); err != nil {
 		return err

@@ -83,7 +83,7 @@ func (c column) valueIn(row summaryRow) (text string, ok bool) {
 	return "-", false
 }
 
-// writeSummary prints the table of a run.
+// writeSummary prints a table with the medians of each benchmark, grouped by package.
 func writeSummary(c *cli.Console, set *results.Set) {
 	rows := summaryRows(set)
 	list := columnsOf(rows)

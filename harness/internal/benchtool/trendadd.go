@@ -106,6 +106,7 @@ func parseTime(s string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q: expected a time such as 2026-11-03 or 2026-11-03T04:05:06Z", s)
 }
 
+// trendAdd runs phantom trend add: it stores one file of results as a run, and returns the exit status.
 func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("add", flag.ContinueOnError)
 	dir := storeFlag(fs)
@@ -147,7 +148,8 @@ func trendAdd(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	return status
 }
 
-// describeRun returns the description of a run, from its artifacts or from the file.
+// describeRun returns a run with its environment: that of the artifacts, or without them the file's modification time
+// as the start. The machine is that of the set's first sample.
 func describeRun(file, artifacts string, set *results.Set) (run history.Run, err error) {
 	if artifacts != "" {
 		tree, err := artifact.Load(artifacts)
@@ -192,6 +194,7 @@ func addToStore(c *cli.Console, dir string, run history.Run, text []byte) error 
 	return nil
 }
 
+// trendImport runs phantom trend import: it stores each file, continues after errors, and returns the exit status.
 func trendImport(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("import", flag.ContinueOnError)
 	dir := storeFlag(fs)

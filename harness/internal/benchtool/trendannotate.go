@@ -37,6 +37,7 @@ Exit status: 0 if the annotation is kept; 2 if not.
 	}
 }
 
+// trendAnnotate runs "trend annotate": it marks changes as accepted or fixed, so that they are no longer regressions.
 func trendAnnotate(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("annotate", flag.ContinueOnError)
 	var s trendSpec
@@ -116,6 +117,7 @@ Exit status: 0 if the old runs are packed; 2 if not, and no run is lost then eit
 	}
 }
 
+// trendPrune runs "trend prune": it packs old runs into one zip file for each month. It discards no run.
 func trendPrune(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("prune", flag.ContinueOnError)
 	dir := storeFlag(fs)

@@ -29,6 +29,7 @@ Exit status: 0 if the report is written, whatever it says; 2 if not.
 	}
 }
 
+// trendReport runs "trend report": it analyses the stored runs, and writes the changes as HTML or Markdown.
 func trendReport(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("report", flag.ContinueOnError)
 	var s trendSpec

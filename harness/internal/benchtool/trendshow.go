@@ -195,8 +195,8 @@ func writeTrend(c *cli.Console, t *history.Trend, all bool) {
 	fmt.Fprintf(c.Out, "%s %s, %d series, %s\n", plural.Of(t.Runs, "run"), when, len(t.Series), judged)
 }
 
-// referenceSuffix returns the text after a unit that names the reference by which its values are scaled, "" if there is
-// none.
+// referenceSuffix returns a suffix for a unit, such as " by computing". by names the calibration measurement by which
+// the values were divided. The suffix is "" if they were not.
 func referenceSuffix(by string) string {
 	if by == "" {
 		return ""

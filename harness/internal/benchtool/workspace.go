@@ -98,8 +98,8 @@ func (m *gateRun) workFile(ctx context.Context, s *side, gowork string) string {
 	return "off"
 }
 
-// resolveReplacements gives the go command another go.mod if local replacements are elsewhere than the side's
-// own go.mod says.
+// resolveReplacements writes a go.mod with corrected paths to dir, and sets s.flags to use it, if local replacements
+// are not where the side's own go.mod says.
 func (m *gateRun) resolveReplacements(ctx context.Context, s *side, dir string) error {
 	own := filepath.Join(s.dir, "go.mod")
 	if !exists(own) {
@@ -169,7 +169,7 @@ func (m *gateRun) workingTreePath(s *side, dir string) string {
 	return dir
 }
 
-// readModuleFile parses a go.mod or go.work with the go command.
+// readModuleFile parses a go.mod or go.work with the go command. kind is "mod" or "work".
 func (m *gateRun) readModuleFile(ctx context.Context, s *side, kind, file string) (f moduleFile, err error) {
 	text, err := s.goCommand(ctx, m.c, []string{kind, "edit", "-json"}, []string{file})
 	if err != nil {

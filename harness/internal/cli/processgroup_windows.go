@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// runProcessGroup runs cmd as the leader of a new process group. When cmd's context ends it interrupts the whole
-// group. It kills processes of the group that remain after an interrupt or a crash.
+// runProcessGroup runs cmd in a new job object, and waits for it. It kills all processes of the job when cmd's context
+// ends, when cmd exits, or when this process crashes.
 func runProcessGroup(cmd *exec.Cmd) error {
 	job, err := newJob()
 	if err != nil {

@@ -63,7 +63,7 @@ func (t *Table) Write(c *Console, w io.Writer) {
 	}
 }
 
-// Human formats a benchmark value.
+// Human formats a benchmark value in its unit for a reader: see measure.Human.
 func Human(v float64, unit string) string { return measure.Human(v, unit) }
 
 // HumanTime formats nanoseconds.

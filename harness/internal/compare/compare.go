@@ -257,7 +257,7 @@ func (c *Comparison) collectChanges() {
 	})
 }
 
-// WorstFirst sorts all rows for a reader: changed, inconclusive, then equivalent ones.
+// WorstFirst returns all rows in a new order for a reader: changed, inconclusive, then equivalent ones.
 func (c *Comparison) WorstFirst() []*Row {
 	list, same := slices.Clone(c.Changes), []*Row{}
 	for _, r := range c.Rows {

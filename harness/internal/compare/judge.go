@@ -118,8 +118,8 @@ func (r *Row) isWithinThreshold() bool {
 	return *r.New.High / *r.Old.Low <= 1+r.Threshold && *r.New.Low / *r.Old.High >= 1/(1+r.Threshold)
 }
 
-// isConclusive reports whether the samples of a counter need no statistics: those of each side are equal, or much
-// closer to each other than to the other side's.
+// isConclusive reports whether the samples of an allocation counter need no statistics: all are equal, or those of
+// each side are much closer to each other than to the other side's. It is false for other units.
 func isConclusive(unit string, before, after samples) bool {
 	if !isAllocationUnit(unit) || len(before.values) == 1 && before.minOperations < minOperations || len(after.values) == 1 && after.minOperations < minOperations {
 		return false

@@ -59,6 +59,7 @@ func (c *Comparison) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
+// writeRows writes rows as a Markdown table. Once s exceeds maxMarkdown, it only counts the remaining ones.
 func writeRows(s *strings.Builder, rows []*Row) {
 	if len(rows) == 0 {
 		return

@@ -129,7 +129,7 @@ func (v *pageView) Short(pkg string) string {
 	return pkg
 }
 
-// Samples describes the number of samples.
+// Samples returns the range of the rows' sample counts as text, such as "6 to 10 samples each".
 func (v *pageView) Samples() string {
 	least, most := math.MaxInt, 0
 	for _, r := range v.Rows {
@@ -213,7 +213,7 @@ func (v *pageView) Shift(r *Row) *changeBar {
 	return s
 }
 
-// Scale describes the scale of the bars.
+// Scale returns the range of changes that the bars cover, as text in percent or as factors.
 func (v *pageView) Scale() string {
 	most := math.Exp(v.maxLogRatio)
 	if most >= 2 {

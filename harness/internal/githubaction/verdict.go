@@ -19,7 +19,8 @@ type verdict struct {
 	timesWarned      bool
 }
 
-// judge divides the rows of a gate into those that fail the job and warnings.
+// judge records each regressed, unconfirmed, invalid or missing row that no commit accepts. It is an error that fails
+// the job if failOn is "all", or if failOn is "counters" and a counter has regressed. Otherwise it is a warning.
 func (v *verdict) judge(r *gate.Record) {
 	if len(r.Changed) == 1 {
 		v.file = v.prefix + r.Changed[0]

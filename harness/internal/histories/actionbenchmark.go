@@ -77,7 +77,8 @@ func isActionBenchmark(text string) bool {
 	return ok
 }
 
-// betterOf returns the better direction of a tool's values. For go test it follows from the units.
+// betterOf returns whether "higher" or "lower" values of a tool are better. It returns "" for go test, whose units
+// decide that.
 func betterOf(tool string) string {
 	switch tool {
 	case "go", "":

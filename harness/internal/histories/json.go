@@ -101,7 +101,8 @@ func (d *document) eachElement(f func(part)) error {
 	})
 }
 
-// eachPart calls f for each part of the next object or array.
+// eachPart reads the opening delimiter begin, calls f for each field or element, and reads the closing delimiter. f
+// must read the field or element.
 func (d *document) eachPart(begin json.Delim, f func() error) error {
 	t, err := d.dec.Token()
 	if err != nil {

@@ -67,7 +67,8 @@ func decodePage(page []byte, u *update) error {
 	return nil
 }
 
-// Around returns the range of the figures around a time after the start of a phase (numbered from 0), or nil if there are none.
+// Around returns the lowest and highest throughput, p50 and p99 within aroundSeconds of a time after the start of a
+// phase (numbered from 0). It returns nil if the phase has no points there.
 func (e *Earlier) Around(phase int, after time.Duration) *Range {
 	var phases []Mark
 	for _, m := range e.About.Marks {

@@ -201,6 +201,7 @@ func (p *Page) endMarks(to float64, isMeant func(Mark) bool) {
 	p.change(func(a *About) { a.endMarks(to, isMeant) })
 }
 
+// endMarks replaces a.Marks by a copy in which the open marks that isMeant selects end at the time to.
 func (a *About) endMarks(to float64, isMeant func(Mark) bool) {
 	a.Marks = slices.Clone(a.Marks)
 	for i := range a.Marks {

@@ -50,7 +50,7 @@ func (c *client) flush() {
 	}
 }
 
-// runClosedLoop runs operations in a closed loop.
+// runClosedLoop runs one random operation after another, until the run's clock reaches length or ctx ends.
 func (c *client) runClosedLoop(ctx context.Context, length time.Duration) {
 	defer c.flush()
 	for now := c.clock.Now(); now < length && ctx.Err() == nil; now = c.clock.Now() {

@@ -57,7 +57,7 @@ type replay struct {
 	idle   []*client      // whose sessions are over; guarded by mu. Each has buffers, and a log may have a session for each statement
 }
 
-// queueOf returns the queue of a session, and begins the session if it is new.
+// queueOf returns the queue of a session. For a new session it creates one, and starts a client's goroutine on it.
 func (r *replay) queueOf(ctx context.Context, session int) *queue {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -102,7 +102,8 @@ func findStandardAdapter() (string, error) {
 	return "", fmt.Errorf("%s is not on the path: in a clone of PhantomDB, run go install -C harness/cmd/%[1]s", standardAdapter)
 }
 
-// startAdapter starts an adapter, and waits until it prints its address.
+// startAdapter starts an adapter, and waits until it prints its address. The adapter gets cacheBytes, the cache size
+// of its server, as PHANTOM_CACHE_BYTES.
 func startAdapter(ctx context.Context, command []string, cacheBytes int64) (a *adapter, address string, err error) {
 	a = &adapter{process: exec.Command(command[0], command[1:]...)}
 	a.process.Stderr = &a.stderr

@@ -32,6 +32,7 @@ func parseFaults(text string) (kinds []fault.Kind) {
 	return kinds
 }
 
+// joinKinds returns the names of kinds, separated by spaces.
 func joinKinds(kinds []fault.Kind) string { return strings.Trim(fmt.Sprint(kinds), "[]") }
 
 // phaseFaults returns the faults of all phases.
@@ -81,7 +82,8 @@ func (p *plan) checkKinds(kinds []fault.Kind) error {
 	return nil
 }
 
-// checkAddRemovePairs returns an error unless each node that is added is removed again before the next one.
+// checkAddRemovePairs returns an error unless each node that is added is removed again before the next one. If a hook
+// adds the nodes, it accepts any order.
 func (p *plan) checkAddRemovePairs(kinds []fault.Kind) error {
 	added := 0
 	for _, kind := range kinds {

@@ -90,7 +90,7 @@ func (w window) String() string {
 	return formatRate(w.rate) + "/s " + formatDuration(w.p99)
 }
 
-// faultsOf returns the faults that began in a phase.
+// faultsOf returns the faults that began in the phase with a name.
 func (r *summary) faultsOf(name string) faultEffects {
 	all, phases := faultEffects{level: r.faults.level}, r.plan.requestedPhases()
 	for _, e := range r.faults.list {

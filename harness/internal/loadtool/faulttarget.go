@@ -15,7 +15,8 @@ type faultTarget struct {
 	affected int // by hooks and statements
 }
 
-// customKinds returns the kinds that the target injects by itself.
+// customKinds returns the kinds of fault that go through Begin and End: those of hooks, of statements and of the
+// cluster.
 func (t *faultTarget) customKinds() []fault.Kind {
 	return slices.Concat(t.plan.hookKinds(), statementKinds, clusterKinds)
 }
@@ -116,6 +117,7 @@ func (t *faultTarget) analyze(ctx context.Context) error {
 	return nil
 }
 
+// dropIndex drops builtIndex if it exists.
 func (t *faultTarget) dropIndex() error {
 	ctx, cancel := context.WithTimeout(context.Background(), t.plan.timeout)
 	defer cancel()

@@ -120,8 +120,8 @@ func longestGap(ended outcomes, from, until time.Duration) (gap time.Duration) {
 	return max(gap, until-last)
 }
 
-// affectedTransactions returns the transactions that a fault can affect: those that are due after its start, and those that were running then, which
-// count as due at its start. next is the start of the next fault.
+// affectedTransactions returns the transactions that a fault can affect: those due in [from, until), and those still
+// running at its start, from. It leaves out those that run into the next fault, which starts at next.
 func affectedTransactions(due outcomes, from, next, until time.Duration) (all []outcome) {
 	for _, o := range due.between(from-beforeWindow, until) {
 		if o.due >= next-beforeWindow && o.end >= next || o.due < from && o.end < from {

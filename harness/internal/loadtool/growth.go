@@ -87,7 +87,8 @@ func (p *plan) nodesWithMetrics() (all []node) {
 	return all
 }
 
-// findGrowthSources finds the servers that report their size.
+// findGrowthSources adds a series to p.growth for each node with a metrics address. Without such nodes it adds one for
+// pg_database_size, if the server has that function.
 func (p *plan) findGrowthSources(ctx context.Context) {
 	g := &p.growth
 	for _, n := range p.nodesWithMetrics() {
@@ -111,7 +112,7 @@ func (g *growthMonitor) addServer(name string, read func(context.Context) map[st
 	return s
 }
 
-// scrapeSizes reads the metrics of a node.
+// scrapeSizes reads a node's metrics, and returns those in nodeMetrics by column name.
 func scrapeSizes(ctx context.Context, address string) map[string]float64 {
 	values := map[string]float64{}
 	for name, v := range nodemetrics.Read(ctx, address) {
@@ -144,7 +145,7 @@ const (
 	sampleTimeout = 5 * time.Second
 )
 
-// sampleUntilDone samples the size of all servers until ctx ends. length is the expected duration.
+// sampleUntilDone samples the sizes and the profiles of all servers until ctx ends. length is the expected duration.
 func (g *growthMonitor) sampleUntilDone(ctx context.Context, length time.Duration) {
 	if len(g.servers) == 0 {
 		return

@@ -115,7 +115,8 @@ func (g *growthMonitor) findings() (all []artifact.Finding) {
 // maxLeakSources is the number of functions that are named for a leak.
 const maxLeakSources = 3
 
-// leakSources returns the functions that have grown most. It skips the first third of the uptime, in which caches fill.
+// leakSources returns the functions whose share of a column, memory or goroutines, has grown most, each as a text
+// with its growth. It skips the first third of the uptime, in which caches fill.
 func (s *serverSeries) leakSources(uptime *artifact.Series, column string) (texts []string) {
 	begin, end := uptime.Ends[len(uptime.Ends)/3], uptime.Ends[len(uptime.Ends)-1]
 	var first, last *profile.Profile

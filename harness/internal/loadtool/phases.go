@@ -75,7 +75,8 @@ func parsePhases(lines []string) (all []phase, err error) {
 	return all, checkPhases(all)
 }
 
-// checkPhases returns an error if consecutive phases are invalid.
+// checkPhases returns an error if measured phases share a name, if there are more than maxPhases, or if all are
+// warm-ups.
 func checkPhases(all []phase) error {
 	if len(all) == 0 {
 		return nil
@@ -119,7 +120,8 @@ func (p *plan) warmUpPhases(ctx context.Context, w *loadtest.Workload, phases []
 	}
 }
 
-// measurePhases measures consecutive phases without a pause.
+// measurePhases runs the phases without a pause, and adds a measurement to r for each that is not a warm-up. Phases
+// that never began go to r.skipped. With a spike it sets w.MaxWait to the length of the run.
 func (p *plan) measurePhases(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, phases []phase, r *summary) {
 	var all []loadtest.Phase
 	for _, ph := range phases {
@@ -142,7 +144,7 @@ func (p *plan) measurePhases(ctx context.Context, progress *cli.Progress, w *loa
 	}
 }
 
-// newMeasurement returns the measurement of the phase.
+// newMeasurement labels a result with the phase's name and rate. For a spike it also computes the spike's effect.
 func (ph phase) newMeasurement(x *loadtest.Result, begin time.Time) measurement {
 	m := measurement{load: ph.rate, phase: ph.name, result: x, begin: begin}
 	if ph.isSpike() {
@@ -185,7 +187,7 @@ type schedulePrefix struct {
 	whole time.Duration
 }
 
-// Starts implements load.Schedule.
+// Starts returns the starts of the schedule at its whole length. It ignores the length that the caller gives.
 func (b schedulePrefix) Starts(_ time.Duration, seed uint64) load.Starts {
 	return b.Schedule.Starts(b.whole, seed)
 }

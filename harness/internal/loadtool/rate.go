@@ -57,7 +57,7 @@ func (p *plan) checkLoad(log *recording) error {
 	return errors.Join(errs...)
 }
 
-// parseLoad reads the rate or the phases that the user asks for.
+// parseLoad parses --rate into p.rate, or checks the phases if there is no rate. Both together are an error.
 func (p *plan) parseLoad() (err error) {
 	if p.rateText == "" {
 		return checkPhases(p.phases)

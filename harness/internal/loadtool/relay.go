@@ -20,6 +20,7 @@ type relay struct {
 	listener net.Listener
 }
 
+// newRelay listens on a Unix socket in a new temporary directory.
 func newRelay() (*relay, error) {
 	dir, err := os.MkdirTemp("", "phantom-relay")
 	if err != nil {
@@ -68,7 +69,7 @@ func (r *relay) socketPair() (a, b net.Conn, err error) {
 	return a, b, nil
 }
 
-// forward copies until one side ends, and then closes the other.
+// forward copies bytes from one connection to the other until either ends, and then closes to.
 func forward(to, from net.Conn) {
 	_, _ = io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from}) // by read and write, as an adapter does, not by splice
 	_ = to.Close()

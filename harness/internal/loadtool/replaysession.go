@@ -128,7 +128,8 @@ func (r *replayedSessions) sessionOf(e *jsonlog.Entry) *replayedSession {
 	return r.all[s.number]
 }
 
-// step returns the next statement of the session as a step of the replay.
+// step returns the replay step that runs the statement of e, and advances the session to its next statement. The
+// last step also disconnects.
 func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
 	failed := s.failed[s.next]
 	s.next++

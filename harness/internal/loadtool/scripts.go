@@ -18,7 +18,8 @@ import (
 // maxScriptBytes bounds the text of a script.
 const maxScriptBytes = 16 << 20
 
-// readScripts reads scripts with their weights.
+// readScripts reads script files and built-in scripts, each given as name or name@weight, into p.scripts and p.mix.
+// A plan with a workload accepts none.
 func (p *plan) readScripts(files, builtins []string) error {
 	if p.workload != nil {
 		if len(files)+len(builtins) > 0 {

@@ -22,7 +22,8 @@ const phantomDB = "PhantomDB"
 // guarantees are the settings that must be equal for a ratio of two servers.
 var guarantees = []string{"fsync", "synchronous_commit", "default_transaction_isolation"}
 
-// inspect queries a node for its type and version, and for the scale of the tables of the built-in scripts.
+// inspect queries the first node for its version and settings. For built-in scripts without an explicit scale, it
+// also sets p.options.Scale from the size of their tables.
 func (p *plan) inspect(ctx context.Context) (serverInfo, error) {
 	conn, _, err := p.dial(ctx, 0)
 	if err != nil {

@@ -113,6 +113,7 @@ type sliceSum struct {
 // retryRate returns the retries per second.
 func (s sliceSum) retryRate() float64 { return float64(s.retries) / max(s.time.Seconds(), 1e-9) }
 
+// sumSlices returns the totals, the duration and the median latency of consecutive time slices of a run.
 func sumSlices(all []loadtest.Slice) (sum sliceSum) {
 	var latency loadtest.SliceKind
 	for _, s := range all {

@@ -46,7 +46,8 @@ func (x *comparedServer) assume(a assumption) error {
 	return nil
 }
 
-// guaranteeDifference returns the difference between the guarantees of two servers, "" if there is none.
+// guaranteeDifference describes the first guarantee that differs between two servers or is not known, with b's value
+// first. It returns "" if all are known and equal.
 func guaranteeDifference(a, b serverInfo) string {
 	if a.copies == 0 || b.copies == 0 {
 		return "how many copies a commit waits for is not known"

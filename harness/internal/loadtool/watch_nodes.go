@@ -148,7 +148,7 @@ func (n *watchedNode) increase(metric string) float64 {
 // heavyGCSeconds is the processor time in a second from which Go's garbage collector gets a mark. Under load it runs in every second.
 const heavyGCSeconds = 0.1
 
-// markWork shows a mark while a node is busy with background work.
+// markWork begins or ends the page's mark for a kind of background work of a node, such as "compacts".
 func (w *watcher) markWork(n *watchedNode, what string, isBusy bool) {
 	end := n.openMarks[what]
 	switch {

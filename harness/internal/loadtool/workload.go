@@ -107,7 +107,9 @@ func (check *check) appliesTo(p *plan) bool {
 	return len(check.terms) == 0 || slices.ContainsFunc(check.terms, func(t checkTerm) bool { return p.kindOf(t.script) >= 0 })
 }
 
-// prepareTables creates and fills the tables of a workload, or drops them, and returns a client with the variables for all clients.
+// prepareTables creates and fills the tables of a workload, runs its start script, and returns a client with the
+// variables for all clients. If p.drop is set, it drops the tables instead. It returns nil then, and without a
+// workload.
 func (p *plan) prepareTables(ctx context.Context, c *cli.Console) (*pgbench.Client, error) {
 	w := p.workload
 	if w == nil {

@@ -70,7 +70,7 @@ func (l *lexer) expression(level int) (expression, error) {
 			return left, nil
 		}
 		if o.binding == bindIs {
-			left, err = l.isTest(left)
+			left, err = l.parseIsTest(left)
 		} else {
 			left, err = l.binary(left, o.binding, o.function, o.swapped)
 		}
@@ -120,8 +120,8 @@ func logicalOperator(left, right expression, decides bool) expression {
 	}
 }
 
-// isTest parses IS [NOT] NULL, TRUE or FALSE, ISNULL and NOTNULL.
-func (l *lexer) isTest(left expression) (expression, error) {
+// parseIsTest parses IS [NOT] NULL, TRUE or FALSE, ISNULL or NOTNULL, and returns that test of left.
+func (l *lexer) parseIsTest(left expression) (expression, error) {
 	operator := l.token.text
 	if err := l.next(); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (l *lexer) isTest(left expression) (expression, error) {
 
 var constants = map[string]value{"null": {}, "true": newBoolean(true), "false": newBoolean(false)}
 
-// operand parses an operand of a binary operator.
+// operand parses a constant, a variable, CASE, a call, a unary operation, or an expression in parentheses.
 func (l *lexer) operand() (expression, error) {
 	t := l.token
 	if err := l.next(); err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// parseExtension parses the commands that pgbench does not have.
+// parseExtension parses a command that pgbench does not have into s: \text, \letters, \pick, \date, \time, \repeat or
+// \endrepeat. Any other name is an error.
 func (p *parser) parseExtension(name string, l *lexer, s *step) error {
 	switch name {
 	case "text", "letters", "pick", "date", "time", "repeat":
@@ -124,7 +125,7 @@ func (c *Client) runExtension(s *step, next int) (int, error) {
 	return next, nil
 }
 
-// setRandomLetters runs \letters.
+// setRandomLetters runs \letters: it sets a variable to random letters, whose number is uniform between two bounds.
 func (c *Client) setRandomLetters(s *step) error {
 	least, err := c.evaluateInteger(s.expression)
 	if err != nil {
@@ -141,7 +142,7 @@ func (c *Client) setRandomLetters(s *step) error {
 	return nil
 }
 
-// setChoice runs \pick.
+// setChoice runs \pick: it sets a variable to the word whose index, from 0, is the value of the expression.
 func (c *Client) setChoice(s *step) error {
 	i, err := c.evaluateInteger(s.expression)
 	if err != nil {
@@ -154,7 +155,8 @@ func (c *Client) setChoice(s *step) error {
 	return nil
 }
 
-// setTimestamp runs \date and \time.
+// setTimestamp runs \date and \time: it sets a variable to the text of the date or UTC time that is the
+// expression's number of days or seconds after 1970.
 func (c *Client) setTimestamp(s *step) error {
 	n, err := c.evaluateInteger(s.expression)
 	if err != nil {
@@ -214,7 +216,8 @@ type keyRange struct {
 	latest bool
 }
 
-// popularFunction returns the function random_popular, or random_latest if latest is set.
+// popularFunction returns random_popular(low, high, theta), which draws from a scrambled Zipfian distribution. With
+// latest it returns random_latest, for which the highest numbers are the most popular.
 func popularFunction(latest bool) function {
 	return function{3, 3, false, func(c *Client, args []value) (value, error) {
 		n, err := asIntegers(args[:2])

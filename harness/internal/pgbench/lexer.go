@@ -79,7 +79,7 @@ func (l *lexer) word() string {
 // operators are those of expressions, the longer ones first.
 var operators = [...]string{"<<", ">>", "<=", ">=", "<>", "!=", "+", "-", "*", "/", "%", "(", ")", ",", "<", ">", "=", "|", "&", "#", "~"}
 
-// next reads the next token of an expression.
+// next reads the next token of an expression into l.token, which is empty at the end of the line.
 func (l *lexer) next() error {
 	l.token = token{}
 	more := l.skipBlanks()
@@ -125,7 +125,7 @@ func (l *lexer) skipDigits() {
 	}
 }
 
-// number reads digits, which may have a fraction and an exponent.
+// number reads a number into l.token: an integer, or a double if it has a fraction or an exponent.
 func (l *lexer) number() error {
 	begin := l.pos
 	l.skipDigits()

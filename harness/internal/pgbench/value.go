@@ -67,7 +67,7 @@ func (v value) asBoolean() (bool, error) {
 	return v.int != 0, nil
 }
 
-// asInteger rounds a double, halves to the even number.
+// asInteger returns a number as an integer. It rounds a double, halves to even, and fails for other kinds.
 func (v value) asInteger() (int64, error) {
 	switch v.kind {
 	case integer:

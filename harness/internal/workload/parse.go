@@ -129,7 +129,7 @@ func splitSections(text string) (about string, all []section) {
 	return about, all
 }
 
-// addSection reads a section.
+// addSection parses a section according to its kind, and stores the result in w. file is for errors.
 func (w *Workload) addSection(file string, s section) (err error) {
 	once := func(to **pgbench.Script) error {
 		if *to != nil {
@@ -183,7 +183,7 @@ func (w *Workload) scriptIndex(name string) int {
 	return slices.IndexFunc(w.Scripts, func(s *pgbench.Script) bool { return s.Title == name })
 }
 
-// addMix reads one script and its weight per line.
+// addMix adds the mix of a [mix] section. Each line has the name of an earlier script and its weight.
 func (w *Workload) addMix(s section) error {
 	m := Mix{s.name, make([]int, len(w.Scripts))}
 	for _, line := range logicalLines(s.text) {

@@ -14,7 +14,8 @@ import (
 // An account is the operating system user of the server. PostgreSQL refuses to run as root.
 type account struct{ uid, gid int }
 
-// serverAccount returns the current user, or another one if that is root.
+// serverAccount returns the user postgres or nobody if this process runs as root, and otherwise -1 for the current
+// user.
 func serverAccount() (account, error) {
 	if os.Geteuid() != 0 {
 		return account{-1, -1}, nil

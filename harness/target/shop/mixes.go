@@ -44,6 +44,7 @@ var mixes = []transactionMix{
 // hotRow is the name of the mix whose clients wait for each other.
 const hotRow = "hotrow"
 
+// findMix returns the mix with a name. It panics if there is none.
 func findMix(name string) *transactionMix {
 	return &mixes[slices.IndexFunc(mixes, func(m transactionMix) bool { return m.name == name })]
 }
@@ -53,8 +54,8 @@ func transactionBlock(list ...statement) []statement {
 	return slices.Concat([]statement{{"begin", "begin", nil}}, list, []statement{{"commit", "commit", nil}})
 }
 
-// tpcbLike returns the transaction of pgbench's tpcb-like, or without tellers and branches that of
-// simple-update.
+// tpcbLike returns the transaction of pgbench's tpcb-like if all is set. Otherwise it returns that of
+// simple-update, which does not update tellers and branches.
 func tpcbLike(r *rand.Rand, all bool) []statement {
 	aid, bid, tid, delta := 1+r.IntN(accounts), 1+r.IntN(branches), 1+r.IntN(tellers), r.IntN(10_001)-5_000
 	list := []statement{

@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// transact runs the transactions of a mix with all clients. That is the measured part of b. The line has the
-// mean time of each stage, which add up to that of a transaction, and for hotrow that of a lock handover.
+// transact connects the clients, and runs the transactions of a mix as the measured part of b. It reports the mean
+// time of each stage, which add up to that of a transaction, and for the mix hotrow the median lock handover.
 func (s *Shop) transact(b *testing.B, m *transactionMix, spec harness.Spec) {
 	b.Helper()
 	clock, clients := measure.StartClock(), make([]*transactionClient, spec.Clients)

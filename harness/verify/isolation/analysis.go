@@ -169,7 +169,8 @@ func (a *analysis) withoutOwnWrites(own []uint64, o *Op, txn int32) ([]uint64, b
 }
 
 // checkReadValue reports a read of a value that was never written, not committed, or overwritten by its
-// own writer. It returns false if the value was never written.
+// own writer. It checks the latter only if last is set: for a register's value or a list's last element. It returns
+// false if the value was never written.
 func (a *analysis) checkReadValue(p *keyState, r *externalRead, value uint64, last bool) bool {
 	w, ok := p.writes[value]
 	switch {

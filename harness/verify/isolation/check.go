@@ -66,8 +66,8 @@ func (a *analysis) orderKey(k int32, p *keyState, givenOrder []uint64, reads []e
 	return nil
 }
 
-// findCycles looks for cycles of some kinds of edges, the worst anomaly first, in each strongly
-// connected component.
+// findCycles reports at most one cycle for each strongly connected component of the edges of some kinds. It tries
+// the worst anomaly first: G0, G1c, G-single, G-nonadjacent, G2-item.
 func (a *analysis) findCycles(kinds kind) {
 	g := newGraph(a.nodes, a.edges)
 	component, count := g.components(kinds)
@@ -112,7 +112,8 @@ func (a *analysis) findCycles(kinds kind) {
 	findWithFirst(rw, kinds, is(G2Item))
 }
 
-// nameSingleRWCycle names the anomaly of a cycle with one rw edge.
+// nameSingleRWCycle names the anomaly of a cycle with one rw edge: LostUpdate if it is two transactions that both
+// read and write its only key, and GSingle otherwise.
 func (a *analysis) nameSingleRWCycle(g *graph, cycle []int32) Name {
 	var txns []int32
 	key := int32(-1)
@@ -131,6 +132,7 @@ func (a *analysis) nameSingleRWCycle(g *graph, cycle []int32) Name {
 	return GSingle
 }
 
+// wrote and read report whether a transaction has such an operation on a key. Both arguments are indexes.
 func (a *analysis) wrote(txn, key int32) bool { return a.hasOp(txn, key, Append, Write) }
 func (a *analysis) read(txn, key int32) bool  { return a.hasOp(txn, key, ReadList, Read) }
 

@@ -12,7 +12,7 @@ func (a *analysis) addEdge(from, to int32, kind kind, key int32) {
 	}
 }
 
-// addOrderedEdges adds the edges of a key whose version order is known.
+// addOrderedEdges adds the write (ww), read (wr) and anti-dependencies (rw) of a key whose version order is known.
 func (a *analysis) addOrderedEdges(k int32, p *keyState, reads []externalRead) {
 	last := int32(-1)
 	for i := range p.order {
@@ -67,7 +67,8 @@ func (a *analysis) addUnreadAppends(k int32, p *keyState, last int32) unreadAppe
 	return u
 }
 
-// addReadEdges adds the read dependencies (wr) and anti-dependencies (rw) of a key whose version order is known.
+// addReadEdges adds the read dependencies (wr) and anti-dependencies (rw) of a key whose version order is known. It
+// reports a lost update if two transactions read the whole list and each made an unread append.
 func (a *analysis) addReadEdges(k int32, p *keyState, reads []externalRead, unread unreadAppends) {
 	readAll := int32(-1) // the first transaction that read all ordered versions, and made an unread append
 	for _, r := range reads {
@@ -102,13 +103,15 @@ func (a *analysis) addReadEdges(k int32, p *keyState, reads []externalRead, unre
 	}
 }
 
-// addAuxNode adds an auxiliary node: see edge.
+// addAuxNode adds a graph node that is no transaction, and returns its number. Such a node links many transactions to
+// many others with few edges: see edge.
 func (a *analysis) addAuxNode() int32 {
 	a.nodes++
 	return int32(a.nodes - 1)
 }
 
-// addUnorderedEdges adds the edges of a register of whose values only some pairs are ordered.
+// addUnorderedEdges adds the ww, wr and rw edges of a register whose versions are only partially ordered. It reports
+// G-single for a transaction that reads two different values of the register.
 func (a *analysis) addUnorderedEdges(k int32, p *keyState, reads []externalRead) {
 	for v, list := range p.successors {
 		w, wrote := p.writes[v]

@@ -31,6 +31,7 @@ type graph struct {
 	first []int32 // by node: the index of its first edge; the last element is len(edges)
 }
 
+// newGraph returns the graph of the edges. It sorts them in place, and keeps the slice.
 func newGraph(nodes int, edges []edge) *graph {
 	slices.SortFunc(edges, func(a, b edge) int {
 		if a.from != b.from {

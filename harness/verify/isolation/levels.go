@@ -44,7 +44,7 @@ const (
 
 const realtime = "-realtime"
 
-// Realtime returns the name of the anomaly if its cycle needs the real-time order.
+// Realtime returns n with the suffix -realtime, the name for a cycle that needs the real-time order.
 func (n Name) Realtime() Name { return n + realtime }
 
 // Breaks returns the weakest level that forbids the anomaly.

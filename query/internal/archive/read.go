@@ -31,8 +31,8 @@ func Program(_ context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 	return Encode(b, b.Data)
 }
 
-// newPacker returns a packer whose blocks are larger if an earlier backup has the range, which known then is the digest
-// of.
+// newPacker returns a packer for one block. known is the digest of the range in an earlier backup, or empty. With a
+// digest the block may be larger.
 func newPacker(known []byte) *packer {
 	if len(known) > 0 {
 		return &packer{maxBytes: knownBytes}

@@ -57,6 +57,7 @@ func (p *partition) merge(file *spill.File, visit func(key, value []byte) error)
 	return nil
 }
 
+// mergeRuns calls visit for the pairs of all runs in key order, by a k-way merge with a heap.
 func mergeRuns(file *spill.File, runs [][]spill.Block, visit func(key, value []byte) error) error {
 	var readers runHeap
 	for _, run := range runs {

@@ -19,7 +19,7 @@ type Options struct {
 	MemoryBytes int
 	// File receives the sorted runs. The caller closes it.
 	File *spill.File
-	// Emit receives each block, in ascending order of key, and may keep it.
+	// Emit receives each block and may keep it. The keys within a block ascend; blocks come in no overall order.
 	Emit func(block []txn.Row) error
 }
 
@@ -82,6 +82,7 @@ func (s *Sorter) fillsBlock(p *partition, fraction int) bool {
 	return s.isFull(fraction*len(p.pairs), fraction*(len(p.data)+len(p.pairs)*len(p.prefix)))
 }
 
+// isFull reports whether that many rows or bytes fill a block.
 func (s *Sorter) isFull(rows, bytes int) bool {
 	return rows >= s.o.BlockRows || bytes >= s.o.BlockBytes
 }

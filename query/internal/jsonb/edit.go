@@ -94,7 +94,7 @@ func (d Doc) WithoutElement(at int) (Doc, error) {
 	return d.filterMembers(func(i int) bool { return i != at })
 }
 
-// WithoutNulls removes all members whose value is null, at each level.
+// WithoutNulls removes all object members whose value is null, at each level. Nulls in arrays stay.
 func (d Doc) WithoutNulls() Node {
 	if !d.IsContainer() {
 		return d.Node()

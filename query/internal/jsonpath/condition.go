@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 )
 
-// test evaluates a condition. An error in it makes it unknown.
+// test evaluates a condition for the current item at, which is @ in the path. An error in it makes it unknown.
 func (r *run) test(e *expr, at jsonb.Doc) truth {
 	switch e.op {
 	case "&&", "||":

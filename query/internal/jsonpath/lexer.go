@@ -95,6 +95,7 @@ func isWordByte(c byte) bool {
 	return c|0x20 >= 'a' && c|0x20 <= 'z' || isDigit(c) || c == '_' || c >= utf8.RuneSelf || c == '\\'
 }
 
+// wordSize returns the length in bytes of the word with which s begins.
 func wordSize(s string) int {
 	n := 0
 	for n < len(s) && isWordByte(s[n]) {
@@ -110,6 +111,7 @@ func digitsEnd(s string, at int) int {
 	return at
 }
 
+// numberSize returns the length in bytes of the number with which s begins, with its fraction and exponent.
 func numberSize(s string) int {
 	n := digitsEnd(s, 0)
 	if n < len(s) && s[n] == '.' {

@@ -199,7 +199,8 @@ func (r *run) evalSteps(list []step, d jsonb.Doc, found emit) error {
 	return r.evalStep(list, d, !r.strict, found)
 }
 
-// evalStep is evalSteps with a choice for the first accessor: with unwrap it applies that to each element of an array.
+// evalStep applies the accessors in list to d, and calls found for each result. With unwrap, if d is an array, it
+// applies them to each element instead, unless the first one works on arrays.
 func (r *run) evalStep(list []step, d jsonb.Doc, unwrap bool, found emit) error {
 	if len(list) == 0 {
 		return found(d)
@@ -273,7 +274,8 @@ func eachValue(d jsonb.Doc, next emit) error {
 	return nil
 }
 
-// levels evaluates **: the document itself is level 0.
+// levels evaluates the accessor **: it calls next for d and its descendants whose depth is in the range of s. level
+// is the depth of d, 0 at the start.
 func (r *run) levels(s *step, d jsonb.Doc, level int, next emit) error {
 	isLast := s.from < 0 && !d.IsContainer()
 	if isLast || s.from >= 0 && level >= s.from && (s.to < 0 || level <= s.to) {

@@ -6,7 +6,7 @@ import "math"
 // last place of the first: a number of about 106 bits.
 type doubleDouble struct{ hi, lo float64 }
 
-// twoSum returns a+b without an error (Knuth).
+// twoSum returns the exact sum a+b: the rounded sum and its rounding error (Knuth).
 func twoSum(a, b float64) doubleDouble {
 	s := a + b
 	t := s - a
@@ -19,7 +19,7 @@ func fastTwoSum(a, b float64) doubleDouble {
 	return doubleDouble{s, b - (s - a)}
 }
 
-// twoProduct returns a*b without an error.
+// twoProduct returns the exact product a*b: the rounded product and its rounding error.
 func twoProduct(a, b float64) doubleDouble {
 	p := a * b
 	return doubleDouble{p, math.FMA(a, b, -p)}

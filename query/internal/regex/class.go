@@ -20,7 +20,8 @@ const (
 	wordEnds   = `(?:\b(?<=[` + word + `]))`
 )
 
-// bracket reads a bracket expression.
+// bracket translates the bracket expression at the start of t.rest to t.out. quantifiable is false for the word
+// constraints [[:<:]] and [[:>:]]. p is always zero.
 func (t *translator) bracket() (p preference, quantifiable bool, err error) {
 	for mark, constraint := range map[string]string{"[[:<:]]": wordBegins, "[[:>:]]": wordEnds} {
 		if rest, ok := strings.CutPrefix(t.rest, mark); ok {
@@ -53,7 +54,7 @@ func (t *translator) bracket() (p preference, quantifiable bool, err error) {
 	}
 }
 
-// bracketItem reads a class, a character or a range.
+// bracketItem translates the next class, character or range of a bracket expression to t.out.
 func (t *translator) bracketItem() error {
 	if strings.HasPrefix(t.rest, "[:") {
 		name, rest, closed := strings.Cut(t.rest[2:], ":]")
@@ -124,7 +125,8 @@ func classRune(r rune) string {
 	return string(r)
 }
 
-// escape reads an escape outside of brackets.
+// escape translates an escape outside of brackets to t.out: a constraint, a class, a backreference or a character.
+// quantifiable is false for a constraint. p is always zero.
 func (t *translator) escape() (p preference, quantifiable bool, err error) {
 	if len(t.rest) < 2 {
 		return 0, false, invalidPatternError(`invalid escape \ sequence`)

@@ -46,7 +46,7 @@ func invalidPatternError(reason string) error {
 	return sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %s", reason)
 }
 
-// translate reads a whole pattern.
+// translate parses a whole pattern, writes its translation to t.out, and returns which match it prefers.
 func (t *translator) translate(pattern string) (p preference, err error) {
 	t.rest = pattern
 	if err := t.directors(); err != nil {
@@ -172,7 +172,8 @@ func (t *translator) skipIgnored() {
 // maxRepeat is PostgreSQL's limit for the numbers of a bound.
 const maxRepeat = 255
 
-// quantifier reads the quantifier of the atom whose translation begins at an offset, if there is one.
+// quantifier reads the quantifier after an atom, if there is one, and applies it to the atom's translation, which
+// begins at the offset from of t.out. p is the atom's preference; the result is that of the quantified atom.
 func (t *translator) quantifier(from int, p preference, quantifiable bool) (preference, error) {
 	if t.rest == "" {
 		return p, nil
@@ -223,7 +224,7 @@ func (t *translator) quantifier(from int, p preference, quantifiable bool) (pref
 // word is a character of a word, in a class.
 const word = `\p{L}\p{Nd}_`
 
-// atom reads an atom or a constraint, which cannot have a quantifier.
+// atom translates an atom, or a constraint such as ^. quantifiable is false for a constraint.
 func (t *translator) atom() (p preference, quantifiable bool, err error) {
 	r, n := utf8.DecodeRuneInString(t.rest)
 	switch r {

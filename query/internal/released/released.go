@@ -35,8 +35,8 @@ var loadList = sync.OnceValue(func() *list {
 	}
 })
 
-// Since returns the format that introduced the part described by a line. For an unreleased part that is the format
-// after the latest released one.
+// Since returns the cluster format whose embedded list first has a line. For a line that no list has, it returns the
+// format after the latest released one.
 func Since(line string) uint64 {
 	l := loadList()
 	if format, ok := l.since[line]; ok {

@@ -34,7 +34,7 @@ func New(password string) (Secret, error) {
 	return s, s.derive(password)
 }
 
-// derive computes the keys of a password.
+// derive sets Stored and ServerKey from a password, with the secret's Salt and Iterations.
 func (s *Secret) derive(password string) error {
 	if prepared, err := precis.OpaqueString.String(password); err == nil {
 		password = prepared // otherwise use it unchanged, as clients do

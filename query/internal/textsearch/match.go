@@ -30,6 +30,7 @@ func (q *Query) Matches(v Vector) bool {
 	return false
 }
 
+// allowsWeight reports whether a position has one of the operand's weights (A to D), or the operand names none.
 func (q *Query) allowsWeight(p Position) bool { return q.weights == 0 || q.weights>>p.weight()&1 == 1 }
 
 // lexemesIn returns the positions of each lexeme that an operand matches.

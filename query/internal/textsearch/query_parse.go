@@ -90,7 +90,7 @@ func (p *queryParser) binary(op Operator) (*Query, error) {
 	return left, err
 }
 
-// operator reads a binary operator if it is next.
+// operator consumes the binary operator op if it is next. distance is N for the phrase operator <N>, and otherwise 1.
 func (p *queryParser) operator(op Operator) (distance int, found bool) {
 	p.skipSpace()
 	if p.skip([...]string{Or: "|", And: "&", Phrase: "<->"}[op]) {

@@ -63,7 +63,7 @@ func (q *Query) appendOperands(list []*Query) []*Query {
 	return q.left.appendOperands(q.right.appendOperands(list))
 }
 
-// rankedPositions decodes positions. A lexeme without any counts once, at the end.
+// rankedPositions decodes a lexeme's positions for ranking. If it has none, the result is maxPosition alone.
 func rankedPositions(e encodedPositions) []Position {
 	if e == "" {
 		return []Position{maxPosition}
@@ -71,7 +71,8 @@ func rankedPositions(e encodedPositions) []Position {
 	return e.decode()
 }
 
-// byFrequency counts occurrence n of a lexeme by 1/n², and the one of the greatest weight in full.
+// byFrequency ranks v by how often the operands occur in it. Occurrence n of a lexeme counts with its weight divided
+// by n², except that the one of the greatest weight counts in full. The rank is the mean over the operands.
 func (w Weights) byFrequency(v Vector, operands []*Query) (rank float32) {
 	const sumOfInverseSquares = 1.64493406685
 	for _, q := range operands {
@@ -89,7 +90,7 @@ func (w Weights) byFrequency(v Vector, operands []*Query) (rank float32) {
 	return rank / float32(len(operands))
 }
 
-// byProximity counts each pair of occurrences of different operands, the more the closer they are.
+// byProximity ranks v by how close to each other different operands occur in it. It serves AND and phrase queries.
 func (w Weights) byProximity(v Vector, operands []*Query) float32 {
 	rank := float32(-1)
 	found, stripped := make([][]Position, len(operands)), make([]bool, len(operands))
@@ -107,7 +108,8 @@ func (w Weights) byProximity(v Vector, operands []*Query) float32 {
 	return rank
 }
 
-// addPairs adds the pairs of two lists of positions to a rank, which is negative before the first pair.
+// addPairs returns rank raised by a score for each pair of positions from these and others, by their weights and
+// distance. rank is negative before the first pair. stripped says that one of the lexemes has no stored positions.
 func (w Weights) addPairs(rank float32, these, others []Position, stripped bool) float32 {
 	for _, a := range these {
 		for _, b := range others {

@@ -156,7 +156,8 @@ func classOr(class func(rune) bool, set string) func(rune) bool {
 // on returns a transition that reads a character of a class.
 func on(class func(rune) bool, to stateID) transition { return transition{on: class, to: to} }
 
-// maybe is on with backtracking: if no token follows, the automaton tries the next transition.
+// maybe returns a transition that reads a character of a class, with backtracking: if no token follows, the automaton
+// tries the next transition.
 func maybe(class func(rune) bool, to stateID) transition {
 	return transition{on: class, action: try, to: to}
 }

@@ -45,7 +45,8 @@ type Vector string
 
 const vectorHeaderBytes = 8
 
-// NewVector returns a vector of lexemes in any order. It merges those with the same word, and changes the list.
+// NewVector encodes lexemes, which may be in any order, as a Vector. It merges those with the same word, and sorts
+// list in place.
 func NewVector(list []Lexeme) (Vector, error) {
 	slices.SortStableFunc(list, func(a, b Lexeme) int { return strings.Compare(a.Word, b.Word) })
 	b, size, count := make([]byte, vectorHeaderBytes), 0, 0

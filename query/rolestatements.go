@@ -281,7 +281,8 @@ func (c *roleChange) administers(role *catalog.Role) bool {
 	return false
 }
 
-// addMembers makes roles members of a group.
+// addMembers makes the roles in list members of the role of, with the admin option if admin is set. It checks the
+// session's permission, and refuses a cycle.
 func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
 	group, err := c.findGroup(of)
 	if err != nil {
@@ -313,7 +314,7 @@ func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admi
 	return nil
 }
 
-// removeMembers ends memberships, or only their admin options.
+// removeMembers removes the roles in list from the role of. With admin it only revokes their admin option.
 func (c *roleChange) removeMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
 	group, err := c.findGroup(of)
 	if err != nil {

@@ -2,9 +2,9 @@ package scale
 
 import "math"
 
-// solve returns the law with the least squared error whose parameters are not negative. If the unconstrained
-// optimum has a negative parameter, that parameter is zero in the constrained one. So it fits the law with each
-// subset of the parameters, which needs no solver with constraints.
+// solve fits the Universal Scalability Law to points by least squares, with parameters that are not negative. If the
+// unconstrained optimum has a negative parameter, that parameter is zero in the constrained one. So it fits the law
+// with each subset of the parameters, which needs no solver with constraints.
 func solve(points []Point) Law {
 	best, least := Law{}, math.Inf(1)
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {

@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 )
 
-// divisionLoop returns a loop of calculate for quotients or remainders. It stops at the divisors that can be
-// an error: 0, and -1 for the least integer.
+// divisionLoop returns a function that writes x / y, or x % y, to out for some rows of integers. The function stops
+// at a divisor of 0 or -1, which can be an error, and returns that position in rows. Otherwise it returns -1.
 //
 // Usually all rows have the same divisor. For operands of 32 bits the loop then multiplies by the
 // reciprocal instead (Lemire, Kaser and Kurz, Faster Remainder by Direct Computation, 2019).

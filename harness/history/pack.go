@@ -38,7 +38,8 @@ func (s *Store) Pack(before time.Time) (packed int, err error) {
 	return packed, nil
 }
 
-// packMonth writes a pack, verifies it, and removes the files in it.
+// packMonth writes the runs of a month to one zip file, and removes each run's own file after it has verified the
+// copy. It skips damaged runs, and returns the number of packed ones.
 func (s *Store) packMonth(month string, all []runLocation) (int, error) {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)

@@ -87,7 +87,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, tx *txn.Tx, p *compi
 	return r, err
 }
 
-// refersTo reports whether a statement names a relation without a schema.
+// refersTo reports whether a statement has an unqualified reference to the relation or WITH query name.
 func refersTo(n *pgquery.Node, name string) (found bool) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		r, _ := n.(*pgquery.RangeVar)

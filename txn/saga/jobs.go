@@ -38,9 +38,9 @@ const (
 // maxWait is how long a run waits if it expects no event.
 const maxWait = time.Hour
 
-// planJobs returns the jobs that can start now, and how long to wait for an event before it is called again.
-// busy is the number of running jobs. over reports that the run has nothing more to do: the saga has ended,
-// or the orchestrator is closing.
+// planJobs returns the jobs that can start now, and marks their steps as busy. wait is how long to wait for an event
+// before the next call. busy is the number of running jobs. over reports that the run has nothing more to do: it has
+// failed, the saga has ended, or the orchestrator is closing.
 func (r *run) planJobs(busy int) (jobs []*job, wait time.Duration, over bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -203,7 +203,8 @@ func (r *run) completeAfter(step int, clean []bool) bool {
 	return true
 }
 
-// headerDue reports whether a job must write the header without a step.
+// headerDue reports whether the header needs a transaction of its own: to store that the saga compensates, to store a
+// new saga early, or to end the saga.
 func (r *run) headerDue(clean []bool) bool {
 	return r.compensationUnsaved || r.unstored && r.storeEarly || r.completeAfter(-1, clean)
 }
@@ -276,7 +277,8 @@ func (r *run) fillJob(j *job) {
 	}
 }
 
-// nextHeader returns the header to write now. It contains the latest records of all steps.
+// nextHeader returns a copy of the header with the latest records of all steps. With finish, its state is Done or
+// Compensated.
 func (r *run) nextHeader(finish bool) *header {
 	h := *r.h
 	h.steps = make([]record, len(r.steps))

@@ -31,7 +31,8 @@ func Partition(t testing.TB, seed uint64, statements int, run Run) Counts {
 	return c.counts
 }
 
-// checkPartitions returns the first query whose partitions do not add up to all rows, nil if there is none.
+// checkPartitions loads a schema and runs the queries. It returns the first one whose partitions do not add up to all
+// rows, whose two counts differ, or that causes an internal error; nil if there is none.
 func (c *comparison) checkPartitions(s *Schema, list []*Statement) *difference {
 	c.loadSchema(s)
 	for _, st := range list {

@@ -28,6 +28,7 @@ func appendNetwork(b []byte, v value.Value) []byte {
 	return append(b, addr.AsSlice()...)
 }
 
+// parseNetwork decodes an inet or a cidr, as k says, from the binary format of appendNetwork.
 func parseNetwork(data []byte, k value.Kind) (value.Value, error) {
 	if len(data) < 4 || len(data) != 4+int(data[3]) {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid length in external %q value", k)
