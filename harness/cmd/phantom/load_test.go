@@ -213,11 +213,13 @@ func TestVersus(t *testing.T) {
 	stdout, errs, status := phantom(t, clitest.NoGo, "versus", script, "old="+at["sql"], at["sql"], "--rate=50", "--rounds=1", "--for=1s", "--warmup=0s", "--lag=1", "-c=2", "--page="+page)
 	require.Zero(t, status, stdout+errs)
 	require.Regexp(t, `fsync +on +on\n`, stdout)
-	require.Regexp(t, `p99 at 50 +[0-9.]+ [mu]s +[0-9.]+ [mu]s\n`, stdout)
+	require.Regexp(t, `reached through +TCP +TCP\n`, stdout)
+	require.Regexp(t, `p50 at 50 +[0-9.]+ [mu]s +[0-9.]+ [mu]s\n`, stdout)
+	require.Regexp(t, `p99 at 50 +too few: [0-9]+ of 1000 `, stdout)
 	require.Contains(t, stdout, "no ratio of "+at["sql"]+" to old: how many copies a commit waits for is not known")
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)
-	require.Regexp(t, `"p99":\[[0-9]+`, string(html))
+	require.Contains(t, string(html), `"p99":[null]`)
 
 	_, errs, status = phantom(t, clitest.NoGo, "versus", script, at["sql"], "--isolation=fast")
 	require.Equal(t, cli.StatusBadInput, status)
@@ -252,6 +254,7 @@ func TestLoadRefusesBadInput(t *testing.T) {
 		{[]string{script, "127.0.0.1:1", "-M=fast"}, "-M is fast, expected simple, extended or prepared"},
 		{[]string{script, "127.0.0.1:1", "--baseline=" + script, "--watch"}, "expected the page of a run, as phantom load --page writes it"},
 		{[]string{script, "127.0.0.1:1", "--watch=nowhere"}, "want an address such as 127.0.0.1:9464, or a port"},
+		{[]string{script, "127.0.0.1:1", "--check-every=-1s"}, "--check-every is -1s, expected 0 or more"},
 		{[]string{script, "127.0.0.1:1", "-c=0"}, "-c is 0, expected 1 to 10000"},
 		{[]string{"-b=t@0", "127.0.0.1:1"}, "the weights of all scripts are 0"},
 		{[]string{script, "127.0.0.1:1", "--rate=1", "--for=1m", "--faults=crash"}, "--faults crash: expected some of"},

@@ -92,6 +92,9 @@ func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bo
 			return false
 		}
 	}
+	if ctx.Err() == nil {
+		p.result.Scheduled = phase.Length
+	}
 	// The backlog at the last arrival shows whether the clients have kept up.
 	waiting, oldest := r.queue.waiting()
 	r.checkBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
@@ -105,6 +108,7 @@ const uninterruptibleWait = 10 * time.Millisecond
 // instead and returns false.
 func (r *run) enqueue(q *queue, a arrival) bool {
 	result := r.current.result
+	result.Scheduled = a.due - r.current.begin
 	if n, oldest := q.waiting(); n > 0 && a.offered-oldest > cmp.Or(r.MaxWait, defaultMaxWait) {
 		result.Overloaded = fmt.Sprintf("after %v an operation had waited %v for %s, and %d others with it",
 			a.offered.Round(time.Millisecond), (a.offered - oldest).Round(time.Millisecond), r.waitsFor, r.waiting.Load()-1)

@@ -1,6 +1,7 @@
 package loadtest
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
@@ -12,7 +13,8 @@ type Result struct {
 	Offered    int64         // operations that were due
 	Dropped    int64         // those among them that no client began, because the run ended before
 	MaxWaiting int64         // the longest queue of operations that waited for a client
-	Elapsed    time.Duration // until the last operation was over
+	Scheduled  time.Duration // the time in which operations were due; of an open loop
+	Elapsed    time.Duration // until the last operation was over, and at least Scheduled
 	Kinds      []KindResult
 	Latency    *measure.Histogram // of all kinds
 	Lag        *measure.Histogram // how late operations were because of the generator; of an open loop
@@ -34,6 +36,14 @@ type KindResult struct {
 
 // Done returns how many operations succeeded.
 func (r *Result) Done() int64 { return r.Latency.Count() }
+
+// Unsuccessful returns how many operations failed or were dropped.
+func (r *Result) Unsuccessful() int64 { return r.Errors.Total() + r.Dropped }
+
+// OfferedRate returns how many operations of an open loop were due in a second.
+func (r *Result) OfferedRate() float64 {
+	return float64(r.Offered) / max(cmp.Or(r.Scheduled, r.Elapsed).Seconds(), 1e-9)
+}
 
 // Rate returns how many operations succeeded in a second.
 func (r *Result) Rate() float64 { return float64(r.Done()) / max(r.Elapsed.Seconds(), 1e-9) }

@@ -149,7 +149,7 @@ func (p *phaseState) cutSlice(total *Slice) {
 // phaseResult returns the result of a phase.
 func (r *run) phaseResult(p *phaseState) *Result {
 	result := p.result
-	result.Elapsed, result.Slices = time.Duration(p.lastEvent.Load())-p.begin, p.slices
+	result.Elapsed, result.Slices = max(time.Duration(p.lastEvent.Load())-p.begin, result.Scheduled), p.slices
 	result.Errors, result.Latency = p.errors, new(measure.Histogram)
 	for i, pool := range p.kinds {
 		h := pool.Histogram()

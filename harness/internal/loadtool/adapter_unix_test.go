@@ -86,7 +86,7 @@ func TestComparisonWithAnAdapter(t *testing.T) {
 	require.NoError(t, v.prepare(t.Context(), console, Servers{}))
 	require.Equal(t, "store", v.compared[0].name, "without the password")
 	require.Equal(t, []versusRow{
-		{"version", []string{"Store 1.0", "Store 1.0"}}, {"copies", []string{"3", "2 (assumed)"}}, {"reached through", []string{"adapter", "relay"}},
+		{"version", []string{"Store 1.0", "Store 1.0"}}, {"copies", []string{"3", "2 (assumed)"}}, {"reached through", []string{"adapter", "relay, TCP"}},
 	}, v.facts())
 	require.Equal(t, v.relay.listener.Addr().String(), v.compared[1].clients.all[0].conn.Conn().RemoteAddr().String())
 

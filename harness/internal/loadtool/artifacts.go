@@ -35,8 +35,8 @@ func (r *summary) writeArtifacts(folder string) error {
 func (r *summary) writeRunArtifacts(dir, process string, order int, run measurement) error {
 	x := run.result
 	s := artifact.Sample{
-		Package: textPackage, Name: r.benchmarkName(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Errors.Total(), Values: valuesOf(x, x.Latency, x.Errors.Total()),
-		Seed: r.plan.options.Seed, Start: run.begin, Elapsed: int64(x.Elapsed), Invalid: x.Invalid,
+		Package: textPackage, Name: r.benchmarkName(run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Unsuccessful(), Values: valuesOf(x, x.Latency, x.Unsuccessful()),
+		Seed: r.plan.options.Seed, Start: run.begin, Elapsed: int64(x.Elapsed), Invalid: invalidReason(x),
 	}
 	if order == len(r.runs)-1 { // growth is measured over the entire run
 		s.Findings = r.plan.growth.findings()

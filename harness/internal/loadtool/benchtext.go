@@ -53,11 +53,10 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 	_ = measure.WriteUnits(w)
 	for _, run := range r.runs {
 		name, x := r.benchmarkName(run), run.result
+		writeResultLines(w, name, x)
 		if x.Invalid != "" {
-			fmt.Fprintf(w, "%s\t%d\t1 invalid\n# %s: %s\n", name, x.Done(), name, x.Invalid)
 			continue
 		}
-		writeResultLines(w, name, x)
 		r.faultsOf(run.phase).writeLines(w, name)
 		writeSpikeLine(w, name, run.spike)
 	}
@@ -67,6 +66,7 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 	for _, f := range r.plan.growth.findings() {
 		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.benchmarkName(r.runs[len(r.runs)-1]), f.Text)
 	}
+	writeComments(w, append(r.plan.unevaluatedChecks(), r.plan.checkLoadNote()))
 	writeTextTrailer(w, len(r.correctnessErrors()) == 0)
 }
 
@@ -99,14 +99,37 @@ func (r *summary) caseName(parameters string) string {
 	return fmt.Sprintf("BenchmarkLoad/script=%s/clients=%d/%s", what, r.plan.clients, parameters)
 }
 
+// writeComments writes each text that is not empty as one comment line.
+func writeComments(w io.Writer, texts []string) {
+	for _, text := range texts {
+		if text != "" {
+			fmt.Fprintf(w, "# %s\n", strings.ReplaceAll(text, "\n", " "))
+		}
+	}
+}
+
 // writeResultLines writes a line for all transactions of a result, and one for each kind.
 func writeResultLines(w io.Writer, name string, x *loadtest.Result) {
-	writeBenchmarkLine(w, name, x, x.Latency, x.Errors.Total())
+	writeBenchmarkLine(w, name, x, x.Latency, x.Unsuccessful())
 	if len(x.Kinds) > 1 {
 		for _, k := range x.Kinds {
 			writeBenchmarkLine(w, name+"/kind="+k.Name, x, k.Latency, k.Failed)
 		}
 	}
+	if why := invalidReason(x); why != "" {
+		writeSkipComment(w, name, why)
+	}
+}
+
+// writeSkipComment writes why a sample does not count, in the form that phantom check quotes.
+func writeSkipComment(w io.Writer, name, why string) { fmt.Fprintf(w, "# skipped %s: %s\n", name, why) }
+
+// invalidReason says why tools must not compare a result, or returns "".
+func invalidReason(x *loadtest.Result) string {
+	if x.Invalid == "" && x.Overloaded != "" {
+		return "overloaded: " + x.Overloaded
+	}
+	return x.Invalid
 }
 
 // writeBenchmarkLine writes a line of benchmark text.
@@ -121,13 +144,20 @@ func writeBenchmarkLine(w io.Writer, name string, x *loadtest.Result, h *measure
 	fmt.Fprintln(w)
 }
 
-// valuesOf returns the figures of a line, by their units.
+// valuesOf returns the figures of a line, by their units. An overloaded result is invalid and has no latencies, because they depend on how
+// long the run lasted.
 func valuesOf(x *loadtest.Result, h *measure.Histogram, failed int64) map[string]float64 {
+	if x.Invalid != "" {
+		return map[string]float64{"invalid": 1}
+	}
 	values := map[string]float64{
 		"ops/s":     float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9),
-		"errors/op": float64(failed) / float64(max(h.Count()+failed, 1)),
+		"errors/op": failedShare(h.Count(), failed),
 	}
-	if h.Count() > 0 {
+	switch {
+	case x.Overloaded != "":
+		values["invalid"] = 1
+	case h.Count() > 0:
 		values["avg-ns"], values["max-ns"] = h.Mean(), float64(h.Max())
 		for _, p := range measure.Percentiles(h.Count()) {
 			values[p.Unit] = float64(h.Quantile(p.Q))

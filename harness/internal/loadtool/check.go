@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
 // A check compares a number in the database with the transactions that were acknowledged: since the start of the run it must
@@ -27,6 +29,7 @@ type check struct {
 	initial     *big.Rat // the number before the run
 	evaluations int      // how often it was compared
 	violation   string   // the first time that it was not as expected
+	unanswered  string   // why its query had no answer after the run
 }
 
 // A checkTerm is the amount by which the checked number grows with each transaction of a script.
@@ -98,10 +101,13 @@ func (l *clientPool) newChecker(ctx context.Context) (*checker, error) {
 	return c, nil
 }
 
-// evaluateUntilDone evaluates the checks every second until ctx ends. Each query reads a snapshot, which must have all transactions that were
-// acknowledged before the query, and none that begin after it.
+// evaluateUntilDone evaluates one check per --check-every until ctx ends. Each query reads a snapshot, which must have all transactions
+// that were acknowledged before the query, and none that begin after it.
 func (c *checker) evaluateUntilDone(ctx context.Context) {
-	ticks := time.NewTicker(time.Second)
+	if c.plan.checkEvery == 0 {
+		return
+	}
+	ticks := time.NewTicker(c.plan.checkEvery)
 	defer ticks.Stop()
 	for {
 		select {
@@ -134,18 +140,26 @@ func (c *checker) evaluateFinal(ctx context.Context) {
 	}
 }
 
-// evaluate runs a check's query and records a violation if the result is outside its bounds. It skips a check that has
-// failed before. A failed query only counts as a violation if last is set.
+// evaluate runs a check's query with a --timeout of its own, and records a violation if the result is outside its bounds. It skips a check
+// that has failed before. A failed query only counts if last is set.
 func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 	if check.violation != "" {
 		return
 	}
 	defer c.plan.watcher.showCheck(check)
 	before := c.termCounts(check, func(n *outcomeCounts) int64 { return n.acknowledged.Load() })
+	ctx, cancel := context.WithTimeout(ctx, c.plan.timeout)
+	defer cancel()
 	found, err := c.queryNumber(ctx, check)
 	switch {
-	case err != nil && last:
-		check.violation = "could not be evaluated after the run: " + err.Error()
+	case err != nil && last && ctx.Err() != nil:
+		check.unanswered = fmt.Sprintf("no answer within --timeout %v", c.plan.timeout)
+		return
+	case err != nil && last && c.isUnavailable(err):
+		check.unanswered = err.Error()
+		return
+	case err != nil && last: // the query worked before the run, so a table or a row is gone
+		check.violation = "its query failed after the run: " + err.Error()
 		return
 	case err != nil: // expected while a node is down
 		return
@@ -170,6 +184,16 @@ func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 		}
 		check.violation = fmt.Sprintf("it had grown by %s, expected %s", grown.RatString(), expected)
 	}
+}
+
+// isUnavailable reports whether the error of a query says nothing about the data: the connection broke, or the SQLSTATE class is that of a
+// conflict, a lack of resources, a lock, a cancellation or a shutdown.
+func (c *checker) isUnavailable(err error) bool {
+	if c.conn == nil || c.conn.IsClosed() {
+		return true
+	}
+	answer, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc([]string{"08", "40", "53", "55", "57"}, func(class string) bool { return strings.HasPrefix(answer.Code, class) })
 }
 
 // termCounts returns a count for each term.
@@ -224,13 +248,37 @@ func (c *checker) queryNumber(ctx context.Context, check *check) (*big.Rat, erro
 	return n, nil
 }
 
+// unevaluatedChecks returns a line for each check whose query had no answer after the run.
+func (p *plan) unevaluatedChecks() (all []string) {
+	for _, check := range p.checks {
+		if check.unanswered != "" {
+			all = append(all, "not evaluated: "+check.text+": "+check.unanswered)
+		}
+	}
+	return all
+}
+
+// checkLoadNote says that checks ran during the measurement, or returns "" if none did.
+func (p *plan) checkLoadNote() string {
+	if len(p.checks) == 0 || p.checkEvery == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The load included the query of one check every %v. With --check-every 0, checks run only afterwards.", p.checkEvery)
+}
+
 // writeChecks prints the result of each check.
 func (p *plan) writeChecks(c *cli.Console) {
 	for _, check := range p.checks {
-		if check.violation != "" {
+		switch {
+		case check.violation != "":
 			fmt.Fprintf(c.Out, "\n%s %s: %s\n", c.Paint(cli.Red, "wrong:"), check.text, check.violation)
-		} else {
-			fmt.Fprintf(c.Out, "\n%s %s, compared %d times, the last time after the run\n", c.Paint(cli.Green, "holds:"), check.text, check.evaluations)
+		case check.unanswered == "":
+			fmt.Fprintf(c.Out, "\n%s %s, compared %s, the last time after the run\n", c.Paint(cli.Green, "holds:"), check.text, plural.Of(check.evaluations, "time"))
+		}
+	}
+	for _, line := range append(p.unevaluatedChecks(), p.checkLoadNote()) {
+		if line != "" {
+			fmt.Fprintf(c.Out, "\n%s\n", line)
 		}
 	}
 }

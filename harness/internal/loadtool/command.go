@@ -41,7 +41,8 @@ MariaDB, etcd and Redis are reached through the program phantom-adapter, other s
 
 A check verifies, during and after the run, that acknowledged writes are in the database: the result of its
 query must have grown by the number of transactions of a script. constant = is for an invariant, such as the
-sum of all balances, and empty = for a query that must return no row.
+sum of all balances, and empty = for a query that must return no row. The queries add to the measured load;
+with --check-every 0 they run only afterwards.
 
   {program} load order.sql db1:5432 --rate 200 --check 'order = select count(*) from orders'
 
@@ -70,14 +71,15 @@ PhantomDB nodes provide these at their metrics address; other servers provide on
   {program} load order.sql db1:5432 --rate sine:100..1000 --for 1h --metrics db1:7480
 
 Service levels: p50, p90, p99, p99.9, avg, max or errors, then < and a time or a share. A prefix limits the level to
-a script or a phase: --level 'checkout p99 < 20ms' --level 'rush: errors < 0.1%'.
+a script or a phase: --level 'checkout p99 < 20ms' --level 'rush: errors < 0.1%'. A failed transaction counts as slower
+than any limit, so p99 is missed if more than 1 % fail. avg allows 1 % too, and max none.
 
 --watch shows the run live in a browser: rates, latencies, the queue, errors and checks, with faults on the same time
 axis, and an alert as soon as a level is missed. --page saves that page, and --baseline draws a saved run behind this one.
 
-Exit status: 0 if all checks and levels held (for a curve, the levels at its lowest load at least); 1 if one did not,
-or the server was overloaded at a requested rate; 2 for bad input; 3 if nothing could be measured; 130 after
-an interrupt.
+Exit status: 0 if all checks and levels held (for a curve, the levels at one load at least); 1 if one did not, the
+server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if a requested load or
+the entire curve has no figures, or a check had no answer; 130 after an interrupt.
 `
 
 // Command returns the command. start starts the nodes that --nodes asks for.

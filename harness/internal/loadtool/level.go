@@ -2,6 +2,7 @@ package loadtool
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -82,7 +83,7 @@ func (l serviceLevel) violationInResult(p *plan, r *loadtest.Result) string {
 		k := r.Kinds[p.kindOf(l.script)]
 		return l.violation(k.Latency, k.Failed)
 	}
-	return l.violation(r.Latency, r.Errors.Total())
+	return l.violation(r.Latency, r.Unsuccessful())
 }
 
 // latencies are the latencies of a run or of a part of it.
@@ -93,11 +94,13 @@ type latencies interface {
 	Quantile(q float64) time.Duration
 }
 
-// violation says how transactions miss the level, or returns "".
+// violation says how transactions miss the level, or returns "". A failed transaction counts as slower than any limit.
 func (l serviceLevel) violation(latency latencies, failed int64) string {
+	share := failedShare(latency.Count(), failed)
+	tooManyFailed := fmt.Sprintf("%s: %.3g %% failed", l.text, 100*share)
 	if l.statistic == "errors" {
-		if share := float64(failed) / float64(max(latency.Count()+failed, 1)); share >= l.share {
-			return fmt.Sprintf("%s: %.3g %% failed", l.text, 100*share)
+		if share >= l.share {
+			return tooManyFailed
 		}
 		return ""
 	}
@@ -105,16 +108,56 @@ func (l serviceLevel) violation(latency latencies, failed int64) string {
 		return l.text + ": no transaction succeeded"
 	}
 	var was time.Duration
+	var ok bool
 	switch l.statistic {
 	case "avg":
-		was = time.Duration(latency.Mean())
+		was, ok = time.Duration(latency.Mean()), share <= maxFailedShareOfMean
 	case "max":
-		was = latency.Max()
+		was, ok = latency.Max(), failed == 0
 	default:
-		was = latency.Quantile(l.quantile)
+		was, ok = quantileWithFailures(latency, failed, l.quantile)
 	}
-	if was < l.latency {
+	switch {
+	case !ok:
+		return tooManyFailed
+	case was < l.latency:
 		return ""
 	}
 	return fmt.Sprintf("%s: it was %s", l.text, measure.Human(float64(was), "-ns"))
+}
+
+// maxFailedShareOfMean is the share of transactions that may fail under a level for the mean. With an infinite latency for failures, one
+// lost connection in a run with faults would miss it.
+const maxFailedShareOfMean = 0.01
+
+// failedShare returns the share of all transactions that failed.
+func failedShare(done, failed int64) float64 { return float64(failed) / float64(max(done+failed, 1)) }
+
+// quantileWithFailures returns a quantile of all transactions, in which the failed ones are the slowest. It reports false if the quantile
+// falls on a failed one.
+func quantileWithFailures(latency latencies, failed int64, q float64) (time.Duration, bool) {
+	done := float64(latency.Count())
+	rank := q * (done + float64(failed))
+	if done == 0 || rank > done+roundingSlack {
+		return 0, false
+	}
+	return latency.Quantile(min(rank/done, 1)), true
+}
+
+// roundingSlack absorbs the floating-point error of a number of transactions that is computed from a quantile.
+const roundingSlack = 1e-6
+
+// samplesFor returns how many transactions a quantile needs: ten beyond it, the rule of measure.Percentiles.
+func samplesFor(q float64) int64 { return int64(math.Ceil(10/(1-q) - roundingSlack)) }
+
+// shortfall says that a result has too few transactions for the level's percentile, or returns "".
+func (l serviceLevel) shortfall(p *plan, r *loadtest.Result) string {
+	done := r.Done()
+	if l.script != "" {
+		done = r.Kinds[p.kindOf(l.script)].Latency.Count()
+	}
+	if l.quantile == 0 || done >= samplesFor(l.quantile) {
+		return ""
+	}
+	return fmt.Sprintf("%s needs %d transactions", strings.TrimSpace(l.script+" "+l.statistic), samplesFor(l.quantile))
 }

@@ -1,10 +1,14 @@
 package loadtool
 
 import (
+	"math"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 func TestServiceLevels(t *testing.T) {
@@ -25,5 +29,32 @@ func TestServiceLevels(t *testing.T) {
 	for _, text := range []string{"", "p99", "p99 > 5ms", "p100 < 5ms", "p99 < 5", "errors < 5ms", "errors < 0"} {
 		_, err := parseServiceLevel(text)
 		require.Error(t, err, text)
+	}
+}
+
+func TestFailuresCountAsSlow(t *testing.T) {
+	var latency measure.Histogram
+	for i := range 990 {
+		latency.Record(time.Duration(1+i/985*99) * time.Millisecond) // five take 100 ms
+	}
+	for _, x := range []struct {
+		level  string
+		failed int64
+		want   string
+	}{
+		{"p99 < 20ms", 0, ""}, {"p99 < 20ms", 4, ""}, {"p99 < 20ms", 10, "it was 100 ms"}, {"p99 < 1s", 10, ""}, {"p99 < 1s", 11, "1.1 % failed"},
+		{"avg < 1s", 10, ""}, {"avg < 1s", 11, "1.1 % failed"}, {"max < 1s", 0, ""}, {"max < 1s", 1, "0.101 % failed"},
+	} {
+		l, err := parseServiceLevel(x.level)
+		require.NoError(t, err)
+		require.Equal(t, x.want, strings.TrimPrefix(l.violation(&latency, x.failed), x.level+": "), x)
+	}
+}
+
+// Levels and comparisons need as many transactions for a percentile as the table and the benchmark text do.
+func TestSamplesForPercentiles(t *testing.T) {
+	for _, p := range measure.Percentiles(math.MaxInt64) {
+		require.Contains(t, measure.Percentiles(samplesFor(p.Q)), p)
+		require.NotContains(t, measure.Percentiles(samplesFor(p.Q)-1), p)
 	}
 }

@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -27,10 +28,8 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 	p.measure(ctx, c, clients, r)
 	stop()
 	following.Wait()
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout)
-	defer cancel()
-	checks.evaluateFinal(last)
-	r.internalError = clients.internalError.Load()
+	checks.evaluateFinal(context.WithoutCancel(ctx))
+	r.internalError = cmp.Or(r.internalError, clients.internalError.Load())
 	return nil
 }
 
@@ -87,11 +86,11 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 	for _, share := range curveShares {
 		rate := capacity.Rate() * share
 		if ctx.Err() != nil || rate < minCurveRate {
-			return
+			continue
 		}
 		s := load.Poisson(rate)
 		p.runWarmUp(ctx, w, s)
-		p.showProgress(progress, w, phase{rate: fmt.Sprintf("%.0f", rate), length: p.length})
+		p.showProgress(progress, w, phase{rate: formatRate(rate), length: p.length})
 		r.add(fmt.Sprintf("%g", share), w.Run(ctx, s, p.length))
 	}
 }

@@ -41,6 +41,7 @@ type plan struct {
 	maxLagShare float64
 	levels      []serviceLevel
 	checks      []*check
+	checkEvery  time.Duration // between two checks during the run; 0: only afterwards
 	out         string
 	hasScale    bool
 	isBuiltin   bool // a script needs the tables of pgbench
@@ -83,6 +84,7 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 		p.levels = append(p.levels, l)
 		return err
 	})
+	fs.DurationVar(&p.checkEvery, "check-every", time.Second, "`duration` between two queries of checks during the run; 0: only afterwards")
 	fs.BoolVar(&p.drop, "drop", false, "remove the tables of a workload, and measure nothing")
 	fs.IntVar(&p.localNodes, "nodes", 0, "`number` of nodes of PhantomDB that are started on this machine for the run, in place of an address")
 	fs.BoolFunc("watch", "show the run live in a browser, at a free port of this machine or at --watch=ADDRESS", p.parseWatchAddress)
@@ -136,7 +138,7 @@ func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	fs.Uint64Var(&p.options.Seed, "random-seed", 1, "`seed` of all random choices, as in pgbench")
 	fs.DurationVar(&p.length, "for", 10*time.Second, "`duration` of each measurement")
 	fs.DurationVar(&p.warmUp, "warmup", 2*time.Second, "`duration` of the same load before it, which is not measured")
-	fs.DurationVar(&p.timeout, "timeout", 30*time.Second, "`duration` after which a transaction has failed")
+	fs.DurationVar(&p.timeout, "timeout", 30*time.Second, "`duration` after which a transaction has failed, or the query of a check is given up")
 	fs.IntVar(&p.maxTries, "max-tries", 10, "maximum `number` of tries per transaction")
 	fs.DurationVar(&p.tryTimeout, "try-timeout", 0, "`duration` after which a client abandons a try and retries, as applications do; default: no timeout")
 	fs.Float64Var(&p.maxLagShare, "lag", pace.LagShare, "`share` of the mean latency that this program may add itself; beyond it there are no figures")
@@ -236,6 +238,9 @@ func (p *plan) validate() error {
 	errs = append(errs, p.checkHooks(), p.checkFaults())
 	if p.baseline != nil && p.watch == "" && p.page == "" {
 		errs = append(errs, errors.New("--baseline needs a page to draw on: expected --watch or --page too"))
+	}
+	if p.checkEvery < 0 {
+		errs = append(errs, fmt.Errorf("--check-every is %v, expected 0 or more", p.checkEvery))
 	}
 	if p.maxTries < 1 {
 		errs = append(errs, fmt.Errorf("--max-tries is %d, expected 1 or more", p.maxTries))

@@ -251,7 +251,13 @@ func (p *plan) replay(ctx context.Context, progress *cli.Progress, r *summary) {
 	connecting, stop := context.WithCancel(ctx)
 	defer stop()
 	sessions.work.Go(func() { sessions.connectAhead(connecting) })
-	r.add(fmt.Sprintf("%g", rec.speed), w.Replay(ctx, next))
+	result := w.Replay(ctx, next)
+	r.add(fmt.Sprintf("%g", rec.speed), result)
+	for _, kind := range result.Errors.List() {
+		if r.internalError == nil && strings.HasPrefix(kind.Name, "SQLSTATE XX") {
+			r.internalError = &kind.Name
+		}
+	}
 	rec.failedAgain, rec.succeededNow = sessions.failedAgain.Load(), sessions.succeededNow.Load()
 }
 

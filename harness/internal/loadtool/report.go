@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -43,7 +44,7 @@ func (r *summary) add(load string, result *loadtest.Result) {
 
 // addMeasurement checks a measurement against the service levels, adds it, and updates the live page.
 func (r *summary) addMeasurement(run measurement) {
-	if run.result.Lag != nil { // the latency of a closed loop is that of its number of clients
+	if run.result.Lag != nil && run.result.Offered > 0 { // the latency of a closed loop is that of its number of clients
 		for _, l := range r.plan.levelsOf(run.phase) {
 			if miss := l.violationInResult(r.plan, run.result); miss != "" {
 				run.missed = append(run.missed, miss)
@@ -52,31 +53,6 @@ func (r *summary) addMeasurement(run measurement) {
 	}
 	r.runs = append(r.runs, run)
 	r.plan.watcher.endMeasurement(r)
-}
-
-// status returns the exit status. For a curve the levels must hold at one load at least, otherwise at all loads.
-func (r *summary) status() int {
-	measured, good := 0, 0
-	for _, run := range r.runs {
-		if run.result.Done() == 0 || run.result.Invalid != "" {
-			continue
-		}
-		measured++
-		if len(run.missed) == 0 && run.result.Overloaded == "" && run.result.Lag != nil && (run.spike == nil || run.spike.diagnosis == "") {
-			good++
-		}
-	}
-	held := good > 0 && len(r.skipped) == 0
-	if !r.plan.isCurve() {
-		held = held && good == len(r.runs)
-	}
-	switch {
-	case measured == 0:
-		return cli.StatusMissing
-	case !held || len(r.correctnessErrors()) > 0:
-		return cli.StatusMiss
-	}
-	return cli.StatusOK
 }
 
 // isCurve reports whether the plan measures a latency curve instead of a given load.
@@ -97,10 +73,24 @@ func (r *summary) writeTable(c *cli.Console) {
 		if len(run.result.Errors) > 0 {
 			fmt.Fprintf(c.Out, "\n%s: failed: %v\n", r.rowName(run), run.result.Errors)
 		}
+		if n := run.result.Dropped; n > 0 {
+			fmt.Fprintf(c.Out, "\n%s: %s\n", r.rowName(run), droppedText(n))
+		}
 	}
 	if r.internalError != nil {
-		fmt.Fprintf(c.Out, "\n%s the server reported an internal error: %s\n", c.Paint(cli.Red, "wrong:"), *r.internalError)
+		fmt.Fprintf(c.Out, "\n%s %s\n", c.Paint(cli.Red, "wrong:"), internalErrorText(*r.internalError))
 	}
+	if gap := r.curveGap(); gap != "" {
+		fmt.Fprintf(c.Out, "\n%s\n", gap)
+	}
+}
+
+func droppedText(n int64) string {
+	return fmt.Sprintf("dropped: %s still waited for a client when the run ended", plural.Of(int(n), "transaction"))
+}
+
+func internalErrorText(message string) string {
+	return "the server reported an internal error: " + message
 }
 
 // table returns a table with a row for each measurement, and for each kind of transaction in it.
@@ -153,18 +143,10 @@ func (r *summary) rowName(run measurement) string {
 // addRows adds a row for a measurement, and one for each kind of transaction if there are several.
 func (r *summary) addRows(t *cli.Table, run measurement) {
 	x := run.result
-	remark, paint := strings.Join(run.missed, "; "), cli.Red
-	switch {
-	case x.Invalid != "":
-		remark = "no figures: " + x.Invalid
-	case x.Overloaded != "":
-		remark = "overloaded: " + x.Overloaded
-	case remark == "" && len(r.plan.levelsOf(run.phase)) > 0 && x.Lag != nil:
-		remark, paint = "holds", cli.Green
-	}
+	remark, paint := r.remark(run)
 	asked := ""
 	if x.Lag != nil {
-		asked = formatRate(float64(x.Offered) / max(x.Elapsed.Seconds(), 1e-9))
+		asked = formatRate(x.OfferedRate())
 	}
 	row := func(name, asked string, h *measure.Histogram, failed int64, remark string) {
 		cells := []string{name, asked, formatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9)), "", "", "", "", remark}
@@ -189,12 +171,33 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 		}
 		t.Add(texts...)
 	}
-	row(r.rowName(run), asked, x.Latency, x.Errors.Total(), remark)
+	row(r.rowName(run), asked, x.Latency, x.Unsuccessful(), remark)
 	if len(x.Kinds) > 1 {
 		for _, k := range x.Kinds {
 			row("  "+k.Name, "", k.Latency, k.Failed, "")
 		}
 	}
+}
+
+// remark returns the verdict on a measurement, for the end of its row.
+func (r *summary) remark(run measurement) (string, cli.Paint) {
+	x, levels := run.result, r.plan.levelsOf(run.phase)
+	switch {
+	case x.Invalid != "":
+		return "no figures: " + x.Invalid, cli.Red
+	case x.Overloaded != "":
+		return "overloaded: " + x.Overloaded, cli.Red
+	case len(run.missed) > 0:
+		return strings.Join(run.missed, "; "), cli.Red
+	case len(levels) == 0 || x.Lag == nil || x.Offered == 0:
+		return "", cli.Plain
+	}
+	for _, l := range levels {
+		if short := l.shortfall(r.plan, x); short != "" {
+			return "not missed, but " + short, cli.Plain
+		}
+	}
+	return "holds", cli.Green
 }
 
 func formatRate(rate float64) string { return measure.Human(rate, "ops/s") }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 
@@ -71,24 +72,29 @@ func (s *crowdedServer) serve(conn net.Conn) {
 
 // loadCrowded has the command load a crowded server, in no time, and returns what it prints and its status.
 func loadCrowded(t *testing.T, args ...string) (out string, status int) {
+	out, r := loadMock(t, new(crowdedServer).dial, args...)
+	return out, r.status()
+}
+
+// loadMock runs the command against a mock server in simulated time, and returns what it prints and its results.
+func loadMock(t *testing.T, dial pgconn.DialFunc, args ...string) (out string, r *summary) {
 	synctest.Test(t, func(t *testing.T) {
 		var text bytes.Buffer
 		c := &cli.Console{Out: &text, Err: io.Discard}
-		p, err := parsePlan(c, Command(nil), append(args, "postgres://u@127.0.0.1:1/d?sslmode=disable", "-s=1", "-c=20", "--warmup=0s"))
+		p, err := parsePlan(c, Command(nil), append([]string{"postgres://u@127.0.0.1:1/d?sslmode=disable", "-s=1", "-c=20", "--warmup=0s"}, args...))
 		require.NoError(t, err)
-		server := &crowdedServer{}
-		p.nodes[0].DialFunc = server.dial
-		r := &summary{plan: p}
+		p.nodes[0].DialFunc = dial
+		r = &summary{plan: p}
 		require.NoError(t, p.openPage(c, r))
 		require.NoError(t, p.prepareAndMeasure(t.Context(), c, r))
 		p.watcher.finish(r.verdict(false), nil)
 		require.NoError(t, p.writeFiles(c, r))
 		p.printResults(c, r)
 		r.writeBenchmarkText(&text)
-		out, status = text.String(), r.status()
+		out = text.String()
 		time.Sleep(time.Minute) // until connections that clients gave up are closed
 	})
-	return out, status
+	return out, r
 }
 
 // After a spike a server drains its queue if its clients wait. If they time out and retry, it never does.

@@ -1,38 +1,60 @@
 package loadtool
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
+	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 )
+
+// status returns the exit status. Wrong results fail a run even if it has no figures.
+func (r *summary) status() int {
+	switch {
+	case len(r.correctnessErrors()) > 0:
+		return cli.StatusMiss
+	case !r.hasFigures():
+		return cli.StatusMissing
+	case len(r.misses()) > 0:
+		return cli.StatusMiss
+	case len(r.gaps()) > 0:
+		return cli.StatusMissing
+	}
+	return cli.StatusOK
+}
 
 // verdict returns the final status of the run for the live page.
 func (r *summary) verdict(interrupted bool) livepage.Status {
-	problems, status := r.problems(), r.status()
-	s := livepage.Status{State: "kept", Sentence: r.successSentence()}
-	switch {
+	problems := slices.Concat(r.correctnessErrors(), r.misses(), r.gaps(), r.warnings())
+	s := livepage.Status{State: "open"}
+	switch status := r.status(); {
 	case interrupted:
-		s.State, s.Sentence = "open", "The run was interrupted."
-	case status == cli.StatusMissing:
-		s.State, s.Sentence = "open", "There are no figures."
-	case status == cli.StatusMiss && len(problems) > 0:
-		s.State, s.Sentence, problems = "missed", problems[0], problems[1:]
+		s.Sentence = "The run was interrupted."
 	case status == cli.StatusMiss:
-		s.State, s.Sentence = "missed", "The levels hold at no load."
+		s.State, s.Sentence, problems = "missed", problems[0], problems[1:]
+	case !r.hasFigures():
+		s.Sentence = "There are no figures."
+	case len(problems) > 0:
+		s.Sentence, problems = problems[0], problems[1:]
+	default:
+		s.State, s.Sentence = "kept", r.successSentence()
 	}
 	s.Detail = strings.Join(problems, "; ")
 	return s
 }
 
-// correctnessErrors returns the violations that no load excuses: failed checks, and faults that did not heal.
-func (r *summary) correctnessErrors() (all []string) {
-	for _, check := range r.plan.checks {
-		if check.violation != "" {
-			all = append(all, check.text+": "+check.violation)
-		}
-	}
+// hasFigures reports whether a result has valid latencies.
+func hasFigures(x *loadtest.Result) bool { return x.Invalid == "" && x.Done() > 0 }
+
+func (r *summary) hasFigures() bool {
+	return slices.ContainsFunc(r.runs, func(run measurement) bool { return hasFigures(run.result) })
+}
+
+// correctnessErrors returns the violations that no load excuses: failed checks, internal errors, and faults that did not heal.
+func (r *summary) correctnessErrors() []string {
+	all := r.plan.wrongResults(r.internalError)
 	for _, err := range append(slices.Clip(r.faultErrors), r.history.err) {
 		if err != nil {
 			all = append(all, err.Error())
@@ -41,25 +63,30 @@ func (r *summary) correctnessErrors() (all []string) {
 	return all
 }
 
-// problems returns all violations. Missed service levels and overloads in a latency curve do not count.
-func (r *summary) problems() []string {
-	all := r.correctnessErrors()
+// wrongResults returns the failed checks, and the server's internal error unless that is nil.
+func (p *plan) wrongResults(internalError *string) (all []string) {
+	for _, check := range p.checks {
+		if check.violation != "" {
+			all = append(all, check.text+": "+check.violation)
+		}
+	}
+	if internalError != nil {
+		all = append(all, internalErrorText(*internalError))
+	}
+	return all
+}
+
+// misses returns how the server missed the requested loads or their levels. A curve only needs one load at which the levels hold.
+func (r *summary) misses() (all []string) {
+	if r.plan.isCurve() {
+		hasMiss := slices.ContainsFunc(r.runs, func(run measurement) bool { return len(run.misses()) > 0 })
+		if len(r.plan.levels) > 0 && hasMiss && r.highestSustained() == nil {
+			return []string{"The levels hold at no load."}
+		}
+		return nil
+	}
 	for _, run := range r.runs {
-		name, overloaded := "", "Overloaded: "
-		if run.phase != "" {
-			name, overloaded = run.phase+": ", run.phase+": overloaded: "
-		}
-		switch x := run.result; {
-		case x.Invalid != "":
-			all = append(all, r.rowName(run)+": no figures: "+x.Invalid)
-		case r.plan.isCurve():
-		case x.Overloaded != "":
-			all = append(all, overloaded+x.Overloaded)
-		case run.spike != nil && run.spike.diagnosis != "":
-			all = append(all, name+run.spike.diagnosis)
-		default:
-			all = append(all, run.missed...)
-		}
+		all = append(all, run.misses()...)
 	}
 	if len(r.skipped) > 0 {
 		all = append(all, "not begun: "+strings.Join(r.skipped, ", "))
@@ -67,19 +94,96 @@ func (r *summary) problems() []string {
 	return all
 }
 
-// successSentence summarizes a run without problems.
-func (r *summary) successSentence() string {
-	most := ""
-	for _, run := range r.runs {
-		if x := run.result; x.Lag != nil && x.Invalid == "" && x.Overloaded == "" && len(run.missed) == 0 {
-			most = formatRate(x.Rate()) + " transactions a second"
+// misses returns how the server missed the load of an open loop, or its levels.
+func (run measurement) misses() []string {
+	name, overloaded := "", "Overloaded: "
+	if run.phase != "" {
+		name, overloaded = run.phase+": ", run.phase+": overloaded: "
+	}
+	switch x := run.result; {
+	case x.Invalid != "" || x.Lag == nil || x.Offered == 0:
+		return nil
+	case x.Overloaded != "":
+		return []string{overloaded + x.Overloaded}
+	case run.spike != nil && run.spike.diagnosis != "":
+		return []string{name + run.spike.diagnosis}
+	case x.Done() == 0 && len(run.missed) == 0:
+		return []string{name + "no transaction succeeded"}
+	}
+	return run.missed
+}
+
+// highestSustained returns the last open loop that has figures and no miss, nil if there is none.
+func (r *summary) highestSustained() *loadtest.Result {
+	for _, run := range slices.Backward(r.runs) {
+		if x := run.result; x.Lag != nil && hasFigures(x) && len(run.misses()) == 0 {
+			return x
 		}
 	}
+	return nil
+}
+
+// gaps returns what was asked for, but could not be measured or checked.
+func (r *summary) gaps() (all []string) {
+	if gap := r.curveGap(); gap != "" {
+		all = append(all, gap)
+	}
+	for _, run := range r.runs {
+		switch x := run.result; {
+		case r.plan.isCurve() && r.highestSustained() != nil: // a curve may lack some loads
+		case x.Invalid != "":
+			all = append(all, r.rowName(run)+": no figures: "+x.Invalid)
+		case x.Offered == 0:
+			all = append(all, r.rowName(run)+": no figures: no transaction was due")
+		}
+	}
+	return append(all, r.plan.unevaluatedChecks()...)
+}
+
+// curveGap says why a curve has a capacity but no verdict, or returns "". Without levels, the capacity alone is a complete result for a
+// server that is too slow for a curve.
+func (r *summary) curveGap() string {
 	switch {
-	case r.plan.isCurve() && len(r.runs) > 0:
-		return "The capacity is " + formatRate(r.runs[0].result.Rate()) + " transactions a second, and the server keeps up with " + most + "."
+	case !r.plan.isCurve() || !r.hasFigures() || r.highestSustained() != nil || len(r.misses()) > 0:
+		return ""
+	case len(r.runs) > 1:
+		return "No load of the curve has valid figures."
+	case len(r.plan.levels) > 0:
+		return "The levels were not evaluated: the capacity is too low for a curve. Use --rate."
+	}
+	return ""
+}
+
+// warnings returns the findings that do not change the exit status. In a run of minutes, a cache that fills can look like a leak. Failed
+// transactions are expected under faults, so only a level limits them.
+func (r *summary) warnings() (all []string) {
+	for _, f := range r.plan.growth.findings() {
+		if f.Reason != cacheReason {
+			all = append(all, f.Reason+": "+f.Text)
+		}
+	}
+	var done, failed int64
+	for _, run := range r.runs {
+		if len(r.plan.levelsOf(run.phase)) == 0 {
+			done, failed = done+run.result.Done(), failed+run.result.Errors.Total()
+		}
+	}
+	if failed > 0 {
+		all = append(all, fmt.Sprintf("%d of %d transactions failed, and no level limits that.", failed, done+failed))
+	}
+	return all
+}
+
+// successSentence summarizes a run without problems.
+func (r *summary) successSentence() string {
+	perSecond := func(x *loadtest.Result) string { return formatRate(x.Rate()) + " transactions a second" }
+	switch first, sustained := r.runs[0].result, r.highestSustained(); {
+	case r.plan.isCurve() && sustained == nil:
+		return "The capacity is " + perSecond(first) + ", too low for a curve."
+	case r.plan.isCurve():
+		return "The capacity is " + perSecond(first) + ", and the server keeps up with " + perSecond(sustained) + "."
 	case len(r.runs) == 1:
-		return "No problems at " + most + "."
+		return "No problems at " + perSecond(first) + "."
 	}
 	return "No problems in any phase."
 }

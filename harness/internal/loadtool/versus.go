@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
@@ -48,8 +47,12 @@ Examples:
   {program} versus ycsb/a phantomdb postgres mariadb etcd redis --isolation serializable
   {program} versus ycsb/b phantomdb:3 crdb=postgres://root@127.0.0.1:26257/defaultdb --assume 'crdb copies=3'
 
-Exit status: 0 if all was measured and all checks held, 1 if a check did not, 2 for bad input, 3 if something could not be
-measured, 130 after an interrupt.
+A server is not run at a rate above its capacity. For a rate of --rate the output says so, and --out has an invalid sample.
+Checks run after the last round.
+
+Exit status: 0 if all checks held; 1 if one did not, or a server reported an internal error; 2 for bad input; 3 if a
+measurement has no figures, a check had no answer, or a rate of --rate overloaded a server in every round or was above
+the capacity of all; 130 after an interrupt.
 `,
 	}
 }
@@ -62,6 +65,7 @@ type comparison struct {
 	servers     []string
 	compared    []*comparedServer
 	rates       []float64
+	hasRates    bool // --rate has given them
 	assumptions []assumption
 	relay       *relay // nil unless a server has an adapter
 }
@@ -81,7 +85,7 @@ type comparedServer struct {
 	capacities   []float64
 	capacityRuns []*loadtest.Result // of these rounds
 	// runs are the measurements at each rate. There are none above the server's capacity.
-	runs [][]*loadtest.Result
+	runs []rounds
 }
 
 func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []string, servers Servers) int {
@@ -94,7 +98,11 @@ func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		if ctx.Err() != nil {
 			return cli.StatusInterrupted
 		}
-		cli.Complain(c, "versus", err)
+		wrong := v.wrongResults()
+		cli.Complain(c, "versus", errors.New(strings.Join(append([]string{err.Error()}, wrong...), "\n")))
+		if len(wrong) > 0 {
+			return cli.StatusMiss
+		}
 		return cli.StatusMissing
 	}
 	if err := v.writeResults(c); err != nil {
@@ -116,7 +124,7 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 			if err != nil || !(rate >= minCurveRate && rate <= 1e7) {
 				return fmt.Errorf("%s: expected a rate such as 500", one)
 			}
-			v.rates = append(v.rates, rate)
+			v.rates, v.hasRates = append(v.rates, rate), true
 		}
 		return nil
 	})
@@ -232,7 +240,7 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 		v.rates = v.chooseRates()
 	}
 	for _, x := range v.compared {
-		x.runs = make([][]*loadtest.Result, len(v.rates))
+		x.runs = make([]rounds, len(v.rates))
 	}
 	for i, rate := range v.rates {
 		if err := v.runRounds(ctx, func(round int, x *comparedServer) error {
@@ -245,12 +253,10 @@ func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Server
 			return err
 		}
 	}
-	after, cancel := context.WithTimeout(ctx, v.plan.timeout)
-	defer cancel()
 	for _, x := range v.compared {
-		x.checks.evaluateFinal(after)
+		x.checks.evaluateFinal(ctx)
 	}
-	return nil
+	return context.Cause(ctx)
 }
 
 // runRounds calls do for each server, in every round. The order rotates, because the first server finds an idle machine.
@@ -371,20 +377,4 @@ func (x *comparedServer) run(ctx context.Context, s load.Schedule) *loadtest.Res
 // medianCapacity returns the median capacity of the rounds, in transactions a second.
 func (x *comparedServer) medianCapacity() float64 {
 	return measure.Median(slices.Sorted(slices.Values(x.capacities)))
-}
-
-// latency returns a latency quantile at the rate with the given index: the median of the rounds. It reports false if
-// there is no valid measurement.
-func (x *comparedServer) latency(rate int, q float64) (time.Duration, bool) {
-	var all []float64
-	for _, r := range x.runs[rate] {
-		if r.Invalid == "" && r.Done() > 0 {
-			all = append(all, float64(r.Latency.Quantile(q)))
-		}
-	}
-	if len(all) == 0 {
-		return 0, false
-	}
-	slices.Sort(all)
-	return time.Duration(measure.Median(all)), true
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
@@ -37,9 +38,9 @@ func compared(t *testing.T) *comparison {
 	durable := map[string]string{"fsync": "on", "synchronous_commit": "on", "default_transaction_isolation": "read committed"}
 	return &comparison{plan: p, rounds: 2, rates: []float64{100, 500}, compared: []*comparedServer{
 		{name: "one", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{1000, 800},
-			runs: [][]*loadtest.Result{{result(time.Millisecond), result(3 * time.Millisecond)}, {result(2 * time.Millisecond), result(2 * time.Millisecond)}}},
+			runs: []rounds{{result(time.Millisecond), result(3 * time.Millisecond)}, {result(2 * time.Millisecond), result(2 * time.Millisecond)}}},
 		{name: "<two>", plan: p, server: serverInfo{version: "PostgreSQL 15", settings: maps.Clone(durable), copies: 1}, capacities: []float64{300, 320},
-			runs: [][]*loadtest.Result{{result(4 * time.Millisecond), result(4 * time.Millisecond)}, nil}},
+			runs: []rounds{{result(4 * time.Millisecond), result(4 * time.Millisecond)}, nil}},
 	}}
 }
 
@@ -116,7 +117,7 @@ func TestCopiesOfServers(t *testing.T) {
 func TestComparisonReportsMissingResults(t *testing.T) {
 	v := compared(t)
 	require.Equal(t, cli.StatusOK, v.status())
-	v.compared[0].capacityRuns = []*loadtest.Result{{}}
+	v.compared[0].capacityRuns = []*loadtest.Result{{Latency: new(measure.Histogram)}}
 	v.compared[0].capacityRuns[0].Errors.Add(errors.New("refused"))
 	for _, r := range v.compared[0].runs[1] {
 		r.Errors.Add(errors.New("refused"))
@@ -124,6 +125,83 @@ func TestComparisonReportsMissingResults(t *testing.T) {
 	}
 	require.Contains(t, v.table().Ratios, "one: failed: 3 x refused")
 	require.Equal(t, cli.StatusMissing, v.status())
+}
+
+func TestWrongServerHasNoRatio(t *testing.T) {
+	for _, breaks := range []func(*comparedServer){
+		func(x *comparedServer) { x.clients.internalError.Store(new("XX000")) },
+		func(x *comparedServer) { x.plan.checks = []*check{{text: "constant", violation: "it had grown"}} },
+	} {
+		v := compared(t)
+		x := v.compared[0]
+		x.plan, x.clients = v.plan.forServer(), &clientPool{}
+		breaks(x)
+		require.Equal(t, cli.StatusMiss, v.status())
+		require.Equal(t, []string{"no ratio of <two> to one: the results of one are wrong"}, v.ratios())
+		require.Len(t, v.table().Checks, 1)
+	}
+	v := compared(t)
+	v.plan.checks = []*check{{text: "constant", unanswered: "no answer"}}
+	require.Equal(t, cli.StatusMissing, v.status())
+	require.Contains(t, v.table().Ratios, "one: not evaluated: constant: no answer")
+}
+
+func TestRequestedRateAboveCapacity(t *testing.T) {
+	v := compared(t)
+	v.hasRates = true
+	require.Contains(t, v.table().Ratios, "<two> was not measured at 500: its capacity is only 310 transactions a second")
+	var text bytes.Buffer
+	v.writeBenchmarkText(&text)
+	set := readSamples(t, text.String())
+	last := set.Samples[len(set.Samples)-1]
+	require.True(t, last.Invalid)
+	require.Contains(t, last.Name, "server=<two>/rate=500")
+	require.Len(t, set.Skips, 1)
+	require.Equal(t, cli.StatusOK, v.status())
+	for _, r := range v.compared[0].runs[1] {
+		r.Overloaded = "they waited"
+	}
+	require.Equal(t, cli.StatusMissing, v.status())
+	v.compared[0].runs[1] = nil
+	require.Equal(t, cli.StatusMissing, v.status(), "no server was measured at 500")
+}
+
+// The table says why a p99 is missing or misleading, and the chart has no point for it.
+func TestUnreliablePercentilesOfServers(t *testing.T) {
+	keep := func(n int) func(*loadtest.Result) {
+		return func(r *loadtest.Result) {
+			r.Latency = new(measure.Histogram)
+			for range n {
+				r.Latency.Record(4 * time.Millisecond)
+			}
+		}
+	}
+	for want, change := range map[string]func(*loadtest.Result){
+		"4 ms":                keep(500), // both rounds together have enough
+		"too few: 10 of 1000": keep(5),
+		"4 ms, overloaded":    func(r *loadtest.Result) { r.Overloaded = "they waited" },
+		"20 % failed":         func(r *loadtest.Result) { r.Dropped = 500 },
+	} {
+		v := compared(t)
+		for _, r := range v.compared[1].runs[0] {
+			change(r)
+		}
+		figures := v.table().Figures
+		require.Equal(t, versusRow{"p99 at 100", []string{"2 ms", want}}, figures[2])
+		require.Equal(t, strings.HasPrefix(want, "too few"), figures[3].Name == "mean at 100")
+		require.Equal(t, want != "4 ms", math.IsNaN(v.curves().Lines[1].P99[0]), want)
+		require.Equal(t, cli.StatusOK, v.status())
+	}
+}
+
+func TestRoutesOfServers(t *testing.T) {
+	v := compared(t)
+	for i, host := range []string{"/run/postgresql", "127.0.0.1"} {
+		v.compared[i].plan = &plan{nodes: []*pgconn.Config{{Host: host}}}
+	}
+	v.compared[1].startedCopies = 3
+	require.Contains(t, v.facts(), versusRow{"reached through", []string{"Unix socket", "TCP"}})
+	require.Contains(t, v.facts(), versusRow{"between its nodes", []string{"", "a proxy in this process"}})
 }
 
 // Each server is first in some round, and rates are round numbers below the highest capacity.

@@ -60,7 +60,7 @@ func (v *comparison) curves() versusCurves {
 		l := versusCurve{Name: x.name, Most: x.medianCapacity()}
 		for i := range v.rates {
 			p99 := math.NaN()
-			if d, ok := x.latency(i, 0.99); ok {
+			if d, whyNot := x.runs[i].quantile(0.99); whyNot == "" && !x.runs[i].isOverloaded() {
 				p99 = float64(d)
 			}
 			l.P99 = append(l.P99, p99)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
@@ -59,15 +61,37 @@ func (v *comparison) facts() []versusRow {
 	for _, name := range append(slices.Sorted(maps.Keys(settings)), "copies") {
 		rows = append(rows, v.row(name, func(x *comparedServer) string { return x.setting(name) }))
 	}
-	if v.relay != nil {
-		rows = append(rows, v.row("reached through", func(x *comparedServer) string {
-			if x.relayed {
-				return "relay"
+	rows = append(rows, v.row("reached through", (*comparedServer).route))
+	hasProxy := func(x *comparedServer) bool { return x.startedCopies > 1 }
+	if slices.ContainsFunc(v.compared, hasProxy) {
+		rows = append(rows, v.row("between its nodes", func(x *comparedServer) string {
+			if hasProxy(x) {
+				return "a proxy in this process"
 			}
-			return "adapter"
+			return ""
 		}))
 	}
 	return rows
+}
+
+// route returns how clients reach the server.
+func (x *comparedServer) route() string {
+	if x.plan.adapted != "" {
+		return "adapter"
+	}
+	route := "TCP"
+	if slices.ContainsFunc(x.plan.nodes, isUnixSocket) {
+		route = "Unix socket"
+	}
+	if x.relayed {
+		return "relay, " + route
+	}
+	return route
+}
+
+func isUnixSocket(node *pgconn.Config) bool {
+	network, _ := pgconn.NetworkAddress(node.Host, node.Port)
+	return network == "unix"
 }
 
 // setting returns a setting of the server, or its number of copies, for the table.
@@ -93,40 +117,60 @@ func (v *comparison) table() versusTable {
 			name string
 			q    float64
 		}{{"p50", 0.5}, {"p99", 0.99}} {
-			t.Figures = append(t.Figures, v.row(q.name+" at "+formatRate(rate), func(x *comparedServer) string { return x.latencyCell(i, q.q) }))
+			t.Figures = append(t.Figures, v.row(q.name+" at "+formatRate(rate), func(x *comparedServer) string { return x.runs[i].quantileCell(q.q) }))
+		}
+		if slices.ContainsFunc(v.compared, func(x *comparedServer) bool { return x.runs[i].isTooSmallForMedian() }) {
+			t.Figures = append(t.Figures, v.row("mean at "+formatRate(rate), func(x *comparedServer) string { return x.runs[i].meanCell() }))
 		}
 	}
-	t.Ratios = slices.Concat(v.ratios(), v.invalidRuns(), v.failures())
-	for _, x := range v.compared {
-		for _, check := range x.plan.checks {
-			if check.violation != "" {
-				t.Checks = append(t.Checks, fmt.Sprintf("wrong: %s: %s: %s", x.name, check.text, check.violation))
-			}
-		}
-	}
+	t.Ratios = slices.Concat(v.ratios(), v.invalidRuns(), v.failures(), v.unevaluatedChecks())
+	t.Checks = v.wrongResults()
 	return t
 }
 
-// latencyCell returns a latency, or why there is none.
-func (x *comparedServer) latencyCell(rate int, q float64) string {
-	if len(x.runs[rate]) == 0 {
-		return "above its capacity"
+// wrongResults returns the server's failed checks and its internal error.
+func (x *comparedServer) wrongResults() []string {
+	if x.clients == nil {
+		return nil
 	}
-	d, ok := x.latency(rate, q)
-	if !ok {
-		return "no figure"
+	return x.plan.wrongResults(x.clients.internalError.Load())
+}
+
+// wrongResults returns a line for each failed check and internal error of a server.
+func (v *comparison) wrongResults() (all []string) {
+	for _, x := range v.compared {
+		for _, text := range x.wrongResults() {
+			all = append(all, "wrong: "+x.name+": "+text)
+		}
 	}
-	text := measure.Human(float64(d), "-ns")
-	if slices.ContainsFunc(x.runs[rate], func(r *loadtest.Result) bool { return r.Overloaded != "" }) {
-		text += ", overloaded"
+	return all
+}
+
+// unevaluatedChecks returns a line for each check that a server did not answer.
+func (v *comparison) unevaluatedChecks() (all []string) {
+	for _, x := range v.compared {
+		for _, text := range x.plan.unevaluatedChecks() {
+			all = append(all, x.name+": "+text)
+		}
 	}
-	return text
+	return all
+}
+
+// skipReason says why a server was not run at the rate of --rate with the given index, or returns "".
+func (v *comparison) skipReason(x *comparedServer, rate int) string {
+	if !v.hasRates || len(x.runs[rate]) > 0 {
+		return ""
+	}
+	return fmt.Sprintf("its capacity is only %s transactions a second", formatRate(x.medianCapacity()))
 }
 
 // invalidRuns says which measurements have no figures, and why.
 func (v *comparison) invalidRuns() (all []string) {
 	for _, x := range v.compared {
 		for i, rate := range v.rates {
+			if why := v.skipReason(x, i); why != "" {
+				all = append(all, fmt.Sprintf("%s was not measured at %s: %s", x.name, formatRate(rate), why))
+			}
 			for _, r := range x.runs[i] {
 				if r.Invalid != "" {
 					all = append(all, fmt.Sprintf("%s at %s does not count once: %s", x.name, formatRate(rate), r.Invalid))
@@ -137,25 +181,36 @@ func (v *comparison) invalidRuns() (all []string) {
 	return all
 }
 
-// failures returns a line for each server with its failed transactions by error. The latencies do not include them.
+// failures returns a line for each server with its failed transactions by error, and one with its dropped ones.
 func (v *comparison) failures() (all []string) {
 	for _, x := range v.compared {
 		var counts errorkinds.Counts
+		var dropped int64
 		for _, r := range append(slices.Concat(x.runs...), x.capacityRuns...) {
 			counts.Merge(r.Errors)
+			dropped += r.Dropped
 		}
 		if len(counts) > 0 {
 			all = append(all, fmt.Sprintf("%s: failed: %v", x.name, counts))
+		}
+		if dropped > 0 {
+			all = append(all, x.name+": "+droppedText(dropped))
 		}
 	}
 	return all
 }
 
-// ratios compares each server with the first one, if both have the same guarantees.
+// ratios compares each server with the first one, if both have the same guarantees and correct results.
 func (v *comparison) ratios() (all []string) {
 	first := v.compared[0]
 	for _, x := range v.compared[1:] {
-		if why := guaranteeDifference(first.server, x.server); why != "" {
+		why := guaranteeDifference(first.server, x.server)
+		for _, one := range []*comparedServer{first, x} {
+			if len(one.wrongResults()) > 0 {
+				why = "the results of " + one.name + " are wrong"
+			}
+		}
+		if why != "" {
 			all = append(all, fmt.Sprintf("no ratio of %s to %s: %s", x.name, first.name, why))
 			continue
 		}
@@ -220,31 +275,41 @@ func (v *comparison) writeBenchmarkText(w io.Writer) {
 			writeResultLines(w, name+"/load=max", r)
 		}
 		for i, rate := range v.rates {
+			name := fmt.Sprintf("%s/rate=%g", name, rate)
 			for _, r := range x.runs[i] {
-				if r.Invalid == "" {
-					writeResultLines(w, fmt.Sprintf("%s/rate=%g", name, rate), r)
-				}
+				writeResultLines(w, name, r)
+			}
+			if why := v.skipReason(x, i); why != "" {
+				fmt.Fprintf(w, "%s\t1\t1 invalid\n", name)
+				writeSkipComment(w, name, why)
 			}
 		}
 	}
+	writeComments(w, slices.Concat(v.wrongResults(), v.unevaluatedChecks()))
 	writeTextTrailer(w, v.status() != cli.StatusMiss)
 }
 
-// status returns the exit status: StatusMiss if a check failed, and StatusMissing if a measured rate has no valid
-// result.
+// status returns the exit status: StatusMiss for wrong results, and StatusMissing for a check without an answer, a measurement without
+// figures, or a rate at which no server was measured.
 func (v *comparison) status() int {
-	for _, x := range v.compared {
-		for _, check := range x.plan.checks {
-			if check.violation != "" {
-				return cli.StatusMiss
-			}
-		}
+	switch {
+	case len(v.wrongResults()) > 0:
+		return cli.StatusMiss
+	case len(v.unevaluatedChecks()) > 0:
+		return cli.StatusMissing
 	}
-	for _, x := range v.compared {
-		for i, runs := range x.runs {
-			if _, ok := x.latency(i, 0.5); !ok && len(runs) > 0 {
+	// Overload is expected at the upper end of a curve. At a requested rate it leaves a job without the figure that it checks.
+	counts := func(r *loadtest.Result) bool { return hasFigures(r) && (r.Overloaded == "" || !v.hasRates) }
+	for i := range v.rates {
+		measured := false
+		for _, x := range v.compared {
+			if len(x.runs[i]) > 0 && !slices.ContainsFunc(x.runs[i], counts) {
 				return cli.StatusMissing
 			}
+			measured = measured || len(x.runs[i]) > 0
+		}
+		if !measured {
+			return cli.StatusMissing
 		}
 	}
 	return cli.StatusOK

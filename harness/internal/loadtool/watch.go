@@ -181,6 +181,8 @@ func (w *watcher) showCheck(c *check) {
 	}
 	cell := livepage.Cell{Text: fmt.Sprintf("holds, compared %d times", c.evaluations), State: "kept"}
 	switch {
+	case c.unanswered != "":
+		cell = livepage.Cell{Text: "not evaluated: " + c.unanswered, State: "open"}
 	case c.violation == "" && c.evaluations == 0:
 		cell = livepage.Cell{Text: "not compared yet"}
 	case c.violation != "":

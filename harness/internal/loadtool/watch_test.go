@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,13 +49,14 @@ func watchedRun(t *testing.T, levels ...string) *plan {
 	r := &summary{plan: p}
 	require.NoError(t, p.openPage(&cli.Console{Err: &bytes.Buffer{}}, r))
 	begin, failed := time.Now(), errors.New("no luck")
+	var hasFailed atomic.Bool
 	w := &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: 1, MaxWait: time.Minute, Watch: p.watcher.addSlice, Do: func(_ context.Context, _, kind int) error {
 		now := time.Since(begin)
 		if now > 5*time.Second && now < 8*time.Second {
 			time.Sleep(8*time.Second - now)
 		}
 		time.Sleep(time.Millisecond)
-		if kind == 1 && now > 25*time.Second {
+		if kind == 1 && now > 25*time.Second && !hasFailed.Swap(true) {
 			p.watcher.countError(failed)
 			return failed
 		}
