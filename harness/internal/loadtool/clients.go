@@ -103,14 +103,14 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	switch {
 	case err == nil:
 		n.acknowledged.Add(1)
-	case !errors.Is(err, errUnknown):
+	case !errors.Is(err, errUnknown) && !isPartial(err): // checks allow for the writes of these two
 		n.failed.Add(1)
 	}
 	l.plan.watcher.countError(err)
 	return err
 }
 
-// runWithRetries runs a script. It retries after a conflict, and on another connection if that broke, unless the transaction may have
+// runWithRetries runs a script. It retries after a conflict, and on another connection if that broke, unless a part of it may have
 // been committed. An interrupt lets it end, so that its outcome is known.
 func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbench.Script) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.plan.timeout)
@@ -128,6 +128,9 @@ func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbe
 		var e *pgbench.Error
 		if errors.As(err, &e) && e.Unknown {
 			return errUnknown
+		}
+		if isPartial(err) && !(isConflict(err) && c.CanRetry()) { // the rest of the script needs the same session
+			return err
 		}
 		if try == l.plan.maxTries || ctx.Err() != nil || !isTransient(err, c.conn.IsClosed()) {
 			return err
@@ -172,8 +175,20 @@ func isTransient(err error, closed bool) bool {
 		return closed
 	}
 	switch e.Code {
-	case "40001", "40P01", "57P01", "57P02", "57P03":
+	case "57P01", "57P02", "57P03":
 		return true
 	}
-	return strings.HasPrefix(e.Code, "08")
+	return isConflict(err) || strings.HasPrefix(e.Code, "08")
+}
+
+// isConflict reports whether err is a serialization failure or a deadlock.
+func isConflict(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && (e.Code == "40001" || e.Code == "40P01")
+}
+
+// isPartial reports whether a script has failed after one of its transactions was committed.
+func isPartial(err error) bool {
+	var e *pgbench.Error
+	return errors.As(err, &e) && e.Partial
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -48,13 +47,14 @@ type Client struct {
 	pipeline  *pgconn.Pipeline
 	variables map[string]*variable
 	rand      Rand
-	before    Rand // when the last script began
 	out       io.Writer
 	text      []byte  // of the last statement, for the next one
 	rounds    []int64 // iteration counts of the active \repeat loops
 	rows      []byte  // what Generate returns
 	keys      map[keyRange]load.Keys
 	ids       *atomic.Int64 // of next_id, for all clients
+
+	checkpoint checkpoint // of the last script
 }
 
 // NewClients returns clients with the variables and random numbers that pgbench gives its clients.
@@ -142,73 +142,52 @@ func (c *Client) debug(v value) {
 
 // Run runs a script from start to end. After an error the open transaction is rolled back, and the connection can
 // be used again unless it is closed.
-func (c *Client) Run(ctx context.Context, s *Script) error {
-	c.before = c.rand
-	return c.run(ctx, s)
-}
+func (c *Client) Run(ctx context.Context, s *Script) error { return c.RunIgnoring(ctx, s, nil) }
 
-// Retry runs the last script again, with the same random numbers.
-func (c *Client) Retry(ctx context.Context, s *Script) error {
-	c.rand = c.before
-	return c.run(ctx, s)
-}
-
-// run executes a script once. It fails if the script leaves a transaction or a pipeline open.
-func (c *Client) run(ctx context.Context, s *Script) error {
+// RunIgnoring is like Run, but continues after a statement outside of a transaction whose error ignore accepts.
+func (c *Client) RunIgnoring(ctx context.Context, s *Script, ignore func(error) bool) error {
 	c.rounds = c.rounds[:0]
-	for i := 0; i < len(s.steps); i++ {
-		status := c.conn.TxStatus()
+	c.setCheckpoint(0, false)
+	return c.run(ctx, s, ignore)
+}
+
+// run executes a script from the checkpoint on. It fails if the script leaves a transaction or a pipeline open.
+func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) error {
+	for i := c.checkpoint.step; i < len(s.steps); {
+		step, status := &s.steps[i], c.conn.TxStatus()
 		next, err := c.runStep(ctx, s, i)
-		if err != nil {
-			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && s.steps[i].mayCommit(status)
-			return &Error{s.Name, s.steps[i].line, unknown || serverIsUnsure(err), c.abandon(ctx, err)}
+		isIdle := c.pipeline == nil && c.conn.TxStatus() == 'I'
+		if err != nil && (ignore == nil || !isIdle || !ignore(err)) {
+			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && step.mayCommit(status) || serverIsUnsure(err)
+			if !unknown && isIdle && errors.As(err, new(resultError)) && step.mayCommit(status) {
+				c.noteCommit()
+			}
+			return c.fail(ctx, s, step, unknown, err)
 		}
-		i = next - 1
+		if isIdle && (c.checkpoint.stale || step.mayCommit(status)) {
+			c.setCheckpoint(next, true)
+		}
+		i = next
 	}
+	last := &s.steps[len(s.steps)-1]
 	if c.pipeline != nil {
-		return c.unfinishedError(ctx, s, "a pipeline")
+		return c.fail(ctx, s, last, false, errors.New(`the script ends within a pipeline: expected \endpipeline`))
 	}
 	if c.conn.TxStatus() != 'I' {
-		return c.unfinishedError(ctx, s, "a transaction")
+		return c.fail(ctx, s, last, false, errors.New("the script ends within a transaction: expected end; or rollback; as its last statement"))
 	}
 	return nil
 }
 
-// unfinishedError rolls back, and returns the error for a script that ends within a pipeline or a transaction.
-func (c *Client) unfinishedError(ctx context.Context, s *Script, what string) error {
-	return &Error{s.Name, s.steps[len(s.steps)-1].line, false, c.abandon(ctx, errors.New("the script ends within "+what))}
+// fail rolls back, and returns the error of a step.
+func (c *Client) fail(ctx context.Context, s *Script, at *step, unknown bool, err error) error {
+	c.abandon(ctx)
+	partial := c.checkpoint.committed
+	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || partial && c.conn.IsClosed(), Partial: partial, Err: err}
 }
 
-// mayCommit reports whether a transaction may have been committed if the connection breaks in the step. status is that of the
-// connection before.
-func (s *step) mayCommit(status byte) bool {
-	switch s.action {
-	case endPipeline:
-		return true
-	case send:
-		return Decides(s.statement.firstWord(), status)
-	}
-	return false
-}
-
-// Decides reports whether a transaction may have been committed if the connection breaks in a statement with this first word. status
-// is that of the connection before. A SELECT outside of a transaction counts as one that changes nothing.
-func Decides(word string, status byte) bool {
-	if status == 'I' {
-		return !slices.Contains([]string{"begin", "start", "select", "values", "table", "show", "set"}, word)
-	}
-	return slices.Contains([]string{"commit", "end", "prepare"}, word)
-}
-
-// serverIsUnsure reports whether the server itself does not know whether a transaction was committed.
-func serverIsUnsure(err error) bool {
-	var e *pgconn.PgError
-	return errors.As(err, &e) && (e.Code == "40003" || e.Code == "08007") // statement_completion_unknown, transaction_resolution_unknown
-}
-
-// abandon closes an open pipeline and rolls back an open transaction, so that the connection can be used again. It
-// returns err.
-func (c *Client) abandon(ctx context.Context, err error) error {
+// abandon closes an open pipeline and rolls back an open transaction, so that the connection can be used again.
+func (c *Client) abandon(ctx context.Context) {
 	if p := c.pipeline; p != nil {
 		c.pipeline = nil
 		_ = p.Close()
@@ -216,7 +195,6 @@ func (c *Client) abandon(ctx context.Context, err error) error {
 	if !c.conn.IsClosed() && c.conn.TxStatus() != 'I' {
 		_ = c.conn.Exec(ctx, "ROLLBACK").Close() // the next transaction detects a broken connection
 	}
-	return err
 }
 
 // runStep executes a step and returns the index of the next one.
@@ -242,6 +220,7 @@ func (c *Client) runStep(ctx context.Context, s *Script, i int) (next int, err e
 	case startPipeline:
 		err = c.startPipeline(ctx, s.steps[next:])
 	case syncPipeline:
+		c.noteCommit() // its results are not read before the end of the pipeline
 		c.pipeline.SendPipelineSync()
 		err = c.pipeline.Flush()
 	case endPipeline:
@@ -282,20 +261,20 @@ func (c *Client) send(ctx context.Context, s *statement) error {
 	}
 	switch c.protocol {
 	case Extended:
-		kept, err := readResult(s, c.conn.ExecParams(ctx, s.extended, s.parameters(c), nil, nil, nil))
+		kept, err := c.readResult(s, c.conn.ExecParams(ctx, s.extended, s.parameters(c), nil, nil, nil))
 		return c.storeResult(s, kept, true, err)
 	case Prepared:
 		if err := c.prepare(ctx, s); err != nil {
 			return err
 		}
-		kept, err := readResult(s, c.conn.ExecPrepared(ctx, c.prepared[s], s.parameters(c), nil, nil))
+		kept, err := c.readResult(s, c.conn.ExecPrepared(ctx, c.prepared[s], s.parameters(c), nil, nil))
 		return c.storeResult(s, kept, true, err)
 	}
 	results := c.conn.Exec(ctx, s.simpleText(c))
 	var err error
 	for more := results.NextResult(); more && err == nil; {
 		var kept result
-		kept, err = readResult(s, results.ResultReader())
+		kept, err = c.readResult(s, results.ResultReader())
 		more = results.NextResult()
 		err = c.storeResult(s, kept, !more, err)
 	}
@@ -323,7 +302,7 @@ type result struct {
 }
 
 // readResult reads a result to its end. It keeps the column names and the last row if the statement has \gset or \aset.
-func readResult(s *statement, r *pgconn.ResultReader) (kept result, err error) {
+func (c *Client) readResult(s *statement, r *pgconn.ResultReader) (kept result, err error) {
 	for r.NextRow() {
 		kept.rows++
 		if s.keeps == nothing {
@@ -339,9 +318,15 @@ func readResult(s *statement, r *pgconn.ResultReader) (kept result, err error) {
 			kept.names = append(kept.names, s.prefix+f.Name)
 		}
 	}
-	_, err = r.Close()
+	tag, err := r.Close()
+	c.noteTag(tag)
 	return kept, err
 }
+
+// A resultError is about the result of a statement that has succeeded on the server.
+type resultError string
+
+func (e resultError) Error() string { return string(e) }
 
 // storeResult assigns the last row of a result to variables, for \gset and \aset. last reports that no result follows.
 func (c *Client) storeResult(s *statement, r result, last bool, err error) error {
@@ -349,11 +334,11 @@ func (c *Client) storeResult(s *statement, r result, last bool, err error) error
 		return err
 	}
 	if s.keeps == lastRow && r.rows != 1 {
-		return fmt.Errorf(`\gset: %d rows: expected one`, r.rows)
+		return resultError(fmt.Sprintf(`\gset: %d rows: expected one`, r.rows))
 	}
 	for i, text := range r.last {
 		if !isName(r.names[i]) {
-			return fmt.Errorf("column %q cannot be the name of a variable", r.names[i])
+			return resultError(fmt.Sprintf("column %q cannot be the name of a variable", r.names[i]))
 		}
 		c.variables[r.names[i]] = &variable{text: text, hasText: true}
 	}
@@ -391,7 +376,9 @@ func (c *Client) endPipeline() error {
 			break
 		}
 		if r, ok := next.(*pgconn.ResultReader); ok {
-			_, err = r.Close()
+			var tag pgconn.CommandTag
+			tag, err = r.Close()
+			c.noteTag(tag)
 		}
 		var answer *pgconn.PgError
 		if errors.As(err, &answer) { // the rest of the pipeline is skipped up to its next sync

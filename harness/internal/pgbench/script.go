@@ -63,8 +63,10 @@ type sleep struct {
 type Error struct {
 	Script string
 	Line   int
-	// Unknown says that the connection broke, and that the transaction may have been committed.
+	// Unknown says that the connection broke, and that the script, or a part of it, may have been committed.
 	Unknown bool
+	// Partial says that a transaction of the script was committed before the error.
+	Partial bool
 	Err     error
 }
 
@@ -88,7 +90,9 @@ func (p *parser) statements() error {
 	for p.sql.pos < len(p.sql.src) {
 		statement, backslash := p.sql.statement()
 		if statement != "" {
-			p.add(step{action: send, line: p.lineOf(p.sql.begin), statement: newStatement(statement)})
+			s := newStatement(statement)
+			s.traits = p.sql.traits
+			p.add(step{action: send, line: p.lineOf(p.sql.begin), statement: s})
 		}
 		if !backslash {
 			continue

@@ -1,6 +1,9 @@
 package pgbench
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A sqlLexer divides a script into statements, as psql does: a semicolon ends one unless it is in quotes, parentheses, a
 // comment or the body of a function.
@@ -13,13 +16,21 @@ type sqlLexer struct {
 	depth      int             // of parentheses
 	words      []string        // the first ones of the statement, in lower case
 	openBlocks int             // BEGIN and CASE in the body of a function that wait for their END
+	traits     traits
+}
+
+// traits are the properties of a statement that decide whether it can be retried.
+type traits struct {
+	firstWord  string // in lower case
+	isCompound bool   // it has several statements, joined by \;
+	mayWrite   bool   // even if it is a SELECT: it has INTO, or calls a function that is not in readOnlyCalls
 }
 
 // statement returns the next statement with its semicolon. Without one it ends at the end of the script, or at a
 // backslash, which starts a command and sets backslash. Comments and blanks before a statement are not part of it.
 func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.text.Reset()
-	l.depth, l.words, l.openBlocks = 0, l.words[:0], 0
+	l.depth, l.words, l.openBlocks, l.traits = 0, l.words[:0], 0, traits{}
 	for l.pos < len(l.src) {
 		rest := l.src[l.pos:]
 		switch c := rest[0]; {
@@ -34,12 +45,15 @@ func (l *sqlLexer) statement() (text string, backslash bool) {
 		case strings.HasPrefix(rest, "/*"):
 			l.consume(commentLength(rest))
 		case c == '\'', c == '"':
-			l.consume(quotedLength(rest, c, false))
+			n := quotedLength(rest, c, false)
+			l.traits.mayWrite = l.traits.mayWrite || c == '"' && opensParenthesis(rest[n:])
+			l.consume(n)
 		case c == '$':
 			l.consume(dollarLength(rest))
 		case isLetter(c):
 			l.word(rest)
 		case strings.HasPrefix(rest, `\;`), strings.HasPrefix(rest, `\:`):
+			l.traits.isCompound = l.traits.isCompound || rest[1] == ';'
 			l.pos++
 			l.consume(1)
 		case c == '\\':
@@ -91,6 +105,12 @@ func (l *sqlLexer) word(rest string) {
 		return
 	}
 	word := strings.ToLower(rest[:n])
+	if len(l.words) == 0 {
+		l.traits.firstWord = word
+	}
+	if word == "into" || opensParenthesis(rest[n:]) && !slices.Contains(readOnlyCalls, word) {
+		l.traits.mayWrite = true
+	}
 	if len(l.words) < 4 {
 		l.words = append(l.words, word)
 	}
@@ -113,6 +133,8 @@ func (l *sqlLexer) createsFunction() bool {
 	}
 	return len(w) >= 2 && w[0] == "create" && (w[1] == "function" || w[1] == "procedure")
 }
+
+func opensParenthesis(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, blanks+"\n"), "(") }
 
 // commentLength returns the length of a comment, which may have nested comments.
 func commentLength(s string) int {

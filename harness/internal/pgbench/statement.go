@@ -15,6 +15,8 @@ type statement struct {
 	// What \gset and \aset keep of the results: the last one, or all. Prefix is prepended to the names of the columns.
 	keeps  keeping
 	prefix string
+
+	traits
 }
 
 type keeping uint8
@@ -88,14 +90,4 @@ func (s *statement) parameters(c *Client) [][]byte {
 		}
 	}
 	return all
-}
-
-// firstWord returns the first word of the statement, in lower case.
-func (s *statement) firstWord() string {
-	text := strings.TrimLeft(s.parts[0], " (\t\r\n")
-	end := 0
-	for end < len(text) && isLetter(text[end]) {
-		end++
-	}
-	return strings.ToLower(text[:end])
 }

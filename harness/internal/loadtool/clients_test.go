@@ -1,0 +1,131 @@
+package loadtool
+
+import (
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
+)
+
+// A failOnceServer fails the first statement that contains "fail": with an SQLSTATE, or without one by closing the connection.
+type failOnceServer struct {
+	code string
+
+	mu       sync.Mutex
+	failed   bool
+	received []string
+}
+
+func (s *failOnceServer) listen(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	var work sync.WaitGroup
+	t.Cleanup(func() {
+		_ = l.Close()
+		work.Wait()
+	})
+	work.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			work.Go(func() { s.serve(conn) })
+		}
+	})
+	return "postgres://test@" + l.Addr().String() + "/?sslmode=disable"
+}
+
+func (s *failOnceServer) serve(conn net.Conn) {
+	defer conn.Close()
+	b := pgproto3.NewBackend(conn, conn)
+	if _, err := b.ReceiveStartupMessage(); err != nil {
+		return
+	}
+	b.Send(&pgproto3.AuthenticationOk{})
+	for status := byte('I'); status != 0; {
+		b.Send(&pgproto3.ReadyForQuery{TxStatus: status})
+		_ = b.Flush() // Receive fails too
+		m, _ := b.Receive()
+		q, ok := m.(*pgproto3.Query)
+		if !ok {
+			return
+		}
+		status = s.answer(b, q.String, status)
+	}
+}
+
+// answer returns the next status of the connection, or 0 to close it.
+func (s *failOnceServer) answer(b *pgproto3.Backend, query string, status byte) byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for sql := range strings.SplitSeq(strings.TrimSuffix(query, ";"), ";") {
+		sql = strings.TrimSpace(sql)
+		s.received = append(s.received, sql)
+		if strings.Contains(sql, "fail") && !s.failed {
+			if s.failed = true; s.code == "" {
+				return 0
+			}
+			b.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: s.code})
+			return status
+		}
+		switch sql {
+		case "begin":
+			status = 'T'
+		case "commit", "ROLLBACK":
+			status = 'I'
+		}
+		b.Send(&pgproto3.CommandComplete{CommandTag: []byte(strings.ToUpper(sql))})
+	}
+	return status
+}
+
+// A client never repeats work that may be committed, and checks allow for the writes of a script that has failed after a commit.
+func TestCommittedWorkIsNotRetried(t *testing.T) {
+	const acknowledged, failed, possible = "acknowledged", "failed", "possible"
+	for _, x := range []struct{ script, code, received, outcome string }{
+		{`select fail;`, "", "select fail; select fail", acknowledged},
+		{`/* tag */ select count(*) from fail;`, "", "/* tag */ select count(*) from fail; /* tag */ select count(*) from fail", acknowledged},
+		{`select a; begin; fail; commit;`, "", "select a; begin; fail; select a; begin; fail; commit", acknowledged},
+		{`insert; select fail;`, "", "insert; select fail", possible},
+		{`begin \; fail \; commit;`, "", "begin; fail", possible},
+		{`begin; /* fail */ commit;`, "", "begin; /* fail */ commit", possible},
+		{`select fail(1);`, "", "select fail(1)", possible},
+		{`select * from "fail" (1);`, "", `select * from "fail" (1)`, possible},
+		{`select a into fail;`, "", "select a into fail", possible},
+
+		{`begin \; a; fail; commit;`, "40001", "begin; a; fail; ROLLBACK; begin; a; fail; commit", acknowledged},
+		{`begin \; fail \; commit;`, "40001", "begin; fail; ROLLBACK; begin; fail; commit", acknowledged},
+		{`begin; a; commit; begin; fail; commit;`, "40001", "begin; a; commit; begin; fail; ROLLBACK; begin; fail; commit", acknowledged},
+		{"\\repeat n 2\ninsert :n;\nfail :n;\n\\endrepeat", "40001", "insert 1; fail 1; fail 1; insert 2; fail 2", acknowledged},
+		{`begin \; a \; commit \; fail;`, "40001", "begin; a; commit; fail", possible},
+		{`insert; fail;`, "57P03", "insert; fail", possible},
+		{`insert; fail;`, "23505", "insert; fail", possible},
+		{`insert \gset`, "", "insert", possible},
+		{`begin; insert; fail; commit;`, "23505", "begin; insert; fail; ROLLBACK", failed},
+	} {
+		script, err := pgbench.Parse("s", x.script)
+		require.NoError(t, err)
+		server := &failOnceServer{code: x.code}
+		p := &plan{scripts: []*pgbench.Script{script}, clients: 1, maxTries: 3, timeout: time.Minute}
+		require.NoError(t, p.addNodes([]string{server.listen(t)}))
+		clients, err := p.connect(t.Context(), nil)
+		require.NoError(t, err)
+		err = clients.runAndCount(t.Context(), 0, 0)
+		clients.close()
+
+		outcome := possible
+		if n := &clients.counts[0]; n.acknowledged.Load() == 1 {
+			outcome = acknowledged
+		} else if n.failed.Load() == 1 {
+			outcome = failed
+		}
+		assert.Equal(t, x.outcome, outcome, "%s: %v", x.script, err)
+		server.mu.Lock()
+		assert.Equal(t, x.received, strings.Join(server.received, "; "), x.script)
+		server.mu.Unlock()
+	}
+}
