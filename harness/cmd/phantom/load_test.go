@@ -114,7 +114,7 @@ func findLostAppend(t *testing.T, address string) {
 	}
 	n, err := lists.Check(ctx, conn, isolation.StrictSerializable)
 	require.NoError(t, err)
-	require.Equal(t, 21, n, "one looks at all lists")
+	require.Equal(t, 20, n)
 	_, err = conn.Exec(ctx, "update lists set list = ''").ReadAll()
 	require.NoError(t, err)
 	_, err = lists.Check(ctx, conn, isolation.ReadCommitted)

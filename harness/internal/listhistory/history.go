@@ -125,8 +125,15 @@ func parseList(text string) (list []uint64) {
 	return list
 }
 
-// Check returns the number of committed transactions. It returns an error if an acknowledged append is lost, or if the history violates
-// an isolation level. All clients must have finished.
+// Appends returns the number of acknowledged appends. Without any, Check has nothing to verify.
+func (r *Recorder) Appends() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.acknowledged)
+}
+
+// Check returns the number of transactions that the clients have committed. It returns an error if an acknowledged append is lost, or
+// if the history violates an isolation level. All clients must have finished.
 func (r *Recorder) Check(ctx context.Context, conn *pgconn.PgConn, level isolation.Level) (transactions int, err error) {
 	last := isolation.Txn{Client: 1 << 20, Begin: time.Since(r.began), Outcome: isolation.Committed}
 	used := fmt.Sprintf(" %s where id < %d", r.table, r.firstActive()+activeLists)
@@ -156,7 +163,7 @@ func (r *Recorder) Check(ctx context.Context, conn *pgconn.PgConn, level isolati
 	if err != nil {
 		return 0, err
 	}
-	return report.Txns, r.violationError(report)
+	return report.Txns - 1, r.violationError(report) // without the last read
 }
 
 // violationError returns the error of a report, together with the transactions in its anomalies. It returns nil if

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,6 +22,8 @@ const (
 	historyClients = 4
 	// historyThinkTime is the pause between the transactions of a client, which keeps their load small.
 	historyThinkTime = 50 * time.Millisecond
+	// historyMinAppends is the least number of acknowledged appends for a verdict. Healthy clients make them within a second.
+	historyMinAppends = 20
 )
 
 // A historyChecker checks the isolation level during faults: additional clients run transactions on lists, whose history package isolation can
@@ -32,6 +35,9 @@ type historyChecker struct {
 	stop    context.CancelFunc
 	clients sync.WaitGroup
 	err     error
+
+	failures    atomic.Int64 // of transactions and connections
+	lastFailure atomic.Pointer[error]
 }
 
 // A historyResult is the verdict of a historyChecker.
@@ -96,11 +102,16 @@ func (w *historyChecker) runClient(ctx context.Context, client int, random *rand
 			continue
 		}
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // a client leaves a node that does not answer
+		var err error
 		if conn == nil || conn.IsClosed() {
-			conn, _, _ = w.plan.dial(short, random.IntN(len(w.plan.nodes))) // or it tries again
+			conn, _, err = w.plan.dial(short, random.IntN(len(w.plan.nodes)))
 		}
-		if conn != nil {
-			_ = w.lists.Edit(short, conn, client, random) // the history has its outcome
+		if err == nil {
+			err = w.lists.Edit(short, conn, client, random)
+		}
+		if err != nil {
+			w.lastFailure.Store(&err)
+			w.failures.Add(1)
 		}
 		cancel()
 	}
@@ -131,8 +142,21 @@ func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 		dropping, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.plan.timeout)
 		defer cancel()
 		_ = conn.Exec(dropping, "drop table "+historyTable).Close()
+		if w.lists.Appends() < historyMinAppends {
+			t.transactions, t.err = 0, w.explainShortHistory()
+		}
 	}
 	return t
+}
+
+// explainShortHistory returns an error if failures have kept the history too short for a verdict. It returns nil if the run was too
+// short, as after an interrupt.
+func (w *historyChecker) explainShortHistory() error {
+	failures := w.failures.Load()
+	if failures < historyMinAppends {
+		return nil
+	}
+	return fmt.Errorf("only %d appends were acknowledged, too few for a check; %d transactions failed, the last one with: %w", w.lists.Appends(), failures, *w.lastFailure.Load())
 }
 
 // writeHistoryResult prints whether the history satisfies the isolation level.

@@ -1,0 +1,80 @@
+package workload_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/workload"
+	"github.com/phantomdb/phantomdb/harness/target/postgres"
+)
+
+// connect starts a PostgreSQL, and returns a connection to it.
+func connect(t *testing.T) *pgconn.PgConn {
+	conn, err := pgconn.Connect(t.Context(), postgres.Need(t).Address())
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	return conn
+}
+
+// query returns the rows of the last statement.
+func query(t *testing.T, conn *pgconn.PgConn, sql string) [][][]byte {
+	t.Helper()
+	results, err := conn.Exec(t.Context(), sql).ReadAll()
+	require.NoError(t, err, sql)
+	return results[len(results)-1].Rows
+}
+
+// oneDistrict is the smallest consistent state of orderentry: one customer, 2,100 orders delivered and three waiting.
+const oneDistrict = `
+insert into oe_warehouse values (1, '', 0, 10);
+insert into oe_district values (1, 1, '', 0, 10, 2104);
+insert into oe_customer values (1, 1, 1, '', '', '', 0, -10, 10, 1, 0, '');
+insert into oe_history values (1, 1, 1, 1, 1, now(), 10);
+insert into oe_orders select 1, 1, i, 1, now(), case when i <= 2100 then 1 end, 1 from generate_series(1, 2103) i;
+insert into oe_new_order select 1, 1, i from generate_series(2101, 2103) i;
+insert into oe_order_line select 1, 1, i, 1, 1, 1, case when i <= 2100 then now() end, 1, 0, '' from generate_series(1, 2103) i;
+analyze`
+
+// Each of the twelve consistency conditions finds a planted violation.
+func TestOrderEntryChecksFindViolations(t *testing.T) {
+	t.Parallel()
+	conn := connect(t)
+	w, err := workload.OpenStandard("orderentry")
+	require.NoError(t, err)
+	client := pgbench.NewClients(1, pgbench.Options{})[0]
+	client.Connect(conn)
+	require.NoError(t, client.Run(t.Context(), w.Setup))
+	query(t, conn, oneDistrict)
+	require.Equal(t, "payment = select count(*) from oe_history", w.Checks[0])
+
+	for _, x := range []struct {
+		condition, check int // check is an index of w.Checks
+		violation        string
+	}{
+		{1, 1, "update oe_district set d_ytd = 11"},
+		{2, 3, "update oe_district set d_next_o_id = 2105"},
+		{2, 3, "delete from oe_new_order where no_o_id = 2103"},
+		{3, 4, "delete from oe_new_order where no_o_id = 2102"},
+		{4, 5, "delete from oe_order_line where ol_o_id = 7"},
+		{5, 6, "update oe_orders set o_carrier_id = null where o_id = 7"},
+		{6, 7, "update oe_orders set o_ol_cnt = 2 where o_id = 2101"},
+		{7, 7, "update oe_order_line set ol_delivery_d = null where ol_o_id = 7"},
+		{8, 1, "update oe_history set h_amount = 11"},
+		{9, 2, "update oe_history set h_d_id = 2"},
+		{10, 8, "update oe_history set h_c_id = 2"},
+		{11, 9, "update oe_customer set c_delivery_cnt = 1"},
+		{12, 8, "update oe_customer set c_ytd_payment = 11"},
+	} {
+		sql, ok := strings.CutPrefix(w.Checks[x.check], "empty = ")
+		require.True(t, ok)
+		assert.Empty(t, query(t, conn, sql), "condition %d", x.condition)
+		assert.NotEmpty(t, query(t, conn, "begin; "+x.violation+"; "+sql), "condition %d", x.condition)
+		query(t, conn, "rollback")
+	}
+}
