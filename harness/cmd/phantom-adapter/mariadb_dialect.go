@@ -99,7 +99,10 @@ func trimUTCOffset(value []byte) []byte {
 // errorCodes has PostgreSQL's SQLSTATE for the errors of MariaDB whose own one is less specific.
 var errorCodes = map[uint16]string{
 	1020: serializationFailure, // ER_CHECKREAD, a write conflict under snapshot isolation
+	1050: duplicateTable,       // ER_TABLE_EXISTS_ERROR
+	1061: duplicateTable,       // ER_DUP_KEYNAME
 	1062: uniqueViolation,      // ER_DUP_ENTRY
+	1146: undefinedTable,       // ER_NO_SUCH_TABLE
 	1205: lockNotAvailable,     // ER_LOCK_WAIT_TIMEOUT
 	1213: deadlockDetected,     // ER_LOCK_DEADLOCK
 }

@@ -40,4 +40,7 @@
 //
 //	[checks]                               a check a line
 //	order = select sum(orders) from shop_customer
+//
+// After an interrupt, [setup] or [finish] runs again from its top, and statements that fail with "already exists" are skipped. Its other
+// statements must be safe to repeat.
 package workload

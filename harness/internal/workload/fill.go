@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,12 +17,18 @@ import (
 // A bookkeeping table records the scale and seed of each workload, and whether its tables are complete. An
 // interrupted load resumes at the first empty table, since each is filled by one COPY. All statements are simple queries by primary
 // key, which the adapters of other systems can run too.
+//
+// While [setup] runs, the row of the workload is missing, and one whose name ends with setupSuffix stands in for it.
 const (
 	createStateSQL = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
 	readStateSQL   = `select scale, seed, filled from phantom_workload where name = %s`
 	markBegunSQL   = `insert into phantom_workload (name, scale, seed, filled) values (%s, %s, %s, false)`
 	markFilledSQL  = `update phantom_workload set filled = true where name = %s`
 	deleteStateSQL = `delete from phantom_workload where name = %s`
+	countStatesSQL = `select count(*) from phantom_workload`
+	dropStateSQL   = `drop table if exists phantom_workload`
+
+	setupSuffix = "/setup" // the name of a workload has no slash
 )
 
 // A Filler makes the tables of a workload.
@@ -41,67 +48,113 @@ func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.exec(ctx, createStateSQL); err != nil {
 		return err
 	}
-	name, scale, seed := f.Name, fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))
-	results, err := f.Conn.Exec(ctx, fmt.Sprintf(readStateSQL, f.quotedName())).ReadAll()
+	row, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, quote(f.Name)))
+	switch {
+	case err != nil:
+	case row == nil:
+		err = f.setUp(ctx)
+	case string(row[0]) != fmt.Sprint(f.Scale) || string(row[1]) != fmt.Sprint(int64(f.Seed)):
+		err = fmt.Errorf("the tables of %s are there with -s %s --random-seed %s: use these, or remove the tables with --drop", f.Name, row[0], row[1])
+	case string(row[2]) == "t" || string(row[2]) == "1": // MariaDB's booleans are numbers
+		return nil
+	}
 	if err != nil {
 		return err
-	}
-	if len(results) == 1 && len(results[0].Rows) == 1 {
-		row := results[0].Rows[0]
-		if string(row[0]) != scale || string(row[1]) != seed {
-			return fmt.Errorf("the tables of %s are there with -s %s --random-seed %s: use these, or remove the tables with --drop", name, row[0], row[1])
-		}
-		if filled := string(row[2]); filled == "t" || filled == "1" { // MariaDB's booleans are numbers
-			return nil
-		}
-	} else {
-		if err := f.run(ctx, f.Setup); err != nil {
-			return err
-		}
-		if err := f.exec(ctx, fmt.Sprintf(markBegunSQL, f.quotedName(), scale, seed)); err != nil {
-			return err
-		}
 	}
 	for _, t := range f.Tables {
 		if err := f.fillTable(ctx, t); err != nil {
 			return fmt.Errorf("table %s: %w", t.Name, err)
 		}
 	}
-	if err := f.run(ctx, f.Finish); err != nil {
+	if err := f.run(ctx, f.Finish, row != nil); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(markFilledSQL, f.quotedName()))
+	return f.exec(ctx, fmt.Sprintf(markFilledSQL, quote(f.Name)))
 }
 
-// Drop removes the tables.
-func (f *Filler) Drop(ctx context.Context) error {
-	for i := len(f.Tables) - 1; i >= 0; i-- { // those that others refer to were made first
-		if err := f.exec(ctx, "drop table if exists "+f.Tables[i].Name); err != nil {
+// setUp runs [setup], or resumes it, and records that filling has begun.
+func (f *Filler) setUp(ctx context.Context) error {
+	begun, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, quote(f.Name+setupSuffix)))
+	if err != nil {
+		return err
+	}
+	if begun == nil && !f.anyTableExists(ctx) { // a later run must not take the user's own tables for the work of this one
+		if err := f.markBegun(ctx, f.Name+setupSuffix); err != nil {
 			return err
 		}
 	}
-	if err := f.exec(ctx, createStateSQL); err != nil {
+	if err := f.run(ctx, f.Setup, begun != nil); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, f.quotedName()))
+	if err := f.markBegun(ctx, f.Name); err != nil {
+		return err
+	}
+	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, quote(f.Name+setupSuffix)))
 }
 
-func (f *Filler) quotedName() string { return "'" + strings.ReplaceAll(f.Name, "'", "''") + "'" }
+// anyTableExists reports whether a table of the workload exists, or may exist.
+func (f *Filler) anyTableExists(ctx context.Context) bool {
+	return slices.ContainsFunc(f.Tables, func(t Table) bool {
+		return !hasCode(f.exec(ctx, "select * from "+t.Name+" limit 1"), "42P01", "3F000") // undefined_table, invalid_schema_name
+	})
+}
+
+func (f *Filler) markBegun(ctx context.Context, name string) error {
+	return f.exec(ctx, fmt.Sprintf(markBegunSQL, quote(name), fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))))
+}
+
+// Drop removes the tables, and the bookkeeping table unless another workload is in it.
+func (f *Filler) Drop(ctx context.Context) error {
+	var statements []string
+	for _, t := range slices.Backward(f.Tables) { // those that others refer to were made first
+		statements = append(statements, "drop table if exists "+t.Name)
+	}
+	for _, sql := range append(statements, createStateSQL, fmt.Sprintf(deleteStateSQL, quote(f.Name)), fmt.Sprintf(deleteStateSQL, quote(f.Name+setupSuffix))) {
+		if err := f.exec(ctx, sql); err != nil {
+			return err
+		}
+	}
+	others, err := f.queryRow(ctx, countStatesSQL)
+	if err != nil || others == nil || string(others[0]) != "0" {
+		return err
+	}
+	return f.exec(ctx, dropStateSQL)
+}
+
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
 
-// run runs a script, unless it is nil.
-func (f *Filler) run(ctx context.Context, s *pgbench.Script) error {
+// queryRow returns the first row of a query, nil if it has none.
+func (f *Filler) queryRow(ctx context.Context, sql string) ([][]byte, error) {
+	results, err := f.Conn.Exec(ctx, sql).ReadAll()
+	if err != nil || len(results) == 0 || len(results[0].Rows) == 0 {
+		return nil, err
+	}
+	return results[0].Rows[0], nil
+}
+
+// run runs a script, unless it is nil. If it resumes an earlier run, it skips the statements whose objects exist already. A count of
+// the finished statements would not do: a server may complete CREATE INDEX after its client has gone.
+func (f *Filler) run(ctx context.Context, s *pgbench.Script, resumes bool) error {
 	if s == nil {
 		return nil
 	}
-	return f.Client.Run(ctx, s)
+	return f.Client.RunIgnoring(ctx, s, func(err error) bool {
+		return resumes && hasCode(err, "42P07", "42710", "42701", "42723", "42P06") // a duplicate table or index, object, column, function, schema
+	})
+}
+
+// hasCode reports whether err is the answer of a server with one of these SQLSTATEs.
+func hasCode(err error, codes ...string) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && slices.Contains(codes, e.Code)
 }
 
 // fillTable generates the rows of a table and loads them with one COPY. It skips a table that has rows.
 func (f *Filler) fillTable(ctx context.Context, t Table) error {
-	rows, err := f.Conn.Exec(ctx, "select * from "+t.Name+" limit 1").ReadAll()
-	if err != nil || len(rows) > 0 && len(rows[0].Rows) > 0 {
+	row, err := f.queryRow(ctx, "select * from "+t.Name+" limit 1")
+	if err != nil || row != nil {
 		return err
 	}
 	count, err := f.Client.Evaluate(t.Count)
