@@ -28,6 +28,8 @@ func commandLine() *cli.CommandLine {
   {program} check FILE           judge the results file of that run
   {program} COMMAND -h           what a command does, with examples
 `,
-		Commands: append(benchtool.Commands(), serveCommand(), upgradeCommand(), removeCommand(), probeCommand(), loadtool.Command(startLoadCluster), loadtool.VersusCommand(localServers), sqlCommand(), backupCommand(), restoreCommand(), repairCommand(), userCommand(), certCommand()),
+		Commands: append(benchtool.Commands(), serveCommand(), upgradeCommand(), removeCommand(), probeCommand(),
+			cli.StopOnHangup(loadtool.Command(startLoadCluster)), cli.StopOnHangup(loadtool.VersusCommand(localServers)),
+			sqlCommand(), backupCommand(), restoreCommand(), repairCommand(), userCommand(), certCommand()),
 	}
 }

@@ -78,3 +78,22 @@ func Complain(c *Console, command string, err error) {
 func UntilInterrupt() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }
+
+// StopOnHangup makes a closed terminal end a command as an interrupt does, so that it can stop the servers that it has started. It
+// returns cmd. Under nohup, SIGHUP stays ignored.
+func StopOnHangup(cmd *Command) *Command {
+	run := cmd.Run
+	cmd.Run = func(ctx context.Context, c *Console, self *Command, args []string) int {
+		if !signal.Ignored(syscall.SIGHUP) {
+			var stop context.CancelFunc
+			ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+			defer stop()
+		}
+		// A hangup also ends the reader of a pipe, such as tee. Unless SIGPIPE is caught, the next output would kill the process.
+		brokenPipes := make(chan os.Signal, 1)
+		signal.Notify(brokenPipes, syscall.SIGPIPE)
+		defer signal.Stop(brokenPipes)
+		return run(ctx, c, self, args)
+	}
+	return cmd
+}
