@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
@@ -13,13 +15,21 @@ var localServers = loadtool.Servers{
 	PhantomDB: func(nodes int, cacheBytes int64) (loadtool.Cluster, error) {
 		return startLoadClusterWith(nodes, false, "--memory", fmt.Sprint(4*cacheBytes)) // a node gives a quarter to the cache of its store
 	},
-	PostgreSQL: func(ctx context.Context, cacheBytes int64) (address string, stop func(), err error) {
-		s, err := postgres.Start(ctx, "fsync=on", fmt.Sprintf("shared_buffers=%dkB", cacheBytes>>10))
-		if err != nil {
-			return "", nil, err
-		}
-		return s.Address(), func() { _ = s.Close() }, nil
-	},
+	PostgreSQL: startLocalPostgres,
+}
+
+// startLocalPostgres starts a PostgreSQL that syncs each commit. Its data is under PHANTOM_DIR, on the disk of the other servers.
+func startLocalPostgres(ctx context.Context, cacheBytes int64) (address string, stop func(), err error) {
+	settings := []string{"fsync=on", fmt.Sprintf("shared_buffers=%dkB", cacheBytes>>10)}
+	s, err := postgres.StartIn(ctx, os.Getenv("PHANTOM_DIR"), settings...)
+	if errors.Is(err, postgres.ErrUnreachable) {
+		fmt.Fprintf(os.Stderr, "%v: its data goes to %s, which may be on another disk; choose a PHANTOM_DIR that all users may enter\n", err, os.TempDir())
+		s, err = postgres.Start(ctx, settings...)
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	return s.Address(), func() { _ = s.Close() }, nil
 }
 
 // startLoadCluster starts the nodes of phantom load --nodes.

@@ -16,6 +16,9 @@ import (
 // ErrMissing says that there is no PostgreSQL on this machine.
 var ErrMissing = errors.New("postgres: no server found, expected initdb, postgres, psql and pg_isready in one folder on the path")
 
+// ErrUnreachable says that the account of the server, which root has to use, may not enter the folder for the data.
+var ErrUnreachable = errors.New("postgres: the server's account cannot reach the folder")
+
 // installDirs are the usual folders of the programs. The latest version is used.
 var installDirs = []string{"/usr/lib/postgresql/*/bin", "/opt/homebrew/opt/postgresql*/bin", "/usr/local/opt/postgresql*/bin", "/Library/PostgreSQL/*/bin"}
 
@@ -46,6 +49,7 @@ func Find() (string, error) {
 // A Server is a running PostgreSQL server.
 type Server struct {
 	bin, dir string
+	dataDir  string // dir, unless StartIn was given a folder
 	as       account
 	process  *exec.Cmd
 	log      bytes.Buffer
@@ -55,7 +59,12 @@ type Server struct {
 
 // Start starts a server with an empty database in a temporary folder, without fsync. settings have the form
 // "work_mem=1MB".
-func Start(ctx context.Context, settings ...string) (s *Server, err error) {
+func Start(ctx context.Context, settings ...string) (*Server, error) {
+	return StartIn(ctx, "", settings...)
+}
+
+// StartIn is like Start, but keeps the data in a new folder under parent, unless that is "". It may return ErrUnreachable.
+func StartIn(ctx context.Context, parent string, settings ...string) (s *Server, err error) {
 	s = &Server{exited: make(chan struct{})}
 	if s.bin, err = Find(); err != nil {
 		return nil, err
@@ -76,7 +85,10 @@ func Start(ctx context.Context, settings ...string) (s *Server, err error) {
 	if err = s.as.giveOwnership(s.dir); err != nil {
 		return nil, err
 	}
-	data := filepath.Join(s.dir, "data")
+	if err = s.makeDataDir(ctx, parent); err != nil {
+		return nil, err
+	}
+	data := filepath.Join(s.dataDir, "data")
 	out, err := s.command(ctx, "initdb", "-D", data, "-U", "postgres", "--no-sync", "-A", "trust", "-E", "UTF8", "--locale=C").CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("postgres: initdb: %w: %s", err, out)
@@ -95,6 +107,29 @@ func Start(ctx context.Context, settings ...string) (s *Server, err error) {
 		close(s.exited)
 	}()
 	return s, s.awaitReady(ctx)
+}
+
+// makeDataDir sets dataDir to a folder that the server's account can use.
+func (s *Server) makeDataDir(ctx context.Context, parent string) (err error) {
+	if parent == "" {
+		s.dataDir = s.dir
+		return nil
+	}
+	if parent, err = filepath.Abs(parent); err != nil {
+		return err
+	}
+	if s.dataDir, err = os.MkdirTemp(parent, "phantom-postgres"); err != nil {
+		return err
+	}
+	if err := s.as.giveOwnership(s.dataDir); err != nil {
+		return err
+	}
+	probe := s.command(ctx, "postgres", "--version")
+	probe.Dir = s.dataDir // the child enters it under the server's account
+	if err = probe.Run(); errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("%w %s", ErrUnreachable, parent)
+	}
+	return err
 }
 
 // command returns a command for a program of PostgreSQL, which runs in the server's folder under its account.
@@ -136,7 +171,7 @@ func (s *Server) Close() error {
 			<-s.exited
 		}
 	}
-	return os.RemoveAll(s.dir)
+	return errors.Join(os.RemoveAll(s.dataDir), os.RemoveAll(s.dir))
 }
 
 // An Answer is the result of a statement: the rows in COPY's text format, or the SQLSTATE of an error. It is an

@@ -1,6 +1,9 @@
 package postgres_test
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,4 +23,25 @@ func TestRun(t *testing.T) {
 	require.Equal(t, []postgres.Answer{
 		{}, {}, {Rows: []string{"1\tx", `2` + "\t" + `\N`}}, {Error: "22012"}, {Error: "42703"}, {Rows: []string{"1"}}, {}, {Rows: []string{"1\tx", `2` + "\t" + `\N`}}, {Rows: []string{`"$user", public`}},
 	}, got)
+}
+
+func TestStartInKeepsTheDataThere(t *testing.T) {
+	parent := t.TempDir()
+	if _, err := postgres.Find(); errors.Is(err, postgres.ErrMissing) {
+		t.Skip(err)
+	}
+	if os.Geteuid() == 0 { // the server has another account
+		require.NoError(t, os.Chmod(parent, 0o700))
+		_, err := postgres.StartIn(t.Context(), parent)
+		require.ErrorIs(t, err, postgres.ErrUnreachable)
+		require.NoError(t, errors.Join(os.Chmod(parent, 0o755), os.Chmod(filepath.Dir(parent), 0o755)))
+	}
+	s, err := postgres.StartIn(t.Context(), parent)
+	require.NoError(t, err)
+	found, _ := filepath.Glob(filepath.Join(parent, "*", "data", "pg_wal"))
+	require.NoError(t, s.Close())
+	require.Len(t, found, 1)
+	left, err := os.ReadDir(parent)
+	require.NoError(t, err)
+	require.Empty(t, left)
 }
