@@ -16,10 +16,10 @@ var badValue = regexp.MustCompile(`^invalid (?:boolean )?value (".*") for (?:fla
 func explainFlagError(fs *flag.FlagSet, err error) string {
 	text := err.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
-		return fmt.Sprintf("--%s: no such flag", name)
+		return dashed(name) + ": no such flag" + suggestFlag(fs, name)
 	}
 	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {
-		return fmt.Sprintf("--%s: expected a value after it", name)
+		return dashed(name) + ": expected a value after it"
 	}
 	m := badValue.FindStringSubmatch(text)
 	if m == nil {
@@ -43,7 +43,38 @@ func explainFlagError(fs *flag.FlagSet, err error) string {
 			why = "expected no value, or true or false"
 		}
 	}
-	return fmt.Sprintf("--%s %s: %s", f.Name, value, why)
+	return fmt.Sprintf("%s %s: %s", dashed(f.Name), value, why)
+}
+
+// gluedValue matches a flag of one letter with its value, as getopt accepts it: -c4 or -Mprepared.
+var gluedValue = regexp.MustCompile(`^(?:[a-z][0-9]|[A-Z].)`)
+
+// synonyms maps flags of pgbench to ours.
+var synonyms = map[string]string{
+	"R": "rate", "T": "for", "time": "for", "client": "c", "clients": "c", "scale": "s", "protocol": "M", "file": "f", "builtin": "b", "define": "D",
+}
+
+// dashed returns a flag as users write it: with one dash before a letter, and two before a word.
+func dashed(name string) string {
+	if len(name) == 1 || gluedValue.MatchString(name) {
+		return "-" + name
+	}
+	return "--" + name
+}
+
+// suggestFlag returns a hint for a flag that fs does not define, or "".
+func suggestFlag(fs *flag.FlagSet, name string) string {
+	isGlued := gluedValue.MatchString(name)
+	if isGlued {
+		name = name[:1]
+	}
+	switch other := synonyms[name]; {
+	case isGlued && fs.Lookup(name) != nil:
+		return ", expected a space between -" + name + " and its value"
+	case fs.Lookup(other) != nil:
+		return ", use " + dashed(other)
+	}
+	return ""
 }
 
 // exampleValue returns the default of a flag, or other if the default is 0.

@@ -21,6 +21,9 @@ func TestFlagErrorsSuggestAValidValue(t *testing.T) {
 	fs.Int("pairs", 12, "")
 	fs.Uint64("seed", 0, "")
 	fs.Float64("alpha", 0.05, "")
+	fs.Int("c", 20, "")
+	fs.String("M", "", "")
+	fs.String("rate", "", "")
 	fs.Bool("all", false, "")
 	fs.Var(share{}, "precision", "")
 	for arg, want := range map[string]string{
@@ -33,6 +36,13 @@ func TestFlagErrorsSuggestAValidValue(t *testing.T) {
 		"--precision=2":                "--precision 2: expected a share such as 2%",
 		"--precisely":                  "--precisely: no such flag",
 		"--budget":                     "--budget: expected a value after it",
+		"-c4":                          "-c4: no such flag, expected a space between -c and its value",
+		"-Mprepared":                   "-Mprepared: no such flag, expected a space between -M and its value",
+		"-R":                           "-R: no such flag, use --rate",
+		"-R100":                        "-R100: no such flag, use --rate",
+		"--client=4":                   "--client: no such flag, use -c",
+		"-T":                           "-T: no such flag",
+		"-c=x":                         "-c x: expected a whole number such as 20",
 		"---":                          "bad flag syntax: ---",
 		"--pairs=99999999999999999999": "--pairs 99999999999999999999: expected a whole number such as 12",
 	} {
