@@ -106,6 +106,8 @@ func appendKind(to []byte, err error) []byte {
 		return append(to, "canceled"...)
 	}
 	text, _, _ := strings.Cut(err.Error(), "\n")
+	position := positionLen(text)
+	to, text = append(to, text[:position]...), text[position:]
 	for len(text) > 0 {
 		if len(to) >= maxKindText && utf8.RuneStart(text[0]) {
 			return append(to, "..."...)
@@ -117,6 +119,17 @@ func appendKind(to []byte, err error) []byte {
 		to, text = append(to, text[0]), text[1:]
 	}
 	return to
+}
+
+// positionLen returns the length of a position in a script, such as "order.sql:3", at the start of a message, 0 if there is none.
+// Its digits do not vary.
+func positionLen(text string) int {
+	position, _, found := strings.Cut(text, ": ")
+	file := strings.TrimRight(position, "0123456789")
+	if !found || !strings.HasSuffix(file, ".sql:") && !strings.HasSuffix(file, ".load:") {
+		return 0
+	}
+	return len(position)
 }
 
 // variablePrefixLen returns the length of a number, an address or a quoted value at the start of a text, 0 if

@@ -34,6 +34,12 @@ func TestErrorKinds(t *testing.T) {
 	require.Contains(t, k.String(), otherErrors)
 }
 
+func TestErrorKindsKeepThePositionInAScript(t *testing.T) {
+	var k Counts
+	k.Add(errors.New("q1.sql:3: 17 rows"))
+	require.Equal(t, "1 x q1.sql:3: _ rows", k.String())
+}
+
 // Failed operations are counted while the benchmark is measured, and must not add to its allocations.
 func TestErrorKindsAllocateNothing(t *testing.T) {
 	for _, err := range []error{

@@ -174,7 +174,7 @@ func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) er
 		return c.fail(ctx, s, last, false, errors.New(`the script ends within a pipeline: expected \endpipeline`))
 	}
 	if c.conn.TxStatus() != 'I' {
-		return c.fail(ctx, s, last, false, errors.New("the script ends within a transaction: expected end; or rollback; as its last statement"))
+		return c.fail(ctx, s, last, false, errors.New("the script ends within a transaction: expected END or ROLLBACK"))
 	}
 	return nil
 }
