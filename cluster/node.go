@@ -75,6 +75,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 			return nil, err
 		}
 	}
+	if id.Joined && o.Disk == nil && isPartlySetAside(o.FS, o.Dir) {
+		return nil, fmt.Errorf("cluster: the repair of %s was interrupted: run it again", o.Dir)
+	}
 	if err := o.checkIdentity(id); err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func (n *Node) acquireIdentity(ctx context.Context) error {
 func (n *Node) startHost() (err error) {
 	disk := n.o.Disk
 	if disk == nil {
-		if disk, err = raftlog.OpenDisk(n.o.FS, n.o.FS.PathJoin(n.o.Dir, "log"), n.o.Log); err != nil {
+		if disk, err = raftlog.OpenDisk(n.o.FS, n.o.FS.PathJoin(n.o.Dir, logFolderName), n.o.Log); err != nil {
 			return fmt.Errorf("cluster: node %d: %w", n.id.Node, err)
 		}
 		n.disk = disk
