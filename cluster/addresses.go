@@ -16,12 +16,12 @@ type knownAddress struct {
 	epoch   uint64
 }
 
-// recordAddress records a node's address, unless that of a later epoch is known or the table holds
-// meta.MaxNodes addresses.
+// recordAddress records a node's address, unless that of a later epoch is known. A table with
+// meta.MaxNodes addresses takes no further nodes.
 func (v *clusterView) recordAddress(id consensus.NodeID, c knownAddress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if old, ok := v.addresses[id]; ok && old.epoch > c.epoch || len(v.addresses) >= meta.MaxNodes {
+	if old, ok := v.addresses[id]; ok && old.epoch > c.epoch || !ok && len(v.addresses) >= meta.MaxNodes {
 		return
 	}
 	v.addresses[id] = c
