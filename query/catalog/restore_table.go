@@ -120,6 +120,9 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 			}
 		}
 	}
+	if s, err = s.Reserve(ctx, tx, len(t.Sequences)); err != nil {
+		return err
+	}
 	if s, err = b.restoreSequences(tx, s, db.Root(), t); err != nil {
 		return err
 	}
@@ -135,7 +138,7 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 }
 
 // restoreSequences creates new sequences for the columns of a restored table, which continue those in the
-// backup.
+// backup. The caller reserves their IDs.
 func (b Backup) restoreSequences(tx *txn.Tx, s *Schema, from *Root, t *Table) (*Schema, error) {
 	all, err := b.sequences(from)
 	if err != nil {
