@@ -76,7 +76,7 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 // findOwnedFunction finds a function that a statement names, which must belong to the session's role.
 func (st *statement) findOwnedFunction(schema *catalog.Schema, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
 	namespace, name := parse.QualifiedName(of.Objname)
-	list := schema.FunctionsNamed(namespace, name)
+	list := schema.VisibleFunctions(namespace, name)
 	if !of.ArgsUnspecified {
 		types, err := plan.BindTypesIn(schema, st.sql, of.Objargs)
 		if err != nil {

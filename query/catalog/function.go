@@ -100,7 +100,8 @@ func (s *Schema) addFunction(f *Function) {
 	s.Functions[f.Key()] = f
 }
 
-// FunctionsNamed returns the overloads of a name in a namespace, or in the whole search path if that is empty.
+// FunctionsNamed returns the overloads of a name in a namespace, or in the whole search path if that is empty. They are
+// ordered by signature, and then by search path.
 func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	if len(s.Functions) == 0 {
 		return nil
@@ -118,6 +119,17 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	}
 	slices.SortStableFunc(list, func(a, b *Function) int { return strings.Compare(a.Signature(), b.Signature()) })
 	return list
+}
+
+// VisibleFunctions returns the overloads that a name can refer to. As in PostgreSQL, a function hides those with its signature
+// later in the search path, and a function in the temporary namespace is only found by its qualified name.
+func (s *Schema) VisibleFunctions(namespace, name string) []*Function {
+	list := s.FunctionsNamed(namespace, name)
+	if namespace != "" {
+		return list
+	}
+	list = slices.DeleteFunc(list, func(f *Function) bool { return IsTemporary(f.Namespace) })
+	return slices.CompactFunc(list, func(a, b *Function) bool { return a.Signature() == b.Signature() })
 }
 
 // PutFunction creates a function, or replaces the one with the same name and arguments.

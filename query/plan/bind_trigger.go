@@ -136,7 +136,7 @@ func (b *binder) triggerFunction(names []*pgquery.Node) (string, error) {
 	if len(names) > 1 {
 		namespace = names[len(names)-2].GetString_().GetSval()
 	}
-	for _, f := range b.schema.FunctionsNamed(namespace, name) {
+	for _, f := range b.schema.VisibleFunctions(namespace, name) {
 		if len(f.Args) > 0 {
 			continue
 		}

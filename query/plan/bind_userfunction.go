@@ -18,7 +18,7 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	if len(f.Funcname) > 1 {
 		namespace = f.Funcname[len(f.Funcname)-2].GetString_().GetSval()
 	}
-	list := b.schema.FunctionsNamed(namespace, name)
+	list := b.schema.VisibleFunctions(namespace, name)
 	if len(list) > 0 && namespace != "" {
 		return b.bindUserFunctionCall(s, f, list)
 	}

@@ -98,7 +98,7 @@ var (
 var functions = map[string][]catalogFunction{
 	ProcOf: {{kindList{value.Text}, oid, oidByName(func(w *pgCatalog, name string) (uint32, error) {
 		schema, bare := splitName(name)
-		if list := w.schema.FunctionsNamed(schema, bare); len(list) == 1 {
+		if list := w.schema.VisibleFunctions(schema, bare); len(list) == 1 {
 			return functionOID(list[0]), nil
 		}
 		switch of := w.procedures.byName[bare]; len(of) {

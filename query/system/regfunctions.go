@@ -61,7 +61,7 @@ func CheckFunction(s *catalog.Schema, name string, types []string) error {
 		}
 		return nil
 	}
-	if len(w.schema.FunctionsNamed("", name)) == 1 {
+	if len(w.schema.VisibleFunctions("", name)) == 1 {
 		return nil
 	}
 	switch len(w.procedures.byName[name]) {
@@ -99,7 +99,7 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 			return p.oid, nil
 		}
 	}
-	for _, f := range w.schema.FunctionsNamed(schema, bare) {
+	for _, f := range w.schema.VisibleFunctions(schema, bare) {
 		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return TypeOID(a.Type) == oid }) {
 			return functionOID(f), nil
 		}

@@ -68,3 +68,17 @@ select proname, pronargs from pg_proc where proname in ('add', 'fact', 'noted') 
 select tgname, tgtype, tgenabled from pg_trigger where not tgisinternal order by 1;
 drop table items cascade;
 drop function add, fact, noted, size_of;
+-- A function hides one with the same signature later in the search path.
+create schema near;
+create schema far;
+create function near.which(n int) returns text language sql as $$select 'near'$$;
+create function far.which(n int) returns text language sql as $$select 'far'$$;
+set search_path = near, far;
+select which(1), far.which(1), 'which'::regproc::oid = 'near.which'::regproc::oid;
+set search_path = far, near;
+select which(1);
+drop function which(int);
+select which(1);
+reset search_path;
+drop schema near cascade;
+drop schema far cascade;
