@@ -136,6 +136,7 @@ func TestErrors(t *testing.T) {
 		{"create table x (a int unique nulls not distinct)", "NULLS NOT DISTINCT is not supported (SQLSTATE 0A000, at character 23)", ""},
 		{"create table x (a text collate \"de_DE\")", `collation "de_DE" is not supported (SQLSTATE 0A000, at character 24)`, ""},
 		{"create table x (a int primary key deferrable)", "DEFERRABLE is not supported (SQLSTATE 0A000, at character 23)", ""},
+		{"create view x with (security_barrier, security_invoker) as select 1", "WITH security_invoker is not supported (SQLSTATE 0A000, at character 13)", ""},
 		{"select * from people tablesample system (1)", "TABLESAMPLE is not supported (SQLSTATE 0A000, at character 34)", ""},
 		{"select count(p) from people p", "a row as a value is not supported (SQLSTATE 0A000, at character 14)", ""},
 		{"select 'ä', id = 'y' from people", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 18)`, ""},

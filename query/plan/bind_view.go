@@ -97,11 +97,13 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 }
 
 func (b *binder) refuseViewOptions(s *pgquery.ViewStmt) error {
-	switch {
-	case s.WithCheckOption > pgquery.ViewCheckOption_NO_CHECK_OPTION:
+	if s.WithCheckOption > pgquery.ViewCheckOption_NO_CHECK_OPTION {
 		return b.unsupported(s.View, "WITH CHECK OPTION")
-	case slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return n.GetDefElem().GetDefname() != "security_barrier" }):
-		return b.unsupported(s.View, "WITH "+s.Options[0].GetDefElem().GetDefname())
+	}
+	for _, n := range s.Options {
+		if name := n.GetDefElem().GetDefname(); name != "security_barrier" {
+			return b.unsupported(s.View, "WITH "+name)
+		}
 	}
 	return nil
 }
