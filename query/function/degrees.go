@@ -122,6 +122,14 @@ func sinh(x float64) float64 {
 	return math.Sinh(x)
 }
 
+// atanh is infinite at -1 and 1, which withDomain would report as an overflow.
+func atanh(a args) (value.Value, error) {
+	if math.Abs(a[0].Float()) > 1 {
+		return value.Value{}, errInputOutOfRange()
+	}
+	return value.NewFloat(math.Atanh(a[0].Float())), nil
+}
+
 func cotangent(x float64) float64 { return 1 / libm.Tan(x) }
 
 // widthBucket implements width_bucket: the number of a value's bucket, among n equal ones between two bounds in either
@@ -211,7 +219,7 @@ var degreeFunctions = []Scalar{
 	{Name: "tanh", Args: kind{float8}, Result: float8, call: floatFunction(math.Tanh)},
 	{Name: "asinh", Args: kind{float8}, Result: float8, call: floatFunction(math.Asinh)},
 	{Name: "acosh", Args: kind{float8}, Result: float8, call: withDomain(1, math.Inf(1), math.Acosh)},
-	{Name: "atanh", Args: kind{float8}, Result: float8, call: withDomain(-1, 1, math.Atanh)},
+	{Name: "atanh", Args: kind{float8}, Result: float8, call: atanh},
 	{Name: "width_bucket", Args: kind{value.Numeric, value.Numeric, value.Numeric, int4}, Result: int4, call: widthBucket},
 	{Name: "width_bucket", Args: kind{float8, float8, float8, int4}, Result: int4, call: widthBucket},
 }

@@ -69,3 +69,5 @@ select '{1,x}'::int[];
 select '{2.5}'::bigint[];
 select '{2024-13-01}'::date[];
 select encode(repeat('a', 57)::bytea, 'base64'), encode(repeat('a', 58)::bytea, 'base64'), encode(repeat('a', 114)::bytea, 'base64'), encode(repeat('a', 56)::bytea, 'base64'), encode('\x00ff5c41'::bytea, 'escape');
+select atanh(1), atanh(-1), atanh('nan');
+select atanh(1.5);
