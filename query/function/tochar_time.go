@@ -95,14 +95,14 @@ func offsetText(c clock) string {
 func timeToChar(a args) (value.Value, error) { return TimeToChar(a[0], a[1].Text(), time.UTC) }
 
 // TimeToChar implements to_char for times. Those with a time zone are shown in the given one. Quoted text and characters that are not a
-// pattern are copied.
+// pattern are copied. The result is null for an infinite time or an empty format.
 func TimeToChar(v value.Value, format string, zone *time.Location) (value.Value, error) {
 	c := clock{Time: time.UnixMicro(v.Int()).UTC()}
 	if v.Kind() == value.TimestampTZ {
 		c.Time = c.In(zone)
 		c.zone, _ = c.Zone()
 	}
-	if format == "" {
+	if format == "" || v.Infinite() {
 		return value.Value{}, nil
 	}
 	var b strings.Builder

@@ -25,6 +25,7 @@ select 12::real / 7, 1e10::real, 1000000::real, 123456::real, 0.00001::real, (-0
 select pg_typeof(r), pg_typeof(at), pg_typeof(r + 1), pg_typeof(r + r), pg_typeof('x'), pg_typeof(1.5) from t where i = 1;
 select make_time(8, 15, 23.5), make_interval(days => 3, hours => 2), make_interval(1, 2, 3), make_interval(secs => 0.5);
 select to_date('05 Dec 2000', 'DD Mon YYYY'), to_date('20240203', 'YYYYMMDD'), to_date('3/2/24', 'DD/MM/YY'), to_timestamp('05 Dec 2000 13:14:15', 'DD Mon YYYY HH24:MI:SS'), to_timestamp('2024-02-03 01:30 PM', 'YYYY-MM-DD HH12:MI AM');
+select to_char(d, 'YYYY'), to_char(s, 'YYYY'), to_char(z, 'YYYY') from t where i = 1;
 select to_date('2024-02-30', 'YYYY-MM-DD');
 select to_date('x', 'YYYY');
 select to_number('12,454.8-', '99G999D9S'), to_number('-34', '99'), to_number('$1,234.50', 'L9,999.99');
