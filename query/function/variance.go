@@ -1,6 +1,7 @@
 package function
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 
@@ -71,19 +72,26 @@ type floatVariance struct {
 
 func (s *floatVariance) Add(a []value.Value) error {
 	x := a[0].Float()
+	finite := isFinite(x) && isFinite(s.sum)
 	s.n++
 	s.sum += x
 	if s.n > 1 {
 		d := x*s.n - s.sum
 		s.squares += d * d / (s.n * (s.n - 1))
-	} else if math.IsNaN(x) || math.IsInf(x, 0) {
-		s.squares = math.NaN()
 	}
-	if math.IsInf(s.squares, 0) || math.IsInf(s.sum, 0) {
-		if !math.IsInf(x, 0) && !math.IsInf(s.sum-x, 0) {
-			return errOverflow()
-		}
-		s.squares = math.NaN()
+	return checkDeviations(&s.squares, finite)
+}
+
+func isFinite(x float64) bool { return !math.IsNaN(x) && !math.IsInf(x, 0) }
+
+// checkDeviations checks a sum of squared or multiplied deviations. As in PostgreSQL, only finite inputs
+// overflow; any other input makes the sum NaN.
+func checkDeviations(sum *float64, finiteInputs bool) error {
+	switch {
+	case !finiteInputs:
+		*sum = math.NaN()
+	case !isFinite(*sum):
+		return errOverflow()
 	}
 	return nil
 }
@@ -112,6 +120,7 @@ type regression struct {
 // Add adds a row (y, x).
 func (r *regression) Add(a []value.Value) error {
 	y, x := a[0].Float(), a[1].Float()
+	finiteX, finiteY := isFinite(x) && isFinite(r.x), isFinite(y) && isFinite(r.y)
 	r.n++
 	r.x += x
 	r.y += y
@@ -121,10 +130,7 @@ func (r *regression) Add(a []value.Value) error {
 		r.yy += dy * dy * scale
 		r.xy += dx * dy * scale
 	}
-	if sum := r.xx + r.yy + r.xy; math.IsInf(sum, 0) || math.IsNaN(sum) {
-		return errOverflow()
-	}
-	return nil
+	return cmp.Or(checkDeviations(&r.xx, finiteX), checkDeviations(&r.yy, finiteY), checkDeviations(&r.xy, finiteX && finiteY))
 }
 
 func (r *regression) Result() (value.Value, error) {

@@ -71,3 +71,8 @@ select '{2024-13-01}'::date[];
 select encode(repeat('a', 57)::bytea, 'base64'), encode(repeat('a', 58)::bytea, 'base64'), encode(repeat('a', 114)::bytea, 'base64'), encode(repeat('a', 56)::bytea, 'base64'), encode('\x00ff5c41'::bytea, 'escape');
 select atanh(1), atanh(-1), atanh('nan');
 select atanh(1.5);
+select corr(y, x), covar_pop(y, x), covar_samp(y, x), regr_slope(y, x), regr_intercept(y, x), var_pop(x) from (values (1::float8, 2::float8), ('nan', 3), (3, 7)) v (x, y);
+select corr(y, x), covar_pop(y, x), regr_slope(y, x), var_pop(y) from (values (1::float8, 2::float8), (2, 'infinity'), (3, 7)) v (x, y);
+select covar_pop(1, 'infinity'), covar_pop('nan', 1);
+select covar_pop(x, x) from (values (1e200::float8), (-1e200)) v (x);
+select var_pop(x) from (values (1e308::float8), (1e308)) v (x);
