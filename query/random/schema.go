@@ -230,7 +230,7 @@ func (s *Schema) Script() (list []string) {
 		for j, c := range t.columns {
 			parts[j] = c.name + " " + c.typ
 		}
-		for what, columns := range map[string][]int{"primary key": t.key, "unique": t.unique} {
+		constraint := func(what string, columns []int) {
 			if columns != nil {
 				of := make([]string, len(columns))
 				for j, k := range columns {
@@ -239,6 +239,8 @@ func (s *Schema) Script() (list []string) {
 				parts = append(parts, what+" ("+strings.Join(of, ", ")+")")
 			}
 		}
+		constraint("primary key", t.key)
+		constraint("unique", t.unique)
 		list = append(list, "create table "+t.name+" ("+strings.Join(parts, ", ")+")"+t.distribution)
 		for _, x := range t.indexes {
 			of := make([]string, len(x))
