@@ -403,3 +403,49 @@ func TestSweepOfMany(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, all)
 }
+
+// Sweep counts neither a saga whose deletion failed, nor one that another orchestrator deleted first.
+func TestSweepCountsOnlyDeletedSagas(t *testing.T) {
+	w := boot(t, 3, cluster.LocalOptions{})
+	ctx := within(t, time.Minute)
+	open := func(name string, run saga.Runner) *saga.Orchestrator {
+		o, err := saga.OpenIdle(ctx, run, saga.Options{
+			Name: name, Homes: []string{home}, Definitions: []*saga.Definition{define("d", adds("a", "10/a"))}, Retention: time.Millisecond,
+		})
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = o.Close(context.Background()) })
+		return o
+	}
+	var beforeWrite func() error
+	defer func() { beforeWrite = nil }()
+	other := open("other", w.clients[0].Run)
+	o := open("o", func(ctx context.Context, opts txn.TxOptions, fn func(*txn.Tx) error) error {
+		if !opts.ReadOnly && beforeWrite != nil {
+			if err := beforeWrite(); err != nil {
+				return err
+			}
+		}
+		return w.clients[0].Run(ctx, opts, fn)
+	})
+	finish(t, start(t, other, "one", "d", ""))
+
+	failed := errors.New("write failed")
+	beforeWrite = func() error { return failed }
+	var n int
+	var err error
+	for err == nil { // until the saga has expired
+		n, err = o.Sweep(ctx)
+	}
+	require.ErrorIs(t, err, failed)
+	require.Zero(t, n)
+
+	var byOther int
+	beforeWrite = func() (err error) {
+		byOther, err = other.Sweep(ctx)
+		return err
+	}
+	n, err = o.Sweep(ctx)
+	require.NoError(t, err)
+	require.Equal(t, 1, byOther)
+	require.Zero(t, n)
+}

@@ -101,8 +101,9 @@ func (o *Orchestrator) sweepHome(ctx context.Context, home string) (n int, err e
 		for len(old) > 0 && err == nil {
 			part := old[:min(len(old), maxDeletesPerTx)]
 			old = old[len(part):]
-			err = o.deleteExpired(ctx, part)
-			n += len(part)
+			var deleted int
+			deleted, err = o.deleteExpired(ctx, part)
+			n += deleted
 		}
 		if err != nil {
 			return n, fmt.Errorf("saga: sweep %q: %w", home, err)
@@ -117,10 +118,11 @@ func (o *Orchestrator) expired(tx *txn.Tx, h *header) bool {
 	return h.ended != 0 && o.opts.Retention > 0 && tx.At().Time().Sub(timeOf(h.ended)) > o.opts.Retention
 }
 
-// deleteExpired deletes all rows of those sagas that are still expired. In the meantime another orchestrator
-// may have deleted one, and a client may have started it again.
-func (o *Orchestrator) deleteExpired(ctx context.Context, ids []ID) error {
-	return o.client.Run(ctx, readWrite, func(tx *txn.Tx) error {
+// deleteExpired deletes all rows of those sagas that are still expired, and returns their number. In the
+// meantime another orchestrator may have deleted one, and a client may have started it again.
+func (o *Orchestrator) deleteExpired(ctx context.Context, ids []ID) (n int, err error) {
+	err = o.client.Run(ctx, readWrite, func(tx *txn.Tx) error {
+		n = 0
 		for _, id := range ids {
 			b, found, err := tx.Get(ctx, headerKey(id))
 			if err != nil {
@@ -144,7 +146,12 @@ func (o *Orchestrator) deleteExpired(ctx context.Context, ids []ID) error {
 			if err := tx.Delete(headerKey(id)); err != nil {
 				return err
 			}
+			n++
 		}
 		return nil
 	})
+	if err != nil {
+		return 0, err
+	}
+	return n, nil
 }
