@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/advice"
+	"github.com/phantomdb/phantomdb/harness/internal/markdown"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
@@ -16,9 +17,9 @@ func (m *Model) markdownAdvice(s *strings.Builder) {
 	s.WriteString("### Advice\n\n")
 	for i := range m.Advice {
 		b := &m.Advice[i]
-		fmt.Fprintf(s, "**%s.** %s %s\n\n| case | measured | to gain at most | what if |\n|---|---|---|---|\n", escape(b.Title), escape(b.Premise), escape(b.Remedy))
+		fmt.Fprintf(s, "**%s.** %s %s\n\n| case | measured | to gain at most | what if |\n|---|---|---|---|\n", markdown.Escape(b.Title), markdown.Escape(b.Premise), markdown.Escape(b.Remedy))
 		for _, a := range b.Shown() {
-			fmt.Fprintf(s, "| %s | %s | %s | %s%s: %s |\n", escape(a.Name), a.evidenceText(), changeText(a.Gain), changeText(a.Test), a.Outcome.text(a.Test.Unit), escape(a.Command))
+			fmt.Fprintf(s, "| %s | %s | %s | %s%s: %s |\n", markdown.Escape(a.Name), a.evidenceText(), changeText(a.Gain), changeText(a.Test), a.Outcome.text(a.Test.Unit), markdown.Escape(a.Command))
 		}
 		if n := b.More(); n > 0 {
 			fmt.Fprintf(s, "\nAnd %s.\n", plural.Of(n, "more case"))
@@ -42,13 +43,13 @@ func (a *Advised) evidenceText() string {
 func listFacts(list []advice.Fact) string {
 	var parts []string
 	for _, f := range list {
-		parts = append(parts, escape(f.Name)+" "+factNumber(f).String())
+		parts = append(parts, markdown.Escape(f.Name)+" "+factNumber(f).String())
 	}
 	return strings.Join(parts, ", ")
 }
 
 func changeText(c advice.Change) string {
-	return fmt.Sprintf("%s %v → %v (%s)", escape(unitTitle(c.Unit)), formatNumber(c.From, c.Unit), formatNumber(c.To, c.Unit), escape(c.How))
+	return fmt.Sprintf("%s %v → %v (%s)", markdown.Escape(unitTitle(c.Unit)), formatNumber(c.From, c.Unit), formatNumber(c.To, c.Unit), markdown.Escape(c.How))
 }
 
 // text describes the result of the what-if run, "" if there was none.
@@ -57,14 +58,14 @@ func (o *Outcome) text(unit string) string {
 	case o == nil:
 		return ""
 	case o.Pairs == 0:
-		return "; " + escape(o.Verdict)
+		return "; " + markdown.Escape(o.Verdict)
 	}
-	return fmt.Sprintf("; measured %v → %v in %s: %s", formatNumber(o.From, unit), formatNumber(o.To, unit), plural.Of(o.Pairs, "pair"), escape(o.Verdict))
+	return fmt.Sprintf("; measured %v → %v in %s: %s", formatNumber(o.From, unit), formatNumber(o.To, unit), plural.Of(o.Pairs, "pair"), markdown.Escape(o.Verdict))
 }
 
 // markdown writes the question with its facts, steps, sparklines and profiles as Markdown.
 func (p *Path) markdown(s *strings.Builder) {
-	fmt.Fprintf(s, "**%s** %s", escape(p.Question), escape(p.Name))
+	fmt.Fprintf(s, "**%s** %s", markdown.Escape(p.Question), markdown.Escape(p.Name))
 	if len(p.Facts) > 0 {
 		s.WriteString(": " + listFacts(p.Facts))
 	}
@@ -72,7 +73,7 @@ func (p *Path) markdown(s *strings.Builder) {
 	if len(p.Steps) > 0 {
 		s.WriteString("| size | throughput | over the first | mean latency |\n|---|--:|--:|--:|\n")
 		for _, x := range p.Steps {
-			fmt.Fprintf(s, "| %s | %v | %v | %v |\n", escape(x.Size), formatNumber(x.Rate, "ops/s"), formatNumber(x.Factor, "1"), formatNumber(x.Latency, "ns"))
+			fmt.Fprintf(s, "| %s | %v | %v | %v |\n", markdown.Escape(x.Size), formatNumber(x.Rate, "ops/s"), formatNumber(x.Factor, "1"), formatNumber(x.Latency, "ns"))
 		}
 		s.WriteByte('\n')
 	}
@@ -81,19 +82,19 @@ func (p *Path) markdown(s *strings.Builder) {
 		for _, c := range p.Charts {
 			panel := p.evidence.Series[c.Panel]
 			for _, l := range panel.Lines {
-				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", escape(panel.Title), escape(l.Name), sparkline(l.Values), formatNumber(joinIntervals(l.Values, "gauge"), panel.Unit))
+				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", markdown.Escape(panel.Title), markdown.Escape(l.Name), sparkline(l.Values), formatNumber(joinIntervals(l.Values, "gauge"), panel.Unit))
 			}
 		}
 		s.WriteByte('\n')
 	}
 	for _, x := range p.Profiles {
-		fmt.Fprintf(s, "| %s | %v |\n|---|--:|\n", escape(x.Title), formatNumber(x.Total, "ns"))
+		fmt.Fprintf(s, "| %s | %v |\n|---|--:|\n", markdown.Escape(x.Title), formatNumber(x.Total, "ns"))
 		for _, f := range x.Top {
-			fmt.Fprintf(s, "| %s | %v |\n", escape(f.Name), formatNumber(f.Share, "share"))
+			fmt.Fprintf(s, "| %s | %v |\n", markdown.Escape(f.Name), formatNumber(f.Share, "share"))
 		}
 		s.WriteByte('\n')
 	}
 	if p.Missing != "" {
-		fmt.Fprintf(s, "There is no profile of this case. This command records one, for report --artifacts: %s\n\n", escape(p.Missing))
+		fmt.Fprintf(s, "There is no profile of this case. This command records one, for report --artifacts: %s\n\n", markdown.Escape(p.Missing))
 	}
 }

@@ -142,6 +142,12 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 	}
 }
 
+// A name becomes neither a link to an issue nor strikethrough.
+func TestIssueLinksAndStrikethroughAreEscaped(t *testing.T) {
+	m := build(t, fromText(t, head+"BenchmarkB/~~a~~#12-2 100 5 avg-ns\n"))
+	require.Contains(t, written(t, m.WriteMarkdown), `\~\~a\~\~&#35;12`)
+}
+
 // A shell reads the words of a command as they were meant.
 func TestCommandsSurviveAShell(t *testing.T) {
 	sh, err := exec.LookPath("sh")

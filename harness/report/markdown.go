@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/markdown"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
@@ -17,19 +18,19 @@ const maxMarkdown = 900 << 10
 // baselines, and the tables of every benchmark.
 func (m *Model) WriteMarkdown(w io.Writer) error {
 	var s strings.Builder
-	fmt.Fprintf(&s, "## %s %s\n\n", verdictSign(m.Verdict.State), escape(m.Verdict.Sentence))
+	fmt.Fprintf(&s, "## %s %s\n\n", verdictSign(m.Verdict.State), markdown.Escape(m.Verdict.Sentence))
 	if m.Verdict.Detail != "" {
-		fmt.Fprintf(&s, "%s\n\n", escape(m.Verdict.Detail))
+		fmt.Fprintf(&s, "%s\n\n", markdown.Escape(m.Verdict.Detail))
 	}
-	fmt.Fprintf(&s, "%s.\n\n", escape(strings.Join(m.facts(), ", ")))
+	fmt.Fprintf(&s, "%s.\n\n", markdown.Escape(strings.Join(m.facts(), ", ")))
 	for i, n := range m.Notices {
 		if i == maxNotices {
 			fmt.Fprintf(&s, "- and %d more\n", len(m.Notices)-i)
 			break
 		}
-		fmt.Fprintf(&s, "- **%s** %s", escape(n.Kind), escape(n.Text))
+		fmt.Fprintf(&s, "- **%s** %s", markdown.Escape(n.Kind), markdown.Escape(n.Text))
 		if n.Where != "" {
-			fmt.Fprintf(&s, " (%s)", escape(n.Where))
+			fmt.Fprintf(&s, " (%s)", markdown.Escape(n.Where))
 		}
 		s.WriteByte('\n')
 	}
@@ -90,8 +91,8 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 		if e.Note != "" {
 			note = ": " + e.Note
 		}
-		fmt.Fprintf(s, "| %s %s | %s%s | %s | %s | %s | %s | %d |\n", verdictSign(string(e.Verdict)), e.Verdict, escape(e.Baseline), escape(note),
-			escape(e.measuredText()), escape(e.Expected), escape(e.Unit), e.marginText(), e.Samples)
+		fmt.Fprintf(s, "| %s %s | %s%s | %s | %s | %s | %s | %d |\n", verdictSign(string(e.Verdict)), e.Verdict, markdown.Escape(e.Baseline), markdown.Escape(note),
+			markdown.Escape(e.measuredText()), markdown.Escape(e.Expected), markdown.Escape(e.Unit), e.marginText(), e.Samples)
 	}
 	s.WriteByte('\n')
 }
@@ -100,15 +101,15 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 func (m *Model) markdownSubsystems(s *strings.Builder) (left int) {
 	subsystems, _ := limitCases(m.subsystemTables(), MaxCases)
 	for _, f := range subsystems {
-		fmt.Fprintf(s, "### %s\n\n", escape(f.Title))
+		fmt.Fprintf(s, "### %s\n\n", markdown.Escape(f.Title))
 		for i := range f.Benchmarks {
 			x := &f.Benchmarks[i]
 			for k, g := range grids(x) {
 				var t strings.Builder
 				if k == 0 && x.Name != "" {
-					fmt.Fprintf(&t, "**%s** %s", escape(x.Name), escape(shortPackage(x.Package)))
+					fmt.Fprintf(&t, "**%s** %s", markdown.Escape(x.Name), markdown.Escape(shortPackage(x.Package)))
 					if x.Common != "" {
-						fmt.Fprintf(&t, ", all with %s", escape(x.Common))
+						fmt.Fprintf(&t, ", all with %s", markdown.Escape(x.Common))
 					}
 					t.WriteString("\n\n")
 				}
@@ -129,7 +130,7 @@ func (g *grid) markdown(s *strings.Builder) {
 	s.WriteString(strings.TrimRight("| "+g.Title, " "))
 	line := "|---"
 	for _, c := range g.Columns {
-		s.WriteString(" | " + escape(c.Title))
+		s.WriteString(" | " + markdown.Escape(c.Title))
 		line += "|--:"
 	}
 	noise := len(g.Rows) > 0 && g.Rows[0].Noise != ""
@@ -139,9 +140,9 @@ func (g *grid) markdown(s *strings.Builder) {
 	}
 	s.WriteString(" |\n" + line + "|\n")
 	for _, r := range g.Rows {
-		s.WriteString("| " + escape(r.Case.Label))
+		s.WriteString("| " + markdown.Escape(r.Case.Label))
 		if r.Case.Invalid != "" {
-			s.WriteString(" (" + escape(r.Case.Invalid) + ")")
+			s.WriteString(" (" + markdown.Escape(r.Case.Invalid) + ")")
 		}
 		for _, c := range r.Cells {
 			text := c.String()
@@ -165,24 +166,17 @@ func (g *grid) markdown(s *strings.Builder) {
 func (m *Model) markdownMachines(s *strings.Builder) {
 	s.WriteString("### Machine\n\n")
 	for _, x := range m.Machines {
-		fmt.Fprintf(s, "- %s", escape(x.Where()))
+		fmt.Fprintf(s, "- %s", markdown.Escape(x.Where()))
 		for _, f := range x.Facts {
-			fmt.Fprintf(s, "; %s %s", escape(f.Name), escape(f.Value))
+			fmt.Fprintf(s, "; %s %s", markdown.Escape(f.Name), markdown.Escape(f.Value))
 		}
 		s.WriteByte('\n')
 	}
-	fmt.Fprintf(s, "\n%s\n", escape(m.Noise))
+	fmt.Fprintf(s, "\n%s\n", markdown.Escape(m.Noise))
 	if m.Evidence != "" {
-		fmt.Fprintf(s, "\n%s\n", escape(m.Evidence))
+		fmt.Fprintf(s, "\n%s\n", markdown.Escape(m.Evidence))
 	}
 }
-
-// escaper escapes text from untrusted files, so that it cannot be Markdown, HTML or a mention
-// of a user.
-var escaper = strings.NewReplacer("\\", "\\\\", "|", "\\|", "<", "&lt;", ">", "&gt;", "&", "&amp;", "`", "\\`", "*", "\\*", "_", "\\_",
-	"[", "\\[", "]", "\\]", "@", "&#64;", "\n", " ", "\r", " ")
-
-func escape(s string) string { return escaper.Replace(s) }
 
 // WriteJSON writes the whole model.
 func (m *Model) WriteJSON(w io.Writer) error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/history"
+	"github.com/phantomdb/phantomdb/harness/internal/markdown"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/internal/webpage"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -117,7 +118,7 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	v := view.Verdict()
 	fmt.Fprintf(&s, "## %s %s\n\n%s.\n\n", verdictSign(v.State), v.Sentence, view.Facts())
 	for _, one := range p.Problems[:min(len(p.Problems), maxNotices)] {
-		fmt.Fprintf(&s, "- %s\n", escape(one.String()))
+		fmt.Fprintf(&s, "- %s\n", markdown.Escape(one.String()))
 	}
 	if len(p.Problems) > 0 {
 		s.WriteByte('\n')
@@ -134,13 +135,13 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 		if c.Reason != "" {
 			state += ": " + c.Reason
 		}
-		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", escape(state), signedPercent(c.Effect), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit),
-			escape(unitBy(c.Unit, c.By)), escape(shortPackage(c.Package)), escape(c.Benchmark), escape(c.Good), escape(c.Bad), c.ID)
+		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", markdown.Escape(state), signedPercent(c.Effect), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit),
+			markdown.Escape(unitBy(c.Unit, c.By)), markdown.Escape(shortPackage(c.Package)), markdown.Escape(c.Benchmark), markdown.Escape(c.Good), markdown.Escape(c.Bad), c.ID)
 	}
 	if list := p.Trend.Causes(); len(list) > 0 {
 		s.WriteString("\nCommands that find the cause ([manual](https://github.com/phantomdb/phantomdb/blob/main/docs/regressions.md#from-night-to-night)):\n\n")
 		for _, command := range list {
-			fmt.Fprintf(&s, "- %s\n", escape(command))
+			fmt.Fprintf(&s, "- %s\n", markdown.Escape(command))
 		}
 	}
 	if _, err := io.WriteString(w, s.String()); err != nil {
