@@ -148,6 +148,10 @@ func (s *Schema) Related(t *Table) (list []*Table) {
 }
 
 // existenceIndex is the index number of the keys of ExistenceKey. No index has it.
+//
+// It equals largeValueIndex, which is harmless. Existence keys never have a value, so scans for pieces do not
+// return them. Deleting one could only remove a piece if the row's encoded primary key were equal to the
+// piece's random 16-byte ID and number.
 const existenceIndex = 1<<16 - 1
 
 // ExistenceKey returns a lock key for the existence of the row at a key. It never has a value. Deleting a referenced row, or

@@ -22,7 +22,7 @@ const (
 	minOutOfLineBytes = 2 << 10
 	// PieceBytes is the length of all pieces of a value but the last.
 	PieceBytes = 1 << 20
-	// largeValueIndex is the index number in the keys of pieces. No index has it.
+	// largeValueIndex is the index number in the keys of pieces. No index has it. Existence keys share it: see existenceIndex.
 	largeValueIndex = 1<<16 - 1
 )
 
