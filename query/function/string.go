@@ -349,10 +349,9 @@ var stringFunctions = []Scalar{
 	{Name: "md5", Args: kind{text}, Result: text, call: textFunction(md5Hex)},
 	{Name: "md5", Args: kind{value.Bytea}, Result: text, call: textFunction(md5Hex)},
 	{Name: "quote_literal", Args: kind{text}, Result: text, call: textFunction(quoteLiteral)},
-	{Name: "quote_literal", Args: kind{value.Null}, Result: text, call: func(a args) (value.Value, error) {
-		text, err := value.Cast(a[0], value.Type{Kind: value.Text}) // writes booleans as true and false
-		return value.NewText(quoteLiteral(text.Text())), err
-	}},
+	{Name: "quote_literal", Args: kind{value.Null}, Result: text, call: quoteValue},
+	{Name: "quote_nullable", Args: kind{text}, Result: text, Nulls: true, call: quoteValue},
+	{Name: "quote_nullable", Args: kind{value.Null}, Result: text, Nulls: true, call: quoteValue},
 	{Name: "quote_ident", Args: kind{text}, Result: text, call: textFunction(QuoteName)},
 	{Name: "sha224", Args: kind{value.Bytea}, Result: value.Bytea, call: digest(sha256.New224)},
 	{Name: "sha256", Args: kind{value.Bytea}, Result: value.Bytea, call: digest(sha256.New)},
@@ -366,4 +365,13 @@ var stringFunctions = []Scalar{
 	{Name: "to_hex", Args: kind{value.Int8}, Result: text, call: func(a args) (value.Value, error) {
 		return value.NewText(strconv.FormatUint(uint64(a[0].Int()), 16)), nil
 	}},
+}
+
+// quoteValue returns a value of any type as a string literal, or the word NULL.
+func quoteValue(a args) (value.Value, error) {
+	if a[0].IsNull() {
+		return value.NewText("NULL"), nil
+	}
+	text, err := value.Cast(a[0], value.Type{Kind: value.Text}) // writes booleans as true and false
+	return value.NewText(quoteLiteral(text.Text())), err
 }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"errors"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -251,7 +252,7 @@ var functions = map[string][]catalogFunction{
 	"pg_relation_is_publishable":      constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_get_statisticsobjdef_columns": constantFunction(value.Value{}, text, kindList{value.Int8}),
 	"pg_get_function_sqlbody":         constantFunction(value.Value{}, text, kindList{value.Int8}),
-	"pg_size_pretty":                  {{kindList{value.Int8}, text, sizePretty}},
+	"pg_size_pretty":                  {{kindList{value.Int8}, text, sizePretty}, {kindList{value.Numeric}, text, sizePretty}},
 	"pg_get_serial_sequence":          {{kindList{value.Text, value.Text}, text, serialSequence}},
 	"pg_get_partkeydef":               constantFunction(value.Value{}, text, kindList{value.Int8}),
 	"pg_get_viewdef": {
@@ -283,12 +284,22 @@ func constantFunction(v value.Value, t value.Type, args ...kindList) (list []cat
 
 // sizePretty implements pg_size_pretty: it writes a size in the first unit in which it is less than 10,240.
 func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
-	n, unit := a[0].Int(), 0
-	for ; (n >= 10<<10 || n <= -10<<10) && unit < 5; unit++ {
-		n /= 512 // half of the unit, to round half up below
-		n = (n + map[bool]int64{true: 1, false: -1}[n > 0]) / 2
+	const limit = 10 << 10
+	size, err := value.Cast(a[0], value.Type{Kind: value.Numeric})
+	if err != nil {
+		return value.Value{}, err
 	}
-	return value.NewText(strconv.FormatInt(n, 10) + " " + [...]string{"bytes", "kB", "MB", "GB", "TB", "PB"}[unit]), nil
+	n := size.Decimal().Trunc(0).Big()
+	if n.CmpAbs(big.NewInt(limit)) < 0 {
+		return value.NewText(size.String() + " bytes"), nil
+	}
+	units := []string{"kB", "MB", "GB", "TB", "PB"}
+	n.Quo(n, big.NewInt(512)) // n counts half units, so that it is rounded only once, at the end
+	for ; len(units) > 1 && n.CmpAbs(big.NewInt(2*limit-1)) >= 0; units = units[1:] {
+		n.Quo(n, big.NewInt(1024))
+	}
+	n.Add(n, big.NewInt(int64(n.Sign())))
+	return value.NewText(n.Quo(n, big.NewInt(2)).String() + " " + units[0]), nil
 }
 
 // getExpr implements pg_get_expr.

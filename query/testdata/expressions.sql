@@ -147,6 +147,7 @@ select ascii('x'), ascii('é'), ascii(''), chr(65), chr(233), bit_length('é'), 
 select chr(0);
 select chr(-1);
 select quote_literal('it''s'), quote_literal(E'a\\b'), quote_ident('abc'), quote_ident('Abc'), quote_ident('a"b'), quote_ident('table'), quote_ident('name');
+select quote_nullable(null), quote_nullable('it''s'), quote_nullable(12), quote_nullable(null::int), quote_nullable(true), quote_nullable(date '2000-01-02');
 select quote_literal(12), quote_literal(date '2000-01-02'), quote_literal(timestamptz '2000-01-01 10:00'), quote_literal(null), quote_literal(1.50);
 select encode('\x01ff'::bytea, 'hex'), encode('hello'::bytea, 'base64'), decode('aGVsbG8=', 'base64'), decode('01FF', 'hex'), encode(repeat('x', 80)::bytea, 'base64');
 select decode('xyz', 'hex');

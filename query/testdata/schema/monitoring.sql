@@ -22,3 +22,5 @@ select classid, objid, objsubid, mode, granted from pg_locks where locktype = 'a
 select pg_advisory_unlock_all();
 select count(*) from pg_locks where locktype = 'advisory';
 drop table t;
+select pg_size_pretty(n), pg_size_pretty(-n) from (values (0), (10239.5), (10240), (10485247), (10485248), (11009536), (1e15), (1e30)) v (n);
+select pg_size_pretty(n), pg_size_pretty(-n) from (values (10239::bigint), (10240), (11009536), (9223372036854775807)) v (n);
