@@ -231,7 +231,7 @@ func (n *Node) maintain() {
 		case <-time.After(maintenanceInterval):
 		}
 		if err := n.engine.Maintain(n.ctx, n.o.ShardBytes); err != nil && n.ctx.Err() == nil {
-			n.o.Logger.Info("phantomdb: shard not split; retrying", "err", err)
+			n.o.Logger.Info("phantomdb: shard maintenance failed; retrying", "err", err)
 		}
 	}
 }

@@ -135,7 +135,7 @@ func (o Options) withDefaults() (Options, error) {
 	expect(!slices.Contains(o.Locality, ""), "Locality", o.Locality, "names that are not empty")
 	files := []string{o.Authority, o.Certificate, o.Key}
 	expect(!slices.Contains(files, "") || o.Authority+o.Certificate+o.Key == "", "Authority, Certificate, Key", files, "three files or none")
-	expect(o.Level <= txn.ReadCommitted, "Level", o.Level, "one of package txn")
+	expect(o.Level <= txn.ReadCommitted, "Level", o.Level, "serializable, snapshot, strict or read committed")
 	expect(o.ClockBound >= time.Millisecond && o.ClockBound <= time.Hour, "ClockBound", o.ClockBound, "1ms to 1h")
 	expect(o.Lease >= minLease && o.Lease <= time.Minute, "Lease", o.Lease, fmt.Sprintf("%v to 1m", minLease))
 	expect(o.DeadAfter >= time.Second, "DeadAfter", o.DeadAfter, "1s or more")

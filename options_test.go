@@ -24,7 +24,7 @@ func TestAllInvalidOptionsAreReported(t *testing.T) {
 		"option FoundAfter is -1ns, expected above 0",
 		"option Locality is [], expected names that are not empty",
 		"option Authority, Certificate, Key is [  k], expected three files or none",
-		"option Level is level 9, expected one of package txn",
+		"option Level is level 9, expected serializable, snapshot, strict or read committed",
 		"option ClockBound is 1ns, expected 1ms to 1h",
 		"option Lease is 1ms, expected 200ms to 1m",
 		"option DeadAfter is 1ns, expected 1s or more",

@@ -161,7 +161,7 @@ func (state *replicaMoveState) stepIfQuorumRemains(steps []consensus.ChangeStep)
 		}
 	}
 	if live <= len(voters)/2 {
-		return waitStep("too few voters would live")
+		return waitStep("a quorum of the new voters is live")
 	}
 	return moveStep{request: shardRequest{Shard: meta.ShardID(state.status.Group), Steps: steps}}
 }

@@ -67,7 +67,7 @@ func TestNextReplicaStep(t *testing.T) {
 		"single leader is demoted next": {move: swap, voters: "3@3 9@4", want: "demote 3"},
 		"old replica is dead":           {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, dead: []consensus.NodeID{3}, want: "promote 9, demote 3"},
 		"another replica is dead":       {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, dead: []consensus.NodeID{1}, want: "promote 9, demote 3"},
-		"too few live voters":           {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, dead: []consensus.NodeID{1, 2}, want: "wait: too few voters would live"},
+		"too few live voters":           {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, dead: []consensus.NodeID{1, 2}, want: "wait: a quorum of the new voters is live"},
 		"new replica is dead":           {move: swap, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, dead: []consensus.NodeID{4}, want: "wait: the new replica catches up"},
 		"abandoned at once":             {move: swap, voters: "1@1 2@2 3@3", givenUp: true, want: "done"},
 		"abandoned before":              {move: swap, voters: "1@1 2@2 3@3", highest: 9, want: "done"},
@@ -83,7 +83,7 @@ func TestNextReplicaStep(t *testing.T) {
 		"fourth of five":                {move: add, voters: "1@1 2@2 3@3", learners: "9@4", match: 6, seen: 6, attainable: 5, want: "done"},
 		"learner is replaced":           {move: swap, voters: "1@1", learners: "3@3 9@4", match: 6, seen: 6, attainable: 3, want: "remove 3"},
 		"removal":                       {move: drop, voters: "1@1 2@2 3@3 5@5", want: "demote 3"},
-		"removal without a quorum":      {move: drop, voters: "1@1 2@2 3@3", dead: []consensus.NodeID{1}, want: "wait: too few voters would live"},
+		"removal without a quorum":      {move: drop, voters: "1@1 2@2 3@3", dead: []consensus.NodeID{1}, want: "wait: a quorum of the new voters is live"},
 		"removed":                       {move: drop, voters: "1@1 2@2 5@5", want: "done"},
 	} {
 		t.Run(name, func(t *testing.T) {

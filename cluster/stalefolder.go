@@ -142,6 +142,6 @@ func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 // staleFolderError returns the error for a folder that must not be used.
 func (n *Node) staleFolderError(format string, args ...any) error {
 	why := fmt.Sprintf(format, args...)
-	return fmt.Errorf("cluster: %s is an old folder of node %d or a copy of its directory: %s: %w: start with an empty folder, which joins as a new node",
+	return fmt.Errorf("cluster: %s is an old folder of node %d or a copy of its directory: %s: %w: start the node with its current folder, or with an empty one to join the cluster again",
 		n.o.Dir, n.id.Node, why, meta.ErrEpoch)
 }

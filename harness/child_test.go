@@ -218,7 +218,7 @@ func TestModeGivesTheLength(t *testing.T) {
 func TestUnknownVariableIsNoticed(t *testing.T) {
 	stdout, stderr, status := child(t, "lone", []string{"PHANTOM_NODE=5"}, append(benchArgs, "-test.benchtime=1x")...)
 	require.Zero(t, status)
-	require.Contains(t, stderr, "PHANTOM_NODE is no parameter")
+	require.Contains(t, stderr, "ignoring unknown parameter PHANTOM_NODE")
 	require.Len(t, results(t, stdout+stderr), 1, "the remark costs no row where both streams are one")
 }
 

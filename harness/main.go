@@ -106,7 +106,7 @@ func Skip(b *testing.B, why string) {
 // and the watchdog.
 func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 	for _, name := range unknownVariables(os.Environ()) {
-		fmt.Fprintf(os.Stderr, "# harness: %s is no parameter and changes nothing\n", name)
+		fmt.Fprintf(os.Stderr, "# harness: ignoring unknown parameter %s\n", name)
 	}
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.benchtime" })

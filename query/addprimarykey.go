@@ -83,7 +83,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 func tableBeingMoved(schema *catalog.Schema, to *catalog.Table) (*catalog.Table, error) {
 	old := schema.Tables[to.QualifiedName()]
 	if old == nil || old.Moving == nil || old.Moving.ID != to.ID {
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its primary key was being made", to.Name)
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while its primary key was being built", to.Name)
 	}
 	return old, nil
 }

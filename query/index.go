@@ -120,7 +120,7 @@ func indexBeingBuilt(schema *catalog.Schema, namespace string, x catalog.Index) 
 	t, now := schema.Index(catalog.QualifiedName(namespace, x.Name))
 	switch {
 	case t == nil || now.ID != x.ID:
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "index %q was dropped while it was being made", x.Name)
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "index %q was dropped while it was being built", x.Name)
 	case !now.Filling:
 		return nil, nil
 	}

@@ -186,7 +186,7 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 
 // errUnfinishedIndex is the error of a block that would have to finish an index that another session has begun.
 func errUnfinishedIndex(x catalog.Index) error {
-	return sqlstate.New(sqlstate.ObjectInUse, "index %q is being made by another session, or was left unfinished", x.Name).
+	return sqlstate.New(sqlstate.ObjectInUse, "index %q is being built by another session, or was left unfinished", x.Name).
 		With("", "Repeat the statement outside of a transaction block, which finishes it.")
 }
 

@@ -258,7 +258,7 @@ func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	if serves := why == nil; serves == k.fenced {
 		k.fenced = !serves
 		if serves {
-			p.o.Logger.Warn("txn: clock is right again; the node serves", "furthest", v.Worst, "peer", v.Node)
+			p.o.Logger.Warn("txn: clock offset is within its bound again; the node resumes serving", "furthest", v.Worst, "peer", v.Node)
 		} else {
 			p.o.Logger.Warn("txn: clock is wrong; the node serves nothing: check its time synchronization", "err", why, "far", v.Far, "known", v.Known, "peers", v.Peers)
 		}

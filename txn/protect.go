@@ -95,7 +95,7 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 	case at > latest:
 		return nil, fmt.Errorf("txn: protect at %v: %w: expected at most %v", at, ErrFuture, latest)
 	case d <= 0:
-		return nil, fmt.Errorf("txn: protect for %v, expected a time", d)
+		return nil, fmt.Errorf("txn: protect for %v: the duration must be positive", d)
 	}
 	g := protectRequest{name: rand.Uint64(), at: at, until: now.Add(d)}
 	held, errs := c.sendProtection(ctx, meta.Span{Start: start, End: end}, &g)

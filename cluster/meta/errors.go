@@ -10,7 +10,7 @@ var (
 	// ErrCluster: the command is for another cluster, or no cluster was created yet.
 	ErrCluster = errors.New("wrong cluster")
 	// ErrFormat: the program, or a node's program, does not support the required format.
-	ErrFormat = errors.New("formats do not meet")
+	ErrFormat = errors.New("incompatible format")
 	// ErrNodeID: a new node cannot get this id.
 	ErrNodeID = errors.New("node id is taken")
 	// ErrNoNode: the node never existed. ErrRemoved: it was removed.

@@ -98,7 +98,7 @@ func adviseConflicts(c *Case) *Advice {
 	if retries < retryShare || rate == 0 {
 		return nil
 	}
-	a := &Advice{Evidence: []Fact{{"begun again", retries, "retries/op"}}}
+	a := &Advice{Evidence: []Fact{{"retried transactions", retries, "retries/op"}}}
 	if v := c.median("aborts/op"); v > 0 {
 		a.Evidence = append(a.Evidence, Fact{"aborted attempts", v, "aborts/op"})
 	}

@@ -42,9 +42,9 @@ func Replay(r io.Reader) (Recorded, error) {
 		case err != nil:
 			return Recorded{}, fmt.Errorf("load: replay: line %d: %.80q: want a duration with its unit, such as 1.25s", n, text)
 		case d < 0 || d > maxRecord:
-			return Recorded{}, fmt.Errorf("load: replay: line %d: a start at %v: want 0 to %v", n, d, maxRecord)
+			return Recorded{}, fmt.Errorf("load: replay: line %d: start time %v is out of range: want 0 to %v", n, d, maxRecord)
 		case last >= 0 && d < rec.starts[last]:
-			return Recorded{}, fmt.Errorf("load: replay: line %d: a start at %v behind one at %v: want none earlier", n, d, rec.starts[last])
+			return Recorded{}, fmt.Errorf("load: replay: line %d: start time %v is before the previous one, %v", n, d, rec.starts[last])
 		case len(rec.starts) == maxRecorded:
 			return Recorded{}, fmt.Errorf("load: replay: line %d: more than %d starts: want fewer", n, maxRecorded)
 		}

@@ -159,5 +159,5 @@ func TestFirstFormat(t *testing.T) {
 	}
 	_, err = backup.Restore(t.Context(), bootFormat(t, 1, 0, 1)[0], open(t, dir), backup.RestoreOptions{})
 	require.Equal(t, sqlstate.NotInPrerequisiteState, sqlstate.Of(err))
-	require.ErrorContains(t, err, "raise that first")
+	require.ErrorContains(t, err, "raise the cluster's format first")
 }

@@ -392,7 +392,7 @@ func (l *layout) index(id plan.ID) int {
 func (l *layout) find(id plan.ID) (int, error) {
 	at := l.index(id)
 	if at < 0 {
-		return 0, sqlstate.New(sqlstate.InternalError, "column @%d is not there", id)
+		return 0, sqlstate.New(sqlstate.InternalError, "column @%d not found in the operator's input", id)
 	}
 	return at, nil
 }
@@ -465,5 +465,5 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 	case *plan.Values:
 		return c.values(r, need)
 	}
-	return nil, layout{}, sqlstate.New(sqlstate.InternalError, "no way to carry out %T", r)
+	return nil, layout{}, sqlstate.New(sqlstate.InternalError, "cannot execute plan node %T", r)
 }

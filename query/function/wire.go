@@ -84,7 +84,7 @@ func encodeFunction[F any](f *F, name string, all []*F) ([]byte, error) {
 	if i := slices.Index(all, f); i >= 0 {
 		return append(binary.AppendUvarint(nil, uint64(i)), name...), nil
 	}
-	return nil, fmt.Errorf("function: %s is none of those that have names", name)
+	return nil, fmt.Errorf("function: cannot encode %s: not a registered function", name)
 }
 
 // decodeFunction sets f to the overload that encodeFunction has encoded.
@@ -92,7 +92,7 @@ func decodeFunction[F any](f *F, b []byte, all map[string][]*F) error {
 	i, n := binary.Uvarint(b)
 	name := string(b[max(n, 0):])
 	if n <= 0 || i >= uint64(len(all[name])) || all[name][i] == nil {
-		return fmt.Errorf("function: there is no function %d of the name %q", i, name)
+		return fmt.Errorf("function: unknown overload %d of function %q", i, name)
 	}
 	*f = *all[name][i]
 	return nil

@@ -334,7 +334,7 @@ func refuseWhileMoving(t *catalog.Table) error {
 	if t.Moving == nil {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ObjectInUse, "table %q cannot be changed while its primary key is being made", t.Name).
+	return sqlstate.New(sqlstate.ObjectInUse, "table %q cannot be changed while its primary key is being built", t.Name).
 		With("", "If the session that began it has ended, run the same ALTER TABLE again.")
 }
 

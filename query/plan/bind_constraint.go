@@ -93,7 +93,7 @@ func isConstraintAttribute(c *pgquery.Constraint) bool {
 // addConstraint adds a CHECK or FOREIGN KEY constraint to a table, and returns its ID.
 func (b *binder) addConstraint(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	if t.LastIndex >= maxIndexes {
-		return 0, sqlstate.New(sqlstate.ProgramLimit, "table %q has had %d indexes and constraints, and can have no more", t.Name, maxIndexes).At(b.positionOf(c.Location))
+		return 0, sqlstate.New(sqlstate.ProgramLimit, "table %q has reached the limit of %d indexes and constraints, including dropped ones", t.Name, maxIndexes).At(b.positionOf(c.Location))
 	}
 	if c.Contype == pgquery.ConstrType_CONSTR_CHECK {
 		return b.addCheck(t, c)

@@ -130,7 +130,7 @@ func (b *binder) refuseTableClauses(s *pgquery.CreateStmt) error {
 		{"INHERITS", len(s.InhRelations) > 0 && s.Partbound == nil},
 		{"PARTITION", s.Partbound != nil || s.Partspec != nil},
 		{"CREATE TABLE OF a type", s.OfTypename != nil},
-		{"WITH of anything but how rows are stored", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem().GetDefname()) })},
+		{"a WITH option other than a storage parameter", slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return !isStorageOption(n.GetDefElem().GetDefname()) })},
 		{"TABLESPACE", s.Tablespacename != "" && s.Tablespacename != "pg_default"},
 		{"USING", s.AccessMethod != "" && s.AccessMethod != "heap"},
 	} {

@@ -15,7 +15,7 @@ func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsSt
 	into := s.Into
 	query := s.Query.GetSelectStmt()
 	if query == nil {
-		return nil, nil, b.unsupported(into.Rel, "CREATE TABLE AS of a statement that is no query")
+		return nil, nil, b.unsupported(into.Rel, "CREATE TABLE AS with a statement other than a query")
 	}
 	create := &pgquery.CreateStmt{Relation: into.Rel, Options: into.Options, Oncommit: into.OnCommit, Tablespacename: into.TableSpaceName, AccessMethod: into.AccessMethod}
 	t, err := b.createTable(create)

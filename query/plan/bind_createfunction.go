@@ -22,7 +22,7 @@ func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFun
 	case s.IsProcedure:
 		return nil, unsupported("CREATE PROCEDURE")
 	case s.SqlBody != nil:
-		return nil, unsupported("a function whose body is no text")
+		return nil, unsupported("a function body that is not a string literal")
 	case s.ReturnType == nil:
 		return nil, unsupported("a function without RETURNS")
 	case s.ReturnType.Setof:

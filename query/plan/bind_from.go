@@ -24,7 +24,7 @@ func (b *binder) from(s *scope, n *pgquery.Node) (Rel, []*source, error) {
 	case *pgquery.Node_RangeTableSample:
 		return nil, nil, b.unsupported(n.RangeTableSample, "TABLESAMPLE")
 	}
-	return nil, nil, b.unsupported(n, "this in FROM")
+	return nil, nil, b.unsupported(n, "this kind of FROM item")
 }
 
 // fromTable binds a name in FROM: a CTE, a system relation, a sequence, a view or a table. It records the SELECT

@@ -98,11 +98,11 @@ func (b *binder) indexName(t *catalog.Table, x catalog.Index, label string, at i
 	taken := b.nameTakenFor(t)
 	switch {
 	case t.LastIndex >= maxIndexes:
-		return "", sqlstate.New(sqlstate.ProgramLimit, "table %q has had %d indexes, and can have no more", t.Name, maxIndexes).At(at)
+		return "", sqlstate.New(sqlstate.ProgramLimit, "table %q has reached the limit of %d indexes, including dropped ones", t.Name, maxIndexes).At(at)
 	case x.Name != "" && taken(x.Name):
 		err := sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", x.Name)
 		if _, o := b.schema.Index(catalog.QualifiedName(t.Namespace, x.Name)); o.Filling {
-			err = err.With("It is an index that is not finished, and not read.", "The statement that began it finishes it if it is repeated.")
+			err = err.With("The index is still being built, or its build was interrupted. Queries do not use it.", "Repeat the statement that created the index to finish it.")
 		}
 		return "", err.At(at)
 	case x.Name != "":

@@ -89,7 +89,7 @@ func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.Locki
 		case i < 0:
 			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q in %s clause not found in FROM clause", r.Relname, clause).At(at)
 		case s.sources[i].table == nil:
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be applied to %q, which is no table", clause, r.Relname).At(at)
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be applied to %q, which is not a table", clause, r.Relname).At(at)
 		}
 		list = append(list, s.sources[i])
 	}

@@ -39,7 +39,7 @@ func (b *binder) similar(s *scope, x *pgquery.A_Expr, name string) (*Expr, error
 			return nil, err
 		}
 		if e.Op != Constant || i > 1 || !isUntyped(e) && e.Kind() != value.Text {
-			return nil, b.unsupported(x, "SIMILAR TO with a pattern that is no constant")
+			return nil, b.unsupported(x, "SIMILAR TO with a non-constant pattern")
 		}
 		if e.Value.IsNull() {
 			return &Expr{Op: Constant, Type: boolean, At: e.At}, nil

@@ -123,7 +123,7 @@ func (b *binder) setFunctionFor(name string, args []*Expr, at int) (r SetFunctio
 		}
 		return r, typ, err
 	case name == expandArray && len(args) == 1 && args[0].Type != vector:
-		return r, typ, sqlstate.New(sqlstate.FeatureNotSupported, "%s is supported for the keys of an index alone", name).At(at)
+		return r, typ, sqlstate.New(sqlstate.FeatureNotSupported, "%s is only supported for the key columns of an index", name).At(at)
 	case name != "unnest" && name != expandArray || len(args) != 1 || !isArrayOrVector(args[0]):
 		return r, typ, errNoFunction(name, args, at)
 	}

@@ -47,5 +47,5 @@ func (e *Expr) Apply(args []value.Value) (value.Value, error) {
 	case Not:
 		return value.NewBool(!args[0].Bool()), nil
 	}
-	return value.Value{}, sqlstate.New(sqlstate.InternalError, "no way to compute %v", e)
+	return value.Value{}, sqlstate.New(sqlstate.InternalError, "cannot evaluate expression %v", e)
 }

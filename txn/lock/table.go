@@ -186,7 +186,7 @@ func (t *Table) AcquireAll(ctx context.Context, who id.Key, keys []string, mode 
 func validateRequest(who id.Key, mode Mode) error {
 	switch {
 	case who.Zero():
-		return errors.New("lock: the owner is no transaction")
+		return errors.New("lock: the transaction ID of the owner is zero")
 	case mode < Shared || mode > Add:
 		return fmt.Errorf("lock: transaction %v: mode is %d, expected %d to %d", who, mode, Shared, Add)
 	}

@@ -230,7 +230,7 @@ func (a *applier) addToCounter(key string, ts hlc.Timestamp, writer id.Key, delt
 	case err != nil:
 		return err
 	case !ok:
-		return fmt.Errorf("%q is added to and holds no number", key)
+		return fmt.Errorf("cannot add to key %q: its value is not a counter", key)
 	case c.ts < ts:
 		a.stageVersion(key, &Version{TS: ts, Writer: writer, Added: true, Value: AppendCounter(nil, c.n+delta)})
 		a.cacheCounter(key, counter{ts, c.n + delta})
@@ -243,7 +243,7 @@ func (a *applier) addToCounter(key string, ts hlc.Timestamp, writer id.Key, delt
 	if i := len(list) - 1; list[i].TS < ts { // the version to which it adds
 		n, ok := Counter(&list[i])
 		if !ok {
-			return fmt.Errorf("%q is added to at %v and holds no number then", key, ts)
+			return fmt.Errorf("cannot add to key %q at %v: its previous value is not a counter", key, ts)
 		}
 		list[i] = Version{TS: ts, Writer: writer, Added: true, Value: AppendCounter(nil, n)}
 		if i > 0 && list[i-1].TS == ts {
@@ -258,7 +258,7 @@ func (a *applier) addToCounter(key string, ts hlc.Timestamp, writer id.Key, delt
 	for i := range list {
 		n, ok := Counter(&list[i])
 		if !ok || list[i].Deleted {
-			return fmt.Errorf("%q is added to at %v and holds no number at %v", key, ts, list[i].TS)
+			return fmt.Errorf("cannot add to key %q at %v: its value at %v is not a counter", key, ts, list[i].TS)
 		}
 		list[i].Value = AppendCounter(nil, n+delta)
 	}

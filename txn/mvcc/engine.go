@@ -219,7 +219,7 @@ func (e *Engine) failStop(err error) {
 // Err implements shard.Stores: it returns an error if writes no longer become durable.
 func (e *Engine) Err() error {
 	if ended := e.failure.Load(); ended != nil {
-		return fmt.Errorf("mvcc: %s is at its end: %w", e.opts.Dir, *ended)
+		return fmt.Errorf("mvcc: storage engine in %s is read-only after a failed write: %w", e.opts.Dir, *ended)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func newFailStopFS(fs vfs.FS, fail func(error)) *failStopFS {
 
 // errStopped is the error of compactions after the stop. Their output could exceed memory, while the output
 // of a flush is in memory already.
-var errStopped = errors.New("mvcc: nothing is written any more")
+var errStopped = errors.New("mvcc: writes are disabled after a failed write")
 
 // Categories with which Pebble creates files of rows.
 const (

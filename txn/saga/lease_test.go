@@ -24,7 +24,7 @@ func TestLease(t *testing.T) {
 	time.Sleep(400 * time.Millisecond)
 	n, err := other.Resume(within(t, time.Minute))
 	require.NoError(t, err)
-	require.Zero(t, n, "its orchestrator lives")
+	require.Zero(t, n, "its orchestrator holds its lease")
 	o.Crash()
 	_, err = s.Wait(within(t, 10*time.Millisecond))
 	require.Error(t, err)

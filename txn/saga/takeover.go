@@ -175,7 +175,7 @@ func (o *Orchestrator) takeOwnership(tx *txn.Tx, id ID, h *header) error {
 }
 
 // errLeaseHeld says that the orchestrator of a saga has a valid lease.
-var errLeaseHeld = errors.New("saga: its orchestrator lives")
+var errLeaseHeld = errors.New("saga: the owning orchestrator still holds its lease")
 
 // takeOver makes this orchestrator the owner of a stored saga. Without force it returns errLeaseHeld if the
 // owner has a valid lease.

@@ -73,12 +73,12 @@ func curveRemarks(v *scale.Curve, predict int) []string {
 	}
 	f := v.Fit
 	if f == nil {
-		return append(list, "no law: "+strings.TrimPrefix(v.Unfit.Error(), "scale: "))
+		return append(list, "cannot fit the scalability law: "+strings.TrimPrefix(v.Unfit.Error(), "scale: "))
 	}
 	if f.Misfit > scale.MaxMisfit {
-		return append(list, fmt.Sprintf("no law: the closest one lies %.0f %% from the points, expected %.0f %% at most", 100*f.Misfit, 100*scale.MaxMisfit))
+		return append(list, fmt.Sprintf("cannot fit the scalability law: the best fit deviates %.0f %% from the measurements, expected at most %.0f %%", 100*f.Misfit, 100*scale.MaxMisfit))
 	}
-	list = append(list, fmt.Sprintf("law: one does %s ops/s %s; contention %.3g %s, crosstalk %.3g %s; most at %s %s; points lie %.1f %% from it",
+	list = append(list, fmt.Sprintf("scalability law: %s ops/s %s at size 1; contention %.3g %s, crosstalk %.3g %s; peak at %s %s; fit error %.1f %%",
 		cli.Human(f.Lambda, "ops/s"), formatInterval(f.LambdaIn), f.Sigma, formatInterval(f.SigmaIn), f.Kappa, formatInterval(f.KappaIn), formatBound(f.Peak()), formatInterval(f.PeakIn), 100*f.Misfit))
 	if predict > 0 {
 		x, in, err := f.Predict(float64(predict))
@@ -98,7 +98,7 @@ func formatInterval(r scale.Range) string {
 func formatBound(v float64) string {
 	switch {
 	case math.IsInf(v, 1):
-		return "no end"
+		return "infinity"
 	case v >= 1000:
 		return cli.Human(v, "")
 	}

@@ -216,7 +216,7 @@ func (s *planSpec) noCapacityReason(set *results.Set) error {
 	if !slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Mode != "" }) {
 		return errors.New("a time per operation does not show the capacity at a latency limit: expected benchmarks that run through harness.Run, which measures that")
 	}
-	return errors.New("expected BenchmarkCapacity in the stress mode, or --p99 and cases that keep it")
+	return errors.New("expected BenchmarkCapacity in the stress mode, or --p99 and cases that meet that latency limit")
 }
 
 // forecastLoad predicts the load of the requested day.
@@ -271,7 +271,7 @@ func (s *planSpec) assumptions() []string {
 	}
 	if s.target > 0 || s.history != nil {
 		list = append(list,
-			fmt.Sprintf("the capacity is that of %d of the machines that it was measured on, and n of them carry n times as much, less what load-cv says", s.machines),
+			fmt.Sprintf("the capacity was measured on %d machine(s) and grows linearly with more of the same kind, reduced by the load imbalance (load-cv)", s.machines),
 			"there are shards enough to spread the load: that of a single one does not grow with nodes",
 			fmt.Sprintf("with one node down the others are used to %.0f %%", 100*s.use))
 	}
@@ -323,11 +323,11 @@ func (s *planSpec) print(c *cli.Console, rows []capacityPlan, told *loadForecast
 		switch {
 		case told == nil:
 		case p.Full != "":
-			fmt.Fprintf(c.Out, "  full on %s, perhaps from %s on\n", p.Full, p.Earliest)
+			fmt.Fprintf(c.Out, "  capacity is reached on %s, at the earliest on %s\n", p.Full, p.Earliest)
 		case p.Earliest != "":
-			fmt.Fprintf(c.Out, "  perhaps full from %s on\n", p.Earliest)
+			fmt.Fprintf(c.Out, "  capacity may be reached as early as %s\n", p.Earliest)
 		default:
-			fmt.Fprintln(c.Out, "  not full within the range of the forecast")
+			fmt.Fprintln(c.Out, "  capacity is not reached within the range of the forecast")
 		}
 	}
 	fmt.Fprintln(c.Out, "assuming that")

@@ -32,11 +32,11 @@ Capacity/clients=512
   capacity 10 k/s, n = 1, within the benchmark's own service level; 10.5 k/s broke it
   headroom 60 % at 4000/s
   8 nodes for 50 k/s with one of them down
-  full on 2026-05-21, perhaps from 2026-05-21 on
+  capacity is reached on 2026-05-21, at the earliest on 2026-05-21
 assuming that
   - a capacity of fewer than 6 samples is their median, else the lower end of its interval
   - the load is like the benchmark's, in kind and in size
-  - the capacity is that of 1 of the machines that it was measured on, and n of them carry n times as much, less what load-cv says
+  - the capacity was measured on 1 machine(s) and grows linearly with more of the same kind, reduced by the load imbalance (load-cv)
   - there are shards enough to spread the load: that of a single one does not grow with nodes
   - with one node down the others are used to 80 %
   - the load grows linearly, with independent deviations from day to day

@@ -34,7 +34,7 @@ nodes  ops/s  ops/CPU-s  factor  efficiency  loss each  load cv   Jain  busiest 
    50   3085       8593    19.1     114.6 %      0.8 %     1.23  0.400        -  1
 compared: operations per CPU-second, times nodes
 no bottleneck at nodes=50: nothing was busy for 70 %; busy: processors 18 % (cpu-ns/op, ops/s)
-law: one does 9030 ops/s [5507, 12.02 k]; contention 0 [0, 0.0197], crosstalk 1.19e-05 [0, 0.000483]; most at 289 [45.5, no end]; points lie 14.4 % from it
+scalability law: 9030 ops/s [5507, 12.02 k] at size 1; contention 0 [0, 0.0197], crosstalk 1.19e-05 [0, 0.000483]; peak at 289 [45.5, infinity]; fit error 14.4 %
 no prediction for size 1000: measured from 3 to 50, expected 1 to 100
 `, "\n"), out)
 
@@ -92,7 +92,7 @@ func TestScaleMeasuresInRounds(t *testing.T) {
 	require.Contains(t, f.args[0], "-artifacts", "which tell what was busy")
 	require.Contains(t, out, "example.com/a P/clients=* (real time, 2 processors)\n")
 	require.Contains(t, out, "\n      4    800          -       4     100.0 %      0.0 %")
-	require.Contains(t, out, "no law: 3 sizes: expected 6 or more")
+	require.Contains(t, out, "cannot fit the scalability law: 3 sizes: expected 6 or more")
 	require.Contains(t, errs, "the text is in "+name)
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestScaleMeasuresInRounds(t *testing.T) {
 	require.Equal(t, 1, status, "that of go test")
 	require.Contains(t, f.args[1], "-cpu=2")
 	require.Empty(t, f.envs[1])
-	require.Contains(t, out, "no law: 2 sizes")
+	require.Contains(t, out, "cannot fit the scalability law: 2 sizes")
 	require.Contains(t, out, "\n  2    200 ")
 }
 

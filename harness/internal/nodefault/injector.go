@@ -55,7 +55,7 @@ func Mark(dir string) error {
 	if names, err := os.ReadDir(dir); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	} else if len(names) > 0 {
-		return fmt.Errorf("%s is in use without it: expected a new folder", dir)
+		return fmt.Errorf("%s is not empty and was not created for fault injection: use a new folder", dir)
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err

@@ -70,5 +70,5 @@ func TestMarkRefusesOtherFolders(t *testing.T) {
 	require.NoError(t, Mark(dir), "the node starts again")
 	used := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(used, "identity"), nil, 0o600))
-	require.ErrorContains(t, Mark(used), "is in use without it")
+	require.ErrorContains(t, Mark(used), "was not created for fault injection")
 }

@@ -138,7 +138,7 @@ func (s Span) metaSpan() meta.Span { return meta.Span{Start: string(s.Start), En
 func (s *Server) hold(ctx context.Context, q *Hold) error {
 	d := time.Duration(q.For) * time.Second
 	if d <= 0 || d > maxHold {
-		return sqlstate.New(sqlstate.NotInPrerequisiteState, "hold a snapshot for %v, expected up to %v", d, maxHold)
+		return sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot hold a snapshot for %v: the duration must be positive and at most %v", d, maxHold)
 	}
 	for _, span := range q.Spans {
 		if _, err := s.Client.Protect(ctx, string(span.Start), string(span.End), timestamp(q.At), d); err != nil { // the protection expires, so it need not be released

@@ -195,7 +195,7 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 		return nil, err
 	}
 	if view, _ := s.Node.View(); view.Format < q.Format {
-		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "it is of a cluster of format %d, and this one has %d: raise that first", q.Format, view.Format)
+		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "the backup has format %d, but the cluster has format %d: raise the cluster's format first", q.Format, view.Format)
 	}
 	all := q.Table == "" && q.Database == ""
 	if all {
@@ -253,7 +253,7 @@ func (s *Server) splitShards(ctx context.Context, p *Plan, shard Span) error {
 		return nil
 	}
 	if _, err := s.Node.Split(ctx, start); err != nil {
-		return fmt.Errorf("backup: a shard from %x on: %w", start, err)
+		return fmt.Errorf("backup: split shard at key %x: %w", start, err)
 	}
 	return nil
 }
@@ -332,7 +332,7 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 func activeRestore(ctx context.Context, tx *txn.Tx, q *Write) (*progress, error) {
 	p, err := loadProgress(ctx, tx, q.ID)
 	if err == nil && (p == nil || p.Finished || p.Attempt != q.Attempt) {
-		err = sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not running: it was finished, cancelled or begun again", q.ID)
+		err = sqlstate.New(sqlstate.NotInPrerequisiteState, "restore %s is not running: it was finished, cancelled or restarted", q.ID)
 	}
 	return p, err
 }

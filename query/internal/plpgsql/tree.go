@@ -186,7 +186,7 @@ func parseOne(sql string) (*Function, error) {
 		return nil, fmt.Errorf("plpgsql: the parser's answer: %w", err)
 	}
 	if len(list) != 1 {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "the code is no block")
+		return nil, sqlstate.New(sqlstate.SyntaxError, "the code must be a single PL/pgSQL block")
 	}
 	return &list[0].Of, nil
 }
