@@ -27,7 +27,8 @@ func requestIdentity(ctx context.Context, addr string, config *tls.Config) (uint
 		return 0, 0, err
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })()
+	raw := c // c becomes the TLS connection while the function below may run
+	defer context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })()
 	if config != nil {
 		config = config.Clone()
 		config.MinVersion = tls.VersionTLS13

@@ -26,7 +26,7 @@ type copyCommand struct {
 // isClientCopy reports in copies whether a statement is a COPY FROM STDIN or a COPY TO STDOUT. in is true for COPY
 // FROM.
 func isClientCopy(statement string) (in, copies bool) {
-	if word, _, _ := strings.Cut(strings.TrimSpace(statement), " "); !strings.EqualFold(word, "copy") {
+	if text := strings.TrimSpace(statement); len(text) < len("copy") || !strings.EqualFold(text[:len("copy")], "copy") {
 		return false, false
 	}
 	list, err := parse.Parse(statement)

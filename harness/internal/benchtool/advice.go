@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -23,11 +22,10 @@ const advicePairs = 3
 // verifyAdvice runs the what-if command of the first case of each rule and records the outcome. It reports its
 // progress, as that takes minutes.
 func verifyAdvice(ctx context.Context, c *cli.Console, list []report.Bottleneck) error {
-	baselines, err := findBaselines()
+	root, err := findModule()
 	if err != nil {
 		return errors.New("--verify-advice: not inside a module: expected the one whose benchmarks these are")
 	}
-	root := filepath.Dir(filepath.Dir(baselines))
 	p := cli.StartProgress(c, "trying advice")
 	defer p.Close()
 	for i := range list {
