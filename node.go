@@ -96,7 +96,7 @@ func (n *Node) lockDir() error {
 		return &OptionError{"Dir", n.o.Dir, fmt.Sprintf("the folder of a node or an empty one: there is %s in it", files[0].Name())}
 	}
 	if n.lock, err = folder.Lock(n.o.FS, n.o.Dir, lockName); err != nil {
-		return fmt.Errorf("phantomdb: option Dir is %s, expected one that no other process uses: %w", n.o.Dir, err)
+		return fmt.Errorf("phantomdb: cannot lock data folder %s; is it in use by another process? %w", n.o.Dir, err)
 	}
 	temp := filepath.Join(n.o.Dir, tempName)
 	if err := os.RemoveAll(temp); err != nil { // files of statements before a crash
@@ -137,7 +137,7 @@ func (o *Options) chooseCluster(ctx context.Context, c *cluster.Options, named u
 			c.Init = rand.Uint64() | 1
 		}
 	case len(others) == 0:
-		return fmt.Errorf("phantomdb: %s holds no node yet: expected option New, to make a cluster, or others in option Join", o.Dir)
+		return fmt.Errorf("phantomdb: data folder %s is empty: set New (--new) to create a cluster, or Join (--join) to join one", o.Dir)
 	default:
 		o.Logger.Info("phantomdb: new node, joining a cluster", "dir", o.Dir, "join", others)
 		c.Join = others

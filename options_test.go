@@ -54,10 +54,10 @@ func TestForeignFoldersAreRefused(t *testing.T) {
 	used := filepath.Join(dir, "node")
 	start(t, phantomdb.Options{Dir: used})
 	_, err = phantomdb.Start(t.Context(), phantomdb.Options{Dir: used})
-	require.ErrorContains(t, err, "expected one that no other process uses")
+	require.ErrorContains(t, err, "in use by another process")
 	link := filepath.Join(dir, "link")
 	if os.Symlink(used, link) == nil { // Windows may forbid it
 		_, err = phantomdb.Start(t.Context(), phantomdb.Options{Dir: link})
-		require.ErrorContains(t, err, "expected one that no other process uses")
+		require.ErrorContains(t, err, "in use by another process")
 	}
 }

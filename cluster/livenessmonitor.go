@@ -164,7 +164,7 @@ func (m *livenessMonitor) declare(a liveness.Action) {
 	if !ok {
 		return
 	}
-	m.n.logger.Warn("cluster: declaring the condition of a node", "peer", uint64(a.Node), "epoch", a.Epoch, "condition", c.String())
+	m.n.logger.Warn("cluster: changing the status of a node", "peer", uint64(a.Node), "epoch", a.Epoch, "condition", c.String())
 	ctx, cancel := context.WithTimeout(m.n.ctx, shardRequestTimeout)
 	defer cancel()
 	_, err := m.n.Propose(ctx, &meta.Declare{Node: a.Node, Epoch: a.Epoch, Condition: c, Turn: node.Told})

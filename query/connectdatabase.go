@@ -93,7 +93,7 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist, and was never created: this is database %q", c.Database, db.Name).
 			With("", "The cluster had one database for all names before. CREATE DATABASE makes others; ALTER SYSTEM SET unknown_databases = refused ends this."))
 	default:
-		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist: it is empty, and its first table creates it", c.Database).
+		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist; it will be created with its first table", c.Database).
 			SuggestName(c.Database, databaseNames(dir)))
 	}
 	e.opening.Lock()

@@ -186,7 +186,7 @@ func (st *statement) ensureSessionDatabase(ctx context.Context) error {
 	}
 	st.db.root.CompareAndSwap(nil, db.Root())
 	if made {
-		st.notice(sqlstate.New(sqlstate.Success, "database %q is created with its first table", st.db.name))
+		st.notice(sqlstate.New(sqlstate.Success, "created database %q", st.db.name))
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func TestDatabasesAreIsolated(t *testing.T) {
 		{"select count(*) from pg_database where datname = 'shop'", []string{"0"}},
 		{"create table users (id int primary key, name text)", nil}, {"insert into users values (1, 'ann')", nil},
 	})
-	require.Contains(t, shop.notices, `database "shop" is created with its first table`)
+	require.Contains(t, shop.notices, `created database "shop"`)
 	play(t, test.Session, []step{
 		{"create table users (id text primary key)", nil}, {"insert into users values ('x'), ('y')", nil},
 		{"select * from users order by 1", []string{"x", "y"}}, {"select current_database()", []string{"test"}},

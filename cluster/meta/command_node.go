@@ -237,7 +237,7 @@ func (c *Drain) apply(t *transition) Answer {
 	if !c.Off {
 		remaining := t.countEligibleNodes() - int(boolToUint(n.acceptsReplicas()))
 		if sh := t.mostReplicatedShard(); sh != nil && sh.Want > remaining {
-			return refused(ErrTooFew, "without node %d there are %d live nodes, and shard %d needs %d: add a node first, or reduce the shard's replicas",
+			return refused(ErrTooFew, "without node %d there are %d live nodes, and shard %d needs %d: add a node first",
 				n.ID, remaining, sh.ID, sh.Want)
 		}
 		if remaining == 0 {

@@ -130,7 +130,7 @@ func (f *Folder) Manifest(name string) (*Manifest, error) {
 	case name == "":
 		name = names[len(names)-1]
 	case !slices.Contains(names, name):
-		return nil, fmt.Errorf("backup: %s has no backup %s, but %s", f.dir, name, strings.Join(names, ", "))
+		return nil, fmt.Errorf("backup %s does not exist in %s; available: %s", name, f.dir, strings.Join(names, ", "))
 	}
 	b, err := f.read(name + manifestSuffix)
 	if err != nil {

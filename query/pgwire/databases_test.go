@@ -52,7 +52,7 @@ drop table pgbench_accounts;
 
 	// A client in a database that does not exist gets a notice, with a similar name if there is one.
 	_, errs = run("create table t (a int);", "psql", "-Xq", "-d", "shpo")
-	require.Contains(t, errs, `NOTICE:  database "shpo" does not exist: it is empty, and its first table creates it`)
+	require.Contains(t, errs, `NOTICE:  database "shpo" does not exist; it will be created with its first table`)
 	require.Contains(t, errs, `Perhaps you meant "shop".`)
 	run("alter system set unknown_databases = refused", "psql", "-Xq")
 	_, errs, err = s.program(t, "", "psql", "-X", "-d", "shp")

@@ -100,7 +100,7 @@ func (f *probeFindings) write(c *cli.Console) {
 	for _, n := range f.Nodes {
 		nodes.Add(cli.Text(n.Name, cli.Plain), number(n.Done), number(n.Failed))
 	}
-	errs := cli.Table{Head: []string{"errors", "count", "the last one"}, Right: []bool{false, true, false}}
+	errs := cli.Table{Head: []string{"errors", "count", "last message"}, Right: []bool{false, true, false}}
 	for _, e := range f.Errors {
 		errs.Add(cli.Text(e.Class, cli.Plain), number(e.Count), cli.Text(strings.Join(strings.Fields(e.Last), " "), cli.Dim))
 	}

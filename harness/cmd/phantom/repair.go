@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -48,7 +49,10 @@ func runRepair(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	}
 	into := "damaged-" + time.Now().UTC().Format("20060102T150405Z")
 	lock, err := vfs.Default.Lock(filepath.Join(*dir, "phantomdb.lock"))
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
+		cli.Complain(c, "repair", fmt.Errorf("data folder %s does not exist", *dir))
+		return cli.StatusBadInput
+	} else if err != nil {
 		cli.Complain(c, "repair", fmt.Errorf("the node must be stopped first: %w", err))
 		return cli.StatusMiss
 	}

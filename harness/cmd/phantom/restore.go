@@ -23,7 +23,7 @@ Examples:
 
   {program} restore /backups/shop db1:5432,db2:5432                 # everything in the latest backup
   {program} restore /backups/shop db1:5432 --at 20260131T120000.000Z
-  {program} restore /backups/shop db1:5432 --table orders --as orders_before
+  {program} restore /backups/shop db1:5432/shop --table orders --as orders_before
   {program} restore /backups/shop db1:5432 --database shop --as shop_before
   {program} restore /backups/shop db1:5432 --cancel                 # cancel an interrupted restore
 

@@ -171,7 +171,7 @@ func (s *serveConfig) newFlagSet() (fs *flag.FlagSet, config, level *string) {
 	fs.DurationVar(&s.node.DeadAfter, "dead-after", 5*time.Minute, "`duration` after which an unreachable node is dead, and its replicas are replaced")
 	fs.IntVar(&s.node.Buckets, "buckets", 0, "default `number` of shards of a new table; default: tables share a shard until it grows too large")
 	fs.Func("shard-size", "`size` above which a shard is split; default: 256MiB", sizeFlag(&s.node.ShardBytes))
-	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the machine's", sizeFlag(&s.node.MemoryBytes))
+	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the limit of the machine or container", sizeFlag(&s.node.MemoryBytes))
 	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist; applies to the whole cluster until a node starts with --strict-databases=false", func(text string) error {
 		strict, err := strconv.ParseBool(text)
 		s.strict = &strict
