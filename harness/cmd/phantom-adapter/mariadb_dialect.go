@@ -41,7 +41,8 @@ func translateTypes(s statement) statement {
 	return s
 }
 
-// translateOnConflict replaces ON CONFLICT (key) DO NOTHING. INSERT IGNORE would hide other errors too.
+// translateOnConflict replaces ON CONFLICT (key) DO NOTHING by ON DUPLICATE KEY UPDATE key = key. INSERT IGNORE would
+// hide other errors too.
 func translateOnConflict(s statement) ([]string, error) {
 	i := s.index("on", "conflict")
 	clause := s[i+2:]
@@ -111,7 +112,8 @@ var errorCodes = map[uint16]string{
 // ER_CONNECTION_KILLED.
 var fatalErrors = []uint16{1053, 1180, 1927}
 
-// translateError returns a *sqlError for a statement that the server has refused.
+// translateError returns a *sqlError for a statement that the server has refused. It returns fatalErrors and errors
+// of the connection unchanged.
 func translateError(err error) error {
 	var e *mysql.MySQLError
 	if !errors.As(err, &e) || slices.Contains(fatalErrors, e.Number) {

@@ -32,7 +32,7 @@ func startLocalPostgres(ctx context.Context, cacheBytes int64) (address string, 
 	return s.Address(), func() { _ = s.Close() }, nil
 }
 
-// startLoadCluster starts the nodes of phantom load --nodes.
+// startLoadCluster starts the local nodes of phantom load --nodes. faulty prepares them for fault injection.
 func startLoadCluster(nodes int, faulty bool) (loadtool.Cluster, error) {
 	return startLoadClusterWith(nodes, faulty)
 }

@@ -82,8 +82,8 @@ func (r *run) beginPhase(begin time.Duration) {
 	r.phases, r.current = append(r.phases, p), p
 }
 
-// generateArrivals puts the operations of a phase on the queue when they are due. It returns false if ctx has ended or
-// the system is overloaded.
+// generateArrivals puts the operations of a phase on the queue when they are due, and then checks the backlog. It
+// returns false if ctx has ended, or if an operation has waited longer than MaxWait.
 func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bool {
 	p, waiter := r.current, pace.NewSharing(r.clock)
 	next := phase.Schedule.Starts(phase.Length, seed)

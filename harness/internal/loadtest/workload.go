@@ -90,7 +90,8 @@ func (r *run) finish() (all []*Result) {
 	return all
 }
 
-// cutSlices cuts the measurements into slices until stop is closed.
+// cutSlices ends the current measurement interval of all phases every r.Slice, and passes their sum to Watch. It
+// returns after a last interval when stop is closed.
 func (r *run) cutSlices() {
 	ticks := time.NewTicker(cmp.Or(r.Slice, time.Second))
 	defer ticks.Stop()
@@ -129,7 +130,7 @@ func (r *run) countRetries() int64 {
 	return r.Retries()
 }
 
-// cutSlice ends a slice of a phase, and adds it to that of the run.
+// cutSlice appends the phase's latencies and failures since the previous call to p.slices, and adds them to total.
 func (p *phaseState) cutSlice(total *Slice) {
 	if p.isFinal || total.End <= p.sliceEnd {
 		return
@@ -146,7 +147,8 @@ func (p *phaseState) cutSlice(total *Slice) {
 	p.slices = append(p.slices, s)
 }
 
-// phaseResult returns the result of a phase.
+// phaseResult collects the latencies and errors of a finished phase. In an open loop it marks the result as invalid
+// if the load generator lagged by more than LagShare.
 func (r *run) phaseResult(p *phaseState) *Result {
 	result := p.result
 	result.Elapsed, result.Slices = max(time.Duration(p.lastEvent.Load())-p.begin, result.Scheduled), p.slices

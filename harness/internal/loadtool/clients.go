@@ -91,7 +91,7 @@ func (l *clientPool) close() {
 // errUnknown is the error of a transaction that may have been committed.
 var errUnknown = errors.New("the connection broke, and the outcome is not known")
 
-// runAndCount runs a script, and counts its outcome.
+// runAndCount runs the script with index kind on a client, with retries, and counts its outcome.
 func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n := &l.counts[kind]
 	n.begun.Add(1)
@@ -145,7 +145,7 @@ func (l *clientPool) runWithRetries(ctx context.Context, c *client, script *pgbe
 	}
 }
 
-// runOnce calls once for a script, with the time limit of --try-timeout.
+// runOnce makes one attempt of a script, with the time limit of --try-timeout. once is the client's Run or Retry.
 func (l *clientPool) runOnce(ctx context.Context, once func(context.Context, *pgbench.Script) error, script *pgbench.Script) error {
 	if l.plan.tryTimeout > 0 {
 		var cancel context.CancelFunc

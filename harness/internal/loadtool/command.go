@@ -82,7 +82,7 @@ server reported an internal error, or it was overloaded at a requested rate; 2 f
 the entire curve has no figures, or a check had no answer; 130 after an interrupt.
 `
 
-// Command returns the command. start starts the nodes that --nodes asks for.
+// Command returns the load command. start starts the nodes that --nodes asks for.
 func Command(start Start) *cli.Command {
 	return &cli.Command{
 		Name: "load", Usage: "SCRIPT...|WORKLOAD[/MIX]|LOG... ADDRESS... [flags]",
@@ -164,7 +164,8 @@ func reportFailure(ctx context.Context, c *cli.Console, err error) int {
 	return cli.StatusMissing
 }
 
-// prepareAndMeasure fills or removes the tables of a workload, and measures.
+// prepareAndMeasure prepares the workload's tables, connects the clients and measures into r. If p.drop is set, it
+// only removes the tables. The replay of a log needs no preparation.
 func (p *plan) prepareAndMeasure(ctx context.Context, c *cli.Console, r *summary) error {
 	if p.recording != nil {
 		return p.measureWithChecks(ctx, c, &clientPool{plan: p}, r)
@@ -194,7 +195,7 @@ func (p *plan) printResults(c *cli.Console, r *summary) {
 	p.writeChecks(c)
 }
 
-// writeFiles writes the forms of the results that the user asked for.
+// writeFiles writes the benchmark text, the artifacts and the HTML page, each if the user asked for it.
 func (p *plan) writeFiles(c *cli.Console, r *summary) error {
 	var errs []error
 	if p.out != "" {

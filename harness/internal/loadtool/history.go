@@ -47,7 +47,8 @@ type historyResult struct {
 	err          error
 }
 
-// newHistoryChecker creates the lists, and finds the isolation level.
+// newHistoryChecker creates the table of lists on the server, and asks the server for its isolation level. It keeps an
+// error for check to return.
 func (p *plan) newHistoryChecker(ctx context.Context) *historyChecker {
 	w := &historyChecker{plan: p}
 	conn, _, err := p.dial(ctx, 0)

@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/load"
 )
 
-// measureWithChecks measures, and evaluates the checks during and after the measurement.
+// measureWithChecks runs measure. Meanwhile it evaluates the checks, and samples the servers' metrics and sizes. It
+// evaluates the checks again at the end.
 func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) error {
 	checks, err := clients.newChecker(ctx)
 	if err != nil {

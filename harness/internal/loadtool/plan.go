@@ -66,7 +66,7 @@ type plan struct {
 	adapted  string                 // the server, if it is behind an adapter
 }
 
-// newPlan returns a plan without flags.
+// newPlan returns the plan before any flag is parsed: the simple protocol, and debug output to c.Err.
 func newPlan(c *cli.Console) *plan {
 	return &plan{options: pgbench.Options{Protocol: pgbench.Simple, Variables: map[string]string{}, Debug: c.Err}}
 }
@@ -121,6 +121,7 @@ type workloadFlags struct {
 	protocol        string
 }
 
+// define declares the shared flags on fs. Parsing stores the scripts and the protocol in w, and the rest in p.
 func (w *workloadFlags) define(fs *flag.FlagSet, p *plan) {
 	fs.Func("f", "`script`@weight; as an argument that names a file", appendTo(&w.files))
 	fs.Func("b", "built-in `script`@weight of pgbench: tpcb-like, simple-update or select-only", appendTo(&w.builtins))

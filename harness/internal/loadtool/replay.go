@@ -108,6 +108,7 @@ func (p *plan) checkReplay(w *workloadFlags, rest []string) error {
 const maxSpeed = 1_000_000
 
 // readLog reads the log before the replay, to find the database, the duration, and the last statement of each session.
+// It sets the plan's mix, clients and length, and opens rec.log for the replay.
 func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	rec := p.recording
 	progress := cli.StartProgress(c, "reading the log")
@@ -140,7 +141,8 @@ func (p *plan) readLog(ctx context.Context, c *cli.Console) error {
 	return err
 }
 
-// forEachEntry calls f with each record of a client.
+// forEachEntry reads the log from its start, and calls f with each record of a client. It returns the closed log, for
+// its counts of broken records.
 func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) (*jsonlog.Log, error) {
 	l, err := jsonlog.Open(rec.paths...)
 	if err != nil {
@@ -162,7 +164,8 @@ func (rec *recording) forEachEntry(ctx context.Context, f func(*jsonlog.Entry)) 
 	}
 }
 
-// chooseDatabase selects the statements of the address's database. If the log has only one database, its name can differ.
+// chooseDatabase reads the log and sets rec.database: wanted if the log has statements of it, else its only
+// database. It fails if there are several others.
 func (rec *recording) chooseDatabase(ctx context.Context, wanted string) error {
 	counts := map[string]int{}
 	_, err := rec.forEachEntry(ctx, func(e *jsonlog.Entry) {

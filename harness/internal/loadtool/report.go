@@ -58,7 +58,7 @@ func (r *summary) addMeasurement(run measurement) {
 // isCurve reports whether the plan measures a latency curve instead of a given load.
 func (p *plan) isCurve() bool { return p.rate == nil && len(p.phases) == 0 && p.recording == nil }
 
-// writeTable prints the measurements for people.
+// writeTable prints a heading and the table of measurements, then the skipped phases and the errors.
 func (r *summary) writeTable(c *cli.Console) {
 	what := fmt.Sprintf("%d clients, %s", r.plan.clients, r.scriptNames())
 	if r.plan.recording != nil {

@@ -219,7 +219,8 @@ func (v *comparison) equalizeHops() (err error) {
 	return nil
 }
 
-// measure runs the same load on all servers.
+// measure prepares the servers, measures their capacities, and then their latencies at each rate below their capacity.
+// It evaluates the checks at the end.
 func (v *comparison) measure(ctx context.Context, c *cli.Console, servers Servers) error {
 	if err := v.prepare(ctx, c, servers); err != nil {
 		return err
@@ -323,7 +324,8 @@ func (p *plan) forServer() *plan {
 	return &q
 }
 
-// prepare connects to a server that runs, and fills the tables.
+// prepare sets the isolation level for a running server's connections, reads its settings, applies the assumptions,
+// fills the tables, and connects the clients and the checker.
 func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation string, assumptions []assumption) error {
 	for _, node := range x.plan.nodes {
 		node.RuntimeParams["default_transaction_isolation"] = isolation

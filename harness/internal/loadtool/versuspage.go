@@ -40,7 +40,7 @@ type versusCurve struct {
 	P99  artifact.Floats `json:"p99"`
 }
 
-// writePage writes the page.
+// writePage writes the comparison as an HTML page, with the table t and a chart of p99 latency over rate.
 func (v *comparison) writePage(w io.Writer, t versusTable) error {
 	return versusPage().Execute(w, struct {
 		versusTable
@@ -54,6 +54,7 @@ func (v *comparison) writePage(w io.Writer, t versusTable) error {
 	})
 }
 
+// curves returns each server's median capacity and its p99 latency at each rate, NaN where there is none.
 func (v *comparison) curves() versusCurves {
 	c := versusCurves{Rates: v.rates}
 	for _, x := range v.compared {

@@ -54,7 +54,8 @@ type watchedLevel struct {
 	endAlert func()        // ends its alert
 }
 
-// openPage makes the page that --watch and --page ask for, and prints its address.
+// openPage creates p.watcher with the live page, if --watch or --page is given. With --watch it also starts to serve
+// the page, and prints its address.
 func (p *plan) openPage(c *cli.Console, r *summary) error {
 	if p.watch == "" && p.page == "" {
 		return nil
@@ -150,7 +151,7 @@ func (w *watcher) endMeasurement(r *summary) {
 	w.page.EndPhase()
 }
 
-// markFault marks a fault, until healed is called.
+// markFault shows a fault on the page, until healed is called.
 func (w *watcher) markFault(f injectedFault) (healed func()) {
 	if w == nil {
 		return func() {}
@@ -285,7 +286,7 @@ func (w *watcher) recentTotal(kind int) (sum loadtest.SliceKind) {
 }
 
 // withWaiting adds the transactions that wait for a client to the latencies, as if they ended now, so that a stalled server misses its
-// service levels immediately. Their kind is not known yet.
+// service levels immediately. It adds none for the level of a single script, because their kind is not known yet.
 func withWaiting(sum loadtest.SliceKind, s loadtest.Slice, script string) latencies {
 	if s.Waiting == 0 || script != "" {
 		return &sum

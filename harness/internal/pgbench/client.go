@@ -86,7 +86,7 @@ func (c *Client) Evaluate(text string) (int64, error) {
 	return c.evaluateInteger(e)
 }
 
-// Define runs a script without statements, which sets variables.
+// Define runs a script without statements, which sets variables. It does not advance the client's random numbers.
 func (c *Client) Define(s *Script) error {
 	random := c.rand
 	defer func() { c.rand = random }()
@@ -329,6 +329,7 @@ type resultError string
 func (e resultError) Error() string { return string(e) }
 
 // storeResult assigns the last row of a result to variables, for \gset and \aset. last reports that no result follows.
+// err is the error of reading the result; if it is set, storeResult only returns it.
 func (c *Client) storeResult(s *statement, r result, last bool, err error) error {
 	if err != nil || s.keeps == nothing || s.keeps == lastRow && !last {
 		return err

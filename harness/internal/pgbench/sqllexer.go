@@ -27,7 +27,7 @@ type traits struct {
 }
 
 // statement returns the next statement with its semicolon. Without one it ends at the end of the script, or at a
-// backslash, which starts a command and sets backslash. Comments and blanks before a statement are not part of it.
+// backslash, which starts a command and sets backslash. Blanks and -- comments before a statement are not part of it.
 func (l *sqlLexer) statement() (text string, backslash bool) {
 	l.text.Reset()
 	l.depth, l.words, l.openBlocks, l.traits = 0, l.words[:0], 0, traits{}
