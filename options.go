@@ -99,6 +99,7 @@ func (o Options) Validate() error {
 	return err
 }
 
+// withDefaults returns o with its defaults set and Dir made absolute. The error lists all invalid options.
 func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.Listen, "127.0.0.1:0")
 	setDefault(&o.FoundAfter, 5*time.Second)

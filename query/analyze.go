@@ -127,7 +127,7 @@ func (d *database) statistics(ctx context.Context) *catalog.AllStatistics {
 	return d.latestStatistics.Load()
 }
 
-// adoptStatistics stores statistics if they are newer than the known ones. It also records whether the cluster
+// adoptStatistics caches statistics if they are newer than the cached ones. It also records whether the cluster
 // has a single node.
 func (d *database) adoptStatistics(c *catalog.AllStatistics) {
 	next := catalog.AllStatistics{Alone: d.e.isSingleNode()}

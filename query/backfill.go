@@ -17,7 +17,7 @@ import (
 // the current rows.
 
 const (
-	// backfillTries bounds how often it restarts because it took longer than old versions are kept.
+	// backfillTries bounds the attempts of a backfill. See errRestart for why one fails.
 	backfillTries = 3
 	// maxRecheckRows bounds the rows that one transaction reads again.
 	maxRecheckRows = 200
@@ -82,6 +82,7 @@ func (st *statement) backfillOnce(ctx context.Context, namespace string, x catal
 }
 
 // tableBeingFilled returns the table while the index is being filled, and nil if another statement has filled it.
+// It makes tx depend on the table's version. It returns errRestart if the table has a new ID.
 func (b *backfill) tableBeingFilled(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
 	schema, err := b.st.db.schemaFor(ctx, tx)
 	if err != nil {

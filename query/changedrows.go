@@ -73,7 +73,8 @@ func (c *changedRows) eachChunk(fn func(rows [][]value.Value) error) error {
 	}
 }
 
-// nextChunk returns the next rows from the file: one chunk, or fewer large rows.
+// nextChunk returns the next rows from the file: one chunk, or fewer large rows. It converts them to
+// their stored form.
 func (c *changedRows) nextChunk() (rows [][]value.Value, err error) {
 	for bytes := 0; len(rows) < rowsPerWrite && bytes < maxChunkBytes; {
 		some, err := c.more.Take(64)
@@ -108,9 +109,9 @@ const rowsPerLock = 1 << 17
 // maxLockedRows bounds the rows that a retried statement locks: leaseholders keep locks in memory.
 const maxLockedRows = 1 << 20
 
-// lock locks the rows of a table in key order, up to maxLockedRows. Rows from the file are only sorted within each
-// part. entries adds further keys of a row to a list; it may be nil. After txn.ErrStatementStale it locks the other
-// rows too before it returns that error, so that the retry holds all locks.
+// lock locks the changed rows of table t in key order, up to maxLockedRows. Rows from the file are sorted only
+// rowsPerLock at a time. entries appends further keys of a row to lock; it may be nil. After txn.ErrStatementStale
+// lock locks the other rows too before it returns that error, so that the retry holds all locks.
 func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.more != nil {

@@ -154,7 +154,8 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 	return schema.DropFunction(tx, f)
 }
 
-// describeStoredCaller describes a table or a domain whose constraints, indexes or generated columns call a function. It is empty if there is none.
+// describeStoredCaller names, for an error, a table or a domain whose constraints, indexes or generated columns
+// call f. It returns "" if there is none.
 func describeStoredCaller(schema *catalog.Schema, f *catalog.Function) string {
 	for _, t := range schema.AllTypes() {
 		if schema.DomainDependencies(t).HasFunction(f) {

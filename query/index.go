@@ -115,7 +115,8 @@ func (st *statement) buildIndex(ctx context.Context, namespace string, x catalog
 	return err
 }
 
-// indexBeingBuilt finds the table of an index that is being built, nil if another session has finished it.
+// indexBeingBuilt returns the table of an index that is being built, nil if another session has finished it, and an
+// error if the index was dropped.
 func indexBeingBuilt(schema *catalog.Schema, namespace string, x catalog.Index) (*catalog.Table, error) {
 	t, now := schema.Index(catalog.QualifiedName(namespace, x.Name))
 	switch {

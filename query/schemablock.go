@@ -81,7 +81,8 @@ func (st *statement) changeSchemaInBlock(ctx context.Context) error {
 }
 
 // beginSchemaChange returns the schema that a statement of the block is about to change. It first waits
-// until other transactions that change the schema have ended.
+// until other transactions that change the schema have ended, and locks the schema until the block ends.
+// For a CREATE it creates the session's database if that does not exist yet.
 func (st *statement) beginSchemaChange(ctx context.Context) (*catalog.Schema, error) {
 	if st.node.GetCreateStmt() != nil || st.node.GetCreateSeqStmt() != nil || st.node.GetCreateSchemaStmt() != nil || st.node.GetViewStmt() != nil || st.node.GetCreateFunctionStmt() != nil || createTableAsOf(st.node) != nil ||
 		typeStatementOf(st.node).creates {
@@ -154,7 +155,7 @@ func (s *Session) commitBlock(ctx context.Context) error {
 	return err
 }
 
-// createIndexInBlock runs CREATE INDEX.
+// createIndexInBlock runs CREATE INDEX in the block's transaction, which also writes the entries of all rows.
 func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Schema) error {
 	s := st.node.GetIndexStmt()
 	if s.Concurrent {
@@ -212,7 +213,8 @@ func (st *statement) fillIndexInBlock(ctx context.Context, name string) error {
 	return nil
 }
 
-// asDuplicatePrimaryKey is asDuplicateRows for violations of the primary key of to. It returns other errors unchanged.
+// asDuplicatePrimaryKey rewords a unique violation of the primary key of to as "could not create unique index". It
+// returns other errors unchanged.
 func asDuplicatePrimaryKey(err error, to *catalog.Table) error {
 	var known *sqlstate.Error
 	if errors.As(err, &known) && known.Code == sqlstate.UniqueViolation && known.Constraint != to.KeyName() {

@@ -41,7 +41,8 @@ func (t *Tx) unlock(context.Context) {
 	}
 }
 
-// serveUnlock releases the locks of a transaction, except those of its intents.
+// serveUnlock releases the locks of a transaction, except those of its intents. The lock table also forgets why the
+// transaction lost its locks, if it did.
 func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	r := newReader(q.Body)
 	u := unlockRequest{txn: r.txnKey(), keys: r.keys()}

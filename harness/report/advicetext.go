@@ -40,6 +40,7 @@ func (a *Advised) evidenceText() string {
 	return text
 }
 
+// listFacts returns the names and values of facts as Markdown, separated by commas.
 func listFacts(list []advice.Fact) string {
 	var parts []string
 	for _, f := range list {
@@ -48,6 +49,7 @@ func listFacts(list []advice.Fact) string {
 	return strings.Join(parts, ", ")
 }
 
+// changeText formats a change as Markdown: its unit, the old and the new value, and how it is made.
 func changeText(c advice.Change) string {
 	return fmt.Sprintf("%s %v → %v (%s)", markdown.Escape(unitTitle(c.Unit)), formatNumber(c.From, c.Unit), formatNumber(c.To, c.Unit), markdown.Escape(c.How))
 }

@@ -150,7 +150,8 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
-// unitBy returns the name of a unit, with the part of the reference by which its values are scaled.
+// unitBy returns a label such as "ns/op by computing". by names the calibration measurement by which the values were
+// divided, and is empty if they were not.
 func unitBy(unit, by string) string {
 	if by == "" {
 		return unit

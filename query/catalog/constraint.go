@@ -90,9 +90,10 @@ func (t *Table) MarkValid(ids []uint16) {
 	t.markValid(func(id uint16) bool { return slices.Contains(ids, id) })
 }
 
-// MarkAllValid is MarkValid for all constraints.
+// MarkAllValid marks all checks and foreign keys as validated. The table must be a copy.
 func (t *Table) MarkAllValid() { t.markValid(func(uint16) bool { return true }) }
 
+// markValid clears Unvalidated of the checks and foreign keys for whose ID is returns true.
 func (t *Table) markValid(is func(id uint16) bool) {
 	for i := range t.Checks {
 		if c := &t.Checks[i]; is(c.ID) {
@@ -106,7 +107,8 @@ func (t *Table) markValid(is func(id uint16) bool) {
 	}
 }
 
-// ReferencesTo returns the foreign keys that refer to a table with a QualifiedName, in the order in which they were made.
+// ReferencesTo returns the foreign keys that refer to a table with a QualifiedName, sorted by the ID of their own
+// table and then by their ID.
 func (s *Schema) ReferencesTo(table string) []Referrer {
 	all := s.Derive("references", func() any {
 		to := map[string][]Referrer{}

@@ -66,7 +66,7 @@ func (f *Function) Signature() string {
 // Key returns the function's key in Schema.Functions: its schema, name and argument types.
 func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x00" + f.Signature() }
 
-// HasType reports whether an argument or the result is an enum, or an array of it.
+// HasType reports whether an argument or the result has the given enum type, or is an array of it.
 func (f *Function) HasType(enum *Type) bool {
 	return enum.IsTypeOf(f.Result) || slices.ContainsFunc(f.Args, func(a Argument) bool { return enum.IsTypeOf(a.Type) })
 }
@@ -93,6 +93,7 @@ func parseFunction(r *txn.Row) (*Function, error) {
 	return f, nil
 }
 
+// addFunction adds f to s.Functions, in memory only.
 func (s *Schema) addFunction(f *Function) {
 	if s.Functions == nil {
 		s.Functions = map[string]*Function{}

@@ -59,7 +59,8 @@ func (t *Table) HadLarge() bool {
 	})
 }
 
-// AppendLarge is AppendRow with references in place of some values.
+// AppendLarge appends the encoding of a row like AppendRow. For the columns in large it stores the reference in place
+// of the value.
 func (t *Table) AppendLarge(b []byte, values []value.Value, large map[int]row.Large) []byte {
 	var buffer [32]int // most rows have no more columns, and need no allocation
 	stored := buffer[:0]

@@ -331,7 +331,7 @@ func (c *compiler) addRowList() int {
 	return c.rowLists - 1
 }
 
-// rowList returns a row list of the given length.
+// rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.
 func (r *run) rowList(list, rows int) []int32 {
 	if cap(r.rowLists[list]) < rows {
 		r.rowLists[list] = make([]int32, max(rows, batch.Size))
@@ -405,7 +405,8 @@ func kindOf(t value.Type) value.Kind {
 	return t.Kind
 }
 
-// rel compiles an operator. need are the columns that it must return.
+// rel compiles a plan subtree, and wraps it in a spool if it needs one, or else in the counters of Report. need are
+// the columns that it must return.
 func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	if c.needsSpool(r) {
 		return c.spool(r, need)
@@ -416,8 +417,8 @@ func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	return withCounts(op, at), l, err
 }
 
-// operator compiles an operator of the plan and its inputs. It returns the operator with the layout of its
-// rows.
+// operator calls the compile method for the type of r, without the wrappers that rel adds. It returns the operator
+// with the layout of its rows.
 func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 	defer func(before []filteredColumn) { c.filteredColumns = before }(c.filteredColumns)
 	if !passesFilters(r) {

@@ -22,19 +22,19 @@ type slidingAggregate struct {
 	result   value.Value // of state, valid if known
 	known    bool
 
-	// Memory of aggregates that gather their input, such as string_agg (gathers): bytes of the texts in state, and of the results in
-	// the current batch that are no longer in it.
-	gathers       bool
-	texts, sent   int64
-	reservedBytes int64 // reserved memory
-	rowsAdded     int   // rows added
+	gathers       bool  // the state keeps its input, as that of string_agg does
+	texts         int64 // bytes of the texts in the state
+	sent          int64 // bytes of the results in the current batch that the state no longer holds
+	reservedBytes int64
+	rowsAdded     int // calls of account
 }
 
 // After stepRows rows or stepBytes of texts, an aggregate reserves memory and checks whether the
 // statement was cancelled.
 const stepRows, stepBytes = 1 << 10, 4 << 10
 
-// aggregate returns the window function of an aggregate.
+// aggregate returns the window function of an aggregate: a slidingMinMax for min, max, bool_and, bool_or and every
+// if the start of the frame moves, and otherwise a slidingAggregate.
 func (f *compiledWindowFunction) aggregate(of *windowIter, frame frameTracker) windowFunction {
 	m := slidingAggregate{frameTracker: frame, window: of, args: make([]value.Value, len(f.args)), gathers: f.Agg.Gathers()}
 	switch f.Name {

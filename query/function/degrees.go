@@ -22,7 +22,7 @@ var (
 	atanOne       = libm.Atan(1)
 )
 
-// sineTo30, cosineTo60, sineTo90 and cosineTo90 take an angle from 0 up to that many degrees.
+// sineTo30, cosineTo60, sineTo90 and cosineTo90 return the sine or cosine of an angle from 0 up to that many degrees.
 func sineTo30(x float64) float64   { return libm.Sin(x*perDegree) / sin30 / 2 }
 func cosineTo60(x float64) float64 { return 1 - (1-libm.Cos(x*perDegree))/oneMinusCos60/2 }
 

@@ -92,6 +92,7 @@ func offsetText(c clock) string {
 	return c.Format("-07:00")
 }
 
+// timeToChar implements to_char(time, format) in UTC.
 func timeToChar(a args) (value.Value, error) { return TimeToChar(a[0], a[1].Text(), time.UTC) }
 
 // TimeToChar implements to_char for times. Those with a time zone are shown in the given one. Quoted text and characters that are not a

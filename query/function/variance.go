@@ -36,6 +36,7 @@ func (s *exactVariance) Add(a []value.Value) error {
 	return nil
 }
 
+// Remove undoes Add for a row that leaves a window frame, and reports whether it could.
 func (s *exactVariance) Remove(a []value.Value) bool {
 	d := toDecimal(a[0])
 	x := d.Big()

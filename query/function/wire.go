@@ -29,10 +29,10 @@ func (a *Aggregate) GobEncode() ([]byte, error) {
 // GobDecode implements gob.GobDecoder.
 func (a *Aggregate) GobDecode(b []byte) error { return decodeFunction(a, b, wireAggregates()) }
 
-// Wire identifies the function in the lists of package released.
+// Wire returns the overload's identifier in the lists of package released: "scalar", its name and its signature.
 func (f *Scalar) Wire() string { return "scalar " + f.Name + " " + signature(f.Args, f.Result, f.More) }
 
-// Wire identifies the function in the lists of package released.
+// Wire returns the overload's identifier in the lists of package released: "aggregate", its name and its signature.
 func (a *Aggregate) Wire() string {
 	return "aggregate " + a.Name + " " + signature(a.Args, a.Result, false)
 }

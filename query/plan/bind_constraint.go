@@ -52,7 +52,7 @@ func (b *binder) splitConstraints(list []*pgquery.Constraint) (keys, others []*p
 	return keys, others, nil
 }
 
-// applyAttribute adds an attribute to the last constraint of a list.
+// applyAttribute applies c, an attribute such as DEFERRABLE or INITIALLY DEFERRED, to the last constraint in before.
 func (b *binder) applyAttribute(before []*pgquery.Constraint, c *pgquery.Constraint) error {
 	misplaced := func(clause string) error {
 		return sqlstate.New(sqlstate.SyntaxError, "misplaced %s clause", clause).At(b.positionOf(c.Location))

@@ -181,7 +181,8 @@ func isStorageOption(option string) bool {
 	return option == "fillfactor" || strings.HasPrefix(option, "autovacuum_")
 }
 
-// createColumn adds a column to a table. It returns the column's constraints that apply to the table: all but NOT NULL.
+// createColumn adds a column to a table. It returns the column's PRIMARY KEY, UNIQUE, FOREIGN KEY and CHECK
+// constraints, which the caller binds for the table.
 func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*pgquery.Constraint, err error) {
 	at := b.positionOf(d.Location)
 	if t.Column(d.Colname) >= 0 {

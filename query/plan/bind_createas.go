@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// BindCreateAs binds a CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT INTO. It returns the table, which has no IDs and no distribution yet,
-// and an INSERT that fills it.
+// BindCreateAs binds a CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT INTO. It returns the table, which has no
+// IDs and no distribution yet, and an INSERT that fills it. The INSERT is nil for WITH NO DATA.
 func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsStmt, params []value.Type) (*catalog.Table, *pgquery.InsertStmt, error) {
 	b := &binder{schema: schema, sql: sql}
 	into := s.Into

@@ -296,6 +296,8 @@ func mergedColumn(kind pgquery.JoinType, x, y *Expr) *Expr {
 	return x
 }
 
+// usingError rewords an undefined-column error for a name in USING; side is "left" or "right". It returns other errors
+// unchanged.
 func usingError(err error, name, side string) error {
 	if sqlstate.Of(err) == sqlstate.UndefinedColumn {
 		return sqlstate.New(sqlstate.UndefinedColumn, "column %q specified in USING clause does not exist in %s table", name, side)

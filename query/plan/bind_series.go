@@ -40,7 +40,8 @@ type seriesCollector struct {
 	series *ProjectSet // nil if there is no such function
 }
 
-// addSeries returns the ProjectSet operator above in. A nil input stands for one row without columns.
+// addSeries makes in the input of the collected ProjectSet, and returns that. A nil input stands for one row without
+// columns.
 func (r *seriesCollector) addSeries(in Rel) Rel {
 	if in == nil {
 		in = &Values{Rows: [][]*Expr{{}}}

@@ -24,6 +24,7 @@ func (c *Change) Event() catalog.Event {
 
 // withTriggers adds a call of the BEFORE row triggers for event e above rel. It returns the rows that they do not skip,
 // and the new row as they return it, which RETURNING then sees. Without such triggers it returns rel and next.
+// sets are the columns that an UPDATE assigns, old and next the old and the new row, others the other joined tables.
 func (b *binder) withTriggers(t *catalog.Table, rel Rel, e catalog.Event, sets []int, old []namedColumn, next []*Expr, others []*source) (Rel, []*Expr) {
 	list := t.TriggersFor(e, true, true, sets)
 	if len(list) == 0 {
@@ -169,7 +170,7 @@ func (b *binder) triggerCondition(t *catalog.Table, g *catalog.Trigger, n *pgque
 	return b.storedSQL(n)
 }
 
-// enableTriggers binds ENABLE and DISABLE TRIGGER.
+// enableTriggers applies ENABLE or DISABLE TRIGGER to t, in place: to the named trigger, or to all.
 func (b *binder) enableTriggers(t *catalog.Table, c *pgquery.AlterTableCmd, r *pgquery.RangeVar) error {
 	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
 		c.Subtype == pgquery.AlterTableType_AT_DisableTrig

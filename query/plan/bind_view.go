@@ -96,6 +96,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 	return t, replaceColumns(t, columns)
 }
 
+// refuseViewOptions returns an error for WITH CHECK OPTION, and for any option but security_barrier.
 func (b *binder) refuseViewOptions(s *pgquery.ViewStmt) error {
 	if s.WithCheckOption > pgquery.ViewCheckOption_NO_CHECK_OPTION {
 		return b.unsupported(s.View, "WITH CHECK OPTION")
@@ -133,7 +134,8 @@ func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases 
 	return text, columns, slices.ContainsFunc(b.tables, func(t *catalog.Table) bool { return catalog.IsTemporary(t.Namespace) }), err
 }
 
-// columnsOfQuery returns the columns that a view has, whose first ones can have other names than in the query.
+// columnsOfQuery returns the columns of a view for the output of its query. aliases rename the first ones. Duplicate
+// names are an error.
 func columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catalog.Column, err error) {
 	if len(aliases) > len(out) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "CREATE VIEW specifies more column names than columns")

@@ -173,7 +173,8 @@ var (
 	edgeFloats = []string{"0", "1e300", "'-1e-300'", "1e15", "123456789012345678", "0.1", "-0.5", "2.5", "1e-5", "'infinity'", "'-infinity'", "'nan'"}
 )
 
-// literal returns a value of kind k as a literal whose type is inferred in an INSERT.
+// literal returns a random value of kind k as a literal whose type is inferred in an INSERT. With edge it often
+// chooses values at the limits of the type.
 func literal(r *rand.Rand, k value.Kind, edge bool) string {
 	pick := func(tame, strange []string) string {
 		if edge && r.IntN(3) > 0 {
@@ -203,7 +204,7 @@ func literal(r *rand.Rand, k value.Kind, edge bool) string {
 	return "'" + pick(days, edgeDays) + pick(times, edgeTimes) + "'"
 }
 
-// typedLiteral returns a value of kind k as a literal whose type is explicit.
+// typedLiteral returns a random value of kind k as a literal whose type is explicit. edge is as for literal.
 func typedLiteral(r *rand.Rand, k value.Kind, edge bool) string {
 	if k == value.Interval {
 		return "interval '" + []string{"1 day", "1 month", "90 minutes", "-2 days", "1 year 3 days"}[r.IntN(5)] + "'"

@@ -302,7 +302,8 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(n.Quo(n, big.NewInt(2)).String() + " " + units[0]), nil
 }
 
-// getExpr implements pg_get_expr.
+// getExpr implements pg_get_expr. The catalog stores expressions as SQL, so it only applies unqualifySQL to the first
+// argument.
 func getExpr(w *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(w.unqualifySQL(a[0].Text())), nil
 }
@@ -343,8 +344,8 @@ func nameByOID(f func(w *pgCatalog, oid uint32) string) func(*pgCatalog, values)
 	}
 }
 
-// describeBuiltIn returns the implementation of a function that describes a built-in function, given by its OID, with
-// f. That returns null if there is none.
+// describeBuiltIn returns a catalog function that looks up a built-in function by OID and returns f's text for it, or
+// null for an unknown OID.
 func describeBuiltIn(f func(p *procedure) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if p := w.procedures.find(uint32(a[0].Int())); p != nil {
@@ -362,8 +363,8 @@ func constraintText(w *pgCatalog, a values) (value.Value, error) {
 	return w.domainConstraintText(uint32(a[0].Int()), len(a) > 1 && a[1].Bool()), nil
 }
 
-// describeIndex returns the implementation of a function that describes an index, given by its OID, with f. That
-// returns null if there is none.
+// describeIndex returns a catalog function that looks up an index by OID and returns f's text for it, or null for an
+// unknown OID.
 func describeIndex(f func(w *pgCatalog, x *index, a values) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		if o := w.byOID[uint32(a[0].Int())]; o != nil && o.index != nil {

@@ -35,7 +35,8 @@ func init() {
 	}
 }
 
-// orNull calls a cast, and returns null if there is no such object. A number is not a name.
+// orNull calls f, a cast from a name to an OID, and returns null instead of an error if there is no such object. It
+// also returns null for a number or "-", which the cast accepts.
 func (f *catalogFunction) orNull(w *pgCatalog, a values) (value.Value, error) {
 	if name := a[0].Text(); name == "-" || name != "" && strings.Trim(name, "0123456789") == "" {
 		return value.Value{}, nil

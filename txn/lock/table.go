@@ -193,7 +193,8 @@ func validateRequest(who id.Key, mode Mode) error {
 	return nil
 }
 
-// await waits for the outcome of a request.
+// await waits until the queued request w is granted or fails. If ctx ends first, it removes w from the queue and
+// returns the cause.
 func (t *Table) await(ctx context.Context, w *waiter) error {
 	select {
 	case <-w.ready:
@@ -281,7 +282,8 @@ func (t *Table) Close(err error) {
 	t.keys, t.owners, t.freeHolds, t.freeQueues, t.freeOwners = nil, nil, nil, nil, nil
 }
 
-// unlock ends a call: it reviews the waiters of changed owners, releases the mutex, and calls the functions of Options.
+// unlock lets the conflict policy recheck the waiters of the owners in toReview, releases mu, and then runs the
+// queued callbacks (Push, Wounded, Blocked).
 func (t *Table) unlock() {
 	t.toReview = slices.Compact(t.toReview) // an owner of many locks is listed once for each, and one review covers all
 	for len(t.toReview) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
+// encode64 returns n as eight bytes, big-endian.
 func encode64(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // A counter is the latest version of a counter key.

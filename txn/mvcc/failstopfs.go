@@ -54,7 +54,8 @@ func (s *failStopFS) unlessStopped(do func() error) error {
 	return do()
 }
 
-// Create implements vfs.FS.
+// Create implements vfs.FS. An error stops the file system. After the stop it creates the file in memory, or returns
+// errStopped for a compaction.
 func (s *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	s.syncDirBeforeMarker(name)
 	if !s.stopped.Load() {
@@ -71,7 +72,7 @@ func (s *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 	return s.void.Create(s.PathBase(name), c)
 }
 
-// Open implements vfs.FS.
+// Open implements vfs.FS. After the stop it also finds the files that Create has put in memory.
 func (s *failStopFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := s.FS.Open(name, o...)
 	if err != nil && s.stopped.Load() {
@@ -143,8 +144,8 @@ type failStopFile struct {
 	paced bool // written by a compaction, which the pacer slows down
 }
 
-// writeUnlessStopped executes a write, unless the file system has stopped. After the stop it reports success, except for
-// files of rows: Pebble discards incomplete ones and writes them again.
+// writeUnlessStopped executes a write unless the file system has stopped, and stops it if the write fails. After the
+// stop it reports success, except for files of rows: Pebble discards incomplete ones and writes them again.
 func (f *failStopFile) writeUnlessStopped(do func() error) error {
 	if !f.s.stopped.Load() {
 		f.s.stop(do())
@@ -155,7 +156,7 @@ func (f *failStopFile) writeUnlessStopped(do func() error) error {
 	return nil
 }
 
-// Write implements vfs.File.
+// Write implements vfs.File. The pacer may pause the writes of a compaction.
 func (f *failStopFile) Write(b []byte) (int, error) {
 	err := f.writeUnlessStopped(func() error { _, err := f.File.Write(b); return err })
 	if f.paced && f.s.pace != nil {

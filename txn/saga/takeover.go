@@ -124,9 +124,10 @@ func (r *run) adoptHeader(h *header) {
 	}
 }
 
-// resolveInDoubt finds out whether a transaction in doubt has committed. It increments the saga's token in a
-// new transaction. The one in doubt has read the old token, or that there was no saga, so it cannot commit
-// afterwards. What the new transaction reads is therefore final.
+// resolveInDoubt finds out whether a transaction in doubt has committed. It increments the saga's token in a new
+// transaction. The one in doubt has read the old token, or that there was no saga, so it cannot commit afterwards.
+// What the new transaction reads is therefore final, and the run adopts it. If a new saga was not stored, the new
+// transaction stores it. An error ends the run.
 func (r *run) resolveInDoubt(why error) {
 	r.o.opts.Logger.Info("saga: commit in doubt", "saga", r.id, "error", why)
 	var h *header

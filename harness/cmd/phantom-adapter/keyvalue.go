@@ -46,7 +46,7 @@ type schema struct {
 	columns []string
 	key     string // the column of the primary key
 	textKey bool   // keys have the order of their bytes, so that ranges can be scanned
-	loading bool   // a COPY has begun and not ended: the table counts as empty
+	loading bool   // a COPY has begun and not ended: SELECT finds no rows, but count(*) counts them
 }
 
 // A keyValueDB runs statements on a store. Its sessions have no state.
@@ -99,6 +99,7 @@ func (db *keyValueDB) exec(ctx context.Context, s statement) (result, error) {
 }
 
 // check returns an error unless an operation uses the columns of the table, and finds its rows by the primary key.
+// It also rejects a range of keys that are not text, and an UPDATE that changes the key or sets a NULL.
 func (t *schema) check(op *operation) error {
 	for _, column := range op.columns {
 		if !slices.Contains(t.columns, column) {
@@ -234,7 +235,8 @@ func (t *schema) keyedRecord(columns []string, values row) (key string, r record
 }
 
 // copyRows writes the rows in batches, which cannot be atomic. The catalog marks the table as loading until the last
-// row is written, so that an interrupted load begins again.
+// row is written, so that a later run finds it empty and loads it again. copyRows removes no records: it overwrites
+// those with the same key, and reports no duplicates.
 func (db *keyValueDB) copyRows(ctx context.Context, table string, next func() (row, error)) error {
 	t, err := db.lookUp(ctx, table)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // curveHead has the column titles of a scaling curve after the size.
 var curveHead = []string{"ops/s", "ops/CPU-s", "factor", "efficiency", "loss each", "load cv", "Jain", "busiest", "n"}
 
-// curveCells formats a step of a curve for these columns. first marks the baseline, which has no loss.
+// curveCells formats a step of a curve for the columns in curveHead. first marks the baseline, which has no loss.
 func curveCells(s *scale.Step, first bool) []string {
 	cells := []string{cli.Human(s.Rate.Median, "ops/s"), "-", fmt.Sprintf("%.3g", s.Factor.Median), formatPercent(s.Efficiency), "-", "-", "-", "-", strconv.Itoa(s.Work.N)}
 	if s.PerCPU.N > 0 {
@@ -250,6 +250,7 @@ type modelJSON struct {
 	Others    float64     `json:"others,omitempty"` // CPU share of other programs
 }
 
+// writeCurvesJSON prints curves and models as one JSON document that includes the exit status.
 func writeCurvesJSON(w io.Writer, curves []*scale.Curve, models []*scale.Model, predict, status int) error {
 	doc := struct {
 		Status int         `json:"status"`

@@ -87,7 +87,9 @@ func (j *Injector) Serve(in io.Reader, out io.Writer) {
 	}
 }
 
-// inject executes a command.
+// inject executes a command. "full", "sync" and "hang" take a part of a path, and make writes there fail, syncs fail,
+// or syncs hang. "slow" delays syncs and "clock" shifts the clock by a duration. "room" ends "full", and "heal" the
+// faults of syncs.
 func (j *Injector) inject(line string) (err error) {
 	what, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 	var d time.Duration

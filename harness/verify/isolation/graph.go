@@ -2,8 +2,8 @@ package isolation
 
 import "slices"
 
-// A kind is the kind of a dependency. pass edges lead from an auxiliary node to the next node,
-// and have the kind of the edge that leads to the auxiliary node.
+// A kind is a dependency, or a set of them: write-write, write-read, read-write or real-time order.
+// A pass edge leaves an auxiliary node, and continues the dependency of the edge that enters that node.
 type kind uint8
 
 const (

@@ -24,7 +24,8 @@ type Server struct {
 // client the protection ends soon.
 const maxHold = 10 * time.Minute
 
-// Do executes a command.
+// Do executes a command of a backup or a restore, such as CommandBegin or CommandRead. message is the encoded request,
+// and the result is the encoded answer.
 func (s *Server) Do(ctx context.Context, command string, message []byte) ([]byte, error) {
 	switch command {
 	case CommandBegin:

@@ -118,7 +118,7 @@ func progressKey(id string) string { return ProgressKeys + id }
 // donePrefix returns the key prefix of the records of written ranges, for all attempts of a restore.
 func donePrefix(id string) string { return ProgressKeys + id + "/" }
 
-// attemptDonePrefix is donePrefix for one attempt.
+// attemptDonePrefix returns the key prefix of the records of the ranges that one attempt of a restore has written.
 func attemptDonePrefix(id string, attempt uint64) string {
 	return fmt.Sprintf("%s%016x/", donePrefix(id), attempt)
 }

@@ -150,7 +150,7 @@ type Wrapped[T any] struct {
 	Of   T
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON decodes an object with one member: its name into Kind, its value into Of.
 func (w *Wrapped[T]) UnmarshalJSON(b []byte) error {
 	var m map[string]json.RawMessage
 	if err := json.Unmarshal(b, &m); err != nil {
