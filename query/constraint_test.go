@@ -198,3 +198,20 @@ func TestConstraintsAndSchemasNeedFormat(t *testing.T) {
 		{"select * from public.c", []string{"-1"}},
 	})
 }
+
+func TestEmptyCopyFiresStatementTriggers(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"create table t (a int)", nil},
+		{"create table fired (at text)", nil},
+		{"create function note() returns trigger language plpgsql as $$ begin insert into fired values (tg_when); return null; end $$", nil},
+		{"create trigger b before insert on t for each statement execute function note()", nil},
+		{"create trigger a after insert on t for each statement execute function note()", nil},
+	})
+	require.NoError(t, s.RunAll(t.Context(), "copy t from stdin", func(r *query.Result) error {
+		_, err := r.Copy.Done(t.Context())
+		return errors.Join(err, r.Copy.Close())
+	}))
+	play(t, s, []step{{"select at from fired order by 1", []string{"AFTER", "BEFORE"}}})
+}

@@ -361,6 +361,9 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if len(c.rows) > 0 {
 		err = c.write(ctx)
 	}
+	if c.added == 0 && len(c.table.Triggers) > 0 { // otherwise the first write has fired them
+		err = c.fireForStatement(ctx, true)
+	}
 	if err == nil && c.frozenRows != nil {
 		err = c.frozenRows.finish()
 	}

@@ -58,21 +58,24 @@ func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, 
 // addKey adds a row of parameters for a key, or for nil one that matches nothing.
 func (s *keyStatement) addKey(v *foreignKeyValue, next bool) {
 	var list []string
-	add := func(values []value.Value) {
-		for i, column := range s.c.Columns {
-			t, x := s.c.From.Columns[column].Type.Bare(), value.Value{}
-			if values != nil {
-				x, _ = convertExactly(values[i], t.Kind) // dropUnrepresentableKeys has removed keys that no row can refer to
-			}
-			s.types, s.args = append(s.types, t), append(s.args, x)
-			list = append(list, "$"+strconv.Itoa(len(s.args)))
+	add := func(t value.Type, x value.Value) {
+		s.types, s.args = append(s.types, t.Bare()), append(s.args, x)
+		list = append(list, "$"+strconv.Itoa(len(s.args)))
+	}
+	for i, column := range s.c.Columns {
+		t, x := s.c.From.Columns[column].Type, value.Value{}
+		if v != nil {
+			x, _ = convertExactly(v.values[i], t.Kind) // dropUnrepresentableKeys has removed keys that no row can refer to
 		}
+		add(t, x)
 	}
-	if v == nil {
-		v = new(foreignKeyValue)
-	}
-	if add(v.values); next {
-		add(v.next)
+	// The new key keeps the referenced types. The UPDATE casts it, and so fails only if a row gets a key that does not fit.
+	for i := 0; next && i < len(s.c.Referenced); i++ {
+		var x value.Value
+		if v != nil {
+			x = v.next[i]
+		}
+		add(s.c.to.Columns[s.c.Referenced[i]].Type, x)
 	}
 	s.rows = append(s.rows, "("+strings.Join(list, ", ")+")")
 }

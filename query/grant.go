@@ -321,9 +321,11 @@ func (st *statement) grantOnDatabases(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	st.notices = nil
 	for _, n := range g.stmt.Objects {
+		earlier := st.notices
 		err := st.alterDatabase(ctx, n.GetString_().GetSval(), func(db *catalog.Database) (err error) {
-			st.notices = nil
+			st.notices = earlier // without those of an attempt that is retried
 			db.Access, err = g.apply(databaseObject(db))
 			return err
 		})

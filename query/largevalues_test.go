@@ -142,3 +142,17 @@ func TestValueOf17MiB(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, r.Rows[0][0].Text() == text)
 }
+
+// Deleting a row deletes the pieces of its dropped columns, whatever their type.
+func TestLargeValuesOfDroppedColumn(t *testing.T) {
+	w := boot(t, 1, 1)
+	s := w.engines[0].Session()
+	defer s.Close(t.Context())
+	for i, v := range []string{"to_json(repeat('x', 300000))", "to_jsonb(repeat('x', 300000))", "array[repeat('x', 300000)]"} {
+		run(t, s, fmt.Sprintf("create table t%d (a int primary key, b %s)", i, []string{"json", "jsonb", "text[]"}[i]))
+		run(t, s, fmt.Sprintf("insert into t%d values (1, %s)", i, v))
+		run(t, s, fmt.Sprintf("alter table t%d drop b", i))
+		run(t, s, fmt.Sprintf("delete from t%d", i))
+		require.Zero(t, w.pieces(t), v)
+	}
+}

@@ -139,8 +139,15 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 	root := s.db.root.Load()
 	key := root.SequenceKey(q)
 	if s.tx != nil && s.tx.Wrote(key, key+"\x00") { // the block has created or reset it
-		r, err := reserveNumbers(ctx, s.tx, root, q, int64(n))
-		return r.take(nil, n, q.Increment), err
+		var list []int64
+		for len(list) < n { // a range stops at the end of the sequence
+			r, err := reserveNumbers(ctx, s.tx, root, q, int64(n-len(list)))
+			if err != nil {
+				return nil, err
+			}
+			list = r.take(list, n-len(list), q.Increment)
+		}
+		return list, nil
 	}
 	b := s.e.numbers.lock(key)
 	defer b.mu.Unlock()

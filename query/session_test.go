@@ -155,3 +155,44 @@ func TestErrors(t *testing.T) {
 		require.Equal(t, c.hint, known.Hint, c.sql)
 	}
 }
+
+// An assignment to a part of a column must not overwrite the whole column.
+func TestAssignmentToSubscriptIsRefused(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	refused := []string{"!0A000"}
+	play(t, s, []step{
+		{"create table t (id int primary key, a int[], j jsonb)", nil},
+		{"insert into t values (1, '{1,2}', '{}')", nil},
+		{"update t set j['k'] = '1'", refused},
+		{"update t set (id, a[1:1]) = (1, '{3}')", refused},
+		{"insert into t (id, j['k']) values (2, '1')", refused},
+		{"insert into t values (1) on conflict (id) do update set a[1] = null", refused},
+		{"merge into t using (select 1 x) s on id = x when matched then update set j['k'] = '1'", refused},
+		{"merge into t using (select 2 x) s on id = x when not matched then insert (id, j['k']) values (x, '1')", refused},
+		{"select * from t", []string{"1|{1,2}|{}"}},
+	})
+}
+
+func TestShardByUnclosedName(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{{`create table t (a int) shard by hash ("`, []string{"!42601"}}})
+}
+
+func TestSetToDefaultHasTagSet(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	require.Equal(t, "SET", run(t, s, "set work_mem to default").Command)
+	require.Equal(t, "RESET", run(t, s, "reset work_mem").Command)
+}
+
+func TestGrantWarnsForEachDatabase(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{{"create database a", nil}, {"create database b", nil}, {"create role r", nil}, {"set role r", nil}})
+	warnings := 0
+	s.Warn = func(*sqlstate.Error) { warnings++ }
+	run(t, s, "grant create on database a, b to r")
+	require.Equal(t, 2, warnings)
+}

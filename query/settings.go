@@ -163,8 +163,14 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 	if set.Kind == pgquery.VariableSetKind_VAR_SET_MULTI {
 		return &Result{Command: "SET"}, s.setTransaction(ctx, set)
 	}
-	here := set.Kind == pgquery.VariableSetKind_VAR_SET_VALUE
+	current := set.Kind == pgquery.VariableSetKind_VAR_SET_CURRENT
+	here := current || set.Kind == pgquery.VariableSetKind_VAR_SET_VALUE
 	name, text, err := assignedSetting(set)
+	if err == nil && current {
+		if _, text, err = s.setting(name); err == nil {
+			text, err = checkSetting(name, text, true)
+		}
+	}
 	if err == nil && here && isRoleSetting(name) {
 		err = s.checkRoleSetting(ctx, name, text)
 	}
@@ -172,7 +178,10 @@ func (s *Session) settingStatement(ctx context.Context, _ *statement, n *pgquery
 		return nil, err
 	}
 	s.changeSetting(name, text, here, set.IsLocal)
-	return &Result{Command: map[bool]string{true: "SET", false: "RESET"}[here]}, nil
+	if here || set.Kind == pgquery.VariableSetKind_VAR_SET_DEFAULT {
+		return &Result{Command: "SET"}, nil
+	}
+	return &Result{Command: "RESET"}, nil
 }
 
 // assignedSetting returns the setting that a statement changes, in lower case, and its new value after checkSetting.

@@ -133,29 +133,53 @@ func errDependentViews(schema *catalog.Schema, t *catalog.Table, column int, wha
 // dropViewsOfColumns drops the views that read a column which ALTER TABLE drops, or fails without CASCADE. It also
 // fails if a view reads a column whose type changes.
 func (st *statement) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
-	r := &dropSet{names: map[string]bool{}}
-	for _, n := range st.node.GetAlterTableStmt().GetCmds() {
-		r.cascade = r.cascade || n.GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
-	}
+	var dropped, retyped []int
 	for i := range min(len(old.Columns), len(next.Columns)) {
-		was, is := &old.Columns[i], &next.Columns[i]
-		var err error
-		switch {
-		case was.Hidden || !is.Dropped() && was.Type == is.Type:
+		switch was, is := &old.Columns[i], &next.Columns[i]; {
+		case was.Hidden:
 		case is.Dropped():
-			schema, err = st.dropDependentViews(tx, schema, old, i, "column "+was.Name+" of table "+old.Name, r)
-		default:
-			if list := viewsOf(schema, old, i, nil); len(list) > 0 {
-				err = sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
-					With("rule _RETURN on "+describeRelation(schema, list[0])+" depends on column \""+was.Name+"\"", "")
-			}
+			dropped = append(dropped, i)
+		case was.Type != is.Type:
+			retyped = append(retyped, i)
 		}
-		if err != nil {
+	}
+	// As in PostgreSQL, the drops run in the order of their subcommands, and before the changes of types.
+	cmds := st.node.GetAlterTableStmt().GetCmds()
+	cmdOf := func(column int) int { return dropColumnCommand(cmds, old.Columns[column].Name) }
+	slices.SortStableFunc(dropped, func(a, b int) int { return cmdOf(a) - cmdOf(b) })
+	r := &dropSet{names: map[string]bool{}}
+	for _, i := range dropped {
+		at := cmdOf(i)
+		r.cascade = at >= 0 && cmds[at].GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
+		var err error
+		if schema, err = st.dropDependentViews(tx, schema, old, i, "column "+old.Columns[i].Name+" of table "+old.Name, r); err != nil {
 			return nil, err
+		}
+	}
+	for _, i := range retyped {
+		if list := viewsOf(schema, old, i, nil); len(list) > 0 {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
+				With("rule _RETURN on "+describeRelation(schema, list[0])+" depends on column \""+old.Columns[i].Name+"\"", "")
 		}
 	}
 	st.noticeCascade(r.cascaded)
 	return schema, nil
+}
+
+// dropColumnCommand returns the index of the DROP COLUMN subcommand that names a column. A generated column can go
+// without being named: the result is then the first DROP COLUMN with CASCADE, or -1.
+func dropColumnCommand(cmds []*pgquery.Node, column string) int {
+	cascading := -1
+	for i, n := range cmds {
+		switch c := n.GetAlterTableCmd(); {
+		case c.Subtype != pgquery.AlterTableType_AT_DropColumn:
+		case c.Name == column:
+			return i
+		case cascading < 0 && c.Behavior == pgquery.DropBehavior_DROP_CASCADE:
+			cascading = i
+		}
+	}
+	return cascading
 }
 
 // renameInViews changes the queries of the views that read a table which was renamed, or whose columns were. before is the

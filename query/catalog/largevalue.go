@@ -55,7 +55,8 @@ func (t *Table) LargeColumns(values []value.Value) (list []int) {
 func (t *Table) HadLarge() bool {
 	return slices.ContainsFunc(t.Columns, func(c Column) bool {
 		k := c.Type.Kind
-		return c.Dropped() && (k == value.Text || k == value.Bytea || k == value.Numeric)
+		short := k == value.UUID || k == value.Inet || k == value.CIDR
+		return c.Dropped() && (k.Bytes() && !short || k == value.Numeric)
 	})
 }
 

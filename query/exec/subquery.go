@@ -87,10 +87,7 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 		}
 		for _, i := range rows {
 			values := rowValues(of, i)
-			var key []byte
-			for _, v := range values {
-				key = row.AppendKey(key, v)
-			}
+			key := row.Append(nil, values) // not AppendKey: the query can tell equal values apart, such as 1.0 and 1.00
 			v, ok := known.results[string(key)]
 			if !ok {
 				if v, err = ask(r, values); err != nil {

@@ -285,7 +285,8 @@ func (r *timeReader) daysSinceEpoch() (int64, bool) {
 	}
 	if n, is := f["DDD"]; is && ok {
 		first, _ := value.DateOf(int64(year), 1, 1)
-		return first.Int() + int64(n) - 1, n >= 1 && n <= 366
+		_, leap := value.DateOf(int64(year), 2, 29)
+		return first.Int() + int64(n) - 1, n >= 1 && (n <= 365 || n == 366 && leap)
 	}
 	return date.Int(), ok
 }

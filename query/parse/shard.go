@@ -125,8 +125,13 @@ func tokenize(sql string) (list []word) {
 	return list
 }
 
-// isName reports whether a token is an identifier or a keyword.
-func isName(w string) bool { return w[0] == '"' || charClasses[w[0]] == letter }
+// isName reports whether a token is an identifier or a keyword. A quoted one must be closed and not empty.
+func isName(w string) bool {
+	if w[0] == '"' {
+		return len(w) > 2 && strings.Count(w, `"`)%2 == 0
+	}
+	return charClasses[w[0]] == letter
+}
 
 // nameOf returns the name of a word: in lower case unless it is quoted.
 func nameOf(w string) string {

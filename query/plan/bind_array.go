@@ -282,7 +282,10 @@ func (b *binder) appendSubscripts(s *scope, args []*Expr, index *pgquery.A_Indic
 			return nil, err
 		}
 	}
-	return args, add(index.Uidx, function.MaxSubscript)
+	if err := add(index.Uidx, function.MaxSubscript); err != nil {
+		return nil, err
+	}
+	return args, nil
 }
 
 // callTyped is callFunction with t as the type of the result, in place of the type in the function's signature.

@@ -351,7 +351,7 @@ func (b *binder) insertColumns(t *catalog.Table, list []*pgquery.Node) (columns 
 	for _, n := range list {
 		r := n.GetResTarget()
 		at := b.positionOf(r.Location)
-		i, err := tableColumn(t, r.Name, at)
+		i, err := b.targetColumn(t, r)
 		if err != nil {
 			return nil, err
 		}

@@ -36,7 +36,7 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 	for _, n := range list {
 		r := n.GetResTarget()
 		at := b.positionOf(r.Location)
-		i, err := tableColumn(t, r.Name, at)
+		i, err := b.targetColumn(t, r)
 		if err != nil {
 			return nil, err
 		}
@@ -75,6 +75,15 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 		}
 	}
 	return next, nil
+}
+
+// targetColumn returns the column that SET or the column list of an INSERT assigns to. It refuses a part of a column.
+func (b *binder) targetColumn(t *catalog.Table, r *pgquery.ResTarget) (int, error) {
+	i, err := tableColumn(t, r.Name, b.positionOf(r.Location))
+	if err == nil && len(r.Indirection) > 0 {
+		err = b.unsupported(r, "assignment to a subscript or field of a column")
+	}
+	return i, err
 }
 
 // BindDelete binds a DELETE. The parameters are those of Bind.

@@ -212,6 +212,8 @@ func formatType(oid uint32, modifier int64) string {
 		return formatType(d.element, modifier) + "[]"
 	case (oid == typeTimestamp || oid == typeTimestampTZ) && modifier >= 0:
 		return strings.Replace(d.sqlName, "timestamp", fmt.Sprintf("timestamp(%d)", modifier), 1)
+	case oid == kindOIDs[value.Time] && modifier >= 0:
+		return fmt.Sprintf("time(%d) without time zone", modifier)
 	case (oid == kindOIDs[value.Bit] || oid == kindOIDs[value.VarBit]) && modifier > 0:
 		return fmt.Sprintf("%s(%d)", d.sqlName, modifier)
 	case modifier < 4:

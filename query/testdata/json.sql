@@ -65,3 +65,6 @@ select b, j from d where id = 8;
 select '{}' -> 'a';
 select json_build_object('a', 1, 'b', null, 'c', '{"x": 1}'::json, 'd', '{"x":1}'::jsonb, 'e', 1.50, 'f', true);
 drop table d;
+select '1e9223372036854775807'::jsonb;
+select '1e-9223372036854775808'::jsonb;
+select '[-0e0, -0.0e0, -0e1, -0, -0.10]'::jsonb;

@@ -76,3 +76,5 @@ select corr(y, x), covar_pop(y, x), regr_slope(y, x), var_pop(y) from (values (1
 select covar_pop(1, 'infinity'), covar_pop('nan', 1);
 select covar_pop(x, x) from (values (1e200::float8), (-1e200)) v (x);
 select var_pop(x) from (values (1e308::float8), (1e308)) v (x);
+-- A correlated subquery tells equal values apart.
+select x, (select x::text || g from generate_series(1, 2) g order by g limit 1) from (values (1.0), (1.00)) v(x);

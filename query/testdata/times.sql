@@ -31,3 +31,7 @@ select to_date('x', 'YYYY');
 select to_number('12,454.8-', '99G999D9S'), to_number('-34', '99'), to_number('$1,234.50', 'L9,999.99');
 select to_char(4567890123456789, 'FM9999999999999999'), to_char(-5::smallint, '99');
 drop table t;
+select to_date('2023 366', 'YYYY DDD');
+select to_date('2024 366', 'YYYY DDD'), to_date('2023 365', 'YYYY DDD');
+select format_type(1083, 3), format_type(1083, 0), format_type(1083, -1);
+select '2001-02-03t04050'::timestamp;

@@ -159,10 +159,10 @@ func (m *dateTimeFields) readDate(text string) error {
 		return m.setZone(text)
 	}
 	parts := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("-/._", r) })
+	var attachedTime string
 	if i := len(parts) - 1; i == 2 { // the time may follow the day or year: 2001-02-03t040506
 		if day, clock, found := strings.Cut(parts[i], "t"); found && allDigits(day) && allDigits(clock) && clock != "" {
-			parts[i] = day
-			defer func() { _ = m.readConcatenatedTime(clock) }()
+			parts[i], attachedTime = day, clock
 		}
 	}
 	for _, p := range parts { // names first, as they determine the meaning of the numbers
@@ -185,6 +185,9 @@ func (m *dateTimeFields) readDate(text string) error {
 	}
 	if m.dayOfYear == 0 && m.has != wholeDate {
 		return errSyntax
+	}
+	if attachedTime != "" {
+		return m.readConcatenatedTime(attachedTime)
 	}
 	return nil
 }

@@ -169,22 +169,25 @@ func (p *parser) key() (string, error) {
 // The digits that a numeric of PostgreSQL can have before and after the decimal point.
 const maxWhole, maxFraction = 131_072, 16_383
 
+// maxExponent is the magnitude from which PostgreSQL refuses an exponent. It keeps sums with exponents from overflowing.
+const maxExponent = 1<<30 - 1
+
 // plainNumber returns a number as PostgreSQL writes a numeric: without an exponent, and 0 without a sign.
 func plainNumber(text string) (string, error) {
 	number, sign := text, ""
 	if text[0] == '-' {
-		if strings.Trim(text, "-0.") == "" {
-			return text[1:], nil
-		}
 		number, sign = text[1:], "-"
 	}
 	mantissa, exponent := number, 0
 	if at := strings.IndexAny(number, "eE"); at >= 0 {
 		var err error
-		if exponent, err = strconv.Atoi(number[at+1:]); err != nil {
+		if exponent, err = strconv.Atoi(number[at+1:]); err != nil || exponent >= maxExponent || exponent <= -maxExponent {
 			return "", errOverflow()
 		}
 		mantissa = number[:at]
+	}
+	if sign != "" && strings.Trim(mantissa, "0.") == "" {
+		sign = ""
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	if exponent == 0 {
@@ -204,7 +207,7 @@ func applyExponent(sign, whole, fraction string, exponent int) (string, error) {
 		return "", errOverflow()
 	}
 	if digits == "" {
-		digits, sign = "0", ""
+		digits = "0"
 		scale = max(scale, 0)
 	}
 	if scale <= 0 {

@@ -1,8 +1,10 @@
 package jsonpath
 
 import (
+	"errors"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -70,6 +72,9 @@ func tokenize(text string) (list []token, err error) {
 					break
 				}
 			}
+		}
+		if err != nil && !errors.Is(err, errUnfinished) {
+			return nil, err
 		}
 		if err != nil || size == 0 {
 			return nil, syntaxError(text, token{text: rest, at: at})
@@ -164,10 +169,31 @@ func unquote(s string) (string, int, error) {
 		if err != nil || n == 0 {
 			return "", 0, errUnfinished
 		}
-		b.WriteRune(rune(n))
-		i += size
+		r := rune(n)
+		if i += size; utf16.IsSurrogate(r) {
+			if r = joinSurrogates(r, s[i+1:]); r == utf8.RuneError {
+				return "", 0, sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type jsonpath").
+					With("Unicode low surrogate must follow a high surrogate.", "")
+			}
+			i += unicodeEscapeBytes
+		}
+		b.WriteRune(r)
 	}
 	return "", 0, errUnfinished
+}
+
+const unicodeEscapeBytes = len(`\uXXXX`)
+
+// joinSurrogates returns the character of a high surrogate and the escape with which rest begins, or utf8.RuneError.
+func joinSurrogates(high rune, rest string) rune {
+	if len(rest) < unicodeEscapeBytes || !strings.HasPrefix(rest, `\u`) {
+		return utf8.RuneError
+	}
+	low, err := strconv.ParseUint(rest[2:unicodeEscapeBytes], 16, 16)
+	if err != nil {
+		return utf8.RuneError
+	}
+	return utf16.DecodeRune(high, rune(low))
 }
 
 var errUnfinished = sqlstate.New(sqlstate.SyntaxError, "unterminated quoted string")

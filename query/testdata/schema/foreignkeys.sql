@@ -201,3 +201,12 @@ begin read only;
 rollback;
 delete from harbours;
 select count(*) from berths;
+-- A new key that does not fit the referencing column fails.
+create table wide_keys (id bigint primary key);
+create table narrow_keys (id int primary key, p int references wide_keys on update cascade);
+insert into wide_keys values (1), (2), (3), (4);
+insert into narrow_keys values (1, 1);
+update wide_keys set id = 5000000000 where id = 1;
+update wide_keys set id = id + 10;
+select * from narrow_keys;
+drop table narrow_keys, wide_keys;

@@ -146,3 +146,12 @@ create table numbered_first (id serial);
 create table numbered_like (like numbered_first including all);
 drop table numbered_first;
 drop table numbered_first, numbered_like;
+-- One statement reaches the end of a sequence that its block has created.
+begin;
+create sequence ending maxvalue 2;
+select nextval('ending') from generate_series(1, 3);
+rollback;
+begin;
+create sequence cycling maxvalue 2 cycle;
+select nextval('cycling') from generate_series(1, 5);
+rollback;

@@ -45,3 +45,7 @@ create table spelled (a boolean default 'f', b int default '5', c bigint default
 select attname, pg_get_expr(adbin, adrelid) from pg_attrdef join pg_attribute on attrelid = adrelid and attnum = adnum where adrelid = 'spelled'::regclass order by attnum;
 select pg_operator_is_visible(96), pg_opclass_is_visible(1978), pg_ts_config_is_visible(3748);
 drop table spelled;
+set work_mem = '32MB';
+set work_mem from current;
+show work_mem;
+reset work_mem;

@@ -89,3 +89,13 @@ drop table other.things cascade;
 select viewname from pg_views where schemaname in ('public', 'other') order by 1;
 drop schema other cascade;
 drop view fixed;
+-- CASCADE belongs to its subcommand.
+create table trimmed (id int primary key, a int, b int, c int);
+create view reads_b as select b from trimmed;
+create view reads_a_c as select a, c from trimmed;
+alter table trimmed drop a cascade, drop b;
+select * from reads_b;
+alter table trimmed drop c, drop a cascade;
+alter table trimmed drop c cascade, drop a;
+select * from reads_a_c;
+drop table trimmed cascade;
