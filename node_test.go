@@ -149,7 +149,7 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 	require.Contains(t, log.String(), "no member lets this node join yet")
 	o.Join = o.Join[:1]
 	_, err = phantomdb.Start(t.Context(), o)
-	require.ErrorContains(t, err, "expected option New")
+	require.ErrorContains(t, err, "set New (--new)")
 	// An interrupted query returns no result.
 	o.New, o.FoundAfter, o.Join = true, time.Minute, []string{self, "127.0.0.1:1"}
 	stopped, stop := context.WithCancel(t.Context())

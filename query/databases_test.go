@@ -59,7 +59,7 @@ func TestDatabasesAreIsolated(t *testing.T) {
 	w := boot(t, 2, 0)
 	shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
 	require.Len(t, shop.notices, 1)
-	require.Contains(t, shop.notices[0], `database "shop" does not exist: it is empty`)
+	require.Contains(t, shop.notices[0], `database "shop" does not exist; it will be created`)
 	early := enter(t, w.engines[1], "shop")
 	play(t, shop.Session, []step{
 		{"select * from users", []string{"!42P01"}},

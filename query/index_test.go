@@ -231,7 +231,7 @@ func TestUnfinishedIndex(t *testing.T) {
 		_, err := s.Run(ctx, "create index "+c.x.Name+" on t (a, b)")
 		require.ErrorAs(t, err, &known)
 		require.Equal(t, sqlstate.DuplicateTable, known.Code)
-		require.Contains(t, known.Detail, "not finished")
+		require.Contains(t, known.Detail, "its build was interrupted")
 		play(t, s, []step{{c.make, nil}})
 		change(func(schema *catalog.Schema, _ *txn.Tx) error {
 			_, x := schema.Index(c.x.Name)
