@@ -70,7 +70,7 @@ func TestFinalChecks(t *testing.T) {
 			if strings.HasPrefix(sql, "insert") {
 				hasRun.Store(true)
 			} else if hasRun.Load() {
-				time.Sleep(x.takes)
+				time.Sleep(x.takes) // the duration of the check's query
 				return "0", x.sqlState
 			}
 			return "0", ""

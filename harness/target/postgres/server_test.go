@@ -27,8 +27,8 @@ func TestRun(t *testing.T) {
 
 func TestStartInKeepsTheDataThere(t *testing.T) {
 	parent := t.TempDir()
-	if _, err := postgres.Find(); errors.Is(err, postgres.ErrMissing) {
-		t.Skip(err)
+	if _, err := postgres.Find(); errors.Is(err, postgres.ErrMissing) && os.Getenv("PHANTOM_POSTGRES") == "" {
+		t.Skip(err) // as Need does: only where no server was promised
 	}
 	if os.Geteuid() == 0 { // the server has another account
 		require.NoError(t, os.Chmod(parent, 0o700))
