@@ -191,7 +191,7 @@ func (n *Node) start(ctx context.Context, c cluster.Options) (err error) {
 	n.participant.Join(&c)
 	c.Pool, c.Profile = n.pool, meta.Profile{Locality: o.Locality}
 	c.DeadAfter = o.DeadAfter
-	c.Log.CacheBytes, c.Log.Logger = o.MemoryBytes/16, o.Logger
+	c.Log.CacheBytes, c.Log.CacheTime, c.Log.Logger = o.MemoryBytes/16, logCacheTime, o.Logger
 	c.Consensus = func(c *consensus.Options) {
 		c.TickInterval, c.HeartbeatTicks, c.LeaseDuration = o.Lease/ticksPerLease, 1, o.Lease
 		c.ElectionTicks = ticksPerLease
@@ -239,6 +239,10 @@ func (n *Node) maintain() {
 // ticksPerLease is the number of heartbeats within a lease: the minimum of package consensus, so that a short lease costs
 // little on idle machines.
 const ticksPerLease = 4
+
+// logCacheTime covers a follower that is slow or restarts. Without a limit the heap of a quiet node would grow for hours, with entries
+// that no follower needs.
+const logCacheTime = 15 * time.Second
 
 // Engine returns the SQL engine.
 func (n *Node) Engine() *query.Engine { return n.engine }

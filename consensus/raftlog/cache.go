@@ -1,5 +1,7 @@
 package raftlog
 
+import "time"
+
 // A cachedBatch is a sequence of entries in the cache.
 type cachedBatch struct {
 	g     *Group
@@ -15,6 +17,11 @@ type cache struct {
 	queue []cachedBatch
 	head  int
 	bytes int64
+
+	// Entries expire in two generations, so that an append reads no clock: those before expired are older than
+	// Options.CacheTime, and those before marked will be when that time has passed since markedAt.
+	expired, marked position
+	markedAt        time.Time
 }
 
 // cachedOverhead is the memory of a cached entry besides its data.
@@ -32,9 +39,16 @@ func (c *cache) push(b cachedBatch) {
 	c.bytes += b.bytes
 }
 
-// pop removes the oldest batch if the cache exceeds limit and the batch is written.
-func (c *cache) pop(limit int64, written position) (b cachedBatch, ok bool) {
-	if c.bytes <= limit || c.head == len(c.queue) || !c.queue[c.head].last.before(written) {
+// rotate begins a new generation at written if the present one is at least age old. The previous one expires.
+func (c *cache) rotate(age time.Duration, written position) {
+	if now := time.Now(); now.Sub(c.markedAt) >= age {
+		c.expired, c.marked, c.markedAt = c.marked, written, now
+	}
+}
+
+// pop removes the oldest batch if it ends before a position.
+func (c *cache) pop(before position) (b cachedBatch, ok bool) {
+	if c.head == len(c.queue) || !c.queue[c.head].last.before(before) {
 		return b, false
 	}
 	b = c.queue[c.head]
@@ -44,12 +58,24 @@ func (c *cache) pop(limit int64, written position) (b cachedBatch, ok bool) {
 	return b, true
 }
 
-// evictCache drops the oldest entries until the cache is within its limit.
+// maxExpiredPerFlush bounds the expired batches that one flush evicts, because the next flush waits meanwhile.
+const maxExpiredPerFlush = 256
+
+// evictCache drops the oldest written entries until the cache is within its limit, and some of those that have expired.
 func (d *Disk) evictCache() {
-	for {
+	for n := 0; ; n++ {
 		d.mu.Lock()
 		written := d.written
-		b, ok := d.cache.pop(d.opts.CacheBytes, written)
+		if n == 0 && d.opts.CacheTime > 0 {
+			d.cache.rotate(d.opts.CacheTime, written)
+		}
+		var before position
+		if d.cache.bytes > d.opts.CacheBytes {
+			before = written
+		} else if n < maxExpiredPerFlush {
+			before = d.cache.expired
+		}
+		b, ok := d.cache.pop(before)
 		d.mu.Unlock()
 		if !ok {
 			return

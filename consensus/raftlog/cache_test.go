@@ -2,10 +2,13 @@ package raftlog_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -216,4 +219,29 @@ func TestCacheKeepsUnwrittenEntries(t *testing.T) {
 		require.Equal(t, 1, reads)
 		require.NoError(t, d.Close())
 	}
+}
+
+// The cache of a log with few writes stays small: entries leave it by age, and recent ones stay.
+func TestCachedEntriesExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seconds, kept = 100, 10
+		d := open(t, vfs.NewMem(), "log", raftlog.Options{Inline: true, CacheTime: kept * time.Second})
+		g := create(t, logOf(t, d, 1), 1, 1)
+		var each int64
+		for i := uint64(1); i <= seconds; i++ {
+			time.Sleep(time.Second)
+			g.Append(nil, []*pb.Entry{entry(i, 1, "data")}, nil)
+			require.NoError(t, d.Flush())
+			each = cmp.Or(each, d.Stats().CacheBytes)
+			require.LessOrEqual(t, d.Stats().CacheBytes, (2*kept+1)*each)
+			_, err := g.Entries(max(i, kept)-kept+1, i+1, 1<<20)
+			require.NoError(t, err)
+			require.Zero(t, d.Stats().ReadBytes, "second %d", i)
+		}
+		list, err := g.Entries(1, seconds+1, 1<<20)
+		require.NoError(t, err)
+		require.Len(t, list, seconds)
+		require.Positive(t, d.Stats().ReadBytes)
+		require.NoError(t, d.Close())
+	})
 }

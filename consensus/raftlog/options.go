@@ -18,6 +18,9 @@ type Options struct {
 	// CacheBytes bounds the written entries that a Disk keeps in memory for all groups. Others are
 	// read from the segments. Entries not yet written are always in memory. Default: 64 MiB.
 	CacheBytes int64
+	// CacheTime is how long a written entry stays in the cache if there is room. Later flushes evict it, within about
+	// twice that time. Default: no limit.
+	CacheTime time.Duration
 	// MaxBufferBytes is the size of the buffer at which the flusher writes it even if no Completion
 	// waits. Append never blocks: a caller that may outrun the disk should check Buffered. Default:
 	// 1 MiB.
@@ -70,6 +73,8 @@ func (o *Options) validate() error {
 		return fmt.Errorf("raftlog: MinSegmentBytes: %d, expected %d to MaxSegmentBytes (%d)", o.MinSegmentBytes, minSegmentLimit, o.MaxSegmentBytes)
 	case o.CacheBytes < 0:
 		return fmt.Errorf("raftlog: CacheBytes: %d, expected at least 1, or 0 for the default", o.CacheBytes)
+	case o.CacheTime < 0:
+		return fmt.Errorf("raftlog: CacheTime: %v, expected a positive duration, or 0 for no limit", o.CacheTime)
 	case o.MaxBufferBytes < 0:
 		return fmt.Errorf("raftlog: MaxBufferBytes: %d, expected at least 1, or 0 for the default", o.MaxBufferBytes)
 	case o.Inline && o.Delay != nil:

@@ -319,6 +319,7 @@ func TestOptions(t *testing.T) {
 		"MaxSegmentBytes: 17, expected 4096 to 1073741824":                 {MaxSegmentBytes: 17},
 		"MinSegmentBytes: 17, expected 4096 to MaxSegmentBytes (67108864)": {MinSegmentBytes: 17},
 		"CacheBytes: -1, expected at least 1":                              {CacheBytes: -1},
+		"CacheTime: -1ns, expected a positive":                             {CacheTime: -1},
 		"MaxBufferBytes: -1, expected at least 1":                          {MaxBufferBytes: -1},
 		"Delay: set together with Inline":                                  {Inline: true, Delay: noDelay},
 	} {
