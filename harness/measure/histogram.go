@@ -136,24 +136,21 @@ type Percentile struct {
 	Unit string
 }
 
-// percentiles lists the percentiles of a result line, and the number of values that each needs so that ten exceed it:
-// 10/(1-q).
-var percentiles = []struct {
-	Percentile
-	need int64
-}{
-	{Percentile{0.50, "p50-ns"}, 20},
-	{Percentile{0.90, "p90-ns"}, 100},
-	{Percentile{0.99, "p99-ns"}, 1000},
-	{Percentile{0.999, "p99.9-ns"}, 10000},
+// percentiles lists the percentiles of a result line.
+var percentiles = []Percentile{{0.50, "p50-ns"}, {0.90, "p90-ns"}, {0.99, "p99-ns"}, {0.999, "p99.9-ns"}}
+
+// MinCount returns how many values the quantile q needs so that ten exceed it: 10/(1-q).
+func MinCount(q float64) int64 {
+	const roundingSlack = 1e-6 // 1-q is not exact
+	return int64(math.Ceil(10/(1-q) - roundingSlack))
 }
 
-// Percentiles returns the percentiles for which n values are enough: at least 10/(1-q).
+// Percentiles returns the percentiles for which n values are enough: see MinCount.
 func Percentiles(n int64) []Percentile {
 	var ps []Percentile
 	for _, p := range percentiles {
-		if n >= p.need {
-			ps = append(ps, p.Percentile)
+		if n >= MinCount(p.Q) {
+			ps = append(ps, p)
 		}
 	}
 	return ps

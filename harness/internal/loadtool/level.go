@@ -2,7 +2,6 @@ package loadtool
 
 import (
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -147,17 +146,14 @@ func quantileWithFailures(latency latencies, failed int64, q float64) (time.Dura
 // roundingSlack absorbs the floating-point error of a number of transactions that is computed from a quantile.
 const roundingSlack = 1e-6
 
-// samplesFor returns how many transactions a quantile needs: ten beyond it, the rule of measure.Percentiles.
-func samplesFor(q float64) int64 { return int64(math.Ceil(10/(1-q) - roundingSlack)) }
-
 // shortfall says that a result has too few transactions for the level's percentile, or returns "".
 func (l serviceLevel) shortfall(p *plan, r *loadtest.Result) string {
 	done := r.Done()
 	if l.script != "" {
 		done = r.Kinds[p.kindOf(l.script)].Latency.Count()
 	}
-	if l.quantile == 0 || done >= samplesFor(l.quantile) {
+	if l.quantile == 0 || done >= measure.MinCount(l.quantile) {
 		return ""
 	}
-	return fmt.Sprintf("%s needs %d transactions", strings.TrimSpace(l.script+" "+l.statistic), samplesFor(l.quantile))
+	return fmt.Sprintf("%s needs %d transactions", strings.TrimSpace(l.script+" "+l.statistic), measure.MinCount(l.quantile))
 }

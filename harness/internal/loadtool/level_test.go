@@ -1,7 +1,6 @@
 package loadtool
 
 import (
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -48,13 +47,5 @@ func TestFailuresCountAsSlow(t *testing.T) {
 		l, err := parseServiceLevel(x.level)
 		require.NoError(t, err)
 		require.Equal(t, x.want, strings.TrimPrefix(l.violation(&latency, x.failed), x.level+": "), x)
-	}
-}
-
-// Levels and comparisons need as many transactions for a percentile as the table and the benchmark text do.
-func TestSamplesForPercentiles(t *testing.T) {
-	for _, p := range measure.Percentiles(math.MaxInt64) {
-		require.Contains(t, measure.Percentiles(samplesFor(p.Q)), p)
-		require.NotContains(t, measure.Percentiles(samplesFor(p.Q)-1), p)
 	}
 }

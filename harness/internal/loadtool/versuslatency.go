@@ -40,8 +40,8 @@ func (all rounds) quantile(q float64) (latency time.Duration, whyNot string) {
 		return 0, "no figure"
 	case !ok:
 		return 0, fmt.Sprintf("%.3g %% failed", 100*failedShare(pooled.Count(), failed))
-	case pooled.Count() < samplesFor(q):
-		return 0, fmt.Sprintf("too few: %d of %d", pooled.Count(), samplesFor(q))
+	case pooled.Count() < measure.MinCount(q):
+		return 0, fmt.Sprintf("too few: %d of %d", pooled.Count(), measure.MinCount(q))
 	}
 	var byRound []float64
 	for _, r := range all {
@@ -49,7 +49,7 @@ func (all rounds) quantile(q float64) (latency time.Duration, whyNot string) {
 			continue
 		}
 		d, ok := quantileWithFailures(r.Latency, r.Unsuccessful(), q)
-		if !ok || r.Done() < samplesFor(q) {
+		if !ok || r.Done() < measure.MinCount(q) {
 			return latency, ""
 		}
 		byRound = append(byRound, float64(d))
@@ -86,5 +86,5 @@ func (all rounds) overloadSuffix() string {
 // isTooSmallForMedian reports whether transactions succeeded, but too few for any percentile.
 func (all rounds) isTooSmallForMedian() bool {
 	pooled, _ := all.pool()
-	return pooled.Count() > 0 && pooled.Count() < samplesFor(0.5)
+	return pooled.Count() > 0 && pooled.Count() < measure.MinCount(0.5)
 }
