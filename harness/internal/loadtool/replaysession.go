@@ -218,8 +218,7 @@ func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement)
 	for _, st := range all {
 		status := s.conn.TxStatus()
 		if err := s.send(ctx, st); err != nil {
-			decides := pgbench.Decides(jsonlog.FirstWord(st.SQL), status) || isMultiStatement(st.SQL)
-			return decides && s.conn.IsClosed() && !pgconn.SafeToRetry(err), err
+			return pgbench.IsOutcomeUnknown(s.conn, st.SQL, status, err), err
 		}
 	}
 	return false, nil
@@ -236,11 +235,6 @@ func endsTransaction(sql string) bool {
 	return false
 }
 
-// isMultiStatement reports whether a text may have more than one statement.
-func isMultiStatement(sql string) bool {
-	return strings.Contains(strings.TrimRight(sql, "; \t\r\n"), ";")
-}
-
 // send sends a statement by the same protocol as in the log: simple or extended.
 func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error {
 	if !st.IsExtended {
@@ -250,7 +244,7 @@ func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error
 			}
 			s.defined[st.Prepare] = true
 		}
-		err := s.conn.Exec(ctx, st.SQL).Close()
+		err := s.sendSimple(ctx, st.SQL)
 		if err == nil {
 			s.trackPrepared(st.SQL)
 		}
@@ -272,6 +266,19 @@ func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error
 		s.prepared[st.Name] = st.SQL
 	}
 	_, err := s.conn.ExecPrepared(ctx, st.Name, st.Parameters, nil, nil).Close()
+	return err
+}
+
+// sendSimple sends a text by the simple protocol. If a part of it commits and the session goes on, it sets s.isPartial: a retry would
+// repeat that part.
+func (s *replayedSession) sendSimple(ctx context.Context, sql string) error {
+	results, committed := s.conn.Exec(ctx, sql), false
+	for results.NextResult() {
+		tag, _ := results.ResultReader().Close() // results.Close returns the error too
+		committed = committed || tag.String() == "COMMIT"
+	}
+	err := results.Close()
+	s.isPartial = s.isPartial || committed && !s.conn.IsClosed()
 	return err
 }
 

@@ -158,7 +158,7 @@ func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) er
 		next, err := c.runStep(ctx, s, i)
 		isIdle := c.pipeline == nil && c.conn.TxStatus() == 'I'
 		if err != nil && (ignore == nil || !isIdle || !ignore(err)) {
-			unknown := c.conn.IsClosed() && !pgconn.SafeToRetry(err) && step.mayCommit(status) || serverIsUnsure(err)
+			unknown := isOutcomeUnknown(c.conn, step.mayCommit(status), err)
 			if !unknown && isIdle && errors.As(err, new(resultError)) && step.mayCommit(status) {
 				c.noteCommit()
 			}

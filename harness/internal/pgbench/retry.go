@@ -51,22 +51,32 @@ func (s *step) mayCommit(status byte) bool {
 	case syncPipeline, endPipeline:
 		return true
 	case send:
-		x := s.statement
-		return x.isCompound || Decides(x.firstWord, status) || status == 'I' && x.mayWrite
+		return s.statement.mayCommit(status)
 	}
 	return false
 }
 
-// Decides reports whether a transaction may have been committed if the connection breaks in a statement with this first word. status
-// is that of the connection before.
-//
-// The first word does not show whether a SELECT outside of a transaction writes, so Decides takes it for a read. A Client looks
-// further: a SELECT with INTO, or with a call of a function that is not in readOnlyCalls, counts as a write.
-func Decides(word string, status byte) bool {
-	if status == 'I' {
-		return !slices.Contains([]string{"begin", "start", "select", "values", "table", "show", "set"}, word)
+// mayCommit reports whether a statement with these traits can commit a transaction. status is that of the connection before.
+func (t traits) mayCommit(status byte) bool {
+	switch {
+	case t.isCompound:
+		return true
+	case status == 'I':
+		return t.mayWrite || !slices.Contains([]string{"begin", "start", "select", "values", "table", "show", "set"}, t.firstWord)
 	}
-	return slices.Contains([]string{"commit", "end", "prepare"}, word)
+	return slices.Contains([]string{"commit", "end", "prepare"}, t.firstWord)
+}
+
+// IsOutcomeUnknown reports whether a text of SQL that has failed with err may still have committed a transaction, by the rules of a
+// Client. status is that of conn before the text was sent.
+func IsOutcomeUnknown(conn *pgconn.PgConn, sql string, status byte, err error) bool {
+	return isOutcomeUnknown(conn, traitsOf(sql).mayCommit(status), err)
+}
+
+// isOutcomeUnknown reports whether a transaction may have been committed in spite of err: the connection broke after a statement that
+// may commit was sent, or the server says that it does not know.
+func isOutcomeUnknown(conn *pgconn.PgConn, mayCommit bool, err error) bool {
+	return mayCommit && conn.IsClosed() && !pgconn.SafeToRetry(err) || serverIsUnsure(err)
 }
 
 // readOnlyCalls are the words before a parenthesis that write nothing: keywords, types and common functions. A missing one only

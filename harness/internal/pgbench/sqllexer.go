@@ -26,6 +26,19 @@ type traits struct {
 	mayWrite   bool   // even if it is a SELECT: it has INTO, or calls a function that is not in readOnlyCalls
 }
 
+// traitsOf returns the traits of a text as a server receives it, in which semicolons separate statements.
+func traitsOf(sql string) (t traits) {
+	for l := (sqlLexer{src: sql}); l.pos < len(sql); {
+		l.statement()
+		if t.firstWord == "" {
+			t = l.traits
+		} else if l.traits.firstWord != "" {
+			t.isCompound = true
+		}
+	}
+	return t
+}
+
 // statement returns the next statement with its semicolon. Without one it ends at the end of the script, or at a
 // backslash, which starts a command and sets backslash. Blanks and -- comments before a statement are not part of it.
 func (l *sqlLexer) statement() (text string, backslash bool) {
