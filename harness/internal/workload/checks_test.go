@@ -2,6 +2,8 @@ package workload_test
 
 import (
 	"context"
+	"os"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -77,4 +79,33 @@ func TestOrderEntryChecksFindViolations(t *testing.T) {
 		assert.NotEmpty(t, query(t, conn, "begin; "+x.violation+"; "+sql), "condition %d", x.condition)
 		query(t, conn, "rollback")
 	}
+}
+
+// All of sysbench's transactions run on the same small tables, in two runs, and only inserts change what the checks count.
+func TestSysbenchChecksHoldInAnyMix(t *testing.T) {
+	t.Parallel()
+	const rows, rounds = 100, 10
+	ctx, conn := t.Context(), connect(t)
+	text, err := os.ReadFile("standard/sysbench.load")
+	require.NoError(t, err)
+	w, err := workload.Parse("sysbench.load", strings.Replace(string(text), "100000 * :scale", strconv.Itoa(rows), 1))
+	require.NoError(t, err)
+	require.Len(t, w.Scripts, 10)
+	for run, protocol := range []pgbench.Protocol{pgbench.Simple, pgbench.Extended} {
+		client := pgbench.NewClients(1, pgbench.Options{Protocol: protocol})[0]
+		client.Connect(conn)
+		require.NoError(t, client.Define(w.Define))
+		require.NoError(t, (&workload.Filler{Workload: w, Conn: conn, Client: client, Scale: 1}).Fill(ctx))
+		require.NoError(t, client.Run(ctx, w.Start))
+		for _, script := range w.Scripts {
+			for range rounds {
+				require.NoError(t, client.Run(ctx, script))
+			}
+		}
+		for i, want := range []int{rows, (run + 1) * rounds} {
+			_, sql, _ := strings.Cut(w.Checks[i], " = ")
+			require.Equal(t, strconv.Itoa(want), string(query(t, conn, sql)[0][0]), w.Checks[i])
+		}
+	}
+	require.Less(t, len(query(t, conn, "select id from sbtest2")), rows)
 }
