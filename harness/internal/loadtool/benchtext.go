@@ -66,7 +66,7 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 	for _, f := range r.plan.growth.findings() {
 		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.benchmarkName(r.runs[len(r.runs)-1]), f.Text)
 	}
-	writeComments(w, append(r.plan.unevaluatedChecks(), r.plan.checkLoadNote()))
+	writeComments(w, append(r.plan.unevaluatedChecks(), r.plan.checkLoadNote(), r.skippedFaultsText()))
 	writeTextTrailer(w, len(r.correctnessErrors()) == 0)
 }
 

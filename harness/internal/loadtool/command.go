@@ -79,7 +79,7 @@ axis, and an alert as soon as a level is missed. --page saves that page, and --b
 
 Exit status: 0 if all checks and levels held (for a curve, the levels at one load at least); 1 if one did not, the
 server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if a requested load or
-the entire curve has no figures, or a check had no answer; 130 after an interrupt.
+the entire curve has no figures, a check had no answer, or a fault did not have its turn; 130 after an interrupt.
 `
 
 // Command returns the load command. start starts the nodes that --nodes asks for.

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
 func (p *plan) defineFaultFlags(fs *flag.FlagSet) {
@@ -53,16 +55,42 @@ func (p *plan) checkFaults() error {
 	case len(ofPhases) == 0 && len(p.faults) == 0:
 		p.faults = p.hookKinds()
 	}
-	if len(p.faults) > 0 && (len(p.requestedPhases()) == 0 || p.totalDuration() < firstFaultAt+faultPeriod) {
-		return fmt.Errorf("--faults needs --rate or --phase, and %v or more", firstFaultAt+faultPeriod)
-	}
-	for _, ph := range p.phases {
-		if least := time.Duration(len(ph.faults)+1) * faultPeriod; len(ph.faults) > 0 && ph.length < least {
-			return fmt.Errorf("phase %s: its %d faults need %v or more", ph.name, len(ph.faults), least)
+	kinds := slices.Concat(p.faults, ofPhases)
+	return errors.Join(p.checkTimeForFaults(), p.checkKinds(kinds), p.checkAddRemovePairs(kinds))
+}
+
+// checkTimeForFaults returns an error if the run has no time for each of its faults. The error names a --for that is long enough.
+func (p *plan) checkTimeForFaults() error {
+	total := p.totalDuration()
+	if n := len(p.faults); n > 0 {
+		if len(p.requestedPhases()) == 0 {
+			return errors.New("--faults needs --rate or --phase")
+		}
+		if least := timeForFaults(firstFaultAt, n); total < least {
+			return fmt.Errorf("--faults: %v is too short for %s: expected --for %v or more", total, plural.Of(n, "fault"), least)
 		}
 	}
-	kinds := slices.Concat(p.faults, ofPhases)
-	return errors.Join(p.checkKinds(kinds), p.checkAddRemovePairs(kinds))
+	var tightest phase
+	stretch := 1.0 // the factor by which all phases must grow
+	for _, ph := range p.phases {
+		if need := float64(timeForFaults(faultPeriod, len(ph.faults))) / float64(ph.length); len(ph.faults) > 0 && need > stretch {
+			tightest, stretch = ph, need
+		}
+	}
+	if stretch == 1 {
+		return nil
+	}
+	return fmt.Errorf("phase %s: %v is too short for %s: expected %v or more, as with --for %v", tightest.name, tightest.length,
+		plural.Of(len(tightest.faults), "fault"), timeForFaults(faultPeriod, len(tightest.faults)), time.Duration(math.Ceil(stretch*total.Seconds()))*time.Second)
+}
+
+// healingTime is the usual bound on the time that it takes to heal a fault, such as the restart after a crash. Faults that end by
+// themselves, such as a rolling restart, can take any time.
+const healingTime = 2 * time.Second
+
+// timeForFaults returns the length of a load that has time for n faults, the first of which begins at first.
+func timeForFaults(first time.Duration, n int) time.Duration {
+	return first + time.Duration(n-1)*(faultPeriod+healingTime) + faultPeriod
 }
 
 // checkKinds returns an error for a kind of fault that the database and the hooks do not support.
@@ -114,11 +142,12 @@ type faultPlan struct {
 	rotation  []fault.Kind
 	scheduled []scheduledFault // without a rotation
 	length    time.Duration    // of the load
+	begun     int              // how many faults have begun
 }
 
 // faultPlan returns the schedule of faults, nil if the run has none.
 func (p *plan) faultPlan() *faultPlan {
-	f := &faultPlan{rotation: slices.Clone(p.faults), length: p.totalDuration()}
+	f := &faultPlan{rotation: p.faults, length: p.totalDuration()}
 	begin := time.Duration(0)
 	for _, ph := range p.phases {
 		for i, kind := range ph.faults { // evenly spaced
@@ -132,33 +161,28 @@ func (p *plan) faultPlan() *faultPlan {
 	return f
 }
 
-// next removes the next fault from the plan, or rotates to it, and returns it. It begins at earliest or later. next
-// returns false if there is none, or not enough time for it.
+// next returns the fault after those that have begun. It begins at earliest or later. next returns false if there is none, or not
+// enough time for it.
 func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) {
 	switch {
 	case len(f.rotation) > 0:
-		next = scheduledFault{f.rotation[0], earliest}
-	case len(f.scheduled) > 0:
-		next = f.scheduled[0]
+		next = scheduledFault{f.rotation[f.begun%len(f.rotation)], earliest}
+	case f.begun < len(f.scheduled):
+		next = f.scheduled[f.begun]
 		next.at = max(next.at, earliest)
 	default:
 		return next, false
 	}
-	if next.at+faultPeriod > f.length {
-		return next, false
-	}
-	if len(f.rotation) > 0 {
-		f.rotation = append(f.rotation[1:], next.kind)
-	} else {
-		f.scheduled = f.scheduled[1:]
-	}
-	return next, true
+	return next, next.at+faultPeriod <= f.length
 }
 
-// skipped returns the scheduled faults that were not injected, because earlier ones took too long.
+// skipped returns the faults that have not had their turn, because earlier ones took long or the run ended early.
 func (f *faultPlan) skipped() (names []string) {
-	for _, d := range f.scheduled {
-		names = append(names, string(d.kind))
+	for _, kind := range f.rotation {
+		names = append(names, string(kind))
 	}
-	return names
+	for _, s := range f.scheduled {
+		names = append(names, string(s.kind))
+	}
+	return names[min(f.begun, len(names)):]
 }

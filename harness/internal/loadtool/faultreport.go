@@ -45,6 +45,9 @@ func (r *summary) writeFaults(c *cli.Console) {
 	for _, err := range r.faultErrors {
 		fmt.Fprintf(c.Out, "\n%s %v\n", c.Paint(cli.Red, "wrong:"), err)
 	}
+	if text := r.skippedFaultsText(); text != "" {
+		fmt.Fprintf(c.Out, "\n%s\n", text)
+	}
 	t := r.faultTable()
 	if t == nil {
 		return
@@ -52,6 +55,14 @@ func (r *summary) writeFaults(c *cli.Console) {
 	fmt.Fprintf(c.Out, "\nFaults: transactions a second and p99 before, during and after each. A second is missed if more than %.3g %% of its transactions failed or took longer than %s.\n\n",
 		100*r.faults.level.share, formatDuration(r.faults.level.limit))
 	t.Write(c, c.Out)
+}
+
+// skippedFaultsText names the faults that were asked for but not injected, or returns "".
+func (r *summary) skippedFaultsText() string {
+	if len(r.skippedFaults) == 0 {
+		return ""
+	}
+	return "not injected: " + strings.Join(r.skippedFaults, ", ") + ". The run ended before their turn; use a longer --for"
 }
 
 // faultTable has a row for each fault. It is nil if there was none.

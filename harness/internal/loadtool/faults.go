@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -93,14 +92,12 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 	for next, ok := plan.next(earliest); ok; next, ok = plan.next(earliest) {
 		r.setQuietPeriod(healed+attributionWindow, next.at-baselineWindow)
 		if !pace.Sleep(ctx, next.at-r.clock.Now()) {
-			if len(plan.rotation) == 0 {
-				plan.scheduled = slices.Insert(plan.scheduled, 0, next) // it counts as skipped
-			}
 			return
 		}
 		if err := r.awaitRecovery(ctx); err != nil {
 			r.errs = append(r.errs, err)
 		}
+		plan.begun++
 		r.injectOne(ctx, next.kind, 1+random.Uint64N(uint64(r.nodes)))
 		healed = r.clock.Now()
 		earliest = healed + faultGap
@@ -179,5 +176,5 @@ func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w 
 	r.history = history.check(ctx)
 	r.faultErrors = recorder.errs
 	r.faults = recorder.effects(lasted, p.faultLevel())
-	r.skipped = append(r.skipped, faults.skipped()...)
+	r.skippedFaults = faults.skipped()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -193,4 +195,26 @@ func TestFaultIsCutShort(t *testing.T) {
 		r.inject(ctx, late, 7)
 		require.Equal(t, []string{"backup"}, late.skipped())
 	})
+}
+
+// The length that a refusal names has time for crashes. Slower faults can still leave others out, which is no pass.
+func TestFaultsWithoutATurnAreReported(t *testing.T) {
+	_, r := taking(time.Millisecond).load(t, "--rate=10")
+	synctest.Test(t, func(t *testing.T) {
+		skipped := func(kinds ...fault.Kind) []string {
+			plan := &faultPlan{rotation: kinds, length: timeForFaults(firstFaultAt, 3)}
+			(&faultRecorder{target: &fakeTarget{began: time.Now()}, clock: measure.StartClock(), nodes: 3}).inject(t.Context(), plan, 7)
+			return plan.skipped()
+		}
+		require.Empty(t, skipped(fault.Crash, fault.Crash, fault.Crash))
+		r.skippedFaults = skipped(fault.Crash, fault.Crash, fault.Crash, fault.OneWay, fault.Partition)
+	})
+	require.Equal(t, cli.StatusMissing, r.status())
+	const want = "not injected: one-way, partition."
+	require.Contains(t, r.verdict(false).Sentence, want)
+	var table, text strings.Builder
+	r.writeFaults(&cli.Console{Out: &table})
+	r.writeBenchmarkText(&text)
+	require.Contains(t, table.String(), want)
+	require.Contains(t, text.String(), "# "+want)
 }

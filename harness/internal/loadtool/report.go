@@ -23,8 +23,10 @@ type summary struct {
 	faults      faultEffects
 	faultErrors []error // faults that went wrong, and nodes that did not recover
 	history     historyResult
+	// skippedFaults have not had their turn.
+	skippedFaults []string
 
-	skipped []string // phases and faults that the run did not reach
+	skipped []string // phases that the run did not reach
 }
 
 // A measurement is the result at one load: a requested rate, a share of the capacity, or "" for the capacity itself.

@@ -125,9 +125,7 @@ func (r *summary) highestSustained() *loadtest.Result {
 
 // gaps returns what was asked for, but could not be measured or checked.
 func (r *summary) gaps() (all []string) {
-	if gap := r.curveGap(); gap != "" {
-		all = append(all, gap)
-	}
+	all = slices.DeleteFunc([]string{r.curveGap(), r.skippedFaultsText()}, func(gap string) bool { return gap == "" })
 	for _, run := range r.runs {
 		switch x := run.result; {
 		case r.plan.isCurve() && r.highestSustained() != nil: // a curve may lack some loads
