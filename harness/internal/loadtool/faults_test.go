@@ -48,9 +48,9 @@ func TestFaultEffects(t *testing.T) {
 		require.InDelta(t, want, got.Milliseconds(), 10)
 	}
 	near(400, crash.outage)
-	near(2, crash.before.p99)
-	near(392, crash.during.p99)
-	near(2, crash.after.p99)
+	near(2, crash.before.max)
+	near(400, crash.during.max)
+	near(2, crash.after.max)
 	require.InDelta(t, 100, crash.before.rate, 1)
 	require.InDelta(t, 99.5, crash.during.rate, 1)
 	require.Equal(t, []int{2, 2, 1001}, []int{crash.failed, crash.unknown, crash.begun})
@@ -63,6 +63,29 @@ func TestFaultEffects(t *testing.T) {
 
 	effects = r.effects(25*time.Second, faultLevel{limit: ms(1), share: 0.5})
 	require.Equal(t, 10*time.Second, effects.list[1].missed)
+}
+
+// A p99 needs 1000 transactions, which the two seconds of a fault have from 500 a second on.
+func TestFaultWindowsNameTheirStatistic(t *testing.T) {
+	for gap, want := range map[int]struct{ head, cell, line string }{
+		2: {"during, p99", "500/s 1 ms", `window=during\t1\t500 ops/s\t\S+ p99-ns\t3e\+07 max-ns\n`},
+		4: {"during, max", "250/s 30 ms", `window=during\t1\t250 ops/s\t3e\+07 max-ns\n`},
+	} {
+		recorder := faultRecorder{faults: []injectedFault{{kind: "crash", node: 1, from: ms(5000), to: ms(7000)}}}
+		for due := 0; due < 15_000; due += gap {
+			end := due + 1
+			if due == 6000 {
+				end = due + 30
+			}
+			recorder.recordOutcome(ms(due), ms(end), nil)
+		}
+		r := &summary{faults: recorder.effects(15*time.Second, faultLevel{share: 0.01})}
+		table := r.faultTable()
+		require.Equal(t, []string{want.head, want.cell}, []string{table.Head[5], table.Rows[0][5].Text})
+		var text strings.Builder
+		r.faults.writeLines(&text, "BenchmarkLoad")
+		require.Regexp(t, want.line, text.String())
+	}
 }
 
 // A fakeTarget writes down what happens to it.

@@ -35,10 +35,11 @@ func (p *plan) faultLevel() faultLevel {
 	return faultLevel{share: 0.01}
 }
 
-// A window has the throughput of successful transactions in a period, and the 99th percentile latency of those that were due in it.
+// A window has the throughput of successful transactions in a period, and the latency of those that were due in it.
 type window struct {
 	rate float64
-	p99  time.Duration
+	p99  time.Duration // 0: too few transactions for it
+	max  time.Duration // 0: none succeeded
 }
 
 // A faultEffect is the effect of a fault on clients, until the next fault.
@@ -180,7 +181,8 @@ func measureWindow(due, ended outcomes, from, to time.Duration) (w window) {
 		}
 	}
 	w.rate = float64(done) / max((to-from).Seconds(), 1e-9)
-	if latency.Count() > 0 {
+	w.max = latency.Max()
+	if latency.Count() >= measure.MinCount(0.99) {
 		w.p99 = latency.Quantile(0.99)
 	}
 	return w
