@@ -1,3 +1,3 @@
 // Package errorkinds counts failed operations by kind: the SQLSTATE of a database error, a timeout, or the message without its variable
-// parts.
+// parts. It keeps one message of each SQLSTATE as an example.
 package errorkinds

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -17,64 +18,75 @@ const (
 	maxErrorKinds = 10
 	// maxKindText bounds the name of a kind.
 	maxKindText = 80
+	// maxExampleRunes bounds an example, which may quote a large value.
+	maxExampleRunes = 300
 	otherErrors = "others"
 )
 
 // A Counts counts failed operations by kind of error. The zero value is ready. Counting a known kind does not
 // allocate, as it can happen in the measured process.
-type Counts map[string]*int64
-
-// Add counts a failed operation.
-func (k *Counts) Add(err error) {
-	var space [2 * maxKindText]byte
-	kind := appendKind(space[:0], err)
-	if n := (*k)[string(kind)]; n != nil {
-		*n++
-		return
-	}
-	k.add(string(kind), 1)
-}
-
-// Merge adds the counts of others.
-func (k *Counts) Merge(others Counts) {
-	for kind, n := range others {
-		k.add(kind, *n)
-	}
-}
-
-// Total returns the number of all errors.
-func (k Counts) Total() (all int64) {
-	for _, n := range k {
-		all += *n
-	}
-	return all
-}
-
-// add adds n to a kind, or to otherErrors if the kind is new and there are maxErrorKinds already.
-func (k *Counts) add(kind string, n int64) {
-	if *k == nil {
-		*k = Counts{}
-	}
-	if (*k)[kind] == nil && len(*k) >= maxErrorKinds {
-		kind = otherErrors
-	}
-	if (*k)[kind] == nil {
-		(*k)[kind] = new(int64)
-	}
-	*(*k)[kind] += n
-}
+type Counts map[string]*Kind
 
 // A Kind is a kind of error, and how many operations failed with it.
 type Kind struct {
 	Name  string
 	Count int64
+	// Example is the first message of a SQLSTATE. Other kinds have none: their name is their message. Name and Example are Printable.
+	Example string
+}
+
+// Add counts a failed operation.
+func (k *Counts) Add(err error) {
+	var space [2 * maxKindText]byte
+	key := appendKind(space[:0], err)
+	if kind := (*k)[string(key)]; kind != nil {
+		kind.Count++
+		return
+	}
+	if kind := k.entry(string(key)); kind.Name != otherErrors {
+		kind.Count, kind.Example = 1, exampleOf(err)
+	} else {
+		kind.Count++
+	}
+}
+
+// Merge adds the counts of others.
+func (k *Counts) Merge(others Counts) {
+	for key, other := range others {
+		kind := k.entry(key)
+		if kind.Count += other.Count; kind.Name != otherErrors {
+			kind.Example = cmp.Or(kind.Example, other.Example)
+		}
+	}
+}
+
+// Total returns the number of all errors.
+func (k Counts) Total() (all int64) {
+	for _, kind := range k {
+		all += kind.Count
+	}
+	return all
+}
+
+// entry returns the kind with a key, and adds it if it is new. If there are maxErrorKinds already, a new key gets otherErrors.
+func (k *Counts) entry(key string) *Kind {
+	if *k == nil {
+		*k = Counts{}
+	}
+	if (*k)[key] == nil && len(*k) >= maxErrorKinds {
+		key = otherErrors
+	}
+	if (*k)[key] == nil {
+		(*k)[key] = &Kind{Name: Printable(key)}
+	}
+	return (*k)[key]
 }
 
 // List returns the kinds, most frequent first.
 func (k Counts) List() []Kind {
 	var kinds []Kind
-	for name, n := range k {
-		kinds = append(kinds, Kind{name, *n})
+	for _, kind := range k {
+		kinds = append(kinds, *kind)
 	}
 	slices.SortFunc(kinds, func(a, b Kind) int { return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Name, b.Name)) })
 	return kinds
@@ -89,13 +101,44 @@ func (k Counts) String() string {
 	return strings.Join(texts, ", ")
 }
 
+// A databaseError is the answer of a database server to a statement that has failed.
+type databaseError interface {
+	error
+	SQLState() string
+}
+
+// exampleOf returns the message of a database error, shortened and Printable. It returns "" for other errors.
+func exampleOf(err error) string {
+	if _, ok := errors.AsType[databaseError](err); !ok {
+		return ""
+	}
+	text := err.Error()
+	if utf8.RuneCountInString(text) > maxExampleRunes {
+		text = fmt.Sprintf("%.*s...", maxExampleRunes, text)
+	}
+	return Printable(text)
+}
+
+// Printable returns a message as one line that cannot control a terminal. Line ends, other control characters and invalid bytes become
+// Go's escapes, such as \n and \x1b. Messages of servers quote the data of their users.
+func Printable(text string) string {
+	var b strings.Builder
+	for text != "" {
+		r, size := utf8.DecodeRuneInString(text)
+		if r != utf8.RuneError && strconv.IsGraphic(r) {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.Quote(text[:size]), `"`))
+		}
+		text = text[size:]
+	}
+	return b.String()
+}
+
 // appendKind appends the kind of an error: the SQLSTATE of a database error, "timeout", or the first line of
 // the text without its variable parts.
 func appendKind(to []byte, err error) []byte {
-	if state, ok := errors.AsType[interface {
-		error
-		SQLState() string
-	}](err); ok {
+	if state, ok := errors.AsType[databaseError](err); ok {
 		return append(append(to, "SQLSTATE "...), state.SQLState()...)
 	}
 	network, ok := errors.AsType[net.Error](err)

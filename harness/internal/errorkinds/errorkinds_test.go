@@ -55,3 +55,17 @@ func TestErrorKindsAllocateNothing(t *testing.T) {
 		require.True(t, utf8.ValidString(k.String()))
 	}
 }
+
+func TestEachSQLStateKeepsItsFirstMessage(t *testing.T) {
+	var k, merged Counts
+	k.Add(fmt.Errorf("größe \x1b[2J\n\xff\u202e: %w", sqlError("23505")))
+	k.Add(fmt.Errorf("second: %w", sqlError("23505")))
+	k.Add(fmt.Errorf("%s: %w", strings.Repeat("é", 1000), sqlError("40001")))
+	k.Add(errors.New("ring \a"))
+	merged.Merge(k)
+	require.Equal(t, []Kind{
+		{"SQLSTATE 23505", 2, `größe \x1b[2J\n\xff\u202e: ERROR: restart transaction 17`},
+		{"SQLSTATE 40001", 1, strings.Repeat("é", maxExampleRunes) + "..."},
+		{`ring \a`, 1, ""},
+	}, merged.List())
+}

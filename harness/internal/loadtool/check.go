@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
@@ -156,10 +157,10 @@ func (c *checker) evaluate(ctx context.Context, check *check, last bool) {
 		check.unanswered = fmt.Sprintf("no answer within --timeout %v", c.plan.timeout)
 		return
 	case err != nil && last && c.isUnavailable(err):
-		check.unanswered = err.Error()
+		check.unanswered = errorkinds.Printable(err.Error())
 		return
 	case err != nil && last: // the query worked before the run, so a table or a row is gone
-		check.violation = "its query failed after the run: " + err.Error()
+		check.violation = "its query failed after the run: " + errorkinds.Printable(err.Error())
 		return
 	case err != nil: // expected while a node is down
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 )
@@ -97,7 +98,7 @@ func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n.begun.Add(1)
 	err := l.runWithRetries(ctx, l.all[client], l.plan.scripts[kind])
 	if answer := new(pgconn.PgError); errors.As(err, &answer) && strings.HasPrefix(answer.Code, "XX") {
-		text := strings.TrimSpace(err.Error() + " " + answer.Detail)
+		text := errorkinds.Printable(strings.TrimSpace(err.Error() + " " + answer.Detail))
 		l.internalError.CompareAndSwap(nil, &text)
 	}
 	switch {

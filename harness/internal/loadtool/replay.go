@@ -258,7 +258,7 @@ func (p *plan) replay(ctx context.Context, progress *cli.Progress, r *summary) {
 	r.add(fmt.Sprintf("%g", rec.speed), result)
 	for _, kind := range result.Errors.List() {
 		if r.internalError == nil && strings.HasPrefix(kind.Name, "SQLSTATE XX") {
-			r.internalError = &kind.Name
+			r.internalError = &kind.Example
 		}
 	}
 	rec.failedAgain, rec.succeededNow = sessions.failedAgain.Load(), sessions.succeededNow.Load()

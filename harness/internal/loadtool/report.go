@@ -72,12 +72,17 @@ func (r *summary) writeTable(c *cli.Console) {
 		fmt.Fprintf(c.Out, "\nnot begun: %s\n", strings.Join(r.skipped, ", "))
 	}
 	for _, run := range r.runs {
-		if len(run.result.Errors) > 0 {
-			fmt.Fprintf(c.Out, "\n%s: failed: %v\n", r.rowName(run), run.result.Errors)
-		}
 		if n := run.result.Dropped; n > 0 {
 			fmt.Fprintf(c.Out, "\n%s: %s\n", r.rowName(run), droppedText(n))
 		}
+	}
+	for _, run := range r.runs {
+		if len(run.result.Errors) > 0 {
+			fmt.Fprintf(c.Out, "\n%s: failed: %v\n", r.rowName(run), run.result.Errors)
+		}
+	}
+	for _, line := range exampleLines(r.allErrors()) {
+		fmt.Fprintf(c.Out, "  %s\n", line)
 	}
 	if r.internalError != nil {
 		fmt.Fprintf(c.Out, "\n%s %s\n", c.Paint(cli.Red, "wrong:"), internalErrorText(*r.internalError))

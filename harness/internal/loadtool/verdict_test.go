@@ -49,7 +49,7 @@ func (s mockServer) serve(conn net.Conn) {
 			value, state = s(q.String)
 		}
 		if state != "" {
-			b.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: state, Message: "planted"})
+			b.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: state, Message: "planted <b>\x1b[2J"})
 			continue
 		}
 		b.Send(&pgproto3.RowDescription{Fields: []pgproto3.FieldDescription{{Name: []byte("a")}}})
@@ -182,4 +182,25 @@ func TestLeakIsInTheVerdict(t *testing.T) {
 	}
 	require.Equal(t, "open", r.verdict(false).State)
 	require.Contains(t, r.verdict(false).Sentence, "leak: db1: goroutines")
+}
+
+// plantedMessage is how the error of a mockServer must be shown.
+const plantedMessage = `order.sql:1: ERROR: planted <b>\x1b[2J (SQLSTATE 23505)`
+
+func TestErrorsHaveAnExample(t *testing.T) {
+	page := filepath.Join(t.TempDir(), "page.html")
+	out, r := failing(1, "23505").load(t, "--phase=a 1s 100", "--phase=b 1s 100", "--page="+page)
+	require.Equal(t, 1, strings.Count(out, plantedMessage), out)
+	tables := shown(t, r.plan).Tables
+	require.Contains(t, tables[len(tables)-1].Rows[0][2].Text, plantedMessage)
+	html, err := os.ReadFile(page)
+	require.NoError(t, err)
+	require.NotContains(t, string(html), "planted <b>")
+
+	v := compared(t)
+	v.compared[0].runs[0][0].Errors = r.allErrors()
+	require.Contains(t, strings.Join(v.failures(), "\n"), plantedMessage)
+
+	out, _ = failing(1, "XX000").load(t, "--rate=100")
+	require.NotContains(t, out, "\x1b")
 }

@@ -181,7 +181,7 @@ func (v *comparison) invalidRuns() (all []string) {
 	return all
 }
 
-// failures returns a line for each server with its failed transactions by error, and one with its dropped ones.
+// failures returns a line for each server with its failed transactions by error, examples of these, and a line with its dropped ones.
 func (v *comparison) failures() (all []string) {
 	for _, x := range v.compared {
 		var counts errorkinds.Counts
@@ -192,6 +192,9 @@ func (v *comparison) failures() (all []string) {
 		}
 		if len(counts) > 0 {
 			all = append(all, fmt.Sprintf("%s: failed: %v", x.name, counts))
+		}
+		for _, line := range exampleLines(counts) {
+			all = append(all, x.name+": "+line)
 		}
 		if dropped > 0 {
 			all = append(all, x.name+": "+droppedText(dropped))

@@ -30,9 +30,9 @@ func (w *watcher) tables() (all []livepage.Table) {
 			checks.Rows = append(checks.Rows, []livepage.Cell{{Text: c.text}, cell})
 		}
 	}
-	failed := livepage.Table{Title: "Errors", Head: []string{"error", "transactions"}, Right: []bool{false, true}}
+	failed := livepage.Table{Title: "Errors", Head: []string{"error", "transactions", "for example"}, Right: []bool{false, true, false}}
 	for _, e := range w.errors.List() {
-		failed.Rows = append(failed.Rows, []livepage.Cell{{Text: e.Name}, {Text: fmt.Sprint(e.Count)}})
+		failed.Rows = append(failed.Rows, []livepage.Cell{{Text: e.Name}, {Text: fmt.Sprint(e.Count)}, {Text: e.Example}})
 	}
 	all = append(all, levels, checks, failed, w.nodeTable())
 	return slices.DeleteFunc(all, func(t livepage.Table) bool { return len(t.Rows) == 0 })

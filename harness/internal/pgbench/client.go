@@ -278,7 +278,11 @@ func (c *Client) send(ctx context.Context, s *statement) error {
 		more = results.NextResult()
 		err = c.storeResult(s, kept, !more, err)
 	}
-	return errors.Join(err, results.Close())
+	closeErr := results.Close()
+	if errors.As(err, new(*pgconn.PgError)) { // Close repeats it
+		return err
+	}
+	return errors.Join(err, closeErr)
 }
 
 // prepare prepares a statement on the server when the client first uses it.
