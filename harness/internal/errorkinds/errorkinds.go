@@ -20,7 +20,7 @@ const (
 	maxKindText = 80
 	// maxExampleRunes bounds an example, which may quote a large value.
 	maxExampleRunes = 300
-	otherErrors = "others"
+	otherErrors     = "others"
 )
 
 // A Counts counts failed operations by kind of error. The zero value is ready. Counting a known kind does not

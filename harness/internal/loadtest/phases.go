@@ -92,13 +92,13 @@ func (r *run) generateArrivals(ctx context.Context, phase Phase, seed uint64) bo
 			return false
 		}
 	}
-	if ctx.Err() == nil {
+	if p.result.Interrupted = ctx.Err() != nil; !p.result.Interrupted {
 		p.result.Scheduled = phase.Length
 	}
 	// The backlog at the last arrival shows whether the clients have kept up.
 	waiting, oldest := r.queue.waiting()
 	r.checkBacklog(int64(waiting), int64(r.Clients), r.clock.Now()-oldest)
-	return ctx.Err() == nil
+	return !p.result.Interrupted
 }
 
 // uninterruptibleWait is how long before an operation is due the generator can no longer be interrupted.

@@ -36,6 +36,7 @@ func (w *Workload) Replay(ctx context.Context, next func() *Step) *Result {
 			q.close(false)
 		}
 	}
+	r.current.result.Interrupted = ctx.Err() != nil
 	open := r.openQueues()
 	if waiting, due := r.backlog(); inTime && waiting > 0 && r.clock.Now()-due > maxFinalLag {
 		r.checkBacklog(int64(waiting), int64(len(open)), r.clock.Now()-due)

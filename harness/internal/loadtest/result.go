@@ -23,6 +23,8 @@ type Result struct {
 	// Overloaded says how the system fell behind the schedule, and is empty if it did not. Latencies then depend on how long the
 	// run lasted.
 	Overloaded string
+	// Interrupted says that the context ended while more operations were due.
+	Interrupted bool
 	// Invalid is the reason why the latencies are not those of the system, empty if the result is valid.
 	Invalid string
 }

@@ -48,7 +48,9 @@ func (w *Workload) Run(ctx context.Context, s load.Schedule, length time.Duratio
 		c := r.newClient(id, nil)
 		r.clients.Go(func() { c.runClosedLoop(ctx, length) })
 	}
-	return r.finish()[0]
+	result := r.finish()[0]
+	result.Interrupted = ctx.Err() != nil && result.Elapsed < length
+	return result
 }
 
 // A run is one pass of a workload.
@@ -163,7 +165,9 @@ func (r *run) phaseResult(p *phaseState) *Result {
 		return result
 	}
 	result.Lag = p.lag.Histogram()
-	result.Invalid = pace.Late(paceTimes(result.Lag), paceTimes(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
+	if result.Done() > 0 { // otherwise there is no latency that the lag could distort
+		result.Invalid = pace.Late(paceTimes(result.Lag), paceTimes(result.Latency), cmp.Or(r.LagShare, pace.LagShare))
+	}
 	return result
 }
 

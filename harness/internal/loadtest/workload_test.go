@@ -98,5 +98,8 @@ func TestInterrupt(t *testing.T) {
 		r := w.Run(ctx, load.Constant(0.3), time.Hour)
 		require.EqualValues(t, 1, r.Done())
 		require.InDelta(t, 1, r.Elapsed.Seconds(), 0.02)
+		require.True(t, r.Interrupted)
+		require.True(t, w.Run(ctx, nil, time.Hour).Interrupted, "a closed loop")
+		require.True(t, w.Replay(ctx, func() *loadtest.Step { return &loadtest.Step{Due: time.Hour} }).Interrupted)
 	})
 }

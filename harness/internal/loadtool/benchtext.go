@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/wholefile"
 	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // writeText writes benchmark text to the file path, or to standard output if path is "-".
@@ -60,14 +61,26 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 		r.faultsOf(run.phase).writeLines(w, name)
 		writeSpikeLine(w, name, run.spike)
 	}
-	if h := r.history; h.err == nil && h.transactions > 0 && len(r.runs) > 0 {
-		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", r.benchmarkName(r.runs[len(r.runs)-1]), h.transactions)
-	}
-	for _, f := range r.plan.growth.findings() {
-		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, r.benchmarkName(r.runs[len(r.runs)-1]), f.Text)
+	if len(r.runs) > 0 {
+		r.writeLinesOfWholeRun(w, r.benchmarkName(r.runs[len(r.runs)-1]))
 	}
 	writeComments(w, append(r.plan.unevaluatedChecks(), r.plan.checkLoadNote(), r.skippedFaultsText()))
-	writeTextTrailer(w, len(r.correctnessErrors()) == 0)
+	if r.stopped != nil {
+		fmt.Fprintf(w, "%s%v\n", results.IncompleteMark, r.stopped)
+	}
+	if passed := len(r.correctnessErrors()) == 0; !passed || r.stopped == nil {
+		writeTextTrailer(w, passed)
+	}
+}
+
+// writeLinesOfWholeRun writes the checked history and the leaks, under the name of a measurement.
+func (r *summary) writeLinesOfWholeRun(w io.Writer, name string) {
+	if h := r.history; h.err == nil && h.transactions > 0 {
+		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", name, h.transactions)
+	}
+	for _, f := range r.plan.growth.findings() {
+		fmt.Fprintf(w, "# %s %s: %s\n", f.Reason, name, f.Text)
+	}
 }
 
 // benchmarkName returns the name of a measurement in benchmark text.
@@ -126,10 +139,15 @@ func writeSkipComment(w io.Writer, name, why string) { fmt.Fprintf(w, "# skipped
 
 // invalidReason says why tools must not compare a result, or returns "".
 func invalidReason(x *loadtest.Result) string {
-	if x.Invalid == "" && x.Overloaded != "" {
+	switch {
+	case x.Invalid != "":
+		return x.Invalid
+	case x.Overloaded != "":
 		return "overloaded: " + x.Overloaded
+	case x.Interrupted:
+		return cutShortText(x)
 	}
-	return x.Invalid
+	return ""
 }
 
 // writeBenchmarkLine writes a line of benchmark text.
@@ -144,8 +162,8 @@ func writeBenchmarkLine(w io.Writer, name string, x *loadtest.Result, h *measure
 	fmt.Fprintln(w)
 }
 
-// valuesOf returns the figures of a line, by their units. An overloaded result is invalid and has no latencies, because they depend on how
-// long the run lasted.
+// valuesOf returns the figures of a line, by their units. An overloaded or interrupted result is invalid and has no latencies, because they
+// depend on how long the run lasted.
 func valuesOf(x *loadtest.Result, h *measure.Histogram, failed int64) map[string]float64 {
 	if x.Invalid != "" {
 		return map[string]float64{"invalid": 1}
@@ -155,7 +173,7 @@ func valuesOf(x *loadtest.Result, h *measure.Histogram, failed int64) map[string
 		"errors/op": failedShare(h.Count(), failed),
 	}
 	switch {
-	case x.Overloaded != "":
+	case invalidReason(x) != "":
 		values["invalid"] = 1
 	case h.Count() > 0:
 		values["avg-ns"], values["max-ns"] = h.Mean(), float64(h.Max())

@@ -24,6 +24,7 @@ type clientPool struct {
 	counts        []outcomeCounts // by script
 	retries       atomic.Int64
 	internalError atomic.Pointer[string] // the first internal error that the server reports
+	probe         startProbe
 }
 
 type client struct {
@@ -96,7 +97,9 @@ var errUnknown = errors.New("the connection broke, and the outcome is not known"
 func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n := &l.counts[kind]
 	n.begun.Add(1)
+	isProbed := l.probe.begin()
 	err := l.runWithRetries(ctx, l.all[client], l.plan.scripts[kind])
+	l.probe.end(isProbed, err)
 	if answer := new(pgconn.PgError); errors.As(err, &answer) && strings.HasPrefix(answer.Code, "XX") {
 		text := errorkinds.Printable(strings.TrimSpace(err.Error() + " " + answer.Detail))
 		l.internalError.CompareAndSwap(nil, &text)

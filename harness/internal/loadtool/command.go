@@ -15,7 +15,8 @@ transaction (no coordinated omission).
 
 Without --rate it first measures the server's capacity in transactions a second, and then
 the latency at 10 % to 90 % of it. A server that falls behind is reported as overloaded.
-If the load generator itself was late, there are no figures.
+If the load generator itself was late, there are no figures. If the first 50 transactions
+all fail, the run ends with their errors.
 
 Examples:
 
@@ -123,16 +124,13 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	if p.drop {
 		return cli.StatusOK
 	}
-	p.watcher.finish(r.verdict(ctx.Err() != nil), r.faultTable())
+	p.watcher.finish(r.verdict(), r.faultTable())
 	if err := p.writeFiles(c, r); err != nil {
 		cli.Complain(c, "load", err)
 		return cli.StatusBadInput
 	}
 	if p.out != "-" {
 		p.printResults(c, r)
-	}
-	if ctx.Err() != nil {
-		return cli.StatusInterrupted
 	}
 	return r.status()
 }
@@ -201,7 +199,7 @@ func (p *plan) writeFiles(c *cli.Console, r *summary) error {
 	if p.out != "" {
 		errs = append(errs, r.writeText(c, p.out))
 	}
-	if p.artifacts != "" {
+	if p.artifacts != "" && len(r.runs) > 0 {
 		errs = append(errs, r.writeArtifacts(p.artifacts))
 	}
 	if p.page != "" {

@@ -65,7 +65,11 @@ func (r *summary) skippedFaultsText() string {
 	if len(r.skippedFaults) == 0 {
 		return ""
 	}
-	return "not injected: " + strings.Join(r.skippedFaults, ", ") + ". The run ended before their turn; use a longer --for"
+	text := "not injected: " + strings.Join(r.skippedFaults, ", ")
+	if r.stopped == nil {
+		text += ". The run ended before their turn; use a longer --for"
+	}
+	return text
 }
 
 // faultTable has a row for each fault. It is nil if there was none.

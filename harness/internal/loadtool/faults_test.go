@@ -234,7 +234,7 @@ func TestFaultsWithoutATurnAreReported(t *testing.T) {
 	})
 	require.Equal(t, cli.StatusMissing, r.status())
 	const want = "not injected: one-way, partition."
-	require.Contains(t, r.verdict(false).Sentence, want)
+	require.Contains(t, r.verdict().Sentence, want)
 	var table, text strings.Builder
 	r.writeFaults(&cli.Console{Out: &table})
 	r.writeBenchmarkText(&text)

@@ -13,7 +13,7 @@ import (
 )
 
 // measureWithChecks runs measure. Meanwhile it evaluates the checks, and samples the servers' metrics and sizes. It
-// evaluates the checks again at the end.
+// evaluates the checks again at the end. It stops early if the first transactions all fail.
 func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) error {
 	checks, err := clients.newChecker(ctx)
 	if err != nil {
@@ -26,11 +26,16 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 	following.Go(func() { checks.evaluateUntilDone(measuring) })
 	following.Go(func() { p.watcher.scrapeUntilDone(measuring) })
 	following.Go(func() { p.growth.sampleUntilDone(measuring, p.totalDuration()) })
-	p.measure(ctx, c, clients, r)
+	probed, release := clients.probe.arm(ctx)
+	defer release()
+	p.measure(probed, c, clients, r)
 	stop()
 	following.Wait()
 	checks.evaluateFinal(context.WithoutCancel(ctx))
 	r.internalError = cmp.Or(r.internalError, clients.internalError.Load())
+	if r.stopped = context.Cause(probed); ctx.Err() != nil {
+		r.stopped = errInterrupted
+	}
 	return nil
 }
 
@@ -73,24 +78,35 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 	}
 	if phases := p.requestedPhases(); len(phases) > 0 {
 		p.warmUpPhases(ctx, w, phases)
-		if faults := p.faultPlan(); faults != nil {
+		switch faults := p.faultPlan(); {
+		case ctx.Err() != nil:
+		case faults != nil:
 			p.measureWithFaults(ctx, progress, w, faults, r)
-		} else {
+		default:
 			p.measurePhases(ctx, progress, w, phases, r)
 		}
 		return
 	}
-	p.runWarmUp(ctx, w, nil)
+	p.measureCurve(ctx, progress, w, r)
+}
+
+// measureCurve measures the capacity, and then the latency at shares of it.
+func (p *plan) measureCurve(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, r *summary) {
+	if p.runWarmUp(ctx, w, nil); ctx.Err() != nil {
+		return
+	}
 	p.showProgress(progress, w, phase{title: "measuring capacity", length: p.length})
 	capacity := w.Run(ctx, nil, p.length)
 	r.add("", capacity)
 	for _, share := range curveShares {
 		rate := capacity.Rate() * share
-		if ctx.Err() != nil || rate < minCurveRate {
+		if rate < minCurveRate {
 			continue
 		}
 		s := load.Poisson(rate)
-		p.runWarmUp(ctx, w, s)
+		if p.runWarmUp(ctx, w, s); ctx.Err() != nil {
+			return
+		}
 		p.showProgress(progress, w, phase{rate: formatRate(rate), length: p.length})
 		r.add(fmt.Sprintf("%g", share), w.Run(ctx, s, p.length))
 	}
@@ -104,7 +120,7 @@ const minCurveRate = 0.5
 
 // runWarmUp runs the load for --warmup without measuring it. A nil schedule means a closed loop.
 func (p *plan) runWarmUp(ctx context.Context, w *loadtest.Workload, s load.Schedule) {
-	if p.warmUp > 0 {
+	if p.warmUp > 0 && ctx.Err() == nil {
 		w.Watch = p.watcher.beginWarmUp()
 		w.Run(ctx, s, p.warmUp)
 	}

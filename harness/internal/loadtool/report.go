@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,7 +28,10 @@ type summary struct {
 	skippedFaults []string
 
 	skipped []string // phases that the run did not reach
+	stopped error    // why the run ended before its time: errInterrupted or an errNoSuccess; nil if it did not
 }
+
+var errInterrupted = errors.New("interrupted")
 
 // A measurement is the result at one load: a requested rate, a share of the capacity, or "" for the capacity itself.
 type measurement struct {
@@ -66,8 +70,14 @@ func (r *summary) writeTable(c *cli.Console) {
 	if r.plan.recording != nil {
 		what = r.plan.recording.String()
 	}
-	fmt.Fprintf(c.Out, "%s%s, %s\n\n", r.server.version, r.settingsText(), what)
-	r.table().Write(c, c.Out)
+	fmt.Fprintf(c.Out, "%s%s, %s\n", r.server.version, r.settingsText(), what)
+	if len(r.runs) > 0 {
+		fmt.Fprintln(c.Out)
+		r.table().Write(c, c.Out)
+	}
+	if r.stopped != nil {
+		fmt.Fprintf(c.Out, "\n%s %v\n", c.Paint(cli.Red, "incomplete:"), r.stopped)
+	}
 	if len(r.skipped) > 0 {
 		fmt.Fprintf(c.Out, "\nnot begun: %s\n", strings.Join(r.skipped, ", "))
 	}
@@ -94,6 +104,10 @@ func (r *summary) writeTable(c *cli.Console) {
 
 func droppedText(n int64) string {
 	return fmt.Sprintf("dropped: %s still waited for a client when the run ended", plural.Of(int(n), "transaction"))
+}
+
+func cutShortText(x *loadtest.Result) string {
+	return fmt.Sprintf("cut short after %v", x.Elapsed.Round(100*time.Millisecond))
 }
 
 func internalErrorText(message string) string {
@@ -194,8 +208,12 @@ func (r *summary) remark(run measurement) (string, cli.Paint) {
 		return "no figures: " + x.Invalid, cli.Red
 	case x.Overloaded != "":
 		return "overloaded: " + x.Overloaded, cli.Red
+	case x.Interrupted:
+		return strings.Join(append([]string{cutShortText(x)}, run.missed...), "; "), cli.Red
 	case len(run.missed) > 0:
 		return strings.Join(run.missed, "; "), cli.Red
+	case x.Done() == 0 && x.Offered > 0:
+		return errNoSuccess.Error(), cli.Red
 	case len(levels) == 0 || x.Lag == nil || x.Offered == 0:
 		return "", cli.Plain
 	}

@@ -78,7 +78,14 @@ func loadCrowded(t *testing.T, args ...string) (out string, status int) {
 
 // loadMock runs the command against a mock server in simulated time, and returns what it prints and its results.
 func loadMock(t *testing.T, dial pgconn.DialFunc, args ...string) (out string, r *summary) {
+	return loadMockUntil(t, 24*time.Hour, dial, args...)
+}
+
+// loadMockUntil is like loadMock, but interrupts the command after a time.
+func loadMockUntil(t *testing.T, interrupt time.Duration, dial pgconn.DialFunc, args ...string) (out string, r *summary) {
 	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), interrupt)
+		defer cancel()
 		var text bytes.Buffer
 		c := &cli.Console{Out: &text, Err: io.Discard}
 		p, err := parsePlan(c, Command(nil), append([]string{"postgres://u@127.0.0.1:1/d?sslmode=disable", "-s=1", "-c=20", "--warmup=0s"}, args...))
@@ -86,8 +93,8 @@ func loadMock(t *testing.T, dial pgconn.DialFunc, args ...string) (out string, r
 		p.nodes[0].DialFunc = dial
 		r = &summary{plan: p}
 		require.NoError(t, p.openPage(c, r))
-		require.NoError(t, p.prepareAndMeasure(t.Context(), c, r))
-		p.watcher.finish(r.verdict(false), nil)
+		require.NoError(t, p.prepareAndMeasure(ctx, c, r))
+		p.watcher.finish(r.verdict(), nil)
 		require.NoError(t, p.writeFiles(c, r))
 		p.printResults(c, r)
 		r.writeBenchmarkText(&text)

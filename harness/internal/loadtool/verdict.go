@@ -1,6 +1,7 @@
 package loadtool
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,9 +14,11 @@ import (
 // status returns the exit status. Wrong results fail a run even if it has no figures.
 func (r *summary) status() int {
 	switch {
+	case errors.Is(r.stopped, errInterrupted):
+		return cli.StatusInterrupted
 	case len(r.correctnessErrors()) > 0:
 		return cli.StatusMiss
-	case !r.hasFigures():
+	case !r.hasFigures() || r.stopped != nil:
 		return cli.StatusMissing
 	case len(r.misses()) > 0:
 		return cli.StatusMiss
@@ -26,12 +29,14 @@ func (r *summary) status() int {
 }
 
 // verdict returns the final status of the run for the live page.
-func (r *summary) verdict(interrupted bool) livepage.Status {
+func (r *summary) verdict() livepage.Status {
 	problems := slices.Concat(r.correctnessErrors(), r.misses(), r.gaps(), r.warnings())
 	s := livepage.Status{State: "open"}
 	switch status := r.status(); {
-	case interrupted:
-		s.Sentence = "The run was interrupted."
+	case errors.Is(r.stopped, errInterrupted):
+		s.Sentence = "The run was interrupted: its results are incomplete."
+	case r.stopped != nil && len(r.correctnessErrors()) == 0:
+		s.State, s.Sentence, problems = "missed", "The run was stopped: its first transactions all failed.", []string{r.stopped.Error()}
 	case status == cli.StatusMiss:
 		s.State, s.Sentence, problems = "missed", problems[0], problems[1:]
 	case !r.hasFigures():
@@ -108,7 +113,7 @@ func (run measurement) misses() []string {
 	case run.spike != nil && run.spike.diagnosis != "":
 		return []string{name + run.spike.diagnosis}
 	case x.Done() == 0 && len(run.missed) == 0:
-		return []string{name + "no transaction succeeded"}
+		return []string{name + noSuccessError(x.Errors).Error()}
 	}
 	return run.missed
 }
@@ -142,7 +147,7 @@ func (r *summary) gaps() (all []string) {
 // server that is too slow for a curve.
 func (r *summary) curveGap() string {
 	switch {
-	case !r.plan.isCurve() || !r.hasFigures() || r.highestSustained() != nil || len(r.misses()) > 0:
+	case !r.plan.isCurve() || r.stopped != nil || !r.hasFigures() || r.highestSustained() != nil || len(r.misses()) > 0:
 		return ""
 	case len(r.runs) > 1:
 		return "No load of the curve has valid figures."

@@ -98,13 +98,13 @@ func TestFailuresReachTheVerdict(t *testing.T) {
 
 	out, r = failing(9, "23505").load(t, "--rate=100")
 	require.Zero(t, r.status(), out)
-	require.Contains(t, r.verdict(false).Sentence, "transactions failed, and no level limits that")
+	require.Contains(t, r.verdict().Sentence, "transactions failed, and no level limits that")
 
 	for _, n := range []int64{1, 10} {
 		out, r = failing(n, "XX000").load(t, "--rate=100")
 		require.Equal(t, cli.StatusMiss, r.status(), out)
 		require.Contains(t, out, "\nFAIL\n")
-		require.Contains(t, r.verdict(false).Sentence, "the server reported an internal error")
+		require.Contains(t, r.verdict().Sentence, "the server reported an internal error")
 	}
 }
 
@@ -141,7 +141,7 @@ func TestCurve(t *testing.T) {
 		require.InEpsilon(t, 200*share, r.runs[i+1].result.OfferedRate(), 0.2)
 	}
 	require.Regexp(t, `\n10 % .* not missed, but p99 needs 1000 transactions\n(.*\n)*90 % .* p99 < 41ms: it was`, out)
-	require.Contains(t, r.verdict(false).Sentence, "The capacity is 200 transactions a second, and the server keeps up with")
+	require.Contains(t, r.verdict().Sentence, "The capacity is 200 transactions a second, and the server keeps up with")
 
 	for _, run := range r.runs[1:] {
 		run.result.Invalid = "the generator was late"
@@ -150,7 +150,7 @@ func TestCurve(t *testing.T) {
 
 	_, r = taking(20*time.Millisecond).load(t, "-c=1", "--level=p50 < 1ms")
 	require.Equal(t, cli.StatusMiss, r.status())
-	require.Equal(t, "The levels hold at no load.", r.verdict(false).Sentence)
+	require.Equal(t, "The levels hold at no load.", r.verdict().Sentence)
 
 	out, r = taking(500*time.Millisecond).load(t, "-c=1")
 	require.Zero(t, r.status(), out)
@@ -158,7 +158,7 @@ func TestCurve(t *testing.T) {
 
 	out, r = taking(5*time.Second).load(t, "-c=1")
 	require.Zero(t, r.status(), out)
-	require.Contains(t, r.verdict(false).Sentence, "too low for a curve")
+	require.Contains(t, r.verdict().Sentence, "too low for a curve")
 
 	out, r = taking(5*time.Second).load(t, "-c=1", "--level=max < 1h")
 	require.Equal(t, cli.StatusMissing, r.status())
@@ -175,13 +175,13 @@ func TestPhaseWithoutFiguresIsNoMiss(t *testing.T) {
 
 func TestLeakIsInTheVerdict(t *testing.T) {
 	_, r := taking(time.Millisecond).load(t, "--rate=10")
-	require.Equal(t, "kept", r.verdict(false).State)
+	require.Equal(t, "kept", r.verdict().State)
 	s := r.plan.growth.addServer("db1", nil)
 	for i := range 300 {
 		s.addValues(time.Duration(i)*10*time.Second, map[string]float64{goroutinesColumn: float64(50 + i)})
 	}
-	require.Equal(t, "open", r.verdict(false).State)
-	require.Contains(t, r.verdict(false).Sentence, "leak: db1: goroutines")
+	require.Equal(t, "open", r.verdict().State)
+	require.Contains(t, r.verdict().Sentence, "leak: db1: goroutines")
 }
 
 // plantedMessage is how the error of a mockServer must be shown.

@@ -359,9 +359,15 @@ func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation 
 
 // measureCapacity runs one round in a closed loop. It fails if the server cannot run the workload at all.
 func (x *comparedServer) measureCapacity(ctx context.Context) error {
+	ctx, release := x.clients.probe.arm(ctx)
+	defer release()
 	r := x.run(ctx, nil)
-	if r.Done() == 0 {
-		return fmt.Errorf("%s: no transaction succeeded: %v", x.name, r.Errors)
+	err := context.Cause(ctx)
+	if err == nil && r.Done() == 0 {
+		err = noSuccessError(r.Errors)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", x.name, err)
 	}
 	x.capacities = append(x.capacities, r.Rate())
 	x.capacityRuns = append(x.capacityRuns, r)

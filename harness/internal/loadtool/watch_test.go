@@ -64,7 +64,7 @@ func watchedRun(t *testing.T, levels ...string) *plan {
 	}}
 	p.watcher.beginMeasurement(phase{rate: "100", length: p.length}, 0)
 	r.add("100", w.Run(t.Context(), p.rate, p.length))
-	p.watcher.finish(r.verdict(false), nil)
+	p.watcher.finish(r.verdict(), nil)
 	return p
 }
 
