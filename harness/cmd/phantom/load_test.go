@@ -219,7 +219,7 @@ func TestVersus(t *testing.T) {
 	require.Contains(t, stdout, "no ratio of "+at["sql"]+" to old: how many copies a commit waits for is not known")
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)
-	require.Contains(t, string(html), `"p99":[null]`)
+	require.Contains(t, string(html), `"ns":[null]`)
 
 	_, errs, status = phantom(t, clitest.NoGo, "versus", script, at["sql"], "--isolation=fast")
 	require.Equal(t, cli.StatusBadInput, status)

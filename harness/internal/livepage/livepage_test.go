@@ -252,6 +252,7 @@ func TestLivePageInChromium(t *testing.T) {
 				Title: "Errors", Head: []string{"error", "transactions"}, Rows: [][]livepage.Cell{{{Text: hostile}, {Text: "3", State: "missed"}}},
 			}})
 		}
+		p.SetLoadChart(&livepage.LoadChart{Rates: []float64{10, 30, 50}, Lines: []livepage.LoadLine{{Name: hostile, Capacity: 60, Nanos: artifact.Floats{1e6, 3e6, math.NaN()}}}})
 		require.NoError(t, p.Write(&page))
 	})
 	widths := []int{390, 1280}
@@ -267,7 +268,7 @@ func TestLivePageInChromium(t *testing.T) {
 		require.Equal(t, "✕ 300/s load", seen.Title)
 		require.Contains(t, seen.Alerts, "p99 < 20ms: "+hostile)
 		require.Contains(t, seen.Text, "crash node 2")
-		require.Len(t, seen.Colours, 6)
+		require.Len(t, seen.Colours, 7)
 		for _, n := range seen.Colours {
 			require.Greater(t, n, 5, "a chart is blank")
 		}

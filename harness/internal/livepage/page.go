@@ -40,7 +40,9 @@ type About struct {
 	Marks   []Mark  `json:"marks,omitempty"`
 	Tables  []Table `json:"tables,omitempty"`
 	Curves  []Curve `json:"curves,omitempty"`
-	Over    bool    `json:"over,omitempty"`
+	// ByLoad is nil unless the run has measured the latency at several shares of the capacity.
+	ByLoad *LoadChart `json:"byLoad,omitempty"`
+	Over   bool       `json:"over,omitempty"`
 }
 
 // A Chart shows metrics of the servers. Each Point has the values of its lines.
@@ -103,6 +105,19 @@ type Curve struct {
 		Nines []float64 `json:"nines"` // 1 is 90 %, 2 is 99 %
 		Nanos []float64 `json:"ns"`
 	} `json:"curve"`
+}
+
+// A LoadChart has latencies over the offered rate. loadChart in package webpage draws it.
+type LoadChart struct {
+	Rates []float64  `json:"rates"` // operations a second, ascending
+	Lines []LoadLine `json:"lines"`
+}
+
+// A LoadLine is a line of a LoadChart.
+type LoadLine struct {
+	Name     string          `json:"name"`
+	Capacity float64         `json:"capacity"` // in operations a second, marked on the axis; 0: no mark
+	Nanos    artifact.Floats `json:"ns"`       // at each rate; NaN: no point
 }
 
 // A Table is a table below the charts.
@@ -224,6 +239,9 @@ func (p *Page) AddCurve(name string, h *measure.Histogram) {
 		p.change(func(a *About) { a.Curves = append(a.Curves[:len(a.Curves):len(a.Curves)], c) })
 	}
 }
+
+// SetLoadChart shows or replaces the chart of latency over load. The caller must not change c afterwards.
+func (p *Page) SetLoadChart(c *LoadChart) { p.change(func(a *About) { a.ByLoad = c }) }
 
 // addMark adds a mark. If there are too many, it replaces the oldest one of the server's own activity, which is most of them in a long
 // run. A fault or an alert is dropped only if there is no such mark.

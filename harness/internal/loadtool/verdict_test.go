@@ -3,6 +3,7 @@ package loadtool
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -133,7 +134,7 @@ func TestCurve(t *testing.T) {
 		}
 		return all
 	}
-	out, r := taking(20*time.Millisecond).load(t, "-c=4", "--level=p99 < 41ms")
+	out, r := taking(20*time.Millisecond).load(t, "-c=4", "--level=p99 < 41ms", "--page="+filepath.Join(t.TempDir(), "page.html"))
 	require.Zero(t, r.status(), out)
 	require.Equal(t, []string{"", "0.1", "0.3", "0.5", "0.7", "0.9"}, loads(r))
 	require.InDelta(t, 200, r.runs[0].result.Rate(), 1)
@@ -142,6 +143,12 @@ func TestCurve(t *testing.T) {
 	}
 	require.Regexp(t, `\n10 % .* not missed, but p99 needs 1000 transactions\n(.*\n)*90 % .* p99 < 41ms: it was`, out)
 	require.Contains(t, r.verdict().Sentence, "The capacity is 200 transactions a second, and the server keeps up with")
+	chart := shown(t, r.plan).ByLoad
+	require.InEpsilonSlice(t, []float64{20, 60, 100, 140, 180}, chart.Rates, 0.2)
+	require.InDelta(t, 200, chart.Lines[0].Capacity, 1)
+	require.InEpsilon(t, 20e6, chart.Lines[0].Nanos[0], 0.02)
+	require.True(t, math.IsNaN(chart.Lines[1].Nanos[0]), "too few for a p99")
+	require.Greater(t, chart.Lines[1].Nanos[4], 41e6)
 
 	for _, run := range r.runs[1:] {
 		run.result.Invalid = "the generator was late"

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -59,12 +60,12 @@ func TestComparisonOfServers(t *testing.T) {
 	require.NoError(t, v.writePage(&page, table))
 	require.NotContains(t, page.String(), "<two>")
 	_, data, _ := strings.Cut(page.String(), `id="data">`)
-	var shown versusCurves
+	var shown livepage.LoadChart
 	require.NoError(t, json.NewDecoder(strings.NewReader(data)).Decode(&shown))
 	require.Equal(t, "<two>", shown.Lines[1].Name)
 	require.Equal(t, []float64{100, 500}, shown.Rates)
-	require.InDelta(t, 4e6, shown.Lines[1].P99[0], 1e5)
-	require.True(t, math.IsNaN(shown.Lines[1].P99[1]))
+	require.InDelta(t, 4e6, shown.Lines[1].Nanos[0], 1e5)
+	require.True(t, math.IsNaN(shown.Lines[1].Nanos[1]))
 	v.writeBenchmarkText(&text)
 	require.Regexp(t, regexp.MustCompile(`(?m)^BenchmarkLoad/script=order/clients=5/server=one/rate=100\t2000\t`), text.String())
 }
@@ -189,7 +190,7 @@ func TestUnreliablePercentilesOfServers(t *testing.T) {
 		figures := v.table().Figures
 		require.Equal(t, versusRow{"p99 at 100", []string{"2 ms", want}}, figures[2])
 		require.Equal(t, strings.HasPrefix(want, "too few"), figures[3].Name == "mean at 100")
-		require.Equal(t, want != "4 ms", math.IsNaN(v.curves().Lines[1].P99[0]), want)
+		require.Equal(t, want != "4 ms", math.IsNaN(v.loadChart().Lines[1].Nanos[0]), want)
 		require.Equal(t, cli.StatusOK, v.status())
 	}
 }

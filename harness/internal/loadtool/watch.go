@@ -142,6 +142,7 @@ func (w *watcher) endMeasurement(r *summary) {
 	if last.result.Invalid == "" {
 		w.page.AddCurve(r.rowName(last), last.result.Latency)
 	}
+	w.page.SetLoadChart(r.loadChart())
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.results = table

@@ -158,6 +158,28 @@ const phantom = (() => {
 		return chart;
 	};
 
+	// loadChart draws latency over the offered rate, of {rates, lines: [{name, capacity, ns}]}. A dashed vertical line marks each capacity.
+	const loadChart = (plot, data, height) => {
+		const rate = (v) => format(v, "/s", short);
+		const markCapacities = (u) => data.lines.forEach((l, i) => {
+			if (!l.capacity) return;
+			const c = u.ctx, dpr = devicePixelRatio || 1, x = u.valToPos(l.capacity, "x", true);
+			c.save();
+			c.strokeStyle = stroke(i);
+			c.lineWidth = dpr;
+			c.setLineDash([3 * dpr, 4 * dpr]);
+			c.beginPath();
+			c.moveTo(x, u.bbox.top);
+			c.lineTo(x, u.bbox.top + u.bbox.height);
+			c.stroke();
+			c.restore();
+		});
+		const x = { values: data.rates, label: "transactions a second", mark: rate, range: [0, Math.max(...data.lines.map((l) => l.capacity), ...data.rates) * 1.02] };
+		const chart = lines(plot, x, { unit: "ns", log: true, label: "latency, log axis" }, data.lines.map((l) => ({ name: l.name, values: l.ns })), height, { hooks: { drawClear: [markCapacities] } });
+		table(plot, ["Rate", ...data.lines.map((l) => l.name)], () => data.rates.map((r, i) => [rate(r), ...data.lines.map((l) => format(l.ns[i], "ns"))]));
+		return chart;
+	};
+
 	// theme has the page's button choose light, dark, or what the system says. redraw is called when colours have changed.
 	const theme = (redraw) => {
 		const root = document.documentElement, themes = ["", "light", "dark"], names = { "": "Theme: system", light: "Theme: light", dark: "Theme: dark" };
@@ -180,5 +202,5 @@ const phantom = (() => {
 		addEventListener("afterprint", () => choose(before));
 	};
 
-	return { css, make, format, short, seconds, font, logMarks, lines, curves, table, finish, theme };
+	return { css, make, format, short, seconds, font, logMarks, lines, curves, loadChart, table, finish, theme };
 })();

@@ -90,16 +90,17 @@
 		phantom.markKey(by("key"), all, run.about.earlier);
 	};
 
-	// Latency by percentile is drawn anew when a measurement is over.
-	let curved = 0, curves = null;
-	const drawCurves = (all) => {
-		if (all.length === curved) return;
-		curved = all.length;
-		if (curves) curves.figure.remove();
-		const plot = make("div", { className: "plot" }), figure = make("figure", { className: "chart" }, make("figcaption", { textContent: "Latency by percentile" }), plot);
-		by("charts").append(figure);
-		curves = { figure, plot: phantom.curves(plot, all.slice(-6), 236) };
-		finish(figure, curves.plot);
+	// These charts are drawn anew when a measurement is over. By its caption, each has its figure and the data that it was made of.
+	const summaries = new Map();
+	const drawSummary = (caption, data, draw, place) => {
+		const text = JSON.stringify(data), old = summaries.get(caption);
+		if (old && old.text === text) return;
+		const plot = make("div", { className: "plot" }), figure = make("figure", { className: "chart" }, make("figcaption", { textContent: caption }), plot);
+		if (old) { old.chart.destroy(); old.figure.remove(); }
+		place.append(figure);
+		const chart = draw(plot, data, 236);
+		finish(figure, chart);
+		summaries.set(caption, { text, figure, chart });
 	};
 
 	const signs = { kept: "✓", open: "!", missed: "✕" };
@@ -117,10 +118,11 @@
 		timeline.show(run.points, all, reach());
 		by("tables").replaceChildren(...(a.tables || []).map(drawTable));
 		drawMarks(all);
-		drawCurves(a.curves || []);
+		if (a.curves) drawSummary("Latency by percentile", a.curves.slice(-6), phantom.curves, by("charts"));
+		if (a.byLoad) drawSummary("Latency over load; the vertical line marks the capacity", a.byLoad, phantom.loadChart, by("byload"));
 	};
 	draw();
-	phantom.theme(() => { timeline.redraw(); if (curves) curves.plot.redraw(false, true); });
+	phantom.theme(() => { timeline.redraw(); summaries.forEach((s) => s.chart.redraw(false, true)); });
 
 	if (!document.body.dataset.live) return;
 	// A hidden tab gathers what comes, and draws when it is looked at.
