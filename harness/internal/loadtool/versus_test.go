@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/webpage/pagetest"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -239,4 +241,17 @@ func TestServersOfArguments(t *testing.T) {
 		_, err := s.open(t.Context(), arg, newPlan(&cli.Console{Err: io.Discard}))
 		require.ErrorContains(t, err, want, arg)
 	}
+}
+
+// cutScript reports the width of the page, and how many of its tables must be scrolled sideways.
+const cutScript = `addEventListener("load", () => parent.postMessage(document.documentElement.scrollWidth + " px, cut: " +
+	[...document.querySelectorAll(".scroll")].filter((e) => e.scrollWidth > e.clientWidth).length, "*"));`
+
+func TestVersusPageInChromium(t *testing.T) {
+	chromium := pagetest.Browser(t)
+	v := compared(t)
+	v.compared = slices.Repeat(v.compared, 3)
+	var page bytes.Buffer
+	require.NoError(t, v.writePage(&page, v.table()))
+	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, page.String(), cutScript, false, 390, 768))
 }
