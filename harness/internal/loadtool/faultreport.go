@@ -58,6 +58,9 @@ func (r *summary) writeFaults(c *cli.Console) {
 	fmt.Fprintf(c.Out, "\nFaults: transactions a second and their latency (%s) before, during and after each. A second is missed if more than %.3g %% of its transactions failed or took longer than %s.\n\n",
 		r.faults.tailStatistic().name, 100*r.faults.level.share, formatDuration(r.faults.level.limit))
 	t.Write(c, c.Out)
+	if r.plan.simulatesSyncs() {
+		fmt.Fprintf(c.Out, "\n%s\n", simulatedSyncsNote)
+	}
 }
 
 // skippedFaultsText names the faults that were asked for but not injected, or returns "".

@@ -79,7 +79,10 @@ func (p *plan) openPage(c *cli.Console, r *summary) error {
 	for _, n := range p.nodesWithMetrics() {
 		w.nodes = append(w.nodes, &watchedNode{node: n})
 	}
-	about.Charts = nodeCharts(w.nodes)
+	if p.simulatesSyncs() {
+		about.Facts = append(about.Facts, simulatedSyncsNote)
+	}
+	about.Charts = w.nodeCharts()
 	w.page = livepage.New(about)
 	if p.watch != "" {
 		url, err := w.page.Serve(p.watch)

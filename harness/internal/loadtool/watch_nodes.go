@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -45,18 +46,27 @@ type usage struct {
 	cpu, written float64 // in seconds and bytes
 }
 
+// simulatesSyncs reports whether the command has started the nodes for faults. Such nodes pass writes to the operating system at a sync,
+// but do not sync the real file. The system counts a page only when it becomes dirty, so it misses nearly all of their writes to the log.
+func (p *plan) simulatesSyncs() bool { return p.cluster != nil && p.faultPlan() != nil }
+
+const simulatedSyncsNote = "The nodes are started for faults and only simulate syncs: commits do not wait for the disk, and written bytes are not known."
+
+// drawsLeads reports whether a chart has a line for each node, with the shards that it leads.
+func (w *watcher) drawsLeads() bool { return len(w.nodes) > 1 && len(w.nodes) <= livepage.MaxKinds }
+
 // nodeCharts returns the charts of the nodes' metrics.
-func nodeCharts(nodes []*watchedNode) []livepage.Chart {
-	if len(nodes) == 0 {
+func (w *watcher) nodeCharts() []livepage.Chart {
+	if len(w.nodes) == 0 {
 		return nil
 	}
-	all := []livepage.Chart{
-		{Title: "Processor time of all nodes for a transaction", Unit: "ns", Lines: []string{"processors"}},
-		{Title: "Written to disks for a transaction", Unit: "B", Lines: []string{"all nodes"}},
+	all := []livepage.Chart{{Title: "Processor time of all nodes for a transaction", Unit: "ns", Lines: []string{"processors"}}}
+	if !w.plan.simulatesSyncs() {
+		all = append(all, livepage.Chart{Title: "Written to disks for a transaction", Unit: "B", Lines: []string{"all nodes"}})
 	}
-	if len(nodes) > 1 && len(nodes) <= livepage.MaxKinds {
+	if w.drawsLeads() {
 		leads := livepage.Chart{Title: "Shards that a node leads", Unit: "1"}
-		for _, n := range nodes {
+		for _, n := range w.nodes {
 			leads.Lines = append(leads.Lines, n.name)
 		}
 		all = append(all, leads)
@@ -145,6 +155,12 @@ func (n *watchedNode) increase(metric string) float64 {
 	return now - before
 }
 
+// reportsWrites reports whether the node has the metric of written bytes, which only Linux provides.
+func (n *watchedNode) reportsWrites() bool {
+	_, ok := n.previous[writtenMetric]
+	return ok
+}
+
 // heavyGCSeconds is the processor time in a second from which Go's garbage collector gets a mark. Under load it runs in every second.
 const heavyGCSeconds = 0.1
 
@@ -166,8 +182,7 @@ func (w *watcher) markWork(n *watchedNode, what string, isBusy bool) {
 // nodeValues returns the current values of the lines of nodeCharts. rate is the recent throughput in transactions a
 // second. The caller holds w.mu.
 func (w *watcher) nodeValues(rate float64) (values artifact.Floats) {
-	charts := nodeCharts(w.nodes)
-	if charts == nil {
+	if len(w.nodes) == 0 {
 		return nil
 	}
 	cpu, written := math.NaN(), math.NaN()
@@ -176,8 +191,13 @@ func (w *watcher) nodeValues(rate float64) (values artifact.Floats) {
 		done := rate * last.at.Sub(first.at).Seconds()
 		cpu, written = latencyseries.Round((last.cpu-first.cpu)*1e9/done), latencyseries.Round((last.written-first.written)/done)
 	}
-	values = append(values, cpu, written)
-	if len(charts) > 2 {
+	if !slices.ContainsFunc(w.nodes, (*watchedNode).reportsWrites) {
+		written = math.NaN()
+	}
+	if values = append(values, cpu); !w.plan.simulatesSyncs() {
+		values = append(values, written)
+	}
+	if w.drawsLeads() {
 		for _, n := range w.nodes {
 			leads := math.NaN()
 			if n.current != nil {

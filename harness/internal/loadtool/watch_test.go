@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
@@ -138,7 +140,7 @@ func TestNodesOnThePage(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
 		tell := func(elections, flushes, cpu float64) map[string]float64 {
-			return map[string]float64{electionsMetric: elections, flushesMetric: flushes, userMetric: cpu, leadsMetric: 3, copiesMetric: 6, memoryMetric: 2e8}
+			return map[string]float64{electionsMetric: elections, flushesMetric: flushes, userMetric: cpu, writtenMetric: 6000 * cpu, leadsMetric: 3, copiesMetric: 6, memoryMetric: 2e8}
 		}
 		pool := new(measure.Pool)
 		pool.Watch()
@@ -165,8 +167,26 @@ func TestNodesOnThePage(t *testing.T) {
 		require.Equal(t, []livepage.Cell{{Text: "node 2"}, {Text: "serves", State: "kept"}, {Text: "3"}, {Text: "6"}, {Text: "200 MB"}}, a.Tables[0].Rows[1])
 		p.watcher.mu.Lock()
 		defer p.watcher.mu.Unlock()
-		require.Equal(t, artifact.Floats{1.5 / 300 * 1e9, 0, 3, 3}, p.watcher.nodeValues(100), "1.5 s of processors for the transactions of 3 s")
+		require.Equal(t, artifact.Floats{1.5 / 300 * 1e9, 30, 3, 3}, p.watcher.nodeValues(100), "1.5 s of processors for the transactions of 3 s")
 	})
+}
+
+// 0 B would be wrong for nodes that lack the metric, and for those that only simulate syncs.
+func TestUnknownWritesAreNotShown(t *testing.T) {
+	scraped := func(metrics map[string]float64, faults ...fault.Kind) *plan {
+		p := &plan{page: "page.html", cluster: twoNodes{}, faults: faults}
+		require.NoError(t, p.openPage(&cli.Console{}, &summary{plan: p}))
+		for second := range int64(2) {
+			p.watcher.recordNodeMetrics(time.Unix(second, 0), []map[string]float64{metrics, metrics})
+		}
+		return p
+	}
+	require.True(t, math.IsNaN(scraped(map[string]float64{userMetric: 1}).watcher.nodeValues(100)[1]))
+
+	p := scraped(map[string]float64{writtenMetric: 1, leadsMetric: 3}, fault.Crash)
+	require.Equal(t, artifact.Floats{0, 3, 3}, p.watcher.nodeValues(100), "processor time and leads")
+	require.Len(t, shown(t, p).Charts, 2)
+	require.Contains(t, shown(t, p).Facts, simulatedSyncsNote)
 }
 
 func TestOnlyHeavyGarbageCollectionIsMarked(t *testing.T) {
