@@ -115,6 +115,10 @@ func (b *backfill) collectEntries(ctx context.Context) error {
 				key = append(key[:0], e.Key...)
 				b.entries.Add(key, e.Value)
 			}
+			for token, data := range e.tokenEntries() {
+				key = append(key[:0], token...)
+				b.entries.Add(key, data)
+			}
 		}
 		b.progress.rows.Add(int64(len(rows)))
 		if err := b.entries.EndBatch(); err != nil {
@@ -173,7 +177,9 @@ func (b *backfill) writeCurrentEntries(ctx context.Context, block []txn.Row) err
 				return err
 			}
 			var rows []txn.Row
+			keys := make(map[string]bool, len(some)) // other tokens of these rows would get their blocks rejected too
 			for _, e := range some {
+				keys[e.Key] = true
 				key, err := t.Owner(string(e.Value))
 				if err != nil {
 					return err
@@ -186,7 +192,7 @@ func (b *backfill) writeCurrentEntries(ctx context.Context, block []txn.Row) err
 					rows = append(rows, txn.Row{Key: key, Value: data})
 				}
 			}
-			return addEntries(ctx, tx, t, b.x, rows)
+			return addEntries(ctx, tx, t, b.x, rows, keys)
 		})
 		if err != nil {
 			return err

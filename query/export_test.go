@@ -236,13 +236,17 @@ func AsSQL(err error) error { return asSQL(err) }
 // KeepChanged sets how much of the rows that a statement changes is in memory.
 func (e *Engine) KeepChanged(bytes int64) { e.changeBytes = bytes }
 
-// Entries returns the keys of a row, with those of partial indexes and of indexes of expressions.
+// Entries returns the keys of a row, with those of partial and inverted indexes and of indexes of expressions.
 func Entries(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value) ([]catalog.Entry, error) {
 	rows, err := withComputed(ctx, tx, t, [][]value.Value{values})
 	if err != nil {
 		return nil, err
 	}
-	return t.Computed().Entries(rows[0]), nil
+	list := t.Computed().Entries(rows[0])
+	for key, data := range changedTokens(t.Computed(), rows[0], nil) {
+		list = append(list, catalog.Entry{Key: key, Value: data})
+	}
+	return list, nil
 }
 
 // KeepAdvisoryLocks sets for how long the node keeps its advisory locks without a renewal.

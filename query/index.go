@@ -24,13 +24,6 @@ import (
 // be built.
 const undoTimeout = 30 * time.Second
 
-// noticeInverted adds a notice if x is a GIN index: it has no entries, and makes no query faster.
-func (st *statement) noticeInverted(x *catalog.Index) {
-	if x.Inverted() {
-		st.notices = append(st.notices, sqlstate.New(sqlstate.Success, "index %q has no entries: queries read the table instead of an index by gin", x.Name))
-	}
-}
-
 // createIndex runs CREATE INDEX.
 func (st *statement) createIndex(ctx context.Context) error {
 	s := st.node.GetIndexStmt()
@@ -47,7 +40,6 @@ func (st *statement) createIndex(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		st.noticeInverted(&next)
 		c := t.Copy()
 		in = t.Namespace
 		if next.ID == 0 { // otherwise the session that created it has failed, or is still building it
@@ -128,11 +120,15 @@ func indexBeingBuilt(schema *catalog.Schema, namespace string, x catalog.Index) 
 	return t, nil
 }
 
-// addEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index.
-func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row) error {
+// addEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index. In an inverted index it writes
+// only the entries with the keys in only, unless that is nil.
+func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row, only map[string]bool) error {
 	list, err := indexEntriesOf(ctx, tx, t, x, rows)
 	if err != nil {
 		return err
+	}
+	if x.Inverted() {
+		return addTokens(ctx, tx, list, only)
 	}
 	list = slices.DeleteFunc(list, func(r indexedRow) bool { return r.Key == "" })
 	unique := []string(nil)
@@ -187,5 +183,5 @@ func removeRow(ctx context.Context, s rowStore, t *catalog.Table, values, next [
 			return err
 		}
 	}
-	return nil
+	return deleteTokens(s, t, values, next)
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -134,9 +135,15 @@ func withComputableIndexes(ctx context.Context, tx *txn.Tx, t *catalog.Table, va
 
 // An indexedRow is a row of a table with its entry in one index.
 type indexedRow struct {
-	catalog.Entry // its key is empty if the row has no entry
+	catalog.Entry // its key is empty if the row has no entry, or if the index is inverted
 	table         *catalog.Table
+	index         *catalog.Index
 	values        []value.Value
+}
+
+// tokenEntries returns the entries of the row if the index is inverted, and none otherwise.
+func (r *indexedRow) tokenEntries() iter.Seq2[string, []byte] {
+	return r.table.TokenEntries(r.index, r.values, nil)
 }
 
 // describe returns the key of the entry for an error's detail.
@@ -162,7 +169,7 @@ func indexEntriesOf(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog
 	of, list := t.Computed(), make([]indexedRow, len(rows))
 	index := of.IndexByID(x.ID)
 	for i := range rows {
-		list[i] = indexedRow{of.IndexEntry(index, values[i]), of, values[i]}
+		list[i] = indexedRow{of.IndexEntry(index, values[i]), of, index, values[i]}
 	}
 	return list, nil
 }

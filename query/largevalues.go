@@ -149,11 +149,7 @@ func decodeRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key, data stri
 		if err != nil {
 			return nil, err
 		}
-		if values[c].Kind() == value.Bytea {
-			values[c] = value.NewBytes(text)
-		} else {
-			values[c] = value.NewText(text)
-		}
+		values[c] = value.NewString(t.Columns[c].Type.Kind, text)
 	}
 	return values, nil
 }

@@ -107,6 +107,10 @@ func (w *loadWriter) write(rows [][]value.Value) error {
 				w.Add(w.key, e.Value)
 			}
 		}
+		for key, data := range changedTokens(of, full[i], nil) {
+			w.key = append(w.key[:0], key...)
+			w.Add(w.key, data)
+		}
 	}
 	if violation != nil {
 		return violation

@@ -200,6 +200,11 @@ func (s txnSource) rowAt(ctx context.Context, key string) exec.Rows {
 	}
 }
 
+// GetUnlocked returns the row at a key, without the lock that rowAt takes. It implements exec.LockingSource.
+func (s txnSource) GetUnlocked(ctx context.Context, key string) ([]byte, bool, error) {
+	return s.tx.Get(ctx, key)
+}
+
 // Ask runs fragments on the shards of their spans, and returns the answers by call and shard. It implements
 // exec.Remote. A call without answers is left to this node, as where the transaction has written: other nodes do not
 // see its writes.

@@ -247,7 +247,7 @@ func (e *Engine) putRows(
 		return err
 	}
 	for i, list := range entries {
-		err := putEntries(ctx, to, of, list, full[i])
+		err := putEntries(ctx, to, of, list, full[i], before[i].values)
 		if err == nil {
 			err = tx.Stream(ctx)
 		}
@@ -291,11 +291,12 @@ func (e *Engine) putRow(ctx context.Context, s rowStore, t *catalog.Table, value
 	if err != nil {
 		return err
 	}
-	return putEntries(ctx, s, t, changedEntries(t, list, nil, values), values)
+	return putEntries(ctx, s, t, changedEntries(t, list, nil, values), values, nil)
 }
 
-// putEntries stores the key-value pairs of a row. It fails if another row has a unique key.
-func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalog.Entry, values []value.Value) error {
+// putEntries stores the key-value pairs of a row, and its entries in inverted indexes. It fails if another row has a unique key. old
+// is the version that the row replaces, and may be nil.
+func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalog.Entry, values, old []value.Value) error {
 	for _, e := range list {
 		if e.Unique {
 			_, there, err := s.Get(ctx, e.Key)
@@ -310,7 +311,7 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 			return err
 		}
 	}
-	return nil
+	return putTokens(s, t, values, old)
 }
 
 // errUniqueViolation returns the error of a duplicate key. columns is the key as in (id)=(5), or empty if it is not known.

@@ -173,7 +173,6 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 	if x.ID > 0 {
 		return errUnfinishedIndex(x)
 	}
-	st.noticeInverted(&x)
 	c := t.Copy()
 	x = c.AddIndex(x)
 	if err := st.e.requireConstraintFormat(c); err != nil {
@@ -201,7 +200,7 @@ func (st *statement) fillIndexInBlock(ctx context.Context, name string) error {
 	t, x := schema.Index(name)
 	for rows, err := range scanTable(ctx, st.tx, t) {
 		if err == nil {
-			err = addEntries(ctx, st.tx, t, x, rows)
+			err = addEntries(ctx, st.tx, t, x, rows, nil)
 		}
 		if err == nil {
 			err = st.tx.Stream(ctx)

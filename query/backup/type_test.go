@@ -22,6 +22,7 @@ func TestRestoreTypes(t *testing.T) {
 	other := boot(t, 1, 1)[0]
 	_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
 	require.NoError(t, err)
+	require.Equal(t, "1", ask(t, other, "select id from p where words @@ 'cat'")) // by the GIN index
 	require.Equal(t, "{ok,happy}", ask(t, other, "select array_agg(m order by m) from p where glad(m)"))
 
 	ask(t, e, "drop table p", "drop domain positive", "drop type mood cascade", "create type mood as enum ('happy', 'sad')")

@@ -16,7 +16,7 @@ type Expression struct {
 	Name string
 }
 
-// An IndexForm has the clauses of CREATE INDEX that only affect how the index is displayed.
+// An IndexForm has the clauses of CREATE INDEX that only affect how the index is displayed, unless it is an inverted one.
 type IndexForm struct {
 	Method string `json:",omitempty"` // empty: btree
 	// Suffixes follow the parts of the key: operator classes and orders. There are none, or as many as Columns.
@@ -25,14 +25,7 @@ type IndexForm struct {
 	With     string   `json:",omitempty"`
 }
 
-// Gin is the method of inverted indexes.
-const Gin = "gin"
-
-// Inverted reports whether an index is USING gin. It is kept like a partial index whose condition no row meets: it has no entries, and no
-// query reads it.
-func (x *Index) Inverted() bool { return x.Form != nil && x.Form.Method == Gin }
-
-// Computes reports whether an index has expressions or a condition, so that its entries must be computed from
+// Computes reports whether an index has expressions or a condition, or is inverted, so that its entries must be computed from
 // the row.
 func (x *Index) Computes() bool { return len(x.Expressions) > 0 || x.Condition != "" || x.Inverted() }
 

@@ -198,9 +198,10 @@ func (t *Table) EntriesWith(values []value.Value, data []byte) []Entry {
 	return list
 }
 
-// IndexEntry returns the entry of a row in an index. It is the zero Entry if a partial index does not have the row.
+// IndexEntry returns the entry of a row in an index. It is the zero Entry if a partial index does not have the row, and
+// for an inverted index: see TokenEntries.
 func (t *Table) IndexEntry(x *Index, values []value.Value) Entry {
-	if !x.HasEntry(values) {
+	if !x.HasEntry(values) || x.Inverted() {
 		return Entry{}
 	}
 	var columns []byte

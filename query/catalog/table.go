@@ -153,6 +153,9 @@ type Index struct {
 	Condition   string       `json:",omitempty"`
 	Reads       []int        `json:",omitempty"`
 	Form        *IndexForm   `json:",omitempty"`
+	// HasTokens says that an inverted index has entries. Earlier versions created such indexes without: writes do not maintain
+	// these, and queries do not use them.
+	HasTokens bool `json:",omitempty"`
 
 	entryColumn int // the column of Computed that is true if a row has an entry. 0: all rows have one
 }

@@ -29,6 +29,8 @@ type accessPath struct {
 	byKey, byIndex keyColumns
 	// allBuckets returns the key ranges of all buckets. It is nil if the condition narrows them down.
 	allBuckets func() []span
+	// search finds the rows within the key ranges by inverted indexes. It may be nil.
+	search *tokenSearch
 }
 
 // A bound compares a column with a value.
@@ -49,7 +51,11 @@ const maxPoints = 1 << 12
 
 // accessPath compiles the access path of a scan. cond may be nil.
 func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error) {
-	a := &accessPath{table: s.Table}
+	search, err := c.tokenSearch(s)
+	if err != nil {
+		return nil, err
+	}
+	a := &accessPath{table: s.Table, search: search}
 	if cond != nil {
 		if err := c.collectBounds(a, s, cond); err != nil {
 			return nil, err

@@ -175,9 +175,14 @@ func drivingScan(r plan.Rel) (*plan.Scan, *plan.Expr) {
 	return nil, nil
 }
 
-// appendTables appends the tables that an operator reads.
+// appendTables appends the tables that an operator reads in a fragment, with the entries of the inverted indexes that it searches.
 func appendTables(r plan.Rel, list []*catalog.Table) []*catalog.Table {
 	if s, ok := r.(*plan.Scan); ok {
+		if s.Search != nil && isColocated(s.Table) {
+			for _, id := range s.Search.Indexes() {
+				list = append(list, s.Table.EntriesOf(s.Table.IndexByID(id)))
+			}
+		}
 		return append(list, s.Table)
 	}
 	for _, in := range r.Inputs() {
@@ -429,7 +434,8 @@ func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error
 const maxPointReads = 16
 
 // planCalls returns the calls to make, and their buckets. There are none if the fragment is to run on this node: a node
-// does not know its format, or it reads only a few rows by key. In that case it sets g.input.points to these keys.
+// does not know its format, only this node can search its inverted index, or it reads only a few rows by key. In the last case it sets
+// g.input.points to these keys.
 func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	single := len(o.tables) == 1
@@ -447,8 +453,11 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	inner := o.program.begin(r.ctx, in, nil)
 	inner.parent = r
 	list, err := o.access.spans(inner, g.ownSpan[:0])
-	o.program.recycle(inner)
-	if err != nil {
+	here := false
+	if err == nil {
+		here, err = o.access.search.searchesHere(inner)
+	}
+	if o.program.recycle(inner); err != nil || here {
 		return nil, nil, err
 	}
 	points := 0
@@ -481,7 +490,7 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 
 // bucketCall returns a call for all rows that the fragment can read in a bucket.
 func (o *gatherOp) bucketCall(bucket int) Call {
-	c := Call{Whole: o.Whole}
+	c := Call{Whole: o.Whole || len(o.tables) > 1}
 	if len(o.tables) == 0 { // any node can run it: take the one with the bucket
 		c.Start = catalog.BucketStart(o.Group.ID, bucket)
 		c.End = c.Start + "\x00"

@@ -40,6 +40,9 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	}
 	t, d := s.Table, s.Table.Decoder(columns)
 	a, err := c.accessPath(s, cond)
+	if err != nil {
+		return nil, l, err
+	}
 	c.scans = append(c.scans, compiledScan{s, a})
 	at, spare := len(c.rels)-1, c.addReusable() // its index in Report
 	skips, first := a.zoneConditions(), keyCutoff{}
@@ -67,7 +70,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 	return func(r *run) cursor {
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
-			s.nextFunc, s.visit, s.skip = s.next, s.addRow, s.skipGroup
+			s.nextFunc, s.visit, s.skip, s.search = s.next, s.addRow, s.skipGroup, a.search
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
@@ -75,7 +78,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			s.counts = &r.counts[at]
 		}
 		return s.nextFunc
-	}, l, err
+	}, l, nil
 }
 
 // firstBatchRows is how many rows the first batch has: a consumer may only want a few.
@@ -95,6 +98,7 @@ type scanIter struct {
 	nextFunc      cursor                             // likewise next
 	visit         func(key string, data []byte) bool // likewise addRow
 	access        *accessPath                        // determines spans; nil afterwards
+	search        *tokenSearch                       // may be nil
 	spans         []span
 	onlySpan      span // the key range, if there is only one
 	cutoff        keyCutoff
@@ -188,15 +192,10 @@ func (s *scanIter) readRows() error {
 			if len(s.spans) == 0 {
 				break
 			}
-			at := s.spans[0]
-			s.columnCursor = s.columnsOf(at)
-			if s.spans = s.spans[1:]; s.columnCursor != nil {
-				break
+			if err := s.openNextSpan(); err != nil || s.columnCursor != nil {
+				return err
 			}
-			if s.backward = s.scanBackward(at); s.backward != nil {
-				continue
-			}
-			s.rows = s.r.input.Source.Open(s.r.ctx, at.start, at.end)
+			continue
 		}
 		had := len(s.ends)
 		more, err := s.rows(s.visit)
@@ -209,6 +208,23 @@ func (s *scanIter) readRows() error {
 		if !more {
 			s.rows = nil
 		}
+	}
+	return nil
+}
+
+// openNextSpan removes the first of s.spans, and sets one of s.rows, s.columnCursor and s.backward to read it.
+func (s *scanIter) openNextSpan() (err error) {
+	at := s.spans[0]
+	s.spans = s.spans[1:]
+	if s.rows, err = s.search.open(s.r, at); s.rows != nil || err != nil {
+		s.onlySpan = span{} // or the scan would switch to cached columns
+		return err
+	}
+	if s.columnCursor = s.columnsOf(at); s.columnCursor != nil {
+		return nil
+	}
+	if s.backward = s.scanBackward(at); s.backward == nil {
+		s.rows = s.r.input.Source.Open(s.r.ctx, at.start, at.end)
 	}
 	return nil
 }

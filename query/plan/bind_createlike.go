@@ -90,7 +90,7 @@ func (b *binder) copyIndexes(t, from *catalog.Table, places map[int]int) error {
 			label = "key"
 		}
 		next := catalog.Index{
-			Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint,
+			Columns: move(x.Columns), Unique: x.Unique, Constraint: x.Constraint, HasTokens: x.Inverted(),
 			Expressions: x.Expressions, Condition: x.Condition, Reads: move(x.Reads), Form: remapIndexForm(x.Form, move),
 		}
 		var err error

@@ -12,7 +12,7 @@ import (
 // ginClasses are the operator classes of gin, with the kinds that they accept. All but jsonb_path_ops are defaults.
 var ginClasses = map[string]value.Kind{"array_ops": value.Array, "jsonb_ops": value.JSONB, "jsonb_path_ops": value.JSONB, "tsvector_ops": value.TSVector}
 
-// bindGinForm sets x.Form from CREATE INDEX ... USING gin: the operator classes and storage parameters. It refuses
+// bindGinForm sets x.HasTokens, and x.Form from CREATE INDEX ... USING gin: the operator classes and storage parameters. It refuses
 // UNIQUE, INCLUDE and sort orders.
 func bindGinForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
 	refuse := func(what string) error {
@@ -25,6 +25,7 @@ func bindGinForm(x *catalog.Index, s *pgquery.IndexStmt) (err error) {
 		return refuse("included columns")
 	}
 	x.Form = &catalog.IndexForm{Method: catalog.Gin, Suffixes: make([]string, len(s.IndexParams))}
+	x.HasTokens = true
 	for i, n := range s.IndexParams {
 		e := n.GetIndexElem()
 		if e.Ordering > pgquery.SortByDir_SORTBY_DEFAULT || e.NullsOrdering > pgquery.SortByNulls_SORTBY_NULLS_DEFAULT {

@@ -70,7 +70,7 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 // there is none. If x has no name, any name matches.
 func unfinishedIndex(t *catalog.Table, x catalog.Index) *catalog.Index {
 	i := slices.IndexFunc(t.Indexes, func(o catalog.Index) bool {
-		return o.Filling && o.Unique == x.Unique && o.Inverted() == x.Inverted() && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
+		return o.Filling && o.Unique == x.Unique && o.Inverted() == x.Inverted() && o.HasTokens == x.HasTokens && o.Constraint == x.Constraint && slices.Equal(o.Columns, x.Columns) && sameComputed(&o, &x) && (x.Name == "" || o.Name == x.Name)
 	})
 	if i < 0 {
 		return nil

@@ -12,7 +12,7 @@ import (
 )
 
 // IndexExpressions are the expressions and predicates of a table's indexes, in the order of catalog.Table.Computed. An
-// index without a condition has the constant true as its condition, and a GIN index has false.
+// index without a condition has the constant true as its condition, and an inverted index without tokens has false.
 type IndexExpressions struct {
 	List    []*Expr
 	Columns []ID // of the table
@@ -36,8 +36,8 @@ func BindIndexExpressions(t *catalog.Table) (*IndexExpressions, error) {
 		if err != nil {
 			return nil, err
 		}
-		if condition == nil || x.Inverted() {
-			condition = &Expr{Op: Constant, Type: boolean, Value: value.NewBool(!x.Inverted())}
+		if empty := x.Inverted() && !x.HasTokens; condition == nil || empty {
+			condition = &Expr{Op: Constant, Type: boolean, Value: value.NewBool(!empty)}
 		}
 		out.List = append(append(out.List, list...), condition)
 	}

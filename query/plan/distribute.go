@@ -156,9 +156,10 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		}
 		cond, ok := d.precompute(s, r.Cond)
 		if !ok {
+			s.Input = d.withTokenSearch(s.Input, r.Cond)
 			return &Filter{d.gather(s), d.distributeSubqueries(r.Cond)}, nil
 		}
-		s.Input = &Filter{s.Input, cond}
+		s.Input = &Filter{d.withTokenSearch(s.Input, cond), cond}
 		return nil, s
 	case *Project:
 		return d.project(r)

@@ -27,6 +27,10 @@ type Scan struct {
 	// Given is how many of the first primary key columns a Lookup above supplies for each read. 0 means that the
 	// scan reads all rows.
 	Given int
+	// Search finds the rows that can pass the filter above in inverted indexes; nil: the scan reads all rows. It also reads all rows
+	// of a bucket in which the search finds more than about MaxFound.
+	Search   *TokenSearch
+	MaxFound int
 }
 
 // A Filter returns the rows for which a condition is true.
@@ -232,6 +236,9 @@ func (r *Scan) explainLine() string {
 	if r.Given > 0 {
 		return r.lookupLine()
 	}
+	if r.Search != nil {
+		return r.searchLine()
+	}
 	if r.Table.Index != 0 {
 		return fmt.Sprintf("scan index %s %s", r.Table.Name, formatIDs(r.Columns))
 	}
@@ -421,6 +428,12 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return fn(e)
 	}
 	switch r := r.(type) {
+	case *Scan:
+		if r.Search != nil {
+			c := *r
+			c.Search = r.Search.rebuild(fn)
+			return &c
+		}
 	case *Filter:
 		return &Filter{rel(r.Input), fn(r.Cond)}
 	case *Project:

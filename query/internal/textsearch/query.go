@@ -151,3 +151,19 @@ func (q *Query) withoutStopWords() (rest *Query, before, after int) {
 	}
 	return Join(q.op, left, right), 0, 0
 }
+
+// RequiredWords returns a condition on the words of a vector that holds for all vectors that q matches. It builds the condition with
+// and, or and word. and without arguments must be true, or without arguments false.
+func RequiredWords[T any](q *Query, and, or func(...T) T, word func(word string, isPrefix bool) T) T {
+	switch {
+	case q == nil:
+		return or()
+	case q.op == Not:
+		return and()
+	case q.op == operand:
+		return word(q.word, q.prefix)
+	case q.op == Or:
+		return or(RequiredWords(q.left, and, or, word), RequiredWords(q.right, and, or, word))
+	}
+	return and(RequiredWords(q.left, and, or, word), RequiredWords(q.right, and, or, word))
+}

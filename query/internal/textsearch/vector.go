@@ -113,6 +113,13 @@ func (v Vector) all() iter.Seq2[string, encodedPositions] {
 	}
 }
 
+// Words returns the words of the lexemes, in order.
+func (v Vector) Words() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		v.all()(func(word string, _ encodedPositions) bool { return yield(word) })
+	}
+}
+
 // Lexemes returns the lexemes in the order of their words.
 func (v Vector) Lexemes() (list []Lexeme) {
 	for w, positions := range v.all() {

@@ -1,0 +1,199 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// The plan does not decide between an inverted index and a full scan, because statistics do not count tokens, and a cached plan
+// runs with rare and common ones. The scan searches the index of each bucket, and reads the whole bucket if it finds too many rows.
+const (
+	// The bounds of Scan.MaxFound. The upper one limits the memory of a search.
+	minFoundRows, maxFoundRows = 1 << 9, 1 << 17
+	// scannedPerFetch is how many rows a scan reads and tests in the time that it takes to fetch one by its key. It reads
+	// computedPerFetch if the condition computes an expression, such as to_tsvector.
+	scannedPerFetch, computedPerFetch = 32, 2
+)
+
+// A TokenSearch is the part of a condition that inverted indexes answer. It is true for at least the rows for which the condition is.
+type TokenSearch struct {
+	// Op is And or Or of Args. Or it is Call: Operator applied to Column and to Operand, which is the same for all rows.
+	Op       Op
+	Args     []*TokenSearch
+	Column   inverted.Column
+	Operator string
+	Operand  *Expr
+}
+
+// Indexes returns the IDs of the indexes that the search reads, in ascending order.
+func (s *TokenSearch) Indexes() (list []uint16) {
+	if s.Op == Call {
+		return []uint16{s.Column.Index}
+	}
+	for _, a := range s.Args {
+		list = append(list, a.Indexes()...)
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// rebuild returns a copy of the search with fn applied to its operands.
+func (s *TokenSearch) rebuild(fn func(*Expr) *Expr) *TokenSearch {
+	c := *s
+	if c.Args = nil; s.Op == Call {
+		c.Operand = fn(s.Operand)
+	}
+	for _, a := range s.Args {
+		c.Args = append(c.Args, a.rebuild(fn))
+	}
+	return &c
+}
+
+// searchLine describes a scan that has a Search.
+func (r *Scan) searchLine() string {
+	var names []string
+	for _, id := range r.Search.Indexes() {
+		names = append(names, "index "+r.Table.IndexByID(id).Name)
+	}
+	return "search " + r.Table.Name + " " + formatIDs(r.Columns) + " by " + strings.Join(names, ", ")
+}
+
+// withTokenSearch returns a copy of a table scan that searches inverted indexes for the rows that can pass cond. It returns in
+// unchanged if that is another operator, if a key finds the rows, or if no index answers the condition.
+func (d *distributor) withTokenSearch(in Rel, cond *Expr) Rel {
+	s, ok := in.(*Scan)
+	if !ok || s.Table.Index != 0 {
+		return in
+	}
+	m := &tokenMatcher{keys: s.invertedKeys(cond)}
+	if m.keys == nil || s.isReadByKey(cond) {
+		return in
+	}
+	c := *s
+	if c.Search = m.search(withoutRelabels(cond)); c.Search == nil {
+		return in
+	}
+	rows := 0.0
+	if d.rows != nil {
+		rows = d.rows(s) / float64(max(s.Table.Group.Buckets, 1))
+	}
+	if m.computes {
+		rows /= computedPerFetch
+	} else {
+		rows /= scannedPerFetch
+	}
+	c.MaxFound = int(min(max(rows, minFoundRows), maxFoundRows))
+	return &c
+}
+
+// isReadByKey reports whether a condition fixes a unique key, or lists the values of the first column of the primary key.
+func (r *Scan) isReadByKey(cond *Expr) bool {
+	return isKeyLookup(&Filter{r, cond}, nil) || slices.ContainsFunc(conjuncts(cond), func(c *Expr) bool {
+		_, point := r.boundsColumn(r.Table.Key[0], c)
+		return point
+	})
+}
+
+// An invertedKey is a column of an inverted index, and its value in terms of a scan's columns.
+type invertedKey struct {
+	column inverted.Column
+	expr   *Expr
+}
+
+// invertedKeys returns the columns of the table's complete inverted indexes that have all rows which can pass cond.
+func (r *Scan) invertedKeys(cond *Expr) (list []invertedKey) {
+	for i := range r.Table.Indexes {
+		x := &r.Table.Indexes[i]
+		if !x.HasTokens || x.Filling {
+			continue
+		}
+		expressions, condition := r.indexExpressions(x)
+		if len(expressions) != len(x.Expressions) || condition != nil && !isImplied(condition, conjuncts(withoutRelabels(cond))) {
+			continue
+		}
+		for position, column := range x.Columns {
+			k := invertedKey{column: x.InvertedColumn(position)}
+			if column < 0 {
+				k.expr = withoutWidening(expressions[-column-1])
+			} else {
+				k.expr = columnRef(r.Columns[column], r.Table.Columns[column].Type)
+			}
+			list = append(list, k)
+		}
+	}
+	return list
+}
+
+// A tokenMatcher finds the parts of a condition that some inverted indexes answer.
+type tokenMatcher struct {
+	keys []invertedKey
+	// computes says that it has matched an expression, which a full scan would compute for each row.
+	computes bool
+}
+
+// search returns the search for a condition, nil if no index restricts its rows.
+func (m *tokenMatcher) search(c *Expr) *TokenSearch {
+	if c.Op == Call && len(c.Args) == 2 {
+		return m.searchOperator(c)
+	}
+	if c.Op != And && c.Op != Or {
+		return nil
+	}
+	s := &TokenSearch{Op: c.Op}
+	for _, a := range c.Args {
+		if part := m.search(a); part != nil {
+			s.Args = append(s.Args, part)
+		} else if c.Op == Or {
+			return nil
+		}
+	}
+	if s.Args == nil {
+		return nil
+	}
+	return s
+}
+
+// searchOperators has, by the name of a function, the operator that it applies to its first argument and to its second one.
+var searchOperators = map[string][2]string{
+	"@>": {"@>", ""}, "<@": {"", "@>"}, "&&": {"&&", "&&"}, "@@": {"@@", "@@"}, "?": {"?", ""}, "?|": {"?|", ""}, "?&": {"?&", ""},
+	"jsonb_contains": {"@>", ""}, "jsonb_contained": {"", "@>"}, "jsonb_exists": {"?", ""}, "jsonb_exists_any": {"?|", ""}, "jsonb_exists_all": {"?&", ""},
+}
+
+// searchOperator returns the search for a call with two arguments, nil if no index answers it.
+func (m *tokenMatcher) searchOperator(c *Expr) *TokenSearch {
+	for i, operator := range searchOperators[c.Func.Name] {
+		of, operand := withoutWidening(c.Args[i]), c.Args[1-i]
+		for _, k := range m.keys {
+			if k.column.Supports(of.Kind(), operator) && k.expr.Same(of) && isSameForAllRows(operand) {
+				m.computes = m.computes || of.Op != Column
+				return &TokenSearch{Op: Call, Column: k.column, Operator: operator, Operand: operand}
+			}
+		}
+	}
+	return nil
+}
+
+// isSameForAllRows reports whether any node can compute an expression once, without a row.
+func isSameForAllRows(e *Expr) bool {
+	same := true
+	e.Walk(func(e *Expr) bool {
+		same = same && e.Op != Column && e.Sub == nil && (e.Op != Call || !e.Func.Volatile && !e.Func.Local && !e.Func.Session)
+		return same
+	})
+	return same
+}
+
+// withoutWidening removes a cast of an array that keeps the tokens of its elements, such as that of varchar(10)[] to text[].
+func withoutWidening(e *Expr) *Expr {
+	if e.Op != Cast || e.Kind() != value.Array || e.Args[0].Kind() != value.Array {
+		return e
+	}
+	from, to := e.Args[0].Type.ElementType(), e.Type.ElementType()
+	if widens(from, to) || from.Kind.Integer() && to.Kind.Integer() && isImplicitCast(from.Kind, to.Kind) {
+		return withoutWidening(e.Args[0])
+	}
+	return e
+}
