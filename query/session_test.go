@@ -156,20 +156,19 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// An assignment to a part of a column must not overwrite the whole column.
-func TestAssignmentToSubscriptIsRefused(t *testing.T) {
+// Some assignments to a part of a column are refused. They must not overwrite the whole column.
+func TestRefusedAssignmentsToSubscripts(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()
 	defer s.Close(t.Context())
 	refused := []string{"!0A000"}
 	play(t, s, []step{
 		{"create table t (id int primary key, a int[], j jsonb)", nil},
 		{"insert into t values (1, '{1,2}', '{}')", nil},
-		{"update t set j['k'] = '1'", refused},
-		{"update t set (id, a[1:1]) = (1, '{3}')", refused},
 		{"insert into t (id, j['k']) values (2, '1')", refused},
-		{"insert into t values (1) on conflict (id) do update set a[1] = null", refused},
-		{"merge into t using (select 1 x) s on id = x when matched then update set j['k'] = '1'", refused},
 		{"merge into t using (select 2 x) s on id = x when not matched then insert (id, j['k']) values (x, '1')", refused},
+		{"update t set a.f = 1", refused},
+		{"update t set a[2000000] = 1", []string{"!54000"}},
+		{"update t set j['k'][600000][600000] = '1'", []string{"!54000"}},
 		{"select * from t", []string{"1|{1,2}|{}"}},
 	})
 }

@@ -86,6 +86,8 @@ var arrayFunctions = []Scalar{
 	{Name: ArrayOf, Args: kind{value.Null}, More: true, Result: value.Array, Nulls: true, call: arrayOf},
 	{Name: ElementOf, Args: kind{value.Array, int4}, More: true, call: elementOf},
 	{Name: SliceOf, Args: kind{value.Array, int4}, More: true, Result: value.Array, call: sliceOf},
+	{Name: WithElement, Args: kind{value.Array, value.Null, int4}, More: true, Result: value.Array, Nulls: true, call: withElement},
+	{Name: WithSlice, Args: kind{value.Array, value.Array, int4}, More: true, Result: value.Array, Nulls: true, call: withSlice},
 	{Name: VectorOf, Args: kind{text}, Result: value.Array, call: vectorOf},
 	{Name: "array_append", Args: kind{value.Array, value.Null}, Result: value.Array, Nulls: true, call: func(a args) (value.Value, error) { return insertElement(a[0], a[1], false) }},
 	{Name: "array_prepend", Args: kind{value.Null, value.Array}, Result: value.Array, Nulls: true, call: func(a args) (value.Value, error) { return insertElement(a[1], a[0], true) }},

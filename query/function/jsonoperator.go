@@ -54,6 +54,7 @@ var jsonOperators = []Scalar{
 		}
 		return jsonbOrError(a[0].Document().Without(keys...))
 	}},
+	{Name: WithMember, Args: kind{value.JSONB, value.JSONB, text}, More: true, Result: value.JSONB, Nulls: true, call: withMember},
 	{Name: "#-", Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) {
 		return editPath(a[0].Document(), a[1], jsonb.Delete, jsonb.Node{})
 	}},

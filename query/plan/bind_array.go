@@ -223,7 +223,7 @@ func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, err
 	if list = b.vectorAsArray(list); !isArray(list) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", typeText(list.Type)).At(list.At)
 	}
-	slice := slices.ContainsFunc(x.Indirection, func(n *pgquery.Node) bool { return n.GetAIndices().GetIsSlice() })
+	slice := hasSlice(x.Indirection)
 	args := []*Expr{list}
 	for _, n := range x.Indirection {
 		index := n.GetAIndices()

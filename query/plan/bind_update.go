@@ -33,55 +33,62 @@ func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
 // source of the scope.
 func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) ([]*Expr, error) {
 	next := make([]*Expr, len(t.Columns))
+	for i, c := range s.sources[0].columns[:len(t.Columns)] { // without system columns
+		next[i] = columnRef(c.id, c.typ)
+	}
+	whole := map[int]bool{} // by assigned column: whether all of it was assigned, or only parts
 	for _, n := range list {
 		r := n.GetResTarget()
 		at := b.positionOf(r.Location)
-		i, err := b.targetColumn(t, r)
+		i, err := tableColumn(t, r.Name, at)
 		if err != nil {
 			return nil, err
 		}
 		b.requirePrivilege(t, catalog.MayUpdate, i)
-		if next[i] != nil {
+		if all, assigned := whole[i]; assigned && (all || len(r.Indirection) == 0) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
 		}
-		val := r.Val
-		if m := val.GetMultiAssignRef(); m != nil { // (a, b) = (1, 2)
-			row := m.Source.GetRowExpr()
-			if row == nil {
-				return nil, b.unsupported(r, "SET of several columns to a query")
-			}
-			if int(m.Ncolumns) != len(row.Args) {
-				return nil, sqlstate.New(sqlstate.SyntaxError, "number of columns does not match number of values").At(at)
-			}
-			val = row.Args[m.Colno-1]
-		}
-		var e *Expr
-		if c := &t.Columns[i]; (c.Identity == catalog.Always || c.Generated != "") && val.GetSetToDefault() == nil {
-			return nil, errGenerated("column %q can only be updated to DEFAULT", c)
-		}
-		if val.GetSetToDefault() != nil {
-			e, err = b.defaultOrNull(&t.Columns[i])
-		} else if e, err = b.expr(s, val); err == nil {
-			e, err = b.assign(e, &t.Columns[i])
-		}
-		if err != nil {
+		whole[i] = len(r.Indirection) == 0
+		if next[i], err = b.assignment(s, &t.Columns[i], next[i], r); err != nil {
 			return nil, err
-		}
-		next[i] = e
-	}
-	for i, c := range s.sources[0].columns[:len(t.Columns)] { // without system columns
-		if next[i] == nil {
-			next[i] = &Expr{Op: Column, Type: c.typ, ID: c.id}
 		}
 	}
 	return next, nil
 }
 
-// targetColumn returns the column that SET or the column list of an INSERT assigns to. It refuses a part of a column.
+// assignment binds one item of a SET clause, and returns the new value of its column c. old is the value before.
+func (b *binder) assignment(s *scope, c *catalog.Column, old *Expr, r *pgquery.ResTarget) (*Expr, error) {
+	val := r.Val
+	if m := val.GetMultiAssignRef(); m != nil { // (a, b) = (1, 2)
+		row := m.Source.GetRowExpr()
+		if row == nil {
+			return nil, b.unsupported(r, "SET of several columns to a query")
+		}
+		if int(m.Ncolumns) != len(row.Args) {
+			return nil, sqlstate.New(sqlstate.SyntaxError, "number of columns does not match number of values").At(b.positionOf(r.Location))
+		}
+		val = row.Args[m.Colno-1]
+	}
+	switch {
+	case (c.Identity == catalog.Always || c.Generated != "") && val.GetSetToDefault() == nil:
+		return nil, errGenerated("column %q can only be updated to DEFAULT", c)
+	case len(r.Indirection) > 0:
+		return b.assignSubscripts(s, old, r, val)
+	case val.GetSetToDefault() != nil:
+		return b.defaultOrNull(c)
+	}
+	e, err := b.expr(s, val)
+	if err != nil {
+		return nil, err
+	}
+	return b.assign(e, c)
+}
+
+// targetColumn returns the column that the column list of an INSERT names. It refuses a part of a column.
 func (b *binder) targetColumn(t *catalog.Table, r *pgquery.ResTarget) (int, error) {
 	i, err := tableColumn(t, r.Name, b.positionOf(r.Location))
 	if err == nil && len(r.Indirection) > 0 {
-		err = b.unsupported(r, "assignment to a subscript or field of a column")
+		err = b.unsupported(r, "INSERT into a subscript or field of a column")
 	}
 	return i, err
 }

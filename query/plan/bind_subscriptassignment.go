@@ -1,0 +1,95 @@
+package plan
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// assignSubscripts binds SET column[subscripts] = val, and returns the column's new value. old is its value before.
+func (b *binder) assignSubscripts(s *scope, old *Expr, r *pgquery.ResTarget, val *pgquery.Node) (*Expr, error) {
+	at := b.positionOf(r.Location)
+	switch {
+	case slices.ContainsFunc(r.Indirection, func(n *pgquery.Node) bool { return n.GetAIndices() == nil }):
+		return nil, b.unsupported(r, "assignment to a field of a column")
+	case val.GetSetToDefault() != nil:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot set an array element to DEFAULT").At(at)
+	case !isArray(old) && old.Kind() != value.JSONB:
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", typeText(old.Type)).At(at)
+	}
+	name, partType, bind := function.WithElement, old.Type, b.assignedArraySubscripts
+	switch {
+	case old.Kind() == value.JSONB:
+		name, bind = function.WithMember, b.assignedDocumentSubscripts
+	case hasSlice(r.Indirection):
+		name = function.WithSlice
+	default:
+		partType = old.Type.ElementType()
+	}
+	args, err := bind(s, old, r.Indirection)
+	if err != nil {
+		return nil, atPosition(err, at)
+	}
+	part, err := b.expr(s, val)
+	if err != nil {
+		return nil, err
+	}
+	if !isUntyped(part) && part.Type != partType && !isAssignable(part.Type, partType) {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "subscripted assignment to %q requires type %s but expression is of type %s", r.Name, typeText(partType), typeText(part.Type)).
+			With("", "You will need to rewrite or cast the expression.").At(at)
+	}
+	if part, err = b.assign(part, &catalog.Column{Name: r.Name, Type: partType}); err != nil {
+		return nil, err
+	}
+	return b.callTyped(name, slices.Insert(args, 1, b.padChar(part)), old.Type, at)
+}
+
+// hasSlice reports whether one of some subscripts is a range.
+func hasSlice(subscripts []*pgquery.Node) bool {
+	return slices.ContainsFunc(subscripts, func(n *pgquery.Node) bool { return n.GetAIndices().GetIsSlice() })
+}
+
+// assignedArraySubscripts binds the subscripts of an assignment to an array, and returns them after the array.
+func (b *binder) assignedArraySubscripts(s *scope, array *Expr, subscripts []*pgquery.Node) (args []*Expr, err error) {
+	if len(subscripts) > value.MaxDimensions {
+		return nil, sqlstate.New(sqlstate.ProgramLimit, "number of array dimensions (%d) exceeds the maximum allowed (%d)", len(subscripts), value.MaxDimensions)
+	}
+	args = []*Expr{array}
+	for _, n := range subscripts {
+		if args, err = b.appendSubscripts(s, args, n.GetAIndices(), hasSlice(subscripts)); err != nil {
+			return nil, err
+		}
+	}
+	return args, nil
+}
+
+// assignedDocumentSubscripts binds the subscripts of an assignment to a jsonb as texts, and returns them after the document. A null
+// document becomes an empty array if the first subscript is an integer, and otherwise an empty object.
+func (b *binder) assignedDocumentSubscripts(s *scope, document *Expr, subscripts []*pgquery.Node) ([]*Expr, error) {
+	if hasSlice(subscripts) {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "jsonb subscript does not support slices")
+	}
+	args, empty := make([]*Expr, 1, 1+len(subscripts)), "{}"
+	for i, n := range subscripts {
+		e, err := b.expr(s, n.GetAIndices().Uidx)
+		if err != nil {
+			return nil, err
+		}
+		if e = b.unknownAsText(e); e.Kind() != value.Text && !isImplicitCast(e.Kind(), value.Int4) {
+			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "subscript type %s is not supported", typeText(e.Type)).
+				With("", "jsonb subscript must be coercible to either integer or text.").At(e.At)
+		}
+		if i == 0 && e.Kind() != value.Text {
+			empty = "[]"
+		}
+		args = append(args, convert(e, value.Type{Kind: value.Text}))
+	}
+	v, err := value.Parse(empty, document.Type)
+	args[0] = &Expr{Op: Coalesce, Type: document.Type, Args: []*Expr{document, {Op: Constant, Type: document.Type, Value: v}}}
+	return args, err
+}
