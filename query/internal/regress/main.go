@@ -1,0 +1,145 @@
+package main
+
+import (
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// files are the regression files that count, chosen by their subject: the types that docs/sql.md lists with their functions, queries,
+// changes of rows, transactions, constraints, sequences and views. Left out are the files about other types, other schema changes,
+// procedures, privileges and PostgreSQL's internals. The order is that of its parallel_schedule.
+var files = strings.Fields(`test_setup
+	boolean char varchar text int2 int4 int8 float4 float8 bit numeric uuid enum
+	strings numerology date time timestamp timestamptz interval inet
+	horology tstypes regex comments expressions unicode
+	copyselect copydml insert insert_conflict create_view constraints select errors
+	select_into select_distinct select_distinct_on select_implicit select_having subselect union case join aggregates
+	transactions random portals arrays update delete matview groupingsets identity generated merge tsrf
+	foreign_key window functional_deps json jsonb json_encoding jsonpath jsonpath_encoding jsonb_jsonpath
+	limit copy2 temp domain rangefuncs prepare truncate sequence rowtypes returning with`)
+
+// A recording is a regression file with PostgreSQL's answers.
+type recording struct {
+	Name       string
+	Statements []statement
+	Answers    []answer
+	// Relations are the tables, views and sequences that exist after the file.
+	Relations []string
+}
+
+func main() {
+	var err error
+	switch args := os.Args[1:]; {
+	case len(args) >= 4 && args[0] == "record":
+		err = record(args[1], args[2], args[3:])
+	case len(args) == 3 && args[0] == "compare":
+		err = compare(args[1], args[2], os.Stdout, os.Stderr)
+	default:
+		err = errors.New("expected record SOURCE ANSWERS URL... or compare ANSWERS URL")
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "regress:", err)
+		os.Exit(1)
+	}
+}
+
+// record runs the files in the database of each URL, and writes the first one's answers to the file at path. It marks the
+// answers that differ between the databases.
+func record(source, path string, urls []string) error {
+	var all []recording
+	for _, name := range files {
+		text, err := os.ReadFile(filepath.Join(source, "sql", name+".sql"))
+		if err != nil {
+			return err
+		}
+		list, err := splitScript(string(text), source)
+		if err != nil {
+			return fmt.Errorf("%s.sql: %w", name, err)
+		}
+		all = append(all, recording{Name: name, Statements: list})
+	}
+	for run, url := range urls {
+		for i := range all {
+			r := &all[i]
+			answers, err := runFile(url, r)
+			if err != nil {
+				return err
+			}
+			if run == 0 {
+				r.Answers, r.Relations = answers, listRelations(url)
+			}
+			for j, a := range answers {
+				r.Answers[j].Varies = r.Answers[j].Varies || !agree(r.Statements[j].SQL, r.Answers[j], a)
+			}
+		}
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(gob.NewEncoder(f).Encode(all), f.Close())
+}
+
+// compare runs the recorded files in the database of url, and writes a summary and each difference.
+func compare(path, url string, summary, differences io.Writer) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var all []recording
+	if err := gob.NewDecoder(f).Decode(&all); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	var counts tally
+	state := newDivergence()
+	for i := range all {
+		r := &all[i]
+		answers, err := runFile(url, r)
+		if err != nil {
+			return err
+		}
+		state.newSession()
+		for j, got := range answers {
+			v := state.classify(r.Statements[j].SQL, r.Answers[j], got)
+			counts.add(r.Name, v)
+			if v.class != agrees {
+				writeDifference(differences, r.Name, r.Statements[j], v, r.Answers[j], got)
+			}
+		}
+		dropLeftovers(url, r.Relations)
+	}
+	counts.write(summary)
+	return nil
+}
+
+// listRelations returns the tables, views and sequences of the schema public, each as DROP names it.
+func listRelations(url string) (list []string) {
+	c := client{url: url}
+	defer c.close()
+	a, _ := c.ask(statement{SQL: `select case relkind when 'v' then 'view ' when 'm' then 'materialized view ' when 'S' then 'sequence '
+		else 'table ' end || quote_ident(relname) from pg_class c join pg_namespace n on n.oid = relnamespace
+		where nspname = 'public' and relkind in ('r', 'p', 'v', 'm', 'S') order by 1`})
+	for _, row := range a.Rows {
+		list = append(list, row[0])
+	}
+	return list
+}
+
+// dropLeftovers drops the relations that PostgreSQL does not have after a file. A DROP of several tables fails if one was
+// refused, and the others would be in the way of later files.
+func dropLeftovers(url string, keep []string) {
+	c := client{url: url}
+	defer c.close()
+	for _, relation := range listRelations(url) {
+		if !slices.Contains(keep, relation) {
+			_, _ = c.ask(statement{SQL: "drop " + relation + " cascade"}) // an earlier one may have taken it along
+		}
+	}
+}
