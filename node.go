@@ -93,7 +93,7 @@ func (n *Node) lockDir() error {
 	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return f.Name() == "lost+found" }) // in the root of a file system
 	hasLockFile := slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == lockName })
 	if id == 0 && !hasLockFile && len(files) > 0 {
-		return &OptionError{"Dir", n.o.Dir, fmt.Sprintf("the folder of a node or an empty one: there is %s in it", files[0].Name())}
+		return &OptionError{"Dir", n.o.Dir, fmt.Sprintf("the folder of a node or an empty one, but it contains %s", files[0].Name())}
 	}
 	if n.lock, err = folder.Lock(n.o.FS, n.o.Dir, lockName); err != nil {
 		return fmt.Errorf("phantomdb: cannot lock data folder %s; is it in use by another process? %w", n.o.Dir, err)
@@ -124,7 +124,7 @@ func (o *Options) chooseCluster(ctx context.Context, c *cluster.Options, named u
 	if id == 0 && o.New && len(o.Join) > 0 && o.Join[0] == self {
 		begins = !o.clusterAnswers(ctx, c.Wire, others)
 		if ctx.Err() != nil { // before any node could answer
-			return fmt.Errorf("phantomdb: the node does not know yet whether there is a cluster: %w", context.Cause(ctx))
+			return fmt.Errorf("phantomdb: interrupted while looking for an existing cluster: %w", context.Cause(ctx))
 		}
 	}
 	switch {

@@ -129,7 +129,7 @@ func TestFirstNodeOfJoinListCreatesCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	_, err := phantomdb.Start(ctx, phantomdb.Options{Dir: filepath.Join(t.TempDir(), "3"), Listen: self, Join: listed, New: true, FoundAfter: time.Minute})
-	require.ErrorContains(t, err, "no member was found that could let this node join")
+	require.ErrorContains(t, err, "cannot join the cluster at any join address")
 }
 
 // TestEmptyFolderMakesNoSecondCluster starts a node that cannot reach any other. That alone does not
@@ -144,9 +144,9 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	_, err := phantomdb.Start(ctx, o)
-	require.ErrorContains(t, err, "no member was found that could let this node join")
+	require.ErrorContains(t, err, "cannot join the cluster at any join address")
 	require.Contains(t, log.String(), "joining a cluster")
-	require.Contains(t, log.String(), "no member lets this node join yet")
+	require.Contains(t, log.String(), "cannot join the cluster yet")
 	o.Join = o.Join[:1]
 	_, err = phantomdb.Start(t.Context(), o)
 	require.ErrorContains(t, err, "set New (--new)")
@@ -156,7 +156,7 @@ func TestEmptyFolderMakesNoSecondCluster(t *testing.T) {
 	stop()
 	_, err = phantomdb.Start(stopped, o)
 	require.ErrorIs(t, err, context.Canceled)
-	require.ErrorContains(t, err, "whether there is a cluster")
+	require.ErrorContains(t, err, "looking for an existing cluster")
 }
 
 // A node accepts statements right after its start, before it knows its cluster.

@@ -17,7 +17,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	}
 	select {
 	case <-n.Done():
-		return fmt.Errorf("phantomdb: node %d stops: %w", n.cluster.ID(), consensus.ErrClosed)
+		return fmt.Errorf("phantomdb: node %d is shutting down: %w", n.cluster.ID(), consensus.ErrClosed)
 	default:
 	}
 	if n.cluster.Host().Stalled() {

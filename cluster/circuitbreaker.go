@@ -101,10 +101,10 @@ func (n *Node) updateBreakers(now time.Time) {
 			b.Break(id)
 		}
 		switch {
-		case silent && !was:
-			n.logger.Warn("cluster: node does not answer; its calls are cancelled", "peer", uint64(id), "for", quiet)
-		case was && !silent:
-			n.logger.Info("cluster: node answers again", "peer", uint64(id))
+		case silent && !was && !n.view.state.Load().Removed(id):
+			n.logger.Warn("cluster: peer is unreachable; requests to it fail until its heartbeats resume", "peer", uint64(id), "for", quiet)
+		case was && !silent && n.host.HearsFrom(id): // the silence also ends when the Host stops monitoring the node
+			n.logger.Info("cluster: peer is reachable again", "peer", uint64(id))
 		}
 	}
 }

@@ -3,6 +3,9 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,6 +41,52 @@ func TestCallToSilentNode(t *testing.T) {
 		_, err = other.CallNode(t.Context(), leader.ID(), "any", nil)
 		require.ErrorIs(t, err, transport.ErrNoService, "the node answers again")
 	})
+}
+
+// A silent node is logged as reachable only when its heartbeats resume, not when this node stops monitoring it.
+func TestReachabilityLog(t *testing.T) {
+	for _, returns := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			var log lockedBuffer
+			l := newCluster(t, 2, func(o *cluster.LocalOptions) {
+				withNetworkDelay(nil)(o)
+				inner := o.Node
+				o.Node = func(i int, o *cluster.Options) {
+					inner(i, o)
+					o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+				}
+			})
+			_, err := l.Node(1).CallNode(t.Context(), 2, "any", nil) // node 1 shares no group with node 2, and now monitors it
+			require.ErrorIs(t, err, transport.ErrNoService)
+			time.Sleep(time.Second)
+			isolate(l, l.Node(2))
+			time.Sleep(5 * time.Second)
+			require.Contains(t, log.String(), "peer is unreachable")
+			if returns {
+				l.Network().Heal()
+			}
+			time.Sleep(20 * time.Second)
+			require.Equal(t, returns, strings.Contains(log.String(), `peer is reachable again" node=1`), log.String())
+		})
+	}
+}
+
+// A lockedBuffer collects the log of several goroutines.
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
 
 // A call to a live node may take any time.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -44,4 +45,10 @@ func (n *Node) proposeDrain(ctx context.Context, id consensus.NodeID, off bool) 
 func (n *Node) Remove(ctx context.Context, id consensus.NodeID) error {
 	_, err := n.Propose(ctx, &meta.Remove{Node: id})
 	return err
+}
+
+// removedError returns the error of this node after its removal.
+func (n *Node) removedError() error {
+	return fmt.Errorf("cluster: node %d: %w: its data folder %s cannot be used again; start with an empty folder to join as a new node",
+		n.id.Node, meta.ErrRemoved, n.o.Dir)
 }

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -50,19 +51,35 @@ func TestDecommission(t *testing.T) {
 
 	// It cannot come back from its directory either.
 	l.Crash(4)
-	if err := l.Start(within(t, 20*time.Second), 4); err != nil {
-		require.ErrorIs(t, err, meta.ErrRemoved)
-		return
-	}
-	again := l.Node(4)
-	require.ErrorIs(t, again.Joined(within(t, 20*time.Second)), meta.ErrRemoved)
-	require.ErrorIs(t, again.Err(), meta.ErrRemoved)
-	require.ErrorIs(t, again.Host().Campaign(consensus.GroupID(ids[0])), consensus.ErrRejected)
+	require.ErrorIs(t, l.Start(within(t, 20*time.Second), 4), meta.ErrRemoved)
 	s, err := l.Node(1).Latest(within(t, 20*time.Second))
 	require.NoError(t, err)
-	require.True(t, s.Removed(again.ID()))
+	require.True(t, s.Removed(n.ID()))
 	for _, n := range l.Nodes()[:3] {
 		require.NoError(t, n.Err())
+	}
+}
+
+// A removed node does not start: it knows of its removal, or else the other nodes tell it.
+func TestRemovedNodeDoesNotStart(t *testing.T) {
+	for _, wasDown := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newCluster(t, 2, withNetworkDelay(nil))
+			time.Sleep(3 * time.Second) // until node 2 has stored its view
+			second := l.Node(2)
+			if wasDown {
+				l.Crash(2)
+			}
+			require.NoError(t, l.Node(1).Decommission(t.Context(), 2))
+			require.NoError(t, l.Node(1).Remove(t.Context(), 2))
+			time.Sleep(3 * time.Second)
+			if !wasDown {
+				require.ErrorIs(t, second.Err(), meta.ErrRemoved)
+				l.Crash(2)
+				l.Crash(1)
+			}
+			require.ErrorIs(t, l.Start(t.Context(), 2), meta.ErrRemoved)
+		})
 	}
 }
 

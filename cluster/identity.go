@@ -52,7 +52,7 @@ func readIdentity(fs vfs.FS, dir string) (identity, error) {
 		err = fmt.Errorf("malformed identity %+v", id)
 	}
 	if err == nil && id.Format > meta.Format {
-		err = fmt.Errorf("node %d has files of format %d, expected at most %d: a newer version has run here: start that one", id.Node, id.Format, meta.Format)
+		err = fmt.Errorf("the data folder of node %d has storage format %d, but this version supports at most %d: start the later version that wrote it", id.Node, id.Format, meta.Format)
 	}
 	if err != nil {
 		return id, fmt.Errorf("cluster: %s: %w", fs.PathJoin(dir, identityName), err)

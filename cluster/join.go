@@ -44,12 +44,12 @@ func (n *Node) join(ctx context.Context) (identity, error) {
 			tried = append(tried, fmt.Errorf("%s: %w", addr, err))
 		}
 		if time.Since(warned) >= joinWarnInterval {
-			n.logger.Warn("cluster: no member lets this node join yet", "err", errors.Join(tried...))
+			n.logger.Warn("cluster: cannot join the cluster yet; check the join addresses; retrying", "err", errors.Join(tried...))
 			warned = time.Now()
 		}
 		sleep(ctx, delay)
 		if ctx.Err() != nil {
-			return identity{}, fmt.Errorf("cluster: no member was found that could let this node join: %w: %w", context.Cause(ctx), errors.Join(tried...))
+			return identity{}, fmt.Errorf("cluster: cannot join the cluster at any join address: %w: %w", context.Cause(ctx), errors.Join(tried...))
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 		err = n.view.applyDelta(d)
 	}
 	if err == nil && former != 0 {
-		n.logger.Warn("cluster: this node was a member and its folder is empty: it rejoins, and its replicas are replaced", "node", uint64(former))
+		n.logger.Warn("cluster: rejoining with an empty data folder; the replicas of this node will be rebuilt", "node", uint64(former))
 		n.lost = newLostFolder(n.view.state.Load(), former)
 		err = n.lost.write(n.o.FS, n.o.Dir) // before the identity, which allows the node to start
 	}

@@ -74,7 +74,7 @@ func TestDirectoryOfAnotherNode(t *testing.T) {
 	require.ErrorContains(t, err, "belongs to node 3 of cluster 0x1, Node is 4")
 	other := newCluster(t, 1, func(o *cluster.LocalOptions) { o.TCP, o.Cluster = true, 9 })
 	_, err = startNode(t, func(o *cluster.Options) { o.FS, o.Join = fs, []string{other.Node(1).Address()} })
-	require.ErrorContains(t, err, "is node 1 of cluster 0x9: an empty directory joins that one")
+	require.ErrorContains(t, err, "is node 1 of cluster 0x9: correct the address")
 	again, err := startNode(t, func(o *cluster.Options) { o.FS = fs })
 	require.NoError(t, err)
 	require.NoError(t, again.Joined(within(t, 20*time.Second)))
@@ -91,7 +91,7 @@ func TestDirectoryOfLaterVersion(t *testing.T) {
 	require.NoError(t, fs.MkdirAll("node", 0o755))
 	require.NoError(t, writeTestFile(fs, "node/identity.json", `{"Format": 3, "Request": 1, "Cluster": 5, "Node": 7}`))
 	_, err := startNode(t, func(o *cluster.Options) { o.FS = fs })
-	require.ErrorContains(t, err, "node 7 has files of format 3, expected at most 2")
+	require.ErrorContains(t, err, "node 7 has storage format 3, but this version supports at most 2")
 }
 
 // A copy of a node's directory does not start, neither while the node runs nor under an epoch that
@@ -111,14 +111,14 @@ func TestCopiedDirectory(t *testing.T) {
 	refused := func(why string) {
 		_, err := startNode(t, func(o *cluster.Options) { o.FS = copied })
 		require.ErrorIs(t, err, meta.ErrEpoch)
-		require.ErrorContains(t, err, "a copy of its directory: "+why)
+		require.ErrorContains(t, err, "is a stale copy for node 2: "+why)
 	}
 	_, err = l.Node(1).Await(within(t, 20*time.Second), func(s *meta.State) bool {
 		node, ok := s.Node(n.ID())
 		return ok && node.Epoch == 2
 	})
 	require.NoError(t, err)
-	refused("this is start 2 of node 2, and node 1 knows of start 2")
+	refused("it would start epoch 2, but node 1 has already seen epoch 2")
 	require.Eventually(t, func() bool {
 		book, err := readTestFile(fs, "node/cluster.book")
 		return err == nil && strings.Contains(book, n.Address())
@@ -126,7 +126,7 @@ func TestCopiedDirectory(t *testing.T) {
 	copied = vfs.NewMem()
 	_, err = vfs.Clone(fs, copied, "node", "node")
 	require.NoError(t, err)
-	refused("node 2 runs at " + n.Address())
+	refused("node 2 is already running at " + n.Address())
 	require.NoError(t, n.Err())
 }
 

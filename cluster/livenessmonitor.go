@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -65,7 +66,7 @@ func (m *livenessMonitor) tick() {
 	if m.detector == nil {
 		d, err := liveness.New(m.now(), liveness.Options{Interval: m.n.o.Interval, SuspectFor: m.n.o.DeadAfter, Seed: state.Index})
 		if err != nil {
-			m.n.logger.Error("cluster: failure detection does not run: dead nodes are not replaced", "err", err)
+			m.n.logger.Error("cluster: cannot start the failure detector; replicas of dead nodes will not be replaced", "err", err)
 			return
 		}
 		m.detector, m.watchedIndex = d, 0
@@ -164,14 +165,18 @@ func (m *livenessMonitor) declare(a liveness.Action) {
 	if !ok {
 		return
 	}
-	m.n.logger.Warn("cluster: changing the status of a node", "peer", uint64(a.Node), "epoch", a.Epoch, "condition", c.String())
+	level := slog.LevelWarn
+	if c == meta.Live {
+		level = slog.LevelInfo
+	}
+	m.n.logger.Log(m.n.ctx, level, "cluster: marking a node as "+c.String(), "peer", uint64(a.Node), "epoch", a.Epoch, "condition", c.String())
 	ctx, cancel := context.WithTimeout(m.n.ctx, shardRequestTimeout)
 	defer cancel()
 	_, err := m.n.Propose(ctx, &meta.Declare{Node: a.Node, Epoch: a.Epoch, Condition: c, Turn: node.Told})
 	if err == nil {
 		return
 	}
-	m.n.logger.Warn("cluster: the condition of a node was not recorded", "peer", uint64(a.Node), "condition", c.String(), "err", err)
+	m.n.logger.Warn("cluster: cannot record the status of a node", "peer", uint64(a.Node), "condition", c.String(), "err", err)
 	var refused *meta.RefusedError
 	if !errors.As(err, &refused) || errors.Is(err, meta.ErrChanged) {
 		m.mu.Lock()

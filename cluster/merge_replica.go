@@ -15,7 +15,7 @@ func (n *Node) removeMergedReplica(g consensus.GroupID) bool {
 		return false
 	}
 	if err := n.host.Destroy(g); err != nil && !errors.Is(err, consensus.ErrNoReplica) {
-		n.logger.Warn("cluster: replica of a merged shard not removed; retrying", "shard", uint64(g), "err", err)
+		n.logger.Warn("cluster: cannot remove the replica of a merged shard; retrying", "shard", uint64(g), "err", err)
 		return false
 	}
 	return true

@@ -73,7 +73,7 @@ func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, ri
 	}):
 		return waitStep("all replicas of the right shard are frozen")
 	case tooLarge != nil: // large before, or because of the last commands before the freeze
-		r.n.logger.Warn("cluster: merge given up: the shard is too large", "move", m.String(), "err", tooLarge)
+		r.n.logger.Warn("cluster: merge aborted: the shard is too large", "move", m.String(), "err", tooLarge)
 		return r.abandonMerge(ctx, m, left.Header, rightHeader)
 	}
 	// The members must not have changed during the checks.

@@ -45,7 +45,7 @@ func (n *Node) thawExpired(since map[meta.ShardID]time.Time) {
 			continue
 		}
 		if err := n.thawShard(r); err != nil && n.ctx.Err() == nil {
-			n.logger.Warn("cluster: shard stays frozen: its merge cannot be given up; retrying", "shard", uint64(id), "header", r.Header().String(), "err", err)
+			n.logger.Warn("cluster: cannot abort a merge, the shard stays frozen; retrying", "shard", uint64(id), "header", r.Header().String(), "err", err)
 		}
 	}
 	maps.DeleteFunc(since, func(id meta.ShardID, _ time.Time) bool { return !frozen[id] })
@@ -72,6 +72,6 @@ func (n *Node) thawShard(r *Replica) error {
 	if _, err := n.proposeControl(ctx, consensus.GroupID(r.id), newThaw(h, h.By)); err != nil {
 		return err
 	}
-	n.logger.Warn("cluster: merge given up: it took too long", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
+	n.logger.Warn("cluster: merge aborted: timed out", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
 	return nil
 }

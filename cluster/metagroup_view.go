@@ -184,7 +184,7 @@ func (n *Node) advanceView(s *meta.State) error {
 		return err
 	}
 	if s.Format > old && old != 0 {
-		n.logger.Info("cluster: the format was raised: older versions of the program can no longer run here", "from", old, "to", s.Format)
+		n.logger.Info("cluster: storage format raised; this node can no longer be downgraded", "from", old, "to", s.Format)
 	}
 	n.view.advance(s)
 	return nil

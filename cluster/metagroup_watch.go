@@ -39,7 +39,8 @@ func (n *Node) followMetaGroup() {
 			err = n.followOtherNode(i)
 		}
 		if n.view.state.Load().Removed(n.id.Node) {
-			n.fail(fmt.Errorf("cluster: node %d: %w", n.id.Node, meta.ErrRemoved))
+			n.saveView() // so that the next start fails at once
+			n.fail(n.removedError())
 			return
 		}
 		if n.isSuperseded(n.view.state.Load()) {
@@ -52,11 +53,16 @@ func (n *Node) followMetaGroup() {
 		}
 		if index := n.view.state.Load().Index; index != savedIndex && time.Since(saved) > time.Second {
 			saved, savedIndex = time.Now(), index
-			if err := n.view.save(); err != nil {
-				n.logger.Warn("cluster: the node's view of the cluster was not stored", "err", err)
-			}
+			n.saveView()
 		}
 		sleep(n.ctx, batchDelay)
+	}
+}
+
+// saveView stores the node's view of the cluster, and logs a failure.
+func (n *Node) saveView() {
+	if err := n.view.save(); err != nil {
+		n.logger.Warn("cluster: cannot store the cluster state; check the disk", "dir", n.o.Dir, "err", err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
@@ -56,8 +57,8 @@ type Node struct {
 // node runs; [Node.Joined] waits for the cluster. ctx only bounds the start.
 //
 // Start returns an error, and changes nothing, if the directory belongs to another cluster or node,
-// if the cluster's format is not supported, or if another node has the address. Such errors are a
-// *meta.RefusedError or say what was expected.
+// if the cluster's format is not supported, if the node was removed, or if another node has the
+// address. Such errors are a *meta.RefusedError or say what was expected.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -76,7 +77,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		}
 	}
 	if id.Joined && o.Disk == nil && isPartlySetAside(o.FS, o.Dir) {
-		return nil, fmt.Errorf("cluster: the repair of %s was interrupted: run it again", o.Dir)
+		return nil, fmt.Errorf("cluster: the repair of %s was interrupted: run phantom repair again", o.Dir)
 	}
 	if err := o.checkIdentity(id); err != nil {
 		return nil, err
@@ -154,10 +155,14 @@ func (n *Node) storageError() error {
 	return n.stores.Err()
 }
 
-// fail stops the node because of an error. The owner still has to call Close.
+// fail stops the node because of an error or its removal. The owner still has to call Close.
 func (n *Node) fail(err error) {
 	if n.fatal.CompareAndSwap(nil, &err) {
-		n.logger.Error("cluster: the node stops because of an error", "err", err)
+		if errors.Is(err, meta.ErrRemoved) {
+			n.logger.Info("cluster: node was removed from the cluster; stopping")
+		} else {
+			n.logger.Error("cluster: fatal error; stopping the node", "err", err)
+		}
 		n.cancel()
 		n.host.Crash()
 	}

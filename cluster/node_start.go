@@ -24,9 +24,9 @@ func (o *Options) checkIdentity(id identity) error {
 	case id.Node == 0:
 		return nil
 	case o.Init != 0 && o.Init != id.Cluster:
-		return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, Init is %#x: another directory, or no Init", o.Dir, id.Node, id.Cluster, o.Init)
+		return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, but Init is %#x: use another folder, or omit Init", o.Dir, id.Node, id.Cluster, o.Init)
 	case o.Node != 0 && o.Node != id.Node:
-		return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, Node is %d: another directory, or no Node", o.Dir, id.Node, id.Cluster, o.Node)
+		return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, but Node is %d: use the folder or the certificate of that node", o.Dir, id.Node, id.Cluster, o.Node)
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func (o *Options) checkCluster(ctx context.Context, id identity) error {
 	for _, addr := range o.Join {
 		cluster, node, err := o.Wire.Who(ctx, addr)
 		if err == nil && cluster != id.Cluster {
-			return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, and at %s is node %d of cluster %#x: an empty directory joins that one",
+			return fmt.Errorf("cluster: %s belongs to node %d of cluster %#x, but the join address %s is node %d of cluster %#x: correct the address, or use an empty folder to join that cluster",
 				o.Dir, id.Node, id.Cluster, addr, node, cluster)
 		}
 	}
@@ -72,7 +72,10 @@ func (n *Node) startUp(ctx context.Context) error {
 	n.storedIdentity = n.id
 	n.logger = n.logger.With("node", uint64(n.id.Node))
 	if err := n.view.load(); err != nil {
-		n.logger.Warn("cluster: the stored view of the cluster is unreadable: the node asks other nodes for it", "err", err)
+		n.logger.Warn("cluster: cannot read the stored cluster state; fetching it from other nodes", "err", err)
+	}
+	if n.view.state.Load().Removed(n.id.Node) {
+		return n.removedError()
 	}
 	if err := n.checkNotRunning(ctx); err != nil {
 		return err
@@ -130,7 +133,7 @@ func (n *Node) startHost() (err error) {
 	disk := n.o.Disk
 	if disk == nil {
 		if disk, err = raftlog.OpenDisk(n.o.FS, n.o.FS.PathJoin(n.o.Dir, logFolderName), n.o.Log); err != nil {
-			return fmt.Errorf("cluster: node %d: %w", n.id.Node, err)
+			return fmt.Errorf("cluster: node %d: open the Raft log in %s: %w", n.id.Node, n.o.FS.PathJoin(n.o.Dir, logFolderName), err)
 		}
 		n.disk = disk
 	}

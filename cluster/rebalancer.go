@@ -144,7 +144,7 @@ func (r *rebalancer) planMoves(state *meta.State) {
 	r.addLoads(state, &p)
 	result, err := placement.Plan(p, placement.Options{})
 	if err != nil {
-		r.n.logger.Error("cluster: rebalancer: no plan", "err", err)
+		r.n.logger.Error("cluster: rebalancer: planning failed; replicas are not moved", "err", err)
 		return
 	}
 	var work sync.WaitGroup

@@ -142,7 +142,7 @@ func (r *rebalancer) endMove(ctx context.Context, m *meta.Move, reply shardReply
 			return false
 		}
 		if err != nil {
-			r.n.logger.Error("cluster: end of a move refused", "move", m.String(), "err", err)
+			r.n.logger.Error("cluster: meta group refused to finish a replica move", "move", m.String(), "err", err)
 		}
 	}
 	return true

@@ -90,8 +90,7 @@ func (n *Node) isSuperseded(s *meta.State) bool {
 
 // failSuperseded stops a node that runs from a superseded folder.
 func (n *Node) failSuperseded() {
-	n.fail(fmt.Errorf("cluster: node %d starts from %s under epoch %d, and ran under a later one already: a copy of its directory, or an old one, must not run",
-		n.id.Node, n.o.Dir, n.host.Epoch()))
+	n.fail(n.staleFolder("it runs in epoch %d, but the cluster has recorded a later epoch", n.host.Epoch()))
 }
 
 // lostReplicas returns the lost replicas that the cluster has not replaced yet.

@@ -127,7 +127,7 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 		return st.Replica == id // else the node still has an earlier replica
 	}
 	if err := n.host.Create(g, id, init); err != nil {
-		n.logger.Warn("cluster: replica not created; retrying", "shard", uint64(g), "replica", uint64(id), "err", err)
+		n.logger.Warn("cluster: cannot create a replica; retrying", "shard", uint64(g), "replica", uint64(id), "err", err)
 		return false
 	}
 	if len(init.Voters) > 0 && init.Voters[0].Replica == id {
@@ -167,7 +167,7 @@ func (n *Node) removeStaleReplica(s *meta.State, sh *meta.Shard) bool {
 		err = n.host.AskRemoved(g, votingMembers(sh))
 	}
 	if err != nil {
-		n.logger.Warn("cluster: unknown replica not removed; retrying", "group", uint64(g), "replica", uint64(st.Replica), "err", err)
+		n.logger.Warn("cluster: cannot remove an orphaned replica; retrying", "group", uint64(g), "replica", uint64(st.Replica), "err", err)
 	}
 	return false
 }

@@ -30,7 +30,7 @@ func SetAside(fs vfs.FS, dir, into string) error {
 		return err
 	}
 	if id.Node == 0 {
-		return fmt.Errorf("cluster: %s belongs to no node", dir)
+		return fmt.Errorf("cluster: %s is not the data folder of a node", dir)
 	}
 	target := fs.PathJoin(dir, into)
 	// The members come first: without them a node with an empty folder could create a new cluster.
@@ -67,7 +67,7 @@ func saveMembers(fs vfs.FS, dir string, id identity) error {
 		}
 	}
 	if len(members) == 0 {
-		return fmt.Errorf("cluster: %s belongs to the only node of its cluster: no other node has its data", dir)
+		return fmt.Errorf("cluster: %s belongs to the only node of its cluster: no other node has its data; restore a backup", dir)
 	}
 	b, err := json.Marshal(members)
 	if err != nil {

@@ -81,7 +81,7 @@ func (n *Node) createForkedReplica(child meta.ShardID, f *consensus.Fork) {
 	g := consensus.GroupID(child)
 	members, err := consensus.MembershipIn(f.View)
 	if err != nil {
-		n.logger.Error("cluster: replica of a new shard not created: the split's members are unreadable", "shard", uint64(child), "err", err)
+		n.logger.Error("cluster: cannot create a replica after a split: its member list is malformed", "shard", uint64(child), "err", err)
 		return
 	}
 	m, ok := memberOn(slices.Concat(members.Voters, members.Learners), n.id.Node)
@@ -97,7 +97,7 @@ func (n *Node) createForkedReplica(child meta.ShardID, f *consensus.Fork) {
 		if err == nil || errors.As(err, &exists) { // the replica has existed and was removed
 			return
 		}
-		n.logger.Warn("cluster: replica of a new shard not created; retrying", "shard", uint64(child), "err", err)
+		n.logger.Warn("cluster: cannot create a replica after a split; retrying", "shard", uint64(child), "err", err)
 		sleep(n.ctx, retryDelay)
 	}
 }

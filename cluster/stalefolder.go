@@ -74,8 +74,15 @@ const serviceLastStart = "cluster.past"
 // skip a busy node whose answer would reveal a stale folder.
 const staleCheckTimeout = 3 * time.Second
 
-// serveLastStart tells a node its last epoch known here, and the last known end of its log.
+// lastStartRemoved is the answer of serviceLastStart to a removed node. Older versions skip it as malformed.
+const lastStartRemoved = "removed"
+
+// serveLastStart tells a node its last epoch known here and the last known end of its log, or that
+// it was removed.
 func (n *Node) serveLastStart(_ context.Context, from consensus.NodeID, _ []byte) ([]byte, error) {
+	if n.view.state.Load().Removed(from) {
+		return []byte(lastStartRemoved), nil
+	}
 	var epoch uint64
 	if node, ok := n.view.state.Load().Node(from); ok {
 		epoch = node.Epoch
@@ -97,11 +104,11 @@ func (n *Node) checkNotRunning(ctx context.Context) error {
 	if err != nil || cluster != n.id.Cluster || node != n.id.Node {
 		return nil
 	}
-	return n.staleFolderError("node %d runs at %s", node, self.Address)
+	return n.staleFolder("node %d is already running at %s", node, self.Address)
 }
 
-// checkFolderIsCurrent returns an error if another node knows a later epoch of this node, or a
-// later end of its log. Nodes of older versions do not support the request and are skipped.
+// checkFolderIsCurrent returns an error if another node knows a later epoch of this node, a later
+// end of its log, or its removal. Nodes of older versions do not support the request and are skipped.
 func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 	ctx, cancel := context.WithTimeout(n.ctx, staleCheckTimeout)
 	defer cancel()
@@ -121,12 +128,14 @@ func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 			last, k := binary.Uvarint(b)
 			reported, err := decodeLogMark(b[max(k, 0):])
 			switch {
+			case string(b) == lastStartRemoved:
+				refused <- n.removedError()
 			case err != nil:
 				n.logger.Debug("cluster: malformed answer about the last start", "from", uint64(other.ID), "err", err)
 			case last >= epoch:
-				refused <- n.staleFolderError("this is start %d of node %d, and node %d knows of start %d", epoch, n.id.Node, other.ID, last)
+				refused <- n.staleFolder("it would start epoch %d, but node %d has already seen epoch %d", epoch, other.ID, last)
 			case end.Before(reported):
-				refused <- n.staleFolderError("its log ends at %v, and node %d knows that it went on to %v", end, other.ID, reported)
+				refused <- n.staleFolder("its Raft log ends at %v, but node %d has seen it reach %v", end, other.ID, reported)
 			}
 		})
 	}
@@ -139,9 +148,21 @@ func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 	}
 }
 
-// staleFolderError returns the error for a folder that must not be used.
-func (n *Node) staleFolderError(format string, args ...any) error {
-	why := fmt.Sprintf(format, args...)
-	return fmt.Errorf("cluster: %s is an old folder of node %d or a copy of its directory: %s: %w: start the node with its current folder, or with an empty one to join the cluster again",
-		n.o.Dir, n.id.Node, why, meta.ErrEpoch)
+// staleFolder returns the error for a folder that must not be used.
+func (n *Node) staleFolder(format string, args ...any) error {
+	return &staleFolderError{dir: n.o.Dir, node: n.id.Node, evidence: fmt.Sprintf(format, args...)}
 }
+
+// A staleFolderError reports a data folder that is an outdated copy. It wraps meta.ErrEpoch.
+type staleFolderError struct {
+	dir      string
+	node     consensus.NodeID
+	evidence string
+}
+
+func (e *staleFolderError) Error() string {
+	return fmt.Sprintf("cluster: data folder %s is a stale copy for node %d: %s; start the node with its current folder, or with an empty one to rejoin the cluster",
+		e.dir, e.node, e.evidence)
+}
+
+func (e *staleFolderError) Unwrap() error { return meta.ErrEpoch }

@@ -55,7 +55,7 @@ func TestStaleFolder(t *testing.T) {
 	slots[2].FS = old
 	err := l.Start(within(t, time.Minute), 3)
 	require.ErrorIs(t, err, meta.ErrEpoch)
-	require.ErrorContains(t, err, "knows that it went on to segment ")
+	require.ErrorContains(t, err, "has seen it reach segment ")
 
 	slots[2].FS = latest
 	require.NoError(t, l.Start(within(t, time.Minute), 3))

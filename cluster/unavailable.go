@@ -40,7 +40,7 @@ func (e *UnavailableError) Error() string {
 		names = append(names, fmt.Sprintf("node %d at %s", n.ID, n.Address))
 	}
 	if 2*len(e.Missing) < len(e.Nodes) {
-		return fmt.Sprintf("shard %d is unavailable: this node finds no leader for it and cannot hear %s", e.Shard, strings.Join(names, ", "))
+		return fmt.Sprintf("shard %d is unavailable: no leader found, and this node cannot reach %s", e.Shard, strings.Join(names, ", "))
 	}
 	return fmt.Sprintf("shard %d is unavailable: %d of its %d nodes do not answer: %s", e.Shard, len(e.Missing), len(e.Nodes), strings.Join(names, ", "))
 }

@@ -83,6 +83,6 @@ func (r *rebalancer) logUpgrade(state *meta.State) {
 	}
 	if missing != r.lastUpgradeLog {
 		r.lastUpgradeLog = missing
-		r.n.logger.Info("cluster: the upgrade is unfinished", "format", u.Format, "latest", u.Latest, "missing", missing)
+		r.n.logger.Info("cluster: upgrade is incomplete", "format", u.Format, "latest", u.Latest, "missing", missing)
 	}
 }

@@ -30,7 +30,7 @@ func TestRaise(t *testing.T) {
 	for i := 3; i >= 1; i-- {
 		err := l.Node(2).Raise(within(t, time.Minute), 2)
 		require.ErrorIs(t, err, meta.ErrFormat)
-		require.ErrorContains(t, err, "knows formats 1 to 1, not 2: upgrade it")
+		require.ErrorContains(t, err, "does not support format 2 (only 1 to 1): upgrade it")
 		l.Crash(i)
 		old[i] = false
 		require.NoError(t, l.Start(within(t, time.Minute), i))

@@ -50,7 +50,7 @@ type decodedCommand struct {
 
 var (
 	errBadBatch = errors.New("malformed batch")
-	errFormat   = errors.New("a later version of the program must run here")
+	errFormat   = errors.New("upgrade this node to a later version")
 )
 
 // decodeBatch appends the commands of an entry's data to dst. It returns an error if one needs a
@@ -71,7 +71,7 @@ func decodeBatch(dst []decodedCommand, data []byte, known uint64) ([]decodedComm
 		c := decodedCommand{kind: d.Byte()}
 		if c.kind == commandFormat {
 			if format := d.Uvarint(); format > known && !d.Bad {
-				return dst, fmt.Errorf("command %d of %d needs format %d, this program knows formats up to %d: %w", len(dst), count, format, known, errFormat)
+				return dst, fmt.Errorf("command %d of %d needs format %d, this program supports formats up to %d: %w", len(dst), count, format, known, errFormat)
 			}
 			c.kind = d.Byte()
 		}

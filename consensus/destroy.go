@@ -161,7 +161,7 @@ func (r *replica) scheduleMachineDestroy() {
 func (r *replica) destroyMachine() {
 	if err := r.sm.Destroy(); err != nil {
 		// The tombstone is durable; the next Create removes the rest.
-		r.host.logger.Error("consensus: deleting a removed replica's machine failed; the group's next replica on this node deletes it", "group", uint64(r.group), "err", err)
+		r.host.logger.Error("consensus: deleting a removed replica's state machine failed; the group's next replica on this node deletes it", "group", uint64(r.group), "err", err)
 	}
 	r.host.destroying.Delete(r.group)
 }

@@ -262,6 +262,9 @@ func (h *Host) Silence(node NodeID) (silentFor time.Duration, late, silent bool)
 	return silentFor, silentFor > h.opts.LeaseDuration, silentFor >= max(silentLeases*h.opts.LeaseDuration, minSilence)
 }
 
+// HearsFrom reports whether a heartbeat has arrived from a node within about a lease duration.
+func (h *Host) HearsFrom(node NodeID) bool { return h.peers.find(node).isSupported() }
+
 // MonitorNode starts (on) or stops the exchange of heartbeats with a node that need not share a group
 // with this one. Calls are counted: each start needs a stop.
 func (h *Host) MonitorNode(node NodeID, on bool) {

@@ -57,7 +57,7 @@ func (r *replica) snapshotMetadata() (*pb.Snapshot, error) {
 	view, err := r.sm.View()
 	if err != nil {
 		<-r.host.snapshots.sendSlots
-		r.host.logger.Error("consensus: view of the machine for a snapshot failed; Raft retries", "group", uint64(r.group), "err", err)
+		r.host.logger.Error("consensus: cannot read the state machine for a snapshot; Raft retries", "group", uint64(r.group), "err", err)
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	index, term := view.Position()

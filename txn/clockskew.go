@@ -260,7 +260,7 @@ func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 		if serves {
 			p.o.Logger.Warn("txn: clock offset is within its bound again; the node resumes serving", "furthest", v.Worst, "peer", v.Node)
 		} else {
-			p.o.Logger.Warn("txn: clock is wrong; the node serves nothing: check its time synchronization", "err", why, "far", v.Far, "known", v.Known, "peers", v.Peers)
+			p.o.Logger.Warn("txn: clock offset exceeds its bound; the node refuses requests: check its time synchronization", "err", why, "far", v.Far, "known", v.Known, "peers", v.Peers)
 		}
 	}
 }

@@ -143,7 +143,7 @@ func (c *Start) apply(t *transition) Answer {
 		return accepted(uint64(n.ID)) // a repeated command
 	}
 	if c.Epoch <= n.Epoch {
-		return refused(ErrEpoch, "node %d starts under epoch %d, and ran under %d already: a copy of its directory, or an old one, must not run",
+		return refused(ErrEpoch, "node %d starts in epoch %d, but has already run in epoch %d: its data folder is a stale copy; use the current folder or an empty one",
 			n.ID, c.Epoch, n.Epoch)
 	}
 	if c.Address == "" {

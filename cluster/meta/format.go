@@ -70,9 +70,9 @@ func (s *State) FormatObstacle(n *Node, format uint64) string {
 	case held == 0 && (n.Condition == Joining || n.Condition == Dead):
 		return ""
 	case !n.Formats.Contains(format):
-		return fmt.Sprintf("runs a program that knows formats %d to %d, not %d: upgrade it", n.Formats.Min, n.Formats.Max, format)
+		return fmt.Sprintf("does not support format %d (only %d to %d): upgrade it", format, n.Formats.Min, n.Formats.Max)
 	case n.Condition != Live:
-		return "does not answer, and may come back with an old program: start it, or wait until its replicas are replaced"
+		return "is down and may restart with an older version: start it, or wait until its replicas are replaced"
 	}
 	return ""
 }

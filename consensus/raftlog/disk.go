@@ -181,7 +181,7 @@ func (d *Disk) Err() error {
 // it.
 func (d *Disk) fail(err error) error {
 	if d.failure.CompareAndSwap(nil, &failure{err}) {
-		d.opts.Logger.Error("raftlog: I/O error, log stopped; check the disk and open the log again", "dir", d.dir, "err", err)
+		d.opts.Logger.Error("raftlog: I/O error, log stopped; check the disk and restart the node", "dir", d.dir, "err", err)
 	}
 	return d.Err()
 }

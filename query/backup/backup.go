@@ -69,7 +69,7 @@ func (f *Folder) createLocked(ctx context.Context, n Node, o *CreateOptions) (*M
 	t := &backupRun{node: n, options: o, sink: f, knownRanges: known, addToJournal: j.add}
 	m, err := t.run(ctx, func(s *archive.Snapshot) error {
 		if last, err := f.Manifest(""); err == nil && last.Cluster != s.Cluster {
-			return fmt.Errorf("backup: %s has backups of cluster %#x, and this is cluster %#x: expected another folder", f.dir, last.Cluster, s.Cluster)
+			return fmt.Errorf("backup: %s has backups of cluster %#x, not of this cluster (%#x): use another folder", f.dir, last.Cluster, s.Cluster)
 		}
 		return nil
 	})
@@ -138,7 +138,7 @@ func (t *backupRun) renewHold(ctx context.Context, fail context.CancelCauseFunc)
 		}
 		var none struct{}
 		if _, err := call(ctx, t.node, archive.CommandHold, &archive.Hold{At: t.snapshot.At, For: snapshotHoldSeconds, Spans: t.snapshot.Shards}, nil, &none); err != nil && ctx.Err() == nil {
-			fail(fmt.Errorf("backup: keep the snapshot: %w", err))
+			fail(fmt.Errorf("backup: cannot protect the snapshot from garbage collection: %w", err))
 			return
 		}
 	}

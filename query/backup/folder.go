@@ -253,7 +253,7 @@ func (f *Folder) lock() (unlock func() error, err error) {
 	}
 	ours := slices.ContainsFunc(files, func(e fs.DirEntry) bool { return e.Name() == lockName })
 	if !ours && len(files) > 0 {
-		return nil, fmt.Errorf("backup: %s has %s in it: expected a folder of backups or an empty one", f.dir, files[0].Name())
+		return nil, fmt.Errorf("backup: %s is not empty (it contains %s): expected a folder of backups or an empty one", f.dir, files[0].Name())
 	}
 	l, err := vfs.Default.Lock(filepath.Join(f.dir, lockName))
 	if err != nil {

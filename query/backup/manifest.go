@@ -20,7 +20,7 @@ var (
 	// ErrDamaged reports a file that has changed since it was written.
 	ErrDamaged = archive.ErrDamaged
 	// ErrUnfinished reports a folder or an archive without a complete backup.
-	ErrUnfinished = errors.New("no backup was finished")
+	ErrUnfinished = errors.New("no complete backup found")
 )
 
 // A Manifest describes a backup.
@@ -83,7 +83,7 @@ func parseManifest(name string, b []byte) (*Manifest, error) {
 		return nil, fmt.Errorf("backup: manifest %s: %w", name, err)
 	}
 	if version.Format < 1 || version.Format > Format {
-		return nil, fmt.Errorf("backup: manifest %s has format %d, expected 1 to %d: a later version of phantom has written it", name, version.Format, Format)
+		return nil, fmt.Errorf("backup: manifest %s has format %d, expected 1 to %d: use the later version of phantom that wrote it", name, version.Format, Format)
 	}
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("backup: manifest %s: %w", name, err)

@@ -116,7 +116,7 @@ func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error)
 		o.Database = m.Database
 	}
 	if o.As = cmp.Or(o.As, o.Table, o.Database); o.As != "" && o.Table+o.Database == "" {
-		return nil, fmt.Errorf("backup: restore as %q: expected the name of a table or a database in the backup too", o.As)
+		return nil, fmt.Errorf("backup: restore as %q: no table or database to restore is named", o.As)
 	}
 	// With another backup or another name, it is another restore.
 	id := sha256.Sum256([]byte(m.Name + "\x00" + o.Database + "\x00" + o.Table + "\x00" + o.As))
@@ -247,7 +247,7 @@ func (r *restoreRun) verifyRange(ctx context.Context, part Range, _ func(Range))
 			return err
 		}
 		if !bytes.Equal(b.Digest, want.Digest) || len(b.Next) > 0 {
-			return fmt.Errorf("backup: rows from %x on: %w", want.Start, errRowsDiffer)
+			return fmt.Errorf("backup: verification of the range at key %x failed: %w", want.Start, errRowsDiffer)
 		}
 	}
 	r.reportProgress(part.Bytes)
@@ -255,7 +255,7 @@ func (r *restoreRun) verifyRange(ctx context.Context, part Range, _ func(Range))
 }
 
 // errRowsDiffer reports that restored rows differ from the backup.
-var errRowsDiffer = errors.New("the cluster has other rows than the backup")
+var errRowsDiffer = errors.New("the restored rows differ from the backup")
 
 // Verify checks all blocks of a backup. The error names those that are damaged or missing.
 func Verify(ctx context.Context, from *Folder, name string, o CreateOptions) (*Manifest, error) {

@@ -169,7 +169,7 @@ func (c *conn) bind(body []byte) error {
 	case p != nil && len(m.portal) > 0:
 		return sqlstate.New(sqlstate.DuplicateCursor, "cursor %q already exists", m.portal)
 	case len(c.portals) >= maxPortals:
-		return sqlstate.New(sqlstate.ConfigurationLimit, "there are %d portals, expected fewer", maxPortals)
+		return sqlstate.New(sqlstate.ConfigurationLimit, "too many open portals (%d): close some first", maxPortals)
 	case len(m.portal) > 0:
 		p = new(portal)
 	case p == nil && c.sparePortal != nil:

@@ -24,7 +24,7 @@ type sizeError struct {
 }
 
 func (e *sizeError) Error() string {
-	return fmt.Sprintf("message %q of %d bytes, expected up to %d", e.kind, e.size, e.max)
+	return fmt.Sprintf("invalid message length: message %q has %d bytes, expected up to %d", e.kind, e.size, e.max)
 }
 
 // A messageReader reads the client's messages. It has a small buffer while it waits for the next one, because there may

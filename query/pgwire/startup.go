@@ -7,8 +7,10 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -118,7 +120,9 @@ func (c *conn) HasUser(user string) bool {
 func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 	for encrypted := false; ; {
 		body, err := c.in.readFrame(0, 0)
-		if err != nil {
+		if size := (*sizeError)(nil); errors.As(err, &size) {
+			return nil, errStartupLength(size)
+		} else if err != nil {
 			return nil, err
 		}
 		if len(body) < 4 {
@@ -133,7 +137,7 @@ func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 			return nil, errClientClosed
 		case codeSSLRequest:
 			if encrypted {
-				return nil, newConnectionEnd(sqlstate.ProtocolViolation, "TLS was asked for twice")
+				return nil, newConnectionEnd(sqlstate.ProtocolViolation, "received an SSL request on an encrypted connection")
 			}
 			if encrypted, err = c.startTLS(); err != nil {
 				return nil, err
@@ -149,6 +153,21 @@ func (c *conn) readStartupMessage() (*pgproto3.StartupMessage, error) {
 			return c.negotiateVersion(code, body)
 		}
 	}
+}
+
+// errStartupLength returns the error for a startup packet with an invalid length. The length field of a client that
+// speaks another protocol is the beginning of that protocol's first message, so the error can name it.
+func errStartupLength(e *sizeError) error {
+	why := "the client does not use the PostgreSQL protocol"
+	switch start := string(binary.BigEndian.AppendUint32(nil, uint32(e.size+4))); {
+	case slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "PRI "}, start):
+		why = "received an HTTP request on the SQL port"
+	case strings.HasPrefix(start, "\x16\x03"):
+		why = "received a TLS handshake without an SSL request on the SQL port"
+	case e.size > 0 && e.size < 1<<24: // the first byte is 0, as in no text
+		why = fmt.Sprintf("%d bytes, expected at most %d", e.size, e.max)
+	}
+	return newConnectionEnd(sqlstate.ProtocolViolation, "invalid length of startup packet: %s", why)
 }
 
 // startTLS responds to an SSLRequest, and performs the handshake if the server has TLS. It returns an error if the client

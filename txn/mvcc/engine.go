@@ -191,7 +191,7 @@ func (e *Engine) eventListener() *pebble.EventListener {
 			case f != nil && errors.Is(err, *f):
 				e.fs.stop(err)
 			default:
-				e.opts.Logger.Warn("mvcc: background work of Pebble failed; retrying", "dir", e.opts.Dir, "err", err)
+				e.opts.Logger.Warn("mvcc: background work of Pebble failed; retrying", "dir", e.opts.Dir, "err", err.Error())
 			}
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) { e.fs.stop(i.Details) },
@@ -211,17 +211,27 @@ func (l logger) Fatalf(format string, a ...any) { panic("mvcc: " + fmt.Sprintf(f
 // failStop records that writes no longer become durable. Applied rows stay readable, and the stores refuse
 // further commands.
 func (e *Engine) failStop(err error) {
-	if e.failure.CompareAndSwap(nil, &err) {
-		e.opts.Logger.Error("mvcc: write failed, storage engine is read-only; check the disk and restart the node", "dir", e.opts.Dir, "err", err)
+	if !e.failure.CompareAndSwap(nil, &err) {
+		return
+	}
+	// Pebble's errors are logged as text: a handler would format them with their stack traces.
+	if pebble.IsCorruptionError(err) {
+		e.opts.Logger.Error("mvcc: corrupt data file, storage engine is read-only; check the disk and run phantom repair", "dir", e.opts.Dir, "err", err.Error())
+	} else {
+		e.opts.Logger.Error("mvcc: write failed, storage engine is read-only; check the disk and restart the node", "dir", e.opts.Dir, "err", err.Error())
 	}
 }
 
 // Err implements shard.Stores: it returns an error if writes no longer become durable.
 func (e *Engine) Err() error {
-	if ended := e.failure.Load(); ended != nil {
+	switch ended := e.failure.Load(); {
+	case ended == nil:
+		return nil
+	case pebble.IsCorruptionError(*ended):
+		return fmt.Errorf("mvcc: corrupt data file in %s: %w", e.opts.Dir, *ended)
+	default:
 		return fmt.Errorf("mvcc: storage engine in %s is read-only after a failed write: %w", e.opts.Dir, *ended)
 	}
-	return nil
 }
 
 // ErrClosed says that an engine or a store is not open.

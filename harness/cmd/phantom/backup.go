@@ -57,12 +57,8 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	if err != nil {
 		return cli.StatusOf(err)
 	}
-	want := 2
-	if s.list || s.verify {
-		want = 1
-	}
-	if len(rest) != want || s.keep < 0 || s.options.Workers < 1 {
-		cli.Complain(c, "backup", errors.New("expected an address and a folder, or --list or --verify with a folder; phantom backup -h explains"))
+	if problem := s.usageProblem(rest); problem != "" {
+		self.UsageError(c, problem)
 		return cli.StatusBadInput
 	}
 	switch {
@@ -74,10 +70,25 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		err = s.create(ctx, c, rest[0], rest[1])
 	}
 	if err != nil {
-		cli.Complain(c, "backup", err)
+		complainOfBackup(c, "backup", err)
 		return cli.StatusMiss
 	}
 	return cli.StatusOK
+}
+
+// usageProblem describes what is wrong with the flags and the arguments. It is empty if they are valid.
+func (s *backupSpec) usageProblem(args []string) string {
+	switch inspects := s.list || s.verify; {
+	case inspects && len(args) != 1:
+		return "--list and --verify expect one folder or file"
+	case !inspects && len(args) != 2:
+		return "expected an address and a folder"
+	case s.keep < 0:
+		return fmt.Sprintf("--keep is %d, expected 1 or more", s.keep)
+	case s.options.Workers < 1:
+		return fmt.Sprintf("--workers is %d, expected 1 or more", s.options.Workers)
+	}
+	return ""
 }
 
 // create takes a backup and prints its size. It streams to standard output if folder is "-", and otherwise prunes old
@@ -88,9 +99,9 @@ func (s *backupSpec) create(ctx context.Context, c *cli.Console, address, folder
 		return err
 	}
 	defer n.close(ctx)
-	began, p := time.Now(), cli.StartProgress(c, "backup begins")
+	began, p := time.Now(), cli.StartProgress(c, "starting the backup, elapsed")
 	n.reportRetries(p, "backup")
-	s.options.Progress = progressDisplay(p, "read")
+	s.options.Progress = progressDisplay(p, "backing up")
 	var m *backup.Manifest
 	out := c.Out
 	if folder == "-" {
@@ -109,7 +120,7 @@ func (s *backupSpec) create(ctx context.Context, c *cli.Console, address, folder
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "backup %s: %s in %v, %s stored\n", m.Name, bytesText(m.Bytes), time.Since(began).Round(100*time.Millisecond), bytesText(m.Stored))
+	fmt.Fprintf(out, "backup %s complete: %s read in %v, %s stored\n", m.Name, bytesText(m.Bytes), time.Since(began).Round(100*time.Millisecond), bytesText(m.Stored))
 	return nil
 }
 
@@ -119,14 +130,14 @@ func (s *backupSpec) verifyBackup(ctx context.Context, c *cli.Console, folder st
 	if err != nil {
 		return err
 	}
-	p := cli.StartProgress(c, "reading")
-	s.options.Progress = progressDisplay(p, "verified")
+	p := cli.StartProgress(c, "verifying, elapsed")
+	s.options.Progress = progressDisplay(p, "verifying")
 	m, err := backup.Verify(ctx, f, s.name, s.options)
 	p.Close()
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Out, "backup %s is intact: %s\n", m.Name, bytesText(m.Bytes))
+	fmt.Fprintf(c.Out, "backup %s is intact: %s verified\n", m.Name, bytesText(m.Bytes))
 	return nil
 }
 
@@ -136,7 +147,7 @@ func listBackups(c *cli.Console, folder string) error {
 		return err
 	}
 	names, err := f.Names()
-	t := cli.Table{Head: []string{"backup", "of", "size", "stored"}, Right: []bool{false, false, true, true}}
+	t := cli.Table{Head: []string{"NAME", "SCOPE", "SIZE", "STORED"}, Right: []bool{false, false, true, true}}
 	var bad []error
 	for _, name := range names {
 		m, err := f.Manifest(name)
@@ -144,32 +155,40 @@ func listBackups(c *cli.Console, folder string) error {
 			bad = append(bad, err)
 			continue
 		}
-		of := "cluster"
+		scope := "cluster"
 		if m.Database != "" {
-			of = "database " + m.Database
+			scope = "database " + m.Database
 		}
-		t.Add(cli.Text(m.Name, cli.Plain), cli.Text(of, cli.Plain), cli.Text(bytesText(m.Bytes), cli.Plain), cli.Text(bytesText(m.Stored), cli.Plain))
+		t.Add(cli.Text(m.Name, cli.Plain), cli.Text(scope, cli.Plain), cli.Text(bytesText(m.Bytes), cli.Plain), cli.Text(bytesText(m.Stored), cli.Plain))
 	}
 	t.Write(c, c.Out)
 	return errors.Join(append(bad, err, f.Close())...)
 }
 
-// progressDisplay returns a function that displays the bytes and the rate of a backup or a restore. done is the verb
-// after the bytes, such as "read".
-func progressDisplay(p *cli.Progress, done string) func(backup.Progress) {
-	began := time.Now()
+// progressDisplay returns a function that displays the progress of a backup or a restore, such as "restoring". The rate
+// is that of the current phase. The function must not be called concurrently.
+func progressDisplay(p *cli.Progress, activity string) func(backup.Progress) {
+	phaseBegan, last, wasVerifying := time.Now(), time.Now(), false
 	return func(at backup.Progress) {
-		text := bytesText(at.Bytes)
-		if at.Total > 0 {
-			text += " of " + bytesText(at.Total)
+		if at.Verifying != wasVerifying {
+			phaseBegan, wasVerifying = last, at.Verifying
 		}
-		what := done
-		if at.Verifying {
-			what = "verified"
-		}
-		seconds := max(time.Since(began).Seconds(), 0.001)
-		p.SetText(fmt.Sprintf("%s %s, %s/s", text, what, bytesText(int64(float64(at.Bytes)/seconds))))
+		last = time.Now()
+		p.SetText(describeProgress(activity, at, last.Sub(phaseBegan)))
 	}
+}
+
+// describeProgress returns a progress line, to which the display appends the elapsed time. took is the duration of the
+// current phase.
+func describeProgress(activity string, at backup.Progress, took time.Duration) string {
+	if at.Verifying {
+		activity = "verifying"
+	}
+	text := activity + ": " + bytesText(at.Bytes)
+	if at.Total > 0 {
+		text += fmt.Sprintf(" of %s (%d%%)", bytesText(at.Total), 100*at.Bytes/at.Total)
+	}
+	return fmt.Sprintf("%s, %s/s, elapsed", text, bytesText(int64(float64(at.Bytes)/max(took.Seconds(), 0.001))))
 }
 
 // bytesText formats a size with a unit.

@@ -133,7 +133,7 @@ func TestLostFolder(t *testing.T) {
 	require.NoError(t, os.Rename(old, home))
 	f.begin(3)
 	require.Error(t, f.nodes[2].process.Wait())
-	require.Contains(t, f.nodes[2].log.String(), "a copy of its directory")
+	require.Contains(t, f.nodes[2].log.String(), "is a stale copy")
 	f.nodes[2].process = nil
 }
 
@@ -159,7 +159,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 	f.nodes[2].advertised = ""
 	f.start(3)
 	time.Sleep(statusTimeout) // for which nodes give the same answer about the cluster
-	require.Contains(t, f.nodes[2].log.String(), "this node was a member and its folder is empty")
+	require.Contains(t, f.nodes[2].log.String(), "rejoining with an empty data folder")
 	require.NoError(t, f.awaitReplicated(t.Context()))
 	f.kill(2)
 	require.Equal(t, "2", string(f.query(3, "select count(*) from t")[0][0]))
@@ -190,7 +190,7 @@ func TestInterruptedCommandsResume(t *testing.T) {
 	})
 	_, errs, status := phantom(t, clitest.NoGo, "restore", dir, to.addresses())
 	require.Equal(t, cli.StatusMiss, status)
-	require.Contains(t, errs, "no backup was finished")
+	require.Contains(t, errs, "no complete backup found")
 	_, errs, status = phantom(t, clitest.NoGo, "backup", from.addresses(), dir)
 	require.Zero(t, status, errs)
 

@@ -108,7 +108,7 @@ func (n *backupNode) send(ctx context.Context, command string, message []byte) (
 		return nil, r.Err
 	}
 	if len(r.Rows) != 1 || len(r.Rows[0]) != 1 {
-		return nil, fmt.Errorf("%s: %d rows, expected one: is it a node of PhantomDB?", command, len(r.Rows))
+		return nil, fmt.Errorf("the server is not a PhantomDB node: %s returned %d rows, expected one", command, len(r.Rows))
 	}
 	return r.Rows[0][0], nil
 }
@@ -141,4 +141,11 @@ func (n *backupNode) close(ctx context.Context) {
 		_ = conn.Close(context.WithoutCancel(ctx)) // nothing depends on it
 	}
 	n.idle = nil
+}
+
+// complainOfBackup prints an error of package backup without that package's prefix, which would repeat the command's.
+func complainOfBackup(c *cli.Console, command string, err error) {
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		c.Remark(command, "%s", strings.TrimPrefix(line, "backup: "))
+	}
 }

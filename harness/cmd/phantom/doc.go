@@ -12,6 +12,7 @@
 //	go tool phantom serve --data DIR     # a node of a database
 //	go tool phantom sql                  # a shell for it
 //	go tool phantom probe ADDRESS...     # monitor a running database
+//	go tool phantom version              # version, commit and storage formats
 //	go tool phantom check -h             # what a subcommand does, with examples
 //
 // Standard output carries the result and nothing else, so that it can be piped;

@@ -31,9 +31,20 @@ func newLineEditor(c *cli.Console) *lineEditor {
 	}{in, c.Out}, "")}
 }
 
-// readLine reads one line. The terminal is only in raw mode meanwhile, so that an interrupt reaches the process
-// while a statement runs.
+// readLine prints a prompt and reads one line.
 func (k *lineEditor) readLine(ctx context.Context, prompt string) (string, error) {
+	k.lines.SetPrompt(prompt)
+	return k.readRaw(ctx, k.lines.ReadLine)
+}
+
+// readSecret prints a prompt and reads one line without echo.
+func (k *lineEditor) readSecret(ctx context.Context, prompt string) (string, error) {
+	return k.readRaw(ctx, func() (string, error) { return k.lines.ReadPassword(prompt) })
+}
+
+// readRaw calls read with the terminal in raw mode. It restores the mode afterwards, so that an interrupt reaches the
+// process while a statement runs.
+func (k *lineEditor) readRaw(ctx context.Context, read func() (string, error)) (string, error) {
 	before, err := term.MakeRaw(int(k.file.Fd()))
 	if err != nil {
 		return "", err
@@ -41,8 +52,7 @@ func (k *lineEditor) readLine(ctx context.Context, prompt string) (string, error
 	if width, height, err := term.GetSize(int(k.file.Fd())); err == nil {
 		_ = k.lines.SetSize(width, height) // or lines break elsewhere
 	}
-	k.lines.SetPrompt(prompt)
-	line, err := readUntil(ctx, k.lines.ReadLine)
+	line, err := readUntil(ctx, read)
 	if errors.Is(err, term.ErrPasteIndicator) {
 		err = nil
 	}

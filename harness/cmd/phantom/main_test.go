@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,6 +63,7 @@ func TestHelpIsComplete(t *testing.T) {
 			require.Contains(t, out, "Usage: go tool phantom "+cmd.Name)
 			require.Contains(t, out, "Example")
 			require.Contains(t, out, "Exit status:")
+			require.False(t, strings.HasSuffix(out, "Flags:\n"), "a heading without flags")
 			require.NotContains(t, out, "<<<<", "of a merge")
 			require.NotContains(t, out, "(default 0)", "which stands for one that the text names")
 		}
@@ -76,7 +78,14 @@ func TestBadArguments(t *testing.T) {
 		want string
 	}{
 		{nil, "Usage: go tool phantom COMMAND"},
-		{[]string{"chek"}, `phantom: command "chek": expected one of run, check, compare, report, gate, trend, scale, plan, bands`},
+		{[]string{"chek"}, `phantom: unknown command "chek", did you mean "check"?`},
+		{[]string{"xyzzy"}, "phantom: unknown command \"xyzzy\"\nRun \"phantom -h\" for the list of commands.\n"},
+		{[]string{"serve", "--dta", "x"}, "phantom serve: --dta: no such flag (did you mean --data?)"},
+		{[]string{"version", "x"}, `phantom version: unexpected argument "x"`},
+		{[]string{"remove", "2", "db1"}, `phantom remove: invalid address "db1": expected the --http address of a node, such as 127.0.0.1:7480`},
+		{[]string{"backup", "db1", "dir", "--workers", "0"}, "phantom backup: --workers is 0, expected 1 or more"},
+		{[]string{"backup", "db1", "dir", "--keep", "-1"}, "phantom backup: --keep is -1, expected 1 or more"},
+		{[]string{"restore", "dir", "db1", "--workers", "0"}, "phantom restore: --workers is 0, expected 1 or more"},
 		{[]string{"check"}, "phantom check: no files: expected benchmark text"},
 		{[]string{"bands"}, "phantom bands: no files: expected benchmark text"},
 		{[]string{"check", "--colour"}, "phantom check: --colour: no such flag; phantom check -h lists the flags"},

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -16,15 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
-
-// version returns the program's version from its build information.
-func version() string {
-	b, ok := debug.ReadBuildInfo()
-	if !ok || b.Main.Version == "" {
-		return "(devel)"
-	}
-	return b.Main.Version
-}
 
 // serveMetrics serves the node's metrics to Prometheus.
 func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {

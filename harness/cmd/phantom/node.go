@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/nodefault"
@@ -48,7 +49,7 @@ type server struct {
 	strictErr  string // last error of setStrict, which only one goroutine calls at a time
 }
 
-// serve runs a node until ctx ends. It returns an error if the node stops by itself.
+// serve runs a node until ctx ends. It returns an error if the node stops by itself, unless it was removed.
 func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 	hangups := make(chan os.Signal, 1) // registered first: an unhandled SIGHUP ends the process
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -105,7 +106,9 @@ func (s *serveConfig) serve(ctx context.Context, c *cli.Console) (err error) {
 	case <-ctx.Done():
 	case err = <-ended:
 	case <-n.node.Done():
-		err = n.node.Err()
+		if err = n.node.Err(); errors.Is(err, meta.ErrRemoved) {
+			err = nil // requested by an operator: a service manager must not restart the node
+		}
 	}
 	return errors.Join(err, n.stop())
 }

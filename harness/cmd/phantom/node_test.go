@@ -139,7 +139,7 @@ func TestServe(t *testing.T) {
 	require.Equal(t, "ERROR: column \"w\" does not exist (42703)\n    w\n    ^\nHINT: Perhaps you meant \"t.k\" or \"t.v\".\n", errs)
 	copyFiles(t, at["sql"])
 	_, errs, _ = sqlWith(t, `\x`, at["sql"])
-	require.Equal(t, "\\x: expected \\c, \\copy, \\d, \\dt, \\l, \\timing, \\? or \\q\n", errs)
+	require.Equal(t, "invalid command \\x: expected \\c, \\copy, \\d, \\dt, \\l, \\timing, \\? or \\q\n", errs)
 
 	web := "http://" + at["http"]
 	require.Eventually(t, func() bool { code, _ := get(t, web+"/readyz", ""); return code == http.StatusOK }, time.Minute, 10*time.Millisecond)
@@ -165,7 +165,7 @@ func TestServe(t *testing.T) {
 		args, says string
 		status     int
 	}{
-		{"1 " + at["http"], "a node cannot remove itself: ask another one", cli.StatusMiss},
+		{"1 " + at["http"], "a node cannot remove itself", cli.StatusMiss},
 		{"7 " + at["http"], "node 7", cli.StatusMiss},
 		{"7 " + at["http"] + " --cancel", "node 7", cli.StatusMiss},
 		{"0 " + at["http"], "expected the number of a node", cli.StatusBadInput},

@@ -20,8 +20,8 @@ func removeCommand() *cli.Command {
 		Name: "remove", Usage: "NODE [ADDRESS] [flags]", Run: runRemove,
 		Summary: "remove a node from a cluster permanently",
 		Help: `Remove moves all replicas off a node, without downtime, and then removes the node from
-the cluster: its process exits, and its folder cannot be used again. The remaining nodes
-must be enough for all replicas. A dead node can be removed too.
+the cluster: its process exits with status 0, and its folder cannot be used again. The
+remaining nodes must be enough for all replicas. A dead node can be removed too.
 
 NODE is the node's number, as shown on the status page. ADDRESS is the --http address of
 another node. Run the command on that node's machine.
@@ -55,9 +55,9 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		node, _ = strconv.ParseUint(rest[0], 10, 64) // 0 is no node
 	}
 	if node == 0 {
-		err = fmt.Errorf("%q: expected the number of a node, and the address of another node's --http", args)
+		err = errors.New("expected the number of a node, and optionally the --http address of another node: phantom remove 4 127.0.0.1:7480")
 	} else {
-		err = checkAddress("http", rest[1])
+		err = checkAdminAddress(rest[1])
 	}
 	if err != nil {
 		cli.Complain(c, "remove", err)
@@ -66,7 +66,7 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	if *cancel {
 		_, err = requestRemovalStep(ctx, rest[1], node, true)
 	} else {
-		progress := cli.StartProgress(c, fmt.Sprintf("removing node %d", node))
+		progress := cli.StartProgress(c, fmt.Sprintf("removing node %d,", node))
 		err = removeNode(ctx, rest[1], node, progress.SetText)
 		progress.Close()
 	}
@@ -78,9 +78,9 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		cli.Complain(c, "remove", err)
 		return cli.StatusMiss
 	case *cancel:
-		fmt.Fprintf(c.Out, "node %d stays\n", node)
+		fmt.Fprintf(c.Out, "removal of node %d canceled\n", node)
 	default:
-		fmt.Fprintf(c.Out, "node %d is removed\n", node)
+		fmt.Fprintf(c.Out, "node %d removed\n", node)
 	}
 	return cli.StatusOK
 }
@@ -92,7 +92,7 @@ func removeNode(ctx context.Context, address string, node uint64, onProgress fun
 		if err != nil || left == 0 {
 			return err
 		}
-		onProgress(fmt.Sprintf("removing node %d, %s left", node, plural(left, "copy is", "copies are")))
+		onProgress(fmt.Sprintf("removing node %d: %s left to move,", node, plural(left, "replica", "replicas")))
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
@@ -143,7 +143,7 @@ func (n *server) advanceRemoval(ctx context.Context, id consensus.NodeID, cancel
 		return 0, at.Recommission(ctx, id)
 	}
 	if id == at.ID() {
-		return 0, errors.New("a node cannot remove itself: ask another one")
+		return 0, errors.New("a node cannot remove itself: use the --http address of another node")
 	}
 	s, err := at.Latest(ctx)
 	if err != nil || s.Removed(id) {

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -16,20 +17,27 @@ import (
 // .ci/nightly.
 func TestRemove(t *testing.T) {
 	first, _ := serving(t)
-	second, ended := serving(t, "--join", first["listen"], "--new")
+	dir := filepath.Join(t.TempDir(), "second")
+	second, ended := serving(t, "--data", dir, "--join", first["listen"], "--new")
 	out, errs, code := phantom(t, clitest.NoGo, "remove", "2", first["http"])
 	require.Zero(t, code, errs)
-	require.Equal(t, "node 2 is removed\n", out)
+	require.Equal(t, "node 2 removed\n", out)
 	require.Eventually(t, func() bool { _, err := net.Dial("tcp", second["sql"]); return err != nil }, time.Minute, 10*time.Millisecond)
-	_, log := ended()
-	require.Contains(t, log, "removed")
+	code, log := ended()
+	require.Zero(t, code, log)
+	require.Contains(t, log, "node was removed from the cluster")
+	require.NotContains(t, log, "ERROR")
+	out, errs, code = phantom(t, clitest.NoGo, "serve", "--data", dir, "--listen", "127.0.0.1:0", "--sql", "127.0.0.1:0", "--http", "none")
+	require.Equal(t, cli.StatusMiss, code)
+	require.Empty(t, out, "a removed node is never ready")
+	require.Contains(t, errs, "node 2: node was removed")
 	_, text := get(t, "http://"+first["http"]+"/status.json", "")
 	var shown status
 	require.NoError(t, json.Unmarshal([]byte(text), &shown))
 	require.Len(t, shown.Cluster.Nodes, 1)
 	out, errs, code = phantom(t, clitest.NoGo, "remove", "2", first["http"])
 	require.Zero(t, code, errs)
-	require.Equal(t, "node 2 is removed\n", out, "the same command may come again")
+	require.Equal(t, "node 2 removed\n", out, "the same command may come again")
 }
 
 func TestRemoveRefuses(t *testing.T) {
@@ -39,7 +47,9 @@ func TestRemoveRefuses(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"1", at["http"]}, cli.StatusMiss, "a node cannot remove itself: ask another one"},
+		{[]string{"1", at["http"]}, cli.StatusMiss, "a node cannot remove itself"},
+		{[]string{"2", at["sql"]}, cli.StatusMiss, "sent no HTTP response: use the node's --http address"},
+		{[]string{"2", at["listen"]}, cli.StatusMiss, "sent no HTTP response: use the node's --http address"},
 		{[]string{"first", at["http"]}, cli.StatusBadInput, "expected the number of a node"},
 		{nil, cli.StatusBadInput, "expected the number of a node"},
 	} {

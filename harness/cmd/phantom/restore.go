@@ -48,12 +48,16 @@ func runRestore(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 	if err != nil {
 		return cli.StatusOf(err)
 	}
-	if len(rest) != 2 || o.Workers < 1 {
-		cli.Complain(c, "restore", errors.New("expected a folder and an address; phantom restore -h explains"))
+	if len(rest) != 2 {
+		self.UsageError(c, "expected a folder and an address")
+		return cli.StatusBadInput
+	}
+	if o.Workers < 1 {
+		self.UsageError(c, fmt.Sprintf("--workers is %d, expected 1 or more", o.Workers))
 		return cli.StatusBadInput
 	}
 	if err := restore(ctx, c, rest[0], rest[1], o, *cancel); err != nil {
-		cli.Complain(c, "restore", err)
+		complainOfBackup(c, "restore", err)
 		return cli.StatusMiss
 	}
 	return cli.StatusOK
@@ -75,14 +79,14 @@ func restore(ctx context.Context, c *cli.Console, folder, address string, o back
 	if cancel {
 		return backup.Cancel(ctx, n, f, o)
 	}
-	began, p := time.Now(), cli.StartProgress(c, "restore begins")
+	began, p := time.Now(), cli.StartProgress(c, "starting the restore, elapsed")
 	n.reportRetries(p, "restore")
-	o.Progress = progressDisplay(p, "written")
+	o.Progress = progressDisplay(p, "restoring")
 	m, err := backup.Restore(ctx, n, f, o)
 	p.Close()
 	if err != nil {
 		return asInterrupted(ctx, err, "run the same command to resume, or with --cancel to remove the restored data")
 	}
-	fmt.Fprintf(c.Out, "backup %s is restored in %v\n", m.Name, time.Since(began).Round(100*time.Millisecond))
+	fmt.Fprintf(c.Out, "backup %s restored in %v\n", m.Name, time.Since(began).Round(100*time.Millisecond))
 	return nil
 }

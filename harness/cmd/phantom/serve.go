@@ -18,6 +18,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb"
+	"github.com/phantomdb/phantomdb/consensus/raftlog"
+	"github.com/phantomdb/phantomdb/consensus/stream"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 	"github.com/phantomdb/phantomdb/query/pgwire"
@@ -55,8 +57,8 @@ that need a restart.
 SIGTERM and SIGINT shut the node down gracefully: it waits for clients, transfers its
 leaderships and exits. SIGKILL or a power failure never loses committed data.
 
-Exit status: 0 after a requested shutdown; 1 if the node failed or could not start; 2 for
-invalid flags.
+Exit status: 0 after a requested shutdown or phantom remove; 1 if the node failed or could
+not start; 2 for invalid flags.
 `,
 	}
 }
@@ -103,12 +105,17 @@ func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	s.reread = read
 	if err := s.serve(ctx, c); err != nil {
 		cli.Complain(c, "serve", err)
-		if pebble.IsCorruptionError(err) {
-			fmt.Fprintf(c.Err, "phantom serve: files of the node are damaged: run phantom repair --data %s, then start the node again\n", s.node.Dir)
+		if isCorruption(err) {
+			c.Remark("serve", "the data folder is corrupt: run phantom repair --data %s, then start the node again; a single node needs a restore from a backup", s.node.Dir)
 		}
 		return cli.StatusMiss
 	}
 	return cli.StatusOK
+}
+
+// isCorruption reports whether an error is about a damaged file: of the rows, of the Raft log, or of the meta group.
+func isCorruption(err error) bool {
+	return pebble.IsCorruptionError(err) || errors.As(err, new(*raftlog.CorruptionError)) || errors.Is(err, stream.ErrDamaged)
 }
 
 // errReported stands for an error that has been printed already.
@@ -143,7 +150,7 @@ func readServeConfig(c *cli.Console, self *cli.Command, args []string) (*serveCo
 	if s.certs != "" {
 		s.node.Authority, s.node.Certificate, s.node.Key = filepath.Join(s.certs, "ca.crt"), filepath.Join(s.certs, "node.crt"), filepath.Join(s.certs, "node.key")
 	}
-	errs = append(errs, checkAddress("sql", s.sql), s.loadSQLAccess(), checkHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
+	errs = append(errs, checkAddress("sql", s.sql, "127.0.0.1:5432"), s.loadSQLAccess(), checkHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
 	return s, errors.Join(errs...)
 }
 
@@ -210,7 +217,7 @@ func (s *serveConfig) checkListen() error {
 	}
 	self := cmp.Or(s.node.Advertise, s.node.Listen)
 	if i := slices.IndexFunc(s.node.Join, func(a string) bool { return !localhttp.IsLoopback(a) }); i >= 0 && localhttp.IsLoopback(self) {
-		return fmt.Errorf("--join has %s on another machine, which cannot find this node at %s: expected another --listen or --advertise", s.node.Join[i], self)
+		return fmt.Errorf("--join has %s on another machine, which cannot reach this node at %s: expected another --listen or --advertise", s.node.Join[i], self)
 	}
 	return nil
 }
@@ -235,7 +242,7 @@ func checkHTTP(address string, open bool) error {
 	if address == "none" {
 		return nil
 	}
-	if err := checkAddress("http", address); err != nil {
+	if err := checkAddress("http", address, "127.0.0.1:7480"); err != nil {
 		return err
 	}
 	if !open && !localhttp.IsLoopback(address) {
@@ -253,9 +260,10 @@ func isAddress(text string) bool {
 	return err == nil
 }
 
-func checkAddress(flag, text string) error {
+// checkAddress returns an error with an example unless the value of a flag is a host and a port.
+func checkAddress(flag, text, example string) error {
 	if !isAddress(text) {
-		return fmt.Errorf("--%s is %q, expected an address such as 127.0.0.1:5432", flag, text)
+		return fmt.Errorf("--%s is %q, expected an address such as %s", flag, text, example)
 	}
 	return nil
 }

@@ -56,8 +56,8 @@ func TestServeReportsAllInvalidFlags(t *testing.T) {
 		{"--listen 10.0.0.1:7400", "--listen is 10.0.0.1:7400, expected a loopback address"},
 		{"--listen 10.0.0.1:7400 --listen-open", ""},
 		{"--listen :7400 --advertise a:7400", "--listen is :7400, expected a loopback address"},
-		{"--join 127.0.0.1:1,a:7400", "--join has a:7400 on another machine, which cannot find this node at 127.0.0.1:7400"},
-		{"--join a:7400 --advertise localhost:1", "cannot find this node at localhost:1"},
+		{"--join 127.0.0.1:1,a:7400", "--join has a:7400 on another machine, which cannot reach this node at 127.0.0.1:7400"},
+		{"--join a:7400 --advertise localhost:1", "cannot reach this node at localhost:1"},
 		{"--join a:7400 --advertise b:7400", ""},
 		{"--join 127.0.0.1:1,localhost:2", ""},
 	} {

@@ -231,7 +231,7 @@ func (s *shell) runCommand(ctx context.Context, line string) (end bool, err erro
 	case name == `\d`:
 		return false, s.describe(ctx, arg)
 	}
-	return false, fmt.Errorf(`%s: expected \c, \copy, \d, \dt, \l, \timing, \? or \q`, name)
+	return false, fmt.Errorf(`invalid command %s: expected \c, \copy, \d, \dt, \l, \timing, \? or \q`, name)
 }
 
 // describe prints the columns and indexes of a table, whose name is as in a statement.
@@ -306,7 +306,7 @@ func (s *shell) whileRunning(ctx context.Context, fn func(running context.Contex
 		if err := s.connect(interrupted); err != nil {
 			return err
 		}
-		fmt.Fprintln(s.c.Err, "connected again")
+		fmt.Fprintln(s.c.Err, "connection was lost; reconnected")
 	}
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()

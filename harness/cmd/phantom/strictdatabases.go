@@ -30,7 +30,7 @@ func (n *server) setStrict(ctx context.Context) bool {
 	_, err := s.Run(ctx, change)
 	if err != nil && err.Error() != n.strictErr { // logged once: it may persist during an upgrade
 		n.strictErr = err.Error()
-		n.logger.Warn("--strict-databases has no effect yet", "err", err, "again", strictRetryInterval)
+		n.logger.Warn("cannot apply --strict-databases yet; retrying", "err", err, "retry-after", strictRetryInterval)
 	}
 	return err == nil
 }

@@ -1,16 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -40,9 +39,6 @@ cannot be raised yet; 2 if the node does not answer.
 	}
 }
 
-// adminTimeout is the timeout of an HTTP request that upgrades the cluster or removes a node.
-const adminTimeout = 15 * time.Second
-
 func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("upgrade", flag.ContinueOnError)
 	raise := fs.Bool("raise", false, "raise the format if all nodes support it; this cannot be undone")
@@ -51,8 +47,11 @@ func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 		return cli.StatusOf(err)
 	}
 	address := append(rest, "127.0.0.1:7480")[0]
-	if err := checkAddress("http", address); err != nil || len(rest) > 1 {
-		cli.Complain(c, "upgrade", fmt.Errorf("%q: expected one address, that of a node's --http", rest))
+	if err = checkAdminAddress(address); len(rest) > 1 {
+		err = fmt.Errorf("too many arguments: expected %s", adminAddressHint)
+	}
+	if err != nil {
+		cli.Complain(c, "upgrade", err)
 		return cli.StatusBadInput
 	}
 	u, err := requestUpgrade(ctx, http.MethodGet, address)
@@ -82,46 +81,17 @@ func requestUpgrade(ctx context.Context, method, address string) (*cluster.Upgra
 	return u, nil
 }
 
-// callNode sends a request to the --http address of a node, and decodes the JSON reply into answer.
-func callNode(ctx context.Context, method, address, path string, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
-	if err != nil {
-		return err
-	}
-	a, err := http.DefaultClient.Do(q)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = a.Body.Close() }() // it was read
-	text, err := io.ReadAll(io.LimitReader(a.Body, 4<<20))
-	switch {
-	case err != nil:
-	case a.StatusCode == http.StatusNotFound:
-		err = errors.New("the node runs a version without this command: upgrade it first, or ask another node")
-	case a.StatusCode != http.StatusOK:
-		err = errors.New(strings.TrimSpace(string(text)))
-	default:
-		err = json.Unmarshal(text, answer)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", address, err)
-	}
-	return nil
-}
-
 // printUpgrade prints the state of an upgrade and the next step.
 func printUpgrade(w io.Writer, u *cluster.Upgrade) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NODE\tADDRESS\tCONDITION\tKNOWS FORMATS\tMISSING")
+	fmt.Fprintln(t, "NODE\tADDRESS\tSTATUS\tSUPPORTED FORMATS\tPROBLEM")
 	for _, n := range u.Nodes {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%d to %d\t%s\n", n.ID, n.Address, n.Condition, n.Formats.Min, n.Formats.Max, n.Missing)
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", n.ID, n.Address, n.Condition, formatRange(n.Formats.Min, n.Formats.Max), cmp.Or(n.Missing, "none"))
 	}
 	_ = t.Flush() // an error means that the reader has gone
-	fmt.Fprintf(w, "\nThe database has format %d. ", u.Format)
+	fmt.Fprintf(w, "\nThe cluster has storage format %d. ", u.Format)
 	if u.Done() {
-		fmt.Fprintln(w, "That is the latest.")
+		fmt.Fprintln(w, "It is up to date.")
 		return
 	}
 	fmt.Fprintln(w, remainingSteps(u))
@@ -133,7 +103,7 @@ func remainingSteps(u *cluster.Upgrade) string {
 	case u.Done():
 		return ""
 	case n > 0:
-		return fmt.Sprintf("The upgrade to format %d is unfinished: %s.", u.Latest, strings.Join(u.Missing(), "; "))
+		return fmt.Sprintf("The upgrade to format %d is incomplete: %s.", u.Latest, strings.Join(u.Missing(), "; "))
 	}
 	return fmt.Sprintf("All nodes support format %d: check that the cluster is healthy, then finish the upgrade with phantom upgrade --raise.", u.Latest)
 }

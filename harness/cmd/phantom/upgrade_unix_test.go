@@ -132,7 +132,7 @@ func TestUpgrade(t *testing.T) {
 	f.requireSameAnswers(want, "one node is new")
 	u, err := requestUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
 	require.Nil(t, u)
-	require.ErrorContains(t, err, "knows formats 1 to 1, not 2: upgrade it")
+	require.ErrorContains(t, err, "does not support format 2 (only 1 to 1): upgrade it")
 
 	f.restartWith(3, released)
 	f.requireSameAnswers(want, "and has gone back")

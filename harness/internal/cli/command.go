@@ -51,6 +51,8 @@ func (l *CommandLine) Dispatch(ctx context.Context, c *Console, args []string) i
 		}
 		fmt.Fprint(c.Out, l.overview())
 		return StatusOK
+	case "-version", "--version":
+		name = "version"
 	}
 	var names []string
 	for _, cmd := range l.Commands {
@@ -59,7 +61,11 @@ func (l *CommandLine) Dispatch(ctx context.Context, c *Console, args []string) i
 		}
 		names = append(names, cmd.Name)
 	}
-	fmt.Fprintf(c.Err, "%s: command %q: expected one of %s; %[1]s -h explains them\n", program.Name(), name, strings.Join(names, ", "))
+	hint := ""
+	if near := Nearest(name, names); near != "" {
+		hint = fmt.Sprintf(", did you mean %q?", near)
+	}
+	fmt.Fprintf(c.Err, "%s: unknown command %q%s\nRun \"%[1]s -h\" for the list of commands.\n", program.Name(), args[0], hint)
 	return StatusBadInput
 }
 
@@ -70,7 +76,7 @@ func (l *CommandLine) overview() string {
 	for _, cmd := range l.Commands {
 		fmt.Fprintf(&s, "  %-8s %s\n", cmd.Name, cmd.Summary)
 	}
-	fmt.Fprintf(&s, "\nStart with:\n\n%s\nExit status: 0 done, 1 an expectation is missed, 2 bad input, 3 data is missing.\n", expandHelp(l.Start))
+	fmt.Fprintf(&s, "\nStart with:\n\n%s\nExit status: 0 done, 1 failure or a missed expectation, 2 bad input, 3 data is missing.\n", expandHelp(l.Start))
 	return s.String()
 }
 
@@ -108,8 +114,9 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 	return rest, nil
 }
 
+// printHelp prints the usage, the help text and the flags, if there are any.
 func (cmd *Command) printHelp(c *Console, fs *flag.FlagSet) {
-	fmt.Fprintf(c.Out, "Usage: %s %s %s\n%s\n%s\nFlags:\n", program.Call(), cmd.Name, cmd.Usage, programNameNote(), expandHelp(cmd.Help))
+	fmt.Fprintf(c.Out, "Usage: %s %s\n%s\n%s", program.Call(), strings.TrimSpace(cmd.Name+" "+cmd.Usage), programNameNote(), expandHelp(cmd.Help))
 	var lines [][2]string
 	width := 0
 	fs.VisitAll(func(f *flag.Flag) {
@@ -120,6 +127,9 @@ func (cmd *Command) printHelp(c *Console, fs *flag.FlagSet) {
 		}
 		lines, width = append(lines, [2]string{name, usage}), max(width, len(name))
 	})
+	if len(lines) > 0 {
+		fmt.Fprint(c.Out, "\nFlags:\n")
+	}
 	for _, line := range lines {
 		fmt.Fprintf(c.Out, "  %-*s  %s\n", width, line[0], line[1])
 	}

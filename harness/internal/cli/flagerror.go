@@ -74,6 +74,11 @@ func suggestFlag(fs *flag.FlagSet, name string) string {
 	case fs.Lookup(other) != nil:
 		return ", use " + dashed(other)
 	}
+	var names []string
+	fs.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
+	if near := Nearest(name, names); near != "" {
+		return " (did you mean " + dashed(near) + "?)"
+	}
 	return ""
 }
 
