@@ -6,7 +6,7 @@ as_root() {
 	if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
 }
 
-# install WHAT PACKAGE... fetches what a fresh machine lacks, where there is apt.
+# install WHAT PACKAGE... installs packages, if the machine has apt.
 install() {
 	local what=$1
 	shift
@@ -32,8 +32,8 @@ needs() {
 	find_go || return 1
 	# The race detector needs cgo, and cgo a C compiler.
 	command -v "$(go env CC)" >/dev/null || install 'a C compiler' gcc libc6-dev || return 1
-	# Answers to SQL are compared with PostgreSQL's. Tests skip that where there is none,
-	# and fail if they are told that there is.
+	# SQL results are compared with PostgreSQL's. Tests skip that without a server, and fail
+	# if they are told that there is one.
 	postgres() { command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb'; }
 	if postgres >/dev/null || { command -v apt-get >/dev/null && install PostgreSQL postgresql; }; then
 		export PHANTOM_POSTGRES=1
@@ -70,7 +70,7 @@ data_dir() {
 	done
 }
 
-# choose_disk OTHER has benchmarks keep durable data on a disk: under
+# choose_disk OTHER makes benchmarks keep durable data on a disk: under
 # PHANTOM_DIR, in the temporary folder, or in OTHER.
 choose_disk() {
 	local dir
@@ -90,8 +90,8 @@ summary() {
 	if [ -n "${GITHUB_STEP_SUMMARY:-}" ]; then cat "$1" >>"$GITHUB_STEP_SUMMARY"; fi
 }
 
-# measure FOLDER ARGUMENT... empties a folder and has phantom run measure there, with these
-# arguments. The status is that of the run; results.txt is missing if there are none.
+# measure FOLDER ARGUMENT... empties a folder, and runs phantom run with these arguments and its
+# output there. The status is that of the run; results.txt is missing if there are no results.
 measure() {
 	local to=$1
 	shift
@@ -100,30 +100,30 @@ measure() {
 	"$to/phantom" run "$@" --out "$to/results.txt" --artifacts "$to/artifacts"
 }
 
-# judge FOLDER BASELINES ARGUMENT... holds what was measured there against baselines, by phantom
-# check with these arguments, and makes a page of it and a summary. The status is that of check.
+# judge FOLDER BASELINES ARGUMENT... checks the results in a folder against baselines, by phantom
+# check with these arguments, and writes a report and a summary. The status is that of check.
 judge() {
 	local to=$1 status=0
 	local all=("$to/results.txt" --artifacts "$to/artifacts" --baselines "$2")
 	shift 2
 	"$to/phantom" check "${all[@]}" "$@" >"$to/check.txt" 2>"$to/check.log" || status=$?
 	"$to/phantom" check "${all[@]}" "$@" --json >"$to/check.json" 2>/dev/null || true
-	# What failed or is cut belongs to the verdict.
+	# Failed and truncated results are part of the verdict.
 	cat "$to/check.log" >>"$to/check.txt"
 	cat "$to/check.txt"
-	# Results that check could read make a page; of others there is only its word.
+	# Write a report if check could read the results; otherwise there is only its error.
 	"$to/phantom" report "${all[@]}" -o "$to/report.html" --markdown "$to/summary.md" || cp "$to/check.txt" "$to/summary.md"
 	summary "$to/summary.md"
 	return "$status"
 }
 
-# fetch_artifact NAME has what a job of the same run left in _artifacts/NAME, if it left anything.
+# fetch_artifact NAME downloads the output of a job of the same run to _artifacts/NAME, if there is any.
 fetch_artifact() {
 	[ -d "_artifacts/$1" ] || gh run download "$GITHUB_RUN_ID" --name "$1" --dir "_artifacts/$1" || printf 'nothing is there from %s\n' "$1"
 }
 
-# issue TITLE STATE FILE has the issue of that title be open, with the text of a file, or
-# closed, with that text as a comment. It is left alone where that is so already.
+# issue TITLE STATE FILE opens the issue with that title, with the text of a file, or closes it,
+# with that text as a comment. It does nothing if the issue is already in that state.
 issue() {
 	local title=$1 state=$2 text number
 	# The text of an issue holds 65,536 characters.
@@ -137,14 +137,14 @@ issue() {
 	esac
 }
 
-# takes_nothing "$@" ends a script that was given an argument and has no use for any.
+# takes_nothing "$@" exits if a script that takes no arguments was given one.
 takes_nothing() {
 	[ $# = 0 ] && return
 	printf '%s: argument "%s": expected none\n' "${0##*/}" "$1" >&2
 	exit 2
 }
 
-# What a script does stands at its top.
+# The help of a script is the comment at its top.
 case ${1:-} in
 -h | --help)
 	sed -n '2,/^[^#]/s/^# \{0,1\}//p' ".ci/${0##*/}"
@@ -161,8 +161,8 @@ released_commit() {
 	fi
 }
 
-# fetch_trend REMOTE brings the branch trend up to date. It fails if it cannot know whether there is one: without the branch
-# the history would begin anew.
+# fetch_trend REMOTE updates the branch trend. It fails if it cannot determine whether the branch exists: without it
+# the history would start over.
 fetch_trend() {
 	local found=0
 	git ls-remote --exit-code --heads "$1" trend >/dev/null || found=$?

@@ -22,10 +22,11 @@ type Model struct {
 	Notices   []Notice      `json:"notices,omitempty"`
 	Baselines []Expectation `json:"baselines,omitempty"`
 	// Advice has the bottlenecks of cases, and Guide the questions to start with.
-	Advice   []Bottleneck `json:"advice,omitempty"`
-	Guide    []Path       `json:"guide,omitempty"`
-	Floors   []Subsystem  `json:"floors"`
-	Machines []Machine    `json:"machines"`
+	Advice []Bottleneck `json:"advice,omitempty"`
+	Guide  []Path       `json:"guide,omitempty"`
+	// Floors has the results, grouped by subsystem (layer), such as consensus or txn.
+	Floors   []Subsystem `json:"floors"`
+	Machines []Machine   `json:"machines"`
 	// Commits are the revisions that the artifacts name.
 	Commits []string `json:"commits,omitempty"`
 	Samples int      `json:"samples"`

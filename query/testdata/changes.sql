@@ -1,4 +1,4 @@
--- What changes rows, with keys that matter.
+-- INSERT, UPDATE and DELETE on tables with keys.
 create table one (a int primary key, b text unique, c int default 7, d numeric(6,2) not null default 0);
 insert into one (a, b) values (1, 'x'), (2, 'y'), (3, null);
 insert into one (a, b) values (1, 'z') on conflict do nothing;
@@ -45,7 +45,7 @@ delete from one using pair where one.a = pair.a returning one.a, pair.b;
 update one set (a, b) = (1, 'x');
 update one set (a, b) = (a + 100, 'm' || a) where a > 8 returning a, b;
 update one set (a, b) = (1, 2, 3);
--- What is bound more than once means the same.
+-- A statement that is bound more than once has the same meaning each time.
 create table blanks (a int primary key, b char(4), c varchar(3));
 insert into blanks values (1, 'z', 'x'), (2, 'y', null);
 with x as (select a from blanks where b = 'z ') select * from x;

@@ -1,4 +1,4 @@
--- What tables and indexes become.
+-- Definitions of tables and indexes.
 create table shape (a int primary key, b text, c int);
 insert into shape values (1, 'x', 10), (2, 'y', 20), (3, null, 30);
 create index on shape (b);

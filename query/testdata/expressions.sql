@@ -40,7 +40,7 @@ select sqrt(2::float8), exp(1::float8), ln(10::float8), log(100::float8), power(
 select sqrt(-1::float8);
 select ln(0::float8);
 select greatest(1, 2.5, null), least(3, 2, 1), coalesce(null, 2), coalesce(null, null), nullif(1, 1), nullif(1, 2);
--- Truth.
+-- Booleans.
 select true and null, false and null, true or null, false or null, not null::bool, null is null, 1 is not null;
 select null = null, null is distinct from null, 1 is distinct from null, 1 is not distinct from 1;
 select true is true, null::bool is true, null::bool is not true, false is false, null::bool is unknown, true is not unknown;
@@ -84,7 +84,7 @@ select date 'today-ish';
 select date '2000-01-01' + date '2000-01-01';
 select '2000-01-01'::date::timestamp, timestamp '2000-01-01 23:59:59'::date, make_date(2000, 2, 29), date '2000-01-01'::text;
 select make_date(2001, 2, 29);
--- What is not.
+-- Undefined names and other errors.
 select nothing;
 select nothing(1);
 select lower(1);
@@ -175,7 +175,7 @@ select exp(1000::float8);
 select sin(0), cos(0), atan(0), round(sin(1)::numeric, 10), round(atan2(1, 2)::numeric, 10), acos(1), asin(0);
 select acos(2);
 select greatest('a', 'b'), least(1, 2.5), greatest(null, null), least('2000-01-01'::date, '1999-01-01');
--- How numbers are spread.
+-- Statistical aggregates.
 select variance(x), stddev(x), var_pop(x), stddev_pop(x), var_samp(x), stddev_samp(x) from (values (1), (2), (4), (null), (7)) v (x);
 select variance(x), stddev(x), var_pop(x), stddev_pop(x) from (values (1.5), (2.25), (4.125), (-7)) v (x);
 select variance(x), stddev(x), var_pop(x), stddev_pop(x) from (values (1.5::float8), (2.25), (4.125), (-7)) v (x);
@@ -201,7 +201,7 @@ select to_char(timestamp '2001-02-03 04:05:06', 'yyyy-mm-dd hh24:mi:ss'), to_cha
 select to_char(1234.5, '9,999.99'), to_char(-0.1, '99.99'), to_char(0.1, 'FM9.99'), to_char(485, '999'), to_char(-485, '999S'), to_char(485, 'FM999MI'), to_char(12, 'S0999'), to_char(148.5::float8, '999D999'), to_char(5, '$99.99'), to_char(0, '99.99'), to_char(123456, '999');
 select to_char(1.5, '9.9.9');
 select to_char(-5, 'S9MI');
--- Texts that are filled up with blanks.
+-- Blank-padded character types.
 select 'ab'::char(4), 'abcdef'::char(3), 'x'::char, length('ab'::char(4)), 'ab'::char(4)::text, 'ab'::char(4) || 'x', octet_length('ab'::char(4)), upper('ab'::char(4)), concat('ab'::char(4), 'x'), ''::char(2);
 select 'ab'::char(4) = 'ab', 'ab'::char(4) = 'ab  ', 'ab'::char(4) = 'ab'::char(6), 'ab'::char(4) = 'ab '::text, 'ab'::char(4) like 'ab', 'ab'::char(4) like 'ab%', 'ab'::char(4) in ('ab ', 'x'), 'ab'::char(4) < 'ac', 5::char(3), 'ab'::char(4)::varchar(1);
 select coalesce('ab'::char(4), 'c'::char(4)), case when true then 'a'::char(2) else null end;

@@ -1,4 +1,4 @@
--- What package random has found.
+-- Regression tests for statements that package random has found.
 create table t (a int primary key, b text, c numeric(6,3));
 create table u (a int, b text);
 insert into t values (1, 'x', 0), (2, 'y', 1.5), (3, null, null);

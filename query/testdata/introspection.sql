@@ -1,4 +1,4 @@
--- What clients ask of objects by name, and the columns that each table has.
+-- Catalog lookups of objects by name, and the system columns of tables.
 create table t (id int primary key, n int);
 create table u (id int primary key, m int);
 insert into t values (1, 2), (2, 0), (3, null);
@@ -40,7 +40,7 @@ delete from t using u where t.id = u.id and 'xmin' <> 'xmax' returning t.id;
 insert into t (id, n) select id, 5 from u where tableoid > 0 returning *;
 select * from t for update of t;
 select count(*) from (select xmin from pg_class limit 1) x;
--- What pg_dump asks of types and tables.
+-- The catalog queries of pg_dump about types and tables.
 select array_remove(array['a', 'b', 'a', null], 'a'), array_remove('{a,b}'::text[], null), array_remove(array[1, 2, 3], 2), array_remove(null::text[], 'x'), array_remove(array[1.5, 2.0], 2);
 select array_remove(1, 2);
 select typname[0], typname[0] = '_', typname[2] from pg_type where typname in ('_int4', 'int4') order by 1;

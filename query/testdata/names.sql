@@ -1,4 +1,4 @@
--- What names mean: stars, columns that USING has merged, and what LATERAL sees.
+-- Name resolution: stars, columns that USING has merged, and the scope of LATERAL.
 create table t (shop int primary key, town text, boss int);
 create table u (shop int, item text, boss int, primary key (shop, item));
 create table w (item text primary key, shop int, price numeric(6,2));
@@ -33,7 +33,7 @@ update copied set town = t.town || '!' from t join u using (shop) where copied.s
 delete from copied using t natural join u where copied.shop = t.shop and t.shop = 2 returning t.*, copied.*;
 select * from copied order by shop;
 drop table copied;
--- LATERAL sees what stands to its left, also before a comma and outside of parentheses.
+-- LATERAL sees the tables to its left, also before a comma and outside of parentheses.
 select a.shop, b.shop, c.n from t a, t b join lateral (select a.shop + 1) c (n) on b.shop = c.n order by 1;
 select a.shop, b.shop, c.item from t a, t b left join lateral (select item from u where u.shop = a.shop and u.boss <= b.boss) c on true order by 1, 2, 3;
 select a.shop, c.* from t a join (t b join lateral (select item from u where u.shop = a.shop) c on b.boss > 10) on a.shop < b.shop order by 1, 2;

@@ -1,4 +1,4 @@
--- Constants without quotes have all of their digits, whatever they become.
+-- Numeric literals keep all their digits, for any target type.
 create table t (id int primary key, f float8 default 2.99792458e-41, n numeric, r text);
 insert into t values (1, 9.1093837015e-31, 9.1093837015e-31, 9.1093837015e-31), (2, -4.9e-324, -1.25e-60, '-'), (3, 1.7976931348623157e308, 1e37, 'large'), (4, 1.60217663412345678901234567890123456789012345e-19, 0, null);
 insert into t (id) values (5);
@@ -21,12 +21,12 @@ create index on t (n);
 select id from t where n < 1e-40 order by n, id;
 select n, count(*) from t group by n order by n;
 drop table t;
--- Numerics below all places that a double precision has.
+-- Very small numerics.
 select 1e-45 = 0, 2.5e-70 > 0, -1e-50 < 1e-60, 3e-40 + 4e-40, 7e-30 * 6e-30, 1e-60 / 4, 5e-55 % 3e-55, round(1.25e-50, 51);
 select 1.5e-80::float8, 6.02e-50::text, (-2e-44)::int, sign(-1e-90), scale(1e-77), 1e-39::numeric(5, 2), exp(-120.5), power(10.0, -50.5);
 select avg(x), variance(x * 1e10) from (values (1e-41), (2e-41), (4e-41)) v(x);
 select x, count(*) from (values (1e-44), (1.0e-44), (2e-44), (0), (0.000)) v(x) group by x order by x;
--- What is out of range.
+-- Values out of range.
 select exp(-800::float8);
 select exp(800::float8);
 select 1e-300::float8 ^ 2;
@@ -46,7 +46,7 @@ select 9223372036854775807.5::bigint;
 select 9223372036854775807.4::bigint, (-9223372036854775808.4)::bigint, 2147483647.49::int;
 select 18446744073709551616::bigint;
 select '18446744073709551617'::numeric::int;
--- Each function for the type that it is called with.
+-- Function overloads are chosen by the type of the argument.
 select ln(3), ln(3.0), ln(3::bigint), log(1000), log(1000.0), log(2, 64), log(7), sqrt(2), sqrt(2.0), exp(1), exp(1.0), power(3, 3), power(3, 0.5), 3 ^ 2, 3 ^ 0.5, 10 ^ -3;
 select round(7), round(7.5), round(6.5::float8), ceil(3), floor(3), trunc(3), abs(-3::smallint), abs(-3.50), sign(-3), mod(7::smallint, 4::smallint), mod(7, 4.0), div(9, 4), cbrt(-64), log(1e15::float8), log(0.001::float8);
 select to_hex(5::smallint);
@@ -59,7 +59,7 @@ select 1 + '2'::text;
 select timestamptz '2020-01-01' + '1 hour', '1 hour' + timestamp '2020-01-01', date '2020-01-03' - '2020-01-01';
 select date '2020-01-01' * '1';
 select round(1.5, 30), trunc(-2.5, 35), round(123456.789, -10), round(5, 3);
--- Numbers of objects, elements of arrays, and bytes as text.
+-- OIDs, elements of arrays, and bytes as text.
 select cast(q as oid) from (values (4294967295), (0)) v(q) order by 1;
 select cast(q as oid) from (values (4294967296)) v(q);
 select (-5)::bigint::oid;

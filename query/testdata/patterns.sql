@@ -1,4 +1,4 @@
--- What escapes, and what ends with it.
+-- The escape character of patterns, and patterns that end with it.
 create table t (s text, p text);
 insert into t values ('50%', '50!%'), ('50%', '50!'), ('50', '50!'), ('a_c', 'a!_c'), ('abc', 'a!_c'), ('', '!'), (null, '%'), ('a\b', 'a\b');
 select s, p, s like p escape '!' from t where p <> '50!';
@@ -14,12 +14,12 @@ select '%' like '%' escape '%';
 select 'a%' ilike 'AX%' escape 'X', 'ab' ilike 'AX%' escape 'X', 'xa' ilike 'XXa' escape 'X';
 select 'a\c' like 'a\c' escape '', 'a%c' like 'a%c' escape '', 'a\c' like 'a#\c' escape '#', 'a\c' like 'a\\c';
 select 'a' like 'a' escape 'ab';
--- Of several patterns.
+-- Matches against several patterns.
 select s from t where s like any (array['5%', 'ab_']) order by s;
 select s from t where s not like all (array['5%', 'ab_']) order by s;
 select 'Abc' ilike any (array['x%', 'a%']), 'Abc' like all (array['A%', '%c', null]), 'Abc' not like any (array['A%', 'b%']), 'Abc' like any ('{b%,A%}'), 'Abc' ~~ 'A%', 'Abc' !~~* 'a_c';
 select 3 > any ('{4,2}'), 3 > all ('{4,2}'), 3 <> any (array[3, 4]), 2 <= all ('{2,3}'::int[]);
 drop table t;
--- Regular expressions of the standard.
+-- SIMILAR TO.
 select 'abc' similar to 'abc', 'abc' similar to 'a', 'abc' similar to '%(b|d)%', 'abc' similar to '(b|c)%', 'a.c' similar to 'a.c', 'abc' similar to 'a.c', 'xyz' not similar to '[a-w]%', 'aaab' similar to 'a{3}_';
 select 'a%' similar to 'a#%' escape '#', 'ab' similar to 'a#%' escape '#', 'a(b' similar to 'a\(b', 'a]' similar to 'a[]x]', 'a^' similar to 'a[$^]', 'b' similar to '[^a]', 'a' similar to null, '7' similar to '\d';

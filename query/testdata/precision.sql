@@ -1,4 +1,4 @@
--- Timestamps with fewer digits behind the point, which Prisma, Rails and MikroORM write for each date.
+-- Timestamps with reduced precision, which Prisma, Rails and MikroORM declare for each date.
 create table moments (id int primary key, a timestamp(3), b timestamp(6) without time zone, c timestamptz(0), d timestamp(9));
 insert into moments values (1, '2024-01-02 03:04:05.678901', '2024-01-02 03:04:05.678901', '2024-01-02 03:04:05.678901+00', '2024-01-02 03:04:05.6789019');
 insert into moments values (2, '1999-12-31 23:59:59.9995', '1999-12-31 23:59:59.9999999', '1999-12-31 23:59:59.5+00', null);

@@ -127,7 +127,7 @@ select count(*) from t where not (b = 'one');
 select distinct a % 2 from t order by 1;
 select a from t where a = 1 and b = 2;
 select * from w where k1 = 1 and k2 >= 'b';
--- What a plan may be made into: subqueries as joins, outer joins as inner ones, and less of all.
+-- Rewrites: decorrelation, outer joins as inner joins, and pruning.
 select a, (select count(*) from u where u.a = t.a and u.g > 10) from t order by a;
 select a, (select count(g) + 1 from u where u.a = t.a) from t order by a;
 select a, (select coalesce(sum(g), -1) from u where u.a = t.a) from t order by a;

@@ -1,4 +1,4 @@
--- What sessions set, and blocks.
+-- Session settings and transaction blocks.
 show server_encoding;
 show client_encoding;
 set client_encoding = 'utf-8';
@@ -98,7 +98,7 @@ show statement_timeout;
 begin;
 discard all;
 rollback;
--- What is left of a block in which something has failed.
+-- The state of a block after an error.
 create table told (a int primary key, b text);
 begin;
 insert into told values (1, 'x');
@@ -121,7 +121,7 @@ commit and chain;
 select count(*) from told;
 rollback;
 select count(*) from told;
--- What was said of a block stays when more is said.
+-- SET TRANSACTION keeps the modes that it does not name.
 begin read only;
 set transaction isolation level serializable;
 insert into told values (5, 'z');

@@ -14,7 +14,7 @@ select g, count(distinct r) from (select g, (random() * 0)::int r from v) s wher
 select bool_and(a = b) from (select sum(r) over () a, sum(s) over () b from (select r, r s from (select random() r from v) c) d) e;
 select sum(random()) over () = sum(random()) over () from v limit 1;
 
--- No value is looked up.
+-- A volatile value is not used for a key lookup.
 create table steps (x float8 primary key);
 insert into steps select i / 1000.0 from generate_series(1, 1000) i;
 select count(*) between 400 and 600 from steps where x >= random();

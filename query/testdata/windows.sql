@@ -4,7 +4,7 @@ insert into t values (1, 'x', 3, 1.50, '2024-01-01', 0.5), (2, 'x', 1, 2.25, '20
 create table u (a int primary key, b text, c int);
 insert into u values (1, 'x', 10), (2, 'y', 20), (3, 'w', 30), (12, 'x', 40);
 
--- What row one is.
+-- Ranking functions.
 select a, row_number() over (order by a desc), rank() over (order by c), dense_rank() over (order by c), percent_rank() over (order by c), cume_dist() over (order by c) from t order by a;
 select a, b, rank() over (partition by b order by c desc nulls last), row_number() over (partition by b order by c, a) from t order by a;
 select a, ntile(3) over (order by a), ntile(4) over (partition by b order by a), ntile(20) over (order by a), ntile(null) over (order by a) from t order by a;
@@ -14,7 +14,7 @@ select row_number() over (order by a) from t where a > 100;
 select percent_rank() over (partition by a), cume_dist() over (partition by a) from t where a < 3;
 select row_number() over (), 1;
 
--- Other rows.
+-- Functions that read other rows.
 select a, lag(b) over (order by a), lead(b) over (order by a), lag(a, 2) over (order by a), lead(a, 3, 0) over (order by a), lag(c, 0) over (order by a) from t order by a;
 select a, lag(a, c, -a) over (order by a), lead(a, -1) over (order by a), lead(d, 1, 1) over (partition by b order by a), lag(a, 1, 2.5) over (order by a) from t order by a;
 select a, lag(b, 1, 'none') over (order by a), lag('k', 1, 'l') over (order by a), lag('k'::text) over (order by a) from t order by a;
@@ -49,11 +49,11 @@ select a, e, count(*) over (order by e range between '1 month' preceding and int
 select a, f, count(*) over (order by f range between 1.5 preceding and 1e308 following) from t order by a;
 select a, count(*) over (order by e::timestamp range between '1 day' preceding and '1 day' following), count(*) over (order by a::bigint range between 9223372036854775807 preceding and 2 preceding) from t order by a;
 
--- Names.
+-- Named windows.
 select a, sum(a) over w, rank() over w, first_value(a) over (w rows 1 preceding) from t window w as (partition by b order by a) order by a;
 select a, sum(a) over (w order by c), count(*) over w, sum(a) over (v) from t window w as (partition by b), v as (w order by a desc) order by a;
 
--- Behind groups, and before what comes behind them.
+-- Windows over grouped rows.
 select b, sum(c), sum(sum(c)) over (order by b), rank() over (order by count(*) desc, b), count(*) over () from t group by b order by b;
 select c % 2, count(*), max(count(*)) over () from t group by c % 2 having count(*) > 1 order by 1;
 select distinct count(*) over (partition by b) from t order by 1;
@@ -88,7 +88,7 @@ select * from u order by a;
 update u set c = x.n from (select a, dense_rank() over (order by b) n from u) x where x.a = u.a and u.a > 100;
 select * from u order by a;
 
--- What cannot be.
+-- Errors.
 select row_number() from t;
 select lower(b) over () from t;
 select nothing(b) over () from t;

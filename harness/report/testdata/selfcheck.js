@@ -1,4 +1,4 @@
-// Runs within a page of the test and tells its frame's parent what it sees.
+// Runs in a page under test, and reports its observations to the parent frame.
 addEventListener("load", async () => {
 	const css = (name) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 	const rgb = (hex) => hex.match(/[0-9a-f]/gi).length === 3
@@ -10,7 +10,7 @@ addEventListener("load", async () => {
 	};
 	const contrast = (a, b) => { const [x, y] = [luminance(a), luminance(b)].sort((p, q) => q - p); return (x + 0.05) / (y + 0.05); };
 
-	// The pixels of a canvas that are of a colour, and how many colours it has.
+	// Counts the pixels of a canvas that have the wanted colours, and its distinct colours.
 	const look = (canvas, wanted) => {
 		// Reading the original often makes the browser complain.
 		const copy = Object.assign(document.createElement("canvas"), { width: canvas.width, height: canvas.height }).getContext("2d", { willReadFrequently: true });
@@ -31,7 +31,7 @@ addEventListener("load", async () => {
 		return { title: f.querySelector("figcaption").textContent, label: canvas.getAttribute("aria-label") || "",
 			width: canvas.getBoundingClientRect().width, room: f.getBoundingClientRect().width, ...look(canvas, series.map((v) => rgb(css(v)))) };
 	});
-	// How much of the links to sections nobody can scroll to where there is no room for all.
+	// Returns the width of the section links that scrolling cannot reach in a narrow bar.
 	const unreachable = () => {
 		const nav = document.querySelector(".top nav");
 		nav.style.flex = "0 0 9rem";
@@ -48,12 +48,12 @@ addEventListener("load", async () => {
 		charts: charts(),
 	});
 
-	// A link in a table opens its case, and a command can be taken along.
+	// A link in a table opens its case, and a command can be copied.
 	const link = document.querySelector(".baselines th a"), target = document.getElementById(link.hash.slice(1)), closed = !target.open;
 	link.click();
 	await pause(100);
 	const opened = closed && target.open;
-	// The clipboard is ours, for the real one answers in its own time.
+	// The clipboard is a fake, because the real one is asynchronous.
 	const copy = target.querySelector(".copy"), command = target.querySelector(".command code");
 	let board = "", refuse = false;
 	Object.defineProperty(navigator, "clipboard", { value: { writeText: async (text) => { if (refuse) throw new Error("refused"); board = text; } } });

@@ -62,7 +62,7 @@ alter table k set (nothing = 70);
 alter table k cluster on k_pkey;
 alter table only k replica identity full;
 drop table k;
--- In a block, and taken back.
+-- In a block, and rolled back.
 create table k (a int primary key, b text);
 insert into k values (1, '10'), (2, '20');
 begin;
@@ -106,7 +106,7 @@ alter table r drop constraint r_u, add constraint r unique (a);
 insert into r values ('1', 5);
 insert into r values ('3', 5), ('4', 5);
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'r'::regclass order by 1;
--- What concerns PostgreSQL's storage, triggers and policies alone.
+-- Clauses that only affect PostgreSQL's storage, triggers and policies.
 alter table r set without oids, disable trigger user, enable trigger all, disable row level security;
 alter table r disable trigger all;
 alter table r disable trigger nothing;

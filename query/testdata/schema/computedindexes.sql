@@ -41,7 +41,7 @@ insert into ci values (22, null, null, 101) on conflict (n) do nothing;
 insert into ci values (22, null, null, 101) on conflict (n) where n > 100 do nothing;
 insert into ci values (22, null, null, 101) on conflict (n) where n > 200 do nothing;
 drop table ci;
--- Indexes of rows that are there.
+-- Indexes on existing rows.
 create table ci (a int, b text, c int);
 insert into ci select i, 'x' || i / 2, i / 5 from generate_series(1, 40) i;
 create unique index on ci (b);
@@ -75,7 +75,7 @@ select indexname from pg_indexes where tablename = 'ci' order by 1;
 truncate ci;
 insert into ci values (1), (1);
 drop table ci;
--- In a block, and with rows that are written anew.
+-- In a block, and with a table rewrite.
 begin;
 create table ci (a int, b text);
 insert into ci values (1, 'x'), (2, 'X'), (3, 'y');
@@ -100,7 +100,7 @@ insert into ci values (7, 'Yw');
 select * from ci where lower(b) = 'yw' order by a;
 select a from ci where lower(b) = 'yw' and a > 1 order by a;
 drop table ci;
--- What an index cannot have.
+-- Invalid index definitions.
 create table ci (a int, b text, c timestamptz, d date);
 create index on ci ((random() > a));
 create index on ci (a) where c < now();

@@ -16,12 +16,12 @@ select constraint_name, table_name, column_name, ordinal_position, position_in_u
 select constraint_name, unique_constraint_name, match_option, update_rule, delete_rule from information_schema.referential_constraints where constraint_name like 'cc%' or constraint_name in ('named', 'late') order by 1;
 select constraint_name, table_name, column_name from information_schema.constraint_column_usage where table_name like 'cc%' order by 1, 2, 3;
 select constraint_name, check_clause from information_schema.check_constraints where constraint_name like 'cc_k_a%' order by 1;
--- What psql asks for \d.
+-- The queries of psql's \d.
 select r.conname, pg_catalog.pg_get_constraintdef(r.oid, true) from pg_catalog.pg_constraint r where r.conrelid = 'cc_k'::regclass and r.contype = 'c' and r.conname < 'cc_k_a_check3' order by 1;
 select true as sametable, conname, pg_catalog.pg_get_constraintdef(r.oid, true) as condef, conrelid::pg_catalog.regclass as ontable from pg_catalog.pg_constraint r where r.conrelid = 'cc_c'::regclass and r.contype = 'f' and conparentid = 0 order by conname;
 select conname, conrelid::pg_catalog.regclass as ontable, pg_catalog.pg_get_constraintdef(oid, true) as condef from pg_catalog.pg_constraint c where confrelid = 'cc_p'::regclass and contype = 'f' and conparentid = 0 order by conname;
 drop table cc_c, cc_p, cc_k;
--- What pg_dump writes.
+-- The queries of pg_dump.
 create table public.cc_p (id integer not null);
 create table public.cc_c (id integer not null, p integer, constraint cc_c_id_check check ((id > 0)));
 insert into cc_p values (1);

@@ -102,7 +102,7 @@ create table briefs (b brief);
 insert into briefs values ('a');
 rollback;
 select 'a'::brief;
--- What depends on a type.
+-- Objects that depend on a type.
 drop type states.temper;
 drop schema states;
 drop type nowhere;

@@ -5,7 +5,7 @@ drop extension if exists nothing;
 drop extension nothing;
 select extname from pg_extension;
 select count(*) from pg_statio_all_tables where relname = 'no such table';
--- What pg_dump asks, and its files say.
+-- The queries of pg_dump, and the statements in its dumps.
 select set_config(name, 'x', false) from pg_settings where name = 'no such setting';
 select set_config(name, '500', false) from pg_settings where name = 'statement_timeout';
 show statement_timeout;

@@ -1,4 +1,4 @@
--- What people and dashboards ask about sessions, statements and sizes.
+-- Monitoring queries about sessions, statements and sizes.
 create table t (i int primary key, s text);
 create index t_s on t (s);
 insert into t select i, 'x' from generate_series(1, 10) i;

@@ -83,7 +83,7 @@ insert into mine (v) values ('a') returning *;
 create index on mine (v);
 drop table mine;
 reset role;
--- What the catalog says.
+-- Privileges in the catalog.
 alter table s owner to p_ann;
 select relname, relowner::regrole from pg_class where relname in ('s', 's_id_seq', 'w') and relname <> 'w' order by 1;
 grant all on s to p_bob with grant option;
@@ -161,7 +161,7 @@ rollback;
 drop owned by p_carl;
 drop table w;
 drop role p_ann, p_bob, p_carl;
--- Who gives a table away, or names it anew, needs CREATE on its schema, as does a new index. pg_read_all_data only reads.
+-- A change of owner, a rename and a new index need CREATE on the schema. pg_read_all_data only reads.
 create role p_ann;
 create role p_bob;
 grant p_bob to p_ann;

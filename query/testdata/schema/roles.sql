@@ -36,7 +36,7 @@ select roleid::regrole, member::regrole, admin_option from pg_auth_members where
 revoke admin option for r_many from r_bob;
 select roleid::regrole, member::regrole, admin_option from pg_auth_members where pg_get_userbyid(member) like 'r~_%' escape '~' order by 1, 2;
 select to_regrole('r_carl'), to_regrole('r_ann'), 'r_none'::regrole;
--- What a role may do to others.
+-- Privileges of a role over other roles.
 create role r_maker createrole;
 create role r_plain;
 set role r_none;

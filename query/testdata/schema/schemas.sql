@@ -211,7 +211,7 @@ select count(*) from t;
 reset search_path;
 select 'app'::regnamespace;
 drop schema pg_catalog;
--- Public can go, and come again.
+-- The schema public can be dropped and created again.
 create table going (id int primary key);
 drop schema public;
 drop schema public cascade;

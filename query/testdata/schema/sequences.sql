@@ -40,7 +40,7 @@ select nextval('a');
 select setval('a', 32768);
 drop sequence a;
 create sequence a as text;
--- Columns that have one.
+-- Serial and identity columns.
 create table s (id serial primary key, big bigserial, v text);
 insert into s (v) values ('a'), ('b') returning *;
 insert into s values (default, default, 'c') returning *;
@@ -106,7 +106,7 @@ select nextval('own');
 rollback;
 discard sequences;
 select lastval();
--- What tools ask of them.
+-- Catalog queries of tools.
 create table s (id serial primary key, big bigint generated always as identity, v text);
 select s.relname, a.attname, d.deptype from pg_class s join pg_depend d on d.objid = s.oid join pg_attribute a on a.attrelid = d.refobjid and a.attnum = d.refobjsubid
 	where s.relkind = 'S' and d.classid = 'pg_class'::regclass and d.refobjid = 's'::regclass order by 1;

@@ -30,7 +30,7 @@ set session_replication_role = default;
 show session_replication_role;
 select name, setting, unit, vartype, min_val, max_val from pg_settings where name in ('work_mem', 'effective_cache_size', 'geqo_threshold', 'seq_page_cost', 'statement_timeout') order by name;
 discard all;
--- Views of what there is none of here.
+-- System views of unsupported features.
 select * from pg_policies;
 select count(*) from pg_prepared_xacts;
 select count(*) from pg_replication_slots;

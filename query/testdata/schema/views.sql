@@ -14,7 +14,7 @@ select b from ordered order by b;
 -- The columns are those of the time of its creation.
 alter table items add column extra int default 7;
 select * from parents order by id;
--- It follows its tables when they get other names.
+-- A view follows its tables when they are renamed.
 alter table items rename column name to title;
 alter table items rename to things;
 select name, parent_name from parents order by id;
@@ -27,7 +27,7 @@ select name from parents order by id;
 alter view parents set schema other;
 select * from nested;
 select name from other.parents order by id;
--- What it reads cannot go.
+-- The objects that a view reads cannot be dropped.
 drop table other.things;
 alter table other.things drop column title;
 alter table other.things alter column price type text;
@@ -45,7 +45,7 @@ create or replace view fixed as select 'a'::text as x, 'z'::text as y;
 create or replace view fixed as select 1 as x, 'n'::text as y, true as more;
 select * from fixed;
 create or replace view other.things as select 1;
--- What is no query of a view.
+-- Invalid view definitions.
 create view bad as select 1 as a, 2 as a;
 create view bad (a, b) as select 1;
 create view bad as select nothing from other.things;
