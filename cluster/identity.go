@@ -46,7 +46,9 @@ func readIdentity(fs vfs.FS, dir string) (identity, error) {
 		err = folder.Sync(fs, dir)
 	}
 	if err == nil {
-		err = json.Unmarshal(b, &id)
+		if err = json.Unmarshal(b, &id); err != nil {
+			err = fmt.Errorf("the file is corrupt (%w): start the node with an empty folder to rejoin its cluster", err)
+		}
 	}
 	if err == nil && (id.Request == 0 || (id.Cluster == 0) != (id.Node == 0)) {
 		err = fmt.Errorf("malformed identity %+v", id)

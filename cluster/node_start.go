@@ -160,7 +160,9 @@ func (n *Node) startHost() (err error) {
 	o.Machine, o.Events, o.Format = n.newStateMachine, n.handleHostEvent, meta.Format
 	o.Frames, o.Admit = &n.logMarks, n.checkFolderIsCurrent
 	n.host, err = consensus.New(o)
-	if err != nil {
+	if errors.Is(err, meta.ErrEpoch) || errors.Is(err, meta.ErrRemoved) {
+		return err // of checkFolderIsCurrent, which names the node
+	} else if err != nil {
 		return fmt.Errorf("cluster: node %d: %w", n.id.Node, err)
 	}
 	close(n.opened)

@@ -75,7 +75,7 @@ func readHandshake(r io.Reader, size int) ([]byte, uint16, error) {
 		return nil, 0, fmt.Errorf("no handshake received: %w", err)
 	}
 	if string(b[:4]) != helloMagic {
-		return nil, 0, fmt.Errorf("%w: begins with %q, expected %q", errFormat, b[:4], helloMagic)
+		return nil, 0, fmt.Errorf("%w: handshake begins with %q, expected %q: the peer is not a node; check that the address is the port for nodes, and that both sides or neither use TLS", errFormat, b[:4], helloMagic)
 	}
 	version := binary.LittleEndian.Uint16(b[4:])
 	if version != protocolVersion {

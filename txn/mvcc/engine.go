@@ -194,7 +194,7 @@ func (e *Engine) eventListener() *pebble.EventListener {
 				e.opts.Logger.Warn("mvcc: background work of Pebble failed; retrying", "dir", e.opts.Dir, "err", err.Error())
 			}
 		},
-		DataCorruption: func(i pebble.DataCorruptionInfo) { e.fs.stop(i.Details) },
+		DataCorruption: func(i pebble.DataCorruptionInfo) { e.fs.stop(fmt.Errorf("%s: %w", i.Path, i.Details)) },
 	}
 }
 

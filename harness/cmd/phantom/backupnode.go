@@ -131,7 +131,8 @@ func (n *backupNode) connection(ctx context.Context) (*pgconn.PgConn, error) {
 	turn %= len(all)
 	all = append(all[turn:len(all):len(all)], all[:turn]...)
 	c.Host, c.Port, c.TLSConfig, c.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
-	return pgconn.ConnectConfig(ctx, c)
+	conn, err := pgconn.ConnectConfig(ctx, c)
+	return conn, withPortHint(err)
 }
 
 func (n *backupNode) close(ctx context.Context) {

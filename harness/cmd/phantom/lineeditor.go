@@ -49,7 +49,7 @@ func (k *lineEditor) readRaw(ctx context.Context, read func() (string, error)) (
 	if err != nil {
 		return "", err
 	}
-	if width, height, err := term.GetSize(int(k.file.Fd())); err == nil {
+	if width, height, err := term.GetSize(int(k.file.Fd())); err == nil && width > 0 { // 0: the size was never set
 		_ = k.lines.SetSize(width, height) // or lines break elsewhere
 	}
 	line, err := readUntil(ctx, read)

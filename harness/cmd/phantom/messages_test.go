@@ -39,6 +39,15 @@ func TestMissingPassword(t *testing.T) {
 	}
 }
 
+func TestSQLAtTheWrongPort(t *testing.T) {
+	at, _ := serving(t)
+	for _, port := range []string{"http", "listen"} {
+		_, errs, status := phantom(t, clitest.NoGo, "sql", at[port], "-c", "select 1")
+		require.Equal(t, cli.StatusBadInput, status)
+		require.Contains(t, errs, "check that the address is the --sql address of a node", port)
+	}
+}
+
 func TestBackupProgressLine(t *testing.T) {
 	require.Equal(t, "backing up: 4.0 MiB, 2.0 MiB/s, elapsed", describeProgress("backing up", backup.Progress{Bytes: 4 << 20}, 2*time.Second))
 	require.Equal(t, "verifying: 1.0 MiB of 4.0 MiB (25%), 1.0 MiB/s, elapsed",

@@ -152,6 +152,14 @@ func (s *shell) connect(ctx context.Context) error {
 	if err == nil {
 		s.conn = conn
 	}
+	return withPortHint(err)
+}
+
+// withPortHint adds a hint to the error of a connection attempt that reached a server but got no valid message from it.
+func withPortHint(err error) error {
+	if err != nil && strings.Contains(err.Error(), "failed to receive message") { // pgconn has no type for it
+		return fmt.Errorf("%w\ncheck that the address is the --sql address of a node (default port 5432), not that of --http or --listen", err)
+	}
 	return err
 }
 
