@@ -169,7 +169,7 @@ func TestServe(t *testing.T) {
 		{"7 " + at["http"], "node 7", cli.StatusMiss},
 		{"7 " + at["http"] + " --cancel", "node 7", cli.StatusMiss},
 		{"0 " + at["http"], "expected the number of a node", cli.StatusBadInput},
-		{"1 here", "expected an address", cli.StatusBadInput},
+		{"1 here", "invalid address", cli.StatusBadInput},
 		{"", "expected the number of a node", cli.StatusBadInput},
 	} {
 		_, errs, status := phantom(t, clitest.NoGo, append([]string{"remove"}, strings.Fields(c.args)...)...)

@@ -34,7 +34,7 @@ func TestFlagErrorsSuggestAValidValue(t *testing.T) {
 		"--alpha=x":                    "--alpha x: expected a number such as 0.05",
 		"--all=x":                      "--all x: expected no value, or true or false",
 		"--precision=2":                "--precision 2: expected a share such as 2%",
-		"--precisely":                  "--precisely: no such flag",
+		"--precisely":                  "--precisely: no such flag (did you mean --precision?)",
 		"--budget":                     "--budget: expected a value after it",
 		"-c4":                          "-c4: no such flag, expected a space between -c and its value",
 		"-Mprepared":                   "-Mprepared: no such flag, expected a space between -M and its value",
