@@ -46,7 +46,7 @@ func TestForeignFoldersAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "letter"), nil, 0o600))
 	_, err := phantomdb.Start(t.Context(), phantomdb.Options{Dir: dir})
-	require.ErrorContains(t, err, "expected the folder of a node or an empty one: there is letter in it")
+	require.ErrorContains(t, err, "expected the folder of a node or an empty one, but it contains letter")
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, files, 1)

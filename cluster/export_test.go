@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/placement"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
 // SendHeartbeat sends a heartbeat and returns after the reply.
@@ -24,6 +25,9 @@ func (n *Node) HasLogMarkOf(other *Node) bool {
 	defer n.logMarks.mu.Unlock()
 	return n.logMarks.reported[other.id.Node] == other.logMarks.disk.Durable()
 }
+
+// LogEnd returns the durable end of the node's log.
+func (n *Node) LogEnd() raftlog.Mark { return n.logMarks.disk.Durable() }
 
 // PlacementOf converts a State to the input of a plan.
 func PlacementOf(s *meta.State) placement.State { return placementOf(s) }

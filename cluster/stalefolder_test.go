@@ -46,8 +46,10 @@ func newClusterWithFolders(t *testing.T, node func(i int, o *cluster.Options)) (
 func TestStaleFolder(t *testing.T) {
 	l, slots, id := newClusterWithFolders(t, nil)
 	old := cloneFolder(t, slots[2].FS)
-	for i := range 10 {
+	for i := range 10 { // a put alone needs only the other two nodes
+		end := l.Node(3).LogEnd()
 		put(t, l, id, "k", fmt.Sprint(i))
+		require.Eventually(t, func() bool { return end.Before(l.Node(3).LogEnd()) }, time.Minute, time.Millisecond)
 	}
 	require.Eventually(t, func() bool { return l.Node(1).HasLogMarkOf(l.Node(3)) || l.Node(2).HasLogMarkOf(l.Node(3)) }, time.Minute, time.Millisecond)
 	l.Crash(3)
