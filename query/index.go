@@ -157,9 +157,9 @@ func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 	return nil
 }
 
-// removeRow deletes a row and its index entries. next is the new version of the row, nil if there is none: keys that
-// both versions have stay, also that of the row itself. The table and the rows include the values that indexes compute:
-// see withComputed.
+// removeRow deletes a row and its index entries, except those of inverted indexes: see deleteTokens. next is the new version of the
+// row, nil if there is none: keys that both versions have stay, also that of the row itself. The table and the rows include the
+// values that indexes compute: see withComputed.
 func removeRow(ctx context.Context, s rowStore, t *catalog.Table, values, next []value.Value) error {
 	keeps := next != nil && sameColumns(t.Key, next, values)
 	if keeps && !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return !isEntryUnchanged(&x, next, values) }) {
@@ -183,5 +183,5 @@ func removeRow(ctx context.Context, s rowStore, t *catalog.Table, values, next [
 			return err
 		}
 	}
-	return deleteTokens(s, t, values, next)
+	return nil
 }

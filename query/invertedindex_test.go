@@ -246,7 +246,7 @@ func TestInvertedIndexLocksOnlyMatches(t *testing.T) {
 	play(t, a, []step{{"commit", nil}})
 }
 
-// An UPDATE writes no entry of a token that stays.
+// An UPDATE, also that of ON CONFLICT, writes no entry of a token that stays.
 func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
 	w := boot(t, 1, 1)
 	s, ctx := w.engines[0].Session(), t.Context()
@@ -265,7 +265,8 @@ func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
 	}))
 	play(t, s, []step{
 		{"update t set tags = '{3,1.0}'", nil},
-		{"select count(*) from t where tags @> '{3}'", []string{"1"}},
+		{"insert into t (id) values (1) on conflict (id) do update set tags[3] = 4", nil},
+		{"select count(*) from t where tags @> '{3,4}'", []string{"1"}},
 		{"select count(*) from t where tags @> '{1}'", []string{"0"}},
 	})
 }

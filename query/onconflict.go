@@ -123,10 +123,10 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 				return err
 			}
 		}
-		if err := st.e.putRow(ctx, d, of, next); err != nil {
+		if err := st.e.putRow(ctx, d, of, next, old); err != nil {
 			return err
 		}
-		if err := st.recordUpsert(ctx, t, foreign, old, row[:n]); err != nil {
+		if err := st.recordUpsert(ctx, t, foreign, old[:min(n, len(old))], row[:n]); err != nil {
 			return err
 		}
 		mine[t.RowKey(row[:n])] = true
@@ -200,8 +200,9 @@ func conflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []in
 	return "", nil
 }
 
-// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes that row. It returns it, and the updated
-// one with what RETURNING needs. It returns nil rows, and deletes nothing, if the WHERE of DO UPDATE is false.
+// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes that row by removeRow. It returns it with the
+// values that indexes compute, and the updated one with what RETURNING needs. It returns nil rows, and deletes nothing, if the WHERE
+// of DO UPDATE is false.
 func (st *statement) resolveConflict(
 	ctx context.Context, d *writeBuffer, p *compiled, key string, values []value.Value, now value.Value,
 ) (old, next []value.Value, err error) {
@@ -229,5 +230,5 @@ func (st *statement) resolveConflict(
 	if err != nil {
 		return nil, nil, err
 	}
-	return old, rows[0][len(t.Columns):], removeRow(ctx, d, t.Computed(), before[0], nil)
+	return before[0], rows[0][len(t.Columns):], removeRow(ctx, d, t.Computed(), before[0], nil)
 }
