@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"crypto/tls"
 	"maps"
 	"slices"
 	"strings"
@@ -154,6 +155,30 @@ func (s *Session) activityRows() [][]value.Value {
 		list = append(list, r)
 	}
 	return system.RowsOf("pg_stat_activity", list)
+}
+
+// encryptionRows returns the rows of pg_stat_ssl. Only the process ID is shown of sessions that the role may not see.
+func (s *Session) encryptionRows() [][]value.Value {
+	var list []map[string]any
+	for _, a := range s.e.activities.list() {
+		r := map[string]any{"pid": int(int32(a.client.Backend))}
+		if t := a.client.TLS; s.maySeeActivity(a) {
+			if r["ssl"] = t != nil; t != nil {
+				r["version"], r["cipher"] = strings.Replace(tls.VersionName(t.Version), " ", "v", 1), tls.CipherSuiteName(t.CipherSuite)
+			}
+		}
+		list = append(list, r)
+	}
+	return system.RowsOf("pg_stat_ssl", list)
+}
+
+// gssapiRows returns the rows of pg_stat_gssapi. No session uses GSSAPI.
+func (s *Session) gssapiRows() [][]value.Value {
+	var list []map[string]any
+	for _, a := range s.e.activities.list() {
+		list = append(list, map[string]any{"pid": int(int32(a.client.Backend)), "gss_authenticated": false, "encrypted": false})
+	}
+	return system.RowsOf("pg_stat_gssapi", list)
 }
 
 // databaseNameOrDefault returns name, or the name of the first database if the client has named none.

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"context"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -9,16 +11,19 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// commentIn runs COMMENT ON in tx: it stores the comment of a relation, column, index or constraint in the catalog.
+// commentIn runs COMMENT ON in tx: it stores the comment of a function, a relation or a part of one in the catalog.
 func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCommentStmt()
+	if s.Objtype == pgquery.ObjectType_OBJECT_FUNCTION {
+		return st.commentOnFunction(tx, schema, s)
+	}
 	items := s.Object.GetList().GetItems()
 	if len(items) == 0 {
 		return errCommentUnsupported(s.Objtype)
 	}
 	last := items[len(items)-1].GetString_().GetSval()
 	parent := &pgquery.RangeVar{Relname: last, Location: -1}
-	if s.Objtype == pgquery.ObjectType_OBJECT_COLUMN || s.Objtype == pgquery.ObjectType_OBJECT_TABCONSTRAINT {
+	if isPartOfTable(s.Objtype) {
 		if items = items[:len(items)-1]; len(items) == 0 {
 			return sqlstate.New(sqlstate.SyntaxError, "column name must be qualified")
 		}
@@ -43,7 +48,8 @@ func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 		if t == nil {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", last)
 		}
-	case pgquery.ObjectType_OBJECT_TABLE, pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW, pgquery.ObjectType_OBJECT_COLUMN, pgquery.ObjectType_OBJECT_TABCONSTRAINT:
+	case pgquery.ObjectType_OBJECT_TABLE, pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW, pgquery.ObjectType_OBJECT_COLUMN, pgquery.ObjectType_OBJECT_TABCONSTRAINT,
+		pgquery.ObjectType_OBJECT_TRIGGER:
 		var err error
 		if t, err = plan.Relation(schema, st.sql, parent); err != nil {
 			return err
@@ -59,12 +65,44 @@ func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	return err
 }
 
-func errCommentUnsupported(kind pgquery.ObjectType) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "COMMENT ON %s is not supported", objectName(kind)).
-		With("", "Tables, views, columns, indexes, constraints and sequences can have comments.")
+// isPartOfTable reports whether the name of an object in COMMENT ON begins with that of its table.
+func isPartOfTable(kind pgquery.ObjectType) bool {
+	return kind == pgquery.ObjectType_OBJECT_COLUMN || kind == pgquery.ObjectType_OBJECT_TABCONSTRAINT || kind == pgquery.ObjectType_OBJECT_TRIGGER
 }
 
-// setComment sets the comment of a table, or of its column, index or constraint. t must be a private copy.
+// commentOnFunction runs COMMENT ON FUNCTION in tx.
+func (st *statement) commentOnFunction(tx *txn.Tx, schema *catalog.Schema, s *pgquery.CommentStmt) error {
+	f, err := st.findOwnedFunction(schema, s.Object.GetObjectWithArgs())
+	if err != nil {
+		return err
+	}
+	next := *f
+	next.Comment = s.Comment
+	_, err = schema.PutFunction(tx, next)
+	return err
+}
+
+// commentOnDatabase runs COMMENT ON DATABASE. As in PostgreSQL, an unknown database only causes a warning, so that a dump can
+// be restored under another name.
+func (st *statement) commentOnDatabase(ctx context.Context, s *pgquery.CommentStmt) error {
+	name := s.Object.GetString_().GetSval()
+	err := st.alterDatabase(ctx, name, func(db *catalog.Database) error {
+		db.Comment = s.Comment
+		return nil
+	})
+	if sqlstate.Of(err) != sqlstate.UndefinedDatabase {
+		return err
+	}
+	st.notices = append(st.notices, sqlstate.New(sqlstate.Warning, "database %q does not exist", name))
+	return nil
+}
+
+func errCommentUnsupported(kind pgquery.ObjectType) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "COMMENT ON %s is not supported", objectName(kind)).
+		With("", "Databases, roles, schemas, tables, views, columns, indexes, constraints, triggers, sequences, types and functions can have comments.")
+}
+
+// setComment sets the comment of a table, or of its column, index, constraint or trigger. t must be a private copy.
 func setComment(t *catalog.Table, kind pgquery.ObjectType, name, text string) error {
 	switch kind {
 	case pgquery.ObjectType_OBJECT_TABLE, pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW:
@@ -76,6 +114,13 @@ func setComment(t *catalog.Table, kind pgquery.ObjectType, name, text string) er
 			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
 		}
 		t.Columns[i].Comment = text
+		return nil
+	case pgquery.ObjectType_OBJECT_TRIGGER:
+		i := t.Trigger(name)
+		if i < 0 {
+			return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", name, t.Name)
+		}
+		t.Triggers[i].Comment = text
 		return nil
 	}
 	if kind == pgquery.ObjectType_OBJECT_TABCONSTRAINT && !t.HasConstraint(name) {

@@ -38,7 +38,7 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 		return sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
 			With(describeStoredCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
 	case old != nil:
-		f.Access = old.Access
+		f.Access, f.Comment = old.Access, old.Comment
 	default:
 		f.Access = st.newAccess(schema, catalog.FunctionObject, f.SchemaName())
 	}
@@ -209,6 +209,7 @@ func (st *statement) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if i := next.Trigger(g.Name); i >= 0 && !s.Replace {
 		return sqlstate.New(sqlstate.DuplicateObject, "trigger %q for relation %q already exists", g.Name, t.Name)
 	} else if i >= 0 {
+		g.Comment = next.Triggers[i].Comment
 		next.Triggers = slices.Delete(next.Triggers, i, i+1)
 	}
 	next.Triggers = append(next.Triggers, g)

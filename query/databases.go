@@ -29,6 +29,8 @@ func databaseCommand(n *pgquery.Node) string {
 		return "ALTER DATABASE"
 	case n.GetAlterRoleSetStmt() != nil && n.GetAlterRoleSetStmt().Role == nil && n.GetAlterRoleSetStmt().Database != "":
 		return "ALTER ROLE" // ALL IN DATABASE ... SET, which is ALTER DATABASE ... SET
+	case n.GetCommentStmt().GetObjtype() == pgquery.ObjectType_OBJECT_DATABASE:
+		return "COMMENT"
 	case n.GetAlterSystemStmt() != nil:
 		return "ALTER SYSTEM"
 	case n.GetGrantStmt().GetObjtype() == pgquery.ObjectType_OBJECT_DATABASE && n.GetGrantStmt().IsGrant:
@@ -39,7 +41,7 @@ func databaseCommand(n *pgquery.Node) string {
 	return ""
 }
 
-// runDatabaseCommand runs CREATE, DROP and ALTER DATABASE, GRANT and REVOKE on databases, and ALTER SYSTEM.
+// runDatabaseCommand runs CREATE, DROP and ALTER DATABASE, GRANT, REVOKE and COMMENT on databases, and ALTER SYSTEM.
 func (st *statement) runDatabaseCommand(ctx context.Context, command string) error {
 	if !st.e.supportsDatabases(ctx) {
 		return errBeforeUpgrade(command+" is", "All names of databases are the same one until then.")
@@ -70,6 +72,8 @@ func (st *statement) runDatabaseCommand(ctx context.Context, command string) err
 			db.Access = db.Access.WithOwner(owner)
 			return nil
 		})
+	case n.GetCommentStmt() != nil:
+		return st.commentOnDatabase(ctx, n.GetCommentStmt())
 	case n.GetAlterDatabaseStmt() != nil:
 		s := n.GetAlterDatabaseStmt()
 		return st.alterDatabase(ctx, s.Dbname, func(db *catalog.Database) error { return st.checkDatabaseOptions(nil, db, s.Options) })

@@ -2,23 +2,17 @@ package query
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
-	"github.com/phantomdb/phantomdb/txn"
 )
 
 // databaseCounters count what the sessions of this node do in a database, for pg_stat_database.
@@ -123,6 +117,15 @@ func (s *Session) databaseStatisticRows() [][]value.Value {
 	return system.CounterRows("pg_stat_database", list)
 }
 
+// conflictRows returns the rows of pg_stat_database_conflicts. Their counters are 0, as only a standby of PostgreSQL has such conflicts.
+func (s *Session) conflictRows() [][]value.Value {
+	var list []map[string]any
+	for _, db := range s.databases() {
+		list = append(list, map[string]any{"datid": system.DatabaseOID(db), "datname": db.Name})
+	}
+	return system.CounterRows("pg_stat_database_conflicts", list)
+}
+
 // tableStatisticRows returns the rows of pg_stat_user_tables. What is not counted, such as scans, is null.
 func (s *Session) tableStatisticRows() [][]value.Value {
 	census, c := s.db.latestStatistics.Load(), &s.db.counters
@@ -130,6 +133,9 @@ func (s *Session) tableStatisticRows() [][]value.Value {
 	defer c.mu.Unlock()
 	var list []map[string]any
 	for _, t := range sortedTables(s.latestSchema()) {
+		if t.IsView() {
+			continue
+		}
 		r := map[string]any{"relid": system.TableOID(t), "schemaname": t.SchemaName(), "relname": t.Name}
 		of := c.tables[t.QualifiedName()]
 		if of == nil {
@@ -164,57 +170,12 @@ func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 		return s.statementRows()
 	case system.StatementInfo:
 		return s.statementInfoRows()
+	case system.Encryption:
+		return s.encryptionRows()
+	case system.Conflicts:
+		return s.conflictRows()
+	case system.GSSAPI:
+		return s.gssapiRows()
 	}
 	return s.lockRows()
-}
-
-// lockRowsTimeout bounds the read of pg_locks.
-const lockRowsTimeout = 5 * time.Second
-
-// lockRows returns the rows of pg_locks: the advisory locks of the session's database, on all nodes.
-func (s *Session) lockRows() [][]value.Value {
-	ctx, cancel := context.WithTimeout(context.Background(), lockRowsTimeout)
-	defer cancel()
-	prefix := catalog.AdvisoryLocks(s.advisoryDatabase())
-	var rows []txn.Row
-	if err := s.e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
-		rows, err = tx.Scan(ctx, prefix, prefix+"\xff", 0)
-		return err
-	}); err != nil {
-		s.notice(sqlstate.New(sqlstate.Warning, "the advisory locks cannot be read: %w", err))
-	}
-	backends := map[uint64]uint32{}
-	for _, a := range s.e.activities.list() {
-		backends[a.owner.Load()] = a.client.Backend
-	}
-	var list []map[string]any
-	for _, r := range rows {
-		var l advisory.Lock
-		if json.Unmarshal(r.Value, &l) != nil {
-			continue
-		}
-		for i, c := range append(l.Holders, l.Waiters...) {
-			one := advisoryObject(strings.TrimPrefix(r.Key, prefix))
-			one["locktype"], one["database"], one["granted"], one["fastpath"] = "advisory", s.databaseOID(s.Client.Database), i < len(l.Holders), false
-			if one["mode"] = "ExclusiveLock"; c.Mode == advisory.Shared {
-				one["mode"] = "ShareLock"
-			}
-			if pid := backends[c.Session]; pid != 0 && c.Node == uint64(s.e.n.ID()) {
-				one["pid"] = int(int32(pid))
-			}
-			list = append(list, one)
-		}
-	}
-	return system.RowsOf("pg_locks", list)
-}
-
-// advisoryObject returns the columns that identify an advisory lock, from the numbers in its key.
-func advisoryObject(numbers string) map[string]any {
-	one, two, _ := strings.Cut(numbers, "/")
-	a, _ := strconv.ParseInt(one, 10, 64)
-	if two == "" {
-		return map[string]any{"classid": uint32(a >> 32), "objid": uint32(a), "objsubid": 1}
-	}
-	b, _ := strconv.ParseInt(strings.TrimSuffix(two, "/"), 10, 64)
-	return map[string]any{"classid": uint32(a), "objid": uint32(b), "objsubid": 2}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -52,6 +53,8 @@ type Engine struct {
 	n *cluster.Node
 	c *txn.Client
 	o Options
+	// started is when New was called.
+	started time.Time
 
 	// first is the database of sessions that name no other.
 	first *database
@@ -116,7 +119,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	if o.Defects == nil {
 		o.Defects = new(sqlstate.Defects)
 	}
-	e := &Engine{n: n, c: c, o: o, memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
+	e := &Engine{n: n, c: c, o: o, started: time.Now(), memory: exec.NewMemory(o.MemoryBytes), changeBytes: changeBytes, disk: &exec.Disk{FS: vfs.Default, Dir: o.TempDir}}
 	e.sortBytes = int(min(sortBytes, max(o.MemoryBytes/8, blockBytes)))
 	e.first = newDatabase(e, "", catalog.First)
 	e.advisory.leaseDuration = advisoryLease

@@ -324,13 +324,16 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 // comment requires the ownership of the schema or relation that COMMENT ON names.
 func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	items := s.Object.GetList().GetItems()
+	if s.Objtype == pgquery.ObjectType_OBJECT_FUNCTION {
+		return nil // findOwnedFunction checks
+	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_SCHEMA {
 		if n := p.schema.Namespace(s.Object.GetString_().GetSval()); n != nil {
 			return p.requireOwner(namespaceObject(n))
 		}
 		return nil
 	}
-	if (s.Objtype == pgquery.ObjectType_OBJECT_COLUMN || s.Objtype == pgquery.ObjectType_OBJECT_TABCONSTRAINT) && len(items) > 0 {
+	if isPartOfTable(s.Objtype) && len(items) > 0 {
 		items = items[:len(items)-1]
 	}
 	return p.requireOwnerOfName(p.schema.Lookup(parse.QualifiedName(items)))
@@ -380,6 +383,8 @@ func (st *statement) permitDatabase(ctx context.Context) error {
 		name = n.GetRenameStmt().Subname
 	case n.GetAlterOwnerStmt() != nil:
 		name = n.GetAlterOwnerStmt().Object.GetString_().GetSval()
+	case n.GetCommentStmt() != nil:
+		name = n.GetCommentStmt().Object.GetString_().GetSval()
 	case n.GetAlterDatabaseStmt() != nil:
 		name = n.GetAlterDatabaseStmt().Dbname
 	case n.GetAlterDatabaseSetStmt() != nil:

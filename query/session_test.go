@@ -122,6 +122,8 @@ func TestErrors(t *testing.T) {
 		{"select uper(name) from people", `function uper(text) does not exist (SQLSTATE 42883, at character 8)`, `Perhaps you meant "upper".`},
 		{"select x(1)", `function x(integer) does not exist (SQLSTATE 42883, at character 8)`, "No function matches the given name and argument types. You might need to add explicit type casts."},
 		{"select upper(id) from people", `function upper(integer) does not exist (SQLSTATE 42883, at character 8)`, "No function matches the given name and argument types. You might need to add explicit type casts."},
+		{"select 1::intger", `type "intger" does not exist (SQLSTATE 42704, at character 11)`, `Perhaps you meant "integer".`},
+		{"select 1::datetime", `type "datetime" does not exist (SQLSTATE 42704, at character 11)`, `Perhaps you meant "timestamp".`},
 		{"select 1::txt", `type "txt" does not exist (SQLSTATE 42704, at character 11)`, `Perhaps you meant "text".`},
 		{"insert into people (id, nam) values (1, 'x')", `column "nam" of relation "people" does not exist (SQLSTATE 42703, at character 25)`, `Perhaps you meant "name".`},
 		{"update people set cty = 'x'", `column "cty" of relation "people" does not exist (SQLSTATE 42703, at character 19)`, `Perhaps you meant "city".`},

@@ -20,6 +20,9 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 	if function.IsSize(f.Name) {
 		return s.relationSizes(ctx, f.Name, args)
 	}
+	if f.Name == function.BlockingBackends {
+		return s.blockingBackends(ctx, args)
+	}
 	if _, created := f.CreatedKey(); created {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function that is not built in cannot be called here")
 	}

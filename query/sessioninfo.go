@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"crypto/tls"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,12 @@ type Client struct {
 	Address string
 	// ServerPort and ClientPort are the ports of the connection, 0 without one.
 	ServerPort, ClientPort int
+	// ServerAddress is the IP address to which the client has connected, empty for connections that are not TCP.
+	ServerAddress string
+	// TLS is the state of an encrypted connection, nil for others.
+	TLS *tls.ConnectionState
+	// MaxConnections is the number of clients that the server admits, 0 if it has no limit.
+	MaxConnections int
 }
 
 // A UserList has names of users.
@@ -66,6 +73,17 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return port(s.Client.ServerPort)
 	case system.ClientPort:
 		return port(s.Client.ClientPort)
+	case system.ServerAddress:
+		return addressOrNull(s.Client.ServerAddress)
+	case system.ClientAddress:
+		return addressOrNull(s.Client.Address)
+	case system.NodeStart:
+		at, _ := function.MomentOf(s.e.started) // never fails
+		return at
+	case system.TimeZones:
+		return function.Table(system.TimeZoneRows(time.Now()))
+	case system.RowEstimates:
+		return system.EncodeRowEstimates(s.db.latestStatistics.Load())
 	case system.Set:
 		return function.Table(s.settingValueRows())
 	case system.Settings:
@@ -81,12 +99,21 @@ func (s *Session) factValue(f system.Fact) value.Value {
 		return function.Table(system.ProgressRows(f, s.e.running.snapshot()))
 	case system.Channels:
 		return s.channelsFact()
-	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.StatementStatistics, system.StatementInfo, system.Locks:
+	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.StatementStatistics, system.StatementInfo, system.Locks, system.Encryption, system.GSSAPI, system.Conflicts:
 		return function.Table(s.statisticRows(f))
 	case system.Spare:
 		return value.Value{}
 	}
 	return function.Table(s.roleView().Rows(f))
+}
+
+// addressOrNull returns an IP address as an inet, null for the empty text.
+func addressOrNull(text string) value.Value {
+	v, err := value.Parse(text, value.Type{Kind: value.Inet})
+	if err != nil {
+		return value.Value{}
+	}
+	return v
 }
 
 // databases returns the rows of pg_database, sorted by name. The first database has the name that the

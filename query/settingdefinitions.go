@@ -48,6 +48,7 @@ const (
 var settingsInOrder = func() []setting {
 	all := []setting{
 		{"application_name", "", "The name of the client, for statistics and logs.", logging, rule{check: func(text string) (string, bool) { return text, true }, kind: "string"}},
+		{"autovacuum", "off", "Whether a vacuum process runs. There is none: old versions of rows are removed without it.", preset, rule{kind: "bool"}},
 		{"bytea_output", "hex", "How values of bytes are written as text.", behaviour, synonyms("hex")},
 		{"check_function_bodies", "on", "Whether the body of a new function is checked.", behaviour, boolRule},
 		{"client_encoding", "UTF8", "The character set of the client.", format, synonyms("UTF8", "utf-8", "unicode").withKind("string")},
@@ -61,10 +62,17 @@ var settingsInOrder = func() []setting {
 		{"fsync", "on", "Whether COMMIT waits until changes are on disks. It does.", writeAheadLog, rule{kind: "bool"}},
 		{"idle_in_transaction_session_timeout", "0", "How long a client may be idle in a transaction. 0: no limit.", behaviour, timeout},
 		{"idle_session_timeout", "0", "How long a client may be idle outside of a transaction. 0: no limit.", behaviour, timeout},
+		{"in_hot_standby", "off", "Whether the node only reads. All nodes also write.", preset, rule{kind: "bool"}},
 		{"integer_datetimes", "on", "Whether times are integers.", preset, rule{kind: "bool"}},
 		{"IntervalStyle", "postgres", "How intervals are written.", format, oneOf("postgres", "postgres_verbose", "sql_standard", "iso_8601")},
 		{"join_filter", "on", "Whether joins push runtime filters down to their scans.", planning, boolRule},
 		{"join_strategy", plan.Cheapest.String(), "How joins move rows between shards.", planning, rule{check: checkJoinStrategy, kind: "string"}},
+		{"lc_collate", "C", "How texts are ordered: by their bytes.", preset, rule{kind: "string"}},
+		{"lc_ctype", "C", "The locale that the catalog shows for classes of characters.", preset, rule{kind: "string"}},
+		{"log_destination", "stderr", "Where the node writes its log.", logging, rule{kind: "string"}},
+		{"logging_collector", "off", "Whether the node writes log files.", logging, rule{kind: "bool"}},
+		{maxConnections, "0", "How many clients the node admits. 0: no limit.", preset, rule{kind: "integer"}},
+		{"max_prepared_transactions", "0", "How many transactions PREPARE TRANSACTION may keep. It is not supported.", preset, rule{kind: "integer", low: "0", high: "0"}},
 		{"lock_timeout", "0", "How long a statement may wait for a lock. 0: no limit.", behaviour, timeout},
 		{"max_index_keys", "32", "How many columns an index may have.", preset, rule{kind: "integer", low: "32", high: "32"}},
 		{"max_identifier_length", "63", "How long names may be, in bytes.", preset, rule{kind: "integer", low: "63", high: "63"}},
@@ -79,6 +87,7 @@ var settingsInOrder = func() []setting {
 		{"synchronize_seqscans", "on", "Whether scans of a large table share their reads. They do not.", planning, boolRule},
 		{"synchronous_commit", "on", "Whether COMMIT waits for disks. It does in any case.", writeAheadLog, oneOf("on", "off", "local", "remote_write", "remote_apply")},
 		{"TimeZone", utc, "The time zone in which times are shown, and of times without one.", format, rule{check: checkTimeZone, kind: "string"}},
+		{"track_activity_query_size", "1kB", "How much of a statement pg_stat_activity shows.", preset, rule{kind: "integer", unit: "B"}},
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction only reads. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{unknownDatabases, "", "What clients get that ask for a database which was never created. It is set by ALTER SYSTEM.", preset, rule{kind: "enum", values: []string{"created", "refused", "shared"}}},
@@ -92,6 +101,9 @@ var settingsInOrder = func() []setting {
 
 // unknownDatabases is a setting of the whole cluster: see catalog.Unknown.
 const unknownDatabases = "unknown_databases"
+
+// maxConnections shows Client.MaxConnections.
+const maxConnections = "max_connections"
 
 // settingsByName are the settings by name, in lower case.
 var settingsByName = func() map[string]setting {

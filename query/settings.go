@@ -76,6 +76,8 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		return name, text, err
 	case name == "transaction_read_only":
 		return name, onOff(s.isReadOnly()), nil
+	case name == maxConnections:
+		return name, strconv.Itoa(s.Client.MaxConnections), nil
 	case name == unknownDatabases:
 		answer := catalog.UnknownShared
 		if dir := s.e.lastDirectory.Load(); dir != nil {

@@ -45,6 +45,14 @@ func ParsePrivilege(name string) Privileges {
 	return 0
 }
 
+// PrivilegeOfLetter returns the privilege that a letter of an aclitem means, 0 if there is none.
+func PrivilegeOfLetter(letter rune) Privileges {
+	if i := strings.IndexRune(privilegeLetters, letter); i >= 0 {
+		return 1 << i
+	}
+	return 0
+}
+
 // Each returns the names of the privileges.
 func (p Privileges) Each() (names []string) {
 	for ; p != 0; p &= p - 1 {

@@ -30,6 +30,7 @@ type Database struct {
 	Access *Access `json:",omitempty"`
 	// Settings are the initial settings of sessions, by name: ALTER DATABASE SET.
 	Settings map[string]string `json:",omitempty"`
+	Comment  string            `json:",omitempty"`
 }
 
 // Root returns the location of the database's catalog.

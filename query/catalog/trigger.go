@@ -20,6 +20,7 @@ type Trigger struct {
 	// Condition is the WHEN clause as SQL, empty if there is none.
 	Condition string `json:",omitempty"`
 	Disabled  bool   `json:",omitempty"`
+	Comment   string `json:",omitempty"`
 }
 
 // An Event is a statement that changes rows, as TG_OP has it.

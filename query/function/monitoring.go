@@ -12,6 +12,7 @@ const (
 
 	CancelBackend    = "pg_cancel_backend"
 	TerminateBackend = "pg_terminate_backend"
+	BlockingBackends = "pg_blocking_pids"
 	ResetStatements  = "pg_stat_statements_reset"
 	ResetStatistics  = "pg_stat_reset"
 )
@@ -45,6 +46,7 @@ var monitoringFunctions = []Scalar{
 	{Name: CancelBackend, Args: kind{value.Int4}, Result: value.Bool, Volatile: true, Session: true},
 	{Name: TerminateBackend, Args: kind{value.Int4}, Result: value.Bool, Volatile: true, Session: true},
 	{Name: TerminateBackend, Args: kind{value.Int4, value.Int8}, Result: value.Bool, Volatile: true, Session: true},
+	{Name: BlockingBackends, Args: kind{value.Int4}, Result: value.Array, Element: value.Int4, Volatile: true, Session: true},
 	{Name: ResetStatements, Result: text, OID: typeVoid, Volatile: true, Session: true},
 	{Name: ResetStatistics, Result: text, OID: typeVoid, Volatile: true, Session: true},
 }

@@ -92,12 +92,16 @@ func (c *conn) beginSession(who query.Client) error {
 
 // clientOf returns the description of the client for the session, from the startup parameters.
 func (c *conn) clientOf(parameters map[string]string) query.Client {
-	client := query.Client{User: parameters["user"], Database: parameters["database"], Backend: c.id, Listed: c}
+	client := query.Client{User: parameters["user"], Database: parameters["database"], Backend: c.id, Listed: c, MaxConnections: c.s.o.MaxConnections}
+	if t, encrypted := c.wire.(*tls.Conn); encrypted {
+		state := t.ConnectionState()
+		client.TLS = &state
+	}
 	if client.Database == "" && parameters["phantom.first_database"] != "on" { // phantom backup and phantom restore set it
 		client.Database = client.User
 	}
 	if a, ok := c.net.LocalAddr().(*net.TCPAddr); ok {
-		client.ServerPort = a.Port
+		client.ServerPort, client.ServerAddress = a.Port, a.IP.String()
 	}
 	if a, ok := c.net.RemoteAddr().(*net.TCPAddr); ok {
 		client.ClientPort, client.Address = a.Port, a.IP.String()

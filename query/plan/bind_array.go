@@ -205,7 +205,7 @@ func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 }
 
 // bindIndirection binds subscripts or a slice of an array, subscripts of jsonb or of a name, or a field of a
-// system.Pair.
+// record.
 func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, error) {
 	list, err := b.expr(s, x.Arg)
 	if err != nil {
@@ -214,8 +214,8 @@ func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, err
 	if list.Kind() == value.JSONB {
 		return b.documentSubscripts(s, list, x)
 	}
-	if name := x.Indirection[0].GetString_(); name != nil && len(x.Indirection) == 1 && list.Type == system.Pair {
-		return b.pairField(list, name.Sval)
+	if name := x.Indirection[0].GetString_(); name != nil && len(x.Indirection) == 1 && system.FieldsOf(list.Type) != nil {
+		return b.recordField(list, name.Sval)
 	}
 	if index := x.Indirection[0].GetAIndices(); index != nil && !index.IsSlice && len(x.Indirection) == 1 && list.Type == nameType {
 		return b.letterOfName(s, list, index.Uidx)
@@ -259,7 +259,7 @@ func (b *binder) appendSubscripts(s *scope, args []*Expr, index *pgquery.A_Indic
 			if e, err = b.expr(s, n); err != nil {
 				return err
 			}
-			if !isUntyped(e) && !isAssignmentCast(e.Kind(), value.Int4) {
+			if !isUntyped(e) && !e.Kind().CastsOnAssignment(value.Int4) {
 				return sqlstate.New(sqlstate.DatatypeMismatch, "array subscript must have type integer").At(e.At)
 			}
 			if isUntyped(e) {

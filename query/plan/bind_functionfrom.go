@@ -16,7 +16,7 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 	first := r.Functions[0].GetList().GetItems()[0]
 	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality {
 		if of := system.ReturnedBy(functionName(f), len(f.Args)); of != nil {
-			return b.fromSystem(of, &pgquery.RangeVar{Relname: of.Name, Alias: r.Alias, Location: f.Location})
+			return b.fromSystem(of, &pgquery.RangeVar{Relname: functionName(f), Alias: r.Alias, Location: f.Location})
 		}
 	}
 	if of := documentRecords[defaultName(first)]; of != "" && len(r.Coldeflist) > 0 && len(r.Functions) == 1 && !r.Ordinality {
@@ -82,6 +82,9 @@ func (c *functionColumns) addFunction(n *pgquery.Node) error {
 		e, err := c.seriesColumn(c.scope, &c.rows, f)
 		if err != nil {
 			return err
+		}
+		if system.FieldsOf(e.Type) != nil {
+			return c.addFields(e)
 		}
 		name := functionName(f)
 		if documentSeries[name].of == function.JSONElements {

@@ -14,6 +14,9 @@ import (
 // nameType and charType are the types name and "char" of the system catalog.
 var nameType, charType = mustType("name"), mustType("char")
 
+// walPositionType is pg_lsn, which monitoring programs subtract.
+var walPositionType = mustType("pg_lsn")
+
 func mustType(name string) value.Type {
 	t, ok := system.Type(name)
 	if !ok {

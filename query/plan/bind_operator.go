@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -112,6 +113,9 @@ func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (
 	}
 	if left == nil {
 		return unaryOperator(name, right, at)
+	}
+	if name == "-" && left.Type == walPositionType {
+		return b.callFunction(system.WALDistance, []*Expr{left, right}, at)
 	}
 	if isDocument(left) || isDocument(right) && name != "||" || name == "||" && right.Kind() == value.JSONB && left.Kind() != value.Text {
 		return b.documentOperator(name, left, right, at)

@@ -87,7 +87,7 @@ func resolveOverload(args []*Expr, list []signature) (best int, unique bool) {
 // accepts reports whether a function accepts arguments after implicit casts.
 func accepts(args []*Expr, kind signature) bool {
 	for i, a := range args {
-		if want := kind(i); want != value.Null && !isUntyped(a) && !isImplicitCast(a.Kind(), want) {
+		if want := kind(i); want != value.Null && !isUntyped(a) && !a.Kind().CastsImplicitly(want) {
 			return false
 		}
 	}
@@ -132,7 +132,7 @@ func preferKnownKind(args []*Expr, left []int, list []signature) []int {
 	}
 	alike := slices.DeleteFunc(slices.Clone(left), func(i int) bool {
 		for j := range args {
-			if want := list[i](j); want != value.Null && !isImplicitCast(k, want) {
+			if want := list[i](j); want != value.Null && !k.CastsImplicitly(want) {
 				return true
 			}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // seriesNames are the set-returning functions.
-var seriesNames = append(slices.Sorted(maps.Keys(documentSeries)), "generate_series", "generate_subscripts", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels)
+var seriesNames = append(slices.Sorted(maps.Keys(documentSeries)), "generate_series", "generate_subscripts", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
 
 // partitionAncestors returns the tables above a partition: none, as there are no partitions. psql lists foreign keys with
 // it.
@@ -110,6 +110,9 @@ func (b *binder) setFunctionFor(name string, args []*Expr, at int) (r SetFunctio
 		r.Type, r.List = value.Type{Kind: value.Text}, &Expr{Op: Constant, Type: value.ArrayOf(value.Type{Kind: value.Text}), Value: value.NewArray(nil)}
 		typ, _ = system.Type("regclass")
 		return r, typ, nil
+	case name == explodePrivileges:
+		r, err = b.privilegeRecords(args, at)
+		return r, system.PrivilegeRecord, err
 	case name == listeningChannels && len(args) == 0:
 		r.Type, r.List = value.Type{Kind: value.Text}, b.sessionValue(system.Channels, at)
 		return r, r.Type, nil
@@ -169,39 +172,6 @@ func (b *binder) generateSeries(args []*Expr, at int) (r SetFunction, typ value.
 	return r, r.Type, err
 }
 
-// pairText returns the row (x, n) as a system.Pair, which is stored as text.
-func (b *binder) pairText(x, n *Expr, at int) (*Expr, error) {
-	e, err := b.callFunction("concat", []*Expr{textConstant("("), x, textConstant(","), n, textConstant(")")}, at)
-	if err != nil {
-		return nil, err
-	}
-	c := *e
-	c.Type = system.Pair
-	return &c, nil
-}
-
 func textConstant(s string) *Expr {
 	return &Expr{Op: Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(s)}
-}
-
-// pairField extracts the field x or n from a system.Pair.
-func (b *binder) pairField(of *Expr, name string) (*Expr, error) {
-	place, typ := int64(1), value.Type{Kind: value.Int2}
-	switch name {
-	case "x":
-	case "n":
-		place, typ.Kind = 2, value.Int4
-	default:
-		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q not found in data type record", name).At(of.At)
-	}
-	bare, err := b.callFunction("translate", []*Expr{of, textConstant("()"), textConstant("")}, of.At)
-	if err != nil {
-		return nil, err
-	}
-	number := &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, place)}
-	e, err := b.callFunction("split_part", []*Expr{bare, textConstant(","), number}, of.At)
-	if err != nil {
-		return nil, err
-	}
-	return convert(e, typ), nil
 }

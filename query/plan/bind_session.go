@@ -54,7 +54,7 @@ func (b *binder) fromSession(of *system.Relation, r *pgquery.RangeVar) (Rel, []*
 }
 
 // overrideFromSession returns v with the columns of a system relation that depend on the session computed at run time:
-// session facts, names of roles and last values of sequences. It updates their IDs in out.
+// session facts, names of roles, estimates of rows and last values of sequences. It updates their IDs in out.
 func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []namedColumn, at int) Rel {
 	p := &Project{Input: v}
 	for i := range of.Columns {
@@ -63,6 +63,12 @@ func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []named
 			out[i].id = b.newID()
 			if last, err := b.callFunction(function.SequenceLast, []*Expr{columnRef(was, out[i].typ)}, at); err == nil {
 				p.Columns = append(p.Columns, Computed{out[i].id, last})
+			}
+		}
+		if of.Columns[i].Name == "reltuples" { // of pg_class, whose first column is the OID
+			if rows, err := b.callFunction(system.RowEstimate, []*Expr{columnRef(v.Columns[0], v.Types[0])}, at); err == nil {
+				out[i].id = b.newID()
+				p.Columns = append(p.Columns, Computed{out[i].id, rows})
 			}
 		}
 		if f := of.Columns[i].RoleNames(); f != "" {

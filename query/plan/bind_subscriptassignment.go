@@ -80,7 +80,7 @@ func (b *binder) assignedDocumentSubscripts(s *scope, document *Expr, subscripts
 		if err != nil {
 			return nil, err
 		}
-		if e = b.unknownAsText(e); e.Kind() != value.Text && !isImplicitCast(e.Kind(), value.Int4) {
+		if e = b.unknownAsText(e); e.Kind() != value.Text && !e.Kind().CastsImplicitly(value.Int4) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "subscript type %s is not supported", typeText(e.Type)).
 				With("", "jsonb subscript must be coercible to either integer or text.").At(e.At)
 		}

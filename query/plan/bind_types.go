@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -28,7 +27,7 @@ func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	case differentEnums(e.Type, t):
 	case e.Kind() == t.Kind && (t.Size == 0 || e.Type == t) && (t.Kind != value.Array || t.Element == value.Null || e.Type.Element == t.Element):
 		return e, nil
-	case isImplicitCast(e.Kind(), t.Kind) && (t.Kind != value.Array || isImplicitCast(e.Type.Element, t.Element)):
+	case e.Kind().CastsImplicitly(t.Kind) && (t.Kind != value.Array || e.Type.Element.CastsImplicitly(t.Element)):
 		return convert(e, t), nil
 	}
 	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s must be type %s, not type %s", purpose, typeText(t), typeText(e.Type)).At(e.At)
@@ -142,25 +141,12 @@ func (b *binder) unknownAsText(e *Expr) *Expr {
 	return e
 }
 
-// isImplicitCast reports whether one kind is implicitly converted to another.
-func isImplicitCast(from, to value.Kind) bool {
-	return from == to || from.Widens(to) || from.Day() && to.Day() && from < to || from == value.Time && to == value.Interval ||
-		from == value.CIDR && to == value.Inet || from.BitString() && to.BitString()
-}
-
-// isAssignmentCast reports whether a value of one kind can be assigned to a column of another.
-func isAssignmentCast(from, to value.Kind) bool {
-	return from == to || to == value.Text || from.Number() && to.Number() || from.Day() && to.Day() || (from == value.Time || to == value.Time) && value.Castable(from, to) ||
-		from == value.JSON && to == value.JSONB || from == value.JSONB && to == value.JSON ||
-		from == value.Inet && to == value.CIDR || from == value.CIDR && to == value.Inet || from.BitString() && to.BitString()
-}
-
 // isAssignable reports whether a value of one type can be assigned to a column of another.
 func isAssignable(from, to value.Type) bool {
 	if from.Kind == value.Array && to.Kind == value.Array {
 		from, to = from.ElementType(), to.ElementType()
 	}
-	return isAssignmentCast(from.Kind, to.Kind) && !differentEnums(from, to)
+	return from.Kind.CastsOnAssignment(to.Kind) && !differentEnums(from, to)
 }
 
 // commonKind returns the kind to which all expressions can be implicitly converted.
@@ -177,10 +163,10 @@ func commonKind(list []*Expr, purpose string) (value.Kind, error) {
 			of = e.Type.Element
 		}
 		switch next := e.Kind(); {
-		case next == value.Array && k == value.Array && !isImplicitCast(e.Type.Element, of) && !isImplicitCast(of, e.Type.Element):
+		case next == value.Array && k == value.Array && !e.Type.Element.CastsImplicitly(of) && !of.CastsImplicitly(e.Type.Element):
 			return k, sqlstate.New(sqlstate.DatatypeMismatch, "%s types %v[] and %v[] cannot be matched", purpose, of, e.Type.Element).At(e.At)
-		case next == value.Null || next == k || isImplicitCast(next, k):
-		case k == value.Null || isImplicitCast(k, next):
+		case next == value.Null || next == k || next.CastsImplicitly(k):
+		case k == value.Null || k.CastsImplicitly(next):
 			k = next
 		default:
 			return k, sqlstate.New(sqlstate.DatatypeMismatch, "%s types %v and %v cannot be matched", purpose, k, next).At(e.At)
@@ -249,7 +235,7 @@ func commonType(list []*Expr, k value.Kind) value.Type {
 // PostgreSQL.
 func commonArrayType(list []*Expr) (t value.Type) {
 	for _, e := range list {
-		if from := e.Type; isArray(e) && (t.Kind == value.Null || from.Element != t.Element && isImplicitCast(t.Element, from.Element)) {
+		if from := e.Type; isArray(e) && (t.Kind == value.Null || from.Element != t.Element && t.Element.CastsImplicitly(from.Element)) {
 			t = from
 		}
 	}
@@ -453,13 +439,13 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 		return t, of, nil
 	}
 	if !ok || n.Setof {
-		return t, of, errUnknownType(n, name, at)
+		return t, of, b.errUnknownType(n, name, at)
 	}
 	return withTypeModifiers(kind, name, n.Typmods, at)
 }
 
 // errUnknownType returns the error for a type that does not exist or is not supported.
-func errUnknownType(n *pgquery.TypeName, name string, at int) error {
+func (b *binder) errUnknownType(n *pgquery.TypeName, name string, at int) error {
 	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
 	code, text := sqlstate.UndefinedObject, "type %q does not exist"
 	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
@@ -468,8 +454,7 @@ func errUnknownType(n *pgquery.TypeName, name string, at int) error {
 	if k, serial := serialTypes[name]; serial {
 		return sqlstate.New(code, text, name).With("", fmt.Sprintf("Only a new column can be %s. Its type is %v.", name, k)).At(at)
 	}
-	names := slices.AppendSeq(slices.Collect(maps.Keys(typeNames)), maps.Keys(serialTypes))
-	return sqlstate.New(code, text, name).With("", hint).SuggestName(name, names).At(at)
+	return b.suggestType(sqlstate.New(code, text, name).With("", hint), name).At(at)
 }
 
 // withTypeModifiers returns a built-in type with its modifiers: length, precision and scale, or the fields of an interval.

@@ -193,7 +193,7 @@ func (b *binder) frameOffset(s *scope, n *pgquery.Node, d *windowSpec) (*Expr, e
 	case !key.Kind().Number() && key.Kind() != value.Interval:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %v", key.Kind()).At(e.At)
 	}
-	if !isUntyped(e) && !isImplicitCast(e.Kind(), by.Kind) {
+	if !isUntyped(e) && !e.Kind().CastsImplicitly(by.Kind) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %v and offset type %v", key.Kind(), e.Kind()).
 			With("", "Cast the offset value to an appropriate type.").At(e.At)
 	}

@@ -161,7 +161,7 @@ func (s *bloomPlacer) addFilter(j *Join, left, right []*Expr) bool {
 // plainColumn returns the column that an expression refers to, ignoring casts to larger numeric kinds. It
 // returns 0 for other expressions.
 func plainColumn(e *Expr) ID {
-	if e.Op == Cast && isImplicitCast(e.Args[0].Kind(), e.Kind()) && e.Kind().Number() {
+	if e.Op == Cast && e.Args[0].Kind().CastsImplicitly(e.Kind()) && e.Kind().Number() {
 		e = e.Args[0]
 	}
 	if e.Op != Column {

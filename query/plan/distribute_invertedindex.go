@@ -192,7 +192,7 @@ func withoutWidening(e *Expr) *Expr {
 		return e
 	}
 	from, to := e.Args[0].Type.ElementType(), e.Type.ElementType()
-	if widens(from, to) || from.Kind.Integer() && to.Kind.Integer() && isImplicitCast(from.Kind, to.Kind) {
+	if widens(from, to) || from.Kind.Integer() && to.Kind.Integer() && from.Kind.CastsImplicitly(to.Kind) {
 		return withoutWidening(e.Args[0])
 	}
 	return e

@@ -11,13 +11,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// tableOf returns the user's table that an object is, nil for others.
-func (w *pgCatalog) tableOf(o *object) *table {
-	i := slices.IndexFunc(w.tables, func(t *table) bool { return t.oid == o.oid })
-	if i < 0 {
+// asTable returns the user's table that an object is, nil for others.
+func (o *object) asTable() *table {
+	if o.index != nil {
 		return nil
 	}
-	return w.tables[i]
+	return o.table
 }
 
 // hasColumnPrivilege implements has_column_privilege: a privilege on the column, or on its table.
@@ -42,7 +41,7 @@ func (w *pgCatalog) columnAccess(of, column value.Value) (catalog.ObjectKind, *c
 	if err != nil || o == nil {
 		return 0, nil, err
 	}
-	t := w.tableOf(o)
+	t := o.asTable()
 	if t == nil { // of the system catalog, which has privileges on whole tables only
 		return catalog.ColumnObject, (*catalog.Access)(nil).Column(0), nil
 	}
@@ -73,12 +72,12 @@ func hasAnyColumnPrivilege(w *pgCatalog, a values) (value.Value, error) {
 		return v, err
 	}
 	o, err := w.relation(a[n-3])
-	if err != nil || o == nil || w.tableOf(o) == nil {
+	if err != nil || o == nil || o.asTable() == nil {
 		return v, err
 	}
-	for i := range w.tableOf(o).Columns {
+	for i := range o.asTable().Columns {
 		v, err = w.hasPrivilege(a[:n-2], a[n-2].Text(), a[n-1], func(*pgCatalog, *View, value.Value) (catalog.ObjectKind, *catalog.Access, error) {
-			return catalog.ColumnObject, w.tableOf(o).Access.Column(i), nil
+			return catalog.ColumnObject, o.asTable().Access.Column(i), nil
 		})
 		if err != nil || v.Bool() {
 			return v, err

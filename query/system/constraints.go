@@ -26,7 +26,7 @@ type constraint struct {
 func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	for _, x := range t.indexes {
 		if x.constraint {
-			list = append(list, &constraint{oid: x.oid, name: x.name, kind: map[bool]string{true: "p", false: "u"}[x.primary], of: t, columns: x.columns, index: x})
+			list = append(list, &constraint{oid: constraintOffset + x.oid, name: x.name, kind: map[bool]string{true: "p", false: "u"}[x.primary], of: t, columns: x.columns, index: x})
 		}
 	}
 	for i := range t.Checks {
@@ -48,9 +48,9 @@ func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	return list
 }
 
-// constraintOID returns the OID of a CHECK or FOREIGN KEY constraint. It differs from the OIDs of indexes, because
+// constraintOID returns the OID of a CHECK or FOREIGN KEY constraint. It differs from the OIDs of keys, because
 // constraints and indexes share one sequence of IDs.
-func (t *table) constraintOID(id uint16) uint32 { return t.oid + 1 + uint32(id) }
+func (t *table) constraintOID(id uint16) uint32 { return constraintOffset + t.oid + 1 + uint32(id) }
 
 // allConstraints returns the constraints of all tables.
 func (w *pgCatalog) allConstraints() (list []*constraint) {
@@ -85,10 +85,10 @@ func (w *pgCatalog) hasForeignKey(t *table) bool {
 	return len(t.ForeignKeys) > 0 || slices.ContainsFunc(w.constraints(), func(c *constraint) bool { return c.to == t })
 }
 
-// findConstraint finds a constraint by its OID, nil if there is none.
+// findConstraint finds a constraint by its OID or that of its index, nil if there is none.
 func (w *pgCatalog) findConstraint(oid uint32) *constraint {
 	list := w.constraints()
-	if i := slices.IndexFunc(list, func(c *constraint) bool { return c.oid == oid }); i >= 0 {
+	if i := slices.IndexFunc(list, func(c *constraint) bool { return c.oid == oid || c.oid == constraintOffset+oid }); i >= 0 {
 		return list[i]
 	}
 	return nil

@@ -1,6 +1,9 @@
 package system
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -27,6 +30,24 @@ func (w *pgCatalog) createdFunction(oid uint32) *catalog.Function {
 	return nil
 }
 
+// createdFunctions returns the user-defined functions in the order of their OIDs.
+func (w *pgCatalog) createdFunctions() []*catalog.Function {
+	return slices.SortedFunc(maps.Values(w.schema.Functions), func(a, b *catalog.Function) int { return cmp.Compare(a.Number, b.Number) })
+}
+
+// isFunctionVisible reports whether the unqualified name of a function and its argument types resolve to it.
+func (w *pgCatalog) isFunctionVisible(f *catalog.Function) bool {
+	return slices.Contains(w.schema.VisibleFunctions("", f.Name), f)
+}
+
+// functionName returns the name of a function as SQL, with its schema only if the search path does not find it.
+func (w *pgCatalog) functionName(f *catalog.Function) string {
+	if w.isFunctionVisible(f) {
+		return function.QuoteName(f.Name)
+	}
+	return function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name)
+}
+
 // resultOID returns the OID of a function's result type.
 func resultOID(f *catalog.Function) uint32 {
 	if f.Returns != "" {
@@ -51,7 +72,7 @@ func (w *pgCatalog) parametersSQL(f *catalog.Function) string {
 
 // fillCreatedFunctions adds the rows of pg_proc for user-defined functions.
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
-	for _, f := range w.schema.Functions {
+	for _, f := range w.createdFunctions() {
 		language := languagePLpgSQL
 		if f.Language == "sql" {
 			language = languageSQL
@@ -77,11 +98,15 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parametersSQL(f) + ")\n RETURNS " + w.resultTypeSQL(f) +
 		"\n LANGUAGE " + f.Language + "\n"
+	options := ""
 	if f.Volatility != "volatile" {
-		text += " " + strings.ToUpper(f.Volatility) + "\n"
+		options += " " + strings.ToUpper(f.Volatility)
 	}
 	if f.Strict {
-		text += " STRICT\n"
+		options += " STRICT"
+	}
+	if options != "" {
+		text += options + "\n"
 	}
 	tag := "$function$"
 	for strings.Contains(f.Body, tag) {
@@ -91,7 +116,7 @@ func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 }
 
 // triggerOID returns the OID of the table's trigger with index i.
-func (t *table) triggerOID(i int) uint32 { return t.oid + 1 + uint32(i) }
+func (t *table) triggerOID(i int) uint32 { return triggerOffset + t.oid + uint32(i) }
 
 // fillTriggers adds the rows of pg_trigger.
 func fillTriggers(w *pgCatalog, add func(row)) {
@@ -108,7 +133,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			}
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
-				"tgattr": joinInts(len(g.Columns), func(i int) int { return g.Columns[i] + 1 }),
+				"tgattr": joinInts(len(g.Columns), func(i int) int { return g.Columns[i] + 1 }), "tgqual": orNull(g.Condition),
 			})
 		}
 	}
@@ -134,21 +159,49 @@ func triggerText(w *pgCatalog, a values) (value.Value, error) {
 	for _, t := range w.tables {
 		for i := range t.Triggers {
 			if t.triggerOID(i) == oid {
-				return value.NewText(w.triggerDefinition(t, &t.Triggers[i])), nil
+				return value.NewText(w.triggerDefinition(t, &t.Triggers[i], len(a) > 1 && a[1].Bool())), nil
 			}
 		}
 	}
 	return value.Value{}, nil
 }
 
-// triggerDefinition returns the CREATE TRIGGER statement of a trigger.
-func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
-	when, each := "AFTER", "STATEMENT"
+// triggerTiming returns the keywords for when a trigger fires and for what.
+func triggerTiming(g *catalog.Trigger) (when, each string) {
+	when, each = "AFTER", "STATEMENT"
 	if g.Before {
 		when = "BEFORE"
 	}
 	if g.EachRow {
 		each = "ROW"
+	}
+	return when, each
+}
+
+// triggerCondition returns the condition of a trigger's WHEN clause, empty if there is none.
+func (w *pgCatalog) triggerCondition(t *table, g *catalog.Trigger, pretty bool) string {
+	if g.Condition == "" {
+		return ""
+	}
+	text, _ := (&expressionWriter{of: t.Table, pretty: pretty, ofTrigger: true}).writeSQL(g.Condition)
+	return w.unqualifySQL(text)
+}
+
+// triggerAction returns the EXECUTE clause of a trigger.
+func (w *pgCatalog) triggerAction(g *catalog.Trigger) string {
+	if f := w.schema.Functions[g.Function]; f != nil {
+		return "EXECUTE FUNCTION " + w.functionName(f) + "()"
+	}
+	return ""
+}
+
+// triggerDefinition returns the CREATE TRIGGER statement of a trigger. The pretty form has fewer parentheses, and the schema
+// only if the search path does not find the table.
+func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger, pretty bool) string {
+	when, each := triggerTiming(g)
+	on := t.qualifiedName()
+	if pretty {
+		on = w.quotedName(&t.object)
 	}
 	var events []string
 	for _, e := range []catalog.Event{catalog.Insert, catalog.Delete, catalog.Update} {
@@ -160,14 +213,11 @@ func (w *pgCatalog) triggerDefinition(t *table, g *catalog.Trigger) string {
 			}
 		}
 	}
-	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + t.qualifiedName() + " FOR EACH " + each
+	text := "CREATE TRIGGER " + function.QuoteName(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + on + " FOR EACH " + each
 	if g.Condition != "" {
-		text += " WHEN (" + w.unqualifySQL(g.Condition) + ")"
+		text += " WHEN (" + w.triggerCondition(t, g, pretty) + ")"
 	}
-	if f := w.schema.Functions[g.Function]; f != nil {
-		text += " EXECUTE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "()"
-	}
-	return text
+	return text + " " + w.triggerAction(g)
 }
 
 // describeFunction returns the implementation of a function such as pg_get_function_result. That looks a function up by
@@ -184,9 +234,14 @@ func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtI
 	}
 }
 
-// fillFunctionDepend adds the rows of pg_depend from triggers to their tables and functions. pg_dump orders objects by
-// them.
+// fillFunctionDepend adds the rows of pg_depend from triggers to their tables and functions. It also adds those from
+// functions to their language.
 func fillFunctionDepend(w *pgCatalog, add func(row)) {
+	for _, f := range w.createdFunctions() {
+		if f.Language != "sql" { // which cannot be dropped
+			add(dependency(address{"pg_proc", functionOID(f), 0}, address{"pg_language", languagePLpgSQL, 0}, dependsNormally))
+		}
+	}
 	triggers, functions, class := int(Find(Catalog, "pg_trigger").oid), int(Find(Catalog, "pg_proc").oid), int(Find(Catalog, "pg_class").oid)
 	for _, t := range w.tables {
 		for i := range t.Triggers {

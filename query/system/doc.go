@@ -13,4 +13,5 @@
 //
 // The OID of a table is computed from the table's ID, and that of an index from the table's and its own ID.
 // OIDs therefore never change while the object exists. TRUNCATE creates a new table, which has a new OID.
+// Constraints, defaults, triggers and rules add an offset for their kind, so that no two objects share an OID.
 package system

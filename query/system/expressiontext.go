@@ -17,6 +17,8 @@ import (
 type expressionWriter struct {
 	of     *catalog.Table
 	pretty bool
+	// ofTrigger keeps old and new before the names of columns.
+	ofTrigger bool
 }
 
 // A precedence says where the text of an expression needs parentheses.
@@ -61,18 +63,29 @@ func ExpressionText(t *catalog.Table, sql string) string {
 
 // expressionDefinition returns a condition in PostgreSQL's form, and the columns that it refers to.
 func expressionDefinition(t *catalog.Table, sql string, pretty bool) (text string, columns []int) {
+	return (&expressionWriter{of: t, pretty: pretty}).writeSQL(sql)
+}
+
+// writeSQL parses a list of expressions and writes it. It also returns the columns that they refer to.
+func (w *expressionWriter) writeSQL(sql string) (text string, columns []int) {
 	list, err := parse.Parse("select " + sql)
 	if err != nil {
 		return sql, nil
 	}
-	n := list[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val
-	eachColumn(n.ProtoReflect(), func(name string) {
-		if i := t.Column(name); i >= 0 && !slices.Contains(columns, i) {
-			columns = append(columns, i)
-		}
-	})
-	w := &expressionWriter{t, pretty}
-	return w.write(n).text, columns
+	var texts []string
+	for _, target := range list[0].Stmt.GetSelectStmt().GetTargetList() {
+		n := target.GetResTarget().Val
+		eachColumn(n.ProtoReflect(), func(name string) {
+			if i := w.of.Column(name); i >= 0 && !slices.Contains(columns, i) {
+				columns = append(columns, i)
+			}
+		})
+		texts = append(texts, w.write(n).text)
+	}
+	if len(list) > 1 || texts == nil { // pg_get_expr accepts any text
+		return sql, nil
+	}
+	return strings.Join(texts, ", "), columns
 }
 
 // write returns an expression as text. For a kind of node that it does not know it returns the deparsed SQL.
@@ -84,6 +97,9 @@ func (w *expressionWriter) write(n *pgquery.Node) expressionText {
 			text := function.QuoteName(name)
 			if w.of.Name == "" { // the value of a domain
 				text = "VALUE"
+			}
+			if of := x.ColumnRef.Fields[0].GetString_().GetSval(); w.ofTrigger && len(x.ColumnRef.Fields) == 2 {
+				text = of + "." + text
 			}
 			return expressionText{text, atom, TypeOID(w.of.Columns[i].Type)}
 		}

@@ -52,6 +52,18 @@ const (
 	StatementStatistics
 	StatementInfo
 	Locks
+	Encryption
+	GSSAPI
+	Conflicts
+	// TimeZones are the rows of pg_timezone_names.
+	TimeZones
+	// RowEstimates are the numbers of rows of tables: see EncodeRowEstimates.
+	RowEstimates
+	// NodeStart is when the node has started.
+	NodeStart
+	// ServerAddress and ClientAddress are null for connections that are not TCP.
+	ServerAddress
+	ClientAddress
 	// The other facts are the rows of relations about roles.
 	roleRows
 	userRows
@@ -62,20 +74,22 @@ const (
 	roleSettingRows
 	enabledRoleRows
 	applicableRoleRows
+	sharedCommentRows
 )
 
 // Type returns the type of the fact's value.
 func (f Fact) Type() value.Type {
-	if f > Roles {
-		return text
+	if t, ok := factTypes[f]; ok {
+		return t
 	}
-	return factTypes[f]
+	return text
 }
 
-var factTypes = [...]value.Type{
-	User: name, SessionUser: name, Roles: text, DatabaseName: name, CurrentSchema: name, CurrentSchemas: names, Backend: {Kind: value.Int4},
-	ServerPort: {Kind: value.Int4}, ClientPort: {Kind: value.Int4}, Set: text, Settings: text, Statements: text, Cursors: text, Databases: text, Spare: long, CopyProgress: text, IndexProgress: text,
-	StatementTime: {Kind: value.TimestampTZ},
+// factTypes has the facts whose type is not text.
+var factTypes = map[Fact]value.Type{
+	User: name, SessionUser: name, DatabaseName: name, CurrentSchema: name, CurrentSchemas: names, Backend: {Kind: value.Int4},
+	ServerPort: {Kind: value.Int4}, ClientPort: {Kind: value.Int4}, ServerAddress: {Kind: value.Inet}, ClientAddress: {Kind: value.Inet}, Spare: long,
+	StatementTime: {Kind: value.TimestampTZ}, NodeStart: {Kind: value.TimestampTZ},
 }
 
 // FactsWithoutSession returns the values of facts for a statement that runs without a session.
@@ -98,8 +112,13 @@ func FactsWithoutSession(list []Fact) []value.Value {
 		case Databases:
 			values[i] = function.Table((&View{Roles: catalog.NewRoles()}).DatabaseRows([]*catalog.Database{{Name: Database}}))
 		case Set, Settings, Statements, Cursors, CopyProgress, IndexProgress,
-			Activity, DatabaseStatistics, TableStatistics, StatementStatistics, StatementInfo, Locks:
+			Activity, DatabaseStatistics, TableStatistics, StatementStatistics, StatementInfo, Locks, Encryption, GSSAPI, Conflicts:
 			values[i] = function.Table(nil)
+		case TimeZones:
+			values[i] = function.Table(TimeZoneRows(time.Now()))
+		case RowEstimates:
+			values[i] = EncodeRowEstimates(nil)
+		case NodeStart, ServerAddress, ClientAddress, ServerPort, ClientPort: // null
 		case StatementTime:
 			values[i], _ = function.MomentOf(time.Now()) // never fails
 		case Spare:
@@ -116,7 +135,7 @@ var functionFacts = map[string]Fact{
 	"current_user": User, "current_role": User, "session_user": SessionUser, "user": User,
 	"current_database": DatabaseName, "current_catalog": DatabaseName, "current_schema": CurrentSchema,
 	"pg_backend_pid": Backend, "inet_server_port": ServerPort, "inet_client_port": ClientPort,
-	"statement_timestamp": StatementTime,
+	"statement_timestamp": StatementTime, "pg_postmaster_start_time": NodeStart, "inet_server_addr": ServerAddress, "inet_client_addr": ClientAddress,
 }
 
 // FactOf returns the fact that a function returns if it is called with so many arguments.
@@ -133,6 +152,8 @@ func RequiredFact(function string) Fact {
 	switch function {
 	case "current_schemas":
 		return CurrentSchemas
+	case RowEstimate:
+		return RowEstimates
 	}
 	return 0
 }
@@ -148,6 +169,8 @@ var relationFacts = map[string]Fact{
 	Catalog + ".pg_database": Databases, Catalog + ".pg_stat_progress_copy": CopyProgress, Catalog + ".pg_stat_progress_create_index": IndexProgress,
 	Catalog + ".pg_roles": roleRows, Catalog + ".pg_user": userRows, Catalog + ".pg_group": groupRows, Catalog + ".pg_auth_members": memberRows,
 	Catalog + ".pg_authid": secretRows, Catalog + ".pg_shadow": shadowRows, Catalog + ".pg_db_role_setting": roleSettingRows,
+	Catalog + ".pg_stat_database_conflicts": Conflicts,
+	Catalog + ".pg_stat_ssl":                Encryption, Catalog + ".pg_stat_gssapi": GSSAPI, Catalog + ".pg_timezone_names": TimeZones, Catalog + ".pg_shdescription": sharedCommentRows,
 	Information + ".enabled_roles": enabledRoleRows, Information + ".applicable_roles": applicableRoleRows,
 }
 
@@ -158,4 +181,7 @@ func (c *Column) Fact() Fact { return columnFacts[c.Name] }
 // columnFacts has the columns whose value is the same in all rows and depends on the session.
 var columnFacts = map[string]Fact{
 	"catalog_name": DatabaseName, "table_catalog": DatabaseName, "constraint_catalog": DatabaseName, "udt_catalog": DatabaseName,
+	"specific_catalog": DatabaseName, "routine_catalog": DatabaseName, "type_udt_catalog": DatabaseName, "trigger_catalog": DatabaseName,
+	"event_object_catalog": DatabaseName, "sequence_catalog": DatabaseName,
+	"stats_reset": NodeStart,
 }

@@ -77,12 +77,16 @@ const (
 
 	ProcedureOf   = "regprocedure in"
 	ProcedureName = "regprocedure out"
+	operatorOf    = "regoperator in"
+	operatorName  = "regoperator out"
+	dictionaryOf  = "regdictionary in"
+	dictionaryOut = "regdictionary out"
 )
 
 // Casts has the functions that convert a name to an OID and an OID to a name, by the type of the OID.
 var Casts = map[uint32][2]string{
 	typeProc: {ProcOf, ProcName}, typeClass: {ClassOf, ClassName}, typeType: {TypeOf, TypeName}, typeNamespace: {SpaceOf, SpaceName}, typeRole: {RoleOf, RoleName},
-	typeProcedure: {ProcedureOf, ProcedureName},
+	typeProcedure: {ProcedureOf, ProcedureName}, typeOperator: {operatorOf, operatorName}, typeDictionary: {dictionaryOf, dictionaryOut},
 }
 
 // The types that functions return.
@@ -112,7 +116,7 @@ var functions = map[string][]catalogFunction{
 	})}},
 	ProcName: {{kindList{value.Int8}, text, nameByOID(func(w *pgCatalog, oid uint32) string {
 		if f := w.createdFunction(oid); f != nil {
-			return function.QuoteName(f.Name)
+			return w.functionName(f)
 		}
 		if p := w.procedures.find(oid); p != nil {
 			return p.name
@@ -204,7 +208,11 @@ var functions = map[string][]catalogFunction{
 		if a[0].IsNull() {
 			return value.Value{}, nil
 		}
-		return value.NewText(w.formatType(uint32(a[0].Int()), a[1].Int())), nil // a null modifier reads as 0
+		modifier := a[1].Int()
+		if a[1].IsNull() {
+			modifier = -1
+		}
+		return value.NewText(w.formatType(uint32(a[0].Int()), modifier)), nil
 	}}},
 	"pg_get_expr": {
 		{kindList{value.Text, value.Int8}, text, getExpr},
@@ -238,7 +246,10 @@ var functions = map[string][]catalogFunction{
 		t := w.createdType(uint32(a[0].Int()))
 		return value.NewBool(t == nil || w.isTypeVisible(t)), nil
 	}}},
-	"pg_function_is_visible":          constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
+	"pg_function_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
+		f := w.createdFunction(uint32(a[0].Int()))
+		return value.NewBool(f == nil || w.isFunctionVisible(f)), nil
+	}}},
 	"pg_operator_is_visible":          constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_conversion_is_visible":        constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
 	"pg_opclass_is_visible":           constantFunction(value.NewBool(true), truth, kindList{value.Int8}),
@@ -259,19 +270,14 @@ var functions = map[string][]catalogFunction{
 		{kindList{value.Int8}, text, viewText}, {kindList{value.Int8, value.Bool}, text, viewText}, {kindList{value.Int8, value.Int4}, text, viewText},
 		{kindList{value.Text}, text, viewText}, {kindList{value.Text, value.Bool}, text, viewText},
 	},
-	"pg_get_ruledef":         constantFunction(value.Value{}, text, kindList{value.Int8}, kindList{value.Int8, value.Bool}),
+	"pg_get_ruledef":         {{kindList{value.Int8}, text, ruleText}, {kindList{value.Int8, value.Bool}, text, ruleText}},
 	"pg_get_triggerdef":      {{kindList{value.Int8}, text, triggerText}, {kindList{value.Int8, value.Bool}, text, triggerText}},
 	"pg_tablespace_location": constantFunction(value.NewText(""), text, kindList{value.Int8}),
 	"pg_tablespace_size":     constantFunction(value.Value{}, long, kindList{value.Int8}),
 	"getdatabaseencoding":    constantFunction(value.NewText("UTF8"), name, nil),
-	"obj_description": {
-		{kindList{value.Int8, value.Text}, text, func(w *pgCatalog, a values) (value.Value, error) { return w.description(uint32(a[0].Int()), 0), nil }},
-		{kindList{value.Int8}, text, func(w *pgCatalog, a values) (value.Value, error) { return w.description(uint32(a[0].Int()), 0), nil }},
-	},
-	"shobj_description": constantFunction(value.Value{}, text, kindList{value.Int8, value.Text}),
-	"col_description": {{kindList{value.Int8, value.Int4}, text, func(w *pgCatalog, a values) (value.Value, error) {
-		return w.description(uint32(a[0].Int()), int(a[1].Int())), nil
-	}}},
+	"obj_description":        {{kindList{value.Int8, value.Text}, text, objectComment}, {kindList{value.Int8}, text, objectComment}},
+	sharedDescription:        {{kindList{value.Int8, value.Text, value.Text}, text, sharedComment}},
+	"col_description":        {{kindList{value.Int8, value.Int4}, text, columnComment}},
 }
 
 // constantFunction returns overloads that return the same value for all arguments that are not null.
@@ -302,10 +308,15 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(n.Quo(n, big.NewInt(2)).String() + " " + units[0]), nil
 }
 
-// getExpr implements pg_get_expr. The catalog stores expressions as SQL, so it only applies unqualifySQL to the first
-// argument.
+// getExpr implements pg_get_expr. The catalog stores expressions as SQL, with all parentheses. The pretty form has
+// only the necessary ones.
 func getExpr(w *pgCatalog, a values) (value.Value, error) {
-	return value.NewText(w.unqualifySQL(a[0].Text())), nil
+	sql := a[0].Text()
+	enclosed := strings.HasPrefix(sql, "(") || strings.Contains(sql, ")::") // other texts, such as most defaults, have one form
+	if o := w.byOID[uint32(a[1].Int())]; len(a) > 2 && a[2].Bool() && enclosed && o != nil && o.table != nil {
+		sql, _ = expressionDefinition(o.table.Table, sql, true)
+	}
+	return value.NewText(w.unqualifySQL(sql)), nil
 }
 
 // oidByName returns a function that converts a name to an OID with f. A number is returned as it is, and "-" is

@@ -29,6 +29,15 @@ const (
 	tableOIDs   = catalog.OIDsPerObject // OIDs reserved for each table: the table, its primary key and its indexes
 )
 
+// Offsets that give other objects than relations OIDs of their own. Tools join pg_description and pg_depend by the OID alone.
+const (
+	constraintOffset = (iota + 1) << 27
+	defaultOffset
+	triggerOffset
+	ruleOffset
+	databaseOffset // roles have the OIDs from firstOID
+)
+
 // A pgCatalog has the tables and indexes of a [catalog.Schema] with the OIDs that PostgreSQL's system catalog
 // would give them. It is immutable.
 type pgCatalog struct {
@@ -43,6 +52,7 @@ type pgCatalog struct {
 	view       *atomic.Pointer[decodedView] // the last one
 	// constraints returns the constraints of all tables.
 	constraints func() []*constraint
+	comments    func() map[uint32][]comment // see allComments
 }
 
 // A table is a user's table with its indexes, the primary key first.
@@ -70,6 +80,7 @@ type object struct {
 	oid      uint32
 	schema   string
 	name     string
+	table    *table            // the relation itself, or that of an index; nil for others
 	index    *index            // nil for others
 	sequence *catalog.Sequence // nil for others
 }
@@ -85,7 +96,7 @@ func pgCatalogOf(s *catalog.Schema) *pgCatalog {
 
 // newPGCatalog assigns OIDs to all tables and indexes of a schema and adds the system relations.
 func newPGCatalog(s *catalog.Schema) *pgCatalog {
-	w := &pgCatalog{byOID: map[uint32]*object{}, byName: map[string]uint32{}, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
+	w := &pgCatalog{schema: s, byOID: map[uint32]*object{}, byName: map[string]uint32{}, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
 	for name, oid := range namespaces {
 		if Exists(s, name) {
 			w.namespaces[name] = oid
@@ -96,11 +107,12 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 			w.namespaces[n.Name] = firstOID + n.Number*tableOIDs
 		}
 	}
-	w.constraints = sync.OnceValue(w.allConstraints)
+	w.constraints, w.comments = sync.OnceValue(w.allConstraints), sync.OnceValue(w.allComments)
 	for _, t := range s.Tables {
 		of := &table{Table: t, object: object{oid: tableOID(t), schema: t.SchemaName(), name: t.Name}}
+		of.table = of
 		add := func(x index, number uint32, name string) {
-			x.of, x.object = of, object{oid: of.oid + number, schema: of.schema, name: name}
+			x.of, x.object = of, object{oid: of.oid + number, schema: of.schema, name: name, table: of}
 			x.object.index = &x
 			of.indexes = append(of.indexes, &x)
 		}
@@ -170,7 +182,7 @@ func (w *pgCatalog) findColumn(relation, column string) (*table, int, error) {
 }
 
 // defaultOID returns the OID of a column's default.
-func (t *table) defaultOID(column int) uint32 { return t.oid + uint32(column) + 1 }
+func (t *table) defaultOID(column int) uint32 { return defaultOffset + t.oid + uint32(column) }
 
 // splitName splits a qualified SQL name into schema and name. It converts unquoted parts to lower case.
 func splitName(text string) (schema, name string) {

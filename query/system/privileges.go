@@ -120,7 +120,7 @@ func init() {
 // needsRolesFact reports whether a function gets the fact Roles as a hidden last argument.
 func needsRolesFact(name string) bool {
 	switch name {
-	case accessNames, ownerName, aclDefault, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
+	case accessNames, ownerName, aclDefault, PrivilegeRecords, sharedDescription, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
 		return true
 	}
 	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && privilegeFunctions[name]
@@ -214,7 +214,7 @@ func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *ca
 	if err != nil || o == nil {
 		return 0, nil, err
 	}
-	if t := w.tableOf(o); t != nil {
+	if t := o.asTable(); t != nil {
 		return catalog.TableObject, t.Access, nil
 	}
 	if o.sequence != nil {

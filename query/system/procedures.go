@@ -128,6 +128,10 @@ func (p *procedures) addInternal() {
 		add(f[16], kindOIDs[value.Bool], typeInternal)
 	}
 	add("ginhandler", typeInternal, typeInternal)
+	add("hashhandler", typeInternal, typeInternal)
+	add(callHandler, typesByName["language_handler"].oid)
+	add(inlineHandler, typesByName["void"].oid, typeInternal)
+	add(validator, typesByName["void"].oid, typeOID)
 	add("enum_in", typeAnyEnum, typeCstring, typeOID)
 	add("enum_out", typeCstring, typeAnyEnum)
 	add("enum_recv", typeAnyEnum, typeInternal, typeOID)

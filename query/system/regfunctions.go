@@ -23,16 +23,32 @@ var lookups = map[string]struct {
 
 func init() {
 	functions[ProcedureOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName((*pgCatalog).findProcedure)}}
-	functions[ProcedureName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID(func(w *pgCatalog, oid uint32) string {
-		if p := w.procedures.find(oid); p != nil {
-			return p.name + "(" + strings.ReplaceAll(p.argumentTypes(), ", ", ",") + ")"
-		}
-		return ""
+	functions[ProcedureName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID((*pgCatalog).signature)}}
+	functions[operatorOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName(func(*pgCatalog, string) (uint32, error) {
+		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "names of type regoperator are not supported: pg_operator is empty")
 	})}}
+	functions[operatorName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID(func(*pgCatalog, uint32) string { return "" })}}
+	functions[dictionaryOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName(findDictionary)}}
+	functions[dictionaryOut] = []catalogFunction{{kindList{value.Int8}, text, nameByOID(dictionaryName)}}
 	for name, l := range lookups {
 		cast := functions[l.cast][0]
 		functions[name] = []catalogFunction{{cast.args, value.Type{Kind: value.Int8, OID: l.result}, cast.orNull}}
 	}
+}
+
+// signature returns a function as a regprocedure: its name and its argument types. It is empty if there is none with the OID.
+func (w *pgCatalog) signature(oid uint32) string {
+	if f := w.createdFunction(oid); f != nil {
+		list := make([]string, len(f.Args))
+		for i, a := range f.Args {
+			list[i] = w.formatType(TypeOID(a.Type), -1)
+		}
+		return w.functionName(f) + "(" + strings.Join(list, ",") + ")"
+	}
+	if p := w.procedures.find(oid); p != nil {
+		return p.name + "(" + strings.ReplaceAll(p.argumentTypes(), ", ", ",") + ")"
+	}
+	return ""
 }
 
 // orNull calls f, a cast from a name to an OID, and returns null instead of an error if there is no such object. It
@@ -76,25 +92,17 @@ func CheckFunction(s *catalog.Schema, name string, types []string) error {
 
 // findProcedure returns the OID of a function by its name and argument types, such as int4in(cstring).
 func (w *pgCatalog) findProcedure(text string) (uint32, error) {
-	name, list, found := strings.Cut(text, "(")
-	if !found {
-		return 0, sqlstate.New(sqlstate.InvalidText, "expected a left parenthesis")
+	name, typeNames, err := splitSignature(text)
+	if err != nil {
+		return 0, err
 	}
-	list, rest, found := strings.Cut(list, ")")
-	if !found || strings.TrimSpace(rest) != "" {
-		return 0, sqlstate.New(sqlstate.InvalidText, "expected a right parenthesis")
-	}
-	var args []uint32
-	if strings.TrimSpace(list) != "" {
-		for arg := range strings.SplitSeq(list, ",") {
-			oid, err := findType(w, strings.TrimSpace(arg))
-			if err != nil {
-				return 0, err
-			}
-			args = append(args, oid)
+	args := make([]uint32, len(typeNames))
+	for i, n := range typeNames {
+		if args[i], err = findType(w, n); err != nil {
+			return 0, err
 		}
 	}
-	schema, bare := splitName(strings.TrimSpace(name))
+	schema, bare := splitName(name)
 	for _, p := range w.procedures.byName[bare] {
 		if slices.Equal(p.args, args) && (schema == "" || schema == Catalog) {
 			return p.oid, nil
@@ -106,4 +114,38 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 		}
 	}
 	return 0, sqlstate.New(sqlstate.UndefinedFunction, "function %q does not exist", text)
+}
+
+// splitSignature splits a text such as f(numeric(10,2), "a,b") into the name and the argument types.
+func splitSignature(text string) (name string, types []string, err error) {
+	depth, start, quoted := 0, 0, false
+	for i, c := range text {
+		switch {
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '(':
+			if depth++; depth == 1 {
+				name, start = text[:i], i+1
+			}
+		case c == ')' && depth > 1:
+			depth--
+		case (c == ',' || c == ')') && depth == 1:
+			if t := strings.TrimSpace(text[start:i]); t != "" {
+				types = append(types, t)
+			} else if c == ',' || types != nil {
+				return "", nil, sqlstate.New(sqlstate.InvalidText, "expected a type name")
+			}
+			if start = i + 1; c == ')' && strings.TrimSpace(text[start:]) == "" {
+				return name, types, nil
+			}
+			if c == ')' {
+				return "", nil, sqlstate.New(sqlstate.InvalidText, "expected a right parenthesis")
+			}
+		}
+	}
+	if depth == 0 {
+		return "", nil, sqlstate.New(sqlstate.InvalidText, "expected a left parenthesis")
+	}
+	return "", nil, sqlstate.New(sqlstate.InvalidText, "expected a right parenthesis")
 }

@@ -107,31 +107,10 @@ func RelationName(s *catalog.Schema, oid int64) string {
 // PlaceOf returns the place of a column of a user's table. The column is counted from 0.
 func PlaceOf(t *catalog.Table, column int) Place { return Place{tableOID(t), int16(column + 1)} }
 
-// keywords describes the rows of pg_get_keywords().
-var keywords = &Relation{Schema: Catalog, Name: "pg_get_keywords", Columns: []Column{
-	{Name: "word", Type: text}, {Name: "catcode", Type: value.Type{Kind: value.Text, OID: typeChar}}, {Name: "barelabel", Type: truth},
-	{Name: "catdesc", Type: text}, {Name: "baredesc", Type: text},
-}}
-
-// tableOptions describes the rows of pg_options_to_table(). There are none, as no object has such options.
-var tableOptions = &Relation{Schema: Catalog, Name: "pg_options_to_table", Columns: []Column{{Name: "option_name", Type: text}, {Name: "option_value", Type: text}}}
-
-// ReturnedBy returns the result columns of the built-in table function name with args arguments, as a Relation. It
-// returns nil if there is no such function.
-func ReturnedBy(name string, args int) *Relation {
-	switch {
-	case name == keywords.Name && args == 0:
-		return keywords
-	case name == tableOptions.Name && args == 1:
-		return tableOptions
-	}
-	return nil
-}
-
 // DependsOnPath reports whether the rows depend on the search path: those that show expressions do.
 func (r *Relation) DependsOnPath() bool {
 	return r.Schema == Catalog && (r.Name == "pg_attrdef" || r.Name == "pg_type" || r.Name == "pg_indexes") ||
-		r.Schema == Information && (r.Name == "columns" || r.Name == "domains")
+		r.Schema == Information && (r.Name == "columns" || r.Name == "domains" || r.Name == "triggers")
 }
 
 // Rows computes the rows of the relation for a schema.
@@ -208,57 +187,70 @@ type row map[string]any
 
 // rowFunctions compute the rows of relations. Relations that are not listed are empty.
 var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
-	Catalog + ".pg_class":                    fillClass,
-	Catalog + ".pg_attribute":                fillAttribute,
-	Catalog + ".pg_attrdef":                  fillDefault,
-	Catalog + ".pg_index":                    fillIndex,
-	Catalog + ".pg_constraint":               fillConstraint,
-	Catalog + ".pg_type":                     fillType,
-	Catalog + ".pg_enum":                     fillEnum,
-	Information + ".domains":                 fillInfoDomains,
-	Catalog + ".pg_proc":                     fillProc,
-	Catalog + ".pg_get_keywords":             fillKeywords,
-	Catalog + ".pg_namespace":                fillNamespace,
-	Catalog + ".pg_am":                       fillAccessMethod,
-	Catalog + ".pg_collation":                fillCollation,
-	Catalog + ".pg_tablespace":               fillTablespace,
-	Catalog + ".pg_tables":                   fillTables,
-	Catalog + ".pg_trigger":                  fillTriggers,
-	Catalog + ".pg_views":                    fillViews,
-	Catalog + ".pg_matviews":                 fillMaterializedViews,
-	Catalog + ".pg_rewrite":                  fillRewrite,
-	Information + ".views":                   fillInfoViews,
-	Catalog + ".pg_indexes":                  fillIndexes,
-	Catalog + ".pg_sequence":                 fillSequence,
-	Catalog + ".pg_sequences":                fillSequences,
-	Catalog + ".pg_depend":                   fillDepend,
-	Catalog + ".pg_description":              fillDescription,
-	Catalog + ".pg_range":                    fillRange,
-	Catalog + ".pg_opclass":                  fillOperatorClass,
-	Catalog + ".pg_language":                 fillLanguage,
-	Catalog + ".pg_extension":                fillExtension,
-	Catalog + ".pg_available_extensions":     fillAvailableExtensions,
-	Catalog + ".pg_statio_user_tables":       fillUserTables,
-	Catalog + ".pg_statio_all_tables":        fillUserTables,
-	Catalog + ".pg_stat_user_indexes":        fillUserIndexes,
-	Catalog + ".pg_stat_bgwriter":            fillZeros,
-	Catalog + ".pg_stat_archiver":            fillZeros,
-	Catalog + ".pg_stat_wal":                 fillZeros,
-	Catalog + ".pg_stat_all_indexes":         fillUserIndexes,
-	Information + ".sequences":               fillInfoSequences,
-	Information + ".tables":                  fillInfoTables,
-	Information + ".columns":                 fillInfoColumns,
-	Information + ".table_constraints":       fillInfoConstraints,
-	Information + ".key_column_usage":        fillInfoKeyColumns,
-	Information + ".constraint_column_usage": fillInfoConstraintColumns,
-	Information + ".check_constraints":       fillInfoChecks,
-	Information + ".referential_constraints": fillInfoReferences,
-	Information + ".schemata":                fillInfoSchemata,
-	Information + ".table_privileges":        fillTablePrivileges,
-	Information + ".role_table_grants":       fillTablePrivileges,
-	Information + ".column_privileges":       fillColumnPrivileges,
-	Information + ".role_column_grants":      fillColumnPrivileges,
-	Catalog + ".pg_default_acl":              fillDefaultAccess,
+	Catalog + ".pg_class":                        fillClass,
+	Catalog + ".pg_attribute":                    fillAttribute,
+	Catalog + ".pg_attrdef":                      fillDefault,
+	Catalog + ".pg_index":                        fillIndex,
+	Catalog + ".pg_constraint":                   fillConstraint,
+	Catalog + ".pg_type":                         fillType,
+	Catalog + ".pg_enum":                         fillEnum,
+	Information + ".domains":                     fillInfoDomains,
+	Catalog + ".pg_proc":                         fillProc,
+	Catalog + ".pg_get_keywords":                 fillKeywords,
+	Catalog + ".pg_namespace":                    fillNamespace,
+	Catalog + ".pg_am":                           fillAccessMethod,
+	Catalog + ".pg_collation":                    fillCollation,
+	Catalog + ".pg_tablespace":                   fillTablespace,
+	Catalog + ".pg_tables":                       fillTables,
+	Catalog + ".pg_trigger":                      fillTriggers,
+	Catalog + ".pg_views":                        fillViews,
+	Catalog + ".pg_matviews":                     fillMaterializedViews,
+	Catalog + ".pg_rewrite":                      fillRewrite,
+	Information + ".views":                       fillInfoViews,
+	Catalog + ".pg_indexes":                      fillIndexes,
+	Catalog + ".pg_sequence":                     fillSequence,
+	Catalog + ".pg_sequences":                    fillSequences,
+	Catalog + ".pg_depend":                       fillDepend,
+	Catalog + ".pg_description":                  fillDescription,
+	Catalog + ".pg_range":                        fillRange,
+	Catalog + ".pg_opclass":                      fillOperatorClass,
+	Catalog + ".pg_language":                     fillLanguage,
+	Catalog + ".pg_extension":                    fillExtension,
+	Catalog + ".pg_available_extensions":         fillAvailableExtensions,
+	Catalog + ".pg_statio_user_tables":           fillUserTables,
+	Catalog + ".pg_statio_all_tables":            fillUserTables,
+	Catalog + ".pg_stat_user_indexes":            fillUserIndexes,
+	Catalog + ".pg_stat_bgwriter":                fillZeros,
+	Catalog + ".pg_stat_archiver":                fillZeros,
+	Catalog + ".pg_stat_wal":                     fillZeros,
+	Catalog + ".pg_stat_all_indexes":             fillUserIndexes,
+	Catalog + ".pg_available_extensions()":       fillExtensionFiles,
+	Catalog + ".pg_available_extension_versions": fillExtensionVersions,
+	Catalog + ".pg_cast":                         fillCast,
+	Catalog + ".pg_opfamily":                     fillOperatorFamily,
+	Catalog + ".pg_ts_parser":                    fillTextParsers,
+	Catalog + ".pg_ts_template":                  fillTextTemplates,
+	Catalog + ".pg_ts_dict":                      fillTextDictionaries,
+	Catalog + ".pg_ts_config":                    fillTextConfigurations,
+	Catalog + ".pg_ts_config_map":                fillTextMappings,
+	Catalog + ".ts_token_type":                   fillTokenTypes,
+	Information + ".routines":                    fillInfoRoutines,
+	Information + ".parameters":                  fillInfoParameters,
+	Information + ".triggers":                    fillInfoTriggers,
+	Information + ".sequences":                   fillInfoSequences,
+	Information + ".tables":                      fillInfoTables,
+	Information + ".columns":                     fillInfoColumns,
+	Information + ".table_constraints":           fillInfoConstraints,
+	Information + ".key_column_usage":            fillInfoKeyColumns,
+	Information + ".constraint_column_usage":     fillInfoConstraintColumns,
+	Information + ".check_constraints":           fillInfoChecks,
+	Information + ".referential_constraints":     fillInfoReferences,
+	Information + ".schemata":                    fillInfoSchemata,
+	Information + ".table_privileges":            fillTablePrivileges,
+	Information + ".role_table_grants":           fillTablePrivileges,
+	Information + ".column_privileges":           fillColumnPrivileges,
+	Information + ".role_column_grants":          fillColumnPrivileges,
+	Catalog + ".pg_default_acl":                  fillDefaultAccess,
 }
 
 // zeroValue returns the value of a NOT NULL column that a row does not set.

@@ -40,7 +40,7 @@ func (v *View) Encode() value.Value {
 	e := encodedView{First: v.Roles.NameOf(catalog.FirstRole), Role: v.Role, Owner: v.Owner}
 	for _, r := range v.Roles.Created() {
 		c := *r
-		c.Secret, c.Settings, c.Within, c.Comment = "", nil, nil, ""
+		c.Secret, c.Settings, c.Within = "", nil, nil
 		e.Roles = append(e.Roles, &c)
 	}
 	if v.Databases != nil {
@@ -83,7 +83,7 @@ func (v *View) Rows(f Fact) [][]value.Value {
 	fill := map[Fact]func(*View, func(row)){
 		roleRows: (*View).fillRoles, userRows: (*View).fillUsers, groupRows: (*View).fillGroups, memberRows: (*View).fillMembers,
 		secretRows: (*View).fillAuthID, shadowRows: (*View).fillShadow, roleSettingRows: (*View).fillSettings,
-		enabledRoleRows: (*View).fillEnabledRoles, applicableRoleRows: (*View).fillApplicableRoles,
+		enabledRoleRows: (*View).fillEnabledRoles, applicableRoleRows: (*View).fillApplicableRoles, sharedCommentRows: (*View).fillSharedDescription,
 	}[f]
 	if fill == nil {
 		return nil

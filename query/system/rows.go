@@ -31,17 +31,17 @@ func fillClass(w *pgCatalog, add func(row)) {
 		}
 		add(row{
 			"oid": r.oid, "relname": r.Name, "relnamespace": namespaces[r.Schema], "relowner": ownerOID, "relkind": kind, "relnatts": len(r.Columns),
-			"relpersistence": "p", "relispopulated": true, "relreplident": "n", "reltuples": -1,
+			"relpersistence": "p", "relispopulated": true, "relreplident": "n",
 		})
 	}
 	w.eachRelation(func(t *table, x *index, o *object) {
 		r := row{
-			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": t.Access.OwnerID(), "relfilenode": o.oid, "reltuples": -1,
+			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": t.Access.OwnerID(), "relfilenode": o.oid,
 			"relpersistence": persistence(o), "relispopulated": true,
 		}
 		if x == nil {
 			r["relacl"] = encodeAccess(t.Access)
-			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, len(t.Columns), len(t.indexes) > 0, "d"
+			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, t.lastColumnNumber(), len(t.indexes) > 0, "d"
 			r["relchecks"], r["relhastriggers"] = len(t.Checks), w.hasTriggers(t)
 			if t.View != nil {
 				r["relkind"], r["relhasrules"], r["relispopulated"] = "m", true, !t.View.Unfilled
@@ -59,11 +59,20 @@ func fillClass(w *pgCatalog, add func(row)) {
 	})
 	for _, o := range w.sequences {
 		add(row{
-			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": o.sequence.Access.OwnerID(), "relfilenode": o.oid, "reltuples": 1, "relpages": 1,
+			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": o.sequence.Access.OwnerID(), "relfilenode": o.oid, "relpages": 1,
 			"relacl":         encodeAccess(o.sequence.Access),
 			"relpersistence": persistence(o), "relispopulated": true, "relkind": "S", "relnatts": 3, "relreplident": "n",
 		})
 	}
+}
+
+// lastColumnNumber returns the greatest attnum of a table. A hidden key has no row in pg_attribute.
+func (t *table) lastColumnNumber() int {
+	n := len(t.Columns)
+	for n > 0 && t.Columns[n-1].Hidden && !t.Columns[n-1].Dropped() {
+		n--
+	}
+	return n
 }
 
 // fillAttribute adds the rows of pg_attribute.
@@ -239,7 +248,7 @@ func DatabaseOID(d *catalog.Database) uint32 {
 	if d.ID == 0 {
 		return databaseOID
 	}
-	return firstOID + d.Ordinal()
+	return databaseOffset + d.Ordinal()
 }
 
 // DatabaseRows returns the rows of pg_database.

@@ -69,24 +69,20 @@ func fillInfoSequences(w *pgCatalog, add func(row)) {
 	})
 }
 
-// fillDepend adds the rows of pg_depend: for views, triggers and types, for sequences that columns own, and for the
-// defaults that use them.
-func fillDepend(w *pgCatalog, add func(row)) {
-	fillViewDepend(w, add)
-	fillFunctionDepend(w, add)
-	fillTypeDepend(w, add)
-	class, defaults := int(Find(Catalog, "pg_class").oid), int(Find(Catalog, "pg_attrdef").oid)
-	w.eachSequence(func(q *catalog.Sequence, oid uint32, t *table, column int) {
+// fillSequenceDepend adds the rows of pg_depend for sequences that columns own, and for the defaults that use them.
+func fillSequenceDepend(w *pgCatalog, add func(row)) {
+	w.eachSequence(func(_ *catalog.Sequence, oid uint32, t *table, column int) {
 		if t == nil {
 			return
 		}
-		kind := "a"
-		if t.Columns[column].Identity != "" {
-			kind = "i"
+		c, self := &t.Columns[column], address{"pg_class", oid, 0}
+		if c.Identity != "" {
+			add(dependency(self, t.columnAddress(column), dependsInternally))
+			return
 		}
-		add(row{"classid": class, "objid": oid, "refclassid": class, "refobjid": t.oid, "refobjsubid": column + 1, "deptype": kind})
-		if c := &t.Columns[column]; c.Identity == "" && c.Default != "" {
-			add(row{"classid": defaults, "objid": t.defaultOID(column), "refclassid": class, "refobjid": oid, "deptype": "n"})
+		add(dependency(self, t.columnAddress(column), dependsAutomatically))
+		if c.Default != "" {
+			add(dependency(address{"pg_attrdef", t.defaultOID(column), 0}, self, dependsNormally))
 		}
 	})
 }

@@ -1,6 +1,12 @@
 package system
 
-import "github.com/phantomdb/phantomdb/query/value"
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // delimiter returns the character between the elements of an array of the type.
 func (d *typeInfo) delimiter() string {
@@ -36,7 +42,8 @@ var operatorClasses = []operatorClass{
 	{3127, 434, "timestamptz_ops", value.TimestampTZ}, {3128, 434, "timestamp_ops", value.Timestamp}, {10003, 424, "bool_ops", value.Bool},
 	{10006, 428, "bytea_ops", value.Bytea}, {10022, 1982, "interval_ops", value.Interval}, {10065, 2968, "uuid_ops", value.UUID},
 	{10015, 1974, "inet_ops", value.Inet}, {10009, 1974, "cidr_ops", value.CIDR}, {10069, 3522, "enum_ops", value.Enum}, {10002, 423, "bit_ops", value.Bit},
-	{10043, 2002, "varbit_ops", value.VarBit}, {10071, 3626, "tsvector_ops", value.TSVector},
+	{10043, 2002, "varbit_ops", value.VarBit}, {10071, 3626, "tsvector_ops", value.TSVector}, {10012, 1970, "float4_ops", value.Float4},
+	{10038, 1996, "time_ops", value.Time}, {10000, 397, "array_ops", value.Array},
 }
 
 // bpcharOps is the operator class of char(n).
@@ -54,6 +61,17 @@ func fillOperatorClass(_ *pgCatalog, add func(row)) {
 		class(c.oid, c.family, c.name, kindOIDs[c.of])
 	}
 	class(bpcharOps, 426, "bpchar_ops", typeBpchar)
+}
+
+// fillOperatorFamily adds the rows of pg_opfamily. A family with one class has its name.
+func fillOperatorFamily(_ *pgCatalog, add func(row)) {
+	names := map[int]string{434: "datetime_ops", 1970: "float_ops", 1974: "network_ops", 1976: "integer_ops", 426: "bpchar_ops"}
+	for _, c := range operatorClasses {
+		names[c.family] = cmp.Or(names[c.family], c.name)
+	}
+	for _, oid := range slices.Sorted(maps.Keys(names)) {
+		add(row{"oid": oid, "opfmethod": btreeOID, "opfname": names[oid], "opfnamespace": namespaces[Catalog], "opfowner": ownerOID})
+	}
 }
 
 // operatorClassOf returns the OID of the operator class by which an index orders a type.

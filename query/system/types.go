@@ -33,6 +33,8 @@ const (
 	typeNamespace    = 4089
 	typeRole         = 4096
 	typeProcedure    = 2202
+	typeOperator     = 2204
+	typeDictionary   = 3769
 	typeAnyArray     = 2277
 	typeAnyEnum      = 3500
 	typeAnyRange     = 3831
@@ -138,7 +140,7 @@ func parseOID(s string) uint32 {
 
 // Type returns a catalog type that has no Kind of its own but that statements can name, such as regclass.
 func Type(name string) (value.Type, bool) {
-	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig"}, name) {
+	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig", "regoperator", "regdictionary", "aclitem", "pg_lsn"}, name) {
 		return value.Type{}, false
 	}
 	return typesByName[name].valueType(), true
@@ -194,7 +196,7 @@ func (d *typeInfo) valueType() value.Type {
 	}
 	t := value.Type{Kind: value.Text, OID: d.oid}
 	switch d.name {
-	case "oid", "xid", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole":
+	case "oid", "xid", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "regoperator", "regdictionary":
 		t.Kind = value.Int8
 	}
 	return t

@@ -142,7 +142,20 @@ func fillInfoViews(w *pgCatalog, add func(row)) {
 }
 
 // ruleOID returns the OID of the rule by which PostgreSQL replaces a view by its query.
-func (t *table) ruleOID() uint32 { return t.oid + 1 }
+func (t *table) ruleOID() uint32 { return ruleOffset + t.oid }
+
+// ruleText implements pg_get_ruledef. Only views have rules.
+func ruleText(w *pgCatalog, a values) (value.Value, error) {
+	o := w.byOID[uint32(a[0].Int())-ruleOffset]
+	if o == nil || o.asTable() == nil || o.table.View == nil {
+		return value.Value{}, nil
+	}
+	name := o.qualifiedName()
+	if len(a) > 1 && a[1].Bool() {
+		name = w.quotedName(o)
+	}
+	return value.NewText("CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + name + " DO INSTEAD " + w.viewDefinition(o.table.Table)), nil
+}
 
 // fillRewrite adds the rows of pg_rewrite.
 func fillRewrite(w *pgCatalog, add func(row)) {

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	_ "embed"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -52,13 +54,28 @@ func Find(name string) *time.Location {
 	if z := offsets()[name]; z != nil {
 		return z
 	}
+	if files()[name] == nil {
+		return parseFixedZone(name)
+	}
+	return load(name)
+}
+
+// All returns the zones of the IANA database, sorted by name.
+func All() (list []*time.Location) {
+	for _, name := range slices.Sorted(maps.Keys(files())) {
+		if z := load(name); z != nil {
+			list = append(list, z)
+		}
+	}
+	return list
+}
+
+// load returns the zone of one of files, and caches it. It returns nil if the file is damaged.
+func load(name string) *time.Location {
 	if z, ok := loaded.Load(name); ok {
 		return z.(*time.Location) //nolint:forcetypeassert // it has nothing else
 	}
 	f := files()[name]
-	if f == nil {
-		return parseFixedZone(name)
-	}
 	r, err := f.Open()
 	if err != nil {
 		return nil

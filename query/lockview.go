@@ -1,0 +1,118 @@
+package query
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// lockRowsTimeout bounds the read of pg_locks.
+const lockRowsTimeout = 5 * time.Second
+
+// A storedLock is an advisory lock with the numbers in its key.
+type storedLock struct {
+	numbers string
+	advisory.Lock
+}
+
+// readAdvisoryLocks returns the advisory locks of the session's database, on all nodes.
+func (s *Session) readAdvisoryLocks(ctx context.Context) (list []storedLock, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lockRowsTimeout)
+	defer cancel()
+	prefix := catalog.AdvisoryLocks(s.advisoryDatabase())
+	var rows []txn.Row
+	err = s.e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+		rows, err = tx.Scan(ctx, prefix, prefix+"\xff", 0)
+		return err
+	})
+	for _, r := range rows {
+		if l := (storedLock{numbers: strings.TrimPrefix(r.Key, prefix)}); json.Unmarshal(r.Value, &l.Lock) == nil {
+			list = append(list, l)
+		}
+	}
+	return list, err
+}
+
+// backendLookup returns a function that gives the process ID of a lock's owner, 0 for a session of another node.
+func (e *Engine) backendLookup() func(advisory.Owner) int32 {
+	backends := map[uint64]uint32{}
+	for _, a := range e.activities.list() {
+		backends[a.owner.Load()] = a.client.Backend
+	}
+	return func(o advisory.Owner) int32 {
+		if o.Node != uint64(e.n.ID()) {
+			return 0
+		}
+		return int32(backends[o.Session])
+	}
+}
+
+// lockRows returns the rows of pg_locks: the advisory locks of the session's database, on all nodes.
+func (s *Session) lockRows() [][]value.Value {
+	locks, err := s.readAdvisoryLocks(context.Background())
+	if err != nil {
+		s.notice(sqlstate.New(sqlstate.Warning, "the advisory locks cannot be read: %w", err))
+	}
+	backendOf := s.e.backendLookup()
+	var list []map[string]any
+	for _, l := range locks {
+		for i, c := range append(l.Holders, l.Waiters...) {
+			one := advisoryObject(l.numbers)
+			one["locktype"], one["database"], one["granted"], one["fastpath"] = "advisory", s.databaseOID(s.Client.Database), i < len(l.Holders), false
+			if one["mode"] = "ExclusiveLock"; c.Mode == advisory.Shared {
+				one["mode"] = "ShareLock"
+			}
+			if pid := backendOf(c.Owner); pid != 0 {
+				one["pid"] = int(pid)
+			}
+			list = append(list, one)
+		}
+	}
+	return system.RowsOf("pg_locks", list)
+}
+
+// blockingBackends computes pg_blocking_pids for several rows: the sessions that hold the advisory lock for which a session
+// waits in a conflicting mode, or wait for it before that session. Those of other nodes are 0.
+func (s *Session) blockingBackends(ctx context.Context, args [][]value.Value) ([]value.Value, error) {
+	locks, err := s.readAdvisoryLocks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	backendOf := s.e.backendLookup()
+	blockers := map[int32][]value.Value{}
+	for _, l := range locks {
+		for i, w := range l.Waiters {
+			for _, c := range slices.Concat(l.Holders, l.Waiters[:i]) {
+				if pid := backendOf(w.Owner); pid != 0 && c.Owner != w.Owner && (c.Mode == advisory.Exclusive || w.Mode == advisory.Exclusive) {
+					blockers[pid] = append(blockers[pid], value.NewInt(value.Int4, int64(backendOf(c.Owner))))
+				}
+			}
+		}
+	}
+	list := make([]value.Value, len(args))
+	for i, a := range args {
+		list[i] = value.NewArray(blockers[int32(a[0].Int())])
+	}
+	return list, nil
+}
+
+// advisoryObject returns the columns that identify an advisory lock, from the numbers in its key.
+func advisoryObject(numbers string) map[string]any {
+	one, two, _ := strings.Cut(numbers, "/")
+	a, _ := strconv.ParseInt(one, 10, 64)
+	if two == "" {
+		return map[string]any{"classid": uint32(a >> 32), "objid": uint32(a), "objsubid": 1}
+	}
+	b, _ := strconv.ParseInt(strings.TrimSuffix(two, "/"), 10, 64)
+	return map[string]any{"classid": uint32(a), "objid": uint32(b), "objsubid": 2}
+}
