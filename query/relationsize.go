@@ -111,8 +111,8 @@ func (e *Engine) sizesOf(ctx context.Context, spans []meta.Span) ([]int64, error
 		var calls []txn.Call
 		var of []int
 		for i, span := range spans {
-			for _, part := range e.shardsOf(span) {
-				calls, of = append(calls, txn.Call{Start: part.Start, End: part.End}), append(of, i)
+			for _, part := range e.n.Parts(span) { // a call for keys that no shard has would wait for one
+				calls, of = append(calls, txn.Call{Start: part.Span.Start, End: part.Span.End}), append(of, i)
 			}
 		}
 		var answers [][]byte
