@@ -31,7 +31,14 @@ func (st *statement) analyze(ctx context.Context, s *pgquery.VacuumStmt) (*Resul
 		}
 	}
 	var tables []*catalog.Table
-	too := !s.IsVacuumcmd || slices.ContainsFunc(s.Options, func(n *pgquery.Node) bool { return n.GetDefElem().GetDefname() == "analyze" })
+	too := !s.IsVacuumcmd
+	for _, n := range s.Options {
+		if d := n.GetDefElem(); d.Defname == "analyze" {
+			if err := (copyOptions{d.Defname: copyOptionText(d)}).setBool(d.Defname, &too); err != nil {
+				return nil, err
+			}
+		}
+	}
 	err := st.e.run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		schema, err := st.db.schemaFor(ctx, tx)
 		if err == nil {

@@ -27,6 +27,7 @@ func TestAnalyze(t *testing.T) {
 		{"create table empty (i int)", nil},
 		{"insert into numbers select a.i * 10 + b.i, (a.i * 10 + b.i) / 2, null from (values (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)) a (i), (values (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)) b (i)", nil},
 	})
+	play(t, other, []step{{"vacuum (analyze false)", nil}})
 	require.Nil(t, w.engines[1].Statistics(t.Context(), "numbers"))
 	play(t, other, []step{{"begin", nil}, {"update numbers set text = 'x' where i = 5", nil}})
 	play(t, s, []step{{"analyze", nil}})

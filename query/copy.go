@@ -120,7 +120,10 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 			return nil, err
 		}
 	}
-	st.reads = st.node.GetSelectStmt() != nil
+	n := st.node
+	if st.reads = n.GetSelectStmt() != nil; !st.reads && len(n.GetInsertStmt().GetReturningList())+len(n.GetUpdateStmt().GetReturningList())+len(n.GetDeleteStmt().GetReturningList()) == 0 {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY query must have a RETURNING clause")
+	}
 	r, err := st.runInTransaction(ctx, st)
 	if err != nil {
 		return nil, err

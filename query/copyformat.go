@@ -69,17 +69,10 @@ func (f *CopyFormat) readOptions(list []*pgquery.Node) (copyOptions, error) {
 	o := copyOptions{}
 	for _, n := range list {
 		d := n.GetDefElem()
-		text := d.Arg.GetString_().GetSval()
-		if b := d.Arg.GetBoolean(); b != nil {
-			text = map[bool]string{true: "on", false: "off"}[b.GetBoolval()]
-		}
-		if i := d.Arg.GetInteger(); i != nil {
-			text = map[bool]string{true: "on", false: "off"}[i.GetIval() != 0]
-		}
 		if _, twice := o[d.Defname]; twice {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
 		}
-		o[d.Defname] = text
+		o[d.Defname] = copyOptionText(d)
 		if strings.HasPrefix(d.Defname, "force_") {
 			names := []string{"*"}
 			for i, n := range d.Arg.GetList().GetItems() {
@@ -92,6 +85,17 @@ func (f *CopyFormat) readOptions(list []*pgquery.Node) (copyOptions, error) {
 		}
 	}
 	return o, nil
+}
+
+// copyOptionText returns the value of an option as text, empty if it has none. An integer counts as a Boolean.
+func copyOptionText(d *pgquery.DefElem) string {
+	if b := d.Arg.GetBoolean(); b != nil {
+		return onOff(b.GetBoolval())
+	}
+	if i := d.Arg.GetInteger(); i != nil {
+		return onOff(i.GetIval() != 0)
+	}
+	return d.Arg.GetString_().GetSval()
 }
 
 // setCharacter sets an option that is one character, if it is given.

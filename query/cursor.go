@@ -23,15 +23,18 @@ type cursor struct {
 	committed bool // its transaction has committed
 	columns   []plan.Output
 	rows      *exec.RowSpool
-	at        int64 // rows taken so far
+	scrolls   bool  // it can move backward
+	at        int64 // rows taken so far; the last one is the current row
+	beyond    bool  // it is after the last row
 	number    int   // sequence number in the session
 }
 
 // The options of DECLARE, as the parser numbers them.
 const (
-	cursorBinary = 1 << 0
-	cursorScroll = 1 << 1
-	cursorHold   = 1 << 5
+	cursorBinary   = 1 << 0
+	cursorScroll   = 1 << 1
+	cursorNoScroll = 1 << 2
+	cursorHold     = 1 << 5
 )
 
 // cursorStatement runs DECLARE, FETCH, MOVE and CLOSE. It returns nil for other statements.
@@ -76,7 +79,7 @@ func (s *Session) Cursor(name string) ([]plan.Output, bool) {
 // declare runs DECLARE: it runs the query to its end and opens a cursor on the rows. They are kept in a RowSpool,
 // so there can be any number of them.
 func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.DeclareCursorStmt) error {
-	hold := d.Options&cursorHold != 0
+	hold, locks := d.Options&cursorHold != 0, len(d.Query.GetSelectStmt().GetLockingClause()) > 0
 	switch {
 	case s.tx == nil && !s.together && !hold:
 		return sqlstate.New(sqlstate.NoActiveTransaction, "DECLARE CURSOR can only be used in transaction blocks")
@@ -86,14 +89,14 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		return sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE CURSOR must not contain data-modifying statements in WITH")
 	case d.Options&cursorBinary != 0:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "BINARY cursors are not supported")
-	case d.Options&cursorScroll != 0:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "SCROLL cursors are not supported")
+	case d.Options&cursorScroll != 0 && locks:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE SCROLL CURSOR ... FOR UPDATE is not supported")
 	case len(s.open) >= maxPrepared:
 		return sqlstate.New(sqlstate.ConfigurationLimit, "there are %d cursors, expected fewer", maxPrepared)
 	}
 	start := parse.AfterKeyword(st.sql, "for")
 	one := &statement{Session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
-	c := &cursor{sql: st.sql, since: time.Now(), hold: hold, rows: exec.NewRowSpool(s.e.disk)}
+	c := &cursor{sql: st.sql, since: time.Now(), hold: hold, scrolls: d.Options&cursorNoScroll == 0 && !locks, rows: exec.NewRowSpool(s.e.disk)}
 	one.cursorRows = c.rows
 	r, err := s.run(ctx, one)
 	if err == nil {
@@ -117,7 +120,7 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 	return nil
 }
 
-// fetch runs FETCH and MOVE, which can only move forward. as is the prepared statement, or nil: since
+// fetch runs FETCH and MOVE. as is the prepared statement, or nil: since
 // it was prepared, the name may have been given to another cursor.
 func (s *Session) fetch(as *Prepared, f *pgquery.FetchStmt) (*Result, error) {
 	c, err := s.findCursor(f.Portalname)
@@ -127,65 +130,29 @@ func (s *Session) fetch(as *Prepared, f *pgquery.FetchStmt) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	skip, n := int64(0), f.HowMany
-	switch f.Direction {
-	case pgquery.FetchDirection_FETCH_ABSOLUTE:
-		skip, n = n-c.at-1, 1
-	case pgquery.FetchDirection_FETCH_RELATIVE:
-		skip, n = n-1, 1
-	case pgquery.FetchDirection_FETCH_BACKWARD:
-		n = -n
-	}
-	if skip < 0 || n <= 0 {
-		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cursor can only scan forward")
-	}
-	if _, err := c.skip(skip); err != nil {
+	more, err := c.move(f)
+	if err != nil {
 		return nil, err
 	}
 	if f.Ismove {
-		passed, err := c.skip(n)
-		return &Result{Command: "MOVE", Changed: passed}, err
+		r := &Result{Command: "MOVE"}
+		for {
+			rows, err := more()
+			if r.Changed += len(rows); err != nil || len(rows) == 0 {
+				return r, err
+			}
+		}
 	}
 	r := &Result{Command: "FETCH", Columns: c.columns}
-	more := func() (rows [][]value.Value, err error) {
-		rows, err = c.fetch(min(n, rowsPerFetch))
-		n -= int64(len(rows))
-		return rows, err
-	}
 	for some := []([]value.Value)(nil); ; r.Rows = append(r.Rows, some...) {
 		if some, err = more(); err != nil || len(some) == 0 {
 			return r, err
 		}
-		if !s.implicit && len(r.Rows) == 0 && n > 0 { // otherwise the cursor may be closed before the rows are sent
+		if !s.implicit && len(r.Rows) == 0 && len(some) == rowsPerFetch { // otherwise the cursor may be closed before the rows are sent
 			r.Rows, r.More = some, more
 			return r, nil
 		}
 	}
-}
-
-// rowsPerFetch is how many rows are read from a cursor at a time.
-const rowsPerFetch = 1_000
-
-// fetch returns the next n rows, or fewer at the end.
-func (c *cursor) fetch(n int64) ([][]value.Value, error) {
-	if n == 0 {
-		return nil, nil
-	}
-	rows, err := c.rows.Take(int(n))
-	c.at += int64(len(rows))
-	return rows, err
-}
-
-// skip skips the next n rows, and returns how many there were.
-func (c *cursor) skip(n int64) (passed int, err error) {
-	for n > 0 {
-		rows, err := c.fetch(min(n, rowsPerFetch))
-		if err != nil || len(rows) == 0 {
-			return passed, err
-		}
-		passed, n = passed+len(rows), n-int64(len(rows))
-	}
-	return passed, nil
 }
 
 // closeCursors closes the cursors for which some returns true.
@@ -210,7 +177,7 @@ func (s *Session) cursorRows() (rows [][]value.Value) {
 	for _, name := range slices.Sorted(maps.Keys(s.open)) {
 		c := s.open[name]
 		rows = append(rows, []value.Value{
-			value.NewText(name), value.NewText(c.sql), value.NewBool(c.hold), value.NewBool(false), value.NewBool(false), value.NewTimestamp(c.since.UTC().UnixMicro()),
+			value.NewText(name), value.NewText(c.sql), value.NewBool(c.hold), value.NewBool(false), value.NewBool(c.scrolls), value.NewTimestamp(c.since.UTC().UnixMicro()),
 		})
 	}
 	return rows

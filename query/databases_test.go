@@ -265,6 +265,15 @@ func TestUnknownDatabases(t *testing.T) {
 	enter(t, w.engines[1], "shpo")
 }
 
+// The first statement in a database that does not exist yet can be about its schema public.
+func TestPublicSchemaOfNewDatabase(t *testing.T) {
+	e := boot(t, 1, 0).engines[0]
+	play(t, enter(t, e, "a").Session, []step{
+		{"grant create on schema public to public", nil}, {"create user u", nil}, {"select has_schema_privilege('u', 'public', 'create')", []string{"t"}},
+	})
+	play(t, enter(t, e, "b").Session, []step{{"drop schema public", nil}, {"create schema public", nil}})
+}
+
 // A cluster that had one database for all names keeps doing so until its operator decides otherwise,
 // and DROP DATABASE does not touch them.
 func TestUpgradedSingleDatabaseCluster(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -168,6 +169,11 @@ func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (
 			err = st.changeSchema(ctx, st.catalogChange(ctx))
 		}
 	default:
+		if changesPublicSchema(n) {
+			if err = st.ensureSessionDatabase(ctx); err != nil {
+				return 0, err
+			}
+		}
 		if err = st.changeTables(ctx, st.catalogChange(ctx)); errors.Is(err, errRewrite) { // a type is dropped with a column of a key
 			err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 		}
@@ -176,6 +182,20 @@ func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (
 		}
 	}
 	return filled, err
+}
+
+// changesPublicSchema reports whether a statement changes the schema public or default privileges, which even a database that does
+// not exist yet shows.
+func changesPublicSchema(n *pgquery.Node) bool {
+	var names []*pgquery.Node
+	if g := n.GetGrantStmt(); g.GetObjtype() == pgquery.ObjectType_OBJECT_SCHEMA {
+		names = g.Objects
+	} else if d := n.GetDropStmt(); d.GetRemoveType() == pgquery.ObjectType_OBJECT_SCHEMA {
+		names = d.Objects
+	}
+	altered, _ := alteredSchemaName(n)
+	return altered == catalog.PublicNamespace || n.GetAlterDefaultPrivilegesStmt() != nil ||
+		slices.ContainsFunc(names, func(n *pgquery.Node) bool { return n.GetString_().GetSval() == catalog.PublicNamespace })
 }
 
 // afterSchemaChange cleans up after a committed schema change: it revokes cached sequence numbers, and removes dropped rows.

@@ -111,7 +111,7 @@ func TestCursors(t *testing.T) {
 		{"select name, is_holdable, is_scrollable, statement from pg_cursors order by 1",
 			[]string{"a|f|f|declare a no scroll cursor for select id from c where id < 8 order by id", "b|f|f|declare b cursor for select id from c order by id for update"}},
 		{"fetch forward all from a", []string{"7"}}, {"fetch a", []string{}}, {"close a", nil}, {"savepoint s", nil}, {"close a", []string{"!34000"}}, {"rollback to s", nil},
-		{"declare a scroll cursor for select 1", []string{"!0A000"}}, {"rollback to s", nil}, {"declare h cursor with hold for " + many, nil}, {"commit", nil},
+		{"declare a scroll cursor for select id from c for update", []string{"!0A000"}}, {"rollback to s", nil}, {"declare h cursor with hold for " + many, nil}, {"commit", nil},
 		{"fetch b", []string{"!34000"}}, {"fetch 1 from h", []string{"1"}}, {"begin", nil}, {"fetch absolute 1400 from h", []string{"1400"}}, {"rollback", nil},
 		{"fetch h", []string{"1401"}}, {"close all", nil}, {"fetch h", []string{"!34000"}},
 		{"declare h cursor with hold for select id from c order by id", nil}, {"fetch 1 from h", []string{"1"}}, {"discard all", nil}, {"fetch h", []string{"!34000"}},
@@ -126,6 +126,35 @@ func TestCursors(t *testing.T) {
 	if n := count(t, run(t, s, "fetch all in a")); n != 1400 {
 		t.Fatalf("there are %d rows", n)
 	}
+}
+
+// A cursor without NO SCROLL moves in both directions, and stops before its first row and after its last.
+func TestScrollCursors(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"begin", nil}, {"declare a scroll cursor for select generate_series(1, 2500)", nil}, {"fetch prior a", []string{}},
+		{"fetch 2 a", []string{"1", "2"}}, {"fetch relative 0 a", []string{"2"}}, {"fetch backward 5 a", []string{"1"}}, {"fetch a", []string{"1"}},
+		{"fetch last a", []string{"2500"}}, {"fetch a", []string{}}, {"fetch prior a", []string{"2500"}}, {"fetch absolute -3 a", []string{"2498"}},
+		{"fetch relative -2000 a", []string{"498"}}, {"fetch absolute 9999 a", []string{}}, {"move backward 1500 a", nil}, {"fetch a", []string{"1002"}},
+	})
+	require.Equal(t, 1001, count(t, run(t, s, "fetch backward all a")))
+	play(t, s, []step{{"fetch a", []string{"1"}}, {"rollback", nil}})
+}
+
+// A block that has written can become read-only, until its savepoint ends.
+func TestSetTransactionAfterQuery(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"create table t (a int)", nil}, {"commit and chain", []string{"!25P01"}}, {"begin deferrable", nil}, {"insert into t values (1)", nil},
+		{"savepoint s", nil}, {"set transaction read only", nil}, {"insert into t values (2)", []string{"!25006"}}, {"rollback to s", nil},
+		{"set transaction isolation level repeatable read", []string{"!25001"}}, {"rollback to s", nil},
+		{"set transaction read only", nil}, {"set transaction read write", []string{"!25001"}}, {"rollback to s", nil},
+		{"insert into t values (3)", nil}, {"release s", nil}, {"set transaction read only", nil}, {"commit and chain", nil},
+		{"select current_setting('transaction_read_only'), current_setting('transaction_deferrable'), sum(a) from t", []string{"on|on|4"}}, {"commit", nil},
+		{"show transaction_deferrable", []string{"off"}},
+	})
 }
 
 // count is how many rows a result has.

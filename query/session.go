@@ -96,10 +96,11 @@ type Session struct {
 	saved  []savepoint
 	// asked are the options of BEGIN, from which isolation and readOnly follow. used says that the
 	// block has run a statement.
-	asked     []*pgquery.Node
-	isolation string
-	readOnly  bool
-	used      bool
+	asked      []*pgquery.Node
+	isolation  string
+	readOnly   bool
+	restricted bool // SET TRANSACTION has made the rest of a block read-only, which may have written
+	used       bool
 	// together says that statements share a transaction (see BeginImplicitBlock), and implicit that tx is that
 	// one.
 	together   bool
@@ -191,6 +192,9 @@ type savepoint struct {
 	modes     constraintModes
 	roles     *catalog.Roles
 	outbox    outboxMark
+	// asked and restricted are restored by RELEASE too.
+	asked      []*pgquery.Node
+	restricted bool
 }
 
 // Close rolls back the open block and closes all cursors. It ends the session's LISTENs, drops its temporary tables,

@@ -88,6 +88,7 @@ var settingsInOrder = func() []setting {
 		{"synchronous_commit", "on", "Whether COMMIT waits for disks. It does in any case.", writeAheadLog, oneOf("on", "off", "local", "remote_write", "remote_apply")},
 		{"TimeZone", utc, "The time zone in which times are shown, and of times without one.", format, rule{check: checkTimeZone, kind: "string"}},
 		{"track_activity_query_size", "1kB", "How much of a statement pg_stat_activity shows.", preset, rule{kind: "integer", unit: "B"}},
+		{"transaction_deferrable", "", "Whether the transaction is DEFERRABLE, which has no effect. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction only reads. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{unknownDatabases, "", "What clients get that ask for a database which was never created. It is set by ALTER SYSTEM.", preset, rule{kind: "enum", values: []string{"created", "refused", "shared"}}},

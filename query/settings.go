@@ -78,6 +78,8 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		return name, onOff(s.isReadOnly()), nil
 	case name == maxConnections:
 		return name, strconv.Itoa(s.Client.MaxConnections), nil
+	case name == "transaction_deferrable":
+		return name, s.deferrable(), nil
 	case name == unknownDatabases:
 		answer := catalog.UnknownShared
 		if dir := s.e.lastDirectory.Load(); dir != nil {
@@ -316,7 +318,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 		case s.tx == nil:
 			return nil // outside of a block it has no effect
 		case s.used || len(s.saved) > 0:
-			return sqlstate.New(sqlstate.ActiveTransaction, "SET TRANSACTION must be called before any query")
+			return s.restrictTransaction(set.Args)
 		}
 		old, before := s.tx, s.before
 		if err := s.begin(ctx, slices.Concat(s.asked, set.Args)); err != nil {
@@ -332,7 +334,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 	for _, n := range set.Args {
 		d := n.GetDefElem()
 		text := setValueText(d.Arg)
-		if d.Defname == "transaction_read_only" {
+		if d.Defname != "transaction_isolation" {
 			text, _ = parseOnOff(text)
 		}
 		s.now, s.kept = s.now.with("default_"+d.Defname, text, true), s.kept.with("default_"+d.Defname, text, true)

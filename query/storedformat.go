@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -26,8 +27,8 @@ func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || excee
 // cluster's format is raised.
 func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 	for _, c := range columns {
-		if c.Type.Kind >= value.UUID && !e.supportsFormat(formatUUID) {
-			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, c.Type), "Nodes of the old version cannot read it.")
+		if (c.Type.Kind >= value.UUID || c.Type.OID != 0) && !e.supportsFormat(formatUUID) {
+			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, system.TypeText(c.Type)), "Nodes of the old version cannot read it.")
 		}
 		if c.Generated != "" && !e.supportsFormat(catalog.FormatTypes) {
 			return errBeforeUpgrade("generated columns are", "Nodes of the old version would not compute them.")

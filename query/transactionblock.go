@@ -14,6 +14,9 @@ import (
 
 // transactionStatement runs BEGIN, COMMIT and the like.
 func (s *Session) transactionStatement(ctx context.Context, t *pgquery.TransactionStmt) (*Result, error) {
+	if t.Chain && (s.tx == nil || s.implicit) {
+		return nil, s.fail(sqlstate.New(sqlstate.NoActiveTransaction, "AND CHAIN can only be used in transaction blocks"))
+	}
 	switch t.Kind {
 	case pgquery.TransactionStmtKind_TRANS_STMT_BEGIN, pgquery.TransactionStmtKind_TRANS_STMT_START:
 		if s.implicit {
@@ -95,6 +98,7 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 	}
 	s.tx, s.began, s.before = tx, time.Now(), s.kept
 	s.asked, s.isolation, s.readOnly, s.ownSchema = options, isolation, o.ReadOnly, nil
+	s.restricted = false
 	return nil
 }
 
@@ -117,10 +121,36 @@ func (s *Session) promoteToBlock(options []*pgquery.Node) error {
 	return nil
 }
 
+// restrictTransaction runs SET TRANSACTION after a query or a savepoint. Then it can only make the rest of the block read-only.
+func (s *Session) restrictTransaction(options []*pgquery.Node) error {
+	o := txn.TxOptions{ReadOnly: s.isReadOnly()}
+	_, err := s.applyBeginOptions(&o, s.isolation, options)
+	switch {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(options, func(n *pgquery.Node) bool { return n.GetDefElem().Defname != "transaction_read_only" }):
+		return sqlstate.New(sqlstate.ActiveTransaction, "SET TRANSACTION must be called before any query")
+	case s.isReadOnly() && !o.ReadOnly:
+		return sqlstate.New(sqlstate.ActiveTransaction, "transaction read-write mode must be set before any query")
+	}
+	s.asked, s.restricted = slices.Concat(s.asked, options), o.ReadOnly
+	return nil
+}
+
+// deferrable returns the value of the setting transaction_deferrable.
+func (s *Session) deferrable() string {
+	for _, n := range slices.Backward(s.asked) {
+		if s.tx != nil && n.GetDefElem().Defname == "transaction_deferrable" {
+			return onOff(n.GetDefElem().Arg.GetAConst().GetIval().GetIval() != 0)
+		}
+	}
+	return s.Setting("default_transaction_deferrable")
+}
+
 // isReadOnly reports whether the next statement must not change anything.
 func (s *Session) isReadOnly() bool {
 	if s.tx != nil {
-		return s.readOnly
+		return s.readOnly || s.restricted
 	}
 	return s.now["default_transaction_read_only"] == "on"
 }
@@ -137,13 +167,14 @@ func (s *Session) savepointStatement(t *pgquery.TransactionStmt) (*Result, error
 	case t.Kind != pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO && s.failed:
 		return nil, errBlockFailed()
 	case t.Kind == pgquery.TransactionStmtKind_TRANS_STMT_SAVEPOINT:
-		s.saved = append(s.saved, savepoint{name, s.tx.Savepoint(), s.now, s.kept, s.declared, slices.Clip(s.deferred), s.constraintModes, s.ownRoles, s.outbox.mark()})
+		s.saved = append(s.saved, savepoint{name, s.tx.Savepoint(), s.now, s.kept, s.declared, slices.Clip(s.deferred), s.constraintModes, s.ownRoles, s.outbox.mark(), s.asked, s.restricted})
 		return &Result{Command: "SAVEPOINT"}, nil
 	}
 	for i := len(s.saved) - 1; i >= 0; i-- {
 		if s.saved[i].name != name {
 			continue
 		}
+		s.asked, s.restricted = s.saved[i].asked, s.saved[i].restricted
 		if t.Kind == pgquery.TransactionStmtKind_TRANS_STMT_RELEASE {
 			s.tx.Release(s.saved[i].at)
 			s.saved = s.saved[:i]
@@ -189,6 +220,7 @@ func (s *Session) applyBeginOptions(o *txn.TxOptions, isolation string, list []*
 			s.setIsolation(o, isolation)
 		case "transaction_read_only":
 			o.ReadOnly = c.GetIval().GetIval() != 0
+		case "transaction_deferrable": // a read-only transaction has a safe snapshot without waiting
 		default:
 			return "", sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", strings.ReplaceAll(d.Defname, "_", " "))
 		}

@@ -67,6 +67,7 @@ func TestUUIDsBeforeUpgrade(t *testing.T) {
 		require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err), sql)
 		require.ErrorContains(t, err, "of type uuid is not supported before the cluster's upgrade is finished")
 	}
+	play(t, s, []step{{"create table u (n name)", []string{"!0A000"}}})
 	play(t, s, []step{{"select i from t where name = '" + id + "'::uuid::text and i < 5", []string{"1"}}, {"select count(distinct gen_random_uuid()) from t", []string{"2"}}})
 	rows, err := rowsOf(t, s, "explain (analyze, dist) select count(*), $1::uuid from t", value.NewText(id))
 	require.NoError(t, err)

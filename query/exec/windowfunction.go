@@ -49,6 +49,9 @@ func (f *compiledWindowFunction) begin(w *windowIter) (windowFunction, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f.Frame.WithoutRow || f.Frame.WithoutTies {
+		return &excludingFunction{slidingAggregate{frameTracker: frame, window: w, args: make([]value.Value, len(f.args))}}, nil
+	}
 	if f.Agg == nil {
 		return &nthValueFunction{frameTracker: frame}, nil
 	}

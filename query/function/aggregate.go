@@ -88,6 +88,12 @@ var aggregates = func() map[string][]*Aggregate {
 	for name, f := range regressionFunctions {
 		add(name, kind{value.Float8, value.Float8}, value.Float8, func() State { return &regression{result: f} })
 	}
+	add("regr_count", kind{value.Float8, value.Float8}, value.Int8, func() State { return new(count) })
+	for name, f := range bitAggregates {
+		for _, k := range (kind{value.Int2, value.Int4, value.Int8}) {
+			add(name, kind{k}, k, func() State { return &bitwise{combine: f} })
+		}
+	}
 	for i := range jsonAggregates {
 		a := &jsonAggregates[i]
 		all[a.Name] = append(all[a.Name], a)
@@ -239,6 +245,29 @@ func (e *minMax) Add(a []value.Value) error {
 }
 
 func (e *minMax) Result() (value.Value, error) { return e.best, nil }
+
+var bitAggregates = map[string]func(a, b int64) int64{
+	"bit_and": func(a, b int64) int64 { return a & b },
+	"bit_or":  func(a, b int64) int64 { return a | b },
+	"bit_xor": func(a, b int64) int64 { return a ^ b },
+}
+
+// A bitwise is one of bitAggregates.
+type bitwise struct {
+	all     value.Value
+	combine func(a, b int64) int64
+}
+
+func (s *bitwise) Add(a []value.Value) error {
+	if s.all.IsNull() {
+		s.all = a[0]
+	} else {
+		s.all = value.NewInt(a[0].Kind(), s.combine(s.all.Int(), a[0].Int()))
+	}
+	return nil
+}
+
+func (s *bitwise) Result() (value.Value, error) { return s.all, nil }
 
 // A stringAgg is string_agg: it joins texts with separators.
 type stringAgg struct {

@@ -24,6 +24,13 @@ var bitStringFunctions = func() []Scalar {
 			}
 			return value.NewInt(int4, int64(a[0].Text()[a[1].Int()]&1)), nil
 		}},
+		{Name: "substring", Args: kind{bit, int4}, Result: bit, call: ofBits(substringOfBytes)},
+		{Name: "substring", Args: kind{bit, int4, int4}, Result: bit, call: ofBits(substringOfBytes)},
+		{Name: "overlay", Args: kind{bit, bit, int4}, Result: bit, call: ofBits(overlayBytes)},
+		{Name: "overlay", Args: kind{bit, bit, int4, int4}, Result: bit, call: ofBits(overlayBytes)},
+		{Name: "position", Args: kind{bit, bit}, Result: int4, call: func(a args) (value.Value, error) {
+			return value.NewInt(int4, int64(min(strings.Index(a[0].Text(), a[1].Text())+1, len(a[0].Text())))), nil // nothing is found in no bits
+		}},
 		{Name: "set_bit", Args: kind{bit, int4, int4}, Result: bit, call: setBitOfString},
 		{Name: "||", Args: kind{value.VarBit, value.VarBit}, Result: value.VarBit, call: func(a args) (value.Value, error) {
 			if len(a[0].Text())+len(a[1].Text()) > value.MaxBits {
@@ -41,6 +48,14 @@ var bitStringFunctions = func() []Scalar {
 		}},
 	}
 }()
+
+// ofBits converts a function that returns a bytea to the same one for bit strings.
+func ofBits(f func(args) (value.Value, error)) func(args) (value.Value, error) {
+	return func(a args) (value.Value, error) {
+		v, err := f(a)
+		return value.NewString(value.Bit, v.Text()), err
+	}
+}
 
 // checkBitIndex returns an error unless the second argument is an index of the bit string in the first.
 func checkBitIndex(a args) error {

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"encoding/binary"
 	"math"
 	"math/bits"
 	"strings"
@@ -154,4 +155,25 @@ func checkEncodingName(name string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the encoding %q is not supported: texts are in UTF8", name)
 	}
 	return nil
+}
+
+// sendFunctions return numbers in the binary format of the protocol.
+var sendFunctions = []Scalar{
+	{Name: "int2send", Args: kind{value.Int2}, Result: bytea, call: func(a args) (value.Value, error) { return bigEndian(uint64(a[0].Int()), 2), nil }},
+	{Name: "int4send", Args: kind{int4}, Result: bytea, call: func(a args) (value.Value, error) { return bigEndian(uint64(a[0].Int()), 4), nil }},
+	{Name: "int8send", Args: kind{value.Int8}, Result: bytea, call: func(a args) (value.Value, error) { return bigEndian(uint64(a[0].Int()), 8), nil }},
+	{Name: "float4send", Args: kind{value.Float4}, Result: bytea, call: func(a args) (value.Value, error) {
+		return bigEndian(uint64(math.Float32bits(float32(a[0].Float()))), 4), nil
+	}},
+	{Name: "float8send", Args: kind{float8}, Result: bytea, call: func(a args) (value.Value, error) {
+		if math.IsNaN(a[0].Float()) { // Go's has a payload
+			return bigEndian(0x7ff8<<48, 8), nil
+		}
+		return bigEndian(math.Float64bits(a[0].Float()), 8), nil
+	}},
+}
+
+// bigEndian returns the lowest bytes of a number as a bytea.
+func bigEndian(n uint64, bytes int) value.Value {
+	return value.NewBytes(string(binary.BigEndian.AppendUint64(nil, n)[8-bytes:]))
 }

@@ -175,7 +175,11 @@ func widthBucket(a args) (value.Value, error) {
 // bucketAt returns (x - low) * n / (high - low), rounded down.
 func bucketAt(x, low, high value.Value, n int64) (int64, error) {
 	if x.Kind() == value.Float8 {
-		return int64((x.Float() - low.Float()) / (high.Float() - low.Float()) * float64(n)), nil
+		part, whole := x.Float()-low.Float(), high.Float()-low.Float()
+		if math.IsInf(whole, 0) { // the halves do not overflow
+			part, whole = x.Float()/2-low.Float()/2, high.Float()/2-low.Float()/2
+		}
+		return min(int64(part/whole*float64(n)), n-1), nil // the quotient can be rounded up to 1
 	}
 	steps := []struct {
 		op   value.Op

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,11 @@ type timeReader struct {
 	fields      map[string]int
 	pm, clock12 bool // PM was read; hours are on the 12-hour clock
 	bc          bool
+	precision   int // digits of the seconds by FF1 to FF6, 0 without such a pattern
+	// skipped is how many more characters than the format has were skipped since the last field.
+	skipped int
+	// conflict is the error for a field that was read twice, with different values.
+	conflict error
 }
 
 // fieldWidths are the patterns of numbers that a text can have, with their digits.
@@ -29,6 +35,7 @@ var fieldWidths = map[string]int{
 // readTime parses a text by a format of to_timestamp, and returns the local time as a timestamp without time zone.
 func readTime(text, format string) (value.Value, error) {
 	r := &timeReader{text: text, rest: text, format: format, fields: map[string]int{}}
+	r.skipBlanks()
 	for f := format; f != "" && r.rest != ""; { // fields that are missing at the end have their defaults
 		if rest, ok := cutModifier(f, "FX"); ok {
 			f = rest
@@ -54,8 +61,39 @@ func readTime(text, format string) (value.Value, error) {
 		if th && len(r.rest) >= 2 {
 			r.rest = r.rest[2:]
 		}
+		r.skipBlanks()
 	}
-	return r.timestamp()
+	if r.conflict != nil {
+		return value.Value{}, r.conflict
+	}
+	v, err := r.timestamp()
+	if err != nil || r.precision == 0 {
+		return v, err
+	}
+	return value.Cast(v, value.Precise(timestamp, int32(r.precision)))
+}
+
+// skipBlanks skips the blanks at the beginning or after a field.
+func (r *timeReader) skipBlanks() {
+	rest := strings.TrimLeft(r.rest, " \t\n")
+	r.rest, r.skipped = rest, len(r.rest)-len(rest)
+}
+
+// skipCharacter skips the input for a character of the format that is not a separator. A skipped blank counts for it.
+func (r *timeReader) skipCharacter() {
+	if r.skipped > 0 {
+		r.skipped--
+	} else if r.rest != "" {
+		r.rest = r.rest[1:]
+	}
+}
+
+// set stores a field. name is its pattern, for the error if the field has another value already.
+func (r *timeReader) set(field, name string, x int) {
+	if old := r.fields[field]; old != 0 && old != x {
+		r.conflict = sqlstate.New(sqlstate.InvalidDatetime, "conflicting values for %q field in formatting string", name)
+	}
+	r.fields[field] = x
 }
 
 // patternAt returns the pattern at the beginning of a format, in any case.
@@ -83,12 +121,19 @@ func (r *timeReader) skipLiteral(f string) string {
 	if f[0] == '"' {
 		var b strings.Builder
 		f = copyQuoted(&b, f[1:])
-		r.rest = r.rest[min(b.Len(), len(r.rest)):]
+		for range b.Len() {
+			r.skipCharacter()
+		}
 		return f
 	}
 	separator := func(c byte) bool { return c < 0x80 && !unicode.IsLetter(rune(c)) && !unicode.IsDigit(rune(c)) }
-	if r.rest != "" && (!separator(f[0]) || separator(r.rest[0]) && (r.rest[0] != '+' && r.rest[0] != '-' || f[0] != ' ')) {
+	switch {
+	case !separator(f[0]):
+		r.skipCharacter()
+	case r.rest != "" && separator(r.rest[0]):
 		r.rest = r.rest[1:]
+	default:
+		r.skipped--
 	}
 	return f[1:]
 }
@@ -106,7 +151,7 @@ func (r *timeReader) readField(name string, greedy bool) error {
 		for m := time.January; m <= time.December; m++ {
 			names = append(names, m.String())
 		}
-		return r.readName(name, names, func(i int) { r.fields["MM"] = i + 1 })
+		return r.readName(name, names, func(i int) { r.set("MM", name, i+1) })
 	case "DAY", "DY":
 		var names []string
 		for d := time.Sunday; d <= time.Saturday; d++ {
@@ -116,7 +161,7 @@ func (r *timeReader) readField(name string, greedy bool) error {
 	case "RM":
 		roman := strings.Fields("VIII VII III IV VI IX XII XI II I X V")
 		months := []int{8, 7, 3, 4, 6, 9, 12, 11, 2, 1, 10, 5}
-		return r.readWord(name, roman, func(i int) { r.fields["MM"] = months[i] })
+		return r.readWord(name, roman, func(i int) { r.set("MM", name, months[i]) })
 	case "TZ", "TZH", "TZM", "OF":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "formatting field %q is only supported in to_char", name)
 	}
@@ -143,6 +188,9 @@ func (r *timeReader) readNumber(name string, greedy bool) error {
 		return r.invalidValueError(name, r.rest[:min(max(width, 1), len(r.rest))], "Value must be an integer.")
 	}
 	digits := r.rest[sign:n]
+	if !greedy && n < width {
+		return sqlstate.New(sqlstate.InvalidDatetime, "source string too short for %q formatting field", name)
+	}
 	r.rest = r.rest[n:]
 	r.setField(name, x, digits)
 	return nil
@@ -155,8 +203,11 @@ func (r *timeReader) setField(name string, x int, digits string) {
 		r.clock12 = true
 		r.fields["HH24"] = x
 	case "MS", "FF1", "FF2", "FF3", "FF4", "FF5", "FF6", "US":
-		fraction, _ := strconv.Atoi((digits + "000000")[:6])
-		r.fields["US"] = fraction
+		width := map[bool]int{true: 3, false: 6}[name == "MS"]
+		fraction, _ := strconv.Atoi(digits + strings.Repeat("0", max(width-len(digits), 0)+6-width)) // too many digits are out of range
+		if r.fields["US"] += fraction; name[0] == 'F' {
+			r.precision = fieldWidths[name]
+		}
 	case "YYY", "YY", "Y":
 		if len(digits) < 4 {
 			x = nearestYear(x)
@@ -167,7 +218,7 @@ func (r *timeReader) setField(name string, x int, digits string) {
 	case "SSSSS":
 		r.fields["SSSS"] = x
 	default:
-		r.fields[name] = x
+		r.set(name, name, x)
 	}
 }
 
@@ -244,7 +295,7 @@ func (r *timeReader) timestamp() (value.Value, error) {
 		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "date out of range: %q", r.text)
 	}
 	day, ok := r.daysSinceEpoch()
-	if !ok || hour > 23 || minute > 59 || second > 59 || hour < 0 || minute < 0 || second < 0 {
+	if !ok || hour > 23 || minute > 59 || second > 59 || f["US"] > microsPerSecond || hour < 0 || minute < 0 || second < 0 {
 		return outOfRange()
 	}
 	v := value.NewTimestamp((day*86_400+int64(hour*3600+minute*60+second))*microsPerSecond + int64(f["US"]))
@@ -258,10 +309,10 @@ func (r *timeReader) daysSinceEpoch() (int64, bool) {
 	if j, ok := f["J"]; ok {
 		return int64(j) - julian1970, true
 	}
-	if week, ok := f["IW"]; ok {
+	if f["IW"] != 0 || f["IDDD"] != 0 {
 		january4, _ := value.DateOf(int64(f["IYYY"]), 1, 4) // which is in the first week
-		monday := january4.Int() - (january4.Int()+3)%7
-		return monday + int64(week-1)*7 + int64(max(f["ID"], 1)) - 1, f["IYYY"] > 0
+		monday := january4.Int() - ((january4.Int()+3)%7+7)%7
+		return monday + int64(cmp.Or(f["IDDD"], (f["IW"]-1)*7+max(f["ID"], 1))) - 1, f["IYYY"] > 0
 	}
 	year, givenYear := f["YYYY"]
 	if c, ok := f["CC"]; ok {
@@ -289,61 +340,6 @@ func (r *timeReader) daysSinceEpoch() (int64, bool) {
 		return first.Int() + int64(n) - 1, n >= 1 && (n <= 365 || n == 366 && leap)
 	}
 	return date.Int(), ok
-}
-
-// toNumber implements to_number.
-func toNumber(a args) (value.Value, error) {
-	p, err := parseNumberFormat(a[1].Text())
-	if err != nil || a[1].Text() == "" {
-		return value.Value{}, err
-	}
-	s, negative, point := strings.TrimLeft(a[0].Text(), " "), false, false
-	sign := func() {
-		if s != "" && strings.IndexByte("+-<", s[0]) >= 0 {
-			negative = negative || s[0] != '+'
-			s = strings.TrimLeft(s[1:], " ")
-		}
-	}
-	var digits strings.Builder
-	sign()
-	for _, item := range p.items {
-		if s == "" {
-			break
-		}
-		switch item {
-		case "9", "0":
-			switch {
-			case s[0] >= '0' && s[0] <= '9':
-				digits.WriteByte(s[0])
-				s = s[1:]
-			case s[0] == '.' && !point:
-				digits.WriteByte('.')
-				s, point = s[1:], true
-			}
-		case ",":
-			s = strings.TrimPrefix(s, ",")
-		case ".":
-			if s[0] == '.' && !point {
-				digits.WriteByte('.')
-				s, point = s[1:], true
-			}
-		case "MI", "PL", "SG", "S", "PR":
-			sign()
-		default:
-			if s[0] < '0' || s[0] > '9' {
-				s = s[1:]
-			}
-		}
-	}
-	sign() // a trailing sign
-	text := digits.String()
-	if negative {
-		text = "-" + text
-	}
-	if strings.Trim(text, "-.") == "" {
-		return value.Value{}, sqlstate.New(sqlstate.InvalidText, "invalid input syntax for type numeric: %q", " ")
-	}
-	return value.Parse(text, value.Type{Kind: value.Numeric})
 }
 
 // TimestampOfText names the internal function behind to_timestamp(text, text). The spaces keep SQL from calling it by name.

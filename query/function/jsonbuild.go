@@ -2,6 +2,7 @@ package function
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -171,6 +172,10 @@ func pairsOfTexts(a args) (args, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case slices.ContainsFunc(a, func(v value.Value) bool { return v.Kind() == value.Array && len(v.Dimensions()) > 3-len(a) }):
+		return nil, sqlstate.New(arraySubscript, "wrong number of array subscripts")
+	case a[0].Kind() == value.Array && len(a[0].Dimensions()) == 2 && len(keys) != 2*a[0].Dimensions()[0].Length:
+		return nil, sqlstate.New(arraySubscript, "array must have two columns")
 	case len(a) == 1 && len(keys)%2 != 0:
 		return nil, sqlstate.New(arraySubscript, "array must have even number of elements")
 	case len(a) == 1:

@@ -13,6 +13,9 @@ import (
 // JSONPathValues returns all values that a path finds as one array, for the set-returning function jsonb_path_query.
 const JSONPathValues = "path values"
 
+// NormalPath checks a jsonpath, and returns it as PostgreSQL writes it.
+const NormalPath = "jsonpath in"
+
 var jsonPathFunctions = func() (list []Scalar) {
 	for name, f := range map[string]struct {
 		result value.Kind
@@ -36,6 +39,13 @@ var jsonPathFunctions = func() (list []Scalar) {
 		}
 	}
 	return append(list,
+		Scalar{Name: NormalPath, Args: kind{text}, Result: text, call: func(a args) (value.Value, error) {
+			p, err := jsonpath.Parse(a[0].Text())
+			if err != nil {
+				return value.Value{}, err
+			}
+			return value.NewText(p.String()), nil
+		}},
 		Scalar{Name: "@?", Args: kind{value.JSONB, text}, Result: value.Bool, call: silent(pathCall.exists)},
 		Scalar{Name: "@@", Args: kind{value.JSONB, text}, Result: value.Bool, call: silent(pathCall.match)},
 	)

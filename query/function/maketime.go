@@ -1,7 +1,9 @@
 package function
 
 import (
+	"fmt"
 	"math"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -34,12 +36,43 @@ var parameterNames = map[string][]string{
 	"make_time":        {"hour", "min", "sec"},
 	"make_timestamp":   {"year", "month", "mday", "hour", "min", "sec"},
 	"make_timestamptz": {"year", "month", "mday", "hour", "min", "sec", "timezone"},
+
+	"jsonb_set":              {"jsonb_in", "path", "replacement", "create_if_missing"},
+	"jsonb_set_lax":          {"jsonb_in", "path", "replacement", "create_if_missing", "null_value_treatment"},
+	"jsonb_insert":           {"jsonb_in", "path", "replacement", "insert_after"},
+	"jsonb_path_exists":      pathParameters,
+	"jsonb_path_match":       pathParameters,
+	"jsonb_path_query":       pathParameters,
+	"jsonb_path_query_array": pathParameters,
+	"jsonb_path_query_first": pathParameters,
 }
+
+var pathParameters = []string{"target", "path", "vars", "silent"}
 
 // ParameterNames returns the names of a function's parameters, nil if it has none.
 func ParameterNames(name string) []string { return parameterNames[name] }
 
+// POSIXZone converts the zone of make_timestamptz for timezone(), in which an offset such as +2 has the opposite sign.
+const POSIXZone = "posix zone"
+
+func posixZone(a args) (value.Value, error) {
+	zone := a[0].Text()
+	if zone == "" || !strings.Contains("+-0123456789", zone[:1]) {
+		return a[0], nil
+	}
+	epoch, err := value.Parse("1970-01-01 00:00"+zone, value.Type{Kind: timestampTZ})
+	if err != nil || zone[0] != '+' && zone[0] != '-' {
+		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "invalid numeric time zone %q", zone)
+	}
+	sign, minutes := '+', epoch.Int()/microsPerSecond/60 // west of Greenwich
+	if minutes < 0 {
+		sign, minutes = '-', -minutes
+	}
+	return value.NewText(fmt.Sprintf("%c%d:%02d", sign, minutes/60, minutes%60)), nil
+}
+
 var makeTimeFunctions = []Scalar{
+	{Name: POSIXZone, Args: kind{text}, Result: text, call: posixZone},
 	{Name: "make_time", Args: kind{int4, int4, value.Float8}, Result: value.Time, call: makeTime},
 	{Name: "make_interval", Args: kind{int4, int4, int4, int4, int4, int4, value.Float8}, Result: interval, call: makeInterval},
 }

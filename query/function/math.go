@@ -126,6 +126,7 @@ var mathFunctions = []Scalar{
 	{Name: "abs", Args: kind{value.Int8}, Result: value.Int8, call: abs},
 	{Name: "abs", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Abs(), nil })},
 	{Name: "abs", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.Abs)},
+	{Name: "abs", Args: kind{value.Float4}, Result: value.Float4, call: func(a args) (value.Value, error) { return value.NewFloatOf(value.Float4, math.Abs(a[0].Float())), nil }},
 	{Name: "sign", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(sign)},
 	{Name: "sign", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return value.DecimalOf(int64(d.Sign()), 0), nil })},
 	{Name: "ceil", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.Ceil)},

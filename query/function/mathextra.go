@@ -3,6 +3,7 @@ package function
 import (
 	"math"
 	"math/big"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -69,7 +70,54 @@ func factorial(a args) (value.Value, error) {
 	return value.NewDecimal(d), err
 }
 
+// decimalGCD returns the greatest common divisor of two numerics, with the larger of their scales.
+func decimalGCD(a args) (value.Value, error) {
+	x, y := a[0].Decimal().Abs(), a[1].Decimal().Abs()
+	scale := max(x.Scale(), y.Scale())
+	for y.Sign() != 0 {
+		rest, err := x.Mod(y)
+		if err != nil {
+			return value.Value{}, err
+		}
+		x, y = y, rest
+	}
+	return round(args{value.NewDecimal(x), value.NewInt(int4, int64(scale))})
+}
+
+// decimalLCM returns the least common multiple of two numerics, with the larger of their scales.
+func decimalLCM(a args) (value.Value, error) {
+	v, err := decimalGCD(a)
+	if err != nil || v.Decimal().Sign() == 0 {
+		return v, err
+	}
+	times, err := integerQuotient(args{a[0], v})
+	if err != nil {
+		return times, err
+	}
+	d, err := times.Decimal().Mul(a[1].Decimal())
+	if err != nil {
+		return value.Value{}, err
+	}
+	return round(args{value.NewDecimal(d.Abs()), value.NewInt(int4, int64(v.Decimal().Scale()))})
+}
+
+// minScale returns the scale of a number without its trailing zeros.
+func minScale(d value.Decimal) int {
+	_, fraction, _ := strings.Cut(d.String(), ".")
+	return len(strings.TrimRight(fraction, "0"))
+}
+
+// FloatRoot is the operator |/, which unlike sqrt has no form for numeric.
+const FloatRoot = "root of float"
+
 var moreMathFunctions = []Scalar{
+	{Name: FloatRoot, Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(squareRoot)},
+	{Name: "log10", Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(checkLogarithm(libm.Log10))},
+	{Name: "log10", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Log(value.DecimalOf(10, 0)) })},
+	{Name: "min_scale", Args: kind{value.Numeric}, Result: int4, call: func(a args) (value.Value, error) { return value.NewInt(int4, int64(minScale(a[0].Decimal()))), nil }},
+	{Name: "trim_scale", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Trunc(minScale(d)), nil })},
+	{Name: "gcd", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: decimalGCD},
+	{Name: "lcm", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: decimalLCM},
 	{Name: "div", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: integerQuotient},
 	{Name: "gcd", Args: kind{value.Int4, value.Int4}, Result: value.Int4, call: gcdOrLCM(false)},
 	{Name: "gcd", Args: kind{value.Int8, value.Int8}, Result: value.Int8, call: gcdOrLCM(false)},

@@ -2,6 +2,7 @@ package function
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/query/internal/regex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -38,7 +39,11 @@ func newSearch(s, pattern string, start int64, flags string) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &search{s, len(runeSlice(s, 0, start-1)), re, letters != flags}, nil
+	from := len(runeSlice(s, 0, start-1))
+	if from == len(s) && start-1 > int64(utf8.RuneCountInString(s)) {
+		from++ // beyond the end not even an empty pattern matches
+	}
+	return &search{s, from, re, letters != flags}, nil
 }
 
 func errParameter(name string, n int64) error {
@@ -48,15 +53,10 @@ func errParameter(name string, n int64) error {
 // matches returns the first n matches, all for a negative n. Each has the start and end offsets of its groups in
 // s.text.
 func (s *search) matches(n int) ([][]int, error) {
-	found, err := s.re.All(s.text[s.from:], n)
-	for _, m := range found {
-		for i := range m {
-			if m[i] >= 0 {
-				m[i] += s.from
-			}
-		}
+	if s.from > len(s.text) {
+		return nil, nil
 	}
-	return found, err
+	return s.re.AllFrom(s.text, s.from, n)
 }
 
 // nth returns the n-th match, from 1, and nil if there are fewer.

@@ -50,6 +50,20 @@ func Local(f Scalar, call func(args []value.Value) (value.Value, error)) *Scalar
 	return &f
 }
 
+// Spread returns the form of a function with More that takes the repeated argument as one array, for VARIADIC. It is Local.
+func (f *Scalar) Spread() *Scalar {
+	last := len(f.Args) - 1
+	return Local(Scalar{Name: f.Name + " of array", Args: append(slices.Clone(f.Args[:last]), value.Null), Result: f.Result, Nulls: true}, func(a args) (value.Value, error) {
+		if !a[last].IsNull() {
+			return f.Call(slices.Concat(a[:last], a[last].Elements()))
+		}
+		if f.Name == "format" { // the only one for which a null is an empty array
+			return f.Call(a[:last])
+		}
+		return value.Value{}, nil
+	})
+}
+
 // Kind returns the kind of argument i.
 func (f *Scalar) Kind(i int) value.Kind { return f.Args[min(i, len(f.Args)-1)] }
 
@@ -72,7 +86,7 @@ var callableScalars = func() map[string][]*Scalar {
 
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
-	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions} {
+	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions} {
 		for i := range list {
 			f := &list[i]
 			all[f.Name] = append(all[f.Name], f)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -232,61 +233,64 @@ func format(a args) (value.Value, error) {
 	return value.NewText(b.String()), nil
 }
 
+// formatSpecifier matches what follows a percent sign in a format: position, flag, a width or * with its position, and type.
+var formatSpecifier = regexp.MustCompile(`^(?:(\d+)\$)?(-*)(?:(\d+)|(\*)(?:(\d+)\$)?)?((?s:.?))`)
+
 // formatArgument formats one argument, and returns the format after its specifier. text is what follows the percent
-// sign: position, flag, width and type. It advances next, the index of the next argument.
+// sign. It advances next, the index of the next argument.
 func formatArgument(a args, text string, next *int) (s, rest string, err error) {
-	bad := func(message string, args ...any) (string, string, error) {
-		return "", "", sqlstate.New(sqlstate.InvalidParameterValue, message, args...)
+	m := formatSpecifier.FindStringSubmatch(text)
+	switch verb := m[6]; {
+	case verb == "":
+		return "", "", sqlstate.New(sqlstate.InvalidParameterValue, "unterminated format() type specifier")
+	case !strings.Contains("sLI", verb):
+		return "", "", sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized format() type specifier %q", verb)
 	}
-	number := func() int {
-		digits := len(text) - len(strings.TrimLeft(text, "0123456789"))
-		n, err := strconv.Atoi(text[:digits])
-		text = text[digits:]
-		if err != nil {
-			return -1
-		}
-		return n
+	width := value.NewText("0" + m[3])
+	if m[4] != "" {
+		width, err = takeArgument(a, m[5], next)
 	}
-	all := text
-	place := number()
-	if place >= 0 && strings.HasPrefix(text, "$") {
-		text = text[1:]
-	} else {
-		place, text = -1, all
+	if err == nil && !width.IsNull() {
+		width, err = value.Parse(width.String(), value.Type{Kind: int4})
 	}
-	if place == 0 {
-		return bad("format specifies argument 0, but arguments are numbered from 1")
-	}
-	shorter, left := strings.CutPrefix(text, "-")
-	text = shorter
-	width := max(number(), 0)
-	switch {
-	case text == "":
-		return bad("unterminated format() type specifier")
-	case strings.HasPrefix(text, "*"):
-		return "", "", sqlstate.New(sqlstate.FeatureNotSupported, "a width by an argument is not supported in format()")
-	case !strings.Contains("sLI", text[:1]):
-		return bad("unrecognized format() type specifier %q", text[:1])
-	case width > MaxTextBytes:
-		return "", "", errTooLong()
-	}
-	if place > 0 {
-		*next = place
-	}
-	if *next >= len(a) {
-		return bad("too few arguments for format()")
-	}
-	v := a[*next]
-	*next++
-	if s, err = formatValue(v, text[0]); err != nil {
+	if err != nil {
 		return "", "", err
 	}
-	if pad := strings.Repeat(" ", max(width-utf8.RuneCountInString(s), 0)); left {
-		s += pad
-	} else {
-		s = pad + s
+	v, err := takeArgument(a, m[1], next)
+	if err == nil {
+		s, err = formatValue(v, m[6][0])
 	}
-	return s, text[1:], nil
+	n := int(width.Int())
+	if err == nil && max(n, -n) > MaxTextBytes {
+		err = errTooLong()
+	}
+	if err != nil {
+		return "", "", err
+	}
+	pad := strings.Repeat(" ", max(max(n, -n)-utf8.RuneCountInString(s), 0))
+	if m[2] != "" || n < 0 {
+		return s + pad, text[len(m[0]):], nil
+	}
+	return pad + s, text[len(m[0]):], nil
+}
+
+// takeArgument returns the argument of format at a position, or without one the next. It sets next to the index after it.
+func takeArgument(a args, position string, next *int) (value.Value, error) {
+	if position != "" {
+		n, err := strconv.ParseInt(position, 10, 32)
+		if err != nil {
+			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "number is out of range")
+		}
+		*next = int(n)
+	}
+	switch {
+	case *next == 0:
+		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "format specifies argument 0, but arguments are numbered from 1")
+	case *next >= len(a):
+		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "too few arguments for format()")
+	}
+	*next++
+	return a[*next-1], nil
 }
 
 // formatValue formats a value for %s, %L or %I.

@@ -197,6 +197,7 @@ var textFunctions = []Scalar{
 	{Name: "substring", Args: kind{text, int4}, Result: text, call: substring},
 	{Name: "substring", Args: kind{text, int4, int4}, Result: text, call: substring},
 	{Name: "substring", Args: kind{text, text}, Result: text, call: substringRegexp},
+	{Name: "substring", Args: kind{text, text, text}, Result: text, call: substringSimilar},
 	{Name: "left", Args: kind{text, int4}, Result: text, call: leftOrRight(false)},
 	{Name: "right", Args: kind{text, int4}, Result: text, call: leftOrRight(true)},
 	{Name: "btrim", Args: kind{text}, Result: text, call: trimFunction(strings.Trim)},

@@ -50,7 +50,10 @@ var textSearchFunctions = func() (list []Scalar) {
 		)
 	}
 	for _, of := range []kind{{tsvector, tsquery}, {tsvector, tsquery, int4}, {value.Array, tsvector, tsquery}, {value.Array, tsvector, tsquery, int4}} {
-		list = append(list, Scalar{Name: "ts_rank", Args: of, Result: value.Float4, call: rankMatch})
+		list = append(list,
+			Scalar{Name: "ts_rank", Args: of, Result: value.Float4, call: func(a args) (value.Value, error) { return rankMatch(a, (*textsearch.Query).Rank) }},
+			Scalar{Name: "ts_rank_cd", Args: of, Result: value.Float4, call: func(a args) (value.Value, error) { return rankMatch(a, (*textsearch.Query).CoverDensity) }},
+		)
 	}
 	return slices.Concat(list, vectorFunctions, queryFunctions)
 }()
@@ -175,8 +178,8 @@ func joinQueries(a args, op textsearch.Operator) (value.Value, error) {
 	return queryValue(left.FollowedBy(right, int(a[2].Int())))
 }
 
-// rankMatch implements ts_rank, with or without weights before the vector and a normalization after the query.
-func rankMatch(a args) (_ value.Value, err error) {
+// rankMatch implements ts_rank and ts_rank_cd, with or without weights before the vector and a normalization after the query.
+func rankMatch(a args, rank func(*textsearch.Query, textsearch.Vector, textsearch.Weights, int) float32) (_ value.Value, err error) {
 	weights, normalization := textsearch.DefaultWeights, 0
 	if a[0].Kind() == value.Array {
 		if weights, err = rankWeights(a[0]); err != nil {
@@ -188,7 +191,7 @@ func rankMatch(a args) (_ value.Value, err error) {
 		normalization = int(a[2].Int())
 	}
 	q, err := queryOf(a[1])
-	return value.NewFloatOf(value.Float4, float64(q.Rank(tsvectorOf(a[0]), weights, normalization))), err
+	return value.NewFloatOf(value.Float4, float64(rank(q, tsvectorOf(a[0]), weights, normalization))), err
 }
 
 // rankWeights converts the array of ts_rank. A negative weight means the default.

@@ -1,6 +1,8 @@
 package function
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -60,6 +62,8 @@ var timeFunctions = []Scalar{
 	{Name: "date_trunc", Args: kind{text, timestampTZ}, Result: timestampTZ, call: dateTrunc},
 	{Name: "date_trunc", Args: kind{text, timestamp}, Result: timestamp, call: dateTrunc},
 	{Name: "date_trunc", Args: kind{text, interval}, Result: interval, call: dateTrunc},
+	{Name: TruncateInZone, Args: kind{text, timestampTZ, text}, Result: timestampTZ, call: truncateInZone},
+	{Name: Overlaps, Args: kind{value.Null, value.Null, value.Null, value.Null}, Result: value.Bool, Nulls: true, call: overlaps},
 	{Name: "date_bin", Args: kind{interval, timestampTZ, timestampTZ}, Result: timestampTZ, call: dateBin},
 	{Name: "date_bin", Args: kind{interval, timestamp, timestamp}, Result: timestamp, call: dateBin},
 	{Name: "make_date", Args: kind{int4, int4, int4}, Result: value.Date, call: makeDate},
@@ -82,3 +86,50 @@ func age(a args) (value.Value, error) {
 }
 
 func dateBin(a args) (value.Value, error) { return value.Bin(a[0].Period(), a[1], a[2]) }
+
+const (
+	// TruncateInZone is date_trunc with a time zone as its third argument.
+	TruncateInZone = "date_trunc in zone"
+	// Overlaps is OVERLAPS for two pairs of times of one kind.
+	Overlaps = "periods overlap"
+)
+
+func truncateInZone(a args) (value.Value, error) {
+	offset, err := zoneOffset(a[2], a[1])
+	if err != nil {
+		return value.Value{}, err
+	}
+	local, err := dateTrunc(args{a[0], value.NewTimestamp(a[1].Int() + offset)})
+	if err != nil {
+		return local, err
+	}
+	if !slices.Contains([]string{"hour", "minute", "second", "milliseconds", "microseconds"}, strings.ToLower(a[0].Text())) { // a local hour can occur twice
+		offset, err = zoneOffset(a[2], local)
+	}
+	v := value.NewTimestampTZ(local.Int() - offset)
+	return v, cmp.Or(err, value.Check(v))
+}
+
+// overlaps reports whether two periods have a moment in common. Their ends may be in any order; a null is an unknown end.
+func overlaps(a args) (value.Value, error) {
+	first, second := [2]value.Value(a[:2]), [2]value.Value(a[2:])
+	for _, p := range []*[2]value.Value{&first, &second} {
+		if p[0].IsNull() || !p[1].IsNull() && value.Compare(p[0], p[1]) > 0 {
+			p[0], p[1] = p[1], p[0]
+		}
+		if p[0].IsNull() {
+			return value.Value{}, nil
+		}
+	}
+	order := value.Compare(first[0], second[0])
+	if order > 0 {
+		first, second = second, first
+	}
+	switch {
+	case order != 0 && !first[1].IsNull() && value.Compare(second[0], first[1]) < 0:
+		return value.NewBool(true), nil
+	case first[1].IsNull() || second[1].IsNull():
+		return value.Value{}, nil
+	}
+	return value.NewBool(order == 0), nil
+}

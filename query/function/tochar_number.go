@@ -1,7 +1,9 @@
 package function
 
 import (
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -10,7 +12,7 @@ import (
 // A numberFormat is a parsed format of to_char for numbers.
 type numberFormat struct {
 	items                 []string // "9", "0", ",", ".", signs, or a quote followed by literal text
-	fillMode              bool     // FM: no padding
+	fillMode, hasPoint    bool     // FM: no padding; there is a decimal point
 	intDigits, fracDigits int      // digits before and after the point
 	zero                  int      // the first digit before the point that is never blank, intDigits if there is none
 	lastZero              int      // the last digit after the point that is always written, from 1
@@ -22,7 +24,6 @@ var numberPatterns = []string{"FM", "MI", "PL", "SG", "PR", "9", "0", ",", "G", 
 
 func parseNumberFormat(format string) (*numberFormat, error) {
 	p := &numberFormat{zero: -1}
-	point := false
 	for f := format; f != ""; {
 		word := ""
 		for _, w := range numberPatterns {
@@ -31,29 +32,26 @@ func parseNumberFormat(format string) (*numberFormat, error) {
 				break
 			}
 		}
-		f = f[max(len(word), 1):]
+		f = f[len(word):]
 		switch word {
 		case "":
-			skipped := format[len(format)-len(f)-1]
-			if skipped != ' ' && skipped != '$' && skipped != '-' && skipped != '/' && skipped != '%' {
-				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the pattern %q is not supported in to_char of a number", string(skipped)).
-					With("", "Supported are 9, 0, point and comma, D, G, L, FM, S, MI, PL, SG and PR.")
+			var err error
+			if f, err = p.addLiteral(f); err != nil {
+				return nil, err
 			}
-			word = "'" + string(skipped)
+			continue
 		case "FM":
 			p.fillMode = true
 			continue
 		case "G":
 			word = ","
 		case "D", ".":
-			if point {
+			if p.hasPoint {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple decimal points")
 			}
-			word, point = ".", true
-		case "L": // the currency, which the locale C does not have
-			word = "' "
+			word, p.hasPoint = ".", true
 		case "9", "0":
-			p.addDigit(word, point)
+			p.addDigit(word, p.hasPoint)
 		case "S", "MI", "PL", "SG", "PR":
 			if p.sign != "" {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "cannot use %q and %q together", p.sign, word)
@@ -66,6 +64,43 @@ func parseNumberFormat(format string) (*numberFormat, error) {
 		p.zero = p.intDigits
 	}
 	return p, nil
+}
+
+// addLiteral adds the character or the quoted text with which the format f begins, and returns the rest of f.
+func (p *numberFormat) addLiteral(f string) (rest string, err error) {
+	for _, w := range []string{"B", "C", "EEEE", "RN", "SP", "TH", "V"} {
+		if strings.HasPrefix(f, w) || strings.HasPrefix(f, strings.ToLower(w)) {
+			return "", sqlstate.New(sqlstate.FeatureNotSupported, "the pattern %q is not supported in to_char of a number", w).
+				With("", "Supported are 9, 0, point and comma, D, G, L, FM, S, MI, PL, SG and PR.")
+		}
+	}
+	var b strings.Builder
+	if f[0] == '"' {
+		rest = copyQuoted(&b, f[1:])
+	} else {
+		if strings.HasPrefix(f, `\"`) {
+			f = f[1:]
+		}
+		_, n := utf8.DecodeRuneInString(f)
+		b.WriteString(f[:n])
+		rest = f[n:]
+	}
+	for _, r := range b.String() {
+		p.items = append(p.items, "'"+string(r))
+	}
+	return rest, nil
+}
+
+// limitFraction removes the digit positions after the point beyond n, and for 0 the point too.
+func (p *numberFormat) limitFraction(n int) {
+	for i := len(p.items) - 1; i >= 0; i-- {
+		if item := p.items[i]; p.fracDigits > n && (item == "9" || item == "0") {
+			p.items, p.fracDigits = slices.Delete(p.items, i, i+1), p.fracDigits-1
+		} else if item == "." && n == 0 {
+			p.items = slices.Delete(p.items, i, i+1)
+		}
+	}
+	p.lastZero = min(p.lastZero, n)
 }
 
 // addDigit counts a digit position, "9" or "0". behind says that it follows the decimal point.
@@ -89,7 +124,17 @@ func numberToChar(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	d, err := a[0].Decimal().Round(p.fracDigits)
+	n, err := value.Cast(a[0], value.Type{Kind: value.Numeric})
+	if err != nil {
+		return value.Value{}, err
+	}
+	const floatDigits = 15
+	if room := max(floatDigits-len(n.Decimal().Abs().Trunc(0).String()), 0); a[0].Kind() == value.Float8 && p.fracDigits > room {
+		p.limitFraction(room)
+	} else if p.fillMode && p.fracDigits == 0 {
+		p.limitFraction(0)
+	}
+	d, err := n.Decimal().Round(p.fracDigits)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -156,6 +201,8 @@ func (p *numberFormat) format(negative bool, whole, behind string) string {
 			point = true
 		case "MI", "PL", "SG", "S", "PR":
 			b.WriteString(p.signAt(item, negative, begun))
+		case "L": // the currency, which the locale C does not have
+			b.WriteByte(' ')
 		default:
 			b.WriteString(item[1:])
 		}
@@ -201,14 +248,6 @@ func (p *numberFormat) signAt(item string, negative, begun bool) string {
 
 var numberFormatFunctions = []Scalar{
 	{Name: "to_char", Args: kind{value.Numeric, text}, Result: text, call: numberToChar},
-	{Name: "to_char", Args: kind{value.Float8, text}, Result: text, call: func(a args) (value.Value, error) {
-		v, err := value.Cast(a[0], value.Type{Kind: value.Numeric})
-		if err != nil {
-			return v, err
-		}
-		return numberToChar(args{v, a[1]})
-	}},
-	{Name: "to_char", Args: kind{value.Int8, text}, Result: text, call: func(a args) (value.Value, error) {
-		return numberToChar(args{value.NewDecimal(value.DecimalOf(a[0].Int(), 0)), a[1]})
-	}},
+	{Name: "to_char", Args: kind{value.Float8, text}, Result: text, call: numberToChar},
+	{Name: "to_char", Args: kind{value.Int8, text}, Result: text, call: numberToChar},
 }

@@ -47,7 +47,7 @@ var timePatterns = map[string]timePattern{
 	"CC": {number: func(c clock) int { return (c.Year() + 99) / 100 }, digits: 2}, "Q": {number: func(c clock) int { return (int(c.Month()) + 2) / 3 }},
 	"J":  {number: func(c clock) int { return int((c.Unix() + 2_440_588*86_400) / 86_400) }},
 	"RM": {text: func(c clock) string { return strings.Fields("I II III IV V VI VII VIII IX X XI XII")[c.Month()-1] }, width: 4},
-	"TZ": {text: func(c clock) string { return c.zone }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offsetText},
+	"TZ": {text: func(c clock) string { return zoneAbbreviation(c.zone) }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offsetText},
 }
 
 // patternsByLength are the names of the patterns, the longest first.
@@ -58,6 +58,12 @@ var patternsByLength = func() (list []string) {
 	slices.SortFunc(list, func(a, b string) int { return len(b) - len(a) })
 	return list
 }()
+
+// zoneAbbreviation returns the name in a POSIX time zone such as <+03>-3, and other names as they are.
+func zoneAbbreviation(zone string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(zone, "<"), ">")
+	return name
+}
 
 func hour12(c clock) int      { return (c.Hour()+11)%12 + 1 }
 func secondOfDay(c clock) int { return c.Hour()*3600 + c.Minute()*60 + c.Second() }

@@ -145,9 +145,20 @@ func (r *regression) Result() (value.Value, error) {
 }
 
 var regressionFunctions = map[string]func(r *regression) (float64, bool){
-	"covar_pop":      func(r *regression) (float64, bool) { return r.xy / r.n, true },
-	"covar_samp":     func(r *regression) (float64, bool) { return r.xy / (r.n - 1), r.n > 1 },
-	"corr":           func(r *regression) (float64, bool) { return r.xy / math.Sqrt(r.xx*r.yy), r.xx != 0 && r.yy != 0 },
+	"covar_pop":  func(r *regression) (float64, bool) { return r.xy / r.n, true },
+	"covar_samp": func(r *regression) (float64, bool) { return r.xy / (r.n - 1), r.n > 1 },
+	"corr":       func(r *regression) (float64, bool) { return r.xy / math.Sqrt(r.xx*r.yy), r.xx != 0 && r.yy != 0 },
+	"regr_avgx":  func(r *regression) (float64, bool) { return r.x / r.n, true },
+	"regr_avgy":  func(r *regression) (float64, bool) { return r.y / r.n, true },
+	"regr_sxx":   func(r *regression) (float64, bool) { return r.xx, true },
+	"regr_syy":   func(r *regression) (float64, bool) { return r.yy, true },
+	"regr_sxy":   func(r *regression) (float64, bool) { return r.xy, true },
+	"regr_r2": func(r *regression) (float64, bool) {
+		if r.yy == 0 { // a horizontal line fits exactly
+			return 1, r.xx != 0
+		}
+		return r.xy * r.xy / (r.xx * r.yy), r.xx != 0
+	},
 	"regr_slope":     func(r *regression) (float64, bool) { return r.xy / r.xx, r.xx != 0 },
 	"regr_intercept": func(r *regression) (float64, bool) { return (r.y - r.x*r.xy/r.xx) / r.n, r.xx != 0 },
 }

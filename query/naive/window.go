@@ -202,7 +202,7 @@ func (p *partition) frame(f *plan.Frame, row int) (list []int, err error) {
 		return nil, err
 	}
 	for i := range p.rows {
-		if after(i) >= 0 && before(i) <= 0 {
+		if after(i) >= 0 && before(i) <= 0 && !f.Excludes(i == row, p.groups[i] == p.groups[row]) {
 			list = append(list, i)
 		}
 	}

@@ -52,7 +52,9 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 		for i, col := range r.Columns {
 			names[i] = value.NewText(col.Name)
 		}
-		c.out.finishMessage(appendLine(c.out.startMessage(), names, f, textStyle{}))
+		header := *f
+		header.Quoted = nil // FORCE_QUOTE is for values
+		c.out.finishMessage(appendLine(c.out.startMessage(), names, &header, textStyle{}))
 	}
 	for rows := r.Rows; ; {
 		for _, row := range rows {

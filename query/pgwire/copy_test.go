@@ -29,6 +29,7 @@ func TestCopy(t *testing.T) {
 		{"", "1\ttab\\t, \"quote\", \\\\back, 'ä'\\r\\nline\t1.25\t2026-01-02\tx  \n2\t\\N\t\\N\t2026-01-02\t   \n3\t\t-10.00\t2026-01-02\txyz\n"},
 		{"csv header", "a,b,c,d,e\n1,\"tab\t, \"\"quote\"\", \\back, 'ä'\r\nline\",1.25,2026-01-02,x  \n2,,,2026-01-02,   \n3,\"\",-10.00,2026-01-02,xyz\n"},
 		{"(format csv, delimiter ';', quote '''', null '-', force_quote (a))", "'1';'tab\t, \"quote\", \\back, ''ä''\r\nline';1.25;2026-01-02;x  \n'2';-;-;2026-01-02;   \n'3';;-10.00;2026-01-02;xyz\n"},
+		{"(format csv, header, force_quote (a))", "a,b,c,d,e\n\"1\",\"tab\t, \"\"quote\"\", \\back, 'ä'\r\nline\",1.25,2026-01-02,x  \n\"2\",,,2026-01-02,   \n\"3\",\"\",-10.00,2026-01-02,xyz\n"},
 		{"binary", ""},
 	} {
 		var out bytes.Buffer
@@ -51,6 +52,8 @@ func TestCopy(t *testing.T) {
 		_, err = c.Exec(ctx, "drop table u")
 		require.NoError(t, err)
 	}
+	_, err = c.PgConn().CopyTo(ctx, new(bytes.Buffer), "copy (delete from t) to stdout")
+	require.ErrorContains(t, err, "must have a RETURNING clause")
 	for _, x := range []struct{ data, options, code string }{
 		{"4\n", "", "22P04"},
 		{"4\tx\t1\t2026-01-01\tx\ty\n", "", "22P04"},

@@ -27,7 +27,10 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	col := &t.Columns[i]
 	switch c.Subtype {
 	case pgquery.AlterTableType_AT_AlterColumnType:
-		return b.alterType(t, i, c.Def.GetColumnDef())
+		if err := b.alterType(t, i, c.Def.GetColumnDef()); err != nil {
+			return err
+		}
+		return b.retypeIdentity(a, col, c.Def.GetColumnDef().TypeName)
 	case pgquery.AlterTableType_AT_ColumnDefault:
 		return b.setDefault(t, col, c.Def)
 	case pgquery.AlterTableType_AT_DropExpression:
@@ -48,7 +51,10 @@ func (b *binder) alterColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 			col.NotNull, a.NotNull = true, append(a.NotNull, i)
 		}
 	case pgquery.AlterTableType_AT_AddIdentity:
-		if col.Generated != "" {
+		if col.Identity != "" {
+			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q is already an identity column", col.Name, t.Name)
+		}
+		if col.Generated != "" || col.Default != "" {
 			return sqlstate.New(sqlstate.NotInPrerequisiteState, "column %q of relation %q already has a default value", col.Name, t.Name)
 		}
 		if !col.NotNull {
@@ -111,11 +117,25 @@ func (b *binder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquer
 			change.Options = append(change.Options, n)
 		}
 	}
-	if len(change.Options) > 0 {
-		change.Sequence = b.schema.SequenceByID(a.Table.OwnedBy(a.Table.Column(c.Name))[0])
-		a.Identities = append(a.Identities, change)
+	if len(change.Options) == 0 {
+		return nil
 	}
+	place := a.Table.Column(c.Name)
+	if i := slices.IndexFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == place }); i >= 0 { // of the same statement
+		return b.sequenceOptions(&b.sequences[i].SequenceChange, change.Options, false)
+	}
+	change.Sequence = b.schema.SequenceByID(a.Table.OwnedBy(place)[0])
+	a.Identities = append(a.Identities, change)
 	return nil
+}
+
+// retypeIdentity gives the sequence of an identity column the column's new type. It does nothing for other columns.
+func (b *binder) retypeIdentity(a *Alteration, c *catalog.Column, to *pgquery.TypeName) error {
+	if c.Identity == "" {
+		return nil
+	}
+	as := pgquery.MakeSimpleDefElemNode("as", &pgquery.Node{Node: &pgquery.Node_TypeName{TypeName: to}}, to.Location)
+	return b.setIdentity(a, c, []*pgquery.Node{as})
 }
 
 // alterType binds ALTER COLUMN ... TYPE.
@@ -189,7 +209,7 @@ func (b *binder) convertColumn(w *tableRewrite, i int, was value.Type, c *catalo
 
 // widens reports whether the stored values of type from are valid for type to, so that the change needs no rewrite.
 func widens(from, to value.Type) bool {
-	if from.Kind != to.Kind || from.Fixed || to.Fixed {
+	if from.Kind != to.Kind || from.Fixed || to.Fixed || to.OID != 0 {
 		return from == to
 	}
 	unlimited := func(t value.Type) bool { return t.Size == 0 }

@@ -19,6 +19,7 @@ var arraySignatures = map[string][]string{
 	"array_ndims": {"Ai"}, "array_dims": {"At"}, "cardinality": {"Ai"}, "array_fill": {"EIA", "EIIA"}, "trim_array": {"AiA"},
 	"string_to_array": {"ttT", "tttT"}, "array_to_string": {"Att", "Attt"}, "@>": {"AAb"}, "<@": {"AAb"}, "&&": {"AAb"},
 	"regexp_match": {"ttT", "tttT"}, "regexp_split_to_array": {"ttT", "tttT"}, function.RegexpMatches: {"ttT", "tttT"},
+	function.BucketOfThresholds: {"EAi"},
 }
 
 // arrayLetters are the types of the letters of arraySignatures but for A and E.

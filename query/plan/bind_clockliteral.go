@@ -23,11 +23,9 @@ func clockLiteral(e *Expr, t value.Type) *Expr {
 	if clock == "" {
 		return convert(day, t)
 	}
-	of, err := value.Parse(clock, value.Type{Kind: value.Time})
-	if err != nil {
-		return nil // value.Parse reports the error
+	if _, err := value.Parse(e.Value.Text(), t); err != nil {
+		return nil // the caller parses it too, and reports the error
 	}
-	at := &Expr{Op: Constant, Type: value.Type{Kind: value.Time}, Value: of, At: e.At}
-	moment := &Expr{Op: Calculate, N: int(value.Add), Type: value.Type{Kind: value.Timestamp}, Args: []*Expr{day, at}, At: e.At}
-	return convert(moment, t)
+	join := scalarFunction("||", value.Text, value.Text)
+	return convert(callOf(join, convert(day, value.Type{Kind: value.Text}), textConstant(" "+clock)), t)
 }

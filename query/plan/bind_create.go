@@ -204,7 +204,7 @@ func (b *binder) createColumn(t *catalog.Table, d *pgquery.ColumnDef) (keys []*p
 	for _, n := range d.Constraints {
 		con := n.GetConstraint()
 		given[con.Contype] = true
-		if given[pgquery.ConstrType_CONSTR_NULL] && given[pgquery.ConstrType_CONSTR_NOTNULL] {
+		if given[pgquery.ConstrType_CONSTR_NULL] && (given[pgquery.ConstrType_CONSTR_NOTNULL] || given[pgquery.ConstrType_CONSTR_IDENTITY]) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL declarations for column %q of table %q", c.Name, t.Name).At(b.positionOf(con.Location))
 		}
 		ofTable, err := b.columnConstraint(t, &c, con, isSerial)
@@ -249,6 +249,9 @@ func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgqu
 			return false, err
 		}
 	case pgquery.ConstrType_CONSTR_GENERATED:
+		if slices.ContainsFunc(b.generations, func(g generation) bool { return g.column == len(t.Columns) }) {
+			return false, sqlstate.New(sqlstate.SyntaxError, "multiple generation clauses specified for column %q of table %q", c.Name, t.Name).At(b.positionOf(con.Location))
+		}
 		b.generations = append(b.generations, generation{len(t.Columns), con.RawExpr})
 	case pgquery.ConstrType_CONSTR_PRIMARY, pgquery.ConstrType_CONSTR_UNIQUE:
 		con.Keys = []*pgquery.Node{{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: c.Name}}}}
@@ -277,7 +280,7 @@ func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 		return err
 	case fields.Last != "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(b.positionOf(n.Location))
-	case t.OID != 0 && t.Enum == "":
+	case t.OID != 0 && t.OID != nameType.OID && t.Enum == "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(t)).At(b.positionOf(n.Location))
 	}
 	c.Type, c.Domain = t, ""

@@ -29,6 +29,7 @@ func (b *binder) enumFunction(name string, args []*Expr, at int) (*Expr, error) 
 		return nil, nil
 	}
 	t := args[i].Type
+	b.readsSystemTables = true // the plan contains the labels
 	values := slices.Collect(t.Enum.Values())
 	all := &Expr{Op: Constant, Type: value.ArrayOf(t), Value: value.NewArray(values), At: at}
 	switch {

@@ -87,6 +87,10 @@ func (b *binder) expr(s *scope, n *pgquery.Node) (*Expr, error) {
 		return b.arrayExpr(s, n.AArrayExpr)
 	case *pgquery.Node_AIndirection:
 		return b.bindIndirection(s, n.AIndirection)
+	case *pgquery.Node_RowExpr:
+		return nil, b.unsupported(n.RowExpr, "a row as a value")
+	case *pgquery.Node_CurrentOfExpr:
+		return nil, b.unsupported(n.CurrentOfExpr, "WHERE CURRENT OF")
 	case *pgquery.Node_SetToDefault:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "DEFAULT is not allowed in this context").At(b.positionOf(n.SetToDefault.Location))
 	}
@@ -205,6 +209,8 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	switch {
 	case f.Over != nil:
 		return b.bindWindowFunction(s, f, name)
+	case f.AggWithinGroup && function.Aggregates(name) == nil && function.Scalars(name) == nil:
+		return b.orderedSetAggregate(s, f, name)
 	case function.Windows(name) != nil:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "window function %s requires an OVER clause", name).At(at)
 	case function.Aggregates(name) != nil:
@@ -214,10 +220,12 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed here").At(at)
 		}
 		return b.seriesColumn(s, s.series, f)
+	case (f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0) && b.scalarFunctions(name) == nil:
+		return nil, sqlstate.New(sqlstate.UndefinedFunction, "aggregate function %s does not exist", name).SuggestName(name, function.Names()).At(at)
 	case f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
 	case f.FuncVariadic:
-		return nil, b.unsupported(f, "VARIADIC")
+		return b.variadicCall(s, f, name)
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
 		return convert(&Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: at}, value.Type{Kind: value.TimestampTZ}), nil
 	}
@@ -235,6 +243,9 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 // expressions, come before the lookup in the table of overloads.
 func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	if e, err := b.typedFunction(name, args, at); e != nil || err != nil {
+		return e, err
+	}
+	if e, err := b.rewrittenCall(name, args, at); e != nil || err != nil {
 		return e, err
 	}
 	if e, err := b.enumFunction(name, args, at); e != nil || err != nil {
@@ -394,6 +405,9 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 	if t == regconfigType {
 		return b.castToConfiguration(e, at)
 	}
+	if t == jsonPathType && (isUntyped(e) || e.Kind() == value.Text) {
+		return b.castToPath(e, at)
+	}
 	if isRegType(t) || isRegType(e.Type) && t.Kind == value.Text {
 		return b.castRegType(e, t, at)
 	}
@@ -433,6 +447,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 
 // caseExpr binds both forms of CASE.
 func (b *binder) caseExpr(s *scope, c *pgquery.CaseExpr) (*Expr, error) {
+	defer s.forbidSeries()()
 	if c.Arg == nil {
 		return b.caseBranches(s, c, nil)
 	}
@@ -491,6 +506,9 @@ func (b *binder) caseBranches(s *scope, c *pgquery.CaseExpr, of *Expr) (*Expr, e
 
 // coalesce binds COALESCE, GREATEST and LEAST.
 func (b *binder) coalesce(s *scope, op Op, list []*pgquery.Node, name string, location int32) (*Expr, error) {
+	if op == Coalesce {
+		defer s.forbidSeries()()
+	}
 	args := make([]*Expr, len(list))
 	for i, n := range list {
 		var err error

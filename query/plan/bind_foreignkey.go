@@ -15,7 +15,9 @@ import (
 func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16, error) {
 	at := b.positionOf(c.Location)
 	of := t // a table can refer to itself before it exists
-	if r := c.Pktable; NewRelationName(b.schema, r) != t.QualifiedName() && relationName(b.schema, r) != t.QualifiedName() {
+	r := c.Pktable
+	own := catalog.IsTemporary(t.Namespace) && r.Schemaname == "" && r.Relname == t.Name // its schema is searched first
+	if !own && NewRelationName(b.schema, r) != t.QualifiedName() && relationName(b.schema, r) != t.QualifiedName() {
 		var err error
 		if of, err = b.table(r); err != nil {
 			return 0, err
@@ -56,7 +58,10 @@ func (b *binder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint16,
 	if k.DeleteSets, err = foreignKeyColumns(t, c.FkDelSetCols); err != nil {
 		return 0, err
 	}
-	for _, i := range k.DeleteSets {
+	for at, i := range slices.Backward(slices.Clone(k.DeleteSets)) {
+		if slices.Contains(k.DeleteSets[:at], i) {
+			k.DeleteSets = slices.Delete(k.DeleteSets, at, at+1)
+		}
 		if !slices.Contains(k.Columns, i) {
 			return 0, sqlstate.New(sqlstate.InvalidColumnReference, "column %q referenced in ON DELETE SET action must be part of foreign key", t.Columns[i].Name)
 		}

@@ -173,6 +173,9 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 		if rel, all, err = b.joinUsing(join, j, ls, rs); err != nil {
 			return nil, nil, err
 		}
+		if err := refuseDuplicates(all); err != nil { // with the alias of USING
+			return nil, nil, err
+		}
 	case j.Quals != nil:
 		on := &scope{outer: s.outer, ctes: s.ctes, sources: all, place: "JOIN conditions"}
 		if join.On, err = b.condition(on, j.Quals, "JOIN/ON"); err != nil {

@@ -14,7 +14,7 @@ import (
 // to earlier items of the clause.
 func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*source, error) {
 	first := r.Functions[0].GetList().GetItems()[0]
-	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality {
+	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality && len(r.Coldeflist) == 0 {
 		if of := system.ReturnedBy(functionName(f), len(f.Args)); of != nil {
 			return b.fromSystem(of, &pgquery.RangeVar{Relname: functionName(f), Alias: r.Alias, Location: f.Location})
 		}

@@ -46,6 +46,9 @@ func (b *binder) groupBy(s *scope, g *groups, of *pgquery.SelectStmt, targets []
 		if len(g.aggs) > before || g.containsAggregate(e) {
 			return sqlstate.New(sqlstate.GroupingError, "aggregate functions are not allowed in GROUP BY").At(e.At)
 		}
+		if references(e).intersects(g.windows.results()) {
+			return sqlstate.New(sqlstate.WindowingError, "window functions are not allowed in GROUP BY").At(e.At)
+		}
 		if err := checkEquality(e); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 const maxGroupingSets = 4096
 
 // A query with GROUPING SETS, ROLLUP or CUBE is bound as the union of one query for each set. In each the grouping expressions that are
-// not in its set are null. ORDER BY, DISTINCT and LIMIT are those of the union.
+// not in its set are null. Window functions, ORDER BY, DISTINCT and LIMIT are those of the union.
 
 // hasGroupingSets reports whether GROUP BY has GROUPING SETS, ROLLUP, CUBE or ().
 func hasGroupingSets(s *pgquery.SelectStmt) bool {
@@ -46,9 +46,17 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 	plain := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE, DistinctClause: s.DistinctClause, LimitCount: s.LimitCount, LimitOffset: s.LimitOffset, LimitOption: s.LimitOption}
 	one := proto.Clone(s).(*pgquery.SelectStmt) //nolint:forcetypeassert // a clone has the type
 	one.WithClause, one.SortClause, one.DistinctClause, one.LimitCount, one.LimitOffset = nil, nil, nil, nil, nil
+	one.WindowClause = nil
 	column := func(i int) *pgquery.Node { return pgquery.MakeStrNode("column " + strconv.Itoa(i+1)) }
 	reference := func(i int) *pgquery.Node {
 		return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name), column(i)}, 0)
+	}
+	addColumn := func(n *pgquery.Node) *pgquery.Node {
+		one.TargetList = append(one.TargetList, pgquery.MakeResTargetNodeWithVal(n, 0))
+		return reference(len(one.TargetList) - 1)
+	}
+	for _, n := range s.WindowClause {
+		plain.WindowClause = append(plain.WindowClause, overColumns(n, addColumn))
 	}
 	for i, t := range s.TargetList {
 		of := t.GetResTarget()
@@ -59,18 +67,25 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		if label == "" {
 			label = defaultName(of.Val)
 		}
-		plain.TargetList = append(plain.TargetList, pgquery.MakeResTargetNodeWithNameAndVal(label, reference(i), of.Location))
+		result := reference(i)
+		if callsWindowFunction(of.Val) { // which sees the rows of all sets
+			result = overColumns(of.Val, addColumn)
+			one.TargetList[i] = pgquery.MakeResTargetNodeWithVal(pgquery.MakeAConstIntNode(0, 0), 0)
+		}
+		plain.TargetList = append(plain.TargetList, pgquery.MakeResTargetNodeWithNameAndVal(label, result, of.Location))
 	}
 	plain.SortClause = make([]*pgquery.Node, len(s.SortClause))
 	for i, n := range s.SortClause {
 		key := proto.Clone(n).(*pgquery.Node) //nolint:forcetypeassert // a clone has the type
 		by := key.GetSortBy()
-		at := resultIndex(s.TargetList, by.Node)
-		if at < 0 {
-			at = len(one.TargetList)
-			one.TargetList = append(one.TargetList, pgquery.MakeResTargetNodeWithVal(by.Node, 0))
+		if at := resultIndex(s.TargetList, by.Node); at >= 0 {
+			by.Node = pgquery.MakeAConstIntNode(int64(at+1), 0)
+		} else if callsWindowFunction(by.Node) {
+			by.Node = overColumns(by.Node, addColumn)
+		} else {
+			by.Node = addColumn(by.Node)
 		}
-		by.Node, plain.SortClause[i] = reference(at), key
+		plain.SortClause[i] = key
 	}
 	names := make([]*pgquery.Node, len(one.TargetList))
 	for i := range names {
@@ -81,6 +96,46 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		Subquery: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: union}}, Alias: &pgquery.Alias{Aliasname: name, Colnames: names},
 	}}}}
 	return plain, nil
+}
+
+// callsWindowFunction reports whether an expression calls a window function outside of its subqueries.
+func callsWindowFunction(n *pgquery.Node) (calls bool) {
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		f, _ := n.(*pgquery.FuncCall)
+		_, subquery := n.(*pgquery.SelectStmt)
+		calls = calls || f.GetOver() != nil
+		return !subquery
+	})
+	return calls
+}
+
+// overColumns returns a copy of a window definition, or of an expression with window functions, in which the largest parts that a group
+// computes are replaced by what column returns for them. Constants stay.
+func overColumns(of *pgquery.Node, column func(part *pgquery.Node) *pgquery.Node) *pgquery.Node {
+	of = proto.CloneOf(of)
+	parse.Walk(of.ProtoReflect(), func(m any) bool {
+		n, ok := m.(*pgquery.Node)
+		if !ok || callsWindowFunction(n) {
+			return true
+		}
+		switch n.Node.(type) {
+		case *pgquery.Node_WindowDef, *pgquery.Node_SortBy, *pgquery.Node_List, *pgquery.Node_CaseWhen, *pgquery.Node_AIndices, *pgquery.Node_NamedArgExpr, *pgquery.Node_RowExpr:
+			return true // which are not values
+		}
+		constant := true
+		parse.Walk(n.ProtoReflect(), func(m any) bool {
+			switch m.(type) {
+			case *pgquery.ColumnRef, *pgquery.FuncCall:
+				constant = false
+			}
+			return constant
+		})
+		if !constant {
+			n.Node = column(&pgquery.Node{Node: n.Node}).Node
+		}
+		return false
+	})
+	return of
 }
 
 // unionOfSets returns the UNION ALL of one copy of the query of for each grouping set. all are the expressions of all

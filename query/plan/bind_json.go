@@ -60,6 +60,15 @@ var (
 // jsonPathType is the type jsonpath.
 var jsonPathType = mustType("jsonpath")
 
+// castToPath binds a cast of a text to jsonpath, which checks and normalizes it.
+func (b *binder) castToPath(e *Expr, at int) (*Expr, error) {
+	e, err := b.coerce(e, jsonPathType, "argument")
+	if err != nil {
+		return nil, err
+	}
+	return b.callTyped(function.NormalPath, []*Expr{e}, jsonPathType, at)
+}
+
 // documentArguments gives literals the type that a function of documentLists or documentPaths wants. It reports false if an argument
 // has another type.
 func (b *binder) documentArguments(name string, args []*Expr) (bool, error) {

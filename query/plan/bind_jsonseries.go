@@ -58,12 +58,9 @@ func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) 
 func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall, of documentRun) (*Expr, error) {
 	at := b.positionOf(f.Location)
 	if of.of == function.JSONPathValues {
-		args := make([]*Expr, len(f.Args))
-		for i, n := range f.Args {
-			var err error
-			if args[i], err = b.expr(s, n); err != nil {
-				return nil, err
-			}
+		args, err := b.arguments(s, functionName(f), f.Args)
+		if err != nil {
+			return nil, err
 		}
 		if ok, err := b.documentArguments(of.of, args); err != nil {
 			return nil, err

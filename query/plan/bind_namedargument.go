@@ -12,7 +12,7 @@ import (
 )
 
 // arguments binds the arguments of a function, some of which can be named, as in make_interval(days => 3). Omitted ones
-// are 0.
+// get their defaults.
 func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr, error) {
 	args := make([]*Expr, 0, len(list))
 	names := function.ParameterNames(name)
@@ -40,12 +40,23 @@ func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr
 		}
 	}
 	for i, a := range args {
-		if a == nil {
-			args[i] = &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, 0)}
+		if a != nil {
+			continue
 		}
+		text, ok := parameterDefaults[names[i]]
+		if name == "make_interval" {
+			text, ok = "0", true
+		}
+		if !ok {
+			return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s without the argument %s does not exist", name, names[i])
+		}
+		args[i] = &Expr{Op: Constant, Value: value.NewText(text)}
 	}
 	return args, nil
 }
+
+// parameterDefaults has the literals for omitted arguments that others can follow, by the parameter's name.
+var parameterDefaults = map[string]string{"vars": "{}", "create_if_missing": "true"}
 
 // typedFunction binds pg_typeof, and the forms of to_timestamp and make_timestamptz that depend on the time zone. It
 // returns nil for other calls.
@@ -65,8 +76,12 @@ func (b *binder) typedFunction(name string, args []*Expr, at int) (*Expr, error)
 	case name == "make_timestamptz" && len(args) == 6:
 		e, err = b.callFunction("make_timestamp", args, at)
 	case name == "make_timestamptz" && len(args) == 7:
+		var zone *Expr
+		if zone, err = b.callFunction(function.POSIXZone, args[6:], at); err != nil {
+			return nil, errNoFunction(name, args, at)
+		}
 		if e, err = b.callFunction("make_timestamp", args[:6], at); err == nil {
-			e, err = b.callFunction("timezone", []*Expr{args[6], e}, at)
+			e, err = b.callFunction("timezone", []*Expr{zone, e}, at)
 		}
 	default:
 		return nil, nil

@@ -111,6 +111,9 @@ func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (
 	if isOperatorFunction(name, left, right) {
 		return b.operatorFunction(name, left, right, at)
 	}
+	if left == nil && prefixFunctions[name] != "" {
+		return b.callFunction(prefixFunctions[name], []*Expr{right}, at)
+	}
 	if left == nil {
 		return unaryOperator(name, right, at)
 	}
@@ -137,6 +140,9 @@ func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (
 	}
 	return b.arithmetic(name, left, right, at)
 }
+
+// prefixFunctions has the prefix operators that are other names of functions.
+var prefixFunctions = map[string]string{"@": "abs", "|/": function.FloatRoot, "||/": "cbrt"}
 
 // unaryOperator binds a prefix + or -.
 func unaryOperator(name string, right *Expr, at int) (*Expr, error) {

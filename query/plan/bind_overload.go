@@ -99,12 +99,10 @@ func accepts(args []*Expr, kind signature) bool {
 // there are any.
 func preferCategory(left []int, kind func(i int) value.Kind) []int {
 	of := categoryOf(kind(left[0]))
-	for _, i := range left {
-		if c := categoryOf(kind(i)); c == texts {
-			of = texts
-		} else if c != of && of != texts {
-			return left
-		}
+	if slices.ContainsFunc(left, func(i int) bool { return categoryOf(kind(i)) == texts }) {
+		of = texts
+	} else if slices.ContainsFunc(left, func(i int) bool { return categoryOf(kind(i)) != of }) {
+		return left
 	}
 	only := func(keep func(k value.Kind) bool) {
 		if slices.ContainsFunc(left, func(i int) bool { return keep(kind(i)) }) {

@@ -42,18 +42,19 @@ func (b *binder) bindSelect(around *scope, s *pgquery.SelectStmt, keepUnknown, o
 	if err := b.bindGroupByAndHaving(&c, s); err != nil {
 		return nil, nil, err
 	}
-	if err := c.addProjectSet(); err != nil {
+	if err := b.bindResultAndOrder(&c, s); err != nil {
 		return nil, nil, err
 	}
-	if err := b.bindResultAndOrder(&c, s); err != nil {
+	if err := c.refuseEarlySeries(); err != nil {
 		return nil, nil, err
 	}
 	if err := c.addAggregate(); err != nil {
 		return nil, nil, err
 	}
-	if err := c.addWindows(b); err != nil {
-		return nil, nil, err
+	if len(c.groups.windows.all) > 0 {
+		c.rel = c.groups.windows.addWindows(b, c.rel)
 	}
+	c.addProjectSets(b)
 	if err := b.bindLockingClause(&c, s, outermost); err != nil {
 		return nil, nil, err
 	}
@@ -112,16 +113,43 @@ func (b *binder) bindGroupByAndHaving(c *selectClauses, s *pgquery.SelectStmt) (
 	return err
 }
 
-// addProjectSet adds the operator for the set-returning functions of the SELECT list.
-func (c *selectClauses) addProjectSet() error {
+// refuseEarlySeries returns an error if grouping or a window needs a value of a set-returning function, which runs after both.
+func (c *selectClauses) refuseEarlySeries() error {
 	if c.series.series == nil {
 		return nil
 	}
-	if c.groups.used {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported in a grouped query")
+	made, needed := c.series.series.definedColumns(), false
+	if c.distinctOn > 0 && !slices.ContainsFunc(c.keys, func(k Key) bool { return references(k.Expr).intersects(made) }) { // PostgreSQL would run them last
+		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported with DISTINCT ON, unless it or ORDER BY refers to them")
 	}
-	c.rel = c.series.addSeries(c.rel)
+	check := func(e *Expr) *Expr {
+		needed = needed || references(e).intersects(made)
+		return e
+	}
+	mapExprs(c.groups.by, check)
+	c.groups.windows.rewrite(check)
+	if needed || outerColumns(&Aggregate{Input: &Values{}, Aggs: c.groups.aggs}).intersects(made) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported in GROUP BY, aggregates and windows")
+	}
 	return nil
+}
+
+// addProjectSets adds the operators for the set-returning functions of the SELECT list. A function with the values of others
+// as arguments runs in an operator above theirs.
+func (c *selectClauses) addProjectSets(b *binder) {
+	for rest := c.series.series; rest != nil; {
+		made, now, later := rest.definedColumns(), &ProjectSet{Input: c.rel, Number: rest.Number}, &ProjectSet{}
+		for _, run := range rest.Runs {
+			to := now
+			if slices.ContainsFunc(run.Exprs(), func(e *Expr) bool { return references(e).intersects(made) }) {
+				to = later
+			}
+			to.Runs = append(to.Runs, run)
+		}
+		if c.rel, rest = now, nil; len(later.Runs) > 0 {
+			rest, later.Number = later, b.newID()
+		}
+	}
 }
 
 // bindResultAndOrder names the columns of the result, and binds ORDER BY and DISTINCT ON, which can refer to them.
@@ -141,14 +169,19 @@ func (b *binder) bindResultAndOrder(c *selectClauses, s *pgquery.SelectStmt) err
 }
 
 // addAggregate adds the aggregation of a grouped query, and rewrites the expressions above it to refer to its columns. These include
-// the arguments of window functions, which are computed after grouping.
+// the arguments of window functions and set-returning functions, which are computed after grouping.
 func (c *selectClauses) addAggregate() (err error) {
 	g := c.groups
 	if !g.used {
 		return nil
 	}
 	all := slices.Clip(c.exprs)
-	g.windows.rewrite(func(e *Expr) *Expr {
+	rewrite := func(fn func(*Expr) *Expr) {
+		if g.windows.rewrite(fn); c.series.series != nil {
+			c.series.series = c.series.series.rebuild(nil, fn)
+		}
+	}
+	rewrite(func(e *Expr) *Expr {
 		all = append(all, e)
 		return e
 	})
@@ -156,22 +189,10 @@ func (c *selectClauses) addAggregate() (err error) {
 		return err
 	}
 	next := copy(c.exprs, all)
-	g.windows.rewrite(func(*Expr) *Expr {
+	rewrite(func(*Expr) *Expr {
 		next++
 		return all[next-1]
 	})
-	return nil
-}
-
-// addWindows adds the operators for window functions.
-func (c *selectClauses) addWindows(b *binder) error {
-	if len(c.groups.windows.all) == 0 {
-		return nil
-	}
-	if c.series.series != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not supported together with window functions")
-	}
-	c.rel = c.groups.windows.addWindows(b, c.rel)
 	return nil
 }
 
@@ -408,7 +429,11 @@ func (b *binder) sortKey(n *pgquery.Node, e *Expr) (Key, error) {
 	case pgquery.SortByDir_SORTBY_DESC:
 		k.Desc, k.First = true, true
 	case pgquery.SortByDir_SORTBY_USING:
-		return k, b.unsupported(n, "ORDER BY USING")
+		name := by.UseOp[len(by.UseOp)-1].GetString_().GetSval()
+		if name != "<" && name != ">" {
+			return k, b.unsupported(n, "ORDER BY USING "+name)
+		}
+		k.Desc, k.First = name == ">", name == ">"
 	}
 	switch by.SortbyNulls {
 	case pgquery.SortByNulls_SORTBY_NULLS_FIRST:
@@ -428,7 +453,7 @@ func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, expr
 		}
 		return &Expr{Op: Column, Type: out[i].typ, ID: out[i].id}
 	}
-	if c := n.GetAConst(); c != nil {
+	if c := n.GetAConst(); c != nil && out != nil { // in an aggregate it is just a constant
 		i, ok := c.Val.(*pgquery.A_Const_Ival)
 		at := b.positionOf(c.Location)
 		if !ok {
@@ -474,14 +499,21 @@ type distinctness struct {
 // project adds the operators that end a SELECT to rel: the projection of exprs to the columns out, DISTINCT or
 // DISTINCT ON, and the sort by keys. It sets the types in out.
 func (b *binder) project(rel Rel, out []namedColumn, exprs []*Expr, keys []Key, distinct distinctness) (Rel, []namedColumn, error) {
-	p := &Project{Input: rel}
+	p, last := &Project{Input: rel}, &Project{}
+	more := false // last computes or removes a column
 	for i, e := range exprs {
 		e = b.unknownAsText(e)
 		out[i].typ = e.Type
+		// As in PostgreSQL, a function with an effect, such as nextval, is called in the order of the result.
+		if len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0 && needsSessionNode(e) && !hasKey(keys, e) {
+			p.passOn(references(e))
+			last.Columns, more = append(last.Columns, Computed{out[i].id, e}), true
+			continue
+		}
 		p.Columns = append(p.Columns, Computed{out[i].id, e})
+		last.Columns = append(last.Columns, Computed{out[i].id, columnRef(out[i].id, e.Type)})
 	}
 	// A sort key is a column of the result, or an additional one that is removed afterwards.
-	more := false
 	keys = slices.Clone(keys)
 	for i, k := range keys {
 		at := slices.IndexFunc(p.Columns, func(c Computed) bool { return c.Expr.Same(k.Expr) })
@@ -510,11 +542,16 @@ func (b *binder) project(rel Rel, out []namedColumn, exprs []*Expr, keys []Key, 
 		rel = &Sort{rel, keys}
 	}
 	if more {
-		last := &Project{Input: rel}
-		for i := range out {
-			last.Columns = append(last.Columns, Computed{out[i].id, &Expr{Op: Column, Type: out[i].typ, ID: out[i].id}})
-		}
-		rel = last
+		last.Input, rel = rel, last
 	}
 	return rel, out, nil
+}
+
+// passOn adds those of the columns that its input has to a projection.
+func (r *Project) passOn(columns columnSet) {
+	for _, id := range r.Input.Outputs() {
+		if columns.has(id) && !slices.Contains(r.Outputs(), id) {
+			r.Columns = append(r.Columns, Computed{id, columnRef(id, columnType(r.Input, id))})
+		}
+	}
 }

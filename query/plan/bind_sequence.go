@@ -138,10 +138,14 @@ func (given sequenceOptionSet) applyRange(c *SequenceChange, oldType value.Kind,
 	}
 	// A new type also replaces limits that were those of the old one.
 	oldLow, oldHigh := integerRange(oldType)
-	if first || given["minvalue"] != nil || c.Type != oldType && c.Min == oldLow {
+	if !first && c.Type != oldType && c.Min == oldLow {
+		c.Min = low
+	} else if first || given["minvalue"] != nil {
 		c.Min = defaultLow
 	}
-	if first || given["maxvalue"] != nil || c.Type != oldType && c.Max == oldHigh {
+	if !first && c.Type != oldType && c.Max == oldHigh {
+		c.Max = high
+	} else if first || given["maxvalue"] != nil {
 		c.Max = defaultHigh
 	}
 	if d := given["cycle"]; d != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // seriesNames are the set-returning functions.
-var seriesNames = append(slices.Sorted(maps.Keys(documentSeries)), "generate_series", "generate_subscripts", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
+var seriesNames = append(slices.Sorted(maps.Keys(documentSeries)), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
 
 // partitionAncestors returns the tables above a partition: none, as there are no partitions. psql lists foreign keys with
 // it.
@@ -48,6 +48,13 @@ func (r *seriesCollector) addSeries(in Rel) Rel {
 	}
 	r.series.Input = in
 	return r.series
+}
+
+// forbidSeries makes set-returning functions an error until allow is called. In a branch they would run even if it is not taken.
+func (s *scope) forbidSeries() (allow func()) {
+	before := s.series
+	s.series = nil
+	return func() { s.series = before }
 }
 
 func functionName(f *pgquery.FuncCall) string {
@@ -116,8 +123,8 @@ func (b *binder) setFunctionFor(name string, args []*Expr, at int) (r SetFunctio
 	case name == listeningChannels && len(args) == 0:
 		r.Type, r.List = value.Type{Kind: value.Text}, b.sessionValue(system.Channels, at)
 		return r, r.Type, nil
-	case name == splitToTable || name == regexpMatches:
-		of := map[string]string{splitToTable: "regexp_split_to_array", regexpMatches: function.RegexpMatches}[name]
+	case name == "string_to_table" || name == splitToTable || name == regexpMatches:
+		of := map[string]string{"string_to_table": "string_to_array", splitToTable: "regexp_split_to_array", regexpMatches: function.RegexpMatches}[name]
 		r.Type, typ = value.Type{Kind: value.Text}, value.Type{Kind: value.Text}
 		if r.List, err = b.arrayFunction(of, args, at); err == nil && r.List == nil {
 			err = errNoFunction(name, args, at)

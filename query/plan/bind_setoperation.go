@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -30,6 +32,12 @@ func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
 		}
 		if e.Op != Constant || !e.Value.IsNull() { // LIMIT ALL is a null
 			*part.to = e
+		}
+	}
+	if p, ok := rel.(*Project); ok && l.Offset == nil && len(q.LockingClause) == 0 {
+		if _, sorted := p.Input.(*Sort); sorted && slices.ContainsFunc(p.Columns, func(c Computed) bool { return needsSessionNode(c.Expr) }) {
+			l.Input = p.Input // functions with an effect are not called for the rows beyond the limit
+			return &Project{Input: l, Columns: p.Columns}, nil
 		}
 	}
 	return l, nil

@@ -28,7 +28,7 @@ func (b *binder) castToConfiguration(e *Expr, at int) (*Expr, error) {
 // found. A constant may have the cast to regconfig or "char" that pg_dump writes.
 func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
 	switch {
-	case name == "ts_rank" && len(args) > 2 && isUntyped(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
+	case (name == "ts_rank" || name == "ts_rank_cd") && len(args) > 2 && isUntyped(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
 		args[0], err = b.setType(args[0], value.ArrayOf(value.Type{Kind: value.Float4}))
 	case len(args) == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery")) && args[0].Op == Constant:
 		if args[0], err = b.castToConfiguration(args[0], args[0].At); err == nil {

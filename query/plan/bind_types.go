@@ -371,6 +371,7 @@ const (
 	hourField   = 1 << 10
 	minuteField = 1 << 11
 	secondField = 1 << 12
+	allFields   = 1<<15 - 1
 )
 
 // intervalFields has the smallest field of each valid combination.
@@ -446,7 +447,7 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 
 // errUnknownType returns the error for a type that does not exist or is not supported.
 func (b *binder) errUnknownType(n *pgquery.TypeName, name string, at int) error {
-	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
+	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, name, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
 	code, text := sqlstate.UndefinedObject, "type %q does not exist"
 	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
 		code, text = sqlstate.FeatureNotSupported, "type %q is not supported"
@@ -474,7 +475,13 @@ func withTypeModifiers(kind value.Kind, name string, modifiers []*pgquery.Node, 
 	case len(mods) == 0:
 	case kind == value.Interval:
 		of = value.IntervalFields{Last: intervalFields[mods[0]], MinuteToSecond: mods[0] == minuteField|secondField}
-		if of.Last == "" || len(mods) > 1 {
+		if mods[0] == allFields {
+			of.Last = "second"
+		}
+		if len(mods) > 1 {
+			of.Size = min(mods[1], value.MaxPrecision) + 1
+		}
+		if of.Last == "" {
 			return t, of, sqlstate.New(sqlstate.FeatureNotSupported, "this precision of an interval is not supported").At(at)
 		}
 	case kind == value.Numeric && len(mods) <= 2:

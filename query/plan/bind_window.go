@@ -131,9 +131,8 @@ func (b *binder) frame(s *scope, of *pgquery.WindowDef, d *windowSpec) error {
 	}
 	f, at := &d.frame, b.positionOf(of.Location)
 	d.framed, f.Unit = true, Range
+	f.WithoutRow, f.WithoutTies = bits&(frameWithoutRow|frameWithoutGroup) != 0, bits&(frameWithoutGroup|frameWithoutTies) != 0
 	switch {
-	case bits&(frameWithoutRow|frameWithoutGroup|frameWithoutTies) != 0:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "EXCLUDE in a window frame is not supported").At(at)
 	case bits&frameRows != 0:
 		f.Unit = Rows
 	case bits&frameGroups != 0:
@@ -317,6 +316,16 @@ func (w *windowCollector) add(d *windowSpec, f Windowed) {
 		}
 	}
 	w.all = append(w.all, &windowSpec{by: d.by, keys: d.keys, funcs: []Windowed{f}})
+}
+
+// results returns the columns of all window functions.
+func (w *windowCollector) results() (s columnSet) {
+	for _, d := range w.all {
+		for i := range d.funcs {
+			s.add(d.funcs[i].ID)
+		}
+	}
+	return s
 }
 
 func (k Key) same(o Key) bool { return k.Desc == o.Desc && k.First == o.First && k.Expr.Same(o.Expr) }

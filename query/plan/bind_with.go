@@ -25,6 +25,9 @@ func (b *binder) bindWith(s *scope, w *pgquery.WithClause) error {
 // for the query if that modifies data.
 func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
+	if e.SearchClause != nil || e.CycleClause != nil {
+		return w, b.unsupported(e, "SEARCH or CYCLE of a WITH query")
+	}
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)
 	if q == nil {
 		w, q, err = b.bindModifyingCTE(w, i)

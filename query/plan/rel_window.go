@@ -51,6 +51,13 @@ type Frame struct {
 	Start, End Bound
 	// Of is the sort key to which a RANGE offset is added. It is nil if there is no offset.
 	Of *Expr
+	// WithoutRow and WithoutTies say that EXCLUDE leaves out the current row, and its other peers.
+	WithoutRow, WithoutTies bool
+}
+
+// Excludes reports whether EXCLUDE leaves out a row. current says that it is the current row, and peer that it has the same sort keys.
+func (f Frame) Excludes(current, peer bool) bool {
+	return current && f.WithoutRow || !current && peer && f.WithoutTies
 }
 
 // A Bound is the start or the end of a frame.
@@ -100,7 +107,8 @@ func (r *Window) explainLine() string {
 
 // String returns the frame in SQL syntax.
 func (f Frame) String() string {
-	return fmt.Sprintf("%v between %s and %s", f.Unit, f.Start.text("preceding"), f.End.text("following"))
+	without := map[[2]bool]string{{true, false}: " exclude current row", {true, true}: " exclude group", {false, true}: " exclude ties"}
+	return fmt.Sprintf("%v between %s and %s%s", f.Unit, f.Start.text("preceding"), f.End.text("following"), without[[2]bool{f.WithoutRow, f.WithoutTies}])
 }
 
 // text formats a frame bound. open is "preceding" or "following" for an unbounded one.

@@ -251,7 +251,7 @@ func convertArray(v Value, t Type, convert func(Value, Type) (Value, error)) (Va
 	if v.kind != Array {
 		return Value{}, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %v to %v", v.kind, t)
 	}
-	if k := v.ElementKind(); k == Null || of.Kind == Null || k == of.Kind && of.Size == 0 && !of.Fixed {
+	if k := v.ElementKind(); k == Null || of.Kind == Null || k == of.Kind && !of.hasModifier() {
 		return v, nil
 	}
 	items := v.Elements()

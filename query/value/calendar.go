@@ -22,6 +22,9 @@ func TimestampOf(year, month, day, hour, minute int64, second float64) (Value, e
 
 // Moment returns the timestamp with time zone that is a number of seconds after 1970-01-01 UTC.
 func Moment(seconds float64) (Value, error) {
+	if math.IsInf(seconds, 0) {
+		return parse(formatFloat(seconds), TimestampTZ)
+	}
 	us := math.RoundToEven(seconds * microsPerSecond)
 	if !(math.Abs(us) < 1<<62) { // also true for NaN
 		return Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "timestamp out of range: %q", formatFloat(seconds))

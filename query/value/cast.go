@@ -2,6 +2,7 @@ package value
 
 import (
 	"math"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -26,7 +27,7 @@ func Cast(v Value, t Type) (Value, error) {
 			return v, err
 		}
 	}
-	if t.Size == 0 && !t.Fixed {
+	if !t.hasModifier() {
 		return v, nil
 	}
 	if t.Kind == Text && t.Size > 0 { // a cast truncates what an assignment refuses
@@ -180,17 +181,62 @@ func Assign(v Value, t Type) (Value, error) {
 			return v, err
 		}
 	}
-	if t.Size == 0 && !t.Fixed {
+	if !t.hasModifier() {
 		return v, nil
 	}
 	return v.applyModifier(t)
+}
+
+// The OIDs of name and "char", which are texts of a limited length, and the bytes of a name.
+const (
+	charOID      = 18
+	nameOID      = 19
+	maxNameBytes = 63
+)
+
+// hasModifier reports whether a type has fewer values than its kind.
+func (t Type) hasModifier() bool {
+	return t.Size != 0 || t.Fixed || t.OID == nameOID || t.OID == charOID
+}
+
+// clipName cuts a text to the bytes of a name, between two characters.
+func clipName(s string) string {
+	if len(s) <= maxNameBytes {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxNameBytes], "")
+}
+
+// firstByte returns a text as a "char": its first byte, or the one of an octal escape. A byte beyond ASCII stays an escape.
+func firstByte(s string) string {
+	var c uint64
+	if s != "" {
+		c = uint64(s[0])
+	}
+	if len(s) == len(`\000`) && s[0] == '\\' {
+		if n, err := strconv.ParseUint(s[1:], 8, 8); err == nil {
+			c = n
+		}
+	}
+	switch {
+	case c == 0:
+		return ""
+	case c >= utf8.RuneSelf:
+		return `\` + strconv.FormatUint(c, 8)
+	}
+	return string(rune(c))
 }
 
 // applyModifier applies the length, precision and scale of a type to a value of its kind.
 func (v Value) applyModifier(t Type) (Value, error) {
 	switch t.Kind {
 	case Text:
-		if t.Fixed {
+		switch {
+		case t.OID == nameOID:
+			v.s = clipName(v.s)
+		case t.OID == charOID:
+			v.s = firstByte(v.s)
+		case t.Fixed:
 			v.s = strings.TrimRight(v.s, " ")
 		}
 		if t.Size == 0 {

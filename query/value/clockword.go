@@ -1,6 +1,7 @@
 package value
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -8,14 +9,18 @@ import (
 // clockWords are the words for a date or time relative to the current time, with their offsets from today in days.
 var clockWords = map[string]int{"now": 0, "today": 0, "tomorrow": 1, "yesterday": -1}
 
-// ClockWord splits the text of a date or time that begins with now, today, tomorrow or yesterday into this word and the time of
-// day after it. It returns an empty word for other texts.
+// ClockWord splits the text of a date or time with now, today, tomorrow or yesterday into this word and the rest: a time of
+// day, a zone or both. It returns an empty word for other texts.
 func ClockWord(text string) (word, clock string) {
 	text = strings.TrimSpace(text)
-	if len(text) < len("now") || strings.IndexByte("nNtTyY", text[0]) < 0 {
-		return "", ""
+	switch {
+	case len(text) < len("now"):
+	case strings.IndexByte("nNtTyY", text[0]) >= 0:
+		word, clock, _ = strings.Cut(strings.ToLower(text), " ")
+	case isDigit(text[0]) && strings.IndexByte("wWyY", text[len(text)-1]) >= 0:
+		i := strings.LastIndexByte(text, ' ') + 1
+		word, clock = strings.ToLower(text[i:]), text[:i]
 	}
-	word, clock, _ = strings.Cut(strings.ToLower(text), " ")
 	if _, ok := clockWords[word]; !ok || word == "now" && clock != "" {
 		return "", ""
 	}
@@ -25,23 +30,16 @@ func ClockWord(text string) (word, clock string) {
 // DaysFromToday returns the offset from today, in days, of a word that ClockWord has found.
 func DaysFromToday(word string) int { return clockWords[word] }
 
-// parseClockWord parses a timestamp or date that begins with a clock word, as a local time in a zone. A nil zone is UTC.
-// It reads the system clock. Package plan resolves such literals itself, because a transaction has one time.
-func parseClockWord(text string, zone *time.Location) (micros int64, found bool, err error) {
+// resolveClockWord replaces the clock word in the text of a timestamp or date by the local date in a zone, and now by the time too. A nil
+// zone is UTC. It reads the system clock. Package plan resolves such literals itself, because a transaction has one time.
+func resolveClockWord(text string, zone *time.Location) string {
 	word, clock := ClockWord(text)
 	if word == "" {
-		return 0, false, nil
+		return text
 	}
-	if zone == nil {
-		zone = time.UTC
-	}
-	now := time.Now().In(zone)
-	_, offset := now.Zone()
-	us := now.UnixMicro() + int64(offset)*microsPerSecond
+	now := time.Now().In(cmp.Or(zone, time.UTC))
 	if word == "now" {
-		return us, true, nil
+		return now.Format("2006-01-02 15:04:05.000000-07:00")
 	}
-	day, _ := splitTimestamp(us)
-	at, err := parseTime(strings.TrimRight(" "+clock, " "))
-	return (day+int64(clockWords[word]))*microsPerDay + at, true, err
+	return now.AddDate(0, 0, clockWords[word]).Format(time.DateOnly) + " " + clock
 }

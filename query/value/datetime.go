@@ -127,7 +127,7 @@ func parseTime(text string) (micros int64, err error) {
 		return 0, err
 	}
 	parts := strings.Split(clock, ":")
-	if n := len(clock); len(parts) == 1 && allDigits(clock) && (n == 4 || n == 6) { // hhmm and hhmmss
+	if whole, _, _ := strings.Cut(clock, "."); len(parts) == 1 && allDigits(whole) && (len(clock) == 4 && whole == clock || len(whole) == 6) { // hhmm and hhmmss
 		parts = []string{clock[:2], clock[2:4], "0" + clock[4:]}
 	}
 	if len(parts) == 2 {

@@ -77,11 +77,7 @@ func parseDate(text string, in Locale) (Value, error) {
 	if n, ok := parseInfinity(text); ok {
 		return NewDate(n), nil
 	}
-	if us, ok, err := parseClockWord(text, in.Zone); ok {
-		day, _ := splitTimestamp(us)
-		return NewDate(day), err
-	}
-	m, err := parseDateTime(text, in.Order)
+	m, err := parseDateTime(resolveClockWord(text, in.Zone), in.Order)
 	if err != nil {
 		return Value{}, dateTimeError(err, text, Date)
 	}
@@ -94,13 +90,7 @@ func parseTimestamp(text string, k Kind, in Locale) (Value, error) {
 	if n, ok := parseInfinity(text); ok {
 		return NewInt(k, n), nil
 	}
-	if us, ok, err := parseClockWord(text, in.Zone); ok {
-		if k == TimestampTZ && in.Zone != nil {
-			us -= offsetOfLocal(in.Zone, us)
-		}
-		return NewInt(k, us), err
-	}
-	m, err := parseDateTime(text, in.Order)
+	m, err := parseDateTime(resolveClockWord(text, in.Zone), in.Order)
 	if err != nil {
 		return Value{}, dateTimeError(err, text, k)
 	}

@@ -20,6 +20,8 @@ type IntervalFields struct {
 	Last string
 	// MinuteToSecond makes 2:30 mean minutes and seconds, not hours and minutes.
 	MinuteToSecond bool
+	// Size is one more than the digits of the seconds, as in a Type. 0: all.
+	Size int32
 }
 
 // ParseInterval parses an interval with these fields.
@@ -43,6 +45,12 @@ func ParseInterval(text string, of IntervalFields) (Period, error) {
 		p.Micros = 0
 	case unit.micros > microsPerSecond:
 		p.Micros -= p.Micros % unit.micros
+	case of.Size > 0:
+		rounded := roundFraction(p.Micros, of.Size-1)
+		if rounded != 0 && rounded < 0 != (p.Micros < 0) {
+			return p, sqlstate.New(sqlstate.DatetimeOutOfRange, "interval out of range")
+		}
+		p.Micros = rounded
 	}
 	return p, nil
 }
@@ -52,8 +60,8 @@ var errFieldRange = errors.New("field")
 
 // An accumulator adds up the fields of an interval.
 type accumulator struct {
-	months, days, micros int64
-	overflow             bool // a field was out of range
+	years, months, days, micros int64
+	overflow                    bool // a field was out of range
 }
 
 // add adds n*scale to a field.
@@ -63,7 +71,8 @@ func (a *accumulator) add(to *int64, n, scale int64) {
 	if p == 0 {
 		sum, fits = *to, true
 	}
-	a.overflow = a.overflow || !ok || !fits
+	narrow := to != &a.micros // the other fields have 32 bits
+	a.overflow = a.overflow || !ok || !fits || narrow && (p != int64(int32(p)) || sum != int64(int32(sum)))
 	*to = sum
 }
 
@@ -94,7 +103,8 @@ func (a *accumulator) addNumber(n int64, part float64, u unit) {
 		a.add(&a.months, n, 1)
 		a.addFractionOfDays(part, 30)
 	case u.months > 0:
-		a.add(&a.months, n, u.months)
+		a.add(&a.years, n, u.months/12)
+		a.add(&a.months, n, u.months%12)
 		a.add(&a.months, int64(math.RoundToEven(part*float64(u.months))), 1)
 	case u.days > 0:
 		a.add(&a.days, n, u.days)
@@ -107,10 +117,10 @@ func (a *accumulator) addNumber(n int64, part float64, u unit) {
 
 // period returns the sum as an interval, or an error if it is out of range.
 func (a *accumulator) period() (Period, error) {
-	if a.overflow || a.days != int64(int32(a.days)) {
+	if a.overflow {
 		return Period{}, errFieldRange
 	}
-	return checkedPeriod(a.months, a.days, a.micros, true)
+	return checkedPeriod(a.years*12+a.months, a.days, a.micros, true)
 }
 
 // intervalTokens matches the tokens of an interval: a number, a time of day, or a word. Other characters separate them.
@@ -150,11 +160,14 @@ func parsePostgresInterval(text string, of IntervalFields) (Period, error) {
 	if !some {
 		return Period{}, errSyntax
 	}
-	p, err := a.period()
-	if err == nil && ago {
-		return p.Neg()
+	if ago {
+		for _, field := range []*int64{&a.years, &a.months, &a.days, &a.micros} {
+			n := *field
+			*field = 0
+			a.add(field, n, -1)
+		}
 	}
-	return p, err
+	return a.period()
 }
 
 // addField adds a time of day, or a number of the unit named, which is zero if the text names none. It returns the
@@ -264,44 +277,63 @@ func parseClock(f string, minutes bool) (int64, error) {
 	return us, nil
 }
 
+// isoNumber matches a number of an interval in ISO 8601.
+const isoNumber = `(-?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?)`
+
 var (
-	isoDesignators = regexp.MustCompile(`^P((?:[+-]?[0-9]*\.?[0-9]*[YMWD])*)(?:T((?:[+-]?[0-9]*\.?[0-9]*[HMS])*))?$`)
-	isoField       = regexp.MustCompile(`([+-]?[0-9]*\.?[0-9]*)([YMWDHS])`)
-	isoPlain       = regexp.MustCompile(`^P(?:([+-]?[0-9]{1,6})(?:-([+-]?[0-9]+)(?:-([+-]?[0-9]+))?)?)?(?:T([+-]?[0-9]{1,5})(?::([+-]?[0-9]+)(?::([+-]?[0-9]+\.?[0-9]*))?)?)?$`)
-	isoUnits       = [2]map[string]string{{"Y": "year", "M": "month", "W": "week", "D": "day"}, {"H": "hour", "M": "minute", "S": "second"}}
+	isoField = regexp.MustCompile(`^` + isoNumber + `([A-Z])`)
+	// isoParts describe the parts before and after the T. A part has numbers with designators, or up to three numbers without.
+	isoParts = [2]struct {
+		designators  map[string]string
+		units        []string
+		basic, plain *regexp.Regexp
+	}{
+		{
+			map[string]string{"Y": "year", "M": "month", "W": "week", "D": "day"}, []string{"year", "month", "day"},
+			regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)$`), regexp.MustCompile(`^` + isoNumber + `(?:-` + isoNumber + `(?:-` + isoNumber + `)?)?$`),
+		},
+		{
+			map[string]string{"H": "hour", "M": "minute", "S": "second"}, []string{"hour", "minute", "second"},
+			regexp.MustCompile(`^(\d\d)(\d\d)(\d\d)$`), regexp.MustCompile(`^` + isoNumber + `(?::` + isoNumber + `(?::` + isoNumber + `)?)?$`),
+		},
+	}
 )
 
-// parseISOInterval parses an interval in the formats of ISO 8601: P1Y2M3DT4H5M6S or P0001-02-03T04:05:06.
+// parseISOInterval parses an interval in the formats of ISO 8601: P1Y2M3DT4H5M6S, P0001-02-03T04:05:06 or P00010203T040506.
 func parseISOInterval(text string) (Period, error) {
-	var a accumulator
-	add := func(number, unit string) error {
-		n, part, months, err := parseNumber(number + map[bool]string{true: "0"}[number == "" || strings.HasSuffix(number, "-") || strings.HasSuffix(number, "+")])
-		if err == nil && (months || number == "") {
-			err = errSyntax
-		}
-		a.addNumber(n, part, units[unit])
-		return err
-	}
-	if m := isoPlain.FindStringSubmatch(text); m != nil && m[1]+m[4] != "" {
-		for i, unit := range []string{"year", "month", "day", "hour", "minute", "second"} {
-			if m[i+1] != "" {
-				if err := add(m[i+1], unit); err != nil {
-					return Period{}, err
-				}
-			}
-		}
-		return a.period()
-	}
-	m := isoDesignators.FindStringSubmatch(text)
-	if m == nil || len(text) < 2 {
+	if len(text) < 2 || text[0] != 'P' {
 		return Period{}, errSyntax
 	}
-	for i, part := range m[1:] {
-		for _, f := range isoField.FindAllStringSubmatch(part, -1) {
-			if err := add(f[1], isoUnits[i][f[2]]); err != nil {
-				return Period{}, err
+	var a accumulator
+	for i, rest := range strings.SplitN(text[1:], "T", 2) {
+		part := &isoParts[i]
+		m := part.basic.FindStringSubmatch(rest)
+		if m == nil {
+			m = part.plain.FindStringSubmatch(rest)
+		}
+		for j := 1; j < len(m); j++ {
+			a.addISONumber(m[j], part.units[j-1])
+		}
+		for m == nil && rest != "" {
+			f := isoField.FindStringSubmatch(rest)
+			if f == nil || part.designators[f[2]] == "" {
+				return Period{}, errSyntax
 			}
+			a.addISONumber(f[1], part.designators[f[2]])
+			rest = rest[len(f[0]):]
 		}
 	}
 	return a.period()
+}
+
+// addISONumber adds an isoNumber of a unit, or nothing for an empty text. PostgreSQL reads it as a float.
+func (a *accumulator) addISONumber(number, unit string) {
+	const maxExact = 1e15
+	f, _ := strconv.ParseFloat(number, 64)
+	if math.Abs(f) > maxExact {
+		a.overflow = true
+		return
+	}
+	whole, part := math.Modf(f)
+	a.addNumber(int64(whole), part, units[unit])
 }

@@ -132,7 +132,7 @@ func Parse(text string, t Type) (Value, error) {
 		return t.Enum.Parse(text)
 	}
 	v, err := parse(text, t.Kind)
-	if err != nil || t.Size == 0 && !t.Fixed {
+	if err != nil || !t.hasModifier() {
 		return v, err
 	}
 	return v.applyModifier(t)
@@ -264,10 +264,11 @@ func parseReal(text string) (Value, error) {
 	} else if err != nil {
 		return Value{}, errInvalidText(text, Float4)
 	}
-	if v, err = toReal(v.Float()); err != nil {
+	f, err := strconv.ParseFloat(strings.TrimSpace(text), 32) // rounding the double precision would round twice
+	if err != nil || f == 0 && v.Float() != 0 {
 		return outOfRange()
 	}
-	return v, nil
+	return NewFloatOf(Float4, f), nil
 }
 
 // toReal rounds a float to a real. It returns an error if a finite one becomes infinite or zero.
@@ -353,8 +354,9 @@ func IsExact(number string) bool {
 		return true
 	}
 	digits, scale, _, err := decimalParts(number)
-	digits = strings.TrimRight(digits, "0")
-	return err == nil && scale <= MaxScale && len(digits)-min(scale, 0) <= MaxDigits
+	zeros := len(digits) - len(strings.TrimRight(digits, "0"))
+	scale -= zeros // which a fraction can lose, and an integer cannot
+	return err == nil && scale <= MaxScale && len(digits)-zeros-min(scale, 0) <= MaxDigits
 }
 
 // parseBytes parses a bytea in the hex or escape format.

@@ -14,9 +14,7 @@ func parseTimeOfDay(text string) (Value, error) {
 		return NewTime(0), nil
 	}
 	if word, _ := ClockWord(trimmed); word == "now" {
-		us, _, err := parseClockWord(trimmed, nil)
-		_, us = splitTimestamp(us)
-		return NewTime(us), err
+		trimmed = resolveClockWord(trimmed, nil)
 	}
 	us, err := parseZonedClock(" " + strings.TrimPrefix(trimmed, "T"))
 	if errors.Is(err, errSyntax) {
@@ -26,6 +24,9 @@ func parseTimeOfDay(text string) (Value, error) {
 	}
 	if errors.Is(err, errSyntax) {
 		return Value{}, errInvalidTime(text)
+	}
+	if err == nil && us > microsPerDay { // a leap second at the end of the day
+		err = sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range: %q", text)
 	}
 	return NewTime(us), err
 }

@@ -97,7 +97,7 @@ type Type struct {
 	// means varchar: see Varchar.
 	Scale int32
 	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums. 0: the OID of
-	// Kind. Stored columns of other types than enums have 0.
+	// Kind. Stored columns of other types than enums and name have 0.
 	OID uint32 `json:",omitempty"`
 	// Element is the kind of the elements of an Array. The other fields are then those of the elements' type.
 	Element Kind `json:",omitempty"`

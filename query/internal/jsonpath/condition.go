@@ -71,7 +71,11 @@ func compareItem(e *expr, x, y jsonb.Doc) truth {
 		if x.Type() != jsonb.String {
 			return unknown
 		}
-		return truthOf(e.match.MatchString(x.Text()))
+		found, err := e.match.Match(x.Text())
+		if err != nil {
+			return unknown
+		}
+		return truthOf(found)
 	case "starts with":
 		if x.Type() != jsonb.String || y.Type() != jsonb.String {
 			return unknown

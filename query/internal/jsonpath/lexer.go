@@ -162,12 +162,22 @@ func unquote(s string) (string, int, error) {
 			}
 			continue
 		}
-		if i+size >= len(s) {
+		if strings.HasPrefix(s[i:], "u{") {
+			size = strings.IndexByte(s[i:], '}')
+		}
+		if size < 0 || i+size >= len(s) {
 			return "", 0, errUnfinished
 		}
-		n, err := strconv.ParseUint(s[i+1:i+1+size], 16, 32)
-		if err != nil || n == 0 {
+		digits := s[i+1 : i+1+size]
+		if s[i] == 'u' && digits[0] == '{' {
+			digits = digits[1 : size-1]
+		}
+		n, err := strconv.ParseUint(digits, 16, 32)
+		if err != nil || n > utf8.MaxRune {
 			return "", 0, errUnfinished
+		}
+		if n == 0 {
+			return "", 0, sqlstate.New("22P05", "unsupported Unicode escape sequence").With(`\u0000 cannot be converted to text.`, "")
 		}
 		r := rune(n)
 		if i += size; utf16.IsSurrogate(r) {

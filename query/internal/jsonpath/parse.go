@@ -1,11 +1,11 @@
 package jsonpath
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/regex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -23,8 +23,9 @@ type expr struct {
 	op          string // see the parser
 	left, right *expr
 	value       jsonb.Doc // of a literal
-	name        string    // of a variable
-	match       *regexp.Regexp
+	name        string    // of a variable, or the pattern of like_regex
+	flags       string    // of like_regex
+	match       *regex.Regex
 	steps       []step
 }
 
@@ -191,34 +192,37 @@ func (p *parser) likeRegex(of *expr) (*expr, error) {
 		return nil, p.unexpected()
 	}
 	p.rest = p.rest[1:]
-	text, flags := pattern.text, ""
+	e := &expr{op: "like_regex", left: of, name: pattern.text}
 	if p.acceptWord("flag") {
 		t := p.peek()
 		if t.kind != quoted {
 			return nil, p.unexpected()
 		}
-		p.rest = p.rest[1:]
-		for _, c := range t.text {
-			switch c {
-			case 'i', 's', 'm':
-				flags += string(c)
-			case 'q':
-				text = regexp.QuoteMeta(text)
-			case 'x':
-				return nil, sqlstate.New(sqlstate.FeatureNotSupported, `XQuery "x" flag (expanded regular expressions) is not implemented`)
-			default:
-				return nil, sqlstate.New(sqlstate.SyntaxError, "invalid input syntax for type jsonpath").With("Unrecognized flag character \""+string(c)+"\" in LIKE_REGEX predicate.", "")
-			}
+		p.rest, e.flags = p.rest[1:], t.text
+	}
+	if rest := strings.Trim(e.flags, regexFlags); rest != "" {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "invalid input syntax for type jsonpath").With("Unrecognized flag character \""+string([]rune(rest)[0])+"\" in LIKE_REGEX predicate.", "")
+	}
+	has := func(flag string) bool { return strings.Contains(e.flags, flag) }
+	if has("x") && !has("q") {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, `XQuery "x" flag (expanded regular expressions) is not implemented`)
+	}
+	var err error
+	e.match, err = regex.Compile(e.name, regex.Flags{Insensitive: has("i"), DotStops: !has("s"), Anchors: has("m"), Literal: has("q")})
+	return e, err
+}
+
+// regexFlags are the flags of like_regex, in the order in which they are written.
+const regexFlags = "ismxq"
+
+// flagsAmong returns those of some flags that a like_regex has.
+func (e *expr) flagsAmong(flags string) string {
+	return strings.Map(func(r rune) rune {
+		if strings.ContainsRune(e.flags, r) {
+			return r
 		}
-	}
-	if flags != "" {
-		text = "(?" + flags + ")" + text
-	}
-	match, err := regexp.Compile(text)
-	if err != nil {
-		return nil, sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %w", err)
-	}
-	return &expr{op: "like_regex", left: of, match: match}, nil
+		return -1
+	}, flags)
 }
 
 func (p *parser) parseSum() (*expr, error) { return p.binary(p.parseProduct, "+", "-") }

@@ -24,7 +24,9 @@ type Regex struct {
 	slow func() (*regexp2.Regexp, error)
 	// exact is the pattern anchored at both ends. It is nil if all quantifiers are greedy: fast then finds the right
 	// end of a match.
-	exact  *regexp.Regexp
+	exact *regexp.Regexp
+	// inner is exact with one more character after it, which keeps $ from matching before the end of the text.
+	inner  *regexp.Regexp
 	prefer preference
 	empty  bool // it can match an empty text
 	begins bool // it has a constraint on what is before it
@@ -59,7 +61,9 @@ func Compile(pattern string, flags Flags) (*Regex, error) {
 	}
 	r.empty = r.fast.MatchString("")
 	if t.lazy {
-		r.exact, err = regexp.Compile(`\A(?:` + text + `)\z`)
+		if r.exact, err = regexp.Compile(`\A(?:` + text + `)\z`); err == nil {
+			r.inner, err = regexp.Compile(`\A(?:` + text + `)(?s:.)\z`)
+		}
 	}
 	if prefer != shortest {
 		r.fast.Longest()
@@ -92,7 +96,7 @@ func wrapSearchError(err error) error {
 // of its groups, -1 for a group that took no part. After an empty match the search continues after the next character.
 func (r *Regex) All(s string, n int) ([][]int, error) {
 	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match right after another one
-		return r.allByBacktracking(s, n)
+		return r.allByBacktracking(s, 0, n)
 	}
 	if r.exact != nil && r.prefer == shortest && !r.begins {
 		return r.allShortest(s, n), nil
@@ -106,6 +110,22 @@ func (r *Regex) All(s string, n int) ([][]int, error) {
 	return all, nil
 }
 
+// AllFrom is All for the matches that begin at the offset from or later. Constraints such as ^ see the text before it.
+func (r *Regex) AllFrom(s string, from, n int) ([][]int, error) {
+	if from > 0 && (r.begins || r.fast == nil) {
+		return r.allByBacktracking(s, from, n)
+	}
+	all, err := r.All(s[from:], n)
+	for _, m := range all {
+		for i := range m {
+			if m[i] >= 0 {
+				m[i] += from
+			}
+		}
+	}
+	return all, err
+}
+
 // maxShortened is the length up to which preferred looks for a shorter match, by trying all.
 const maxShortened = 1000
 
@@ -117,8 +137,13 @@ func (r *Regex) preferred(s string, m []int) []int {
 	if r.prefer == shortest && end-at <= maxShortened {
 		first = at
 	}
-	for e := first; e <= end; e++ {
-		if groups := r.exact.FindStringSubmatchIndex(s[at:e]); groups != nil {
+	for e := first; e <= end; e = nextRune(s, e) {
+		re, seen := r.exact, e
+		if e < len(s) {
+			re, seen = r.inner, nextRune(s, e)
+		}
+		if groups := re.FindStringSubmatchIndex(s[at:seen]); groups != nil {
+			groups[1] = e - at
 			for i := range groups {
 				if groups[i] >= 0 {
 					groups[i] += at
@@ -149,13 +174,13 @@ func (r *Regex) allShortest(s string, n int) (all [][]int) {
 	return all
 }
 
-// allByBacktracking is All by a search that backtracks.
-func (r *Regex) allByBacktracking(s string, n int) (all [][]int, err error) {
+// allByBacktracking is AllFrom by a search that backtracks.
+func (r *Regex) allByBacktracking(s string, from, n int) (all [][]int, err error) {
 	re, err := r.slow()
 	if err != nil {
 		return nil, err
 	}
-	for at := 0; n != 0 && at <= len(s); n-- {
+	for at := from; n != 0 && at <= len(s); n-- {
 		m, err := re.FindStringMatchStartingAt(s, at)
 		if err != nil {
 			return nil, wrapSearchError(err)

@@ -23,10 +23,7 @@ const (
 
 // Rank implements ts_rank. It rounds to float32 where PostgreSQL does, so that all digits agree.
 func (q *Query) Rank(v Vector, w Weights, normalization int) float32 {
-	length, unique := 0, 0
-	for _, positions := range v.all() {
-		length, unique = length+max(len(positions)/2, 1), unique+1
-	}
+	length, unique := v.counts()
 	if q == nil || unique == 0 {
 		return 0
 	}
@@ -50,6 +47,14 @@ func (q *Query) Rank(v Vector, w Weights, normalization int) float32 {
 	divide(byLogUnique, math.Log2(float64(unique+1)))
 	divide(byRank, float64(rank+1))
 	return rank
+}
+
+// counts returns the number of a vector's words, and that of its lexemes.
+func (v Vector) counts() (length, unique int) {
+	for _, positions := range v.all() {
+		length, unique = length+max(len(positions)/2, 1), unique+1
+	}
+	return length, unique
 }
 
 // appendOperands appends the operands from right to left, which decides which of two with the same word is ranked.

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	_ "embed"
+	"encoding/binary"
 	"io"
 	"maps"
 	"slices"
@@ -32,16 +33,41 @@ var files = sync.OnceValue(func() map[string]*zip.File {
 	return all
 })
 
-// offsets has the zones of abbreviations by name in lower case.
-var offsets = sync.OnceValue(func() map[string]*time.Location {
-	all := map[string]*time.Location{}
+// offsets has, by abbreviation in lower case, a function that returns its zone.
+var offsets = sync.OnceValue(func() map[string]func() *time.Location {
+	all := map[string]func() *time.Location{}
 	for line := range strings.Lines(abbreviations) {
-		name, seconds, _ := strings.Cut(strings.TrimSpace(line), " ")
-		n, _ := strconv.Atoi(seconds)
-		all[strings.ToLower(name)] = time.FixedZone(name, n)
+		words := strings.Fields(line)
+		all[strings.ToLower(words[0])] = sync.OnceValue(func() *time.Location { return abbreviatedZone(words[0], words[1:]) })
 	}
 	return all
 })
+
+// abbreviatedZone returns the zone of an abbreviation. Its meaning is the name of a place, or an offset, which the times and
+// offsets of changes can follow.
+func abbreviatedZone(name string, meaning []string) *time.Location {
+	if strings.Contains(meaning[0], "/") {
+		return load(strings.ToLower(meaning[0]))
+	}
+	var times, kinds, types []byte // the tables of a TZif file (RFC 8536)
+	for i, word := range meaning {
+		n, _ := strconv.Atoi(word)
+		switch {
+		case len(meaning) == 1:
+			return time.FixedZone(name, n)
+		case i%2 == 0:
+			types = append(binary.BigEndian.AppendUint32(types, uint32(n)), 0, 0)
+		default:
+			times, kinds = binary.BigEndian.AppendUint32(times, uint32(n)), append(kinds, byte(i/2+1))
+		}
+	}
+	header := append([]byte("TZif"), make([]byte, 28)...)
+	for _, n := range []int{len(kinds), len(kinds) + 1, len(name) + 1} {
+		header = binary.BigEndian.AppendUint32(header, uint32(n))
+	}
+	z, _ := time.LoadLocationFromTZData(name, slices.Concat(header, times, kinds, types, []byte(name+"\x00"))) // a test reads all
+	return z
+}
 
 // loaded has the zones that were used, by name in lower case.
 var loaded sync.Map
@@ -52,7 +78,7 @@ var loaded sync.Map
 func Find(name string) *time.Location {
 	name = strings.ToLower(name)
 	if z := offsets()[name]; z != nil {
-		return z
+		return z()
 	}
 	if files()[name] == nil {
 		return parseFixedZone(name)

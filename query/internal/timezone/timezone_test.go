@@ -23,6 +23,12 @@ func TestAllZones(t *testing.T) {
 	}
 }
 
+func TestAllAbbreviations(t *testing.T) {
+	for name := range offsets() {
+		require.NotNil(t, Find(name), name)
+	}
+}
+
 // A time of the clocks is converted to UTC and back, except for those that the clocks leave out.
 func TestLocalTimes(t *testing.T) {
 	for _, name := range []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kolkata", "Africa/Casablanca"} {

@@ -1,0 +1,123 @@
+package query
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+const (
+	// rowsPerFetch is how many rows are read from a cursor at a time.
+	rowsPerFetch = 1_000
+	// allRows stands for ALL. Sums with it do not overflow.
+	allRows = 1 << 61
+)
+
+// A cursorBatches returns the next rows of a FETCH and moves the cursor over them. It returns none at the end.
+type cursorBatches func() ([][]value.Value, error)
+
+// position returns the number of the current row: 0 before the first one, and one more than there are after the last.
+func (c *cursor) position() int64 {
+	if c.beyond {
+		return c.at + 1
+	}
+	return c.at
+}
+
+// move begins a FETCH or MOVE.
+func (c *cursor) move(f *pgquery.FetchStmt) (cursorBatches, error) {
+	n := min(max(f.HowMany, -allRows), allRows)
+	if f.Direction == pgquery.FetchDirection_FETCH_BACKWARD {
+		n = -n
+	}
+	switch absolute := f.Direction == pgquery.FetchDirection_FETCH_ABSOLUTE; {
+	case absolute && n < 0:
+		if err := c.seek(allRows); err != nil {
+			return nil, err
+		}
+		return c.oneRow(c.position() + n)
+	case absolute:
+		return c.oneRow(n)
+	case n == 0 && f.Ismove: // which counts the current row, also without SCROLL
+		rows := make([][]value.Value, map[bool]int{true: 1}[c.at > 0 && !c.beyond])
+		return func() (some [][]value.Value, _ error) {
+			some, rows = rows, nil
+			return some, nil
+		}, nil
+	case n == 0 || f.Direction == pgquery.FetchDirection_FETCH_RELATIVE:
+		return c.oneRow(c.position() + n)
+	case n > 0:
+		return c.forward(n), nil
+	case !c.scrolls:
+		return nil, errForwardOnly()
+	}
+	return c.backward(-n), nil
+}
+
+func errForwardOnly() error {
+	return sqlstate.New(sqlstate.NotInPrerequisiteState, "cursor can only scan forward").With("", "Declare it with SCROLL option to enable backward scan.")
+}
+
+// oneRow moves to a position, and returns the row there if there is one.
+func (c *cursor) oneRow(position int64) (cursorBatches, error) {
+	return c.forward(min(max(position, 0), 1)), c.seek(max(position-1, 0))
+}
+
+// forward returns the next n rows.
+func (c *cursor) forward(n int64) cursorBatches {
+	return func() ([][]value.Value, error) {
+		rows, err := c.take(min(n, rowsPerFetch))
+		n -= int64(len(rows))
+		return rows, err
+	}
+}
+
+// backward returns the n rows before the current one, the nearest first.
+func (c *cursor) backward(n int64) cursorBatches {
+	return func() ([][]value.Value, error) {
+		if n == 0 {
+			return nil, nil
+		}
+		from := c.position()
+		count := min(n, rowsPerFetch, max(from-1, 0))
+		if err := c.seek(max(from-count-1, 0)); err != nil || count == 0 {
+			return nil, err
+		}
+		rows, err := c.take(count)
+		if n -= count; err == nil {
+			err = c.seek(from - count)
+		}
+		slices.Reverse(rows)
+		return rows, err
+	}
+}
+
+// take moves over the next n rows and returns them, or fewer at the end.
+func (c *cursor) take(n int64) ([][]value.Value, error) {
+	if n == 0 {
+		return nil, nil
+	}
+	rows, err := c.rows.Take(int(n))
+	c.at, c.beyond = c.at+int64(len(rows)), int64(len(rows)) < n
+	return rows, err
+}
+
+// seek moves to a position, or beyond the last row if there are fewer. To move backward it reads the rows from the start.
+func (c *cursor) seek(position int64) error {
+	if position < c.at || position == c.at && c.beyond && c.scrolls {
+		if !c.scrolls {
+			return errForwardOnly()
+		}
+		c.rows.Rewind()
+		c.at, c.beyond = 0, false
+	}
+	for c.at < position && !c.beyond {
+		if _, err := c.take(min(position-c.at, rowsPerFetch)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,35 @@
+package function
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/internal/textsearch"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// lexemeFunctions make a tsvector of chosen lexemes.
+var lexemeFunctions = []Scalar{
+	{Name: "ts_delete", Args: kind{tsvector, text}, Result: tsvector, call: func(a args) (value.Value, error) { return withoutWords(a[0], a[1:]) }},
+	{Name: "ts_delete", Args: kind{tsvector, value.Array}, Result: tsvector, call: func(a args) (value.Value, error) { return withoutWords(a[0], a[1].Elements()) }},
+	{Name: "array_to_tsvector", Args: kind{value.Array}, Result: tsvector, call: vectorOfWords},
+}
+
+func withoutWords(vector value.Value, words []value.Value) (value.Value, error) {
+	named := func(l textsearch.Lexeme) bool { return slices.Contains(words, value.NewText(l.Word)) }
+	return vectorValue(textsearch.NewVector(slices.DeleteFunc(tsvectorOf(vector).Lexemes(), named)))
+}
+
+func vectorOfWords(a args) (value.Value, error) {
+	var list []textsearch.Lexeme
+	for _, word := range a[0].Elements() {
+		switch {
+		case word.IsNull():
+			return value.Value{}, sqlstate.New(sqlstate.NullNotAllowed, "lexeme array may not contain nulls")
+		case word.String() == "":
+			return value.Value{}, sqlstate.New("2200F", "lexeme array may not contain empty strings")
+		}
+		list = append(list, textsearch.Lexeme{Word: word.String()})
+	}
+	return vectorValue(textsearch.NewVector(list))
+}
