@@ -16,7 +16,7 @@ const (
 	agrees       class = "agrees"
 	refused      class = "refused"        // 0A000, or a function, operator or type is missing
 	follows      class = "follows"        // an earlier difference has changed what the statement works on
-	incomparable class = "not comparable" // a plan, or an answer that varies in PostgreSQL too
+	incomparable class = "not comparable" // a plan, some of the rows of an unordered cursor, or an answer that varies in PostgreSQL too
 	otherError   class = "other error"
 	accepted     class = "accepted" // PostgreSQL returns an error, and the node none
 	wrongAnswer  class = "wrong answer"
@@ -78,14 +78,19 @@ type divergence struct {
 	// written are the objects that the open block has changed, and aborted is why it has failed on the node alone.
 	written []string
 	aborted string
+	// unordered says for each cursor that its query has no ORDER BY.
+	unordered map[string]bool
 }
 
 func newDivergence() *divergence {
-	return &divergence{objects: map[string]string{}, settings: map[string]string{}}
+	return &divergence{objects: map[string]string{}, settings: map[string]string{}, unordered: map[string]bool{}}
 }
 
-// newSession forgets what ends with a session.
-func (d *divergence) newSession() {
+// endFile forgets what ends with a session, and the objects other than the relations that stay. Later files use their names again.
+func (d *divergence) endFile(relations []string) {
+	maps.DeleteFunc(d.objects, func(name, _ string) bool {
+		return !slices.ContainsFunc(relations, func(r string) bool { return strings.HasSuffix(r, " "+name) })
+	})
 	clear(d.settings)
 	d.written, d.aborted = nil, ""
 }
@@ -93,13 +98,13 @@ func (d *divergence) newSession() {
 var (
 	word = regexp.MustCompile(`\w+`)
 	// target matches the name of an object that a statement in lower case creates or changes.
-	target = regexp.MustCompile(`(?:\b(?:into(?: temp| table)*|update|delete from|inherits? ?\(?|partition(?: of)?|rename to)|^(?:copy|truncate(?: table)?|declare|prepare|fetch .*|move .*)|` +
+	target = regexp.MustCompile(`(?:\b(?:into(?: temp| table)*|update|delete from|inherits? ?\(?|partition(?: of)?|rename to)|^(?:copy|truncate(?: table)?|declare|prepare|(?:fetch|move)(?: .*)? )|` +
 		`^(?:create|alter|drop|refresh) [a-z ]*?(?:table|view|sequence|type|domain|function|procedure|aggregate|schema|collation|role|user)(?: if(?: not)? exists)?|` +
 		`^(?:create|drop) [a-z ]*?(?:trigger|index|policy) .*?\bon|^create [a-z ]*?rule .*?\bto) ?(?:only )?(?:\w+\.)?"?\b(\w+)`)
 	setting = regexp.MustCompile(`^(?:set|reset) (?:local |session )?(\w+)`)
 	creates = regexp.MustCompile(`^create (?:temp\w* |unlogged |materialized )?(?:table|view|sequence|type|domain) `)
 	// keywords are words that target can take for a name.
-	keywords = []string{"set", "by", "of", "on", "to", "for", "or", "from", "cascade", "restrict", "no", "as"}
+	keywords = []string{"set", "by", "of", "on", "to", "for", "or", "from", "cascade", "restrict", "no", "as", "null", "default", "table", "using", "where"}
 )
 
 // classify returns the verdict on a statement, and notes the state that differs after it.
@@ -114,6 +119,9 @@ func (d *divergence) classify(sql string, want, got answer) verdict {
 	if creates.MatchString(text) && want.Code == "" && got.Code != "42P07" && targets != nil {
 		delete(d.objects, targets[0]) // a new object with an old name
 	}
+	if strings.HasPrefix(text, "declare ") && targets != nil {
+		d.unordered[targets[0]] = !strings.Contains(text, "order by")
+	}
 	earlier := d.aborted
 	for _, name := range word.FindAllString(text, -1) {
 		if earlier == "" {
@@ -121,6 +129,9 @@ func (d *divergence) classify(sql string, want, got answer) verdict {
 		}
 	}
 	v := d.judge(sql, want, got, earlier)
+	if v.class == wrongAnswer && strings.HasPrefix(text, "fetch ") && want.Changed == got.Changed && targets != nil && d.unordered[targets[0]] {
+		v = verdict{incomparable, "a cursor without ORDER BY"}
+	}
 	cause := earlier
 	if (want.Code == "") != (got.Code == "") || want.Changed != got.Changed {
 		cause = v.cause

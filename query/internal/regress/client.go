@@ -10,8 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// timeout limits each statement. PostgreSQL needs less than a second for any of them.
-const timeout = 20 * time.Second
+// The time that each statement has. PostgreSQL needs several seconds for the slowest one, and more on a busy machine.
+const (
+	nodeTimeout     = 20 * time.Second
+	postgresTimeout = 2 * time.Minute
+)
 
 // lost stands for the SQLSTATE of a statement that timed out or lost its connection.
 const lost = "lost"
@@ -32,13 +35,14 @@ type answer struct {
 
 // A client is a session that connects on demand.
 type client struct {
-	url  string
-	conn *pgconn.PgConn
+	url     string
+	timeout time.Duration // for each statement
+	conn    *pgconn.PgConn
 }
 
 // runFile runs the statements of a file in a new session. It fails if the server is gone.
-func runFile(url string, r *recording) ([]answer, error) {
-	c := client{url: url}
+func runFile(url string, r *recording, timeout time.Duration) ([]answer, error) {
+	c := client{url: url, timeout: timeout}
 	defer c.close()
 	answers := make([]answer, len(r.Statements))
 	for i, s := range r.Statements {
@@ -59,7 +63,7 @@ func (c *client) close() {
 
 // ask runs a statement. After a timeout it cancels the statement and ends the session. It fails only if it cannot connect.
 func (c *client) ask(s statement) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 	defer cancel()
 	if c.conn == nil {
 		if c.conn, err = pgconn.Connect(ctx, c.url); err != nil {
@@ -67,7 +71,7 @@ func (c *client) ask(s statement) (a answer, err error) {
 		}
 	}
 	if a, err = c.exchange(ctx, s); err != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 		defer cancel()
 		_ = c.conn.CancelRequest(ctx)
 		c.close()

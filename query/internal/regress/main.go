@@ -67,7 +67,7 @@ func record(source, path string, urls []string) error {
 	for run, url := range urls {
 		for i := range all {
 			r := &all[i]
-			answers, err := runFile(url, r)
+			answers, err := runFile(url, r, postgresTimeout)
 			if err != nil {
 				return err
 			}
@@ -75,6 +75,9 @@ func record(source, path string, urls []string) error {
 				r.Answers, r.Relations = answers, listRelations(url)
 			}
 			for j, a := range answers {
+				if a.Code == lost {
+					return fmt.Errorf("%s.sql:%d: no answer from PostgreSQL: %s", r.Name, r.Statements[j].Line, a.Message)
+				}
 				r.Answers[j].Varies = r.Answers[j].Varies || !agree(r.Statements[j].SQL, r.Answers[j], a)
 			}
 		}
@@ -101,11 +104,10 @@ func compare(path, url string, summary, differences io.Writer) error {
 	state := newDivergence()
 	for i := range all {
 		r := &all[i]
-		answers, err := runFile(url, r)
+		answers, err := runFile(url, r, nodeTimeout)
 		if err != nil {
 			return err
 		}
-		state.newSession()
 		for j, got := range answers {
 			v := state.classify(r.Statements[j].SQL, r.Answers[j], got)
 			counts.add(r.Name, v)
@@ -113,6 +115,7 @@ func compare(path, url string, summary, differences io.Writer) error {
 				writeDifference(differences, r.Name, r.Statements[j], v, r.Answers[j], got)
 			}
 		}
+		state.endFile(r.Relations)
 		dropLeftovers(url, r.Relations)
 	}
 	counts.write(summary)
@@ -121,7 +124,7 @@ func compare(path, url string, summary, differences io.Writer) error {
 
 // listRelations returns the tables, views and sequences of the schema public, each as DROP names it.
 func listRelations(url string) (list []string) {
-	c := client{url: url}
+	c := client{url: url, timeout: nodeTimeout}
 	defer c.close()
 	a, _ := c.ask(statement{SQL: `select case relkind when 'v' then 'view ' when 'm' then 'materialized view ' when 'S' then 'sequence '
 		else 'table ' end || quote_ident(relname) from pg_class c join pg_namespace n on n.oid = relnamespace
@@ -135,7 +138,7 @@ func listRelations(url string) (list []string) {
 // dropLeftovers drops the relations that PostgreSQL does not have after a file. A DROP of several tables fails if one was
 // refused, and the others would be in the way of later files.
 func dropLeftovers(url string, keep []string) {
-	c := client{url: url}
+	c := client{url: url, timeout: nodeTimeout}
 	defer c.close()
 	for _, relation := range listRelations(url) {
 		if !slices.Contains(keep, relation) {

@@ -73,6 +73,10 @@ func TestDifferencesAreTracedToTheirCause(t *testing.T) {
 		{"select 1", open, answer{Code: "25P02"}, follows},
 		{"commit", answer{}, answer{}, agrees},
 		{"table v", one, two, follows},
+		{"declare c cursor for table w", answer{}, answer{}, agrees},
+		{"fetch 1 from c", one, two, incomparable},
+		{"declare c cursor for table w order by 1", answer{}, answer{}, agrees},
+		{"fetch c", one, two, wrongAnswer},
 		{"set datestyle = sql", answer{}, refusal, refused},
 		{"select current_date", one, two, follows},
 		{"reset datestyle", answer{}, answer{}, agrees},
@@ -84,4 +88,7 @@ func TestDifferencesAreTracedToTheirCause(t *testing.T) {
 			require.Equal(t, "no", v.cause, step.sql)
 		}
 	}
+	d.endFile([]string{"table t"})
+	require.Equal(t, follows, d.classify("table t", one, two).class)
+	require.Equal(t, wrongAnswer, d.classify("table v", one, two).class)
 }
