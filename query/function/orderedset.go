@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// OfSorted, with the name of an ordered-set aggregate after it, computes that from the sorted array of its values.
+	// OfSorted begins the name of the function that computes an ordered-set aggregate from the sorted array of its values.
 	OfSorted = "sorted "
 	// BucketOfThresholds is width_bucket with a sorted array of lower bounds.
 	BucketOfThresholds = "bucket of thresholds"
