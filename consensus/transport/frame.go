@@ -169,8 +169,11 @@ func (f *frameReader) readLongBody(n int) ([]byte, error) {
 		}
 		got, err := io.ReadFull(f.r, body[len(body):min(n, cap(body))])
 		body = body[:len(body)+got]
+		if errors.Is(err, io.EOF) {
+			err = io.ErrUnexpectedEOF
+		}
 		if err != nil {
-			return nil, io.ErrUnexpectedEOF
+			return nil, err
 		}
 	}
 	return body, nil

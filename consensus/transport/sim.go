@@ -73,6 +73,9 @@ func (s *Sim) route(to NodeID) route {
 	}
 	s.routesMu.Lock()
 	defer s.routesMu.Unlock()
+	if r, ok := (*s.routes.Load())[to]; ok { // created while this call waited
+		return r
+	}
 	routes := maps.Clone(*s.routes.Load())
 	r := route{out: s.net.simLink(s.id, to), back: s.net.simLink(to, s.id), callEpoch: new(atomic.Pointer[callEpoch])}
 	r.callEpoch.Store(s.newCallEpoch())

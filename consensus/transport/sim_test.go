@@ -369,3 +369,22 @@ func TestSimConcurrency(t *testing.T) {
 	}
 	require.NoError(t, n.Close())
 }
+
+// Concurrent first uses of a peer share one route. Otherwise a cut would miss the calls on the replaced one.
+func TestSimCreatesARouteOnce(t *testing.T) {
+	n := NewNetwork(NetworkOptions{})
+	s := n.Node(1)
+	for to := NodeID(2); to < 12; to++ {
+		var routes [2]route
+		var callers sync.WaitGroup
+		s.routesMu.Lock()
+		for i := range routes {
+			callers.Go(func() { routes[i] = s.route(to) })
+		}
+		time.Sleep(time.Millisecond) // for both to miss the route
+		s.routesMu.Unlock()
+		callers.Wait()
+		require.Same(t, routes[0].callEpoch, routes[1].callEpoch)
+	}
+	require.NoError(t, n.Close())
+}
