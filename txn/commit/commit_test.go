@@ -81,7 +81,7 @@ func TestRecoveryFindsKeysInRecord(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, out[1].Request.(Resolve).Keys)
 	// Shards answer one by one, and only the missing ones are asked again.
 	require.Empty(t, r.Step(Input{Kind: Got, Reply: ResolveReply{Keys: []string{"b"}}}))
-	require.Equal(t, "settling committed ts=0.000000+10 a b:answered", r.String())
+	require.Equal(t, "resolving committed ts=0.000000+10 a b:answered", r.String())
 	require.Equal(t, a, r.Step(Input{Kind: Retry})[0].Request.(Resolve).Keys)
 	require.IsType(t, Forget{}, r.Step(Input{Kind: Got, Reply: ResolveReply{Keys: a}})[0].Request)
 	require.Equal(t, Finished, r.Step(Input{Kind: Got, Reply: ForgetReply{}})[0].Kind)

@@ -31,7 +31,7 @@ const (
 )
 
 func (s stage) String() string {
-	return [...]string{"querying", "preventing", "deciding", "settling", "clearing", "over"}[s]
+	return [...]string{"querying", "preventing", "deciding", "resolving", "removing", "recovered"}[s]
 }
 
 // A Recovery finds out the outcome of a transaction, decides it if necessary, and resolves the intents. It
