@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -330,11 +331,11 @@ func (x *capacitySearch) report() CapacityResult {
 	}
 	x.b.ReportMetric(r.Rate, "capacity-ops/s")
 	if math.IsInf(r.Limit, 1) {
-		pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, and no rate violated it", x.b.Name(), r.Rate, x.slo))
+		pendingOutput.remark(fmt.Sprintf("# capacity %s: %s/s meet %v, and no rate violated it", x.b.Name(), digits.Format(r.Rate, 4), x.slo))
 		return r
 	}
 	x.b.ReportMetric(r.Limit, "capacity-limit-ops/s")
-	pendingOutput.remark(fmt.Sprintf("# capacity %s: %.4g/s meet %v, %.4g/s do not%s", x.b.Name(), r.Rate, x.slo, r.Limit, reasonSuffix(r.Broke)))
+	pendingOutput.remark(fmt.Sprintf("# capacity %s: %s/s meet %v, %s/s do not%s", x.b.Name(), digits.Format(r.Rate, 4), x.slo, digits.Format(r.Limit, 4), reasonSuffix(r.Broke)))
 	return r
 }
 

@@ -163,7 +163,7 @@ func (p *parser) parseLine(text string) {
 
 // beginEntry starts an entry at its first line.
 func (p *parser) beginEntry(text string) {
-	p.entry, p.hasError, p.fields = &Entry{File: p.file, Line: p.line, Least: defaultMinOps}, false, nil
+	p.entry, p.hasError = &Entry{File: p.file, Line: p.line, Least: defaultMinOps}, false
 	words := strings.Fields(text)
 	if len(words) != 2 || !slices.Contains([]Kind{Level, Band, Scaling}, Kind(words[0])) {
 		p.addError(p.line, "%q: expected level, band or scaling and a name of one word", truncate(text))
@@ -178,7 +178,7 @@ func (p *parser) finishEntry() {
 	if e == nil {
 		return
 	}
-	p.entry = nil
+	defer func() { p.entry, p.fields = nil, nil }()
 	if p.hasError {
 		return
 	}

@@ -88,6 +88,7 @@ func TestSyntaxErrors(t *testing.T) {
 		{"bench: consensus BenchmarkPropose/disk=sync/clients=64", "bench: Propose", `4: level latency: field bench: "Propose": expected a package and a benchmark`},
 		{"disk=sync/clients=64", "disk=*/clients=*", "3: level latency: bench Propose/disk=*/clients=*: expected at most one key with the value *"},
 		{"level latency\n", "level latency\n  indented\n", `4: an indented line "indented": expected it below a field`},
+		{"above\n  may count on", "above\n\n  may count on", `an indented line "may count on": expected it below a field`},
 		{"modes: standard, stress", "modes: standrad", `7: level latency: field modes: mode "standrad": expected one of [quick standard stress long-running]`},
 		{"modes: standard, stress", "modes: ,", `7: level latency: field modes: ",": expected some of [quick standard`},
 		{"limit: < 5ms", "limit: < 10%", "3: level latency: limit < 10% of avg-ns: expected a time or a rate, of which there is no percentage"},

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 )
 
 // A Share is a relative difference: 0.05 means 5 % more. An unknown bound is infinite, and null
@@ -34,7 +36,7 @@ func (s Share) String() string {
 	case math.IsInf(v, 0) || math.IsNaN(v):
 		return "?"
 	case v >= 9:
-		return fmt.Sprintf("x%.3g", v+1)
+		return "x" + digits.Format(v+1, 3)
 	default:
 		return fmt.Sprintf("%+.1f %%", 100*v)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -116,7 +117,7 @@ func precisionNotice(m *Model) string {
 			loud++
 		}
 	}
-	s := fmt.Sprintf("The median of half of the cases is known to ±%.2g %%.", 100*spreads[len(spreads)/2])
+	s := "The median of half of the cases is known to ±" + digits.Format(100*spreads[len(spreads)/2], 2) + " %."
 	if loud > 0 {
 		s += fmt.Sprintf(" %d of %s %s noisy, known to no better than ±%.0f %%: read small differences there as none.",
 			loud, plural.Of(len(spreads), "case"), isOrAre(loud), 100*maxSpread)

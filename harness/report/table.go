@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -159,7 +160,7 @@ func (c *Case) noiseText() string {
 		q, ok = c.Get("ns/op")
 	}
 	if s, bounded := q.relativeSpread(); ok && bounded {
-		return fmt.Sprintf("±%.2g %%", 100*s)
+		return "±" + digits.Format(100*s, 2) + " %"
 	}
 	return "–"
 }

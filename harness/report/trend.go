@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/history"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/markdown"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/internal/webpage"
@@ -160,7 +161,7 @@ func unitBy(unit, by string) string {
 }
 
 func signedPercent(share float64) string {
-	return strings.Replace(fmt.Sprintf("%+.3g %%", 100*share), "-", "−", 1)
+	return strings.Replace(digits.Signed(100*share, 3)+" %", "-", "−", 1)
 }
 
 // stateClass returns the CSS class of a state.

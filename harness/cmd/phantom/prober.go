@@ -197,18 +197,16 @@ func (n *probedNode) lastAcknowledged() int64 {
 	return n.acks[len(n.acks)-1].writes
 }
 
-// createTable creates the table, and deletes the old rows of probes that were killed.
+// createTable creates the table unless it exists.
 func (p *prober) createTable(ctx context.Context, conn *pgconn.PgConn) error {
 	p.creating.Lock()
 	defer p.creating.Unlock()
-	// If two probes create the table at the same time, PostgreSQL returns an error to one of them. Any other problem
-	// also makes the next statement fail.
-	_, createErr := conn.Exec(ctx, probeTable).ReadAll()
-	_, err := conn.Exec(ctx, probeOld).ReadAll()
+	_, err := conn.Exec(ctx, probeTable).ReadAll()
 	if err != nil {
-		return errors.Join(createErr, err)
+		// If two probes create the table at the same time, PostgreSQL returns an error to one of them. The table then exists.
+		_, err = conn.Exec(ctx, probeTable).ReadAll()
 	}
-	return nil
+	return err
 }
 
 // read reads the row of another node, and records its staleness: the age of the oldest acknowledged write that
@@ -273,7 +271,21 @@ func (p *prober) deleteRows(ctx context.Context) {
 			break
 		}
 	}
+	p.deleteOldRows(ctx)
 	for _, n := range p.nodes {
 		n.disconnect(ctx)
+	}
+}
+
+// deleteOldRows deletes the rows that killed probes left more than 30 days ago. If that fails at all connected nodes, it is
+// left to the next probe.
+func (p *prober) deleteOldRows(ctx context.Context) {
+	for _, n := range p.nodes {
+		if n.conn == nil {
+			continue
+		}
+		if _, err := n.conn.Exec(ctx, probeOld).ReadAll(); err == nil {
+			return
+		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
 // reloadOn reloads the configuration at each signal until ctx ends.
@@ -29,6 +31,10 @@ func (n *server) reload() error {
 	s, err := n.config.reread()
 	if err != nil {
 		return err
+	}
+	// SetAccess would refuse this after the certificate has been replaced. The new --sql needs a restart, so the old one counts.
+	if s.users == "" && !localhttp.IsLoopback(n.config.sql) {
+		return fmt.Errorf("the node listens at --sql %s, expected --users until it restarts with a loopback address", n.config.sql)
 	}
 	if err := n.node.ReloadCertificate(); err != nil {
 		return err

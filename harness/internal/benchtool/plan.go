@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/program"
 	"github.com/phantomdb/phantomdb/harness/plan"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -299,10 +300,10 @@ func (s *planSpec) print(c *cli.Console, rows []capacityPlan, told *loadForecast
 	}
 	rate := func(v float64) string { return cli.Human(v, "ops/s") + "/s" }
 	if told != nil {
-		fmt.Fprintf(c.Out, "load on %s: %s, from %s to %s with %.0f %%; %+.3g/s a day, from %d loads\n",
-			told.Day, rate(told.Load), rate(told.Low), rate(told.High), 100*plan.Confidence, told.PerDay, told.Loads)
+		fmt.Fprintf(c.Out, "load on %s: %s, from %s to %s with %.0f %%; %s/s a day, from %d loads\n",
+			told.Day, rate(told.Load), rate(told.Low), rate(told.High), 100*plan.Confidence, digits.Signed(told.PerDay, 3), told.Loads)
 		if told.Error != nil {
-			fmt.Fprintf(c.Out, "  a forecast of the last third of the history from its first half was off by %.3g %%\n", 100**told.Error)
+			fmt.Fprintf(c.Out, "  a forecast of the last third of the history from its first half was off by %s %%\n", digits.Format(100**told.Error, 3))
 		}
 	}
 	for _, p := range rows {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -129,7 +130,7 @@ func (s *runSpec) printImprecise(c *cli.Console, cases []benchCase, set *results
 		}
 		about := "too few samples"
 		if x := results.SummarizeAt(timesOf(row), stopConfidence); x.Bounded() {
-			about = fmt.Sprintf("±%.2g %%", 100*relativeError(x))
+			about = "±" + digits.Format(100*relativeError(x), 2) + " %"
 		}
 		names = append(names, fmt.Sprintf("%s (%s)", row.Name, about))
 	}

@@ -1,10 +1,10 @@
 package benchtool
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -123,7 +123,7 @@ func errorCell(row summaryRow) cli.Cell {
 	case !ok:
 		return cli.Text("-", cli.Plain)
 	case v > 0:
-		return cli.Text(fmt.Sprintf("%.2g %%", 100*v), cli.Red)
+		return cli.Text(digits.Format(100*v, 2)+" %", cli.Red)
 	}
 	return cli.Text("0", cli.Plain)
 }

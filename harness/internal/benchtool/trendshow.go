@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/history"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -204,7 +205,7 @@ func referenceSuffix(by string) string {
 	return " by " + by
 }
 
-func formatChange(share float64) string { return fmt.Sprintf("%+.3g %%", 100*share) }
+func formatChange(share float64) string { return digits.Signed(100*share, 3) + " %" }
 
 // sparkWidth is the number of runs in a sparkline.
 const sparkWidth = 30

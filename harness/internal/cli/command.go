@@ -94,8 +94,8 @@ func programNameNote() string {
 // ErrHelp is returned by Parse after it has printed the requested help.
 var ErrHelp = errors.New("help")
 
-// Parse parses flags, which can be before and after the arguments, and returns the arguments. It prints errors
-// and the help.
+// Parse parses flags, which can be before and after the arguments, and returns the arguments. Everything after --
+// is an argument. It prints errors and the help.
 func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []string, err error) {
 	fs.SetOutput(io.Discard)
 	fs.Usage = func() {}
@@ -106,6 +106,9 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 		} else if err != nil {
 			fmt.Fprintf(c.Err, "%s %s: %s; %[1]s %[2]s -h lists the flags\n", program.Name(), cmd.Name, explainFlagError(fs, err))
 			return nil, err
+		}
+		if endsFlags(fs, args[:len(args)-fs.NArg()]) {
+			return append(rest, fs.Args()...), nil
 		}
 		if args = fs.Args(); len(args) > 0 {
 			rest, args = append(rest, args[0]), args[1:]
@@ -146,4 +149,19 @@ func StatusOf(err error) int {
 // UsageError prints an error about the arguments, and how to get help.
 func (cmd *Command) UsageError(c *Console, problem string) {
 	c.Remark(cmd.Name, "%s; %s %s -h explains", problem, program.Name(), cmd.Name)
+}
+
+// endsFlags reports whether the words that fs has just parsed end with the terminator --, and not with a flag's value "--".
+func endsFlags(fs *flag.FlagSet, parsed []string) bool {
+	for i := 0; i < len(parsed); i++ {
+		if parsed[i] == "--" {
+			return true
+		}
+		if f := fs.Lookup(strings.TrimLeft(parsed[i], "-")); f != nil { // it has no =value
+			if b, ok := f.Value.(interface{ IsBoolFlag() bool }); !ok || !b.IsBoolFlag() {
+				i++
+			}
+		}
+	}
+	return false
 }

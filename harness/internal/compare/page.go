@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/report"
 )
@@ -186,9 +187,9 @@ func (r *Row) Percent() string {
 	case r.Effect == nil:
 		return "from 0"
 	case *r.Effect >= 9:
-		return fmt.Sprintf("×%.3g", *r.Effect+1)
+		return "×" + digits.Format(*r.Effect+1, 3)
 	}
-	return strings.Replace(fmt.Sprintf("%+.3g %%", 100**r.Effect), "-", "−", 1)
+	return strings.Replace(digits.Signed(100**r.Effect, 3)+" %", "-", "−", 1)
 }
 
 // A changeBar is the bar that shows the change of a row, from the centre to the right for an increase. Its fields are in
@@ -217,7 +218,7 @@ func (v *pageView) Shift(r *Row) *changeBar {
 func (v *pageView) Scale() string {
 	most := math.Exp(v.maxLogRatio)
 	if most >= 2 {
-		return fmt.Sprintf("from 1/%.3g to %.3g times as much", most, most)
+		return fmt.Sprintf("from 1/%s to %s times as much", digits.Format(most, 3), digits.Format(most, 3))
 	}
-	return fmt.Sprintf("from −%.3g %% to +%.3g %%", 100*(1-1/most), 100*(most-1))
+	return fmt.Sprintf("from −%s %% to +%s %%", digits.Format(100*(1-1/most), 3), digits.Format(100*(most-1), 3))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -123,8 +124,9 @@ func trendText(c artifact.Column, t measure.Trend, level, length float64) string
 	if c.Kind == artifact.Counter {
 		unit += "/s"
 	}
-	return fmt.Sprintf("%s changes by %.4g %s an hour (%.4g to %.4g, %.4g %% sure, %d intervals, %.4g s) at a level of %.4g",
-		c.Name, t.Slope*3600, unit, t.Low*3600, t.High*3600, 100*driftConfidence, t.Points, length, level)
+	return fmt.Sprintf("%s changes by %s %s an hour (%s to %s, %s %% sure, %d intervals, %s s) at a level of %s",
+		c.Name, digits.Format(t.Slope*3600, 4), unit, digits.Format(t.Low*3600, 4), digits.Format(t.High*3600, 4),
+		digits.Format(100*driftConfidence, 4), t.Points, digits.Format(length, 4), digits.Format(level, 4))
 }
 
 // median returns the median of the values that are not NaN, 0 if there are none.

@@ -2,6 +2,7 @@ package livepage
 
 import (
 	"math"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 )
@@ -20,13 +21,7 @@ func mergePoints(list []Point) Point {
 		}
 		return fold(columns, merge)
 	}
-	sum := func(a, b float64) float64 { return a + b }
-	all.Done, all.Failed = of(func(x Point) artifact.Floats { return x.Done }, sum), of(func(x Point) artifact.Floats { return x.Failed }, sum)
-	for _, rates := range []artifact.Floats{all.Done, all.Failed} {
-		for i := range rates {
-			rates[i] /= float64(len(list))
-		}
-	}
+	all.Done, all.Failed = meanOf(list, func(x Point) artifact.Floats { return x.Done }), meanOf(list, func(x Point) artifact.Floats { return x.Failed })
 	all.P50, all.P99 = of(func(x Point) artifact.Floats { return x.P50 }, math.Max), of(func(x Point) artifact.Floats { return x.P99 }, math.Max)
 	all.More = of(func(x Point) artifact.Floats { return x.More }, func(_, b float64) float64 { return b })
 	for _, x := range list {
@@ -34,6 +29,21 @@ func mergePoints(list []Point) Point {
 		all.Earlier = all.Earlier.union(x.Earlier)
 	}
 	return all
+}
+
+// meanOf returns the mean of each of the rates that get returns, over the points in which it is known. It is NaN if there is none.
+func meanOf(list []Point, get func(Point) artifact.Floats) artifact.Floats {
+	means := slices.Clone(get(list[0]))
+	for i := range means {
+		var sum, known float64
+		for _, x := range list {
+			if rates := get(x); i < len(rates) && !math.IsNaN(rates[i]) {
+				sum, known = sum+rates[i], known+1
+			}
+		}
+		means[i] = sum / known
+	}
+	return means
 }
 
 // fold merges columns of numbers element by element, and skips NaN, which means unknown.

@@ -105,7 +105,7 @@ func TestLeakIsFoundDespiteRestart(t *testing.T) {
 		}
 		return heapOf(1e5*uptime(at), 5e7)
 	})
-	require.Contains(t, out, "leak: heap-live changes by 3.6e+08 B an hour")
+	require.Contains(t, out, "leak: heap-live changes by 360000000 B an hour")
 	require.Regexp(t, `mostly in txn\.\(\*table\)\.keep \(\+1[56][0-9] MB\)\n`, out)
 	require.NotContains(t, out, "cache")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 )
 
@@ -14,8 +15,9 @@ type spikeEffect struct {
 	maxQueued int64         // the most transactions that waited for a client
 	baseline  time.Duration // the median latency before the spike, in its slowest second
 	recovery  time.Duration // from the end of the spike until transactions were as fast as before, or until the end of the run
-	// diagnosis says why the server did not recover, and is empty if it did.
+	// diagnosis says why the server did not recover, or why that is unknown. It is empty if the server recovered.
 	diagnosis string
+	tooShort  bool // the run was too short to measure recovery
 }
 
 const (
@@ -45,7 +47,7 @@ func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 		}
 	}
 	if len(before) < recoveredSeconds || len(after) < recoveredSeconds || e.baseline == 0 {
-		e.diagnosis = "too short to measure whether the server recovers: use a longer --for"
+		e.tooShort, e.diagnosis = true, "too short to measure whether the server recovers: use a longer --for"
 		return e
 	}
 	limit := recoveredFactor*e.baseline + recoveredSlack
@@ -90,9 +92,10 @@ func diagnoseNoRecovery(before, after []loadtest.Slice) string {
 		left := time.Duration(float64(waiting) / float64(ahead) * float64(is.time))
 		return fmt.Sprintf("%d transactions still waited in the end: at this pace it takes another %v to recover", waiting, left.Round(time.Second))
 	}
-	text := fmt.Sprintf("metastable failure: the load is back at its level before the spike, but the server no longer keeps up: %.3g %% of the offered transactions succeed", 100*float64(is.done)/float64(max(due, 1)))
+	text := "metastable failure: the load is back at its level before the spike, but the server no longer keeps up: " +
+		digits.Format(100*float64(is.done)/float64(max(due, 1)), 3) + " % of the offered transactions succeed"
 	if now, then := is.retryRate(), was.retryRate(); now > 2*then && float64(is.retries) > retryStormShare*float64(due) {
-		text += fmt.Sprintf(". Retries keep it busy: %.3g a second, %.3g before", now, then)
+		text += fmt.Sprintf(". Retries keep it busy: %s a second, %s before", digits.Format(now, 3), digits.Format(then, 3))
 	}
 	return text
 }
@@ -133,9 +136,12 @@ func (r *summary) writeSpikes(c *cli.Console) {
 			continue
 		}
 		fmt.Fprintf(c.Out, "\n%s: %d transactions waited at most. ", r.rowName(run), e.maxQueued)
-		if e.diagnosis != "" {
+		switch {
+		case e.tooShort:
+			fmt.Fprintln(c.Out, "The run was", e.diagnosis)
+		case e.diagnosis != "":
 			fmt.Fprintln(c.Out, c.Paint(cli.Red, "It did not recover:"), e.diagnosis)
-		} else {
+		default:
 			fmt.Fprintf(c.Out, "%v after the spike they were as fast as before: a median of %s\n", e.recovery.Round(time.Second), formatDuration(e.baseline))
 		}
 	}
@@ -144,6 +150,10 @@ func (r *summary) writeSpikes(c *cli.Console) {
 // writeSpikeLine writes the effect of a spike as benchmark text.
 func writeSpikeLine(w io.Writer, name string, e *spikeEffect) {
 	if e == nil {
+		return
+	}
+	if e.tooShort {
+		fmt.Fprintf(w, "%s/effect=spike\t1\t%d waiting-ops\n# %[1]s: %[3]s\n", name, e.maxQueued, e.diagnosis)
 		return
 	}
 	fmt.Fprintf(w, "%s/effect=spike\t1\t%.5g recover-ns\t%d waiting-ops\n", name, float64(e.recovery), e.maxQueued)

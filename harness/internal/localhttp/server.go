@@ -77,7 +77,7 @@ func RequireLocalHost(h http.Handler, hint string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if _, _, err := net.SplitHostPort(host); err != nil {
-			host = net.JoinHostPort(host, "80")
+			host += ":80" // an IPv6 address has its brackets already
 		}
 		if !IsLoopback(host) {
 			http.Error(w, "expected the address of this machine"+hint, http.StatusForbidden)

@@ -1,6 +1,8 @@
 package localhttp_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,5 +24,17 @@ func TestAddresses(t *testing.T) {
 	} {
 		_, err := localhttp.CompleteAddress(text)
 		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestRequireLocalHost(t *testing.T) {
+	h := localhttp.RequireLocalHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "")
+	for host, local := range map[string]bool{
+		"localhost": true, "127.0.0.1": true, "127.0.0.1:1": true, "[::1]": true, "[::1]:1": true,
+		"example.com": false, "example.com:1": false, "[2001:db8::1]": false, "[::1].example.com": false,
+	} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, &http.Request{Host: host})
+		require.Equal(t, local, w.Code == http.StatusOK, host)
 	}
 }

@@ -2,13 +2,16 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -27,8 +30,7 @@ func Find() (string, error) {
 	var found []string
 	for _, pattern := range installDirs {
 		list, _ := filepath.Glob(pattern)
-		slices.Sort(list)
-		slices.Reverse(list)
+		sortLatestFirst(list)
 		found = append(found, list...)
 	}
 	if path, err := exec.LookPath("initdb"); err == nil {
@@ -44,6 +46,18 @@ func Find() (string, error) {
 		}
 	}
 	return "", ErrMissing
+}
+
+// versionInPath matches the major version in one of installDirs, such as 15 or 9.6.
+var versionInPath = regexp.MustCompile(`[0-9]+(\.[0-9]+)?`)
+
+// sortLatestFirst sorts folders of installations by descending version. Those without a version come last.
+func sortLatestFirst(dirs []string) {
+	version := func(dir string) float64 {
+		v, _ := strconv.ParseFloat(versionInPath.FindString(dir), 64) // 0 if there is none
+		return v
+	}
+	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
 }
 
 // A Server is a running PostgreSQL server.

@@ -1,0 +1,27 @@
+package digits
+
+import (
+	"math"
+	"strconv"
+)
+
+// maxPlain is the magnitude from which an exponent is easier to read than the zeros.
+const maxPlain = 1e15
+
+// Format formats v with at most n significant digits. Only magnitudes below 1e-4 or from 1e15 have an exponent.
+func Format(v float64, n int) string {
+	text := strconv.FormatFloat(v, 'g', n, 64)
+	if rounded, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(rounded) >= 1 && math.Abs(rounded) < maxPlain {
+		return strconv.FormatFloat(rounded, 'f', -1, 64)
+	}
+	return text
+}
+
+// Signed is like Format, and writes a plus sign unless v is negative.
+func Signed(v float64, n int) string {
+	text := Format(v, n)
+	if text[0] != '-' && text[0] != '+' {
+		return "+" + text
+	}
+	return text
+}
