@@ -50,6 +50,9 @@ type frame struct {
 	changed  int                   // ROW_COUNT
 	result   *plpgsql.Expr         // of RETURN
 	caught   error                 // in a handler, for RAISE
+
+	returnsValue bool       // false in DO blocks, triggers and functions that return void
+	returned     typedValue // the value of result, if returnsValue
 }
 
 // newFrame declares the variables of a procedure. args are the values of its parameters, which are the first variables.
@@ -73,7 +76,7 @@ func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, arg
 		} else if d.Default != nil || d.Line <= begins {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable %q is declared twice, which is not supported", d.Name)
 		}
-		if d.Default != nil && d.Line > begins {
+		if d.Default != nil && d.Line > outermostBlock(of).Line {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE in an inner block is not supported").In("line " + strconv.Itoa(d.Line))
 		}
 		if err := f.declare(ctx, i); err != nil {
@@ -87,6 +90,16 @@ func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, arg
 	return f, nil
 }
 
+// outermostBlock returns the outermost block in the text of a procedure. If that has handlers or a label, the parser wraps
+// it in another one without a line.
+func outermostBlock(of *plpgsql.Function) *plpgsql.Statement {
+	block := &of.Action.Of
+	if block.Line == 0 && len(block.Body) > 0 && block.Body[0].Kind == plpgsql.Block {
+		return &block.Body[0].Of
+	}
+	return block
+}
+
 // declare gives a variable its type and its first value.
 func (f *frame) declare(ctx context.Context, i int) error {
 	d := &f.of.Datums[i].Of
@@ -96,16 +109,11 @@ func (f *frame) declare(ctx context.Context, i int) error {
 	if strings.Contains(d.Type.Of.Name, "%") {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%%TYPE and %%ROWTYPE of variable %q are not supported", d.Name)
 	}
-	n, err := parseOne("select null::" + d.Type.Of.Name)
+	t, err := f.variableType(ctx, d.Type.Of.Name)
 	if err != nil {
 		return err
 	}
-	name := n.GetSelectStmt().TargetList[0].GetResTarget().Val.GetTypeCast().TypeName
-	types, err := f.host.session().bindTypes(ctx, "", []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: name}}})
-	if err != nil {
-		return err
-	}
-	if f.types[i], f.values[i].t = types[0], types[0]; d.Default == nil {
+	if f.types[i], f.values[i].t = t, t; d.Default == nil {
 		return nil
 	}
 	v, err := f.eval(ctx, d.Default.Text)
@@ -113,6 +121,24 @@ func (f *frame) declare(ctx context.Context, i int) error {
 		err = f.assign(ctx, i, v)
 	}
 	return err
+}
+
+// variableType resolves the declared type of a variable. Unlike that of a parameter, it keeps its length or precision.
+func (f *frame) variableType(ctx context.Context, text string) (value.Type, error) {
+	n, err := parseOne("select null::" + text)
+	if err != nil {
+		return value.Type{}, err
+	}
+	name := n.GetSelectStmt().TargetList[0].GetResTarget().Val.GetTypeCast().TypeName
+	if len(name.Typmods) > 0 {
+		null, err := f.eval(ctx, "null::"+text)
+		return null.t, err
+	}
+	types, err := f.host.session().bindTypes(ctx, "", []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: name}}})
+	if err != nil {
+		return value.Type{}, err
+	}
+	return types[0], nil
 }
 
 // setFound sets the variable FOUND.
@@ -218,24 +244,39 @@ func (f *frame) convert(ctx context.Context, v typedValue, to value.Type) (typed
 	case v.v.IsNull():
 		return typedValue{t: to}, nil
 	case v.t.Kind == to.Kind && v.t.OID == to.OID:
-		c, err := value.Cast(v.v, to)
+		c, err := value.Assign(v.v, to)
 		return typedValue{c, to}, err
 	}
-	r, err := f.host.run(ctx, "select cast($1 as "+system.QualifiedNameOf(to)+")", nil, []typedValue{v})
+	r, err := f.host.run(ctx, "select cast($1 as "+unboundedTypeName(to)+")", nil, []typedValue{v})
 	if err != nil {
 		return v, err
 	}
-	c, err := value.Cast(r.Rows[0][0], to) // for the length or the precision
+	c, err := value.Assign(r.Rows[0][0], to) // for the length or the precision
 	return typedValue{c, to}, err
 }
 
-// assign sets a variable, or a field of a record.
+// unboundedTypeName returns the name of a type for a cast that cuts nothing off. In SQL, character and bit have the length 1.
+func unboundedTypeName(t value.Type) string {
+	name := system.QualifiedNameOf(t)
+	switch element := strings.TrimSuffix(name, "[]"); element {
+	case "character":
+		return "text" + name[len(element):]
+	case "bit":
+		return "varbit" + name[len(element):]
+	}
+	return name
+}
+
+// assign sets a variable, or a field of a record. After an error it keeps its value, which a handler can read.
 func (f *frame) assign(ctx context.Context, i int, v typedValue) (err error) {
 	d := &f.of.Datums[i]
 	switch d.Kind {
 	case plpgsql.Variable:
-		if f.values[i], err = f.convert(ctx, v, f.types[i]); err == nil && d.Of.NotNull && f.values[i].v.IsNull() {
-			err = sqlstate.New(sqlstate.NullNotAllowed, "null value cannot be assigned to variable %q declared NOT NULL", d.Of.Name)
+		if d.Of.NotNull && v.v.IsNull() {
+			return sqlstate.New(sqlstate.NullNotAllowed, "null value cannot be assigned to variable %q declared NOT NULL", d.Of.Name)
+		}
+		if v, err = f.convert(ctx, v, f.types[i]); err == nil {
+			f.values[i] = v
 		}
 		return err
 	case plpgsql.RecordField:
@@ -247,7 +288,9 @@ func (f *frame) assign(ctx context.Context, i int, v typedValue) (err error) {
 		if at < 0 {
 			return sqlstate.New(sqlstate.UndefinedColumn, "record %q has no field %q", f.of.Datums[d.Of.Parent].Of.Name, d.Of.Field)
 		}
-		r.cells[at], err = f.convert(ctx, v, r.cells[at].t)
+		if v, err = f.convert(ctx, v, r.cells[at].t); err == nil {
+			r.cells[at] = v
+		}
 		return err
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "an assignment to a whole record is not supported")

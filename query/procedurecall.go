@@ -107,6 +107,7 @@ func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function,
 
 // runPLpgSQL runs a function in PL/pgSQL, and returns its result.
 func (f *frame) runPLpgSQL(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
+	f.returnsValue = of.Returns != catalog.ReturnsVoid
 	j, err := f.runOne(ctx, &f.of.Action)
 	switch {
 	case err != nil || of.Returns == catalog.ReturnsVoid:
@@ -114,7 +115,7 @@ func (f *frame) runPLpgSQL(ctx context.Context, of *catalog.Function) (v typedVa
 	case j.kind != jumpReturn || f.result == nil:
 		return v, sqlstate.New(sqlstate.NoReturn, "control reached end of function without RETURN").In("PL/pgSQL function " + of.Name)
 	}
-	return f.eval(ctx, f.result.Text)
+	return f.returned, nil
 }
 
 // runSQLFunction runs a function in SQL, whose result is the first row of its last statement.

@@ -4,30 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// conditions are PL/pgSQL's names of errors. Others are named by their code.
-var conditions = map[string]sqlstate.Code{
-	"division_by_zero": sqlstate.DivisionByZero, "unique_violation": sqlstate.UniqueViolation, "foreign_key_violation": sqlstate.ForeignKeyViolation,
-	"check_violation": sqlstate.CheckViolation, "not_null_violation": sqlstate.NotNullViolation, "duplicate_object": sqlstate.DuplicateObject,
-	"duplicate_table": sqlstate.DuplicateTable, "duplicate_column": sqlstate.DuplicateColumn, "duplicate_schema": sqlstate.DuplicateSchema,
-	"duplicate_function": sqlstate.DuplicateFunction, "undefined_table": sqlstate.UndefinedTable, "undefined_column": sqlstate.UndefinedColumn,
-	"undefined_object": sqlstate.UndefinedObject, "undefined_function": sqlstate.UndefinedFunction, "invalid_schema_name": sqlstate.UndefinedSchema,
-	"no_data_found": sqlstate.NoDataFound, "too_many_rows": sqlstate.TooManyRows, "raise_exception": sqlstate.RaiseException,
-	"invalid_text_representation": sqlstate.InvalidText, "invalid_parameter_value": sqlstate.InvalidParameterValue,
-	"feature_not_supported": sqlstate.FeatureNotSupported, "insufficient_privilege": sqlstate.InsufficientPrivilege,
-	"numeric_value_out_of_range": sqlstate.NumericOutOfRange, "null_value_not_allowed": sqlstate.NullNotAllowed,
-	"dependent_objects_still_exist": sqlstate.DependentObjects, "wrong_object_type": sqlstate.WrongObjectType, "syntax_error": sqlstate.SyntaxError,
-	"object_in_use": sqlstate.ObjectInUse, "lock_not_available": sqlstate.LockNotAvailable, "case_not_found": sqlstate.CaseNotFound,
-	"object_not_in_prerequisite_state": sqlstate.NotInPrerequisiteState,
-}
-
-// catches reports whether a condition of an EXCEPTION clause matches an error code. No condition matches a
-// cancellation, a serialization failure or a shutdown.
+// catches reports whether a condition of an EXCEPTION clause matches an error code. A condition whose code ends in 000
+// matches its whole class. No condition matches a cancellation, a serialization failure or a shutdown.
 func catches(condition string, code sqlstate.Code) bool {
 	switch code {
 	case sqlstate.QueryCanceled, sqlstate.SerializationFailure, sqlstate.AdminShutdown:
@@ -36,7 +21,9 @@ func catches(condition string, code sqlstate.Code) bool {
 	if condition == "others" {
 		return code != sqlstate.AssertFailure
 	}
-	return conditions[condition] == code || condition == string(code)
+	return slices.ContainsFunc(plpgsql.ConditionCodes(condition), func(c sqlstate.Code) bool {
+		return c == code || c[2:] == "000" && strings.HasPrefix(string(code), string(c[:2]))
+	})
 }
 
 // The levels of RAISE, as PostgreSQL numbers them.
@@ -130,11 +117,8 @@ func (f *frame) raisedMessage(ctx context.Context, s *plpgsql.Statement) (string
 
 // conditionCode returns the code of a condition or an ERRCODE.
 func conditionCode(name string) (sqlstate.Code, error) {
-	if c, ok := conditions[name]; ok {
-		return c, nil
-	}
-	if len(name) == 5 && strings.ToUpper(name) == name {
-		return sqlstate.Code(name), nil
+	if codes := plpgsql.ConditionCodes(name); len(codes) > 0 {
+		return codes[0], nil
 	}
 	return "", sqlstate.New(sqlstate.UndefinedObject, "unrecognized exception condition %q", name)
 }

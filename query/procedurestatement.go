@@ -77,8 +77,7 @@ func (f *frame) runOne(ctx context.Context, n *plpgsql.Node) (j jump, err error)
 		}
 		return j, nil
 	case plpgsql.Return:
-		f.result = s.Expr
-		return jump{kind: jumpReturn}, nil
+		return jump{kind: jumpReturn}, f.runReturn(ctx, s)
 	case plpgsql.Raise:
 		return j, f.raise(ctx, s)
 	case plpgsql.SQL, plpgsql.Dynamic, plpgsql.Perform:
@@ -98,6 +97,15 @@ func (f *frame) runOne(ctx context.Context, n *plpgsql.Node) (j jump, err error)
 	return j, sqlstate.New(sqlstate.FeatureNotSupported, "%s in PL/pgSQL is not supported", cmp.Or(map[string]string{
 		"FOREACH_A": "FOREACH", "RETURN_NEXT": "RETURN NEXT", "RETURN_QUERY": "RETURN QUERY", "FORC": "FOR with a cursor",
 	}[name], name)).In("line " + strconv.Itoa(s.Line))
+}
+
+// runReturn records the expression of RETURN and, in a function that returns a value, evaluates it. That happens inside
+// the enclosing blocks, so that their handlers catch its errors and it sees their variables.
+func (f *frame) runReturn(ctx context.Context, s *plpgsql.Statement) (err error) {
+	if f.result = s.Expr; f.returnsValue && s.Expr != nil {
+		f.returned, err = f.eval(ctx, s.Expr.Text)
+	}
+	return err
 }
 
 // runBlock runs BEGIN ... END, with its handlers.
@@ -219,7 +227,7 @@ func (f *frame) loop(ctx context.Context, s *plpgsql.Statement, continues func()
 	}
 }
 
-// runForNumbers runs FOR over a range of integers.
+// runForNumbers runs FOR over a range of integers. It sets FOUND to whether the body has run.
 func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	bound := func(e *plpgsql.Expr) (int64, error) {
 		v, err := f.eval(ctx, e.Text)
@@ -254,7 +262,7 @@ func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, 
 	i := f.datumIndex(&s.Var.Of)
 	defer f.bindLoopVariable(s.Var.Of.Name, i)()
 	n, first := from, true
-	return f.loop(ctx, s, func() (bool, error) {
+	j, err := f.loop(ctx, s, func() (bool, error) {
 		if !first && s.Reverse {
 			n -= step
 		} else if !first {
@@ -264,6 +272,10 @@ func (f *frame) runForNumbers(ctx context.Context, s *plpgsql.Statement) (jump, 
 		f.values[i] = typedValue{value.NewInt(value.Int4, n), value.Type{Kind: value.Int4}}
 		return !s.Reverse && n <= to || s.Reverse && n >= to, nil
 	})
+	if err == nil {
+		f.setFound(from == to || (from < to) != s.Reverse)
+	}
+	return j, err
 }
 
 // bindLoopVariable makes a name refer to variable i. The function that it returns undoes that.

@@ -166,10 +166,10 @@ func (w *Wrapped[T]) UnmarshalJSON(b []byte) error {
 // ParseBlock parses the code of a DO statement.
 func ParseBlock(code string) (*Function, error) { return parseOne("do " + dollarQuoted(code)) }
 
-// dollarQuoted returns a text as a dollar-quoted literal, with a tag that the text does not contain.
+// dollarQuoted returns a text as a dollar-quoted literal, with a tag that neither the text contains nor its end begins.
 func dollarQuoted(text string) string {
 	tag := "$body$"
-	for i := 0; strings.Contains(text, tag); i++ {
+	for i := 0; strings.Contains(text+"$", tag); i++ {
 		tag = fmt.Sprintf("$body%d$", i)
 	}
 	return tag + text + tag
@@ -179,6 +179,9 @@ func dollarQuoted(text string) string {
 func parseOne(sql string) (*Function, error) {
 	text, err := parse.Procedures(sql)
 	if err != nil {
+		if message := sqlstate.MessageOf(err); strings.HasPrefix(message, "unrecognized exception condition") { // the parser reports no codes
+			err = sqlstate.New(sqlstate.UndefinedObject, "%s", message)
+		}
 		return nil, err
 	}
 	var list []Wrapped[Function]
