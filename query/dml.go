@@ -78,10 +78,12 @@ func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, a
 // fires the AFTER triggers.
 func (st *statement) executeUpsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
 	c := p.change
-	if err := st.upsert(ctx, tx, p, rows, now, r, foreign); err != nil {
+	updated, err := st.upsert(ctx, tx, p, rows, now, r, foreign)
+	if err != nil {
 		return err
 	}
-	st.db.counters.addChange(c.Table, p.command, r.Changed)
+	st.db.counters.addChange(c.Table, "INSERT", r.Changed-updated)
+	st.db.counters.addChange(c.Table, "UPDATE", updated)
 	if st.outerChanges == nil {
 		if err := st.enforceForeignKeys(ctx, foreign); err != nil {
 			return err

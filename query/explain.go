@@ -29,17 +29,13 @@ type explainOptions struct {
 func parseExplainOptions(x *pgquery.ExplainStmt) (e explainOptions, err error) {
 	for _, n := range x.Options {
 		d := n.GetDefElem()
-		on, text := true, d.Arg.GetString_().GetSval()
-		if d.Arg != nil {
-			on = !slices.Contains([]string{"off", "false", "0"}, strings.ToLower(text)) && (d.Arg.GetInteger() == nil || d.Arg.GetInteger().Ival != 0)
-		}
-		switch strings.ToLower(d.Defname) {
+		switch text := d.Arg.GetString_().GetSval(); strings.ToLower(d.Defname) {
 		case "analyze":
-			e.analyze = on
+			e.analyze, err = booleanOption(d)
 		case "dist":
-			e.dist = on
+			e.dist, err = booleanOption(d)
 		case "verify":
-			e.verify = on
+			e.verify, err = booleanOption(d)
 		case "format":
 			switch strings.ToLower(text) {
 			case "json":
@@ -49,15 +45,32 @@ func parseExplainOptions(x *pgquery.ExplainStmt) (e explainOptions, err error) {
 				return e, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": %q", text).With("", "Expected text or json.")
 			}
 		case "costs", "timing", "verbose", "summary", "buffers":
+			_, err = booleanOption(d)
 		default:
 			return e, sqlstate.New(sqlstate.SyntaxError, "unrecognized EXPLAIN option %q", d.Defname).
 				With("", "Expected ANALYZE, DIST, VERIFY or FORMAT.")
+		}
+		if err != nil {
+			return e, err
 		}
 	}
 	if e.dist && !e.analyze {
 		return e, sqlstate.New(sqlstate.InvalidParameterValue, "EXPLAIN option DIST requires ANALYZE")
 	}
 	return e, nil
+}
+
+// booleanOption returns the value of an option in parentheses, true if it has none. Like PostgreSQL, it refuses the other
+// spellings of Booleans, such as no and f.
+func booleanOption(d *pgquery.DefElem) (bool, error) {
+	text, number := strings.ToLower(d.Arg.GetString_().GetSval()), d.Arg.GetInteger()
+	switch {
+	case d.Arg == nil || text == "true" || text == "on" || number != nil && number.Ival == 1:
+		return true, nil
+	case text == "false" || text == "off" || number != nil && number.Ival == 0:
+		return false, nil
+	}
+	return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", d.Defname)
 }
 
 // explainColumns are the columns of EXPLAIN's result.
@@ -75,7 +88,10 @@ func (st *statement) explain(ctx context.Context, tx *txn.Tx, p *compiled, now v
 			return nil, err
 		}
 	}
-	took := time.Since(began)
+	var took time.Duration // 0 unless the statement has run
+	if all.report != nil {
+		took = time.Since(began)
+	}
 	var text string
 	if x.json {
 		b, err := json.MarshalIndent([]any{all.explainDocument(p.query, x, took)}, "", "  ")

@@ -78,8 +78,8 @@ func (d *writeBuffer) flush(ctx context.Context) error {
 }
 
 // upsert inserts rows one by one, and runs ON CONFLICT for those whose keys exist. It adds the row count and the
-// RETURNING rows to r. foreign collects the foreign key checks, and may be nil.
-func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) error {
+// RETURNING rows to r, and returns how many of the rows it has updated. foreign collects the foreign key checks, and may be nil.
+func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result, foreign *foreignKeys) (updated int, err error) {
 	c := p.change
 	t, n := c.Table, len(c.Table.Columns)
 	d := &writeBuffer{tx: tx, latest: map[string]int{}, locked: map[string]bufferedWrite{}}
@@ -87,23 +87,23 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 	of := t.Computed()
 	if tx.PerStatement() || hasLockTimeout(ctx) && p.update != nil {
 		if err := d.lockNewRows(ctx, t, c.Conflict.Keys, full, p.update != nil); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	st.fired = nil
 	mine := map[string]bool{} // keys of the rows that this statement has written
 	for i, row := range rows {
 		if err := completeRow(t, row[:n], true, rand.Int64()); err != nil {
-			return err
+			return 0, err
 		}
 		if i == len(full) {
-			return violation
+			return 0, violation
 		}
 		next := full[i][:len(of.Columns)]
 		copy(next, row[:n]) // completed now
 		key, err := conflictingKey(ctx, d, of, c.Conflict.Keys, next)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		var old []value.Value
 		if key != "" {
@@ -111,31 +111,33 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 				continue
 			}
 			if mine[key] {
-				return errAffectedTwice()
+				return 0, errAffectedTwice()
 			}
 			if old, row, err = st.resolveConflict(ctx, d, p, key, row[:n], now); err != nil {
-				return err
+				return 0, err
 			}
 			if row == nil {
 				continue
 			}
 			if next, err = prepareUpdatedRow(ctx, tx, t, row[:n]); err != nil {
-				return err
+				return 0, err
 			}
 		}
 		if err := st.e.putRow(ctx, d, of, next, old); err != nil {
-			return err
+			return 0, err
 		}
 		if err := st.recordUpsert(ctx, t, foreign, old[:min(n, len(old))], row[:n]); err != nil {
-			return err
+			return 0, err
 		}
 		mine[t.RowKey(row[:n])] = true
-		r.Changed++
+		if r.Changed++; old != nil {
+			updated++
+		}
 		if c.Returns {
 			r.Rows = append(r.Rows, row[n:])
 		}
 	}
-	return st.finishUpsert(ctx, c, d, foreign)
+	return updated, st.finishUpsert(ctx, c, d, foreign)
 }
 
 // finishUpsert flushes the buffered writes to the transaction. In a data-modifying CTE it queues them for the outer

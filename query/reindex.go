@@ -54,7 +54,7 @@ func (st *statement) checkReindex(ctx context.Context, s *pgquery.ReindexStmt) (
 		switch isTable := schema.Tables[name] != nil; {
 		case !isTable && !schema.IsNameTaken(name):
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", s.Relation.Relname)
-		case isTable && s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_INDEX:
+		case s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_INDEX && schema.IndexedTable(name) == nil:
 			return sqlstate.New(sqlstate.WrongObjectType, "%q is not an index", s.Relation.Relname)
 		case !isTable && s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_TABLE:
 			return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or materialized view", s.Relation.Relname)

@@ -31,7 +31,7 @@ var jsonBuilders = []Scalar{
 		if a[0].IsNull() {
 			return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "field name must not be null")
 		}
-		return value.NewText(a[0].String()), checkKeyKind(a[0])
+		return value.NewText(documentKey(a[0])), checkKeyKind(a[0])
 	}},
 	{Name: RowAsJSON, Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: func(a args) (value.Value, error) { return jsonObject(a, ",", ":") }},
 	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildJSONObject},
@@ -93,7 +93,7 @@ func jsonObject(a args, separator, colon string) (value.Value, error) {
 		if i > 0 {
 			b = append(b, separator...)
 		}
-		b = append(jsonb.AppendQuoted(b, a[i].String()), colon...)
+		b = append(jsonb.AppendQuoted(b, documentKey(a[i])), colon...)
 		b = appendJSON(b, a[i+1])
 	}
 	return value.NewJSON(string(append(b, '}'))), nil
@@ -108,9 +108,9 @@ func checkKeyKind(key value.Value) error {
 	return nil
 }
 
-// documentKey returns the text of a key of a jsonb. Dates and timestamps are in ISO 8601, as in JSON values.
+// documentKey returns the text of a key of an object. Booleans, dates and timestamps are spelled as in JSON values.
 func documentKey(key value.Value) string {
-	if key.Kind().Day() {
+	if key.Kind().Day() || key.Kind() == value.Bool {
 		return strings.Trim(string(appendJSON(nil, key)), `"`)
 	}
 	return key.String()

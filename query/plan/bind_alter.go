@@ -346,6 +346,9 @@ func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade b
 	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {
 		return err
 	}
+	if err := dropTriggersUsing(t, i, cascade); err != nil {
+		return err
+	}
 	if err := b.dropForeignKeysOf(a, i, cascade); err != nil {
 		return err
 	}

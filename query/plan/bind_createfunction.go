@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -107,6 +108,8 @@ func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node)
 		return sqlstate.New(sqlstate.InvalidFunction, "no language specified")
 	case f.Language != "sql" && f.Language != "plpgsql":
 		return sqlstate.New(sqlstate.UndefinedObject, "language %q does not exist", f.Language)
+	case !slices.ContainsFunc(list, func(n *pgquery.Node) bool { return n.GetDefElem().Defname == "as" }):
+		return sqlstate.New(sqlstate.InvalidFunction, "no function body specified")
 	case f.Language == "sql" && f.Returns == catalog.ReturnsTrigger:
 		return sqlstate.New(sqlstate.InvalidFunction, "SQL functions cannot return type trigger")
 	}

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // The bits of the grammar for what LIKE copies in addition to names, types and NOT NULL.
@@ -78,7 +79,10 @@ func (b *binder) copyIndexes(t, from *catalog.Table, places map[int]int) error {
 		}
 		return list
 	}
-	if !from.Columns[from.Key[0]].Hidden && t.Key == nil {
+	if !from.Columns[from.Key[0]].Hidden {
+		if t.Key != nil {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "multiple primary keys for table %q are not allowed", t.Name)
+		}
 		t.Key = move(from.Key)
 	}
 	for _, x := range from.Indexes {

@@ -102,6 +102,9 @@ func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect) (Rel, []*source,
 		around = &scope{outer: s.outer, ctes: s.ctes}
 	}
 	rel, out, err := b.query(around, q)
+	if err == nil {
+		err = checkRowSubquery(r.Alias, out)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -34,6 +34,9 @@ func (b *binder) bindGenerations(t *catalog.Table) error {
 		if err != nil {
 			return err
 		}
+		if addsDaysInZone(e) {
+			return errGenerationNotImmutable()
+		}
 		for _, i := range columnsOf(s.sources[0], e) {
 			if t.Columns[i].Generated != "" {
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use generated column %q in column generation expression", t.Columns[i].Name).
@@ -67,9 +70,13 @@ func (b *binder) generationExpr(s *scope, n *pgquery.Node, c *catalog.Column) (*
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(b.params)).At(e.At)
 	}
 	if e, err = b.assign(e, c); err == nil && (len(b.facts) > 0 || !isImmutable(e)) {
-		err = sqlstate.New(sqlstate.InvalidObjectDefinition, "generation expression is not immutable")
+		err = errGenerationNotImmutable()
 	}
 	return e, err
+}
+
+func errGenerationNotImmutable() error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, "generation expression is not immutable")
 }
 
 // generatedValue binds the expression of a generated column for a row of expressions. It also returns the columns that it reads.

@@ -62,6 +62,9 @@ func BindIndex(schema *catalog.Schema, sql string, s *pgquery.IndexStmt) (*catal
 	if begun := unfinishedIndex(t, x); begun != nil {
 		return t, *begun, nil
 	}
+	if err := b.refuseZoneArithmetic(t, s); err != nil {
+		return nil, x, err
+	}
 	x.Name, err = b.indexName(t, x, "idx", at)
 	return t, x, err
 }

@@ -123,7 +123,7 @@ func (b *binder) refuseInIndex(e *Expr, part string) error {
 	case containsSubquery(e):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in index %s", part).At(e.At)
 	case len(b.facts) > 0 || !isImmutable(e):
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part)
+		return errNotImmutableInIndex(part)
 	case len(b.params) > 0:
 		return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(b.params)).At(e.At)
 	}
@@ -147,6 +147,41 @@ func isImmutable(e *Expr) bool {
 		return fixed
 	})
 	return fixed
+}
+
+// addsDaysInZone reports whether an expression adds an interval to a timestamp with time zone, or subtracts one. The length of its
+// days depends on the session's zone, so new indexes and generated columns must not do that. Stored ones may, which is why
+// isImmutable accepts it. The body of a function that is declared IMMUTABLE is trusted: it has no positions.
+func addsDaysInZone(e *Expr) (found bool) {
+	e.Walk(func(e *Expr) bool {
+		found = found || e.Op == Calculate && e.Kind() == value.TimestampTZ && e.At > 0
+		return !found
+	})
+	return found
+}
+
+// refuseZoneArithmetic returns an error if addsDaysInZone holds for an expression or the condition of a new index.
+func (b *binder) refuseZoneArithmetic(t *catalog.Table, s *pgquery.IndexStmt) error {
+	check := func(n *pgquery.Node, part string, bind func(*scope, *pgquery.Node) (*Expr, error)) error {
+		if n == nil {
+			return nil
+		}
+		e, err := bind(b.rowScope(t), n)
+		if err == nil && addsDaysInZone(e) {
+			err = errNotImmutableInIndex(part)
+		}
+		return err
+	}
+	for _, n := range s.IndexParams {
+		if err := check(n.GetIndexElem().Expr, "expression", b.indexExpression); err != nil {
+			return err
+		}
+	}
+	return check(s.WhereClause, "predicate", b.indexCondition)
+}
+
+func errNotImmutableInIndex(part string) error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index %s must be marked IMMUTABLE", part)
 }
 
 // isImmutableCast reports whether a cast does not depend on the time zone and the date style.

@@ -78,6 +78,9 @@ func (b *binder) renameTableColumn(t *catalog.Table, from, to string) error {
 	if err := renameInIndexes(t, from, to); err != nil {
 		return err
 	}
+	if err := renameInTriggers(t, from, to); err != nil {
+		return err
+	}
 	return renameInChecks(t, from, to)
 }
 

@@ -100,6 +100,21 @@ func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error
 	return one, nil
 }
 
+// rowSubqueryAlias is the alias that rowInSubquery gives its subquery. No other table has it.
+const rowSubqueryAlias = "rows of the subquery"
+
+// checkRowSubquery returns an error if a subquery in FROM is that of rowInSubquery, and its columns are not as many as
+// those of the row.
+func checkRowSubquery(a *pgquery.Alias, out []namedColumn) error {
+	switch {
+	case a.GetAliasname() != rowSubqueryAlias || len(out) == len(a.Colnames):
+		return nil
+	case len(out) > len(a.Colnames):
+		return sqlstate.New(sqlstate.SyntaxError, "subquery has too many columns")
+	}
+	return sqlstate.New(sqlstate.SyntaxError, "subquery has too few columns")
+}
+
 // rowInSubquery rewrites (a, b) IN (SELECT ...) with EXISTS. selects says that the condition filters rows, so that null
 // and false are alike. Otherwise the result is a CASE that is null if no row is equal and a comparison is null.
 func (b *binder) rowInSubquery(l *pgquery.SubLink, selects bool) (*pgquery.Node, error) {
@@ -108,7 +123,7 @@ func (b *binder) rowInSubquery(l *pgquery.SubLink, selects bool) (*pgquery.Node,
 	if l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK || len(l.OperName) > 0 && l.OperName[0].GetString_().GetSval() != "=" {
 		return nil, b.unsupported(row, "a row with this kind of subquery")
 	}
-	const name = "rows of the subquery" // which no other table has
+	const name = rowSubqueryAlias
 	columns := make([]*pgquery.Node, len(row.Args))
 	same := make([]*pgquery.Node, len(row.Args))
 	for i, a := range row.Args {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -105,6 +106,24 @@ func (r *ProjectSet) push(conds []*Expr, full columnSet) Rel {
 	return addFilter(&c, above)
 }
 
+// seriesLength returns the number of values of a series of integers, or defaultSeries unless its bounds and step are known.
+func (e *Estimator) seriesLength(of *SetFunction) float64 {
+	known := [3]float64{2: 1} // from, to and step
+	for i, arg := range []*Expr{of.From, of.To, of.By} {
+		if arg == nil {
+			continue
+		}
+		if arg = e.withParams(arg); arg.Op != Constant || arg.Value.IsNull() {
+			return defaultSeries
+		}
+		known[i] = float64(arg.Value.Int())
+	}
+	if known[2] == 0 { // an error when it runs
+		return defaultSeries
+	}
+	return max(math.Floor((known[1]-known[0])/known[2])+1, 0)
+}
+
 // projectSetFanout estimates how many rows the operator returns for each input row. It also records the distinct
 // counts of the columns that the operator adds.
 func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
@@ -112,10 +131,7 @@ func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
 	for i := range r.Runs {
 		n, of := float64(defaultSeries), &r.Runs[i]
 		if of.List == nil && of.Type.Kind.Integer() {
-			from, to := e.withParams(of.From), e.withParams(of.To)
-			if from.Op == Constant && to.Op == Constant && !from.Value.IsNull() && !to.Value.IsNull() {
-				n = max(float64(to.Value.Int())-float64(from.Value.Int())+1, 0)
-			}
+			n = e.seriesLength(of)
 		}
 		e.setStats(of.ID, columnStats{distinct: n})
 		most = max(most, n)

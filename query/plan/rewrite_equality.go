@@ -36,5 +36,22 @@ func equalRels(a, b Rel) bool {
 	var left, right []*Expr
 	eachExpr(a, func(e *Expr) { left = append(left, e) })
 	eachExpr(b, func(e *Expr) { right = append(right, e) })
-	return a.explainLine() == b.explainLine() && slices.EqualFunc(left, right, equalExprs) && slices.EqualFunc(a.Inputs(), b.Inputs(), equalRels)
+	return equalOperators(a, b) && slices.EqualFunc(left, right, equalExprs) && slices.EqualFunc(a.Inputs(), b.Inputs(), equalRels)
+}
+
+// equalOperators reports whether two operators are equal, apart from their expressions and inputs. It compares their lines
+// of EXPLAIN, and what those omit.
+func equalOperators(a, b Rel) bool {
+	if a.explainLine() != b.explainLine() {
+		return false
+	}
+	switch a := a.(type) {
+	case *Scan:
+		b, ok := b.(*Scan)
+		return ok && sameTable(a.Table, b.Table)
+	case *Aggregate:
+		b, ok := b.(*Aggregate)
+		return ok && slices.EqualFunc(a.Aggs, b.Aggs, func(x, y Aggregation) bool { return formatKeys(x.Order) == formatKeys(y.Order) })
+	}
+	return true
 }

@@ -198,6 +198,8 @@ func (z *zoneRewriter) call(e *Expr) *Expr {
 		return callOf(z.toChar, e.Args...)
 	case slices.Contains(fieldFunctions, name):
 		return z.fieldCall(e)
+	case name == function.KeyAsText:
+		e.Args[0] = z.objectKey(e.Args[0])
 	case e.Func.Result == value.Text && e.Func.OID == 0:
 		for i, a := range e.Args {
 			if a.Kind() == value.TimestampTZ && e.Func.Kind(i) == value.Null {
@@ -206,13 +208,23 @@ func (z *zoneRewriter) call(e *Expr) *Expr {
 		}
 	case e.Func.Result == value.JSON || e.Func.Result == value.JSONB:
 		for i, a := range e.Args {
-			key := i%2 == 0 && function.TakesPairs(e.Func.Name)
-			if a.Kind() == value.TimestampTZ && e.Func.Kind(i) == value.Null && !key {
+			switch {
+			case a.Kind() != value.TimestampTZ || e.Func.Kind(i) != value.Null:
+			case i%2 == 0 && function.TakesPairs(name):
+				e.Args[i] = z.objectKey(a)
+			default:
 				e.Args[i] = callOf(z.toJSON, a)
 			}
 		}
 	}
 	return e
+}
+
+// objectKey converts a timestamp with time zone to the text that it has as a key of a JSON object.
+func (z *zoneRewriter) objectKey(at *Expr) *Expr {
+	return callOf(z.localFunction("key of timestamptz", kinds{value.TimestampTZ}, value.Text, func(a []value.Value) (value.Value, error) {
+		return value.NewText(strings.Trim(function.TimeToJSON(a[0], z.zone).Text(), `"`)), nil
+	}), at)
 }
 
 // fieldFunctions are the functions that have the name of a field of a time as their first argument.

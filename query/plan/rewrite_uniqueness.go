@@ -69,13 +69,13 @@ func (r *Join) isUniqueOn(given columnSet, nulls bool) bool {
 }
 
 // determinedColumns returns the given columns, and the columns of own that conditions equate with them, with
-// constants or with columns of other operators.
+// constants or with columns of other operators. A volatile expression can have another value for each row, and determines nothing.
 func determinedColumns(given columnSet, conds []*Expr, own columnSet) columnSet {
 	given = slices.Clone(given)
 	for changed := true; changed; {
 		changed = false
 		for _, c := range conds {
-			if c.Op != Compare || c.Test != Equal {
+			if c.Op != Compare || c.Test != Equal || isVolatile(c) {
 				continue
 			}
 			for i, a := range c.Args {

@@ -17,3 +17,7 @@ update t set c = 'n' where (a, b) in (select x, y from u);
 select * from t order by a, b;
 drop table t;
 drop table u;
+select (1, 2) in (select 1, 2, 3);
+select (1, 2) in (select 1);
+select 1 where (1, 2) in (select * from (values (1, 2, 3)) v);
+select 1 where (1, 2) not in (select 1, 2, 3);

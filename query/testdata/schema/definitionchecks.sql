@@ -1,0 +1,25 @@
+-- Definitions and inserts that must be refused, beside similar ones that are accepted.
+create table keyed (id int primary key, at timestamptz, plain timestamp, day date, span interval, tags timestamptz[]);
+create table two_keys (own int primary key, like keyed including indexes);
+create table two_keys (like keyed including all, own int, primary key (own));
+create table one_key (own int primary key, like keyed);
+create index on keyed ((at + interval '1 day'));
+create index on keyed ((at - span));
+create index on keyed ((span + at));
+create index on keyed (id) where at + interval '1 day' > '2020-01-01 00:00+00';
+create index on keyed (id) where at > plain;
+create index on keyed ((plain + interval '1 day'));
+create index on keyed ((at - at > span));
+create function hour_later(t timestamptz) returns timestamptz language sql immutable as $$ select t + interval '1 hour' $$;
+create index by_function on keyed (hour_later(at));
+create index on keyed (hour_later(at + span));
+drop index by_function;
+drop function hour_later;
+create table expiring (at timestamptz, until timestamptz generated always as (at + interval '1 day') stored);
+alter table keyed add until timestamptz generated always as (at + interval '1 day') stored;
+create table numbered (v int, id int generated always as identity);
+create function bodiless() returns int language sql;
+create function bodiless() returns int language plpgsql;
+reindex index numbered_id_seq;
+reindex index keyed_pkey;
+reindex index keyed_expr_idx;

@@ -1,0 +1,24 @@
+-- Triggers follow changes of the columns that they name.
+create table watched (id int primary key, spare int, x int, y int, "new" int, hits int default 0);
+create function count_hit() returns trigger language plpgsql as $$ begin new.hits := new.hits + 1; return new; end $$;
+create trigger on_x before update on watched for each row when (new.x > old.x and new.new is null) execute function count_hit();
+create trigger of_y before update of y on watched for each row execute function count_hit();
+insert into watched (id, x, y) values (1, 0, 0);
+alter table watched rename x to z;
+update watched set z = 1 returning hits;
+alter table watched rename "new" to x;
+alter table watched rename y to "Y y";
+update watched set z = 2 returning hits;
+update watched set z = 1 returning hits;
+update watched set "Y y" = 1 returning hits;
+alter table watched drop spare;
+update watched set "Y y" = 2 returning hits;
+alter table watched drop z;
+alter table watched drop "Y y";
+alter table watched drop z cascade;
+update watched set "Y y" = 3 returning hits;
+select tgname from pg_trigger where tgrelid = 'watched'::regclass;
+alter table watched drop "Y y" cascade;
+select tgname from pg_trigger where tgrelid = 'watched'::regclass;
+drop table watched;
+drop function count_hit;
