@@ -23,6 +23,8 @@ type timeReader struct {
 	skipped int
 	// conflict is the error for a field that was read twice, with different values.
 	conflict error
+	// yearInCentury says that the year was read by YY or Y. CC is ignored beside a longer pattern.
+	yearInCentury bool
 }
 
 // fieldWidths are the patterns of numbers that a text can have, with their digits.
@@ -212,7 +214,7 @@ func (r *timeReader) setField(name string, x int, digits string) {
 		if len(digits) < 4 {
 			x = nearestYear(x)
 		}
-		r.fields["YYYY"] = x
+		r.fields["YYYY"], r.yearInCentury = x, name != "YYY"
 	case "IYY", "IY", "I":
 		r.fields["IYYY"] = nearestYear(x)
 	case "SSSSS":
@@ -315,8 +317,11 @@ func (r *timeReader) daysSinceEpoch() (int64, bool) {
 		return monday + int64(cmp.Or(f["IDDD"], (f["IW"]-1)*7+max(f["ID"], 1))) - 1, f["IYYY"] > 0
 	}
 	year, givenYear := f["YYYY"]
-	if c, ok := f["CC"]; ok {
-		year, givenYear = (c-1)*100+max(year%100, 1), true
+	switch century, ok := f["CC"]; {
+	case ok && !givenYear:
+		year, givenYear = (century-1)*100+1, true
+	case ok && r.yearInCentury: // a century ends with its year 00
+		year = (century-1)*100 + cmp.Or(year%100, 100)
 	}
 	if !givenYear {
 		year = f["IYYY"]

@@ -174,6 +174,11 @@ func concatTexts(a args) (value.Value, error) {
 	return value.NewText(a[0].Text() + a[1].Text()), nil
 }
 
+func concatBytes(a args) (value.Value, error) {
+	v, err := concatTexts(a)
+	return value.NewBytes(v.Text()), err
+}
+
 func replaceText(a args) (value.Value, error) {
 	s, from, to := a[0].Text(), a[1].Text(), a[2].Text()
 	if from == "" {
@@ -226,9 +231,7 @@ var textFunctions = []Scalar{
 	{Name: "num_nonnulls", Args: kind{value.Null}, More: true, Result: int4, Nulls: true, call: func(a args) (value.Value, error) { return countNulls(a, false) }},
 	{Name: "concat", Args: kind{value.Null}, More: true, Result: text, Nulls: true, call: concat},
 	{Name: "||", Args: kind{text, text}, Result: text, call: concatTexts},
-	{Name: "||", Args: kind{value.Bytea, value.Bytea}, Result: value.Bytea, call: func(a args) (value.Value, error) {
-		return value.NewBytes(a[0].Text() + a[1].Text()), nil
-	}},
+	{Name: "||", Args: kind{value.Bytea, value.Bytea}, Result: value.Bytea, call: concatBytes},
 	{Name: "like", Args: kind{text, text}, Result: value.Bool, call: like(false)},
 	{Name: "ilike", Args: kind{text, text}, Result: value.Bool, call: like(true)},
 	{Name: "like", Args: kind{text, text, text}, Result: value.Bool, call: like(false)},

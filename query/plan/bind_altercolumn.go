@@ -146,6 +146,9 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 	if err := b.setColumnType(&next, d.TypeName); err != nil {
 		return err
 	}
+	if err := refuseRetypeForTriggers(t, i); err != nil {
+		return err
+	}
 	typ := next.Type
 	switch readers, err := generatedReaders(t, i); {
 	case err != nil:

@@ -59,10 +59,17 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.refuseGenerated(t, into, s); err != nil {
-		return nil, err
+	// VALUES are checked before their DEFAULTs are replaced, a query when the number of its columns is known.
+	hasValues := len(s.SelectStmt.GetSelectStmt().GetValuesLists()) > 0
+	if hasValues {
+		if err := b.refuseGenerated(t, into, s); err != nil {
+			return nil, err
+		}
 	}
 	rel, out, err := b.insertSource(around, t, into, s)
+	if err == nil && !hasValues {
+		err = b.refuseGenerated(t, into[:len(out)], s)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -115,9 +122,6 @@ func (b *binder) insertedRow(t *catalog.Table, into []int, out []namedColumn, s 
 	next = make([]*Expr, len(t.Columns))
 	for i, c := range out {
 		b.requirePrivilege(t, catalog.MayInsert, into[i])
-		if q := s.SelectStmt.GetSelectStmt(); t.Columns[into[i]].Generated != "" && len(q.ValuesLists) == 0 { // a column of SELECT *
-			return nil, errInsertGenerated(&t.Columns[into[i]])
-		}
 		if t.Columns[into[i]].Identity != "" && s.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
 			continue // the value is ignored
 		}

@@ -150,6 +150,9 @@ func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of stri
 		}
 		in = rows.addSeries(nil)
 	}
+	if document, err = b.callFunction(function.JSONRecord, []*Expr{document, textConstant(functionName(f))}, at); err != nil {
+		return nil, nil, err
+	}
 	p := &Project{Input: in}
 	var out []namedColumn
 	for _, n := range r.Coldeflist {

@@ -59,12 +59,15 @@ func (b *binder) bindSelect(around *scope, s *pgquery.SelectStmt, keepUnknown, o
 		return nil, nil, err
 	}
 	rel, out, err := b.project(c.rel, c.out, c.exprs, c.keys, distinctness{len(s.DistinctClause) > 0 && c.distinctOn == 0, c.distinctOn})
+	if err != nil {
+		return nil, nil, err
+	}
 	for i, t := range c.targets {
 		if keepUnknown && isUntyped(t.expr) && t.expr.Op == Constant {
 			out[i].typ = value.Type{}
 		}
 	}
-	return rel, out, err
+	return rel, out, nil
 }
 
 // bindFromAndTargets binds FROM, WINDOW and the SELECT list, which collects aggregates, window functions and set-returning functions.

@@ -369,7 +369,7 @@ func (b *binder) fromSequence(q *catalog.Sequence, r *pgquery.RangeVar) (Rel, []
 }
 
 // refuseGenerated returns an error if an INSERT gives a value other than DEFAULT to a generated column, or to a column
-// GENERATED ALWAYS AS IDENTITY without OVERRIDING.
+// GENERATED ALWAYS AS IDENTITY without OVERRIDING. into are the columns for which its source has values.
 func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.InsertStmt) error {
 	overrides := s.Override != pgquery.OverridingKind_OVERRIDING_NOT_SET
 	q := s.SelectStmt.GetSelectStmt()
@@ -378,7 +378,7 @@ func (b *binder) refuseGenerated(t *catalog.Table, into []int, s *pgquery.Insert
 		if (c.Identity != catalog.Always || overrides) && c.Generated == "" || q == nil {
 			continue
 		}
-		given := len(q.ValuesLists) == 0 && (len(s.Cols) > 0 || i < len(q.TargetList) || q.Op != pgquery.SetOperation_SETOP_NONE)
+		given := len(q.ValuesLists) == 0
 		for _, n := range q.ValuesLists {
 			items := n.GetList().GetItems()
 			given = given || i < len(items) && items[i].GetSetToDefault() == nil

@@ -72,3 +72,13 @@ func dropTriggersUsing(t *catalog.Table, column int, cascade bool) error {
 	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return slices.Contains(names, g.Name) })
 	return err
 }
+
+// refuseRetypeForTriggers returns an error if a trigger uses a column whose type is about to change.
+func refuseRetypeForTriggers(t *catalog.Table, column int) error {
+	names, err := triggersUsing(t, column)
+	if len(names) > 0 {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a trigger definition").
+			With(fmt.Sprintf("trigger %s on table %s depends on column %q", names[0], t.Name, t.Columns[column].Name), "")
+	}
+	return err
+}

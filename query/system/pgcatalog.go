@@ -235,6 +235,9 @@ func (x *index) constraintDefinition() string {
 // sequenceName matches calls of nextval as catalog.NextvalDefault writes them.
 var sequenceName = regexp.MustCompile(`nextval\('((?:[^']|'')+)'::regclass\)`)
 
+// leadingKeyword matches a keyword of SQL for a value at the start of an expression. PostgreSQL shows those in capitals.
+var leadingKeyword = regexp.MustCompile(`^(current_(date|time|timestamp|user|role|catalog|schema)|localtime|localtimestamp)\b`)
+
 // defaultExpression returns a column's default as PostgreSQL shows it: a quoted literal is followed by its type.
 func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 	if c.Generated != "" {
@@ -247,8 +250,8 @@ func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 		}
 		return call
 	})
-	if strings.HasPrefix(d, "current_") || strings.HasPrefix(d, "localtime") {
-		return strings.ToUpper(d) // a keyword, not a function name
+	if keyword := leadingKeyword.FindString(d); keyword != "" && !strings.HasPrefix(d, "current_schema(") {
+		return strings.ToUpper(keyword) + d[len(keyword):]
 	}
 	if i := strings.LastIndex(d, "::"); i >= 0 && typesByName[d[i+2:]] != nil { // varchar is "character varying"
 		return d[:i+2] + typesByName[d[i+2:]].sqlName

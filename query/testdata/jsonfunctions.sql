@@ -90,3 +90,7 @@ drop table d;
 -- Rows that reach a conversion to JSON through a subquery or an array.
 select array_to_json(array[1, 2]), array_to_json(array_agg(t order by a desc)), to_jsonb(array_agg(t) filter (where a > 1)) from (values (1, 'x'), (2, null)) t (a, b);
 select row_to_json((select l from (select 0 as n, t.*) l)), to_jsonb((select l from (select t.a where t.a > 1) l)) from (values (1, 'x'), (2, null)) t (a, b) order by a;
+select * from json_to_record('[1]') as x(a int);
+select * from jsonb_to_record('null') as x(a int);
+select * from jsonb_to_recordset('[{"a": 1}, 2]') as x(a int);
+select * from json_to_record(null) as x(a int);

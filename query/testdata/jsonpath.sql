@@ -30,3 +30,5 @@ select jsonb_path_query('1', '');
 select jsonb_path_exists('1', '$', '[]');
 select jsonb_path_query('{"\ud83d\ude00a": 1}', '$."\ud83d\ude00a"');
 select jsonb_path_query('1', '$."\ud83d"');
+select jsonb_path_query('{"a": 1}', '$ /*/ .a');
+select jsonb_path_query('{"a": 1}', '$ /*/ x */ .a /**/');

@@ -21,3 +21,4 @@ select i, m from (values (1, 'a1b2'), (2, 'none')) v (i, s), regexp_matches(s, '
 select regexp_split_to_array('the quick  brown', '\s+'), regexp_split_to_array('the quick', '\s*'), regexp_split_to_array('abc', ''), regexp_split_to_array(',a,', ',');
 select w from regexp_split_to_table('thE QUick bROWn', 'e', 'i') w;
 select regexp_match('a', 'a', 'g');
+select regexp_replace('éé', '.+?', 'x');

@@ -35,3 +35,6 @@ select to_date('2023 366', 'YYYY DDD');
 select to_date('2024 366', 'YYYY DDD'), to_date('2023 365', 'YYYY DDD');
 select format_type(1083, 3), format_type(1083, 0), format_type(1083, -1);
 select '2001-02-03t04050'::timestamp;
+select interval '1537228672809129302-0';
+select interval '178956970-7', interval '-178956970-7';
+select to_date('21 00', 'CC YY'), to_date('21', 'CC'), to_date('21 05', 'CC YY'), to_date('21 1999', 'CC YYYY'), to_date('21 0', 'CC Y'), to_date('21 123', 'CC YYY');

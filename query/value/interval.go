@@ -224,10 +224,10 @@ func parseNumber(f string) (n int64, part float64, months bool, err error) {
 		if !allDigits(rest[1:]) || rest == "-" {
 			return 0, 0, false, errSyntax
 		}
-		n, months = n*12, true
-		if err != nil || m > 11 || n > math.MaxInt32 || n < math.MinInt32 {
+		if err != nil || m > 11 || n > math.MaxInt32/12 || n < math.MinInt32/12 {
 			return 0, 0, false, errFieldRange
 		}
+		n, months = n*12, true
 		if f[0] == '-' {
 			m = -m
 		}

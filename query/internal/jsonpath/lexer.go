@@ -37,11 +37,11 @@ func tokenize(text string) (list []token, err error) {
 			at++
 			continue
 		case strings.HasPrefix(rest, "/*"):
-			end := strings.Index(rest, "*/")
+			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
 				return nil, syntaxError(text, token{text: rest, at: at})
 			}
-			at += end + 2
+			at += 2 + end + 2
 			continue
 		}
 		t := token{at: at}

@@ -13,6 +13,8 @@ update watched set z = 1 returning hits;
 update watched set "Y y" = 1 returning hits;
 alter table watched drop spare;
 update watched set "Y y" = 2 returning hits;
+alter table watched alter z type text;
+alter table watched alter "Y y" type bigint;
 alter table watched drop z;
 alter table watched drop "Y y";
 alter table watched drop z cascade;
