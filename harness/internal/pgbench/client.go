@@ -220,6 +220,9 @@ func (c *Client) runStep(ctx context.Context, s *Script, i int) (next int, err e
 	case startPipeline:
 		err = c.startPipeline(ctx, s.steps[next:])
 	case syncPipeline:
+		if c.pipeline == nil {
+			return next, errNoPipeline
+		}
 		c.noteCommit() // its results are not read before the end of the pipeline
 		c.pipeline.SendPipelineSync()
 		err = c.pipeline.Flush()
@@ -350,8 +353,14 @@ func (c *Client) storeResult(s *statement, r result, last bool, err error) error
 	return nil
 }
 
+// errNoPipeline is found only at run time: the parser pairs the commands in the order of the text, and \if can skip one.
+var errNoPipeline = errors.New(`no pipeline is open: \startpipeline was skipped`)
+
 // startPipeline prepares the statements of a pipeline, and enters pipeline mode.
 func (c *Client) startPipeline(ctx context.Context, steps []step) error {
+	if c.pipeline != nil {
+		return errors.New(`a pipeline is still open: \endpipeline was skipped`)
+	}
 	if c.protocol != Extended && c.protocol != Prepared {
 		return errors.New("a pipeline needs the protocol extended or prepared (-M)")
 	}
@@ -372,6 +381,9 @@ func (c *Client) startPipeline(ctx context.Context, steps []step) error {
 // endPipeline waits for all results of a pipeline.
 func (c *Client) endPipeline() error {
 	p := c.pipeline
+	if p == nil {
+		return errNoPipeline
+	}
 	c.pipeline = nil
 	var first error
 	err := p.Sync()

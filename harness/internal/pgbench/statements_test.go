@@ -138,6 +138,25 @@ func run(t *testing.T, s *recorder, script *pgbench.Script, protocol pgbench.Pro
 	}
 }
 
+// A condition that skips one end of a pipeline fails the script.
+func TestSkippedPipelineCommands(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ script, want string }{
+		{`\if 0;\startpipeline;\endif;select 1;\endpipeline`, "no pipeline is open"},
+		{`\if 0;\startpipeline;\endif;select 1;\syncpipeline;\endpipeline`, "no pipeline is open"},
+		{`\startpipeline;select 1;\if 0;\endpipeline;\endif;\startpipeline;\endpipeline`, "a pipeline is still open"},
+	} {
+		script, err := pgbench.Parse("s", strings.NewReplacer("1;", "1;\n", ";", "\n").Replace(c.script))
+		require.NoError(t, err)
+		conn, err := pgconn.Connect(t.Context(), "postgres://test@"+listen(t).Addr().String()+"/test?sslmode=disable")
+		require.NoError(t, err)
+		client := pgbench.NewClients(1, pgbench.Options{Protocol: pgbench.Extended})[0]
+		client.Connect(conn)
+		assert.ErrorContains(t, client.Run(t.Context(), script), c.want)
+		require.NoError(t, conn.Close(t.Context()))
+	}
+}
+
 // A recorder is a server that notes what it is asked. It answers each statement with one row: a is 7 and b -2.5.
 type recorder struct {
 	net.Listener
