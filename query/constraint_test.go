@@ -215,3 +215,13 @@ func TestEmptyCopyFiresStatementTriggers(t *testing.T) {
 	}))
 	play(t, s, []step{{"select at from fired order by 1", []string{"AFTER", "BEFORE"}}})
 }
+
+func TestValidationFollowsRenamedTable(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{{"create table t (a int)", nil}, {"alter table t add constraint c check (a > 0) not valid", nil}, {"select from t", []string{}}})
+	finish := s.BeginValidation("t")
+	play(t, s, []step{{"alter table t rename to u", nil}})
+	require.NoError(t, finish(t.Context()))
+	play(t, s, []step{{"select convalidated from pg_constraint where conname = 'c'", []string{"t"}}})
+}

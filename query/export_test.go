@@ -269,3 +269,12 @@ func (s *Session) NotifyAndDie(ctx context.Context, channel, payload string) err
 
 // KeepSorted sets the memory in which a load sorts.
 func (e *Engine) KeepSorted(bytes int) { e.sortBytes = bytes }
+
+// BeginValidation returns the last step of ADD CONSTRAINT for the first check of a table, so that a test can change the table before it.
+func (s *Session) BeginValidation(table string) (finish func(context.Context) error) {
+	t := s.db.schema.Load().Tables[table]
+	return func(ctx context.Context) error {
+		st := &statement{Session: s, scan: &s.scan}
+		return st.changeConstraints(ctx, &plan.Alteration{Table: t}, func(c *catalog.Table) { c.MarkValid([]uint16{t.Checks[0].ID}) })
+	}
+}

@@ -110,8 +110,21 @@ func (c *roleChange) put(role *catalog.Role) (err error) {
 	return err
 }
 
-// find returns the role that a statement names, as the statement has changed it.
+// find returns the role that a statement names, as the statement has changed it. It never returns a version from the
+// node's cache of roles: that may be stale, and writing it back would undo a concurrent change.
 func (c *roleChange) find(r *pgquery.RoleSpec) (*catalog.Role, error) {
+	role, err := c.resolve(r)
+	if err != nil || role.BuiltIn() {
+		return role, err
+	}
+	if locked := c.roles.Get(role.OID); locked != nil && (r.Rolename == "" || locked.Name == r.Rolename) {
+		return locked, nil
+	}
+	return nil, errNoRole(role.Name)
+}
+
+// resolve returns the role that r stands for, possibly from the node's cache.
+func (c *roleChange) resolve(r *pgquery.RoleSpec) (*catalog.Role, error) {
 	switch r.GetRoletype() {
 	case pgquery.RoleSpecType_ROLESPEC_CURRENT_USER, pgquery.RoleSpecType_ROLESPEC_CURRENT_ROLE:
 		if c.by.role != nil {

@@ -92,14 +92,15 @@ func (st *statement) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *pl
 // changeConstraints changes the constraints of a table in a transaction of its own.
 func (st *statement) changeConstraints(ctx context.Context, a *plan.Alteration, change func(t *catalog.Table)) error {
 	return st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		t := schema.Tables[a.Table.QualifiedName()]
-		if t == nil || t.ID != a.Table.ID {
-			return nil // its constraints were dropped with it, or its rows were
+		for _, t := range schema.Tables {
+			if t.ID == a.Table.ID { // it may have been renamed meanwhile
+				c := t.Copy()
+				change(c)
+				_, err := schema.Alter(tx, t, c)
+				return err
+			}
 		}
-		c := t.Copy()
-		change(c)
-		_, err := schema.Alter(tx, t, c)
-		return err
+		return nil // its constraints were dropped with it, or its rows were
 	})
 }
 
