@@ -52,6 +52,9 @@ func NewPool(o PoolOptions) (*Pool, error) {
 	if o.Workers < 0 || o.Workers > 1024 {
 		return nil, fmt.Errorf("consensus: option Workers is %d, expected 0 to 1024", o.Workers)
 	}
+	if o.ApplyWorkers < 0 {
+		return nil, fmt.Errorf("consensus: option ApplyWorkers is %d, expected 0 or more", o.ApplyWorkers)
+	}
 	if o.Workers == 0 {
 		o.Workers = min(runtime.GOMAXPROCS(0), 16)
 	}

@@ -44,3 +44,10 @@ func TestPoolRefusesAbsurdSizes(t *testing.T) {
 		require.ErrorContains(t, err, "Workers")
 	}
 }
+
+func TestNewPoolRefusesNegativeCounts(t *testing.T) {
+	for _, o := range []consensus.PoolOptions{{Workers: -1}, {ApplyWorkers: -1}} {
+		_, err := consensus.NewPool(o)
+		require.ErrorContains(t, err, "Workers is -1")
+	}
+}
