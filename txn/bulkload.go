@@ -124,6 +124,12 @@ func (t *Tx) commitFill(ctx context.Context, at hlc.Timestamp) (hlc.Timestamp, e
 	if q.spans, q.fixedTimestamp, err = t.refreshRemoteReads(ctx, f.span.Start, maxGaps, at); err != nil {
 		return 0, err
 	}
+	if guards := t.guardsToValidate(); len(guards) > 0 { // a fillRequest carries none
+		if err := t.refreshGuards(ctx, guards, at); err != nil {
+			return 0, err
+		}
+		q.fixedTimestamp = true
+	}
 	return t.commitInShard(ctx, serviceFill, f.span, q.spans, q.encode())
 }
 

@@ -341,3 +341,25 @@ func TestClearBelowProtection(t *testing.T) {
 	require.NoError(t, release(ctx))
 	require.Eventually(t, clears(first.Next()), 20*time.Second, 20*time.Millisecond)
 }
+
+// At ReadCommitted, a transaction with Fill commits only if the keys that it holds are unchanged, in whichever shard they are.
+func TestFillValidatesGuards(t *testing.T) {
+	w := boot(t, worldOptions{nodes: 3, shards: 3})
+	c, ctx := w.client(1, txn.ClientOptions{}), t.Context()
+	for i, held := range []string{place(5000), "70"} {
+		for _, changes := range []bool{true, false} {
+			tx, err := c.Begin(ctx, txn.TxOptions{Level: txn.ReadCommitted})
+			require.NoError(t, err)
+			require.NoError(t, tx.Hold(held))
+			require.NoError(t, fillAt(tx, places(i*1000, 100, 1), "new"))
+			if !changes {
+				require.NoError(t, tx.Commit(ctx))
+				continue
+			}
+			require.NoError(t, c.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return tx.Put(held, []byte("x")) }))
+			var aborted *txn.AbortedError
+			require.ErrorAs(t, tx.Commit(ctx), &aborted)
+			require.Equal(t, txn.Conflict, aborted.Reason)
+		}
+	}
+}

@@ -41,20 +41,24 @@ type stragglerTimer struct {
 	timer *time.Timer // guarded by mu; closes late
 }
 
+// hedgeDelay returns the time after its start at which a request is hedged, for the median latency of its peers.
+func hedgeDelay(median time.Duration) time.Duration {
+	return min(max(minHedgeDelay, hedgeFactor*median), maxHedgeDelay)
+}
+
 func newStragglerTimer(requests int) *stragglerTimer {
 	p := &stragglerTimer{began: time.Now(), late: make(chan struct{}), left: (requests + 1) / 2}
 	p.timer = time.AfterFunc(maxHedgeDelay, func() { close(p.late) })
 	return p
 }
 
-// done records that a request is done. When half of them are, it sets the timer to hedgeFactor times their
-// duration.
+// done records that a request is done. When half of them are, it sets the timer to their hedgeDelay.
 func (p *stragglerTimer) done() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.left--; p.left == 0 && p.timer.Stop() {
 		took := time.Since(p.began)
-		p.timer.Reset(max(minHedgeDelay, hedgeFactor*took) - took)
+		p.timer.Reset(hedgeDelay(took) - took)
 	}
 }
 
