@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// Prune removes all backups of a folder except the latest keep ones, and the blocks that only those
-// used.
+// Prune removes all backups of a folder except the latest keep ones, and the blocks that no remaining
+// backup uses, including those that an interrupted Prune has left.
 func Prune(dir string, keep int) error {
 	if keep < 1 {
 		return fmt.Errorf("backup: keep %d backups, expected 1 or more", keep)
@@ -51,9 +51,6 @@ func (f *Folder) prune(keep int) error {
 			needed[f.blockPath(r.Digest)] = true
 		}
 	}
-	if len(removed) == 0 {
-		return nil
-	}
 	for _, name := range removed {
 		if err := os.Remove(filepath.Join(f.dir, name+manifestSuffix)); err != nil {
 			return fmt.Errorf("backup: %w", err)
@@ -63,6 +60,9 @@ func (f *Folder) prune(keep int) error {
 		return err
 	}
 	return filepath.WalkDir(filepath.Join(f.dir, "blocks"), func(name string, e fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // no block was ever written
+			return nil
+		}
 		if err != nil || e.IsDir() || needed[name] {
 			return err
 		}
