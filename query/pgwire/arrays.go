@@ -94,7 +94,7 @@ func parseArray(data []byte) (value.Value, error) {
 			return bad()
 		}
 	}
-	kind, known := kindByOID[of]
+	kind, known := declaredKind(of)
 	if system.IsCreatedOID(of) {
 		kind, known = value.Enum, true
 	}

@@ -72,3 +72,24 @@ func TestMalformedLists(t *testing.T) {
 	many[10], many[15] = 0x7f, 3 // an unknown type, which is only detected later
 	require.ErrorContains(t, ask(many), "22P03")
 }
+
+// A client may declare a parameter as an array of each type that it may declare.
+func TestDeclaredArrayParameters(t *testing.T) {
+	c := serve(t, boot(t), pgwire.Options{}).connect(t, "")
+	for _, p := range []struct {
+		oid        uint32
+		name, text string
+	}{
+		{199, "json", "{1}"}, {3807, "jsonb", "{1}"}, {1183, "time", "{01:02:03}"}, {1041, "inet", "{10.0.0.1}"}, {651, "cidr", "{10.0.0.0/8}"},
+		{1561, "bit", "{1}"}, {1563, "varbit", "{10}"}, {1000, "bool", "{t}"}, {1001, "bytea", "{}"}, {1003, "name", "{a}"}, {1005, "int2", "{1}"},
+		{1007, "int4", "{1}"}, {1009, "text", "{a}"}, {1014, "char", "{a}"}, {1015, "varchar", "{a}"}, {1016, "int8", "{1}"}, {1021, "float4", "{1}"},
+		{1022, "float8", "{1}"}, {1028, "oid", "{1}"}, {1115, "timestamp", "{}"}, {1182, "date", "{}"}, {1185, "timestamptz", "{}"},
+		{1187, "interval", "{}"}, {1231, "numeric", "{1}"}, {2951, "uuid", "{}"},
+	} {
+		r := c.PgConn().ExecParams(t.Context(), "select $1::"+p.name+"[]", [][]byte{[]byte(p.text)}, []uint32{p.oid}, nil, nil).Read()
+		require.NoError(t, r.Err, p.name)
+		require.Equal(t, p.text, string(r.Rows[0][0]), p.name)
+	}
+	const pointArray = 1017
+	require.ErrorContains(t, c.PgConn().ExecParams(t.Context(), "select $1", [][]byte{nil}, []uint32{pointArray}, nil, nil).Read().Err, "42704")
+}

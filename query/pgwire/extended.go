@@ -108,7 +108,7 @@ func (c *conn) parse(body []byte) error {
 	c.session.DropPrepared(m.Name) // even if the new one fails
 	declared := make([]value.Kind, len(m.ParameterOIDs))
 	for i, oid := range m.ParameterOIDs {
-		k, known := kindByOID[oid]
+		k, known := declaredKind(oid)
 		if !known && !system.IsCreatedOID(oid) { // the statement determines which enum or domain a parameter has
 			return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", oid)
 		}

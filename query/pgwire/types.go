@@ -51,9 +51,17 @@ var kindByOID = map[uint32]value.Kind{
 	oidFloat8: value.Float8, oidDate: value.Date, oidTimestamp: value.Timestamp, oidTimestampTZ: value.TimestampTZ, oidInterval: value.Interval,
 	oidNumeric: value.Numeric, oidUUID: value.UUID, oidJSON: value.JSON, oidJSONB: value.JSONB, oidInet: value.Inet, oidCIDR: value.CIDR,
 	oidBit: value.Bit, oidVarBit: value.VarBit, oidTSVector: value.TSVector, oidTSQuery: value.TSQuery,
-	// Arrays: the statement determines the element type.
-	1000: value.Null, 1001: value.Null, 1003: value.Null, 1005: value.Null, 1007: value.Null, 1009: value.Null, 1014: value.Null, 1015: value.Null, 1016: value.Null,
-	1021: value.Null, 1022: value.Null, 1028: value.Null, 1115: value.Null, 1182: value.Null, 1185: value.Null, 1187: value.Null, 1231: value.Null, 2951: value.Null,
+}
+
+// declaredKind is kindByOID for arrays too. Their kind is Null: the statement determines the element type.
+func declaredKind(oid uint32) (k value.Kind, known bool) {
+	if !system.IsArrayOID(oid) {
+		k, known = kindByOID[oid]
+		return k, known
+	}
+	element, _ := system.ElementOf(value.Type{OID: oid})
+	_, known = kindByOID[system.TypeOID(element)]
+	return value.Null, known
 }
 
 // wireType returns the OID, the size and the modifier of a type as RowDescription has them.
