@@ -217,7 +217,8 @@ func (rec *recording) add(e *jsonlog.Entry) bool {
 	rec.statements++
 	rec.end = e.At
 	rec.users[e.User] = true
-	if kind := &rec.kinds[rec.kindOf(st.SQL)]; kind.Weight < maxKindWeight {
+	i := rec.kindOf(st.SQL) // may append to rec.kinds
+	if kind := &rec.kinds[i]; kind.Weight < maxKindWeight {
 		kind.Weight++
 	}
 	return true
