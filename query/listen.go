@@ -220,10 +220,11 @@ func (s *Session) prepareToListen(ctx context.Context) error {
 	return s.e.addListener(ctx, s)
 }
 
-// flushOutbox runs after a commit: it announces the notifications to all nodes, and applies LISTEN and UNLISTEN. It
+// flushOutbox runs after a commit: it applies LISTEN and UNLISTEN, and announces the notifications to all nodes. It
 // writes the notifications in a new transaction if the committed one could not, or took too long.
 func (s *Session) flushOutbox(ctx context.Context) error {
 	o := &s.outbox
+	s.changeChannels(o.changes) // first, so that they decide which of its own notifications the session receives
 	if len(o.list) > 0 && (o.key == "" || s.e.notifications.isLate(o.began)) {
 		if err := s.e.run(ctx, txn.TxOptions{}, s.writeNotifications); err != nil {
 			return err
@@ -235,7 +236,6 @@ func (s *Session) flushOutbox(ctx context.Context) error {
 			_ = s.e.readNotifications(ctx, o.key) // otherwise watchNotifications reads them
 		}
 	}
-	s.changeChannels(o.changes)
 	*o = outbox{}
 	return nil
 }

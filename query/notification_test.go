@@ -61,3 +61,16 @@ func TestNoNotificationIsLost(t *testing.T) {
 	w.Crash(2)
 	require.Eventually(t, ended.Load, 20*time.Second, 20*time.Millisecond)
 }
+
+// The LISTEN and UNLISTEN of a transaction apply to its own notifications.
+func TestListenPrecedesOwnNotifications(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	s.OnNotification(func() {})
+	require.Eventually(t, func() bool { // LISTEN is refused until a new cluster has raised its format
+		_, err := s.Run(t.Context(), "listen a")
+		return err == nil
+	}, time.Minute, 10*time.Millisecond)
+	play(t, s, []step{{"begin", nil}, {"listen b", nil}, {"notify b, '1'", nil}, {"commit", nil}})
+	require.Equal(t, []query.Notification{{Backend: s.Client.Backend, Channel: "b", Payload: "1"}}, s.Notifications())
+}

@@ -183,11 +183,17 @@ func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Acc
 // dropOwned drops all that belongs to a role, and revokes its privileges.
 func (st *statement) dropOwned(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, role uint32) (*catalog.Schema, error) {
 	for _, d := range schema.Defaults {
-		if d.Role == role {
-			var err error
-			if schema, err = schema.SetDefaultAccess(tx, catalog.DefaultAccess{Role: d.Role, Kind: d.Kind, Namespace: d.Namespace, Grants: schema.InitialGrants(d)}); err != nil {
-				return nil, err
-			}
+		switch a := (&catalog.Access{Owner: d.Role, Grants: d.Grants}); {
+		case d.Role == role:
+			d.Grants = schema.InitialGrants(d)
+		case a.RefersTo(role):
+			d.Grants = a.WithoutRole(role).Grants
+		default:
+			continue
+		}
+		var err error
+		if schema, err = schema.SetDefaultAccess(tx, d); err != nil {
+			return nil, err
 		}
 	}
 	r := &dropSet{names: map[string]bool{}, cascade: st.node.GetDropOwnedStmt().Behavior == pgquery.DropBehavior_DROP_CASCADE}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -147,21 +148,39 @@ func (s *Schema) invalidateLoadedSchemas(tx *txn.Tx, namespace string) error {
 	return tx.Put(s.root.definitionsKey, nil)
 }
 
-// AlterNamespace replaces the definition of a namespace. It must have no tables and sequences if it gets another name.
+// AlterNamespace replaces the definition of a namespace. It must have no tables and sequences if it gets another name. Its
+// default privileges follow it to that name.
 func (s *Schema) AlterNamespace(tx *txn.Tx, old *Namespace, n Namespace) (next *Schema, err error) {
 	next = s
 	if old.Name != n.Name {
 		if next, err = s.DropNamespace(tx, old); err != nil {
 			return nil, err
 		}
+		for _, d := range s.defaultsIn(old.Name) {
+			d.Namespace = n.Name
+			if next, err = next.SetDefaultAccess(tx, d); err != nil {
+				return nil, err
+			}
+		}
 	}
 	next = next.nextVersion()
 	return next, errors.Join(tx.Put(next.root.definitionsKey, nil), next.putNamespace(tx, &n))
 }
 
-// DropNamespace drops a namespace without tables and sequences.
+// defaultsIn returns the default privileges that are limited to a namespace.
+func (s *Schema) defaultsIn(namespace string) []DefaultAccess {
+	return slices.DeleteFunc(slices.Clone(s.Defaults), func(d DefaultAccess) bool { return d.Namespace != namespace })
+}
+
+// DropNamespace drops a namespace without tables and sequences, and its default privileges.
 func (s *Schema) DropNamespace(tx *txn.Tx, n *Namespace) (next *Schema, err error) {
 	next = s.nextVersion()
+	for _, d := range s.defaultsIn(n.Name) {
+		d.Grants = nil
+		if next, err = next.SetDefaultAccess(tx, d); err != nil {
+			return nil, err
+		}
+	}
 	if err := next.invalidateLoadedSchemas(tx, n.Name); err != nil {
 		return nil, err
 	}

@@ -266,16 +266,6 @@ func (a *accessPath) appendIndexedRow(r *run, list []span) ([]span, error) {
 	return list, errors.Join(err, bad)
 }
 
-func compareTexts(a, b string) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
-
 // appendMatching appends a span for each bucket that can have rows in which columns have the given values. The known
 // prefix of the primary key, and the bounds of its next column, narrow each span.
 func (a *accessPath) appendMatching(r *run, columns []int, values []value.Value, list []span) ([]span, error) {

@@ -3,6 +3,7 @@ package exec
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/plan"
@@ -153,7 +154,7 @@ func (l *lookupIter) appendKeySpans(b *batch.Batch, list []span) ([]span, error)
 // sortAndDedupSpans sorts spans by key and removes duplicates. Spans of one list have the same number of key
 // columns, so two of them are equal or disjoint.
 func sortAndDedupSpans(list []span) []span {
-	slices.SortFunc(list, func(a, b span) int { return compareTexts(a.start, b.start) })
+	slices.SortFunc(list, func(a, b span) int { return strings.Compare(a.start, b.start) })
 	return slices.Compact(list)
 }
 

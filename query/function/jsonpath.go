@@ -148,8 +148,11 @@ func (c pathCall) match() (value.Value, error) {
 // first implements jsonb_path_query_first.
 func (c pathCall) first() (value.Value, error) {
 	list, err := c.values(-1)
-	if err != nil && !c.ignores(err) || len(list) == 0 {
-		return value.Value{}, map[bool]error{false: err}[c.ignores(err)]
+	if err != nil && !c.ignores(err) {
+		return value.Value{}, err
+	}
+	if len(list) == 0 {
+		return value.Value{}, nil
 	}
 	return jsonbOrError(list[0].Value.Encode())
 }

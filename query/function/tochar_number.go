@@ -103,6 +103,28 @@ func (p *numberFormat) limitFraction(n int) {
 	p.lastZero = min(p.lastZero, n)
 }
 
+// anchorSign moves the pattern S to where its sign is written. That is before the number if a digit of the integer part
+// follows S, and otherwise right after the number.
+func (p *numberFormat) anchorSign() {
+	at := slices.Index(p.items, "S")
+	if at < 0 {
+		return
+	}
+	p.items = slices.Delete(p.items, at, at+1)
+	point, end := slices.Index(p.items, "."), at
+	for i, item := range p.items {
+		digit := item == "9" || item == "0"
+		if digit && i >= at && (point < 0 || i < point) {
+			end = 0
+			break
+		}
+		if digit || item == "." {
+			end = i + 1
+		}
+	}
+	p.items = slices.Insert(p.items, end, "S")
+}
+
 // addDigit counts a digit position, "9" or "0". behind says that it follows the decimal point.
 func (p *numberFormat) addDigit(word string, behind bool) {
 	switch {
@@ -128,6 +150,7 @@ func numberToChar(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
+	p.anchorSign()
 	const floatDigits = 15
 	if room := max(floatDigits-len(n.Decimal().Abs().Trunc(0).String()), 0); a[0].Kind() == value.Float8 && p.fracDigits > room {
 		p.limitFraction(room)

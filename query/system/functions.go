@@ -211,6 +211,8 @@ var functions = map[string][]catalogFunction{
 		modifier := a[1].Int()
 		if a[1].IsNull() {
 			modifier = -1
+		} else if name, ok := unboundedTypeNames[w.formatType(uint32(a[0].Int()), modifier)]; ok {
+			return value.NewText(name), nil
 		}
 		return value.NewText(w.formatType(uint32(a[0].Int()), modifier)), nil
 	}}},

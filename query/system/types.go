@@ -202,6 +202,9 @@ func (d *typeInfo) valueType() value.Type {
 	return t
 }
 
+// unboundedTypeNames has the names for types without a length whose SQL names mean the length 1.
+var unboundedTypeNames = map[string]string{"character": "bpchar", "character[]": "bpchar[]", "bit": `"bit"`, "bit[]": `"bit"[]`}
+
 // formatType returns the SQL name of a type with its modifier, such as numeric(10,2).
 func formatType(oid uint32, modifier int64) string {
 	d := types[oid]

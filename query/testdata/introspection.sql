@@ -44,3 +44,5 @@ select count(*) from (select xmin from pg_class limit 1) x;
 select array_remove(array['a', 'b', 'a', null], 'a'), array_remove('{a,b}'::text[], null), array_remove(array[1, 2, 3], 2), array_remove(null::text[], 'x'), array_remove(array[1.5, 2.0], 2);
 select array_remove(1, 2);
 select typname[0], typname[0] = '_', typname[2] from pg_type where typname in ('_int4', 'int4') order by 1;
+select format_type(1114, null), format_type(1184, null), format_type(1083, null), format_type(1115, null), format_type(1114, 0);
+select format_type(1042, null), format_type(1042, -1), format_type(1042, 5), format_type(1014, -1), format_type(1560, null), format_type(1560, -1), format_type(1561, -1);

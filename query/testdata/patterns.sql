@@ -23,3 +23,7 @@ drop table t;
 -- SIMILAR TO.
 select 'abc' similar to 'abc', 'abc' similar to 'a', 'abc' similar to '%(b|d)%', 'abc' similar to '(b|c)%', 'a.c' similar to 'a.c', 'abc' similar to 'a.c', 'xyz' not similar to '[a-w]%', 'aaab' similar to 'a{3}_';
 select 'a%' similar to 'a#%' escape '#', 'ab' similar to 'a#%' escape '#', 'a(b' similar to 'a\(b', 'a]' similar to 'a[]x]', 'a^' similar to 'a[$^]', 'b' similar to '[^a]', 'a' similar to null, '7' similar to '\d';
+select to_char(-5, 'LS999'), to_char(5, 'LS999'), to_char(-5, ' S999'), to_char(-5.5, 'FM$S9.9'), to_char(-5, '9S99'), to_char(-555, '9S99');
+select to_char(-5, '999SL'), to_char(-5, '999LS'), to_char(-5, 'L999S'), to_char(-5, '99S.9'), to_char(-0.5, '9S.9');
+select regexp_replace('ab', 'a|ab|', 'X', 'g'), regexp_replace('abab', '^a|ab|', 'X', 'g'), regexp_replace('éabéa', '^é|(a|ab)|', '<\1>', 'g');
+select regexp_replace(e'ab\nabab', '^(a|ab)|', 'X', 'gn'), regexp_replace('AbaB', '^b|a|ab|', 'X', 'gi'), regexp_substr('xab', '^x|a|ab', 2);

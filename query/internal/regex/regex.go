@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dlclark/regexp2/v2"
 
@@ -22,6 +23,8 @@ type Regex struct {
 	// fast is the pattern as an automaton, nil if it needs backtracking. slow compiles it for regexp2 on first use.
 	fast *regexp.Regexp
 	slow func() (*regexp2.Regexp, error)
+	// afterOne is fast with one more character before it, which constraints such as ^ see. It compiles on first use.
+	afterOne func() (*regexp.Regexp, error)
 	// exact is the pattern anchored at both ends. It is nil if all quantifiers are greedy: fast then finds the right
 	// end of a match.
 	exact *regexp.Regexp
@@ -59,6 +62,13 @@ func Compile(pattern string, flags Flags) (*Regex, error) {
 	if r.fast, err = regexp.Compile(text); err != nil {
 		return nil, sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %w", err)
 	}
+	r.afterOne = sync.OnceValues(func() (*regexp.Regexp, error) {
+		re, err := regexp.Compile(`(?s:.)(?:` + text + `)`)
+		if err == nil {
+			re.Longest()
+		}
+		return re, err
+	})
 	r.empty = r.fast.MatchString("")
 	if t.lazy {
 		if r.exact, err = regexp.Compile(`\A(?:` + text + `)\z`); err == nil {
@@ -96,7 +106,7 @@ func wrapSearchError(err error) error {
 // of its groups, -1 for a group that took no part. After an empty match the search continues after the next character.
 func (r *Regex) All(s string, n int) ([][]int, error) {
 	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match right after another one
-		return r.allByBacktracking(s, 0, n)
+		return r.allOneByOne(s, 0, n)
 	}
 	if r.exact != nil && r.prefer == shortest && !r.begins {
 		return r.allShortest(s, n), nil
@@ -113,7 +123,7 @@ func (r *Regex) All(s string, n int) ([][]int, error) {
 // AllFrom is All for the matches that begin at the offset from or later. Constraints such as ^ see the text before it.
 func (r *Regex) AllFrom(s string, from, n int) ([][]int, error) {
 	if from > 0 && (r.begins || r.fast == nil) {
-		return r.allByBacktracking(s, from, n)
+		return r.allOneByOne(s, from, n)
 	}
 	all, err := r.All(s[from:], n)
 	for _, m := range all {
@@ -174,35 +184,74 @@ func (r *Regex) allShortest(s string, n int) (all [][]int) {
 	return all
 }
 
-// allByBacktracking is AllFrom by a search that backtracks.
-func (r *Regex) allByBacktracking(s string, from, n int) (all [][]int, err error) {
-	re, err := r.slow()
-	if err != nil {
-		return nil, err
-	}
+// allOneByOne is AllFrom by one search for each match.
+func (r *Regex) allOneByOne(s string, from, n int) (all [][]int, err error) {
 	for at := from; n != 0 && at <= len(s); n-- {
-		m, err := re.FindStringMatchStartingAt(s, at)
-		if err != nil {
-			return nil, wrapSearchError(err)
+		var m []int
+		if r.fast != nil && r.prefer != shortest {
+			m, err = r.nextLongest(s, at)
+		} else {
+			m, err = r.nextByBacktracking(s, at)
 		}
 		if m == nil {
-			break
+			return all, err
 		}
-		places := make([]int, 0, 2*(r.Groups+1))
-		for _, g := range m.Groups() {
-			if len(g.Captures) == 0 {
-				places = append(places, -1, -1)
-				continue
-			}
-			from, size := g.ByteRange()
-			places = append(places, from, from+size)
-		}
-		all = append(all, places)
-		if at = places[1]; places[0] == places[1] {
+		all = append(all, m)
+		if at = m[1]; m[0] == m[1] {
 			at = nextRune(s, at)
 		}
 	}
 	return all, nil
+}
+
+// nextLongest returns the leftmost longest match that begins at an offset or later, nil if there is none.
+func (r *Regex) nextLongest(s string, at int) ([]int, error) {
+	re, err := r.fast, error(nil)
+	if at > 0 && r.begins {
+		if re, err = r.afterOne(); err != nil {
+			return nil, wrapSearchError(err)
+		}
+		_, size := utf8.DecodeLastRuneInString(s[:at])
+		at -= size
+	}
+	m := re.FindStringSubmatchIndex(s[at:])
+	if m == nil {
+		return nil, nil
+	}
+	for i := range m {
+		if m[i] >= 0 {
+			m[i] += at
+		}
+	}
+	if re != r.fast {
+		m[0] = nextRune(s, m[0])
+	}
+	if r.exact != nil {
+		m = r.preferred(s, m)
+	}
+	return m, nil
+}
+
+// nextByBacktracking returns the first match that a backtracking search finds from an offset on, nil if there is none.
+func (r *Regex) nextByBacktracking(s string, at int) ([]int, error) {
+	re, err := r.slow()
+	if err != nil {
+		return nil, err
+	}
+	m, err := re.FindStringMatchStartingAt(s, at)
+	if err != nil || m == nil {
+		return nil, wrapSearchError(err)
+	}
+	places := make([]int, 0, 2*(r.Groups+1))
+	for _, g := range m.Groups() {
+		if len(g.Captures) == 0 {
+			places = append(places, -1, -1)
+			continue
+		}
+		from, size := g.ByteRange()
+		places = append(places, from, from+size)
+	}
+	return places, nil
 }
 
 // nextRune returns the offset after the character at an offset.

@@ -1,0 +1,20 @@
+-- Default privileges follow their schema and their roles.
+create role d_ann;
+create role d_bob;
+create schema d_one;
+alter default privileges for role d_ann in schema d_one grant select on tables to d_bob;
+alter schema d_one rename to d_two;
+select defaclnamespace::regnamespace::text, defaclacl from pg_default_acl where defaclrole = 'd_ann'::regrole;
+drop schema d_two;
+select count(*) from pg_default_acl where defaclrole = 'd_ann'::regrole;
+create schema d_two;
+alter default privileges for role d_ann in schema d_two grant select on tables to d_bob, public;
+alter default privileges for role d_ann in schema d_two grant usage on sequences to d_bob;
+alter default privileges for role d_ann grant insert on tables to d_bob;
+drop role d_bob;
+drop owned by d_bob;
+select defaclobjtype, defaclacl from pg_default_acl where defaclrole = 'd_ann'::regrole and defaclnamespace <> 0;
+drop role d_bob;
+drop schema d_two;
+drop owned by d_ann;
+drop role d_ann;
