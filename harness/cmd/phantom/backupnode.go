@@ -131,7 +131,7 @@ func (n *backupNode) connection(ctx context.Context) (*pgconn.PgConn, error) {
 	turn %= len(all)
 	all = append(all[turn:len(all):len(all)], all[:turn]...)
 	c.Host, c.Port, c.TLSConfig, c.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
-	conn, err := pgconn.ConnectConfig(ctx, c)
+	conn, err := sqladdress.Connect(ctx, c)
 	return conn, withPortHint(err)
 }
 

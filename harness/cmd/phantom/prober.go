@@ -134,7 +134,7 @@ func (p *prober) probeOnce(ctx context.Context, node, turn int) (kind probeKind,
 	do := kind
 	if n.conn == nil {
 		kind = kindConnect
-		if n.conn, err = pgconn.ConnectConfig(ctx, n.config); err != nil {
+		if n.conn, err = sqladdress.Connect(ctx, n.config); err != nil {
 			n.conn = nil
 			return kind, err
 		}

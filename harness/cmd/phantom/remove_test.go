@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net"
 	"path/filepath"
 	"testing"
@@ -28,7 +29,8 @@ func TestRemove(t *testing.T) {
 	require.Contains(t, log, "node was removed from the cluster")
 	require.NotContains(t, log, "ERROR")
 	out, errs, code = phantom(t, clitest.NoGo, "serve", "--data", dir, "--listen", "127.0.0.1:0", "--sql", "127.0.0.1:0", "--http", "none")
-	require.Equal(t, cli.StatusMiss, code)
+	require.Equal(t, statusRemoved, code)
+	require.Contains(t, deployed(t, "phantomdb.service"), fmt.Sprintf("\nRestartPreventExitStatus=%d\n", code))
 	require.Empty(t, out, "a removed node is never ready")
 	require.Contains(t, errs, "node 2: node was removed")
 	_, text := get(t, "http://"+first["http"]+"/status.json", "")

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/stream"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
@@ -58,10 +59,14 @@ SIGTERM and SIGINT shut the node down gracefully: it waits for clients, transfer
 leaderships and exits. SIGKILL or a power failure never loses committed data.
 
 Exit status: 0 after a requested shutdown or phantom remove; 1 if the node failed or could
-not start; 2 for invalid flags.
+not start; 2 for invalid flags; 4 if the folder is that of a removed node, so that a restart
+cannot help.
 `,
 	}
 }
+
+// statusRemoved is the exit status of a removed node that is started again. deploy/phantomdb.service does not restart after it.
+const statusRemoved = 4
 
 // A serveConfig is the configuration of a node.
 type serveConfig struct {
@@ -107,6 +112,9 @@ func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 		cli.Complain(c, "serve", err)
 		if isCorruption(err) {
 			c.Remark("serve", "the data folder is corrupt: run phantom repair --data %s, then start the node again; a single node needs a restore from a backup", s.node.Dir)
+		}
+		if errors.Is(err, meta.ErrRemoved) {
+			return statusRemoved
 		}
 		return cli.StatusMiss
 	}

@@ -56,7 +56,7 @@ In a terminal, help, quit and exit do the same as \? and \q.
 
 ADDRESS can include a database, such as 127.0.0.1:5432/shop. The default is the database
 with the user's name. Other defaults come from PostgreSQL's environment variables, such as
-PGUSER and PGPASSWORD.
+PGUSER and PGPASSWORD. A script is in UTF-8, or in UTF-16 with a byte order mark.
 
 Exit status: 0 if all statements succeeded; 1 after an error; 2 if no server could be
 reached.
@@ -114,9 +114,9 @@ func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []strin
 	if s.rows = c.In; *statement == "" {
 		in, s.rows, s.inline = c.In, nil, true
 	}
-	text, err := readUntil(ctx, func() ([]byte, error) { return io.ReadAll(in) })
+	text, err := readUntil(ctx, func() (string, error) { return readScript(in) })
 	if err == nil {
-		err = s.runScript(ctx, string(text))
+		err = s.runScript(ctx, text)
 	}
 	if err != nil {
 		s.printError(err)
@@ -148,7 +148,7 @@ func readUntil[T any](ctx context.Context, read func() (T, error)) (T, error) {
 
 // connect opens a connection. If it fails, the session keeps the old one.
 func (s *shell) connect(ctx context.Context) error {
-	conn, err := pgconn.ConnectConfig(ctx, s.config)
+	conn, err := sqladdress.Connect(ctx, s.config)
 	if err == nil {
 		s.conn = conn
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 )
 
 // A clientPool runs the scripts of a plan, each over its own connection.
@@ -59,7 +60,7 @@ func (p *plan) dial(ctx context.Context, from int) (conn *pgconn.PgConn, node in
 	var errs []error
 	for i := range p.nodes {
 		node = (from + i) % len(p.nodes)
-		if conn, err = pgconn.ConnectConfig(ctx, p.nodes[node]); err == nil {
+		if conn, err = sqladdress.Connect(ctx, p.nodes[node]); err == nil {
 			return conn, node, nil
 		}
 		errs = append(errs, err)

@@ -58,6 +58,9 @@ Phases follow each other without a pause; one called warm is not measured:
   {program} load smallbank --nodes 3 --for 1h \
     --phase 'morning 2h 30 with rolling-restart' --phase 'day 16h sine:10..60x2' --phase 'night 6h 10 with backup,analyze,index-build'
 
+A run with faults adds the table phantom_load_lists to the database, also to your own. Four more clients run
+transactions on lists in it, whose history checks the isolation level. The table stays if that check fails.
+
 After a spike it reports the longest queue, and whether the server recovers. With --try-timeout clients
 time out and retry, as applications do, which can keep a server overloaded long after the spike.
 
@@ -79,8 +82,9 @@ than any limit, so p99 is missed if more than 1 % fail. avg allows 1 % too, and 
 axis, and an alert as soon as a level is missed. --page saves that page, and --baseline draws a saved run behind this one.
 
 Exit status: 0 if all checks and levels held (for a curve, the levels at one load at least); 1 if one did not, the
-server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if a requested load or
-the entire curve has no figures, a check had no answer, or a fault did not have its turn; 130 after an interrupt.
+server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if the server cannot
+be reached, a requested load or the entire curve has no figures, a check had no answer, or the end of the run prevented
+or cut off a fault; 130 after an interrupt.
 `
 
 // Command returns the load command. start starts the nodes that --nodes asks for.
@@ -125,12 +129,18 @@ func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 		return cli.StatusOK
 	}
 	p.watcher.finish(r.verdict(), r.faultTable())
+	return p.reportResults(c, r)
+}
+
+// reportResults prints the results, writes the files and returns the exit status. It prints first, so that a failed write does not
+// lose the results.
+func (p *plan) reportResults(c *cli.Console, r *summary) int {
+	if p.out != "-" {
+		p.printResults(c, r)
+	}
 	if err := p.writeFiles(c, r); err != nil {
 		cli.Complain(c, "load", err)
 		return cli.StatusBadInput
-	}
-	if p.out != "-" {
-		p.printResults(c, r)
 	}
 	return r.status()
 }

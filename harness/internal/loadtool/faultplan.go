@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
@@ -93,21 +94,31 @@ func timeForFaults(first time.Duration, n int) time.Duration {
 	return first + time.Duration(n-1)*(faultPeriod+healingTime) + faultPeriod
 }
 
-// checkKinds returns an error for a kind of fault that the database and the hooks do not support.
+// checkKinds returns an error for a kind of fault that is unknown, or that the database and the hooks do not support.
 func (p *plan) checkKinds(kinds []fault.Kind) error {
-	can := append(p.hookKinds(), analyze)
-	if p.workload != nil && len(p.workload.Tables) > 0 {
-		can = append(can, indexBuild)
-	}
-	if p.localNodes >= 3 {
-		can = append(append(can, nodeKinds...), clusterKinds...)
-	}
+	builtin := slices.Concat(nodeKinds, clusterKinds, statementKinds)
 	for _, kind := range kinds {
-		if !slices.Contains(can, kind) {
-			return fmt.Errorf("--faults %s: expected some of %s; faults of nodes need --nodes 3 or more, or a --fault-hook, and %s a workload with tables", kind, joinKinds(can), indexBuild)
+		switch {
+		case p.hooks[kind] != nil:
+		case !slices.Contains(builtin, kind):
+			return unknownFaultError(kind, append(builtin, p.hookKinds()...))
+		case kind == indexBuild && (p.workload == nil || len(p.workload.Tables) == 0):
+			return fmt.Errorf("fault %s needs a workload with tables, such as smallbank", kind)
+		case !slices.Contains(statementKinds, kind) && p.localNodes < 3:
+			return fmt.Errorf("fault %s needs --nodes 3 or more in place of an address, or --fault-hook '%[1]s=COMMAND' for your own database", kind)
 		}
 	}
 	return nil
+}
+
+// unknownFaultError returns the error for a kind that is not among known. It names the nearest one, or else all.
+func unknownFaultError(kind fault.Kind, known []fault.Kind) error {
+	slices.Sort(known)
+	all := joinKinds(slices.Compact(known))
+	if near := cli.Nearest(string(kind), strings.Fields(all)); near != "" {
+		return fmt.Errorf("unknown fault %q, did you mean %q?", kind, near)
+	}
+	return fmt.Errorf("unknown fault %q: expected one of %s", kind, all)
 }
 
 // checkAddRemovePairs returns an error unless each node that is added is removed again before the next one. If a hook
@@ -142,7 +153,7 @@ type faultPlan struct {
 	rotation  []fault.Kind
 	scheduled []scheduledFault // without a rotation
 	length    time.Duration    // of the load
-	begun     int              // how many faults have begun
+	done      int              // how many faults have run to their end
 }
 
 // faultPlan returns the schedule of faults, nil if the run has none.
@@ -161,14 +172,14 @@ func (p *plan) faultPlan() *faultPlan {
 	return f
 }
 
-// next returns the fault after those that have begun. It begins at earliest or later. next returns false if there is none, or not
+// next returns the fault after those that are done. It begins at earliest or later. next returns false if there is none, or not
 // enough time for it.
 func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) {
 	switch {
 	case len(f.rotation) > 0:
-		next = scheduledFault{f.rotation[f.begun%len(f.rotation)], earliest}
-	case f.begun < len(f.scheduled):
-		next = f.scheduled[f.begun]
+		next = scheduledFault{f.rotation[f.done%len(f.rotation)], earliest}
+	case f.done < len(f.scheduled):
+		next = f.scheduled[f.done]
 		next.at = max(next.at, earliest)
 	default:
 		return next, false
@@ -176,7 +187,7 @@ func (f *faultPlan) next(earliest time.Duration) (next scheduledFault, ok bool) 
 	return next, next.at+faultPeriod <= f.length
 }
 
-// skipped returns the faults that have not had their turn, because earlier ones took long or the run ended early.
+// skipped returns the faults that have not run to their end once, because earlier ones took long or the run ended early.
 func (f *faultPlan) skipped() (names []string) {
 	for _, kind := range f.rotation {
 		names = append(names, string(kind))
@@ -184,5 +195,5 @@ func (f *faultPlan) skipped() (names []string) {
 	for _, s := range f.scheduled {
 		names = append(names, string(s.kind))
 	}
-	return names[min(f.begun, len(names)):]
+	return names[min(f.done, len(names)):]
 }

@@ -63,14 +63,14 @@ func (r *summary) writeFaults(c *cli.Console) {
 	}
 }
 
-// skippedFaultsText names the faults that were asked for but not injected, or returns "".
+// skippedFaultsText names the faults that were asked for but not injected to their end, or returns "".
 func (r *summary) skippedFaultsText() string {
 	if len(r.skippedFaults) == 0 {
 		return ""
 	}
 	text := "not injected: " + strings.Join(r.skippedFaults, ", ")
 	if r.stopped == nil {
-		text += ". The run ended before their turn; use a longer --for"
+		text += ". The run ended before their turn, or cut them off; use a longer --for"
 	}
 	return text
 }

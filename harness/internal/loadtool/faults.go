@@ -97,8 +97,10 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 		if err := r.awaitRecovery(ctx); err != nil {
 			r.errs = append(r.errs, err)
 		}
-		plan.begun++
-		r.injectOne(ctx, next.kind, 1+random.Uint64N(uint64(r.nodes)))
+		if ctx.Err() != nil || !r.injectOne(ctx, next.kind, 1+random.Uint64N(uint64(r.nodes))) {
+			return
+		}
+		plan.done++
 		healed = r.clock.Now()
 		earliest = healed + faultGap
 	}
@@ -118,8 +120,8 @@ func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
 	return nil
 }
 
-// injectOne injects one fault, heals it and records it.
-func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uint64) {
+// injectOne injects one fault, heals it and records it. It returns false if the end of ctx cut the fault off.
+func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uint64) (isComplete bool) {
 	p, e := fault.Plan{Own: r.customKinds, Safety: faultDuration}, fault.Event{Kind: kind, For: faultDuration, Nodes: []uint64{node}}
 	for i := range r.nodes {
 		p.Nodes = append(p.Nodes, uint64(i+1))
@@ -142,8 +144,9 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 	err := fault.Run(ctx, p, r.target)
 	healed()
 	f.to = r.clock.Now()
+	isComplete = ctx.Err() == nil
 	switch {
-	case ctx.Err() != nil:
+	case !isComplete:
 		f.invalid = "the run ended before it did"
 	case err != nil:
 		r.errs = append(r.errs, err)
@@ -152,6 +155,7 @@ func (r *faultRecorder) injectOne(ctx context.Context, kind fault.Kind, node uin
 		f.invalid = "it had no effect"
 	}
 	r.faults = append(r.faults, f)
+	return isComplete
 }
 
 // measureWithFaults measures the phases while it injects faults, and checks the history afterwards.

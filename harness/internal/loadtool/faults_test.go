@@ -208,7 +208,9 @@ func TestFaultIsCutShort(t *testing.T) {
 		r := &faultRecorder{target: f, clock: measure.StartClock(), nodes: 3}
 		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 		defer cancel()
-		r.inject(ctx, &faultPlan{rotation: []fault.Kind{fault.Crash}, length: time.Hour}, 7)
+		plan := &faultPlan{rotation: []fault.Kind{fault.Crash}, length: time.Hour}
+		r.inject(ctx, plan, 7)
+		require.Equal(t, []string{"crash"}, plan.skipped())
 		require.Len(t, f.lines, 2)
 		require.Contains(t, f.lines[1], "7s restart")
 		require.Len(t, r.faults, 1)
@@ -240,4 +242,24 @@ func TestFaultsWithoutATurnAreReported(t *testing.T) {
 	r.writeBenchmarkText(&text)
 	require.Contains(t, table.String(), want)
 	require.Contains(t, text.String(), "# "+want)
+}
+
+// A recoveringTarget does not recover before its context ends.
+type recoveringTarget struct{ fakeTarget }
+
+func (*recoveringTarget) Recover(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestFaultPreventedByTheEndIsSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &faultRecorder{target: &recoveringTarget{}, clock: measure.StartClock(), nodes: 3}
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		plan := &faultPlan{rotation: []fault.Kind{fault.Crash}, length: 15 * time.Second}
+		r.inject(ctx, plan, 7)
+		require.Empty(t, r.faults)
+		require.Equal(t, []string{"crash"}, plan.skipped())
+	})
 }

@@ -108,7 +108,10 @@ func parsePlan(c *cli.Console, self *cli.Command, args []string) (*plan, error) 
 		rest, wrong = w.readScriptsOrWorkload(fs, p, rest)
 		err = errors.Join(err, wrong)
 	}
-	if err := errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.validate()); err != nil {
+	if err = errors.Join(err, p.parseAddresses(rest), p.checkLoad(log), p.validate()); err == nil {
+		err = p.prepareOutputs()
+	}
+	if err != nil {
 		cli.Complain(c, "load", err)
 		return nil, err
 	}

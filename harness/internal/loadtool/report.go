@@ -24,7 +24,7 @@ type summary struct {
 	faults      faultEffects
 	faultErrors []error // faults that went wrong, and nodes that did not recover
 	history     historyResult
-	// skippedFaults have not had their turn.
+	// skippedFaults were prevented or cut off by the end of the run.
 	skippedFaults []string
 
 	skipped []string // phases that the run did not reach
@@ -75,6 +75,9 @@ func (r *summary) writeTable(c *cli.Console) {
 		fmt.Fprintln(c.Out)
 		r.table().Write(c, c.Out)
 	}
+	if slices.ContainsFunc(r.runs, func(run measurement) bool { return run.result.Invalid != "" }) {
+		fmt.Fprintf(c.Out, "\n%s\n", lateGeneratorRemedy)
+	}
 	if r.stopped != nil {
 		fmt.Fprintf(c.Out, "\n%s %v\n", c.Paint(cli.Red, "incomplete:"), r.stopped)
 	}
@@ -101,6 +104,9 @@ func (r *summary) writeTable(c *cli.Console) {
 		fmt.Fprintf(c.Out, "\n%s\n", gap)
 	}
 }
+
+// lateGeneratorRemedy follows measurements that are invalid because the load generator was late.
+const lateGeneratorRemedy = "If the generator is late, run this program on another machine than the server, or accept more of its delay with --lag, such as --lag 0.5."
 
 func droppedText(n int64) string {
 	return fmt.Sprintf("dropped: %s still waited for a client when the run ended", plural.Of(int(n), "transaction"))
@@ -203,15 +209,18 @@ func (r *summary) addRows(t *cli.Table, run measurement) {
 // remark returns the verdict on a measurement, for the end of its row.
 func (r *summary) remark(run measurement) (string, cli.Paint) {
 	x, levels := run.result, r.plan.levelsOf(run.phase)
+	missed := "missed " + strings.Join(run.missed, "; ")
 	switch {
 	case x.Invalid != "":
 		return "no figures: " + x.Invalid, cli.Red
 	case x.Overloaded != "":
 		return "overloaded: " + x.Overloaded, cli.Red
+	case x.Interrupted && len(run.missed) > 0:
+		return cutShortText(x) + "; " + missed, cli.Red
 	case x.Interrupted:
-		return strings.Join(append([]string{cutShortText(x)}, run.missed...), "; "), cli.Red
+		return cutShortText(x), cli.Red
 	case len(run.missed) > 0:
-		return strings.Join(run.missed, "; "), cli.Red
+		return missed, cli.Red
 	case x.Done() == 0 && x.Offered > 0:
 		return errNoSuccess.Error(), cli.Red
 	case len(levels) == 0 || x.Lag == nil || x.Offered == 0:

@@ -140,7 +140,10 @@ func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison,
 		return nil, err
 	}
 	v.servers, err = w.readScriptsOrWorkload(fs, v.plan, rest)
-	if err := errors.Join(err, v.plan.validate(), v.validate()); err != nil {
+	if err = errors.Join(err, v.plan.validate(), v.validate()); err == nil {
+		err = v.plan.prepareOutputs()
+	}
+	if err != nil {
 		cli.Complain(c, "versus", err)
 		return nil, err
 	}

@@ -166,6 +166,7 @@ func (v *comparison) skipReason(x *comparedServer, rate int) string {
 
 // invalidRuns says which measurements have no figures, and why.
 func (v *comparison) invalidRuns() (all []string) {
+	wasLate := false
 	for _, x := range v.compared {
 		for i, rate := range v.rates {
 			if why := v.skipReason(x, i); why != "" {
@@ -174,9 +175,13 @@ func (v *comparison) invalidRuns() (all []string) {
 			for _, r := range x.runs[i] {
 				if r.Invalid != "" {
 					all = append(all, fmt.Sprintf("%s at %s does not count once: %s", x.name, formatRate(rate), r.Invalid))
+					wasLate = true
 				}
 			}
 		}
+	}
+	if wasLate {
+		all = append(all, lateGeneratorRemedy)
 	}
 	return all
 }

@@ -30,10 +30,19 @@ const (
 func Late(lag, latency Times, share float64) string {
 	if lag.Mean > max(share*latency.Mean, float64(harmlessMeanLag)) {
 		return fmt.Sprintf("the generator was late by %v on average, of a mean latency of %v",
-			time.Duration(lag.Mean), time.Duration(latency.Mean))
+			threeDigits(time.Duration(lag.Mean)), threeDigits(time.Duration(latency.Mean)))
 	}
 	if lag.Count >= minTailCount && float64(lag.P99) > max(max(tailLagShare, share)*float64(latency.P99), float64(harmlessTailLag)) {
-		return fmt.Sprintf("the generator was late by %v in the 99th percentile, of one of %v of the latency", lag.P99, latency.P99)
+		return fmt.Sprintf("the generator was late by %v in the 99th percentile, of one of %v of the latency", threeDigits(lag.P99), threeDigits(latency.P99))
 	}
 	return ""
+}
+
+// threeDigits rounds d to three significant digits.
+func threeDigits(d time.Duration) time.Duration {
+	unit := time.Duration(1)
+	for d/unit >= 1000 {
+		unit *= 10
+	}
+	return d.Round(unit)
 }
