@@ -90,7 +90,8 @@ func (n *Node) serveAddress(_ context.Context, from consensus.NodeID, req []byte
 
 // findMovedNodes looks for other nodes at the addresses in Options.Join until the cluster has
 // recorded this start. If several folders were moved to other machines, each node only knows the
-// old addresses, and a majority has to meet before the cluster can record the new ones.
+// old addresses, and a majority has to meet before the cluster can record the new ones. It stores each new address in this
+// node's view.
 func (n *Node) findMovedNodes() {
 	for n.ctx.Err() == nil {
 		select {

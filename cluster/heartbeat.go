@@ -180,6 +180,7 @@ func (n *Node) sendHeartbeat(to consensus.NodeID, beat heartbeat) {
 	}
 }
 
+// serveHeartbeat passes another node's heartbeat to the liveness monitor, and returns the encoded heartbeatReply.
 func (n *Node) serveHeartbeat(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	beat, err := decodeHeartbeat(req)
 	if err != nil {

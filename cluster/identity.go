@@ -62,6 +62,7 @@ func readIdentity(fs vfs.FS, dir string) (identity, error) {
 	return id, nil
 }
 
+// write replaces the identity file of dir, atomically and durably. It stores a Format of 0 as the first format.
 func (id identity) write(fs vfs.FS, dir string) error {
 	id.Format = max(id.Format, meta.FirstFormat)
 	b, err := json.MarshalIndent(id, "", "\t")

@@ -49,8 +49,9 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 	return r.nextSubsumeStep(ctx, m, left, right)
 }
 
-// nextSubsumeStep returns the next step of a merge whose replicas are on the same nodes: it freezes
-// the right shard, and then has the left one subsume it.
+// nextSubsumeStep returns the next step of a merge whose replicas are on the same nodes: the Freeze of the right shard, and
+// then the Subsume by the left one. Before each it makes the right shard's voters flush, and waits for them. It abandons the
+// merge if the right shard is too large.
 func (r *rebalancer) nextSubsumeStep(ctx context.Context, m *meta.Move, left, right shardReply) moveStep {
 	var tooLarge *TooLargeError
 	isFlushed := func(reply shardReply) bool {

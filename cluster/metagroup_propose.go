@@ -73,7 +73,8 @@ func (n *Node) Propose(ctx context.Context, c meta.Command) (meta.Answer, error)
 }
 
 // proposeLocally proposes an encoded command at this node, which should lead the meta group. It
-// returns an outcome and what follows it.
+// returns an outcome and what follows it. It refuses, without proposing it, a command whose format the cluster does
+// not admit yet.
 func (n *Node) proposeLocally(ctx context.Context, data []byte) (byte, []byte) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

@@ -159,7 +159,7 @@ func (n *Node) View() (s *meta.State, age time.Duration) {
 	return s, time.Since(time.Unix(0, at))
 }
 
-// Await returns the first State in this node's view that satisfies ok.
+// Await waits until this node's view satisfies ok, and returns that State. It fails if ctx ends or the node closes first.
 func (n *Node) Await(ctx context.Context, ok func(*meta.State) bool) (*meta.State, error) {
 	for {
 		changed := n.view.nextChange()

@@ -106,6 +106,8 @@ func (n *Node) followOtherNode(i int) error {
 	return n.advanceView(s)
 }
 
+// setCancelWatch stores the function with which cancelStalledWatch cancels the running watch request. nil means that
+// no request is running.
 func (v *clusterView) setCancelWatch(stop context.CancelFunc) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

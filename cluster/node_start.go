@@ -16,7 +16,7 @@ import (
 )
 
 // checkIdentity returns an error if the directory belongs to another node than the options
-// describe.
+// describe, or if it belongs to none and the options have neither Init nor Join.
 func (o *Options) checkIdentity(id identity) error {
 	switch {
 	case id.Node == 0 && o.Init == 0 && len(o.Join) == 0:
@@ -128,7 +128,7 @@ func (n *Node) acquireIdentity(ctx context.Context) error {
 	return nil
 }
 
-// startHost opens the log and the stores, and starts the Host.
+// startHost opens the log, the stores and the transport, starts the Host, and closes n.opened.
 func (n *Node) startHost() (err error) {
 	disk := n.o.Disk
 	if disk == nil {
@@ -169,7 +169,8 @@ func (n *Node) startHost() (err error) {
 	return nil
 }
 
-// newStateMachine returns the state machine of a group, for the Host.
+// newStateMachine creates the state machine of a group, for the Host. For a shard it gets the shard's store, and registers the
+// machine in n.machines.
 func (n *Node) newStateMachine(g consensus.GroupID) (consensus.StateMachine, error) {
 	if g == metaGroup {
 		return meta.New(kv.Options{FS: n.o.FS, Dir: n.o.FS.PathJoin(n.o.Dir, "meta"), Logger: n.o.Logger})

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// startMove carries out a move in the background, unless this rebalancer already runs it.
+// startMove carries out a move in the background, unless this rebalancer already runs it. It wakes rebalance when the move stops.
 func (r *rebalancer) startMove(m *meta.Move) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -31,8 +31,9 @@ func (r *rebalancer) startMove(m *meta.Move) {
 	})
 }
 
-// runMove takes one step of a move after another until it has ended, or this node no longer leads
-// the meta group.
+// runMove polls the shard's leader, sends it one step of a move after another, and ends the move in the meta group. It retries
+// failed steps, and gives up if the target does not create its replica within createReplicaTimeout. It returns when the move has
+// ended, or with ctx when this node no longer leads the meta group.
 func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 	var lastCommit uint64
 	var missingSince time.Time // when the new replica was first found missing

@@ -31,6 +31,7 @@ type lostFolder struct {
 
 const lostFolderName = "lost.json"
 
+// write replaces lost.json in dir by l.
 func (l *lostFolder) write(fs vfs.FS, dir string) error {
 	b, err := json.Marshal(l)
 	if err == nil {

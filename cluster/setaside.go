@@ -100,7 +100,8 @@ func isPartlySetAside(fs vfs.FS, dir string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-// useSavedMembers makes a node whose files were set aside rejoin its former cluster.
+// useSavedMembers makes a node whose files were set aside rejoin its former cluster: it clears o.Init, and puts the saved
+// addresses at the front of o.Join. Without saved addresses it does nothing.
 func (o *Options) useSavedMembers() error {
 	b, err := folder.ReadFile(o.FS, o.FS.PathJoin(o.Dir, savedMembersName))
 	if errors.Is(err, os.ErrNotExist) {

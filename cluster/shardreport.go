@@ -55,7 +55,8 @@ func (n *Node) handleHostEvent(e consensus.Event) {
 }
 
 // sendReports reports the shards that this node leads to the meta group, after it becomes their
-// leader and after each change.
+// leader and after each change. It takes them from the reportQueue, queues failed reports again after retryDelay, and runs
+// until the node stops.
 func (n *Node) sendReports() {
 	for n.ctx.Err() == nil {
 		wait(n.ctx, n.reportQueue.wake, reportInterval)

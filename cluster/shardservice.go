@@ -94,7 +94,8 @@ const (
 	outcomeFailed                                // error of the handler
 )
 
-// encode appends the outcome to the body, which avoids copying it.
+// encode encodes the reply as a payload and one byte for the outcome. The payload is the leader, the shard's header or
+// r.body, depending on the outcome. The outcome comes last, so that r.body need not be copied.
 func (r requestReply) encode() []byte {
 	switch r.outcome {
 	case outcomeNotLeader:

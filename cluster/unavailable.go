@@ -28,7 +28,7 @@ type UnavailableError struct {
 	Nodes, Missing []MissingNode
 }
 
-// A MissingNode is a node with its address.
+// A MissingNode is a node with its address. In UnavailableError.Nodes it need not be missing.
 type MissingNode struct {
 	ID      consensus.NodeID
 	Address string
@@ -50,7 +50,7 @@ func (e *UnavailableError) Unwrap() error { return consensus.ErrRejected }
 
 // checkAvailable returns an *UnavailableError if too many voters of a shard have been silent for
 // unavailableAfter to leave a majority, or if some voter is silent and the request has waited for
-// unreachableAfter.
+// unreachableAfter. This node counts as silent while it is stalled.
 func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited time.Duration) error {
 	var quiet []time.Duration
 	var all, missing []MissingNode
@@ -76,7 +76,7 @@ func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited tim
 		return nil
 	}
 	slices.Sort(quiet)
-	// For as long as the median, too many nodes have been silent for the others to be a majority.
+	// The median silence is how long the shard has lacked a majority.
 	if quiet[len(quiet)/2] < unavailableAfter && waited < unreachableAfter {
 		return nil
 	}

@@ -16,7 +16,7 @@ type logWrite struct {
 	err        error
 }
 
-// Written implements raftlog.Completion.
+// Written implements raftlog.Completion. It posts the result of the write to the replica's worker, which runs logWritten.
 func (d *logWrite) Written(err error) {
 	d.err = err
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})

@@ -34,7 +34,7 @@ func (inlineApplier) submit(t *applyTask) {
 }
 
 // apply handles a MsgStorageApply. Configuration changes and lost batches are handled here, on the
-// worker. The host's applier applies the commands to the machine.
+// worker. The host's applier applies the commands to the machine. While an earlier task runs, m waits in r.applyBacklog.
 func (r *replica) apply(m *pb.Message) {
 	if parts := splitAtStandalone(m); parts != nil {
 		for _, part := range parts {

@@ -87,7 +87,7 @@ func (r *replica) asyncApplyDone(t *applyTask) {
 	r.runInstall()
 }
 
-// close waits until the queued tasks are applied and the goroutines have returned.
+// close stops the pool. It waits until the queued tasks are applied and the goroutines have returned.
 func (p *applyPool) close() {
 	p.mu.Lock()
 	p.closed = true

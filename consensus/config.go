@@ -93,6 +93,7 @@ func (c *config) contains(id ReplicaID) bool {
 		slices.Contains(s.GetLearners(), v) || slices.Contains(s.GetLearnersNext(), v)
 }
 
+// isVoter reports whether id is a voter in either half of a joint configuration.
 func (c *config) isVoter(id ReplicaID) bool {
 	return slices.Contains(c.state.GetVoters(), uint64(id)) || slices.Contains(c.state.GetVotersOutgoing(), uint64(id))
 }

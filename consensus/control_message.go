@@ -58,7 +58,7 @@ func (r *replica) sendControlTo(node NodeID, to ReplicaID, kind uint8, values ..
 }
 
 // handleControl dispatches a control message. r is nil if its receiver is not on this node; no
-// message creates a replica.
+// message creates a replica. For a missing or stopped replica it answers kindAskLeader with kindRelease, and drops other kinds.
 func (hw *hostWorker) handleControl(r *replica, m *controlMessage) {
 	if r == nil || r.stopped {
 		if m.kind == kindAskLeader {

@@ -25,9 +25,10 @@ func (r *replica) destroy(done raftlog.Completion) {
 	r.hostWorker.scheduleLogFlush()
 }
 
-// fail stops the replica after an error of its machine. The call cannot be repeated, because it is
-// unknown which part of the batch took effect. The node's other groups continue. Log and machine
-// stay as they are, so a restart after the cause is fixed resumes from what the machine has stored.
+// fail logs err, stops the replica and fails its pending calls, after an error of its machine or a message that contradicts
+// its state. A failed call of the machine cannot be repeated, because it is unknown which part of the batch took effect. The
+// node's other groups continue. Log and machine stay as they are, so a restart after the cause is fixed resumes from what
+// the machine has stored.
 func (r *replica) fail(err error) {
 	if r.stopped {
 		return
@@ -166,7 +167,8 @@ func (r *replica) destroyMachine() {
 	r.host.destroying.Delete(r.group)
 }
 
-// close stops the replica because the host stops, and returns the remaining work on its machine.
+// close stops the replica because the host stops, and fails its pending calls. It returns the functions that close its
+// snapshot view and its machine, for the caller to run.
 func (r *replica) close() []func() error {
 	var rest []func() error
 	if v := r.releaseView(); v != nil {

@@ -135,7 +135,7 @@ type writeResult chan error
 
 func (c writeResult) Written(err error) { c <- err }
 
-// recoverReplicas opens the replicas found in the log. It opens all of them before it starts any,
+// recoverReplicas opens and starts the replicas found in the log. It opens all of them before it starts any,
 // because a machine may read the machine of another group.
 func (h *Host) recoverReplicas(recovered []raftlog.Info) error {
 	var err error
@@ -190,7 +190,7 @@ func (h *Host) startReplica(g GroupID, lg *raftlog.Group, sm StateMachine, state
 	return nil
 }
 
-// attachReplica gives a replica to its worker.
+// attachReplica gives a replica to its worker. If the host has stopped, it fails the replica's pending requests with ErrClosed.
 func (h *Host) attachReplica(r *replica) {
 	ran := h.runOn(r.worker, func() { r.hostWorker.addReplica(r) })
 	if !ran || h.dead.Load() { // fail may have missed this replica

@@ -163,8 +163,8 @@ func (r *replica) endLease() {
 	r.fortification.leaseEndedTerm = r.term
 }
 
-// fortify asks the voters that do not support this leader for support. It runs once the leader has
-// applied an entry of its term, and on its ticks.
+// fortify publishes a leaseSupport for the present voters if there is none, and asks those that do not support this leader for
+// support. It runs once the leader has applied an entry of its term, and on its ticks.
 func (r *replica) fortify() {
 	if r.role != raft.StateLeader || !r.leaderReady || r.fortification.leaseEndedTerm == r.term {
 		return
@@ -295,7 +295,7 @@ func (r *replica) onRelease(m *controlMessage) {
 }
 
 // forgetReleasedLeader makes Raft forget a leader again whose append arrives after its release. The two
-// use different connections, so the release can overtake the append.
+// use different connections, so the release can overtake the append. It handles the pending Ready first, to learn the leader.
 func (r *replica) forgetReleasedLeader() {
 	if r.releasedTerm == 0 {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
-// compactLog truncates the log to the configured tail, and flushes the machine if that is what
+// compactLog truncates a log that exceeds Options.LogTailBytes to half of that, and flushes the machine if that is what
 // prevents it. It counts bytes, not entries, because entries differ widely in size.
 func (r *replica) compactLog() {
 	tail := r.host.opts.LogTailBytes

@@ -7,7 +7,8 @@ import (
 )
 
 // applyInitialConfig gives an empty machine the configuration with which the group was created. The
-// log stores it, so that creating a replica does not have to flush its machine.
+// log stores it, so that creating a replica does not have to flush its machine. It returns the machine's state afterwards:
+// state itself if the machine is not empty, or if the log does not begin after the initial configuration.
 func (r *replica) applyInitialConfig(state State) (State, error) {
 	first, err := r.log.FirstIndex()
 	if err != nil {

@@ -60,6 +60,7 @@ func (hb *nodeHeartbeat) encode() []byte {
 	return codec.AppendBytes(codec.AppendBool(b, hb.references), hb.payload)
 }
 
+// decodeNodeHeartbeat decodes what encode wrote. It returns false for another version or malformed bytes.
 func decodeNodeHeartbeat(b []byte) (nodeHeartbeat, bool) {
 	d := codec.Read(b)
 	v := d.Byte()

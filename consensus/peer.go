@@ -180,7 +180,8 @@ func (p *peer) supportFor(now time.Duration) (epoch, gen uint64, ok bool) {
 
 // tick sends the heartbeats, reports expired support to the workers and forgets unreferenced peers.
 // An unreferenced peer gets a heartbeat only in answer to its own, or two nodes without a common
-// group would keep each other in their tables for ever.
+// group would keep each other in their tables for ever. n is the number of the tick: heartbeats leave every HeartbeatTicks
+// ticks, unless the node is stalled. Each tick also adds to the silence of all peers.
 func (t *peerTable) tick(n int) {
 	o := &t.h.opts
 	now := o.Clock.Mono()

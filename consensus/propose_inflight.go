@@ -33,7 +33,7 @@ func (r *replica) assignIndexes(entries []*pb.Entry) int {
 	return n
 }
 
-// resolveInflight returns the replica's own batch for an entry that is about to be applied, or nil.
+// resolveInflight removes from inflight and returns the replica's own batch for an entry that is about to be applied, or nil.
 // It rejects the batches before it that are lost: an entry of another term has replaced the batch
 // at its index, or an entry of a later term precedes it. Terms never decrease along a log, so such
 // a batch can be in no log that commits.

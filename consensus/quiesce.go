@@ -92,7 +92,8 @@ func (r *replica) hasQuorumSupport() bool {
 	return g != nil && g.until() > r.now()
 }
 
-// stopTicking quiesces this replica, whose log ends at last.
+// stopTicking quiesces this replica, whose log ends at last. It also frees its read-ahead windows and
+// empty slices, and emits EventSleep.
 func (r *replica) stopTicking(last uint64) {
 	r.dropReadAhead()
 	r.releaseEmptySlices()

@@ -90,7 +90,7 @@ func (r *replica) stepRaft(m *pb.Message, from NodeID) (err error) {
 }
 
 // applyRaftConfChange applies a configuration change to Raft. Raft panics if the change does not
-// fit the configuration, and leaves that unchanged.
+// fit the configuration, and leaves that unchanged. applyRaftConfChange returns the panic as an error.
 func (r *replica) applyRaftConfChange(cc *pb.ConfChangeV2) (conf *pb.ConfState, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -69,8 +69,9 @@ type readAheadWindow struct {
 	consumed  bool   // its last entry has been used
 }
 
-// Entries implements raft.Storage. It reads from disk only where Raft cannot do without the
-// entries.
+// Entries implements raft.Storage: it returns the entries in [lo, hi) from the cache or a read-ahead
+// window. If they are not in memory, it starts a background read and returns none. It blocks on the
+// disk only where Raft cannot do without them: on a non-leader, unless they are entries to apply.
 func (s storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	r := s.r
 	var space [maxReadAheadWindows]*raftlog.Window
@@ -182,7 +183,7 @@ func (b *readAheadBudget) request(req *readAheadRequest) {
 	b.startQueued()
 }
 
-// release returns bytes to the budget.
+// release returns bytes to the budget, and starts the queued reads that then fit.
 func (b *readAheadBudget) release(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -223,7 +224,8 @@ func (req *readAheadRequest) run() {
 	req.r.runOnWorker(func() { req.r.readAheadDone(req, got, err) })
 }
 
-// readAheadDone stores a window and makes Raft ask for its entries.
+// readAheadDone stores a window and makes Raft ask for its entries. A failed read stops the host,
+// unless the log was truncated meanwhile.
 func (r *replica) readAheadDone(req *readAheadRequest, window *raftlog.Window, err error) {
 	r.readAhead.pending = nil
 	if r.stopped || r.host.dead.Load() || err != nil {

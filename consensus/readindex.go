@@ -15,6 +15,7 @@ type readRound struct {
 	firstContext uint64 // the first request context of the round; later ones are higher
 }
 
+// finish wakes the reads that wait for the round, with err as their result.
 func (rr *readRound) finish(err error) {
 	rr.err = err
 	close(rr.done)
@@ -118,10 +119,10 @@ func (r *replica) acceptsForwardedRead() bool {
 	return r.reads.earlyForwarded <= maxEarlyForwarded
 }
 
-// readConfirmed handles a ReadState of Raft. It ignores one for an earlier round, which may be
-// older than the reads of this round. Any request context of this round confirms it, since all its
-// reads came before the first one. If only the last one counted, a network slower than the retries
-// of tickRead would never confirm a round.
+// readConfirmed completes the round that a ReadState of Raft confirms, or queues it until its index is applied. It then
+// starts the next round. It ignores a ReadState for an earlier round, which may be older than the reads of this round.
+// Any request context of this round confirms it, since all its reads came before the first one. If only the last one
+// counted, a network slower than the retries of tickRead would never confirm a round.
 func (r *replica) readConfirmed(rs raft.ReadState) {
 	round := r.reads.round
 	if round == nil || len(rs.RequestCtx) != 16 ||

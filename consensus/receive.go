@@ -7,7 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
-// Receive handles messages from the network. It implements transport.Receiver.
+// Receive processes the node heartbeats among msgs, and posts Raft and control messages to the workers of their groups. It
+// drops Raft messages for unknown replicas, and messages for a full inbox. It implements transport.Receiver.
 func (h *Host) Receive(from NodeID, msgs []transport.Message) {
 	if h.dead.Load() {
 		return
@@ -83,7 +84,8 @@ func (h *Host) receiveRaft(from NodeID, r *replica, m *transport.Message) {
 	}
 }
 
-// Unreachable is called when messages to a node were dropped. It implements transport.Receiver.
+// Unreachable tells all workers that messages to a node were dropped, so that their leaders probe the followers there. It
+// does so at most once per tick and node. It implements transport.Receiver.
 func (h *Host) Unreachable(to NodeID) {
 	if h.dead.Load() || !h.peers.shouldReportUnreachable(to) {
 		return

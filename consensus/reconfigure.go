@@ -109,7 +109,7 @@ type pendingChange struct {
 }
 
 // reconfigure validates and proposes a change. It returns a nil batch if the change was applied
-// before.
+// before. If the change takes this leader's vote, it proposes nothing and returns an *errLeaderLeaves.
 func (r *replica) reconfigure(c *Change) (*batch, error) {
 	if err := r.checkRunning(); err != nil {
 		return nil, err
@@ -224,7 +224,7 @@ func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 }
 
 // applyConfChange applies a committed change to Raft and stores the new configuration with the
-// task.
+// task. A leader also sends the removed replicas a notice of their removal.
 func (r *replica) applyConfChange(t *applyTask, e *pb.Entry) error {
 	var cc pb.ConfChangeV2
 	if e.GetType() != pb.EntryConfChangeV2 {

@@ -27,7 +27,8 @@ func (r *replica) beginInstall(m *pb.Message) {
 	r.runInstall()
 }
 
-// runInstall starts the installation once no other task uses the machine.
+// runInstall starts the pending installation in the background. It does nothing while another task
+// uses the machine; the replica calls it again when that task ends.
 func (r *replica) runInstall() {
 	if r.installing == nil || r.installing.running || r.flushing || r.applying || len(r.applyBacklog) > 0 || r.stopped {
 		return
@@ -45,7 +46,8 @@ func (r *replica) runInstall() {
 }
 
 // installDone runs on the worker after an installation. It resets the log to the snapshot's
-// position, and continues with the appends that have arrived meanwhile.
+// position, and continues with the appends that have arrived meanwhile. If the installation has
+// failed, it stops the replica.
 func (r *replica) installDone(err error) {
 	install := r.installing
 	if r.stopped || r.host.dead.Load() || err != nil && r.host.stopping.Load() {

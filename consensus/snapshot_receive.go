@@ -58,7 +58,7 @@ func (s *snapshotter) receive(ctx context.Context, from NodeID, conn io.ReadWrit
 }
 
 // stage receives a snapshot into the machine's staging area, and passes it to Raft, which decides
-// whether to install it.
+// whether to install it. On success it replies with the byte 0.
 func (s *snapshotter) stage(from NodeID, conn io.ReadWriteCloser) error {
 	g, m, err := readSnapshotHeader(conn)
 	if err != nil {
@@ -125,7 +125,8 @@ func readSnapshotHeader(r io.Reader) (GroupID, *pb.Message, error) {
 	return GroupID(binary.LittleEndian.Uint64(head[:8])), m, nil
 }
 
-// stepStaged offers a staged snapshot to Raft.
+// stepStaged steps Raft with the MsgSnap of a staged snapshot, and handles the Ready, which may start to install it. It
+// discards the snapshot if Raft does not need it, the term is out of range, or the replica has stopped or installs another.
 func (r *replica) stepStaged(m *pb.Message, from NodeID, staged *stagedSnapshot) {
 	if r.stopped || r.installing != nil {
 		r.discard(staged)

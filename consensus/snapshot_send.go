@@ -24,7 +24,7 @@ const snapshotService = "consensus/snapshot"
 // maxSnapshotHeader bounds the encoded MsgSnap.
 const maxSnapshotHeader = 1 << 20
 
-// A snapshotter limits the number of concurrent snapshots.
+// A snapshotter transfers the snapshots of a host, and limits their concurrency and rate.
 type snapshotter struct {
 	h            *Host
 	sendSlots    chan struct{}
@@ -48,8 +48,9 @@ func tryAcquire(sem chan struct{}) bool {
 	}
 }
 
-// snapshotMetadata takes a view of the machine for a follower that the log can no longer catch up.
-// Raft calls it on the worker and sends a MsgSnap at once.
+// snapshotMetadata begins a snapshot for a follower that the log can no longer catch up, and returns its metadata. It takes
+// a send slot and a view of the machine for sendSnapshot, and pins the log at the view's index. If that is not possible now,
+// it returns raft.ErrSnapshotTemporarilyUnavailable. Raft calls it on the worker and sends a MsgSnap at once.
 func (r *replica) snapshotMetadata() (*pb.Snapshot, error) {
 	if r.applying || r.installing != nil || r.snapshotsSending > 0 || r.host.stopping.Load() || !tryAcquire(r.host.snapshots.sendSlots) {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -106,7 +107,8 @@ func (r *replica) releaseView() View {
 	return v
 }
 
-// sendSnapshot streams the view in the background.
+// sendSnapshot streams m, a MsgSnap, and the view that snapshotMetadata took to the follower, in the background. Afterwards
+// it closes the view, frees the send slot, and runs snapshotSent on the worker.
 func (r *replica) sendSnapshot(m *pb.Message) {
 	h, view, node := r.host, r.snapshotView, r.nodeOf(ReplicaID(m.GetTo()))
 	r.snapshotView = nil
@@ -126,7 +128,8 @@ func (r *replica) sendSnapshot(m *pb.Message) {
 	})
 }
 
-// snapshotSent runs on the worker after a snapshot was sent, and reports the result to Raft.
+// snapshotSent runs on the worker after a snapshot was sent, and reports the result to Raft. It drops the log pin
+// after a failure, and otherwise keeps it for the time that the receiver needs to install the snapshot.
 func (r *replica) snapshotSent(to uint64, node NodeID, err error) {
 	r.snapshotsSending = 0
 	r.releaseMachine()
@@ -196,6 +199,7 @@ type pacedWriter struct {
 	written   int64
 }
 
+// Write sleeps until the mean rate is within the limit, and then writes b. It fails if p.ctx ends during the sleep.
 func (p *pacedWriter) Write(b []byte) (int, error) {
 	due := time.Duration(float64(p.written) / float64(p.perSecond) * float64(time.Second))
 	if wait := due - time.Since(p.start); wait > 0 {

@@ -61,7 +61,8 @@ func (h *Host) Tick() {
 	}
 }
 
-// tick ticks the awake replicas of one bucket.
+// tick ticks the awake replicas of one bucket, and removes stopped and quiesced ones from it. For bucket 0 it first wakes
+// replicas of wakeQueue.
 func (hw *hostWorker) tick(bucket int) {
 	hw.tickPending[bucket].Store(false)
 	if bucket == 0 {

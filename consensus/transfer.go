@@ -42,6 +42,7 @@ func (h *Host) Transfer(ctx context.Context, g GroupID, to ReplicaID) error {
 	}
 }
 
+// finish sets the result of the transfer, nil for success, and wakes the caller of Transfer.
 func (t *pendingTransfer) finish(err error) {
 	t.err = err
 	close(t.done)

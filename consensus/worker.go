@@ -73,7 +73,7 @@ const maxInboxMessages = 1 << 17
 // maxSpareInputs bounds the inbox that a worker keeps for reuse after a burst.
 const maxSpareInputs = 1 << 14
 
-// post adds an input. It never blocks; callers bound what they post.
+// post adds an input to the inbox and wakes the worker. It never blocks; callers bound what they post.
 func (w *worker) post(in input) {
 	w.mu.Lock()
 	w.inbox = append(w.inbox, in)
@@ -166,7 +166,7 @@ func (w *worker) beginStep(h *Host) {
 }
 
 // pass handles all present inputs, then drains each replica they marked dirty, then sends one
-// message batch per destination and flushes each log once. It returns 0 if there was no work except
+// message batch per destination and flushes each log once. It returns the amount of work, which is 0 if there was none except
 // deferred commit messages. With a manual pool a call may mark replicas dirty without an input.
 func (w *worker) pass() int {
 	in := w.takeInbox()
@@ -218,7 +218,8 @@ func (w *worker) pass() int {
 	return did
 }
 
-// handle dispatches one input.
+// handle runs a call, or passes an input to its host or replica, and marks that replica dirty. It releases a message's share
+// of the inbox. It drops inputs for a dead host except calls, and those for a stopped replica except control messages.
 func (w *worker) handle(in *input) {
 	w.beginStep(in.h)
 	if in.kind == inputCall {

@@ -51,6 +51,7 @@ func endsLikeProcs(name string) bool {
 	return len(rest) < len(name) && strings.HasSuffix(rest, "-")
 }
 
+// validKey reports whether key is a lower-case letter followed by lower-case letters and digits.
 func validKey(key string) bool {
 	for i, c := range key {
 		if !(c >= 'a' && c <= 'z') && !(i > 0 && c >= '0' && c <= '9') {

@@ -142,7 +142,7 @@ func (c *clientPool) runWorker(m *worker) {
 	orderly = true
 }
 
-// removePermit marks a permit as used.
+// removePermit marks a permit as used, and wakes drain if it was the last one.
 func (c *clientPool) removePermit() {
 	if c.pending.Add(-1) == 0 && c.draining.Load() {
 		select {

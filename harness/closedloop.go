@@ -6,7 +6,8 @@ import (
 )
 
 // overdue reports whether a loop has taken far longer than requested. b.Loop predicts the number of iterations
-// after one hundredth of the length, so a benchmark that becomes slower could take hours.
+// after one hundredth of the length, so a benchmark that becomes slower could take hours. A loop with a fixed count is
+// never overdue.
 func overdue(count int, length, elapsed time.Duration) bool {
 	return count == 0 && elapsed > 2*length+time.Second
 }

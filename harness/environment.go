@@ -160,7 +160,8 @@ func roundTrips(c net.Conn) ([]time.Duration, error) {
 }
 
 // sourceRevision returns the commit of the tested source and whether there are uncommitted changes. Test
-// binaries do not contain the commit, so it asks git. Without git or outside of a work tree it returns "".
+// binaries do not have the commit in their build information, so for these it asks git. Without git or outside of a work
+// tree it then returns "".
 func sourceRevision() (commit string, modified bool) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
@@ -183,7 +184,7 @@ func sourceRevision() (commit string, modified bool) {
 	return commit, err == nil && status != ""
 }
 
-// git runs a git command in the directory of the package under test.
+// git runs a git command in the directory of the package under test, for at most 5 s, and returns its trimmed output.
 func git(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

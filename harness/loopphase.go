@@ -109,7 +109,7 @@ func (s *loopPhase) takePermit(m *worker) int {
 	return t.lastBatch
 }
 
-// takePrefetched takes one of the operations that were requested ahead, if there is one. The counter may drop
+// takePrefetched takes one of the operations that were requested ahead, and reports whether there was one. The counter may drop
 // below zero, which also means none.
 func (s *loopPhase) takePrefetched() bool {
 	return s.prefetched.Load() > 0 && s.prefetched.Add(-1) >= 0

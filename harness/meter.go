@@ -33,8 +33,8 @@ func startLoopMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
 	return m
 }
 
-// begin reads all counters. stop reads them in reverse order, so that the cost of a reading is outside of the
-// others: reading counters can allocate, and reading the heap takes processor time.
+// begin starts the watcher, reads all counters, and starts the clock. stop reads them in reverse order, so that the cost
+// of a reading is outside of the others: reading counters can allocate, and reading the heap takes processor time.
 func (m *meter) begin() {
 	m.watcher.start()
 	m.from.readCounters(m.spec)
@@ -43,7 +43,8 @@ func (m *meter) begin() {
 	m.clock = measure.StartClock()
 }
 
-// stop reads all counters in the reverse order of begin.
+// stop ends the measured part: it records the elapsed time, reads all counters in the reverse order of begin, and stops
+// the watcher.
 func (m *meter) stop() {
 	m.elapsed = m.clock.Now()
 	m.to.readCPU()

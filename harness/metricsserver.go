@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// serveMetrics starts the metrics server. It listens at once, so that an invalid or used address is an error
+// serveMetrics starts a server for /metrics and /debug/pprof. It listens at once, so that an invalid or used address is an error
 // before the first measurement.
 func serveMetrics(address string, l *artifactWriter) (*localhttp.Server, error) {
 	mux := http.NewServeMux()

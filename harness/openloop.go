@@ -74,7 +74,7 @@ type openPass struct {
 
 // generateArrivals runs an open loop: count arrivals, or with a count of 0 those within length. stop, if not
 // nil, is called before each arrival with the time since the start and the delay of the generator, and ends the
-// pass by returning true.
+// pass by returning true. generateArrivals waits until all operations have ended, and returns the statistics of the pass.
 //
 // The generator runs on the calling goroutine. If all clients are busy and the buffer is full it waits, and
 // falls behind its schedule; latencies still count from when the operations were due.

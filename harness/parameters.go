@@ -169,6 +169,7 @@ func (p *params) setMode(s string) error {
 	return nil
 }
 
+// setMatrix parses "quick" or "full": whether benchmarks run the product of all axes.
 func (p *params) setMatrix(s string) error {
 	switch s {
 	case "quick", "full":
@@ -178,6 +179,7 @@ func (p *params) setMatrix(s string) error {
 	return fmt.Errorf("want quick or full")
 }
 
+// setDuration parses the length of the cases that record a time series.
 func (p *params) setDuration(s string) error {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < time.Millisecond || d > maxDuration {
@@ -202,6 +204,7 @@ func (p *params) setDir(s string) error {
 // wantTarget describes a valid target in error messages.
 const wantTarget = "an address such as postgres://me@127.0.0.1:5432/db"
 
+// setTarget parses the postgres:// URLs of the servers to measure, separated by spaces.
 func (p *params) setTarget(s string) error {
 	var list []*url.URL
 	for text := range strings.FieldsSeq(s) {
@@ -236,11 +239,13 @@ func (p *params) setWatchdog(s string) error {
 	return nil
 }
 
+// setMetrics parses the address at which live metrics are served. A port alone means the loopback interface.
 func (p *params) setMetrics(s string) (err error) {
 	p.metrics, err = localhttp.CompleteAddress(s)
 	return err
 }
 
+// setProfile parses the list of profiles to record.
 func (p *params) setProfile(s string) (err error) {
 	p.profiles, err = parseProfiles(s)
 	return err

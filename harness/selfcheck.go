@@ -91,7 +91,8 @@ func (t *trial) passStats() passStats {
 	return k
 }
 
-// contradiction returns why the measurements of a pass contradict each other, or "".
+// contradiction returns why a pass is invalid: its measurements disagree or, in an open loop, the generator lagged or the
+// system was saturated. It returns "" for a valid pass, and for one with fewer than minCheckedOps operations.
 func (k passStats) contradiction() string {
 	if k.ops < minCheckedOps {
 		return ""

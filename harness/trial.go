@@ -110,7 +110,8 @@ func (t *trial) runClosedLoop() {
 }
 
 // runOpenLoop measures an open loop. All arrivals are within the first iteration of b.Loop. Otherwise b.Loop
-// would predict their number from a constant rate, which a ramp or a spike does not have.
+// would predict their number from a constant rate, which a ramp or a spike does not have. If the first pass is inconsistent,
+// it measures a second one.
 func (t *trial) runOpenLoop() {
 	done := false
 	for t.b.Loop() {

@@ -26,7 +26,8 @@ func (st *statement) addsPrimaryKey() bool {
 	})
 }
 
-// addPrimaryKey runs an ALTER TABLE that adds a primary key to a table with rows.
+// addPrimaryKey runs an ALTER TABLE that adds a primary key to a table with rows. It makes the table read-only, copies
+// the rows under their new keys, and switches to the copies. After an error it undoes the move, even if ctx has ended.
 func (st *statement) addPrimaryKey(ctx context.Context) error {
 	var old, to *catalog.Table
 	var build uint64

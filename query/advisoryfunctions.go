@@ -96,7 +96,7 @@ func (s *Session) lockAdvisory(ctx context.Context, lock heldLock, c function.Ad
 	return true, nil
 }
 
-// initAdvisoryLocks prepares the session for its first lock.
+// initAdvisoryLocks creates the session's empty set of locks with a random owner ID, and publishes that ID in its activity.
 func (s *Session) initAdvisoryLocks() {
 	s.locked = &sessionLocks{owner: rand.Uint64(), held: map[heldLock]*lockCount{}}
 	if s.activity != nil {

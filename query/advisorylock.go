@@ -70,7 +70,7 @@ func (e *Engine) registerAdvisorySession(s *Session, holds bool) {
 	}
 }
 
-// unregisterAdvisorySession removes a session without locks.
+// unregisterAdvisorySession removes a session that has no locks any more, and stops keepAdvisoryLocks if that is then idle.
 func (e *Engine) unregisterAdvisorySession(s *Session) {
 	a := &e.advisory
 	a.mu.Lock()
@@ -286,8 +286,9 @@ func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o adv
 	return tx.At() > hlc.Timestamp(binary.BigEndian.Uint64(b[8:])).Add(e.c.MaxUncertainty()), nil
 }
 
-// acquireAdvisory acquires a lock for a session. It waits for it if wait is set. all is the key prefix of the
-// database's locks, which deadlock detection scans.
+// acquireAdvisory acquires a lock for a session, and reports whether it was granted. With wait it blocks until then, or until a
+// deadlock or the end of ctx; after an error it removes the claim. It renews the node's lease if necessary. all is the key prefix
+// of the database's locks, which deadlock detection scans.
 func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisory.Claim, wait bool) (granted bool, err error) {
 	signal, end := e.advisory.subscribe(key)
 	defer end()

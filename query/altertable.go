@@ -17,7 +17,8 @@ import (
 // catalog must not be locked for so long.
 var errRewrite = errors.New("ALTER TABLE must rewrite the table")
 
-// alterTable runs ALTER TABLE.
+// alterTable runs ALTER TABLE in transactions of its own. It changes the catalog, and then builds a new index or
+// validates new constraints. If the rows must be rewritten, it runs the statement again in a block of its own.
 func (st *statement) alterTable(ctx context.Context) error {
 	var a *plan.Alteration
 	err := st.changeTables(ctx, func(tx *txn.Tx, schema *catalog.Schema) (err error) {

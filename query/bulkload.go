@@ -126,7 +126,8 @@ func (l *bulkLoad) beginRows(ctx context.Context, sql string) {
 }
 
 // publish waits for the writes, and makes all rows visible at once. Rows that others have written to
-// the table meanwhile stay.
+// the table meanwhile stay. If there are many of those, it copies the load's rows into the table in one transaction instead
+// of replacing the table.
 func (l *bulkLoad) publish(ctx context.Context) error {
 	if err := l.rows.finish(); err != nil {
 		return err
@@ -274,7 +275,7 @@ func hasFewRows(ctx context.Context, tx *txn.Tx, t *catalog.Table) (bool, error)
 	return true, nil
 }
 
-// copyTable copies the rows of a table to one with the same columns.
+// copyTable reads all rows of from in reader, and writes them in tx to a table with the same columns.
 func (e *Engine) copyTable(ctx context.Context, reader, tx *txn.Tx, from, to *catalog.Table) error {
 	to = withoutConstraints(to)
 	for rows, err := range scanTable(ctx, reader, from) {
@@ -300,7 +301,8 @@ func (l *bulkLoad) stopRenewal() {
 	<-l.idle
 }
 
-// abandon removes the rows of a load, unless it was published. It can be called twice.
+// abandon stops a load's renewal, waits for its writes in flight and removes its rows, unless the load has replaced its table.
+// It returns the first error of those writes. It can be called twice.
 func (l *bulkLoad) abandon(ctx context.Context) error {
 	if l.ended {
 		return nil

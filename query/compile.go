@@ -65,7 +65,8 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 	return q, nil
 }
 
-// bindStatement binds a statement. It returns the query for its result rows, or for the rows to change.
+// bindStatement binds a SELECT, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
+// result rows, or for the rows to change.
 func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
 	switch {
 	case n.GetSelectStmt() != nil:

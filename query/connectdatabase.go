@@ -176,6 +176,7 @@ func (e *Engine) directory(ctx context.Context) (dir *catalog.Directory, err err
 }
 
 // directoryIn returns the directory of databases as a transaction sees it: from a lease if one covers the transaction.
+// Otherwise it reads the directory from the catalog, updates e.lastDirectory, and renews the lease.
 func (e *Engine) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Directory, err error) {
 	if l := e.directories.covering(tx); l != nil {
 		return l.of, nil
@@ -193,8 +194,8 @@ func (e *Engine) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Dire
 	return dir, err
 }
 
-// createDirectory creates the cluster's directory of databases, which must exist before the first
-// table.
+// createDirectory returns the cluster's directory of databases, and creates it unless the node knows one. It must exist
+// before the first table. The result is nil if the cluster's format has no directory.
 func (e *Engine) createDirectory(ctx context.Context) (dir *catalog.Directory, err error) {
 	if dir = e.lastDirectory.Load(); dir != nil || !e.supportsDatabases(ctx) {
 		return dir, nil

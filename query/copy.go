@@ -226,7 +226,8 @@ func (s *Session) evalScalar(ctx context.Context, q *plannedQuery) (value.Value,
 	return rows[0][0], nil
 }
 
-// Add adds a row with a value for each of Columns.
+// Add buffers a row with a value for each of Columns, and fills in the defaults of the other columns. When the buffer is full
+// it writes the rows, and may switch to a bulk load first. So its error can be that of an earlier row.
 func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	c.added++
 	c.progress.rows.Add(1)
@@ -407,7 +408,8 @@ func (c *Copy) publish(ctx context.Context) error {
 	return nil
 }
 
-// Close ends a COPY, and waits for writes in flight. The caller must call it even if Done has failed.
+// Close removes the COPY from pg_stat_progress_copy, waits for writes in flight, and discards a bulk load that has not
+// finished. The caller must call it even if Done has failed.
 func (c *Copy) Close() error {
 	c.s.e.running.remove(c.progress)
 	return c.abortLoad(context.Background())

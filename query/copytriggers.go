@@ -7,7 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// fireBefore runs the BEFORE triggers of a COPY, and returns the completed rows that they have not suppressed.
+// fireBefore runs the BEFORE row triggers of a COPY, and at its first call the statement-level ones before them. It returns
+// the rows that they have not suppressed. If the table has triggers, it also sets their generated columns and checks domains.
 func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.Value, error) {
 	if len(c.table.Triggers) == 0 {
 		return rows, nil

@@ -249,6 +249,7 @@ func (st *statement) dropTriggers(tx *txn.Tx, schema *catalog.Schema, d *pgquery
 	return nil
 }
 
+// describeFunction names a function for an error or a notice, as in "function f(integer)".
 func describeFunction(f *catalog.Function) string {
 	return "function " + f.Name + "(" + f.Signature() + ")"
 }

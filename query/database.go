@@ -131,7 +131,8 @@ func (d *database) renewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema
 const maxIdleDatabases = 64
 
 // openDatabase returns the engine's state for a database, and creates it if there is none. root is nil for a database
-// that does not exist yet, which is found by name. The caller holds e.opening.
+// that does not exist yet, which is found by name. Before it creates one, it evicts the idle databases if there are more than
+// maxIdleDatabases. The caller holds e.opening.
 func (e *Engine) openDatabase(name string, root *catalog.Root) *database {
 	if root == catalog.First {
 		return e.first

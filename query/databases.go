@@ -89,7 +89,8 @@ func (st *statement) runDatabaseCommand(ctx context.Context, command string) err
 // nothing changes.
 type directoryChange func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error)
 
-// changeDirectory changes the directory of databases. When it returns, all nodes use the new directory.
+// changeDirectory commits a change of the directory of databases under a lease barrier. It calls change more than once: first
+// in a dry run, to find errors and changes without effect. When it returns, all nodes use the new directory.
 func (e *Engine) changeDirectory(ctx context.Context, change directoryChange) error {
 	var next *catalog.Directory
 	needless := false
@@ -195,6 +196,8 @@ func (st *statement) ensureSessionDatabase(ctx context.Context) error {
 	return nil
 }
 
+// dropDatabase runs DROP DATABASE. It refuses the session's own database and the cluster's first one. Other sessions in the
+// database make it fail, unless FORCE ends them.
 func (st *statement) dropDatabase(ctx context.Context, s *pgquery.DropdbStmt) error {
 	dir, err := st.e.directory(ctx)
 	if err != nil {
@@ -247,6 +250,7 @@ func (s *Session) isInDatabase(db *catalog.Database) bool {
 	return root != nil && root.ID() == db.ID
 }
 
+// renameDatabase runs ALTER DATABASE ... RENAME TO. It fails while the database has sessions, unless it is the cluster's first.
 func (st *statement) renameDatabase(ctx context.Context, s *pgquery.RenameStmt) error {
 	rename := func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
 		old := dir.Databases[s.Subname]

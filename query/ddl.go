@@ -296,7 +296,8 @@ func (st *statement) noticeSkipped(format string, args ...any) {
 }
 
 // changeSchema runs fn in a transaction of its own, with the schema that it sees. Transactions that
-// begin after changeSchema has returned see the change.
+// begin after changeSchema has returned see the change. It first waits for blocks that change the schema. If the session's
+// database does not exist yet, it runs fn only as a dry run.
 func (st *statement) changeSchema(ctx context.Context, fn func(tx *txn.Tx, schema *catalog.Schema) error) error {
 	root := st.db.root.Load()
 	if root == nil { // the database does not exist yet, so there is nothing to change

@@ -8,7 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// executeChange writes the rows that the query of an INSERT, UPDATE, DELETE or MERGE has returned, and completes r.
+// executeChange writes the rows that the query of an INSERT, UPDATE, DELETE or MERGE has returned, and adds the row count and
+// the RETURNING rows to r. It locks the old rows first at READ COMMITTED or under lock_timeout. A large INSERT outside of a
+// block may become a bulk load. In a data-modifying CTE it queues the rows for the outer statement instead.
 func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled, rows [][]value.Value, now value.Value, r *Result) (*Result, error) {
 	c := p.change
 	var foreign *foreignKeys
@@ -48,7 +50,8 @@ func (st *statement) executeChange(ctx context.Context, tx *txn.Tx, p *compiled,
 	return r, st.writeChange(ctx, tx, p, all, now, r, foreign)
 }
 
-// writeChange writes rows in the transaction, enforces foreign keys, and fires the AFTER triggers. foreign may be nil.
+// writeChange writes rows in the transaction, and then the queued changes of the statement's CTEs. It enforces foreign keys,
+// and fires the AFTER triggers. foreign may be nil.
 func (st *statement) writeChange(ctx context.Context, tx *txn.Tx, p *compiled, all *changedRows, now value.Value, r *Result, foreign *foreignKeys) error {
 	c := p.change
 	if err := st.e.applyChange(ctx, tx, c, all, r); err != nil {

@@ -51,7 +51,7 @@ type conn struct {
 	ended atomic.Bool // the database was dropped
 }
 
-// IsValid implements driver.Validator.
+// IsValid implements driver.Validator. It reports false once the session's database was dropped.
 func (c *conn) IsValid() bool { return !c.ended.Load() }
 
 func (c *conn) Close() error {
@@ -89,6 +89,7 @@ type transaction struct {
 	s   *Session
 }
 
+// Commit commits the block. If a statement in it has failed, the block is rolled back, and Commit returns an error.
 func (t transaction) Commit() error {
 	r, err := t.s.Run(t.ctx, "commit")
 	if err == nil && r.Command != "COMMIT" {
@@ -102,6 +103,7 @@ func (t transaction) Rollback() error {
 	return err
 }
 
+// Prepare only checks the syntax of a statement, and keeps its text.
 func (c *conn) Prepare(text string) (driver.Stmt, error) {
 	bare, _, err := parse.CutShardClause(text)
 	if err == nil {
@@ -122,6 +124,7 @@ type prepared struct {
 func (p prepared) Close() error  { return nil }
 func (p prepared) NumInput() int { return -1 }
 
+// Exec and Query run nothing and return driver.ErrSkip: database/sql calls ExecContext and QueryContext instead.
 func (p prepared) Exec([]driver.Value) (driver.Result, error) { return nil, driver.ErrSkip }
 func (p prepared) Query([]driver.Value) (driver.Rows, error)  { return nil, driver.ErrSkip }
 

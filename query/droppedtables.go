@@ -24,8 +24,9 @@ func (e *Engine) removeDropped(ctx context.Context) {
 	}
 }
 
-// sweepDropped removes the rows of dropped tables and indexes, and expires abandoned bulk loads. remove reports whether
-// it has removed all rows of one. After an error the next sweep continues: no query can see the rows.
+// sweepDropped calls remove for each dropped table and index, and expires abandoned bulk loads. If remove reports that all
+// rows are gone, sweepDropped deletes the remnant from the catalog. It stops silently at the first error, and the next sweep
+// continues: no query can see the rows.
 func (e *Engine) sweepDropped(ctx context.Context, remove func(ctx context.Context, r *catalog.Remnant) (bool, error)) {
 	var list []catalog.Remnant
 	o := txn.TxOptions{Level: txn.Serializable, Set: true}
@@ -78,7 +79,7 @@ func (e *Engine) deleteRange(ctx context.Context, r *catalog.Remnant) (bool, err
 }
 
 // deleteRows removes the rows of a dropped table one by one, while older transactions may still
-// read them.
+// read them. It reports whether all are gone: false after an error, or if r is no longer in the catalog.
 func (e *Engine) deleteRows(ctx context.Context, r *catalog.Remnant) (bool, error) {
 	for bucket := range r.Buckets {
 		start, end := r.Span(bucket)

@@ -236,7 +236,8 @@ func (e *Engine) splitAtBuckets(ctx context.Context, g catalog.Group) error {
 	return nil
 }
 
-// run runs fn in a transaction of its own. If there are no shards for the catalog yet, it creates them.
+// run runs fn in a transaction of its own and commits it. Like txn.Client.Run, it calls fn again after a transient abort.
+// If there are no shards for the catalog yet, it first creates them.
 func (e *Engine) run(ctx context.Context, o txn.TxOptions, fn func(tx *txn.Tx) error) error {
 	if !e.hasCatalogShard.Load() {
 		if err := e.ensureShards(ctx); err != nil {

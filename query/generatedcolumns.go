@@ -54,7 +54,7 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 }
 
 // copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which
-// COPY FROM does not accept.
+// COPY FROM does not accept. The list may be just "*".
 func (st *statement) copiedColumns(ctx context.Context, r *pgquery.RangeVar) (list []string, err error) {
 	err = st.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
 		schema, err := st.schemaFor(ctx, tx)

@@ -178,7 +178,8 @@ func (g *grant) warnPartly(o object, none bool) {
 	g.notices = append(g.notices, sqlstate.New(code, what, verb, o.name))
 }
 
-// grantIn runs GRANT and REVOKE of privileges on tables, sequences and schemas.
+// grantIn runs GRANT and REVOKE of privileges on tables, sequences and schemas. It passes those on functions, types and
+// languages to applyToBuiltIns.
 func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetGrantStmt()
 	st.notices = nil
@@ -270,7 +271,8 @@ func (g *grant) applyToTable(t *catalog.Table) (access *catalog.Access, err erro
 	return access, nil
 }
 
-// relations returns the tables and the sequences of the statement.
+// relations returns the tables and the sequences of the statement, and expands ALL IN SCHEMA. It fails if the role may not
+// use their schemas.
 func (g *grant) relations(schema *catalog.Schema) (tables []*catalog.Table, sequences []*catalog.Sequence, err error) {
 	s := g.stmt
 	if s.Objtype != pgquery.ObjectType_OBJECT_TABLE && s.Objtype != pgquery.ObjectType_OBJECT_SEQUENCE {

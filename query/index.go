@@ -24,7 +24,8 @@ import (
 // be built.
 const undoTimeout = 30 * time.Second
 
-// createIndex runs CREATE INDEX.
+// createIndex runs CREATE INDEX: it commits the index as one that is written but not read, and then calls buildIndex. It
+// continues an unfinished index with the same definition.
 func (st *statement) createIndex(ctx context.Context) error {
 	s := st.node.GetIndexStmt()
 	var x catalog.Index

@@ -114,7 +114,8 @@ func (o *outbox) rollbackTo(m outboxMark) {
 	o.list, o.changes = o.list[:m.notifications], o.changes[:m.changes]
 }
 
-// listenStatement runs LISTEN, UNLISTEN and NOTIFY. It returns nil for other statements.
+// listenStatement runs LISTEN, UNLISTEN and NOTIFY: it queues their effect in the outbox until the commit. It returns nil for
+// other statements.
 func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.Node) (*Result, error) {
 	var command string
 	switch listen, unlisten, notify := n.GetListenStmt(), n.GetUnlistenStmt(), n.GetNotifyStmt(); {
@@ -167,7 +168,7 @@ func (s *Session) notify(channel, payload string) error {
 	return nil
 }
 
-// notifyFunction computes pg_notify.
+// notifyFunction implements pg_notify(channel, payload): it queues a notification for the commit of the transaction.
 func (s *Session) notifyFunction(args []value.Value) (value.Value, error) {
 	var texts [2]string
 	for i, v := range args {

@@ -47,7 +47,8 @@ func (w *blockWriter) finish() error {
 	return cmp.Or(w.abort(), err) // err may only be the cancellation by a writer
 }
 
-// abort waits for the writes in flight, and returns their first error. It can be called again, also after finish.
+// abort closes the spill file without writing the remaining pairs. It waits for the writes in flight, and returns their first
+// error. It can be called again, also after finish.
 func (w *blockWriter) abort() error {
 	w.file.Close()
 	return w.work.wait()

@@ -113,7 +113,8 @@ func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx) error {
 
 // skipLocked returns rows that no other transaction has locked, for SKIP LOCKED. In a block it locks
 // them. Rows that have changed since the block began count as locked. The commit does not validate the
-// rows that were read to find them.
+// rows that were read to find them. It applies LIMIT and OFFSET itself, and runs the query again for more rows while too
+// few are free.
 func (st *statement) skipLocked(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	read := func() (err error) {
 		rows, err = st.runQuery(ctx, tx, q, now)

@@ -43,7 +43,7 @@ func (r *roleSessions) remove(role uint32) {
 }
 
 // Secret returns the SCRAM secret by which a user logs in. It is empty if the cluster has no role of this name, or the
-// role has no password. For an expired password it is a text that is not a valid secret.
+// role has no password or is catalog.FirstRole. For an expired password it is a text that is not a valid secret.
 func (e *Engine) Secret(ctx context.Context, user string) (string, error) {
 	roles, err := e.currentRoles(ctx)
 	if err != nil {
@@ -63,7 +63,8 @@ func (e *Engine) Secret(ctx context.Context, user string) (string, error) {
 	return role.Secret, nil
 }
 
-// permitConnect checks whether the session's role may use a database. db is nil if it does not exist.
+// permitConnect returns an error if the session's role lacks the CONNECT privilege on a database. It permits a database that
+// does not exist, for which db is nil.
 func (s *Session) permitConnect(ctx context.Context, db *catalog.Database) error {
 	if s.login == 0 || db == nil {
 		return nil

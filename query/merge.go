@@ -10,8 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// applyMerge writes the rows of a MERGE as a DELETE, an UPDATE and an INSERT. In that order each can take the keys that the one before has
-// freed. foreign may be nil.
+// applyMerge writes the rows of a MERGE as a DELETE, an UPDATE and an INSERT. In that order each can take the keys that the one
+// before has freed. At READ COMMITTED or with a lock timeout it first locks the old rows. It counts the rows in r.Changed,
+// enforces the foreign keys, and closes all. foreign may be nil.
 func (st *statement) applyMerge(ctx context.Context, tx *txn.Tx, c *plan.Change, all *changedRows, r *Result, foreign *foreignKeys) error {
 	defer all.close()
 	byEvent, err := splitMerge(c, all)

@@ -75,7 +75,8 @@ func (n *notificationQueue) oldestKey() string {
 // isLate reports whether a commit has taken so long that nodes may have stopped looking for its keys.
 func (n *notificationQueue) isLate(began time.Time) bool { return time.Since(began) > n.window/4 }
 
-// signalNew records that there are new notifications from a key on.
+// signalNew records that there are new notifications from a key on, and wakes watchNotifications to read them. It does nothing
+// if no session listens.
 func (n *notificationQueue) signalNew(key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -52,13 +52,14 @@ func (d *writeBuffer) Put(key string, b []byte) error {
 
 func (d *writeBuffer) Delete(key string) error { return d.write(bufferedWrite{key: key, gone: true}) }
 
+// write buffers a put or a deletion until flush. It never fails.
 func (d *writeBuffer) write(w bufferedWrite) error {
 	d.latest[w.key] = len(d.list)
 	d.list = append(d.list, w)
 	return nil
 }
 
-// flush applies the writes to the transaction.
+// flush applies the buffered writes to the transaction in order, and calls Tx.Stream after every rowsPerWrite of them.
 func (d *writeBuffer) flush(ctx context.Context) error {
 	for i, w := range d.list {
 		var err error

@@ -106,7 +106,8 @@ func (st *statement) changeOwnedIn(ctx context.Context, tx *txn.Tx, schema *cata
 	return err
 }
 
-// ownedRoles returns the roles that REASSIGN OWNED or DROP OWNED names, and the new owner, 0 for DROP OWNED.
+// ownedRoles returns the roles that REASSIGN OWNED or DROP OWNED names, and the new owner, 0 for DROP OWNED. It returns an
+// error if the session may not change the objects of one of the roles.
 func (st *statement) ownedRoles(ctx context.Context) (from []uint32, to uint32, err error) {
 	a, err := st.authority(ctx)
 	if err != nil {

@@ -118,7 +118,8 @@ func (st *statement) parse() (*pgquery.Node, error) {
 	return parseCached(bare)
 }
 
-// runInTransaction runs a statement in the open block, or in a transaction of its own.
+// runInTransaction runs a statement in the open block, or in a transaction of its own, which it commits and retries after a
+// conflict. A statement that reads no table may run without a transaction.
 func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result, error) {
 	defer func() {
 		s.changed.close()
@@ -165,8 +166,8 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 	return r, nil
 }
 
-// retryInBlock calls run in the block's transaction. For the first statement of the block it restarts the block after a
-// conflict, and calls run again.
+// retryInBlock calls run in the block's transaction. For the first statement of the block it takes a new snapshot first, and
+// after a conflict it restarts the block and calls run again.
 func (st *statement) retryInBlock(ctx context.Context, run func() error) error {
 	first := !st.used && len(st.saved) == 0
 	if !st.used {

@@ -65,7 +65,8 @@ type fixedConstant struct {
 }
 
 // fitsText reports whether the plan is valid for a text with these constants: the fixed ones are equal,
-// and the lifted ones can be read as values.
+// and the lifted ones can be read as values. No lifted one may be a word such as 'now', or a constant of an index in a WHERE
+// clause: these need plans of their own.
 func (c *compiled) fitsText(sql string, list []parse.Constant) bool {
 	for _, f := range c.fixed {
 		if sql[list[f.index].Start:list[f.index].End] != f.text {
@@ -158,7 +159,7 @@ func (c *planCache) find(key []byte) []*compiled {
 
 // add caches a plan. It replaces one for the same constants and arguments, and removes plans with older
 // statistics or an outdated schema. Plans for the previous schema stay, as open transactions may still
-// see it.
+// see it. If the cache has maxTexts keys, add first clears it.
 func (c *planCache) add(key []byte, p *compiled) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

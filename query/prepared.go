@@ -168,7 +168,7 @@ func parseCached(sql string) (*pgquery.Node, error) {
 	return n, err
 }
 
-// hasPlan reports whether a statement needs a plan.
+// hasPlan reports whether a statement needs a plan: it is a SELECT, INSERT, UPDATE, DELETE or MERGE.
 func hasPlan(n *pgquery.Node) bool {
 	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil
 }

@@ -236,7 +236,8 @@ func (c callHost) runAndCachePlan(ctx context.Context, one *statement, key strin
 	return one.runPlan(ctx, c.tx, p, c.began)
 }
 
-// guard runs fn under a savepoint, and rolls back to it if fn fails. caught is the error of fn.
+// guard runs fn under a savepoint. If fn fails, it rolls back to the savepoint, and discards what fn has added to the
+// session's outbox and deferred work. caught is the error of fn; err is set only if the rollback fails.
 func (c callHost) guard(_ context.Context, fn func() error) (caught, err error) {
 	s := c.st.Session
 	at, sent, deferred := c.tx.Savepoint(), s.outbox.mark(), slices.Clip(s.deferred)

@@ -108,7 +108,8 @@ func (f *frame) runReturn(ctx context.Context, s *plpgsql.Statement) (err error)
 	return err
 }
 
-// runBlock runs BEGIN ... END, with its handlers.
+// runBlock runs BEGIN ... END. With an EXCEPTION clause the body runs under a savepoint: after an error runBlock rolls back to
+// it, and runs the matching handler.
 func (f *frame) runBlock(ctx context.Context, s *plpgsql.Statement) (j jump, err error) {
 	if s.Exceptions == nil {
 		j, err = f.runAll(ctx, s.Body)
@@ -289,7 +290,7 @@ func (f *frame) bindLoopVariable(name string, i int) (undo func()) {
 	}
 }
 
-// runForRows runs FOR over the rows of a query.
+// runForRows runs FOR over the rows of a query, and then sets FOUND.
 func (f *frame) runForRows(ctx context.Context, s *plpgsql.Statement, rows func() (*Result, error)) (jump, error) {
 	r, err := rows()
 	if err != nil {

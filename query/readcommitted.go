@@ -192,7 +192,7 @@ func (s lockedStore) Get(ctx context.Context, key string) ([]byte, bool, error) 
 
 // lockNewRows locks the keys of rows that INSERT ... ON CONFLICT is about to write, at READ COMMITTED. Existing rows that DO
 // NOTHING skips need no lock. arbiters are the indexes of the entries that can conflict. The rows include the values that
-// indexes compute: see withComputed.
+// indexes compute: see withComputed. updates says that the statement has DO UPDATE, which locks the keys of all rows.
 func (d *writeBuffer) lockNewRows(ctx context.Context, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) error {
 	var keys []string     // of all rows
 	var first []string    // of the arbiters
@@ -253,7 +253,7 @@ func (d *writeBuffer) lockToUpdate(ctx context.Context, keys []string) error {
 	return err
 }
 
-// getToUpdate returns a row that the statement will change. At READ COMMITTED it locks the row.
+// getToUpdate returns a row that the statement will change, and whether it exists. At READ COMMITTED it locks the row.
 func (d *writeBuffer) getToUpdate(ctx context.Context, key string) ([]byte, bool, error) {
 	_, wrote := d.latest[key]
 	if _, locked := d.locked[key]; wrote || locked || !d.tx.PerStatement() {

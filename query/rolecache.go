@@ -71,8 +71,8 @@ func (e *Engine) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalog
 	return next.roles, nil
 }
 
-// announceRoles makes all nodes use the roles that were committed last. It continues after ctx has ended: a statement must
-// not fail after its commit.
+// announceRoles tells all nodes to reload the roles, and waits for them. If that fails it blocks for the rest of maxRolesAge,
+// after which no node uses the old roles. It continues after ctx has ended: a statement must not fail after its commit.
 func (e *Engine) announceRoles(ctx context.Context) {
 	e.roles.changes.Add(1)
 	if !e.supportsFormat(formatDatabases) { // there are none

@@ -60,7 +60,7 @@ func (c *roleChange) create(context.Context) error {
 	return nil
 }
 
-// isNameTaken reports whether a role has a name. The name of the session's user is free while that user has no role.
+// isNameTaken reports whether a role with this name exists. The name of the session's user is free while that user has no role.
 func (c *roleChange) isNameTaken(name string) bool {
 	role := c.roles.Find(name)
 	return role != nil && (role.OID != catalog.FirstRole || name == catalog.FirstRoleName)

@@ -207,7 +207,7 @@ func (s txnSource) GetUnlocked(ctx context.Context, key string) ([]byte, bool, e
 
 // Ask runs fragments on the shards of their spans, and returns the answers by call and shard. It implements
 // exec.Remote. A call without answers is left to this node, as where the transaction has written: other nodes do not
-// see its writes.
+// see its writes. Ask repeats all calls if a shard was split or moved meanwhile.
 func (s txnSource) Ask(ctx context.Context, calls []exec.Call) ([][][]byte, error) {
 	for {
 		list, ends := make([]txn.Call, 0, len(calls)), make([]int, len(calls)) // by call: where its parts end in list

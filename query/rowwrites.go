@@ -148,7 +148,7 @@ func sameColumns(columns []int, a, b []value.Value) bool {
 	return !slices.ContainsFunc(columns, func(c int) bool { return a[c] != b[c] })
 }
 
-// countWrites returns how many keys a change writes.
+// countWrites estimates how many keys of rows and index entries a change writes or deletes.
 func countWrites(c *plan.Change, rows [][]value.Value) (total int) {
 	t, n := c.Table, len(c.Table.Columns)
 	if !c.Old || !c.New {

@@ -163,7 +163,8 @@ func (st *statement) moveSchemaContents(tx *txn.Tx, schema *catalog.Schema, from
 	return schema, nil
 }
 
-// moveTable moves a table to another schema. The sequences of its columns stay where they are.
+// moveTable moves a table to another schema, updates the foreign keys and views that refer to it, and returns the new catalog.
+// The sequences of its columns stay where they are.
 func (st *statement) moveTable(tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, to string) (*catalog.Schema, error) {
 	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return nil, err

@@ -134,7 +134,8 @@ func (b *numberBlocks) revoke(key string) {
 	k.left = 0
 }
 
-// nextNumbers returns the next n numbers of a sequence.
+// nextNumbers consumes the next n numbers of a sequence. It takes them from the node's block, which it refills in a
+// transaction of its own. If the session's transaction has written the sequence, it reserves them there instead.
 func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) ([]int64, error) {
 	root := s.db.root.Load()
 	key := root.SequenceKey(q)

@@ -141,7 +141,7 @@ func (s *Session) sequenceByOID(oid int64) (*catalog.Sequence, error) {
 // sequence needs the privilege itself.
 var sequencePrivileges = map[string]catalog.Privileges{function.Currval: catalog.MayUse | catalog.MaySelect, function.Setval: catalog.MayUpdate}
 
-// permitSequence checks whether the session has one of some privileges on a sequence. For the sequence
+// permitSequence returns an error unless the session has one of some privileges on a sequence. For the sequence
 // of an identity column the right to insert rows is enough.
 func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one catalog.Privileges) error {
 	a, err := s.authority(ctx)

@@ -311,7 +311,8 @@ func setValueText(n *pgquery.Node) string {
 	return c.GetSval().GetSval()
 }
 
-// setTransaction runs SET TRANSACTION and SET SESSION CHARACTERISTICS.
+// setTransaction runs SET TRANSACTION, which replaces the block's unused transaction by one with the new options, and SET
+// SESSION CHARACTERISTICS, which changes the default_transaction_* settings.
 func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	if set.Name == "TRANSACTION" {
 		switch {

@@ -246,7 +246,8 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 	return drop.changeSchemaInBlock(ctx)
 }
 
-// runInOwnBlock wraps a statement in a block of its own, as functions, triggers and ON COMMIT of temporary tables need.
+// runInOwnBlock runs a statement in a transaction block of its own, and commits it if the statement succeeds. Functions,
+// triggers and ON COMMIT of temporary tables need a block.
 func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
 	err = st.inOwnBlock(ctx, func() error {
 		r, err = st.runInBlock(ctx)

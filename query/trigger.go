@@ -74,7 +74,8 @@ func (c *procedureCalls) firedColumn(row int64, column int) value.Value {
 	return values[column]
 }
 
-// runTrigger runs a trigger, and returns the row that it returns: nil if the row is to be left out.
+// runTrigger runs a trigger's function if its WHEN condition holds, and returns the row to continue with. Only a BEFORE row
+// trigger can change that row, or return nil to suppress it.
 func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *catalog.Trigger, e catalog.Event, row changedRow) ([]value.Value, error) {
 	of := c.schema.Functions[g.Function]
 	if of == nil {

@@ -81,7 +81,8 @@ func (r rule) parseNumber(text string) (n float64, ok bool) {
 	return n, err == nil
 }
 
-// checkQuantity checks a number, and returns it in the largest unit that needs no fraction.
+// checkQuantity parses a number, and returns it in the largest unit that needs no fraction. It returns false if the number
+// is malformed or outside the setting's range.
 func (r rule) checkQuantity(text string) (string, bool) {
 	n, ok := r.parseNumber(text)
 	if r.kind == "integer" {

@@ -15,7 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// createView runs CREATE VIEW outside of a block. Statements that use the old query of a view end first.
+// createView runs CREATE VIEW outside of a block. If the view replaces or hides another relation, it first waits for the
+// statements that use the old definition.
 func (st *statement) createView(ctx context.Context) error {
 	if err := st.ensureSessionDatabase(ctx); err != nil {
 		return err

@@ -188,7 +188,8 @@ func (s *leaseholder) checkFreeSpace() error {
 	return &Refusal{Reason: DiskFull, Text: fmt.Sprintf("Node %d has %d MB left.", s.p.node.Load().ID(), free>>20)}
 }
 
-// fill writes packed rows into the gaps that contain keys, and returns the commit timestamp.
+// fill commits the packed rows of f with one proposal, and returns the commit timestamp. It latches the gaps that contain keys,
+// validates the reads, and retries if the timestamp is too low. If a key is in use or locked, it refuses with Occupied.
 func (s *leaseholder) fill(ctx context.Context, f *fillRequest, keys []string) (hlc.Timestamp, error) {
 	guard, gaps, err := s.latchGaps(ctx, keys, true, latch.Write, wantReads(nil, f.spans))
 	if err != nil {

@@ -126,7 +126,8 @@ func (t *Tx) Finish(ctx context.Context) error {
 	return t.Commit(ctx)
 }
 
-// findOutcome returns the result of a commit whose outcome was unknown.
+// findOutcome asks the cluster for the outcome of a commit that was unknown, and returns what Commit would. If the
+// transaction has committed, it also does the commit wait.
 func (t *Tx) findOutcome(ctx context.Context) error {
 	o, err := t.c.Outcome(ctx, t.id)
 	if errors.Is(err, consensus.ErrUnknown) {

@@ -131,7 +131,7 @@ type partReply struct {
 }
 
 // run drives the commit until the outcome is certain, and returns the commit timestamp. The remaining steps, such
-// as resolving the intents, continue in the background.
+// as resolving the intents, continue in the background. run first waits for a slot among the node's maxUnresolvedCommits.
 func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 	select {
 	case c.p.commits <- struct{}{}:
@@ -206,7 +206,8 @@ func (c *committer) runUntil(ctx context.Context, until func() bool) error {
 	return nil
 }
 
-// handleOutputs executes the outputs of the coordinator.
+// handleOutputs executes the outputs of the coordinator. It sends requests, records an acknowledged outcome in the node's
+// registry, and notes when the coordinator has finished. On request it refreshes the reads, and passes the result back.
 func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 	for _, o := range outs {
 		switch o.Kind {

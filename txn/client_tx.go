@@ -266,7 +266,8 @@ func (t *Tx) noteLocks(keys ...string) {
 	t.locked = append(t.locked, keys...)
 }
 
-// noteWaiting records that the transaction may wait at the shard of a key, for deadlock detection.
+// noteWaiting records that the transaction may wait at the shard of a key, for deadlock detection. The caller calls end
+// after the wait.
 func (t *Tx) noteWaiting(key string) (end func()) {
 	if t.c.p.o.Policy != lock.Detect {
 		return func() {}

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// Put writes a value to a key.
+// Put buffers a write of a copy of value to a key, until the commit.
 func (t *Tx) Put(key string, value []byte) error {
 	if len(value) > mvcc.MaxValueBytes {
 		return &LimitError{ValueBytes, len(value), mvcc.MaxValueBytes, fmt.Sprintf("put %q: value of %d bytes", key, len(value))}
@@ -17,7 +17,7 @@ func (t *Tx) Put(key string, value []byte) error {
 	return t.write(mvcc.Write{Key: key, Kind: mvcc.Put, Value: slices.Clone(value)})
 }
 
-// Delete deletes a key.
+// Delete buffers the deletion of a key until the commit.
 func (t *Tx) Delete(key string) error { return t.write(mvcc.Write{Key: key, Kind: mvcc.Delete}) }
 
 // Add adds to the counter at a key, which is 0 if there is no value. Concurrent additions do not
@@ -127,7 +127,7 @@ func (t *Tx) Release(s Savepoint) {
 	}
 }
 
-// RollbackTo undoes the writes since a savepoint. Locks remain.
+// RollbackTo undoes the writes since a savepoint, and releases all later savepoints. Locks remain.
 func (t *Tx) RollbackTo(s Savepoint) error {
 	if err := t.checkOpen("roll back"); err != nil {
 		return err

@@ -119,7 +119,8 @@ func (p *Participant) serveClock(context.Context, consensus.NodeID, []byte) ([]b
 	return binary.BigEndian.AppendUint64(nil, uint64(p.clock.Wall().UnixNano())), nil
 }
 
-// watchClock compares the node's clock with others until the participant is closed.
+// watchClock calls compareClocks periodically, and after the clock was set, until the participant is closed. After the first
+// comparison it calls advancePastAnnouncements, and releases the requests that wait in awaitClockCheck.
 func (p *Participant) watchClock() {
 	began := time.Now()
 	known := p.awaitMembership()
@@ -234,9 +235,9 @@ func (p *Participant) measureOffsets(peers []uint64) {
 	work.Wait()
 }
 
-// fenceOrServe fences the node or lets it serve. A fenced node serves again when a majority, itself
-// included, is known to be close, and when its wall clock has passed the timestamps that it issued
-// while it was wrong.
+// fenceOrServe fences the node or lets it serve, by the verdict on its clock. A fenced node gives up its leases and leaderships.
+// It serves again when a majority, itself included, is known to be close, and when its wall clock has passed the timestamps
+// that it issued while it was wrong.
 func (p *Participant) fenceOrServe(v hlc.Verdict, drift time.Duration) {
 	k, bound := &p.clockMonitor, p.clock.Bound()
 	near := v.Known - v.Far + 1

@@ -7,9 +7,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// commitWait returns after a strict commit when all later transactions, on any node, begin above
-// its timestamp. With a timestamp oracle it does so for each level. If ctx ends before, a later
-// transaction may not see the commit.
+// commitWait waits after a strict commit until all later transactions, on any node, begin above ts.
+// With a timestamp oracle it does so for each level; otherwise it only announces commits of other
+// levels. If ctx ends before, a later transaction may not see the commit: commitWait then marks the
+// outcome as unknown, and returns an *UnknownError.
 func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 	t.c.observe(ts)
 	t.unknown = false

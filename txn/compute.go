@@ -229,8 +229,9 @@ func (p *Participant) serveCompute(ctx context.Context, s *leaseholder, q *clust
 	return encodeComputed(b, rows.above, err)
 }
 
-// openRows opens a span for a program. Writers do not wait for the program: the timestamp cache
-// records the read before, so that nothing is written at or below the read timestamp.
+// openRows returns the Rows of a span for a program. It waits up to resolveWait for intents to be resolved, and fails if the
+// read timestamp is below the GC threshold. Writers do not wait for the program: openRows records the read in the timestamp
+// cache, so that nothing is written at or below the read timestamp.
 func (s *leaseholder) openRows(ctx context.Context, span meta.Span, c *computeRequest) (*Rows, error) {
 	guard, left, err := s.latchSpan(ctx, &c.readView, span)
 	// Programs that cache results need complete versions. Small transactions resolve their intents

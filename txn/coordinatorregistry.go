@@ -30,7 +30,7 @@ type txnStatus struct {
 	ts hlc.Timestamp
 }
 
-// open reports whether the transaction is neither committed nor aborted.
+// open reports whether the coordinator knows the transaction, and it is neither committed nor aborted.
 func (s *txnStatus) open() bool {
 	return s.state == txnOpen || s.state == txnPushable || s.state == txnDeciding
 }
@@ -121,8 +121,8 @@ func (c *coordinatorRegistry) drop(txn id.Key) {
 	delete(c.status, txn)
 }
 
-// push returns the status of a transaction. If its commit timestamp is not fixed yet, it will be
-// above that of the read that pushes it, so that the read need not wait.
+// push makes a txnPushable transaction commit above the given read timestamp, so that the read need not wait. It leaves a
+// transaction in another state unchanged, and returns the status.
 func (c *coordinatorRegistry) push(txn id.Key, above hlc.Timestamp) txnStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -141,6 +141,7 @@ func appendTxnKeys(b []byte, list []id.Key) []byte {
 	return b
 }
 
+// txnKeys decodes a list that appendTxnKeys has encoded.
 func (r *reader) txnKeys() (list []id.Key) {
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
 		list = append(list, r.txnKey())

@@ -71,9 +71,9 @@ func (s *leaseholder) fenceNodes(nodes map[nodeEpoch]bool) error {
 	return err
 }
 
-// resolveDeadNodes resolves the intents of all transactions whose coordinators are dead, many per
+// resolveDeadNodes fences dead nodes, and resolves the intents of all transactions that they coordinated, many per
 // command. After the fence these transactions cannot write intents here, nor a record where the
-// anchor's shard has the fence. Those with a staging record are recovered one by one.
+// anchor's shard has the fence. Those with a staging record or provisional versions are recovered one by one.
 func (s *leaseholder) resolveDeadNodes(nodes map[nodeEpoch]bool) error {
 	if err := s.fenceNodes(nodes); err != nil {
 		return err
@@ -103,7 +103,8 @@ func (s *leaseholder) resolveDeadNodes(nodes map[nodeEpoch]bool) error {
 	return failed
 }
 
-// resolveByAnchor resolves intents of transactions whose anchors are in one shard.
+// resolveByAnchor resolves intents of transactions whose anchors are in one shard. It asks that shard for the outcomes,
+// commits or aborts the intents with one command, and releases their locks. It pushes the transactions that are undecided.
 func (s *leaseholder) resolveByAnchor(list []*mvcc.Intent) error {
 	txns := make([]id.Txn, len(list))
 	anchors := make([]string, len(list))

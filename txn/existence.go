@@ -198,7 +198,8 @@ func (p *Participant) serveExist(ctx context.Context, s *leaseholder, q *cluster
 }
 
 // exist returns the encoded existReply for the keys. It first tries to prove from the gaps between stored keys
-// that none has a value.
+// that none has a value. Otherwise it reads the keys, waits for intents that block them, and records the reads in the
+// timestamp cache. It confirms the lease in both cases.
 func (s *leaseholder) exist(ctx context.Context, span meta.Span, q *existRequest) ([]byte, error) {
 	b := appendTS(append(make([]byte, 0, 9+len(q.keys)), answerOK), 0)
 	for _, key := range q.keys {

@@ -104,8 +104,8 @@ func (t *Tx) readLocal(span meta.Span, fn func(*mvcc.Store) error) (localRead, e
 	return f, err
 }
 
-// checkClosed checks whether a replica has closed a timestamp, and returns an error if that is
-// below the GC threshold.
+// checkClosed returns readLocally if a replica has closed the timestamp at, and otherwise notClosed. It returns a
+// *TooOldError if at is below the GC threshold.
 func checkClosed(r *cluster.Replica, store *mvcc.Store, at hlc.Timestamp) (localRead, error) {
 	st := store.State()
 	switch {

@@ -93,7 +93,8 @@ func (t *Tx) heldReads() (list []meta.Span) {
 	return append(list, t.heldSpans...)
 }
 
-// limitHeldReads bounds the size of heldReads, as limitReadSet does for all reads.
+// limitHeldReads merges the held keys and spans into fewer, wider spans once there are MaxReads of them, as limitReadSet does
+// for all reads.
 func (t *Tx) limitHeldReads() {
 	if len(t.held)+len(t.heldSpans) >= t.c.o.MaxReads {
 		t.heldSpans, t.held, t.heldIndex = mergeSpans(t.heldReads(), max(1, t.c.o.MaxReads/2)), nil, nil

@@ -23,7 +23,7 @@ const serviceUnresolved = "txn.unresolved"
 const maxKeylessRecords = 1024
 
 // queueKeylessRecord queues a commit record that does not list its keys. The next maintenance round checks whether it
-// can be deleted.
+// can be deleted. It does nothing if the record is queued already, or the queue is full.
 func (s *leaseholder) queueKeylessRecord(txn id.Txn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +32,8 @@ func (s *leaseholder) queueKeylessRecord(txn id.Txn) {
 	}
 }
 
-// deleteResolvedKeylessRecords deletes, in the background, the queued records whose transactions all shards have resolved.
+// deleteResolvedKeylessRecords empties the queue of keyless records, and asks all shards about them in the background. It
+// passes those whose transactions all shards have resolved to queueRecordDeletion.
 // Maintenance queues the others again later.
 func (s *leaseholder) deleteResolvedKeylessRecords() {
 	s.mu.Lock()

@@ -116,7 +116,8 @@ func (s *leaseholder) latchesFor(txn id.Txn, keys []string) []latch.Want {
 }
 
 // evaluateAndPropose latches and evaluates a transaction and keys, and proposes the effect that fn returns.
-// It then releases the locks of the resolved intents.
+// It then releases the locks of the resolved intents. For an empty effect it only confirms the lease. If the command is
+// rejected as fenced or expired, it evaluates again.
 func (s *leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys []string, fn func(commit.Local) commit.Effect) error {
 	guard, err := s.latches.Acquire(ctx, s.latchesFor(txn, keys))
 	if err != nil {

@@ -23,8 +23,9 @@ func (p *Participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.
 	return encodeRefusal(s.lock(ctx, &g))
 }
 
-// lock acquires a lock and reads the latest version. That may be above the transaction's read
-// timestamp; the client decides whether it can continue.
+// lock waits for the lock of a key, detecting deadlocks meanwhile, and returns the latest version as an encoded reply. With
+// g.early that may be a pending version. It may be above the transaction's read timestamp; the client decides whether it can
+// continue.
 func (s *leaseholder) lock(ctx context.Context, g *lockRequest) ([]byte, error) {
 	stop := s.detectDeadlocks(ctx, g.txn)
 	err := s.locks.Acquire(ctx, g.txn, g.key, g.mode)
@@ -39,7 +40,8 @@ func (s *leaseholder) lock(ctx context.Context, g *lockRequest) ([]byte, error) 
 	return s.readLocked(ctx, g)
 }
 
-// readLocked reads a key that the transaction has locked.
+// readLocked returns the latest version of a key that the transaction has locked, as an encoded reply. It first waits for the
+// open provisional versions of others and checks for a conflict. It records the read and confirms the lease.
 func (s *leaseholder) readLocked(ctx context.Context, g *lockRequest) ([]byte, error) {
 	guard, err := s.latchResolved(ctx, g.txn, g.key)
 	if err != nil {
@@ -59,8 +61,7 @@ func (s *leaseholder) readLocked(ctx context.Context, g *lockRequest) ([]byte, e
 	return b, errors.Join(err, r.Close(), s.confirmLease(ctx))
 }
 
-// latchResolved latches a key for reading when no other transaction has an open provisional version
-// there.
+// latchResolved waits until no other transaction has an open provisional version at a key, and returns a read latch on it.
 func (s *leaseholder) latchResolved(ctx context.Context, txn id.Key, key string) (latch.Guard, error) {
 	for {
 		guard, err := s.latches.Acquire(ctx, []latch.Want{latch.Point(key, latch.Read)})

@@ -37,7 +37,8 @@ func parsePrepared(b []byte) (commit.PrepareReply, error) {
 	return reply, r.finish(serviceWrite)
 }
 
-// prepare acquires the latches and locks of a participant's writes, and writes its intents.
+// prepare acquires the latches and locks of a participant's writes, and writes its intents. It then releases the latches, and
+// the locks of keys without an intent.
 func (s *leaseholder) prepare(ctx context.Context, w *writeRequest) (commit.PrepareReply, error) {
 	h, err := s.acquire(ctx, w)
 	if err != nil {
@@ -48,8 +49,8 @@ func (s *leaseholder) prepare(ctx context.Context, w *writeRequest) (commit.Prep
 	return reply, err
 }
 
-// writeIntents evaluates and proposes the intents of a request. The caller holds its latches and
-// locks.
+// writeIntents evaluates a request, validates its reads and proposes its intents. If the timestamp turns out too low, it tries
+// again at a later one, up to maxWriteTries times. A conflict is a *Refusal. The caller holds the request's latches and locks.
 func (s *leaseholder) writeIntents(ctx context.Context, w *writeRequest) (commit.PrepareReply, error) {
 	m := commit.Prepare{Txn: w.txn, Keys: w.keys(), TS: w.at, Promises: w.promised, Floating: !w.fixedTimestamp}
 	for range maxWriteTries {

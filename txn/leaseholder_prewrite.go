@@ -102,10 +102,10 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 	return encodeRefusal(appendTS(appendTS([]byte{answerOK}, lowest), stored), err)
 }
 
-// prewrite writes provisional versions. It returns the lowest timestamp at which the transaction may
-// commit, and that of the versions: the requested one, or a higher one above all versions of their
-// keys. Repeating the request results in the same versions, because no other transaction writes the
-// keys in between.
+// prewrite latches the keys, checks for write conflicts, takes the transaction's lock in this shard, and replicates the
+// provisional versions. It returns the lowest timestamp at which the transaction may commit, and that of the versions:
+// the requested one, or a higher one above all versions of their keys. Repeating the request results in the same
+// versions, because no other transaction writes the keys in between.
 func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, keys []string) (lowest, stored hlc.Timestamp, err error) {
 	w := &writeRequest{txn: q.txn, at: q.at, read: q.read, firstCommitterWins: q.firstCommitterWins, since: q.since, writes: make([]mvcc.Write, len(keys))}
 	for i, key := range keys {
@@ -284,7 +284,8 @@ func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder,
 }
 
 // resolveProvisional makes the provisional versions of a transaction valid from its commit timestamp on, or
-// never if ts is 0. After an abort no late request can write for it.
+// never if ts is 0. It replicates that outcome, and releases the transaction's lock. After an abort no late request can
+// write for it.
 func (s *leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 	if p := s.store.Provisional(txn); p != nil && !p.Open() || p == nil && ts != 0 {
 		return s.checkActive()

@@ -177,7 +177,8 @@ func (s *leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *r
 	}
 }
 
-// takeQuery returns the next query to a transaction's coordinator, or nil.
+// takeQuery removes the next query to a transaction's coordinator from p and returns it, or nil. Later reads start a new
+// query.
 func (s *leaseholder) takeQuery(p *push) *statusQuery {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -218,7 +218,8 @@ func (p *Participant) serveScan(ctx context.Context, s *leaseholder, q *cluster.
 	return encodeRefusal(s.scan(ctx, &g))
 }
 
-// scan reads a span, up to the size of one response.
+// scan returns the encoded rows of a span, up to the size of one response. It waits for intents that block the read,
+// records the read in the timestamp cache, and confirms the lease.
 func (s *leaseholder) scan(ctx context.Context, g *scanRequest) ([]byte, error) {
 	guard, left, err := s.latchSpan(ctx, &g.readView, g.span)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// serveRefresh validates the reads of a transaction at a later timestamp.
+// serveRefresh validates the reads and guards of a transaction at a later timestamp, under latches, and records them in the
+// timestamp cache. It replies with a refusal if another transaction has written there meanwhile.
 func (p *Participant) serveRefresh(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	c, err := parseRefresh(q.Body)
 	if err != nil {
@@ -121,7 +122,8 @@ func (s *leaseholder) validateGuards(txn id.Key, guards []guardedSpans, at hlc.T
 // hasReadsToValidate reports whether the request depends on keys that it does not write.
 func (w *writeRequest) hasReadsToValidate() bool { return len(w.spans)+len(w.guards) > 0 }
 
-// validate validates the read set and the guards of a request at a commit timestamp.
+// validate returns a Refusal if the read set or a guard of a request has changed up to the commit timestamp at. It records
+// those reads in the timestamp cache at that timestamp.
 func (s *leaseholder) validate(w *writeRequest, at hlc.Timestamp) error {
 	if err := s.validateReads(w.txn.Key, w.spans, w.read, at); err != nil {
 		return err

@@ -31,7 +31,7 @@ func (w unresolvedWrite) version() mvcc.Version {
 // resolveWait is how long Compute waits for intents to be resolved before it merges them.
 const resolveWait = 50 * time.Millisecond
 
-// awaitVersions waits until the intents of a committed transaction are resolved, at most for
+// awaitVersions pushes a committed transaction and waits until its intents are resolved, at most for
 // resolveWait.
 func (s *leaseholder) awaitVersions(ctx context.Context, txn id.Txn) {
 	t := time.NewTimer(resolveWait)
@@ -44,7 +44,7 @@ func (s *leaseholder) awaitVersions(ctx context.Context, txn id.Txn) {
 	}
 }
 
-// find returns the index of the first write at or after a key.
+// find returns the index of the first write at or after a key, and whether that write is at the key.
 func (u unresolved) find(key string) (int, bool) {
 	return slices.BinarySearchFunc(u, key, func(w unresolvedWrite, key string) int { return strings.Compare(w.intent.Write.Key, key) })
 }

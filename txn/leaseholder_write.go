@@ -80,7 +80,8 @@ func (h *requestLocks) release() {
 	}
 }
 
-// acquire acquires the locks and latches of a write.
+// acquire waits for the locks and then the latches of a write, with deadlock detection. The caller releases the result; after
+// an error acquire has released them.
 func (s *leaseholder) acquire(ctx context.Context, w *writeRequest) (*requestLocks, error) {
 	var add, other []string
 	want := make([]latch.Want, 0, len(w.writes)+len(w.spans)+1)
@@ -162,7 +163,8 @@ func wantReads(want []latch.Want, spans []meta.Span) []latch.Want {
 	return want
 }
 
-// checkConflicts returns a Refusal if another transaction has a conflicting intent at a key that w writes.
+// checkConflicts returns a Refusal if another transaction has a conflicting intent at a key that w writes. It also pushes that
+// transaction.
 func (s *leaseholder) checkConflicts(w *writeRequest) error {
 	for i := range w.writes {
 		if err := s.checkConflict(w.txn.Key, w.writes[i].Key, w.writes[i].Kind == mvcc.Add); err != nil {
@@ -307,7 +309,7 @@ func (s *leaseholder) writeRefusal(a mvcc.Answer, w *writeRequest) error {
 
 // outOfRange returns OutOfRange for a counter that an addition would move out of its bounds,
 // whatever the outcome of uncommitted additions. If there is none, uncommitted additions are the
-// reason, and it returns a Conflict with one of them.
+// reason, and it returns a Conflict with one of them. It pushes the transactions of such additions.
 func (s *leaseholder) outOfRange(w *writeRequest) error {
 	var conflicting *mvcc.Intent
 	var uncontested []mvcc.Write

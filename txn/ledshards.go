@@ -17,7 +17,7 @@ type LedShard struct {
 // empty end means no upper bound.
 func (h *LedShard) Bytes(start, end string) int64 { return h.store.SizeOf(start, end) }
 
-// LedShards returns the shards that the client's node leads.
+// LedShards returns the shards whose lease the client's node holds.
 func (c *Client) LedShards() (list []LedShard) {
 	c.p.forEachReplica(func(r *cluster.Replica, store *mvcc.Store) {
 		if _, leads := r.Holds(); leads {

@@ -46,7 +46,8 @@ func (c *LockOptions) mode() lock.Mode {
 	return lock.Exclusive
 }
 
-// withoutLocked returns the keys at which a transaction at ReadCommitted has no such lock yet.
+// withoutLocked returns keys without those that the transaction has already locked in at least this mode. Only a transaction at
+// ReadCommitted tracks that: for others it returns all keys.
 func (t *Tx) withoutLocked(keys []string, mode lock.Mode) []string {
 	if len(t.guards) == 0 || t.ended != nil {
 		return keys
@@ -56,7 +57,7 @@ func (t *Tx) withoutLocked(keys []string, mode lock.Mode) []string {
 
 // lockMany locks keys with one parallel request per shard, and returns the skipped ones. It advances the read
 // timestamp to their latest version. If locked is not nil, it instead calls it for each locked key, with whether
-// the key has a value.
+// the key has a value. The locked keys join the read set, or the guards. A refusal aborts the transaction.
 func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked func(key string, there bool)) (skipped map[string]bool, err error) {
 	if err := t.checkOpen("lock"); err != nil {
 		return nil, err

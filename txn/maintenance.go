@@ -230,7 +230,8 @@ func (p *Participant) abortAbandonedBlockers() {
 	})
 }
 
-// unprotect proposes to remove the named protections from garbage collection, and reports whether it succeeded.
+// unprotect proposes to remove the named protections, which keep versions from garbage collection. It waits for the result, and
+// reports whether the proposal succeeded.
 func (s *leaseholder) unprotect(names []uint64) bool {
 	h := s.header()
 	b := mvcc.AppendHeader(nil, &h)

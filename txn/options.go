@@ -40,6 +40,7 @@ type Options struct {
 	_      struct{}
 }
 
+// withDefaults returns o with its defaults set, and an error for the first invalid option.
 func (o Options) withDefaults() (Options, error) {
 	if o.Clock == nil {
 		c, err := hlc.NewClock(nil, 0)

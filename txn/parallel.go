@@ -37,7 +37,7 @@ type parallelCalls struct {
 	ready int // guarded by mu; goroutines that have not started to run
 }
 
-// work makes calls until none remain.
+// work makes calls until none remain. Before each call it starts goroutines, up to maxReady, that take over if the call blocks.
 func (c *parallelCalls) work() {
 	for {
 		c.mu.Lock()
@@ -58,7 +58,7 @@ func (c *parallelCalls) work() {
 	}
 }
 
-// runWorker is the body of an additional goroutine.
+// runWorker is the body of an additional goroutine. If calls remain, it grows its stack and makes them with work.
 func (c *parallelCalls) runWorker() {
 	c.mu.Lock()
 	c.ready--

@@ -116,7 +116,7 @@ func (c *Client) Protect(ctx context.Context, start, end string, at hlc.Timestam
 
 // sendProtection sends a request to all shards of a span. It returns the spans of the shards that may have
 // received it; after a split, both shards have the protection. An error of one shard does not keep
-// the request from others.
+// the request from others. It repeats the request after a split or an unknown outcome.
 func (c *Client) sendProtection(ctx context.Context, span meta.Span, g *protectRequest) (held []meta.Span, failed []error) {
 	body := g.encode()
 	for todo := []meta.Span{span}; len(todo) > 0; {

@@ -49,8 +49,8 @@ const unguarded = hlc.Max
 // PerStatement reports whether each statement can read from a snapshot of its own: see NextSnapshot.
 func (t *Tx) PerStatement() bool { return t.level == ReadCommitted }
 
-// NextSnapshot begins a statement of a transaction at ReadCommitted: it moves the read timestamp to the present. On other
-// levels it does nothing.
+// NextSnapshot begins a statement of a transaction at ReadCommitted: it moves the read timestamp to the present, and clears the
+// read set. It does nothing on other levels, or if the timestamp is fixed.
 func (t *Tx) NextSnapshot(ctx context.Context) error {
 	if !t.PerStatement() {
 		return nil

@@ -75,7 +75,7 @@ func (p *Participant) recover(txn id.Txn, h commit.Hint) *recovery {
 	return r
 }
 
-// fail ends a recovery without an outcome.
+// fail ends a recovery without an outcome, because the node closes. It wakes the waiters with an error that wraps ErrUnknown.
 func (r *recovery) fail() {
 	r.err = fmt.Errorf("txn: recovery: %w: %w", consensus.ErrUnknown, errClosed)
 	close(r.known)

@@ -100,6 +100,7 @@ func (p *passedTxn) has(txn id.Key) bool {
 // maxReadView is the maximum length of an encoded readView.
 const maxReadView = 3*binary.MaxVarintLen64 + 3*hlc.Size
 
+// append appends the encoded view to b: the transaction, its read timestamp and the horizon.
 func (l *readView) append(b []byte) []byte {
 	return appendTS(appendTS(l.txn.Append(b), l.at), l.horizon)
 }
@@ -293,7 +294,8 @@ func appendRefusal(b []byte, r *Refusal) []byte {
 	return codec.AppendBool(codec.AppendBool(b, r.final), r.hasIntents)
 }
 
-// checkAnswer decodes the first byte of a response, and the error if there is one.
+// checkAnswer decodes the first byte of a response. It returns nil for answerOK, and otherwise the Refusal or TooOldError that
+// follows, or an error for a malformed response.
 func (r *reader) checkAnswer(service string) error {
 	switch r.Byte() {
 	case answerOK:
@@ -332,7 +334,7 @@ type Row struct {
 	TS hlc.Timestamp
 }
 
-// version decodes a version. The value aliases the message.
+// version decodes a version. there is false if the key has no value. The value aliases the message.
 func (r *reader) version() (value []byte, ts hlc.Timestamp, there bool) {
 	ts, there = r.ts(), r.Bool()
 	if there {

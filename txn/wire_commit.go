@@ -72,6 +72,7 @@ func parseCommitRequest(b []byte) (m commit.Request, err error) {
 	return m, nil
 }
 
+// reason decodes the reason of an abort. An unknown one fails the reader.
 func (r *reader) reason() commit.Reason {
 	n := commit.Reason(r.Byte())
 	if n > commit.Rollback {
@@ -85,6 +86,7 @@ func appendRecord(b []byte, r commit.Record) []byte {
 	return appendKeys(codec.AppendBool(b, r.Floating), r.Keys)
 }
 
+// record decodes the transaction record that appendRecord has encoded. An unknown status fails the reader.
 func (r *reader) record() commit.Record {
 	rec := commit.Record{Status: commit.Status(r.Byte()), Reason: r.reason(), TS: r.ts(), Floating: r.Bool(), Keys: r.keys()}
 	if rec.Status > commit.Expired {

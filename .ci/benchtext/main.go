@@ -43,7 +43,8 @@ func main() {
 	}
 }
 
-// run checks files and writes benchstat's tables to w.
+// run checks that benchstat and benchfilter read every result in files of benchmark text, and returns the problems that it
+// finds. It writes benchstat's tables to w.
 func run(files []string, w io.Writer) (problems []string, err error) {
 	set := results.ReadFiles(files...)
 	for _, p := range set.Problems {
@@ -219,6 +220,7 @@ func checkFilter(files []string, set *results.Set) (problems []string, err error
 	return problems, nil
 }
 
+// benchstat runs go tool benchstat, and returns its standard output and, as notes, its standard error.
 func benchstat(args ...string) (out, notes []byte, err error) {
 	return tool("benchstat", append([]string{"tool", "benchstat"}, args...)...)
 }

@@ -161,13 +161,14 @@ func (d *Detector) Tick(now time.Duration) []Action {
 	return actions
 }
 
-// isSilent reports whether a node counts as silent for invariant 2. A node that another node
-// reaches does not.
+// isSilent reports whether a node that is not dead has reached Options.Phi, and so is silent for invariant 2. A node that a probe
+// reaches is not.
 func (d *Detector) isSilent(w *watchedNode, now time.Duration) bool {
 	return w.condition != Dead && d.phi(w, now) >= d.o.Phi && !(w.condition == Unheard || w.reached && w.probing)
 }
 
-// evaluate advances the state of one node and appends the resulting actions.
+// evaluate advances the state of one node and appends the resulting actions. A node below Options.Phi becomes Alive, and others
+// are probed. If mayDeclare is set, an unreached node becomes Suspect, and Dead after Options.SuspectFor.
 func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration, mayDeclare bool) []Action {
 	if w.condition == Dead {
 		return actions
@@ -227,7 +228,8 @@ func (d *Detector) evaluateProbe(actions []Action, w *watchedNode, now time.Dura
 	return actions
 }
 
-// startProbe starts a direct probe and indirect ones through randomly chosen alive nodes.
+// startProbe marks a node as being probed, and returns the action by which the driver probes it: directly, and through randomly
+// chosen alive nodes.
 func (d *Detector) startProbe(w *watchedNode, now time.Duration) Action {
 	var via []consensus.NodeID
 	for _, other := range d.nodes {

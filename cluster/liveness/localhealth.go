@@ -11,7 +11,7 @@ func (d *Detector) Multiplier() float64 { return d.multiplier }
 
 // updateLocalHealth compares the time since the last Tick with Interval. A late Tick means that the
 // observer was paused or overloaded: the multiplier grows, and the pause counts neither as silence
-// nor towards a timeout.
+// nor towards a timeout. After a punctual Tick the multiplier decays towards 1, unless a probe awaits its probers.
 func (d *Detector) updateLocalHealth(now time.Duration) {
 	late := now - d.lastTick - d.o.Interval
 	d.lastTick = now

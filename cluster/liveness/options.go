@@ -33,6 +33,7 @@ type Options struct {
 	_    struct{}
 }
 
+// withDefaults returns o with its defaults filled in, or an error if an option is out of range.
 func (o Options) withDefaults() (Options, error) {
 	o.Interval = cmp.Or(o.Interval, 50*time.Millisecond)
 	o.Phi = cmp.Or(o.Phi, 8)

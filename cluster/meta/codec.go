@@ -34,6 +34,7 @@ func appendTexts(b []byte, list []string) []byte {
 	return b
 }
 
+// appendNumbers appends each number as a uvarint, without their count.
 func appendNumbers(b []byte, list ...uint64) []byte {
 	for _, v := range list {
 		b = binary.AppendUvarint(b, v)

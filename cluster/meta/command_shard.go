@@ -37,7 +37,8 @@ func (c *Create) decode(r *codec.Reader) {
 	}
 }
 
-// apply creates the shard's record. The nodes create their replicas when they see it in the State.
+// apply creates the shard's record. The nodes create their replicas when they see it in the State. A repeated Request gets
+// the same id. It refuses a span that overlaps another shard, and a node that cannot get a replica.
 func (c *Create) apply(t *transition) Answer {
 	if a := t.checkClusterID(0); a.code != 0 {
 		return a

@@ -69,7 +69,7 @@ type stateCommands struct {
 	loaded  bool     // next comes from a snapshot or checkpoint
 }
 
-// Load implements kv.Commands.
+// Load builds the next State from all stored records. Applied publishes it. It implements kv.Commands.
 func (t *stateCommands) Load(p kv.Pairs) error {
 	var s State
 	var err error
@@ -84,7 +84,8 @@ func (t *stateCommands) Load(p kv.Pairs) error {
 	return nil
 }
 
-// Run implements kv.Commands.
+// Run decodes a command, applies it to the next State and to the stored records, and returns the encoded Answer. It refuses
+// a malformed command, and one that the State does not admit. It implements kv.Commands.
 func (t *stateCommands) Run(p kv.Pairs, command []byte) []byte {
 	c, err := Decode(command)
 	if err != nil {
@@ -105,7 +106,8 @@ func (t *stateCommands) Run(p kv.Pairs, command []byte) []byte {
 	return c.apply(&tr).Append(nil)
 }
 
-// Applied implements kv.Commands.
+// Applied publishes the State at index, and adds the batch's changes to the change log; after Load it restarts that log. If
+// anything has changed, it closes the channel of Machine.Changed. It implements kv.Commands.
 func (t *stateCommands) Applied(index uint64) {
 	t.next.Index = index
 	switch {

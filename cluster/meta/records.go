@@ -26,6 +26,7 @@ func (s *State) appendClusterRecord(b []byte) []byte {
 	return appendNumbers(append(b, recordVersion), s.Cluster, s.Format, s.lastIDs.node, s.lastIDs.shard, s.lastIDs.move)
 }
 
+// append appends the stored form of the node's record to b: recordVersion, and then its fields.
 func (n *Node) append(b []byte) []byte {
 	b = appendNumbers(append(b, recordVersion), uint64(n.ID), n.Epoch, n.Nonce, uint64(n.Condition), n.Told, boolToUint(n.Draining), n.Turns, n.Request)
 	return n.Profile.append(codec.AppendText(b, n.Address))
@@ -40,8 +41,8 @@ func (p *Profile) decode(r *codec.Reader) {
 	p.Weight, p.Formats.Min, p.Formats.Max = r.Uvarint(), r.Uvarint(), r.Uvarint()
 }
 
-// readNode reads what Node.append writes. Fields are in the order of the format and must not be
-// reordered.
+// readNode reads what Node.append writes after the version byte. Fields are in the order of the
+// format and must not be reordered.
 func readNode(r *codec.Reader) *Node {
 	n := &Node{
 		ID: consensus.NodeID(r.Uvarint()), Epoch: r.Uvarint(), Nonce: r.Uvarint(), Condition: Condition(readUpTo(r, uint64(Dead))), Told: r.Uvarint(),

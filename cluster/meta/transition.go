@@ -43,7 +43,7 @@ func (t *transition) checkClusterID(cluster uint64) Answer {
 	return Answer{}
 }
 
-// findNode returns a copy of a node, which the caller may change and put back.
+// findNode returns a copy of a node, which the caller may change and put back. The Answer is a refusal if there is none.
 func (t *transition) findNode(id consensus.NodeID) (Node, Answer) {
 	if n, ok := t.nodes.Get(id); ok {
 		return *n, Answer{}
@@ -54,7 +54,7 @@ func (t *transition) findNode(id consensus.NodeID) (Node, Answer) {
 	return Node{}, refused(ErrNoNode, "node %d", id)
 }
 
-// findShard returns a copy of a shard, which the caller may change and put back.
+// findShard returns a copy of a shard, which the caller may change and put back. The Answer is a refusal if there is none.
 func (t *transition) findShard(id ShardID) (Shard, Answer) {
 	if sh, ok := t.shards.Get(id); ok {
 		return *sh, Answer{}

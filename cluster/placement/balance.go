@@ -15,8 +15,8 @@ type balanceState struct {
 	saturated bool
 }
 
-// balance moves leaders and replicas until no load exceeds its tolerance, and continues until those
-// that did are within Options.Settle times the tolerance.
+// balance adds moves of leaders and replicas to the plan until no load exceeds its tolerance, and continues until those
+// that did are within Options.Settle times the tolerance. It stops earlier if the plan is full or no move helps.
 func (p *planner) balance() {
 	state := balanceState{active: map[nodeLoad]bool{}, stuck: map[nodeLoad]bool{}}
 	for !p.isFull() {

@@ -53,7 +53,7 @@ func (l *layout) diversityScore(sh *layoutShard, without, with int) (sum float64
 	return sum
 }
 
-// improveDiversity moves replicas to nodes in other failure domains, at most one per shard: the one
+// improveDiversity plans moves of replicas to nodes in other failure domains, at most one per shard: the one
 // that improves the score most.
 func (p *planner) improveDiversity() {
 	if p.noLocalities {

@@ -3,7 +3,7 @@ package placement
 // FollowWorkload is the reason of a transfer to the node of a shard's main client.
 const FollowWorkload = "asked from there"
 
-// followWorkload transfers leadership to the node that sends most of a shard's requests, which
+// followWorkload plans transfers of leadership to the node that sends most of a shard's requests, which
 // saves a network hop each, as far as the balance permits.
 func (p *planner) followWorkload() {
 	for i := range p.shards {

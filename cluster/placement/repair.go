@@ -33,8 +33,8 @@ func (p *planner) repair() {
 	}
 }
 
-// repairShard makes at most one move. It removes or replaces a misplaced replica before it corrects
-// the number of replicas.
+// repairShard plans at most one move. It removes or replaces a misplaced replica before it corrects
+// the number of replicas. If no node can take a new replica, it adds the shard to p.Short.
 func (p *planner) repairShard(shard int) {
 	sh := &p.shards[shard]
 	misplaced, why := p.misplacedReplica(sh)
@@ -78,8 +78,8 @@ func (p *planner) misplacedReplica(sh *layoutShard) (node int, why string) {
 	return node, why
 }
 
-// removeReplica removes a replica. If it leads, its leadership is transferred first, and the next
-// plan removes it.
+// removeReplica plans to remove the replica on node from. If that leads and another replica can, it plans a leadership transfer
+// instead, and the next plan removes the replica.
 func (p *planner) removeReplica(shard, from int, why string) {
 	if p.shards[shard].leader == from && p.transferLeadershipAway(shard, why) {
 		return

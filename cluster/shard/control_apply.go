@@ -7,7 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// applyControl applies a batch that consists of one Control.
+// applyControl applies a batch that consists of one Control, and writes its answer to results. A malformed, repeated or stale
+// Control leaves the header unchanged.
 func (m *Machine) applyControl(b *consensus.Batch, results []consensus.Result) error {
 	h := m.header.Load()
 	c, err := decodeControl(b.Commands[0])

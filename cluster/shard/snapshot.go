@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// View implements consensus.StateMachine.
+// View implements consensus.StateMachine. It returns a snapshot of the store, limited to the shard's span.
 func (m *Machine) View() (consensus.View, error) {
 	m.mu.Lock()
 	hasPendingSplits := len(m.pendingSplits) > 0 // read first, since the view may include a split that is released meanwhile
@@ -34,13 +34,14 @@ type view struct {
 	hasPendingSplits bool // the store may hold keys outside span
 }
 
+// State returns the position and the Host's rows, without the machine's own rows.
 func (v *view) State() consensus.State {
 	s := v.Part.State()
 	s.Rows = hostRows(s.Rows)
 	return s
 }
 
-// WriteTo implements consensus.View.
+// WriteTo writes the snapshot. While splits are pending, it leaves out their rows and the keys outside the shard's span.
 func (v *view) WriteTo(w io.Writer) (int64, error) {
 	if !v.hasPendingSplits {
 		return v.Part.WriteTo(w)
@@ -66,7 +67,8 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Stage implements consensus.StateMachine.
+// Stage implements consensus.StateMachine. It has the store stage a received snapshot, and extracts the shard's header from it.
+// If that fails, it discards the snapshot.
 func (m *Machine) Stage(r io.Reader) (consensus.Staged, error) {
 	s, err := m.store.Stage(r)
 	if err != nil {

@@ -24,7 +24,7 @@ const (
 
 func checkpointName(index uint64) string { return fmt.Sprintf("%s%016x", checkpointPrefix, index) }
 
-// checkpointIndex returns the index in the name of a checkpoint.
+// checkpointIndex returns the log index in the file name of a checkpoint, and false for the names of other files.
 func checkpointIndex(name string) (uint64, bool) {
 	digits, ok := strings.CutPrefix(name, checkpointPrefix)
 	if !ok || len(digits) != 16 {
@@ -121,8 +121,8 @@ func (m *Machine) writeCheckpoint(ctx context.Context, s *state) error {
 	return m.installCheckpoint(name, s.index)
 }
 
-// installCheckpoint renames a synced file to the newest checkpoint and removes the older ones. The
-// caller holds diskToken.
+// installCheckpoint renames a synced file to the newest checkpoint, syncs the directory, sets Durable to index and removes the
+// older checkpoints. The caller holds diskToken.
 func (m *Machine) installCheckpoint(name string, index uint64) error {
 	fs := m.fs()
 	if err := fs.Rename(name, fs.PathJoin(m.options.Dir, checkpointName(index))); err != nil {

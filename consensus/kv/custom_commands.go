@@ -9,7 +9,7 @@ type Commands interface {
 	Load(p Pairs) error
 	// Run runs a command and returns its result. The command is valid during the call only.
 	Run(p Pairs, command []byte) (result []byte)
-	// Applied reports the index of the state after Load and the commands that ran since.
+	// Applied receives the index of the state after Load and the commands that ran since.
 	Applied(index uint64)
 }
 

@@ -208,8 +208,8 @@ func (m *Machine) Position() (index, term uint64) {
 // Durable implements consensus.StateMachine. It returns the index of the newest checkpoint, or 0.
 func (m *Machine) Durable() uint64 { return m.durable.Load() }
 
-// Close implements consensus.StateMachine. It waits for a running Flush or Install. It may be
-// called more than once.
+// Close implements consensus.StateMachine. It waits for a running Flush or Install, and drops the state from memory
+// without writing a checkpoint. It may be called more than once.
 func (m *Machine) Close() error {
 	release := m.lockCheckpoints()
 	defer release()
@@ -217,8 +217,8 @@ func (m *Machine) Close() error {
 	return nil
 }
 
-// Destroy implements consensus.StateMachine. It also works on a closed machine. No Stage may be
-// running.
+// Destroy implements consensus.StateMachine. It closes the machine and removes its directory with all checkpoints. It also
+// works on a closed machine. No Stage may be running.
 func (m *Machine) Destroy() error {
 	release := m.lockCheckpoints()
 	defer release()

@@ -60,8 +60,9 @@ type staged struct {
 
 func (s *staged) State() consensus.State { return s.state.hostState() }
 
-// Install implements consensus.Staged. A state that is not ahead of the machine is rejected and
-// stays staged. After any other error the machine must be closed and opened again, and then has
+// Install implements consensus.Staged: it loads the staged file into memory, makes it the machine's
+// checkpoint, and replaces the machine's state. A state that is not ahead of the machine is rejected
+// and stays staged. After any other error the machine must be closed and opened again, and then has
 // either the old or the new state.
 func (s *staged) Install(ctx context.Context) error {
 	if s.name == "" {
@@ -105,7 +106,7 @@ func (s *staged) Install(ctx context.Context) error {
 	return nil
 }
 
-// Discard implements consensus.Staged.
+// Discard implements consensus.Staged: it removes the staged file, unless that was installed.
 func (s *staged) Discard() error {
 	if s.name == "" {
 		return nil

@@ -104,8 +104,8 @@ func (s *state) setRows(rows []consensus.Row) {
 	}
 }
 
-// setPair copies key and value into one allocation. The tree replaces both, so the old pair is
-// freed as a whole.
+// setPair stores a copy of a pair in t, updates s.bytes, and reports whether key existed. Key and value share one
+// allocation. The tree replaces both, so the old pair is freed as a whole.
 func (s *state) setPair(t *optionalTree, key, value []byte) (replaced bool) {
 	pair := make([]byte, len(key)+len(value))
 	copy(pair, key)

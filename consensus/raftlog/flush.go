@@ -43,7 +43,8 @@ func (d *Disk) flushLoop() {
 }
 
 // flush writes the buffer, syncs if a Completion waits or force is set, and calls the Completions.
-// A new buffer fills meanwhile.
+// A new buffer fills meanwhile. An error stops the Disk, and the Completions receive it. Afterwards it evicts entries
+// from the cache.
 func (d *Disk) flush(force bool) {
 	d.flushLock <- struct{}{}
 	d.setProgress(true)

@@ -100,7 +100,7 @@ func (l *Log) Create(id GroupID, r ReplicaID, index, term uint64, meta []byte, d
 	return g, nil
 }
 
-// Close writes and syncs the owner's buffered writes. The owner can then be opened again.
+// Close writes and syncs the owner's buffered writes, waits for that, and closes the log. The owner can then be opened again.
 func (l *Log) Close() error {
 	if l.closed.Load() {
 		return nil
@@ -131,7 +131,8 @@ func (l *Log) Close() error {
 // Other owners are not affected.
 func (l *Log) Crash() { l.detach(true) }
 
-// detach closes the log and drops its groups from memory. From then on only the segments hold them.
+// detach closes the log and drops its groups from memory. From then on only the segments hold them. With crash it also
+// discards the owner's buffered writes, and no Completion is called any more.
 func (l *Log) detach(crash bool) {
 	d, o := l.disk, l.ownerState
 	o.mu.Lock()

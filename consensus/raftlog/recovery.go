@@ -83,7 +83,8 @@ func (d *Disk) listSegments() ([]uint32, error) {
 	return nums, nil
 }
 
-// openSegments opens the files and verifies that they belong to the same store.
+// openSegments opens the segment files, adds them to d.segments and sets d.storeID from their headers. It returns an error if
+// a header is invalid or belongs to another store.
 func (d *Disk) openSegments(nums []uint32) error {
 	for i, num := range nums {
 		name := segmentName(num)

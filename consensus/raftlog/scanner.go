@@ -18,8 +18,8 @@ type scanner struct {
 	frameEnds map[uint32]uint32 // end of the last valid frame, by segment
 }
 
-// newScanner allocates a buffer for the largest segment, so that loading the segments allocates no
-// more.
+// newScanner returns a scanner for the segments of a store. Its buffer fits the largest of segs, so that loading them
+// allocates no more.
 func newScanner(store uint64, segs []*segment) *scanner {
 	var size int64
 	for _, s := range segs {

@@ -68,7 +68,7 @@ func (w *Writer) Fail(err error) {
 	}
 }
 
-// Close ends the stream and returns its size.
+// Close writes the last chunk, and returns the stream's size and its first error. It does not close the underlying writer.
 func (w *Writer) Close() (int64, error) {
 	w.writeChunk(lastChunk)
 	return w.written, w.err

@@ -39,7 +39,7 @@ func (c *counters) load() Traffic {
 // Node implements Transport.
 func (e *endpoint) Node() NodeID { return e.id }
 
-// Handle implements Transport.
+// Handle implements Transport. It registers the handler for calls of a service.
 func (e *endpoint) Handle(svc string, h Handler) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -50,7 +50,7 @@ func (e *endpoint) Handle(svc string, h Handler) {
 	e.handlers[svc] = h
 }
 
-// HandleStream implements Transport.
+// HandleStream implements Transport. It registers the handler for streams of a service.
 func (e *endpoint) HandleStream(svc string, h StreamHandler) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -80,14 +80,14 @@ func (e *endpoint) streamHandler(svc string) StreamHandler {
 	return e.streams[svc]
 }
 
-// Receive implements Transport.
+// Receive implements Transport. It sets the receiver of messages, and panics if there is one already.
 func (e *endpoint) Receive(r Receiver) {
 	if !e.receiver.CompareAndSwap(nil, &r) {
 		panic(fmt.Sprintf("transport: node %d has a receiver already", e.id))
 	}
 }
 
-// Stamp implements Transport.
+// Stamp implements Transport. It sets the hooks that stamp outgoing frames and observe the stamps of incoming ones.
 func (e *endpoint) Stamp(set func() uint64, observe func(uint64)) {
 	e.stampHooks.Store(&stampHooks{set, observe})
 }

@@ -55,6 +55,7 @@ type hello struct {
 	from, to NodeID
 }
 
+// append appends the encoded hello, with its checksum, to dst.
 func (h hello) append(dst []byte) []byte {
 	at := len(dst)
 	dst = append(dst, helloMagic...)

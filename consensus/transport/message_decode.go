@@ -38,6 +38,7 @@ var (
 	sharedEntryTypes = [...]pb.EntryType{pb.EntryNormal, pb.EntryConfChange, pb.EntryConfChangeV2}
 )
 
+// sharedBool returns a pointer to sharedTrue or sharedFalse, so that a decoded field needs no allocation.
 func sharedBool(v bool) *bool {
 	if v {
 		return &sharedTrue

@@ -33,7 +33,8 @@ func (p *pipe) crosses(d direction) bool {
 	return p.a == d.from && p.b == d.to || p.a == d.to && p.b == d.from
 }
 
-// onBreak calls f when the stream breaks, or at once if it has.
+// onBreak calls f when the stream breaks, or at once if it has. f replaces an earlier callback. It may run with p.mu
+// held, so it must not use the pipe.
 func (p *pipe) onBreak(f func()) {
 	p.mu.Lock()
 	broken := p.err != nil

@@ -95,7 +95,7 @@ func (s *Sim) tryEnter() bool {
 	return true
 }
 
-// exit ends what tryEnter started. The last one of a closed node wakes Close.
+// exit counts a delivery or handler that tryEnter admitted as finished. The last one of a closed node wakes Close.
 func (s *Sim) exit() {
 	if s.active.Add(-1) == 0 && s.closed.Load() {
 		s.signalDrained()
@@ -254,7 +254,8 @@ func (s *Sim) countOverflow(link *simLink, c Class, messages int) {
 	}
 }
 
-// Close implements Transport. Messages in transit to the node are lost.
+// Close removes the node from the network, cancels its calls and streams, and waits for running deliveries and handlers.
+// Messages in transit to the node are lost. It implements Transport.
 func (s *Sim) Close() error {
 	if !s.closed.Swap(true) {
 		s.net.removeNode(s)

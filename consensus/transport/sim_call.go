@@ -190,7 +190,7 @@ func (l *simLink) awaitOpen(ctx, epoch context.Context) error {
 
 // transmit waits for as long as bytes take over the link, and again if the link was cut meanwhile,
 // like a connection that retransmits lost data. ctx ends the wait at a cut link only, because data
-// in transit arrives.
+// in transit arrives. It returns an error that wraps ErrBroken if the link simulates a loss or epoch ends.
 func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes int) error {
 	for {
 		if err := l.awaitOpen(ctx, epoch); err != nil {

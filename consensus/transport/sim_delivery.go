@@ -162,7 +162,8 @@ func (q *deliveryQueue) close() {
 	q.wg.Wait()
 }
 
-// deliver completes a delivery, unless the link was cut meanwhile.
+// deliver passes the messages to the receiver, or drops them if the link was cut meanwhile, and releases their share of the
+// link's queue. For the delivery of a call it only closes arrived.
 func (d *delivery) deliver() {
 	if d.arrived != nil {
 		close(d.arrived)

@@ -114,14 +114,14 @@ func (n *Network) Pending() []Pending {
 func (n *Network) Deliver(count int) int { return n.deliverHeld(count, nil) }
 
 // DeliverAll delivers the messages held at the time of the call, but not those that the receivers
-// send. Repeat it until it returns zero.
+// send. It returns their number: repeat it until that is zero.
 func (n *Network) DeliverAll() int { return n.deliverHeld(-1, nil) }
 
 // DeliverIf delivers those messages, held at the time of the call, that match accepts. match must
-// not call the network.
+// not call the network. It returns their number.
 func (n *Network) DeliverIf(match func(Pending) bool) int { return n.deliverHeld(-1, match) }
 
-// DropIf drops the held messages that match accepts.
+// DropIf drops the held messages that match accepts, and returns their number.
 func (n *Network) DropIf(match func(Pending) bool) int {
 	lost := n.manual.removeMatching(-1, match)
 	for i := range lost {

@@ -84,7 +84,7 @@ func ListenTCP(o TCPOptions) (*TCP, error) {
 // Addr returns the address for incoming connections.
 func (t *TCP) Addr() net.Addr { return t.listener.Addr() }
 
-// Close implements Transport.
+// Close closes the listener and all connections, cancels the handlers, and waits for all goroutines. It implements Transport.
 func (t *TCP) Close() error {
 	t.connMu.Lock()
 	first := !t.closed
@@ -166,7 +166,8 @@ func (t *TCP) peer(to NodeID) *peerConns {
 	return actual.(*peerConns)
 }
 
-// Send implements Transport.
+// Send queues messages in the outbox for a node and class, or delivers them at once if the node is this one. It does not block,
+// and drops the messages after Close. It implements Transport.
 func (t *TCP) Send(to NodeID, c Class, m []Message) {
 	if len(m) == 0 {
 		return
@@ -189,7 +190,7 @@ func (t *TCP) Send(to NodeID, c Class, m []Message) {
 	t.peer(to).outboxes[lane].enqueue(c, m)
 }
 
-// MessageLimit implements Transport.
+// MessageLimit returns the size in bytes of the largest message that fits both a frame and an outbox. It implements Transport.
 func (t *TCP) MessageLimit() int64 {
 	return min(int64(t.opts.MaxFrameBytes), t.opts.OutboxBytes-itemOverhead)
 }

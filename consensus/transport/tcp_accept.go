@@ -54,7 +54,8 @@ const (
 	ignored
 )
 
-// admitConn decides whether to accept an incoming connection, to refuse it with an answer, or to drop it.
+// admitConn decides whether to accept an incoming connection, to refuse it with an answer, or to drop it. In the first two cases
+// it takes a slot, which releaseConn frees.
 func (t *TCP) admitConn() admission {
 	t.connMu.Lock()
 	defer t.connMu.Unlock()
@@ -81,7 +82,8 @@ func (t *TCP) releaseConn(p admission) {
 	}
 }
 
-// serveConn serves an incoming connection. An error closes this connection only.
+// serveConn performs the handshake of an incoming connection, and serves its calls, stream or messages until it ends. It then
+// closes the connection and frees its slot. An error closes this connection only.
 func (t *TCP) serveConn(raw net.Conn, p admission) {
 	defer t.releaseConn(p)
 	defer t.dropConn(raw)
@@ -114,7 +116,8 @@ func (t *TCP) serveConn(raw net.Conn, p admission) {
 	t.logConnEnd(log, err)
 }
 
-// serverHandshake performs the server's side of the handshake.
+// serverHandshake starts TLS if it is configured, checks the client's hello and certificate, and sends the welcome. It refuses a
+// connection that is not admitted. It returns the connection to use from then on, and the hello.
 func (t *TCP) serverHandshake(raw net.Conn, p admission) (net.Conn, hello, error) {
 	c := raw
 	var secure *tls.Conn

@@ -136,7 +136,7 @@ func (c *callClient) session(ctx context.Context) (*callSession, error) {
 	}
 }
 
-// Break implements Breaker.
+// Break implements Breaker: it closes the connection for calls to a node, which fails all pending calls on it.
 func (t *TCP) Break(to NodeID) {
 	p, ok := t.peers.Load(to)
 	if !ok {

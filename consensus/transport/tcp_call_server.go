@@ -98,7 +98,8 @@ func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
 	}
 }
 
-// startHandler starts the handler of a request, or responds that it cannot run.
+// startHandler runs the handler of a request in a goroutine, which sends the response. If the service is unknown or the
+// connection is at its limits, it responds with that status instead. It returns an error only if the request's id is in use.
 func (s *callServer) startHandler(connCtx context.Context, r request) error {
 	h := s.t.handler(r.svc)
 	if h == nil {

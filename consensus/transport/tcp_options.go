@@ -62,6 +62,7 @@ type TCPOptions struct {
 	_      struct{}
 }
 
+// withDefaults returns o with its defaults set, and an error for the first invalid option.
 func (o TCPOptions) withDefaults() (TCPOptions, error) {
 	if o.Listen == "" {
 		o.Listen = "127.0.0.1:0"

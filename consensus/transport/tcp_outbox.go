@@ -136,7 +136,8 @@ func (o *outbox) recycleQueue(items []queuedMessage) {
 	}
 }
 
-// run sends the queued messages. It connects when there is something to send.
+// run is the sender's goroutine: it sends the queued messages until the transport closes. It connects when there is
+// something to send, and closes the connection after an error.
 func (o *outbox) run() {
 	defer o.closeConn()
 	for {

@@ -20,7 +20,8 @@ const (
 	drainTime = time.Second
 )
 
-// Stream implements Transport.
+// Stream opens a stream to a service of a node on a new connection, and waits until the node accepts it. The end of ctx
+// aborts the stream. It implements Transport.
 func (t *TCP) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCloser, error) {
 	if t.closing.Load() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, t.id)
@@ -67,7 +68,8 @@ func (t *TCP) streamSelf(ctx context.Context, svc string) (io.ReadWriteCloser, e
 	return p.opener, nil
 }
 
-// serveStream serves an incoming stream.
+// serveStream reads the service name of an incoming stream, accepts or rejects the stream, and runs the service's handler.
+// Then it closes the stream, and waits until the connection is closed.
 func (t *TCP) serveStream(c net.Conn, from NodeID) error {
 	s := newTCPStream(t, c)
 	if err := c.SetReadDeadline(time.Now().Add(t.opts.DialTimeout)); err != nil {
@@ -212,7 +214,7 @@ func (s *tcpStream) Write(b []byte) (int, error) {
 	return written, nil
 }
 
-// CloseWrite implements Duplex.
+// CloseWrite sends the end frame, after which the peer reads io.EOF. It implements Duplex.
 func (s *tcpStream) CloseWrite() error {
 	err := s.writeFrame(frameEnd, 0, nil)
 	if errors.Is(err, io.ErrClosedPipe) {
@@ -238,7 +240,8 @@ func (s *tcpStream) writeFrame(kind byte, stamp uint64, body []byte) error {
 	return nil
 }
 
-// Close implements Duplex. It does not wait for the peer.
+// Close interrupts a running Read, then sends the end frame and closes the connection in the background. It does not wait
+// for the peer. It implements Duplex.
 func (s *tcpStream) Close() error {
 	s.once.Do(func() {
 		s.stopWatch()
@@ -272,8 +275,8 @@ func (s *tcpStream) closeConn() {
 	close(s.connClosed)
 }
 
-// Abort implements Duplex. The peer sees a break instead of an end, and the kernel discards
-// buffered data.
+// Abort closes the connection at once, without an end frame. The peer sees a break instead of an end, and the kernel
+// discards buffered data. It implements Duplex.
 func (s *tcpStream) Abort() error {
 	s.once.Do(func() {
 		s.stopWatch()

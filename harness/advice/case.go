@@ -50,7 +50,7 @@ func sizeOf(row *results.Row, name string) int {
 	return n
 }
 
-// counterRate returns the increase of a counter per second of the measured part.
+// counterRate returns the increase of a counter per second of the measured part. ok is false if it was not measured.
 func (c *Case) counterRate(name string) (perSecond float64, ok bool) {
 	if c.Meters == nil || c.Seconds <= 0 {
 		return 0, false

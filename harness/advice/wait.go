@@ -42,7 +42,7 @@ func (c *Case) latencyWithoutDisk() float64 {
 	return 0
 }
 
-// adviseLockContention detects contention: goroutines wait for mutexes for a large part of the latency.
+// adviseLockContention returns advice if goroutines wait for mutexes for a large part of the mean latency, otherwise nil.
 func adviseLockContention(c *Case) *Advice {
 	mean, rate, clients := c.median("avg-ns"), c.median("ops/s"), c.number("clients")
 	perSecond, ok := c.counterRate("mutex-wait")

@@ -57,6 +57,7 @@ type Probe struct {
 	Count int   `json:"count"`
 }
 
+// check returns an error for another schema, an empty or too long ID, a negative count, or more than three load averages.
 func (e *Environment) check() error {
 	if err := checkSchema(e.Schema); err != nil {
 		return err

@@ -105,6 +105,7 @@ const (
 	maxIntervals = 1 << 14 // intervals of a series
 )
 
+// check returns an error if the schema, a name, a count or a value of the sample is invalid or exceeds its limit.
 func (s *Sample) check() error {
 	if err := checkCase(s.Schema, s.Package, s.Name, s.Procs); err != nil {
 		return err
@@ -130,6 +131,7 @@ func (s *Sample) check() error {
 	return checkValues(s.Values)
 }
 
+// check returns an error if checkCase refuses the record, or if its reason is empty or too long.
 func (m *Missing) check() error {
 	if err := checkCase(m.Schema, m.Package, m.Name, m.Procs); err != nil {
 		return err
@@ -164,6 +166,8 @@ func checkSchema(schema int) error {
 	return nil
 }
 
+// checkName returns an error unless name is one word of at most maxText bytes that begins with "Benchmark". what names
+// the field in the error.
 func checkName(what, name string) error {
 	if len(name) > maxText || !strings.HasPrefix(name, "Benchmark") || strings.ContainsAny(name, " \t\r\n") {
 		return fmt.Errorf("%s %.80q: want the name of a benchmark without spaces", what, name)

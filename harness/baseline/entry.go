@@ -127,6 +127,7 @@ func (e *Entry) check() error {
 	}
 }
 
+// checkLevel is check for the fields of a level: it needs a limit on the side where its unit gets worse.
 func (e *Entry) checkLevel() error {
 	if e.Limit.Op == "" {
 		return fmt.Errorf("no limit: expected one such as \"< 5ms\"")
@@ -140,6 +141,7 @@ func (e *Entry) checkLevel() error {
 	return nil
 }
 
+// checkBand is check for the fields of a band: it needs a counter as its unit, minRuns samples and a valid width.
 func (e *Entry) checkBand() error {
 	switch {
 	case measure.Timed(e.Unit):
@@ -156,6 +158,7 @@ func (e *Entry) checkBand() error {
 	return nil
 }
 
+// checkScaling is check for the fields of a scaling law: it needs a key *, a rate, growing sizes and a limit that suits the law.
 func (e *Entry) checkScaling() error {
 	switch {
 	case !strings.Contains(e.Bench, "=*"):

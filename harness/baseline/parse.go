@@ -219,7 +219,7 @@ var kindFields = map[Kind][]string{
 
 var commonFields = []string{"bench", "unit", "modes", "least", "reason"}
 
-// set parses the value of one field.
+// set parses the value of one field into e. It returns an error for a field that the entry's kind does not have.
 func (e *Entry) set(name, value string) (err error) {
 	if !slices.Contains(commonFields, name) && !slices.Contains(kindFields[e.Kind], name) {
 		return fmt.Errorf("field %s: expected one of %s, %s", name, strings.Join(commonFields, ", "), strings.Join(kindFields[e.Kind], ", "))

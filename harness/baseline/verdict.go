@@ -269,7 +269,8 @@ func (e *Entry) judgeRow(row *results.Row) Finding {
 	return f
 }
 
-// judgeLimit compares the median and its interval with the limit.
+// judgeLimit sets f's verdict and margin by comparing the median with the limit. The verdict is Noise if the interval contains
+// the limit.
 func (f *Finding) judgeLimit() {
 	l := f.Entry.Limit
 	f.Margin = l.margin(f.Summary.Median)
@@ -286,7 +287,7 @@ func (f *Finding) judgeLimit() {
 	}
 }
 
-// judgeBand compares the median and its interval with the band. A better value misses the band too: an
+// judgeBand sets f's verdict and margin by comparing the median and its interval with the band. A better value misses it too: an
 // unexpected improvement is as suspicious as a regression, and an outdated band would hide the next one.
 func (f *Finding) judgeBand() {
 	e, s := f.Entry, f.Summary
@@ -302,7 +303,7 @@ func (f *Finding) judgeBand() {
 	}
 }
 
-// judgeExact compares every sample with the expected value if the band has no tolerance. A median would hide a
+// judgeExact sets f's verdict for a band without tolerance: every sample must equal the expected value. A median would hide a
 // single deviation.
 func (f *Finding) judgeExact(kept *results.Row) {
 	e := f.Entry

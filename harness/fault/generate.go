@@ -219,7 +219,8 @@ func (g *generator) livenessFaults(p Plan) []Event {
 	return events
 }
 
-// validateLastEvent checks the last event against the earlier ones.
+// validateLastEvent returns an error if the last event is invalid, or if it overlaps an earlier fault of its node that excludes
+// it. Network faults may overlap.
 func (p Plan) validateLastEvent() error {
 	e := p.Events[len(p.Events)-1]
 	if err := p.validateEvent(e); err != nil {

@@ -97,8 +97,8 @@ func supports(target any, k Kind) (ok bool) {
 	return ok
 }
 
-// Run injects the faults of a plan into target, and returns when all are healed. It does nothing if the plan is
-// invalid or needs an interface that target lacks. If ctx ends or the target returns an error, it heals the
+// Run injects the faults of a plan into target, and returns when all are healed. It returns an error and injects nothing if
+// the plan is invalid or needs an interface that target lacks. If ctx ends or the target returns an error, it heals the
 // active faults and returns all errors.
 func Run(ctx context.Context, p Plan, target any) error {
 	if err := p.Validate(); err != nil {

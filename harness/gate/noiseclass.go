@@ -92,7 +92,7 @@ func (s *Series) units() []unit {
 	return list
 }
 
-// customUnit returns a unit that only this benchmark has.
+// customUnit returns a unit that only this benchmark has: of class Rate if higher values are better, otherwise of class Time.
 func (s *Series) customUnit(name string) unit {
 	if s.Better[name] > 0 {
 		return unit{name, Rate, 1e-9}

@@ -30,6 +30,8 @@ type Annotation struct {
 	Changes []Change `json:"changes"`
 }
 
+// check returns an error unless the annotation has a current schema, a time, a valid verdict, a reason, and changes whose run
+// IDs are well formed and in order.
 func (a *Annotation) check() error {
 	switch {
 	case a.Schema < Schema:

@@ -56,6 +56,7 @@ func NewMix(kinds ...Kind) (Mix, error) {
 	return m, nil
 }
 
+// validWord reports whether s is not empty and has only lower-case ASCII letters, digits and hyphens.
 func validWord(s string) bool {
 	for _, c := range s {
 		if !(c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '-') {

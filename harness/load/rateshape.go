@@ -11,6 +11,7 @@ const maxPieces = 10_000
 // A stepShape has a rate for each equal part of the run.
 type stepShape []float64
 
+// mean returns the mean rate in operations per second, as it does for all shapes.
 func (p stepShape) mean() float64 {
 	sum := 0.0
 	for _, rate := range p {
@@ -35,6 +36,7 @@ func (p stepShape) timeOf(share float64) float64 {
 	return 1
 }
 
+// check returns an error if a rate, or the number of rates, is out of range.
 func (p stepShape) check() error {
 	if len(p) == 0 || len(p) > maxPieces {
 		return fmt.Errorf("%d rates: want 1 to %d", len(p), maxPieces)

@@ -48,7 +48,7 @@ func newSizes(name string, low, high int) (Sizes, error) {
 	return Sizes{name: name, low: low, high: high}, nil
 }
 
-// Size returns a size in bytes.
+// Size draws a random size from the distribution, in bytes.
 func (s Sizes) Size(r *rand.Rand) int {
 	switch {
 	case s.sigma > 0:

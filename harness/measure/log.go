@@ -136,7 +136,8 @@ func (l *Log) makeRelative(base float64) {
 	}
 }
 
-// parseField parses the number after a prefix.
+// parseField parses the number of seconds after a prefix. It returns false if text lacks the prefix, or the number is
+// malformed, negative or too large.
 func parseField(text, prefix string) (float64, bool) {
 	rest, ok := strings.CutPrefix(text, prefix)
 	if !ok {

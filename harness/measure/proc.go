@@ -52,7 +52,8 @@ func (p *procSource) read(into []float64) {
 	p.parse(p.buf[:n], into)
 }
 
-// procSources opens the files below root, which is / except in tests. It omits files that cannot be opened.
+// procSources opens the files of /proc and /sys that have meters, and returns a source for each. It omits files that cannot be
+// opened. root is / except in tests.
 func procSources(root string) []source {
 	var out []source
 	add := func(path string, list []Meter, parse func([]byte, []float64)) {

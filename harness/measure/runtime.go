@@ -22,7 +22,7 @@ func (s RuntimeHistogram) CountSince(earlier RuntimeHistogram) (n uint64) {
 }
 
 // QuantileSince returns the q-quantile in nanoseconds of the values since an earlier reading. It is the upper
-// end of a bucket, which can be too high by an eighth. ok is false if there are no values.
+// end of a bucket, which can be too high by a quarter. ok is false if there are no values.
 func (s RuntimeHistogram) QuantileSince(earlier RuntimeHistogram, q float64) (ns float64, ok bool) {
 	total := s.CountSince(earlier)
 	if total == 0 {
@@ -86,6 +86,8 @@ func newRuntimeSource() *runtimeSource {
 func (r *runtimeSource) meters() []Meter { return r.list }
 func (r *runtimeSource) close() error    { return nil }
 
+// read samples all runtime metrics, and writes the value of each of runtimeMeters to into, in its unit: NaN if this Go version
+// lacks it. The histograms stay in r.samples for copyHistograms.
 func (r *runtimeSource) read(into []float64) {
 	metrics.Read(r.samples)
 	for i, m := range runtimeMeters {

@@ -189,6 +189,7 @@ func (f *openFile) markDirty(at int64, n int) {
 
 func (f *openFile) SyncData() error { return f.Sync() }
 
+// SyncTo syncs the whole file whatever the length, and so always reports a full sync.
 func (f *openFile) SyncTo(int64) (bool, error) { return true, f.Sync() }
 
 // Sync copies the dirty pages to the disk. If the sync fails, the pages become clean without being copied, as on Linux.

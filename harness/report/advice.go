@@ -79,7 +79,7 @@ var profileTitles = map[string]string{
 }
 
 // addAdvice adds the bottlenecks that the rules of package advice find, and the questions of its guide. chosen are the
-// cases whose artifacts are read.
+// cases whose artifacts are read. It also adds a notice if other programs have disturbed cases.
 func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 	type family struct {
 		pkg, base string
@@ -172,7 +172,8 @@ func (b *builder) addEvidence(c *advice.Case, r row) error {
 	return nil
 }
 
-// pathOf converts a path of package advice, with links to what the report shows.
+// pathOf converts a path of package advice, with links to what the report shows. If its profiles are missing, it sets Missing
+// to the command that records them.
 func (b *builder) pathOf(p advice.Path, r row) Path {
 	out := Path{Question: p.Question, Case: r.id, Name: r.Name, Facts: p.Facts, Steps: p.Steps}
 	if out.evidence = b.evidenceOf(r); out.evidence != nil {

@@ -31,7 +31,8 @@ func (f boundFolder) tag() string {
 	return f.kind.Tag
 }
 
-// bindArtifacts finds the artifact folder of each sample.
+// bindArtifacts stores the artifact folder of each sample in b.bound, and counts the samples without one in b.lost. It also
+// lists the commits of these folders in the model.
 func (b *builder) bindArtifacts() {
 	b.bound = map[*results.Sample]boundFolder{}
 	if b.in.Artifacts == nil {
@@ -75,7 +76,8 @@ func (b *builder) chooseCharts(rows []row) map[string]bool {
 	return chosen
 }
 
-// readEvidence reads the artifacts of a case.
+// readEvidence builds the charts of a case from its artifacts: the latency curve of all samples, and the heat map, time series
+// and resource use of the median sample.
 func (b *builder) readEvidence(r row) (*Evidence, error) {
 	sample, ordinal := b.medianSample(r)
 	f := b.bound[sample]

@@ -37,7 +37,7 @@ var prefixes = []struct {
 }{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e3, "k"}}
 
 // formatNumber formats a value with three significant digits, in a suitable multiple of its unit. Shares are in
-// percent.
+// percent with one decimal. Exact counters below a million keep all digits. NaN and infinities are "?".
 func formatNumber(v float64, unit string) Number {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return Number{"?", ""}
@@ -105,7 +105,8 @@ func withSIPrefix(v float64, unit string) Number {
 	return Number{threeDigits(v), unit}
 }
 
-// threeDigits formats three significant digits without an exponent.
+// threeDigits formats three significant digits. It keeps all digits before the point. A magnitude below 1e-4 gets two
+// digits and an exponent.
 func threeDigits(v float64) string {
 	a := math.Abs(v)
 	switch {

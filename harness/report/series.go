@@ -72,8 +72,8 @@ var charts = []struct {
 	{"Bytes", "B/s", false, []panelLine{{"disk", "disk-bytes", 1, false}, {"wire", "wire-bytes", 1, false}}},
 }
 
-// panels returns the charts of a series. Columns that are missing have no line, and neither have those that are
-// always zero beside others that are not.
+// panels returns the charts of a series. tag names a kind of operations, and is empty for all. Missing columns have no line,
+// and neither have those that are always zero, except the first of a chart.
 func panels(s artifact.Series, tag string) []Panel {
 	if len(s.Ends) < 2 {
 		return nil

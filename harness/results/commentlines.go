@@ -25,7 +25,8 @@ type packageOutput struct {
 	panic string
 }
 
-// parseMessages reads the lines that benchfmt ignores: headers, remarks and failures.
+// parseMessages reads the lines that benchfmt ignores: headers, remarks and failures. It records skipped cases and
+// problems, assigns each result to its run, and sets its explicit parameters and a missing package.
 func (p *parser) parseMessages() {
 	var s packageOutput
 	run, name := 0, 0
@@ -186,7 +187,7 @@ func parseSettings(line string) (given []Key) {
 	return given
 }
 
-// whyEmpty explains why a file has no results.
+// whyEmpty explains why a file has no results. blank says that it has only white space.
 func (p *parser) whyEmpty(blank bool) string {
 	const want = "expected the output of go test -run='^$' -bench=."
 	if blank {

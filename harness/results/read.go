@@ -118,6 +118,7 @@ func (s *Set) addProblem(kind Kind, file string, line int, format string, args .
 	s.Problems = append(s.Problems, Problem{kind, file, line, fmt.Sprintf(format, args...)})
 }
 
+// readFile adds the results of a file to the set, or a problem if the file cannot be opened.
 func (s *Set) readFile(path string) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -85,7 +85,7 @@ func initialLaw(points []Point, free [3]bool) Law {
 }
 
 // marquardtStep returns the next step from l: the solution of (JᵀJ + damping diag(JᵀJ)) step = Jᵀr, where J has
-// the derivatives of the law and r the residuals.
+// the derivatives of the law and r the residuals. ok is false if the equations are singular.
 func marquardtStep(points []Point, l Law, free [3]bool, damping float64) (step [3]float64, ok bool) {
 	var a [3][4]float64
 	for _, p := range points {
@@ -108,7 +108,8 @@ func marquardtStep(points []Point, l Law, free [3]bool, damping float64) (step [
 	return solveLinear(a)
 }
 
-// solveLinear solves three linear equations by Gaussian elimination. The last column has the right-hand sides.
+// solveLinear solves three linear equations by Gaussian elimination. The last column has the right-hand sides. ok is
+// false if the equations are singular.
 func solveLinear(a [3][4]float64) (x [3]float64, ok bool) {
 	for i := range a {
 		pivot := i

@@ -165,7 +165,8 @@ func (h *History) Len() int {
 }
 
 // byKey returns the operations to check by key, in the order of their invocation. It omits failed operations,
-// and reads with an unknown outcome. The result is a copy, because clients can still end operations.
+// and reads with an unknown outcome. The result is a copy, because clients can still end operations. It returns ErrFull if
+// the history has dropped operations.
 func (h *History) byKey() (map[string][]Call, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

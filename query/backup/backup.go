@@ -128,7 +128,8 @@ func (t *backupRun) run(ctx context.Context, check func(*archive.Snapshot) error
 	return m, t.sink.finish(m)
 }
 
-// renewHold makes the cluster keep the versions at the backup's timestamp until the backup has ended.
+// renewHold asks the cluster in each holdRenewInterval to keep the versions at the backup's timestamp. It returns when ctx
+// ends. If a request fails, it cancels the backup with fail and returns.
 func (t *backupRun) renewHold(ctx context.Context, fail context.CancelCauseFunc) {
 	for {
 		select {

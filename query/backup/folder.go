@@ -200,7 +200,7 @@ func syncDir(name string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// finish writes the manifest after all blocks are durable, which completes the backup.
+// finish completes the backup: it syncs the directories of its blocks, and then writes the manifest durably.
 func (f *Folder) finish(m *Manifest) error {
 	b, err := m.encode()
 	if err != nil {
@@ -245,7 +245,8 @@ func openForWriting(dir string) (f *Folder, unlock func() error, err error) {
 // lockName is the file that a process locks while it writes to a folder.
 const lockName = "lock"
 
-// lock prevents other processes from writing to the folder.
+// lock takes the folder's lock file, so that no other process writes to it. It fails if another process holds the lock, or if
+// the folder has files but no lock file, and so is not a folder of backups.
 func (f *Folder) lock() (unlock func() error, err error) {
 	files, err := os.ReadDir(f.dir)
 	if err != nil {

@@ -36,7 +36,8 @@ func processInParallel[T any](ctx context.Context, workers int, items []T, do fu
 	return context.Cause(ctx)
 }
 
-// next waits for an item. It returns false when there will be no more.
+// next waits for an item, takes it from the queue and counts it as busy until done is called. It returns false when there will
+// be no more, after an error, or if ctx has ended.
 func (q *queue[T]) next(ctx context.Context) (item T, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -51,6 +52,7 @@ func (q *queue[T]) next(ctx context.Context) (item T, ok bool) {
 	return item, true
 }
 
+// add appends an item and wakes a waiting worker.
 func (q *queue[T]) add(item T) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -207,7 +207,8 @@ func (r *restoreRun) writeRange(ctx context.Context, part Range, _ func(Range)) 
 	return nil
 }
 
-// takeUnrecorded returns the ranges that the cluster should record with the next write: none until there are recordEvery.
+// takeUnrecorded removes and returns the starts of the written ranges that the cluster should record with the next write:
+// none until there are recordEvery.
 func (r *restoreRun) takeUnrecorded() (list [][]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

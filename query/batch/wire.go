@@ -123,7 +123,8 @@ func appendIntsFunc(b []byte, rows []int32, of func(int32) int64) []byte {
 	return b
 }
 
-// appendDecimals encodes decimals as integers if all have the same scale and few digits, as in most columns.
+// appendDecimals encodes the decimals of some rows: as integers if all have the same scale and few digits, as in most columns,
+// and otherwise each as 16 bytes and its scale.
 func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 	scale, small := -1, true
 	for _, r := range rows {
@@ -198,6 +199,7 @@ func (r *batchReader) next(n int) []byte {
 	return b
 }
 
+// byte consumes one byte. At the end of the input it marks the input as malformed and returns 0.
 func (r *batchReader) byte() byte {
 	if b := r.next(1); b != nil {
 		return b[0]
@@ -205,6 +207,7 @@ func (r *batchReader) byte() byte {
 	return 0
 }
 
+// uvarint consumes an unsigned varint. If there is none, it marks the input as malformed and returns 0.
 func (r *batchReader) uvarint() uint64 {
 	u, n := binary.Uvarint(r.rest)
 	if n <= 0 {

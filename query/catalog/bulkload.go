@@ -133,8 +133,8 @@ func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptio
 	return len(left) > 0, err
 }
 
-// EndLoad makes the rows of a load visible: the table gets the load's ID. Transactions on other tables are not
-// affected.
+// EndLoad makes the rows of a load visible: the table gets the load's ID. It schedules the removal of the old rows, deletes their
+// statistics, and aborts the transactions that hold the table's version. Transactions on other tables are not affected.
 func (s *Schema) EndLoad(tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	if err = recordRemnant(tx, old, 0); err == nil {
 		err = remnantOfLoad(to).Forget(tx)

@@ -71,7 +71,7 @@ func (t *Table) Computed() *Table {
 // Table.Computed.
 func (x *Index) FirstExpression() int { return x.entryColumn - len(x.Expressions) }
 
-// withComputed adds hidden columns for the expressions and conditions of indexes.
+// withComputed returns a copy of the table with hidden columns for the expressions and conditions of its indexes.
 func (t *Table) withComputed() *Table {
 	c := t.Copy()
 	c.storedColumns, c.missingValues = len(t.Columns), nil

@@ -39,6 +39,7 @@ func (r *Remnant) key() string {
 	return fmt.Sprintf("%s%s%08x/%04x", remnantKeys, of, r.Table, r.Index)
 }
 
+// put writes the remnant's record in tx.
 func (r *Remnant) put(tx *txn.Tx) error {
 	b, err := json.Marshal(r)
 	if err != nil {

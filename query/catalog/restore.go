@@ -81,7 +81,7 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 }
 
 // ReserveAll prepares an empty cluster to restore all tables of a backup with their IDs. Tables that are
-// created before PublishAll get other IDs.
+// created before PublishAll get other IDs. It returns relocations that keep all keys outside the catalog unchanged.
 func (b Backup) ReserveAll(ctx context.Context, tx *txn.Tx) ([]Relocation, error) {
 	d, err := b.checkClusterEmpty(ctx, tx)
 	if err != nil {

@@ -127,7 +127,7 @@ func (b Backup) PublishDatabase(ctx context.Context, tx *txn.Tx, name, as string
 }
 
 // restoreRow writes a row of the catalog in a backup below the root of the new database, with the new IDs. rest is the row's key without
-// the prefix of its root.
+// the prefix of its root. It skips rows that the new database has of its own, such as its version.
 func (r *Renumbering) restoreRow(tx *txn.Tx, to *Root, rest string, row *txn.Row) error {
 	kind, _, _ := strings.Cut(rest, "/")
 	if isTableKey(rest) {

@@ -15,7 +15,7 @@ import (
 const tableIDEnd = prefixBytes - 2
 
 // ReserveTable gives a table of a backup new IDs and a name in this database. PublishTable creates it when its
-// rows are restored.
+// rows are restored. It returns the renamed table, and the relocations from the keys in the backup to its new keys.
 func (b Backup) ReserveTable(ctx context.Context, tx *txn.Tx, s *Schema, database, name, as string) (*Table, []Relocation, error) {
 	db, err := b.database(database)
 	if err != nil {
@@ -95,7 +95,8 @@ func (s *Schema) renameRestored(t *Table, qualified string) {
 	t.ForeignKeys, t.Triggers = nil, nil // the tables and functions that they refer to may be others here, or missing
 }
 
-// PublishTable creates a reserved table, with its statistics from the backup.
+// PublishTable creates a reserved table, with its privileges, statistics and sequences from the backup. It also restores
+// the table's dependencies.
 func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, database, name string, t *Table) error {
 	if s.IsNameTaken(t.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)

@@ -188,6 +188,7 @@ func NewRoles(others ...*Role) *Roles {
 	return r
 }
 
+// add indexes a role by OID and by name, in memory only. The entry for allRoles gets no name.
 func (r *Roles) add(role *Role) {
 	if r.byOID[role.OID] = role; role.OID != allRoles {
 		r.byName[role.Name] = role
@@ -250,6 +251,7 @@ func (r *Roles) nextVersion(tx *txn.Tx) (*Roles, error) {
 	return next, next.saveVersion(tx)
 }
 
+// saveVersion writes the version number and the next OID in tx.
 func (r *Roles) saveVersion(tx *txn.Tx) error {
 	return tx.Put(rolesVersionKey, binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, r.Version), r.nextOID))
 }

@@ -61,12 +61,12 @@ func (s *sample) shrink(most int) {
 	s.bytes = bytes
 }
 
-// sort sorts the rows, so that the result does not depend on the order of reading and merging.
+// sort sorts the rows by tag, so that the result does not depend on the order of reading and merging.
 func (s *sample) sort() {
 	slices.SortFunc(s.rows, func(a, b sampledRow) int { return cmp.Compare(a.tag, b.tag) })
 }
 
-// merge adds the sample of other rows.
+// merge adds the sample of other rows. It takes the lower of the two thresholds, and drops the rows that are not below it.
 func (s *sample) merge(other *sample) {
 	if other.threshold < s.threshold {
 		s.threshold = other.threshold

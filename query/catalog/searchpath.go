@@ -49,6 +49,7 @@ func (s *Schema) WithoutSearchPath() *Schema {
 }
 
 // withPath returns the schema with another search path. Both share their maps, because nextVersion copies them before a change.
+// whole is the same schema without a search path, for WithoutSearchPath, and may be nil.
 func (s *Schema) withPath(path *searchPath, whole *Schema) *Schema {
 	return &Schema{
 		Version: s.Version, Tables: s.Tables, Sequences: s.Sequences, Functions: s.Functions, Types: s.Types, Namespaces: s.Namespaces, Defaults: s.Defaults,

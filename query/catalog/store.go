@@ -243,7 +243,8 @@ func (s *Schema) assignID(t *Table, by Method, buckets int, shard []int) (err er
 	return nil
 }
 
-// Alter replaces the definition of a table.
+// Alter replaces the definition old of a table by t, and returns the next schema. It drops the sequences of dropped columns,
+// and makes concurrent transactions that have loaded the schema fail.
 func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
 	if next, err = s.withoutTable(tx, old); err == nil {
 		err = next.dropOwned(tx, old, t)
@@ -257,7 +258,8 @@ func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
 	return next, err
 }
 
-// Truncate replaces a table by an empty one with the same definition.
+// Truncate replaces a table by an empty one with the same definition and a new ID. It deletes the statistics, and abandons a
+// move in progress. The old rows are removed later: see Remnants.
 func (s *Schema) Truncate(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	if err := errors.Join(recordRemnant(tx, t, 0), abandonMove(tx, t), tx.Delete(s.rootOrFirst().statisticsKey(t))); err != nil {
 		return nil, err
@@ -273,7 +275,7 @@ func (s *Schema) Truncate(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	return next, next.putTable(tx, c)
 }
 
-// Drop drops a table. Its rows are removed later: see Remnants.
+// Drop drops a table or a view, with its statistics and the sequences that it owns. Its rows are removed later: see Remnants.
 func (s *Schema) Drop(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	next, err = s.withoutTable(tx, t)
 	if !t.IsView() {

@@ -36,7 +36,8 @@ func (s *Schema) BeginMove(tx *txn.Tx, old, t *Table, build uint64) (to *Table, 
 	return to, err
 }
 
-// FinishMove replaces a table by the one to which its rows were copied.
+// FinishMove replaces a table by the one to which its rows were copied. It moves the statistics to the new table, and schedules
+// the removal of the old rows.
 func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (next *Schema, err error) {
 	if err = recordRemnant(tx, old, 0); err == nil {
 		err = s.rootOrFirst().moveStatistics(ctx, tx, old, to)
@@ -50,7 +51,8 @@ func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (ne
 	return next, next.putTable(tx, to)
 }
 
-// Rekey replaces a table by one with another primary key. The caller writes its rows in the same transaction.
+// Rekey replaces old by t, which has another primary key, and returns t with a new ID. It moves the statistics, and schedules the
+// removal of the old rows. The caller writes the new rows in the same transaction.
 func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Table, next *Schema, err error) {
 	if err = recordRemnant(tx, old, 0); err != nil {
 		return nil, nil, err

@@ -187,7 +187,7 @@ func (s *Schema) AllTypes() []*Type {
 	return slices.SortedFunc(maps.Values(s.Types), func(a, b *Type) int { return cmp.Compare(a.Number, b.Number) })
 }
 
-// newNumber returns the Number of a new object. The schema must be a new version.
+// newNumber allocates the Number of a new object from a counter in s. The schema must be a new version.
 func (s *Schema) newNumber() (uint32, error) {
 	if s.root.id == 0 {
 		return s.newID() // in the first database, numbers and table IDs share a counter

@@ -127,7 +127,8 @@ func (c *compiler) collectBounds(a *accessPath, s *plan.Scan, cond *plan.Expr) e
 	return nil
 }
 
-// nullTest recognizes x IS NULL and x IS NOT NULL for a column x of the table. Otherwise it returns -1.
+// nullTest recognizes IS NULL and IS NOT NULL of a column of the table. It returns the column's index, and true for IS NULL. For
+// other conditions it returns -1.
 func nullTest(s *plan.Scan, x *plan.Expr) (column int, null bool) {
 	null = true
 	if x.Op == plan.Not {
@@ -157,7 +158,7 @@ func (c *compiler) columnValues(s *plan.Scan, x *plan.Expr) (column int, list []
 }
 
 // columnComparison recognizes a comparison of a column with an expression that is the same for all rows.
-// Otherwise it returns -1.
+// It returns the column's index, the test with the column on its left, and the compiled expression. Otherwise it returns -1.
 func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, test plan.Test, with expr, err error) {
 	if x.Op != plan.Compare {
 		return -1, 0, with, nil

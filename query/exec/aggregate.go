@@ -280,7 +280,8 @@ type aggregateInput struct {
 
 func (in *aggregateInput) common() *aggregateInput { return in }
 
-// clear discards the input of the last groups. It keeps the buffers for the next ones, unless they are large.
+// clear discards the input of the last groups. It keeps the buffers for the next ones, unless they are large. It returns
+// true, as the input can always be used again.
 func (in *aggregateInput) clear() bool {
 	in.textBytes, in.integers, in.spilled, in.deferred, in.hashes = 0, nil, nil, in.deferred[:0], in.hashes[:0]
 	if in.seen != nil && (in.inPartition || in.seen.count > maxSpareGroups) {

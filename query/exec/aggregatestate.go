@@ -34,7 +34,8 @@ func newState(a *compiledAggregate) aggregateState {
 	return &genericState{aggregateInput: in}
 }
 
-// A countState is count.
+// A countState is the aggregateState of count. As in all states of this file, grow allocates groups, add adds input rows to their
+// groups, result and writePartial write the value of each group, and merge adds partial states.
 type countState struct {
 	aggregateInput
 	n []int64
@@ -42,6 +43,7 @@ type countState struct {
 
 func (s *countState) grow(n int) { s.n = batch.Resize(s.n, n) }
 
+// clear removes all groups, and returns true: the state can be used again.
 func (s *countState) clear() bool {
 	s.n = s.n[:0]
 	return s.aggregateInput.clear()
@@ -83,6 +85,7 @@ type floatSumState struct {
 
 func (s *floatSumState) grow(n int) { s.sum, s.n = batch.Resize(s.sum, n), batch.Resize(s.n, n) }
 
+// clear removes all groups, and returns true: the state can be used again.
 func (s *floatSumState) clear() bool {
 	s.sum, s.n = s.sum[:0], s.n[:0]
 	return s.aggregateInput.clear()
@@ -179,6 +182,7 @@ type sum struct {
 
 func (s *sumState) grow(n int) { s.sums = batch.Resize(s.sums, n) }
 
+// clear removes all groups, and returns true: the state can be used again.
 func (s *sumState) clear() bool {
 	s.sums = s.sums[:0]
 	return s.aggregateInput.clear()
@@ -336,6 +340,7 @@ func (s *minMaxState) grow(n int) {
 	s.best.Extend(n)
 }
 
+// clear removes all groups, and returns true: the state can be used again.
 func (s *minMaxState) clear() bool {
 	s.hasValue = s.hasValue[:0]
 	s.best.Truncate(0)

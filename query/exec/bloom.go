@@ -99,6 +99,7 @@ type bloomKeys struct {
 	bloom  bloom // replaces hashes when there are more than maxBloomKeys
 }
 
+// add collects more hashes. Beyond maxBloomKeys it moves all of them into a filter of the maximum size.
 func (n *bloomKeys) add(more []uint64) {
 	if n.bloom != nil {
 		n.bloom.add(more)
@@ -111,7 +112,8 @@ func (n *bloomKeys) add(more []uint64) {
 	}
 }
 
-// filter returns the filter, nil if it would exclude nothing.
+// filter returns a folded Bloom filter of the collected hashes, nil if it would exclude nothing. It may fold n.bloom in
+// place, so n must not be used afterwards.
 func (n *bloomKeys) filter() bloom {
 	f := n.bloom
 	if f == nil {

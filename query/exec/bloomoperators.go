@@ -17,8 +17,8 @@ func (c *compiler) keyExprs(list []*plan.Expr, l *layout) ([]expr, error) {
 	return out, nil
 }
 
-// bloomBuild compiles an operator that builds a Bloom filter of its rows' keys. The filter is available when
-// all rows have been read.
+// bloomBuild compiles an operator that passes its rows on unchanged and builds a Bloom filter of their keys. The filter is
+// available when all rows have been read. If memory is short, there is none.
 func (c *compiler) bloomBuild(s *plan.BloomBuild, need needs) (operator, layout, error) {
 	in, l, err := c.rel(s.Input, need.with(s.Keys...))
 	if err != nil {

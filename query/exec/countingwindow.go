@@ -43,7 +43,7 @@ func (o *windowOp) stream(r *run) cursor {
 	return n.nextBatch
 }
 
-// nextBatch returns the next rows.
+// nextBatch returns the next batch of the input with a column for each ranking function, nil at the end.
 func (n *countingWindow) nextBatch() (*batch.Batch, error) {
 	b, err := n.next()
 	if b == nil || err != nil {

@@ -120,7 +120,8 @@ func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 	}
 }
 
-// add assigns rows to buckets, as a table that is sharded by these columns does.
+// add copies the selected rows of b into the buffer, and assigns each to a bucket, as a table that is sharded by
+// bucketColumns does.
 func (d *exchangeBuffer) add(b *batch.Batch) {
 	for n, i := range b.SelectedRows() {
 		d.key = d.key[:0]

@@ -134,6 +134,8 @@ type gatherIter struct {
 	local    *localExchange // of the last run, for its buffers
 }
 
+// next returns the next batch of the gathered rows, nil at the end. The first call starts the fragment and waits for the answers
+// of other nodes: see begin.
 func (g *gatherIter) next() (*batch.Batch, error) {
 	if g.rows == nil {
 		var err error

@@ -113,7 +113,8 @@ type rowChains struct {
 	several     bool    // some key has more than one row
 }
 
-// add adds rows with the given key numbers.
+// add appends rows to the build side, each at the end of its key's chain. numbers has the key number of each row; a row with a
+// negative one has a null key, and joins no chain.
 func (c *rowChains) add(rows, numbers []int32) {
 	c.chain, c.first, c.last = batch.Grow(c.chain, len(rows)), batch.Grow(c.first, len(rows)), batch.Grow(c.last, len(rows))
 	for _, i := range rows {

@@ -58,8 +58,8 @@ func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval,
 	return between, rest, nil
 }
 
-// integerBound recognizes a comparison of an integral column with a value that is the same for all rows.
-// Otherwise it returns nil.
+// integerBound compiles a comparison of an integral column with a value that is the same for all rows, and returns the column
+// and the bound. The bound is nil for other conditions, including <>.
 func (c *compiler) integerBound(x *plan.Expr, l *layout) (plan.ID, *bound, error) {
 	if x.Op != plan.Compare || x.Test == plan.NotEqual {
 		return 0, nil, nil

@@ -51,7 +51,7 @@ func (s *integerSet) unseen(of []int64, rows, list []int32, add bool) []int32 {
 	return list
 }
 
-// sparse reports whether a hash table would take less memory. A set of up to some bytes is never sparse.
+// sparse reports whether a hash table would take less memory. some is the size in bytes up to which a set is never sparse.
 func (s *integerSet) sparse(some int64) bool {
 	return s.bytes() > some && s.bytes() > int64(32*s.count)
 }
@@ -83,7 +83,7 @@ func (s *integerSet) each(visit func([]int64)) {
 }
 
 // packWithGroups packs the group and the argument of each row into one integer. It returns nil if an argument
-// needs more than 32 bits.
+// needs more than 32 bits. Without groups it returns the arguments themselves.
 func (in *aggregateInput) packWithGroups(v *batch.Vector, rows, groups []int32) []int64 {
 	if in.ungrouped {
 		return v.Ints

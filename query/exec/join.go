@@ -320,8 +320,8 @@ func (p *joinProbe) firstMatch(row int32) int32 {
 	return -1
 }
 
-// nextPairs returns the next pairs for which the remaining condition is true, nil if there are none, and marks their
-// rows as matched. A semi or anti join only marks them.
+// nextPairs tests the next batch of candidate pairs, returns those for which the remaining condition is true, and marks their
+// rows as matched. It returns nil if none passes, although more candidates may follow. A semi or anti join only marks them.
 func (p *joinProbe) nextPairs() (*batch.Batch, error) {
 	if err := p.r.ctx.Err(); err != nil {
 		return nil, err
@@ -367,7 +367,8 @@ func (p *joinProbe) nextPairs() (*batch.Batch, error) {
 }
 
 // joinInPlace adds the columns of the build side to the batch of the left side, which is not copied. It
-// works if each row has at most one match.
+// returns the matching rows that pass the remaining condition, and ends the batch. It works for an inner join in which each
+// row has at most one match.
 func (p *joinProbe) joinInPlace() (*batch.Batch, error) {
 	p.pairLeft = withNumber(p.rows, p.numbers, p.pairLeft)
 	if len(p.rightColumns) > 0 {

@@ -261,8 +261,8 @@ type rankIndexBuffers struct {
 	words          []rankWord
 }
 
-// buildRankIndex builds a rankIndex of the build side. It returns false if the keys are too far apart, or if keep
-// cannot reserve the memory.
+// buildRankIndex completes s with a rankIndex in place of a hash table: it sets the index, the min/max filter, the rows of
+// each key and s.ok. It returns false if the keys are too far apart, or if keep cannot reserve the memory.
 func (b *hashJoin) buildRankIndex(x *localExchange, s *sharedBuild, sent *columnStore, keep func(int64) bool) (ready bool, err error) {
 	x.mu.Lock()
 	buffers := new(rankIndexBuffers)

@@ -93,7 +93,8 @@ func (l *lookupIter) next() (*batch.Batch, error) {
 	}
 }
 
-// nextBatch collects rows of the left side, and starts to join them.
+// nextBatch reads about lookupRows rows of the left side, and starts their join with the rows at their keys. It sets
+// l.matches to the result, unless no rows are left.
 func (l *lookupIter) nextBatch() error {
 	var rows []byte
 	list := []span{}

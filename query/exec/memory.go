@@ -14,7 +14,7 @@ type Memory struct {
 	used  atomic.Int64
 }
 
-// NewMemory returns a limit in bytes.
+// NewMemory returns a Memory of limit bytes, of which none are reserved.
 func NewMemory(limit int64) *Memory { return &Memory{limit: limit} }
 
 // Used returns how many bytes are reserved.
@@ -136,7 +136,7 @@ func (s *reservation) releaseAtEnd(next cursor) cursor {
 // emptyCursor is a cursor without rows.
 func emptyCursor() (*batch.Batch, error) { return nil, nil }
 
-// root returns the run whose temporary file this one uses.
+// root returns the topmost parent of the run, or the run itself if it has none. This run uses the temporary file of that one.
 func (r *run) root() *run {
 	for r.parent != nil {
 		r = r.parent

@@ -24,7 +24,7 @@ const (
 )
 
 // order writes the indexes of len(list) rows to list, sorted by keys. Rows with equal keys keep their
-// order. It returns false if the keys do not fit in a word.
+// order. It returns false if a key is not integral, or if the keys do not fit in a word.
 func (s *radixSort) order(keys []plan.Key, of []*batch.Vector, list []int32) bool {
 	number := bits.Len(uint(len(list)))
 	digits, ok := s.pack(keys, of, len(list), 64-number)
@@ -46,8 +46,8 @@ func (s *radixSort) order(keys []plan.Key, of []*batch.Vector, list []int32) boo
 	return true
 }
 
-// pack packs the keys of each row into an integer with the same order, and returns its bits. It returns
-// false if these are more than most.
+// pack sets s.codes to one integer for each row, which sorts like the row's keys. It returns the width of the codes in bits,
+// and false if a key is not integral or the width exceeds most.
 func (s *radixSort) pack(keys []plan.Key, of []*batch.Vector, rows, most int) (width int, ok bool) {
 	for k := range keys {
 		if !integral(of[k].Kind) {

@@ -172,7 +172,7 @@ type workingRows struct {
 	rows    int64
 }
 
-// add appends the selected rows of a batch.
+// add appends the selected rows of a batch. Once they exceed memory, it moves all rows to the temporary file.
 func (w *workingRows) add(b *batch.Batch) error {
 	w.rows += int64(b.Len())
 	if w.spilled != nil {
@@ -189,7 +189,7 @@ func (w *workingRows) add(b *batch.Batch) error {
 	return w.spilled.add(&batch.Batch{Rows: kept.rows, Columns: kept.columns})
 }
 
-// finish ends the step. No rows are added afterwards.
+// finish writes the last block of the spilled rows, if there are any. No rows are added afterwards.
 func (w *workingRows) finish() error {
 	if w.spilled != nil {
 		return w.spilled.finish()

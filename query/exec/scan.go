@@ -229,7 +229,8 @@ func (s *scanIter) openNextSpan() (err error) {
 	return nil
 }
 
-// decode decodes the rows read. With large values it returns them in several batches.
+// decode decodes the key-value pairs that readRows has read into a batch, and fetches their large values. If these exceed
+// maxBatchLargeBytes, it leaves the remaining rows for the next call.
 func (s *scanIter) decode() (*batch.Batch, error) {
 	n, from, large := len(s.ends)/2-s.done, 0, 0
 	if s.done > 0 {

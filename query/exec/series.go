@@ -58,6 +58,7 @@ type seriesCall struct {
 	argExprs []expr
 }
 
+// begin starts a run of the operator and of its input, and returns the cursor of its rows.
 func (o *seriesOp) begin(r *run) cursor {
 	s := &seriesIter{seriesOp: o, r: r, input: o.in(r), out: batch.Batch{Columns: newVectors(&o.layout)}, generators: make([]seriesGenerator, len(o.calls))}
 	return s.next
@@ -162,7 +163,8 @@ type seriesGenerator struct {
 	zone              *time.Location // of timestamps with time zone
 }
 
-// begin starts a function. A null argument gives no rows.
+// begin resets the generator to the first value of a call: of a series, or of the elements of an array or JSON document. A null
+// argument gives no rows, and a step of zero is an error.
 func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err error) {
 	*s = seriesGenerator{zone: of.Zone}
 	for _, v := range args {

@@ -46,6 +46,7 @@ func (f *compiledWindowFunction) aggregate(of *windowIter, frame frameTracker) w
 	return &m
 }
 
+// begin starts a new partition: it points the frame and the views at p, and empties the state.
 func (m *slidingAggregate) begin(p *partition) {
 	m.frameTracker.begin(p)
 	m.entering.begin(p)
@@ -195,6 +196,7 @@ type candidate struct {
 	value value.Value
 }
 
+// begin starts a new partition, without candidates.
 func (m *slidingMinMax) begin(p *partition) {
 	m.slidingAggregate.begin(p)
 	m.candidates = m.candidates[:0]

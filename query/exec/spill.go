@@ -106,7 +106,8 @@ func (s *spillStream) flush() error {
 	return s.spiller.r.ctx.Err()
 }
 
-// writeBlock appends a block to the file of the run. It may change b.
+// writeBlock appends a block to the file of the run, and returns its position. It may change b. It returns an out-of-memory
+// error if the run has no Disk.
 func (s *spiller) writeBlock(b []byte) (spill.Block, error) {
 	r := s.r
 	root := r.root()

@@ -45,7 +45,8 @@ func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
 	}
 }
 
-// callWithoutSession is Input.Calls of a statement without a session. Most functions of the session fail then.
+// callWithoutSession calls f for each row of args. It replaces Input.Calls in a statement without a session, where most
+// functions of the session fail.
 func callWithoutSession(_ context.Context, f *function.Scalar, args [][]value.Value) (list []value.Value, err error) {
 	for _, a := range args {
 		v, err := f.Call(a)

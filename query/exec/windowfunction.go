@@ -10,6 +10,7 @@ import (
 
 // A windowFunction computes its results for one partition after the other.
 type windowFunction interface {
+	// begin resets the function to the first row of a new partition.
 	begin(p *partition)
 	// fill writes the results of the rows [from, to) of the partition to out, from index at on. The
 	// rows follow those of the last call.

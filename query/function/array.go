@@ -460,6 +460,7 @@ func containsAll(in, of value.Value) bool {
 	return !slices.ContainsFunc(of.Elements(), func(e value.Value) bool { return !contains(all, e) })
 }
 
+// contains reports whether all has an element equal to e. It is false if e is null.
 func contains(all []value.Value, e value.Value) bool {
 	return !e.IsNull() && slices.ContainsFunc(all, func(o value.Value) bool { return notDistinct(o, e) })
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // The functions of degrees are exact for multiples of 30 and 45. Like PostgreSQL's, they reduce the angle to the first
-// quadrant, and scale the result by that of such an angle.
+// quadrant, and scale the result by that of such an angle. This file also has cot, the hyperbolic functions and width_bucket.
 
 // perDegree is a variable so that products with it are rounded, as PostgreSQL's are.
 var perDegree = math.Pi / 180
@@ -122,7 +122,8 @@ func sinh(x float64) float64 {
 	return math.Sinh(x)
 }
 
-// atanh is infinite at -1 and 1, which withDomain would report as an overflow.
+// atanh returns the inverse hyperbolic tangent, or an error outside of -1 to 1. It is infinite at both ends, which withDomain
+// would report as an overflow.
 func atanh(a args) (value.Value, error) {
 	if math.Abs(a[0].Float()) > 1 {
 		return value.Value{}, errInputOutOfRange()

@@ -20,7 +20,7 @@ var jsonFunctions = []Scalar{
 	{Name: "->>", Args: kind{value.JSON, int4}, Result: text, call: func(a args) (value.Value, error) { return jsonAsText(jsonb.Text(a[0].Text()).Element(int(a[1].Int()))) }},
 }
 
-// documentElement returns an element of a jsonb. A scalar is its own only element, as in PostgreSQL.
+// documentElement returns element i of a jsonb, and false if there is none. A scalar is its own only element, as in PostgreSQL.
 func documentElement(d jsonb.Doc, i int) (jsonb.Doc, bool) {
 	if !d.IsContainer() {
 		return d, i == 0 || i == -1

@@ -50,6 +50,7 @@ func decimalFunction(f func(d value.Decimal) (value.Decimal, error)) func(args) 
 	}
 }
 
+// abs implements abs for integers. The least value of a type is an out-of-range error.
 func abs(a args) (value.Value, error) {
 	if a[0].Int() < 0 {
 		return value.Negate(a[0])

@@ -119,6 +119,7 @@ func mapAddressBytes(v value.Value, n int, of func(b, mask byte) byte) value.Val
 	return value.NewNetwork(value.Inet, addr, min(n, addr.BitLen()))
 }
 
+// setMaskLength implements set_masklen, where -1 is the full length. For a cidr it also clears the bits after the new netmask.
 func setMaskLength(a args) (value.Value, error) {
 	addr, _ := a[0].Network()
 	bits := int(a[1].Int())
@@ -163,6 +164,7 @@ func offsetAddress(v value.Value, n int64, sign int64) (value.Value, error) {
 	return value.NewNetwork(value.Inet, addr, bits), nil
 }
 
+// subtractAddresses implements inet - inet: the distance between two addresses, as a bigint.
 func subtractAddresses(a args) (value.Value, error) {
 	x, _ := a[0].Network()
 	y, _ := a[1].Network()

@@ -75,6 +75,7 @@ var (
 	bcryptSalt   = regexp.MustCompile(`^\$2a\$(\d\d)\$([./A-Za-z0-9]{22})`)
 )
 
+// errNoBcrypt returns the error for a call with an algorithm other than bcrypt, the only supported one.
 func errNoBcrypt(function string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s with another algorithm than bf is not supported", function)
 }
@@ -89,6 +90,7 @@ func checkBcryptCost(cost int) error {
 	return nil
 }
 
+// generateSalt implements gen_salt(algorithm [, cost]): it returns a random bcrypt salt. Only the algorithm bf is supported.
 func generateSalt(a args) (value.Value, error) {
 	switch strings.ToLower(a[0].Text()) {
 	case "bf":

@@ -274,8 +274,8 @@ func (s *search) capture(m []int) (list []value.Value) {
 	return list
 }
 
-// RegexpMatches returns the groups of the matches of a regular expression, each as the text of an array. Its blank keeps it from being
-// called by name.
+// RegexpMatches names the internal function that returns the groups of each match of a regular expression, as the text of an
+// array. The spaces keep SQL from calling it by name.
 const RegexpMatches = "matches of regexp"
 
 // regexpMatch implements regexp_match: the groups of the first match.

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
+// extract implements EXTRACT: it returns the field that a[0] names of the date, time or interval a[1], as a numeric.
 func extract(a args) (value.Value, error) {
 	return value.Extract(strings.ToLower(a[0].Text()), a[1])
 }
@@ -78,6 +79,7 @@ var timeFunctions = []Scalar{
 	{Name: "justify_interval", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.Justify)},
 }
 
+// age implements age: it returns the interval from a[1] to a[0] in months, days and time.
 func age(a args) (value.Value, error) {
 	if a[0].Infinite() || a[1].Infinite() {
 		return value.Calculate(value.Sub, a[0], a[1]) // an error
@@ -85,6 +87,7 @@ func age(a args) (value.Value, error) {
 	return value.Age(a[0], a[1]), nil
 }
 
+// dateBin implements date_bin: it rounds the timestamp a[1] down to a multiple of the interval a[0] from the origin a[2].
 func dateBin(a args) (value.Value, error) { return value.Bin(a[0].Period(), a[1], a[2]) }
 
 const (

@@ -250,7 +250,8 @@ func (p *numberFormat) leadingSign(negative bool) string {
 	return " "
 }
 
-// signAt returns the sign for a sign pattern at its own position.
+// signAt returns the text of the sign pattern item at its own position: a sign, a blank or nothing. begun says that a digit or
+// the point precedes it.
 func (p *numberFormat) signAt(item string, negative, begun bool) string {
 	plus := item == "SG" || item == "S" && begun || item == "PL"
 	switch {

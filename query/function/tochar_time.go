@@ -73,10 +73,12 @@ func isoDay(c clock) int      { return int(c.Weekday()+6)%7 + 1 }
 
 func constantText(s string) func(clock) string { return func(clock) string { return s } }
 
+// fractionOfSecond returns a pattern that prints the first digits of the microseconds, without rounding.
 func fractionOfSecond(digits int) func(clock) string {
 	return func(c clock) string { return fmt.Sprintf("%06d", c.Nanosecond()/1000)[:digits] }
 }
 
+// meridiem returns a pattern that prints am before noon, and pm from noon on.
 func meridiem(am, pm string) func(clock) string {
 	return func(c clock) string {
 		if c.Hour() < 12 {

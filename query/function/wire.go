@@ -63,7 +63,8 @@ func wireOrder[F any](all map[string][]*F, wire func(*F) string) map[string][]*F
 	return places
 }
 
-// signature distinguishes the overloads of a function by the kinds of arguments and result.
+// signature returns the text that distinguishes an overload: the numbers of the kinds of its arguments and result, as in
+// "3,3>4". more marks a variadic function.
 func signature(args []value.Kind, result value.Kind, more bool) string {
 	var b strings.Builder
 	for i, k := range args {

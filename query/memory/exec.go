@@ -233,7 +233,8 @@ func (c columnarRange) columnarBatches(t *catalog.Table, keys []string, list []i
 	return next
 }
 
-// CachedColumns implements exec.PartialColumnar.
+// CachedColumns implements exec.PartialColumnar: it returns a cursor of all rows of the bucket, or nil if [start, end)
+// exceeds the range of c.
 func (c columnarRange) CachedColumns(t *catalog.Table, bucket int, start, end string, list []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	if start < c.start || end > c.end {
 		return nil

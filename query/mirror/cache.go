@@ -71,7 +71,7 @@ func (c *Cache) open(rows *txn.Rows, t *catalog.Table, start, end string, column
 	return m.open(rows, columns, skip, back)
 }
 
-// mirrorOf returns the mirror of a range. A new one has yet to be built.
+// mirrorOf returns the mirror of a range. If there is none, or it must be rebuilt, it caches a new one that has yet to be built.
 func (c *Cache) mirrorOf(at mirrorKey, t *catalog.Table) *mirror {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +87,7 @@ func (c *Cache) mirrorOf(at mirrorKey, t *catalog.Table) *mirror {
 	return m
 }
 
-// drop removes a mirror. The caller holds mu.
+// drop removes a mirror from the cache and closes it. The caller holds mu.
 func (c *Cache) drop(at mirrorKey, m *mirror) {
 	delete(c.mirrors, at)
 	if stop := m.close(); stop != nil {

@@ -212,7 +212,8 @@ func (m *mirror) find(key string) (g *group, row int) {
 	return g, row
 }
 
-// apply applies an observed change. The caller holds mu.
+// apply ends the current version of a changed row, and appends the new one unless the row was deleted. It seals a full
+// group. It abandons the mirror if the change is not newer than the row or cannot be decoded. The caller holds mu.
 func (m *mirror) apply(c *mvcc.Change) {
 	m.newest = max(m.newest, c.TS)
 	if g, row := m.find(c.Key); g != nil {

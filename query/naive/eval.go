@@ -71,6 +71,7 @@ func (e *evaluator) andOr(x *plan.Expr) (value.Value, error) {
 	return value.NewBool(!decides), nil
 }
 
+// caseExpr evaluates CASE: the result of the first condition that is true, or else the last argument.
 func (e *evaluator) caseExpr(x *plan.Expr) (value.Value, error) {
 	last := len(x.Args) - 1
 	for i := 0; i < last; i += 2 {

@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// projectSet returns each input row once for each value of its set-returning functions.
+// projectSet returns each input row once for each value of its longest set-returning function, with the ordinal and the value
+// of each function appended. Shorter functions are padded with nulls.
 func (e *evaluator) projectSet(r *plan.ProjectSet) (out [][]value.Value, err error) {
 	in, err := e.rows(r.Input)
 	if err != nil {

@@ -21,7 +21,8 @@ func newState(a *plan.Aggregation) *state {
 	return &state{agg: a, of: a.Func.Begin(), seen: map[string]bool{}}
 }
 
-// add adds the current row of an evaluator, unless FILTER, a null argument or DISTINCT excludes it.
+// add adds the current row of an evaluator to the aggregate, unless FILTER, a null argument or DISTINCT excludes it. With
+// ORDER BY it buffers the row until result.
 func (s *state) add(e *evaluator) error {
 	ok, err := e.holds(s.agg.Filter)
 	if err != nil || !ok {

@@ -22,7 +22,8 @@ type lockingSubqueries struct {
 	err       error
 }
 
-// visit searches a message for locking subqueries. named are the WITH queries that are visible in it.
+// visit calls l.fn for each locking subquery in a syntax tree, and stops at the first error, which it stores in l.err. named are
+// the WITH queries that are visible in the tree; visit copies them into each subquery first.
 func (l *lockingSubqueries) visit(m protoreflect.Message, named []*pgquery.Node) {
 	if q, ok := m.Interface().(*pgquery.SelectStmt); ok && q != l.outermost && len(q.LockingClause) > 0 {
 		if len(named) > 0 {

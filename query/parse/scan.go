@@ -113,8 +113,8 @@ var charClasses = func() (t [256]byte) {
 	return t
 }()
 
-// token scans the token at i and returns its end. It writes a space after each token, so that two tokens never
-// look like one.
+// token scans the token at i, appends its normalized form to the text, and returns its end. It skips white space and
+// comments. It writes a space after each token, so that two tokens never look like one.
 func (s *Scanner) token(sql string, i int) int {
 	c := sql[i]
 	switch charClasses[c] {
@@ -183,7 +183,8 @@ func endOfComment(sql string, i int) int {
 	}
 }
 
-// word scans a name, a keyword, or a string constant with a prefix such as E.
+// word appends the name or keyword at i to the text in lower case, or records a string constant with a prefix such as E.
+// It returns the end of the token.
 func (s *Scanner) word(sql string, i int) int {
 	end := i + 1
 	for end < len(sql) && (charClasses[sql[end]] == letter || charClasses[sql[end]] == digit || sql[end] == '$') {
@@ -258,7 +259,8 @@ func continuedString(sql string, i int) int {
 	return 0
 }
 
-// dollar scans a parameter or a dollar-quoted string.
+// dollar appends the parameter at i to the text and updates Params, or records a dollar-quoted string as a constant. It
+// returns the end of the token.
 func (s *Scanner) dollar(sql string, i int) int {
 	end := i + 1
 	for end < len(sql) && charClasses[sql[end]] == digit {

@@ -19,6 +19,7 @@ func appendBitString(b []byte, digits string) []byte {
 	return b
 }
 
+// parseBitString decodes the binary format of appendBitString into a value of kind k.
 func parseBitString(data []byte, k value.Kind) (value.Value, error) {
 	if len(data) < 4 || (uint64(binary.BigEndian.Uint32(data))+7)/8 != uint64(len(data)-4) {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "invalid length in external bit string")

@@ -72,6 +72,8 @@ type countingConn struct {
 	c *conn
 }
 
+// Read reads under the idle timeout, and counts the bytes. After terminate, and after an interruption whose deadline it may have
+// overwritten, it returns os.ErrDeadlineExceeded without reading.
 func (n countingConn) Read(b []byte) (int, error) {
 	if n.c.terminated.Load() {
 		return 0, os.ErrDeadlineExceeded
@@ -207,8 +209,9 @@ func (c *conn) rejectLongMessage(kind byte, err error) error {
 	return c.out.flush()
 }
 
-// receive returns the next message. While the server is draining it returns an error instead of waiting
-// for a message outside of a transaction block.
+// receive waits for the next message, and sends notifications meanwhile. It returns an error after an idle timeout, a
+// cancellation or terminate, and outside of a transaction block while the server is draining. For a message that is too long
+// and can be skipped it returns a messageTooLongError.
 func (c *conn) receive() (kind byte, body []byte, err error) {
 	for {
 		kind, body, err = c.in.message()
@@ -297,8 +300,8 @@ func (c *conn) sendNotifications() {
 	}
 }
 
-// interruptRead interrupts a pending read, so that receive notices that the server is draining or that a COPY FROM
-// STDIN was cancelled.
+// interruptRead interrupts a pending read by a deadline in the past. receive then notices notifications, terminate, that the
+// server is draining, or that a COPY FROM STDIN was cancelled.
 func (c *conn) interruptRead() { _ = c.net.SetReadDeadline(time.Unix(1, 0)) }
 
 // beginStatement marks a statement as running, so that it can be canceled, starts the timer of watchPeer and returns

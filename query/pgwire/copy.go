@@ -94,7 +94,8 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value) (err error) {
 	return c.out.err
 }
 
-// copyIn receives the rows of a COPY FROM STDIN, and returns their number.
+// copyIn receives and parses the rows of a COPY FROM STDIN, and adds them to the table through to. After CopyDone it finishes
+// the COPY and returns their number. It always closes to.
 func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
 	defer func() { _ = to.Close() }() // after an earlier error; otherwise Done has returned its error
 	to.Count(0, 0)

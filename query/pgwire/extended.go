@@ -70,7 +70,8 @@ func (c *conn) handleExtended(kind byte, body []byte) error {
 	return c.out.err
 }
 
-// sync handles a Sync message: it commits the implicit transaction of the statements since the last one.
+// sync handles a Sync message: it commits the implicit transaction of the statements since the last one, stops skipping
+// messages, and sends ReadyForQuery. An error of the commit goes to the client.
 func (c *conn) sync() error {
 	c.skipping, c.pendingSync = false, false
 	if err := c.session.EndImplicitBlock(c.beginStatement()); err != nil {

@@ -43,6 +43,7 @@ type Options struct {
 	_      struct{}
 }
 
+// withDefaults returns the options with defaults in place of zero fields, and an error if a limit is out of range.
 func (o Options) withDefaults() (Options, error) {
 	if o.MaxConnections == 0 {
 		o.MaxConnections = 10_000

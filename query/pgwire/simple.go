@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// handleQuery handles a Query message, which may have several statements.
+// handleQuery runs the statements of a Query message, and sends their results or their error, and then ReadyForQuery.
+// It returns only errors that end the connection.
 func (c *conn) handleQuery(body []byte) error {
 	text, rest, found := bytes.Cut(body, []byte{0})
 	if !found || len(rest) > 0 {

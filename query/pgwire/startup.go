@@ -31,7 +31,8 @@ const (
 	codeCancelRequest = 80_877_102
 )
 
-// startUp authenticates the client and begins its session.
+// startUp reads the StartupMessage, authenticates the client, begins its session with the startup settings, and sends
+// ReadyForQuery. It refuses the client if the server is stopping or has too many clients.
 func (c *conn) startUp() error {
 	if err := c.wire.SetDeadline(time.Now().Add(c.s.o.StartTimeout)); err != nil {
 		return err

@@ -42,7 +42,7 @@ func (w *messageWriter) send(m pgproto3.BackendMessage) {
 	w.finishMessage(b)
 }
 
-// flush writes the buffered messages.
+// flush writes the buffered messages and returns the buffer to the pool. It returns the first error of any write or encoding.
 func (w *messageWriter) flush() error {
 	if w.pooled == nil {
 		return w.err

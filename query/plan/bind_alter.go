@@ -201,8 +201,8 @@ func alterKeywords(t pgquery.AlterTableType) string {
 	return words
 }
 
-// addColumn binds ALTER TABLE ADD COLUMN. The table must be rewritten if the default is volatile or if the
-// column is part of a new key with values.
+// addColumn binds ALTER TABLE ADD COLUMN with the column's constraints. It marks the table for a rewrite if the column is
+// generated, has a domain, a sequence or a volatile default, is the primary key, or is unique and has a default.
 func (b *binder) addColumn(a *Alteration, c *pgquery.AlterTableCmd) error {
 	t, d := a.Table, c.Def.GetColumnDef()
 	at := b.positionOf(d.Location)

@@ -138,7 +138,8 @@ func (b *binder) retypeIdentity(a *Alteration, c *catalog.Column, to *pgquery.Ty
 	return b.setIdentity(a, c, []*pgquery.Node{as})
 }
 
-// alterType binds ALTER COLUMN ... TYPE.
+// alterType binds ALTER COLUMN ... TYPE. It changes the type of column i in t, records in b.rewrite how to convert its
+// values and whether the rows need a rewrite, and binds the table's indexes again.
 func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error {
 	c := &t.Columns[i]
 	at := b.positionOf(d.Location)

@@ -46,7 +46,8 @@ func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	return cmp.Or(r.Schemaname, schema.CreationNamespace())
 }
 
-// checkNewRelationName checks the name of a new table or sequence, and returns its namespace and name.
+// checkNewRelationName returns the namespace, empty for public, and the name of a new table or sequence. It returns an error if
+// the name is taken, or if the schema is missing or does not allow the relation.
 func (b *binder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name string, err error) {
 	at := b.positionOf(r.Location)
 	in := creationNamespace(b.schema, r)

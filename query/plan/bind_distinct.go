@@ -32,6 +32,7 @@ func (b *binder) distinctOn(s *scope, list []*pgquery.Node, out []namedColumn, e
 	return on, nil
 }
 
+// hasKey reports whether one of the sort keys has the expression e, in either direction.
 func hasKey(list []Key, e *Expr) bool {
 	return slices.ContainsFunc(list, func(k Key) bool { return k.Expr.Same(e) })
 }

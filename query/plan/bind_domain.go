@@ -101,6 +101,7 @@ func (b *binder) setDomainDefault(t *catalog.Type, n *pgquery.Node) (err error) 
 	return err
 }
 
+// addDomainConstraint adds a NOT NULL or CHECK constraint to the domain t. It binds a CHECK, and names it if it has no name.
 func (b *binder) addDomainConstraint(t *catalog.Type, con *pgquery.Constraint) error {
 	d := t.Domain
 	switch con.Contype {

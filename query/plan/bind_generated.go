@@ -22,7 +22,8 @@ type generation struct {
 	expr   *pgquery.Node
 }
 
-// bindGenerations binds the generation expressions of the new columns of a table.
+// bindGenerations binds the generation expressions in b.generations, stores their SQL in the new columns of t, and updates its
+// Dependencies. It refuses an expression that reads another generated column.
 func (b *binder) bindGenerations(t *catalog.Table) error {
 	for _, g := range b.generations {
 		t.Columns[g.column].Generated = "null" // so that the others cannot refer to it

@@ -69,7 +69,7 @@ func (g *groups) isAggregate(id ID) bool {
 }
 
 // aggregate returns the Aggregate operator with the HAVING filter. It rewrites exprs and keys, which are
-// computed after grouping, to refer to its output.
+// computed after grouping, to refer to its output. It fails if they use a column that is neither grouped nor aggregated.
 func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys []Key) (Rel, error) {
 	agg, ids := g.newAggregate(rel, s)
 	var ungrouped *Expr
@@ -153,6 +153,7 @@ func (g *groups) newAggregate(rel Rel, s *scope) (*Aggregate, []ID) {
 // isOwnColumn reports whether a column belongs to the query itself and not to an outer one.
 func isOwnColumn(s *scope, id ID) bool { return findColumn(s, id) != nil }
 
+// findColumn returns the column with an ID among the scope's own sources, or nil. It does not search outer scopes.
 func findColumn(s *scope, id ID) *namedColumn {
 	for _, src := range s.sources {
 		for i := range src.columns {

@@ -95,8 +95,8 @@ func (b *binder) keyColumns(t *catalog.Table, names []string, missing string, at
 	return columns, nil
 }
 
-// indexName checks that an index name is free. For an index without a name it generates one from the table, the
-// columns and the label.
+// indexName returns the name of a new index: its own, or one generated from the table, the columns and the label. It returns
+// an error if the given name is taken, or the table has had maxIndexes indexes.
 func (b *binder) indexName(t *catalog.Table, x catalog.Index, label string, at int) (string, error) {
 	taken := b.nameTakenFor(t)
 	switch {

@@ -14,7 +14,7 @@ import (
 type documentRun struct {
 	of     string // the function that returns them as one array
 	plain  bool   // they are returned as text
-	values bool   // it returns the keys and the values of an object
+	values bool   // it returns two columns, key and value, as json_each does
 }
 
 // documentSeries are the set-returning functions of json and jsonb.
@@ -34,7 +34,8 @@ var documentSeries = func() map[string]documentRun {
 // elementName is the column of functions such as jsonb_array_elements, also if they have an alias.
 const elementName = "value"
 
-// documentArgument binds the argument of one of documentSeries.
+// bindSoleDocument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
+// function's name decides whether the argument must be json or jsonb.
 func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)
 	args := make([]*Expr, len(f.Args))
@@ -54,7 +55,8 @@ func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) 
 	return b.coerce(args[0], document, "argument")
 }
 
-// documentSeriesColumn binds one of documentSeries, and returns a reference to its current value.
+// documentSeriesColumn binds one of documentSeries that returns a single column, adds it to rows, and returns a reference
+// to its current value. jsonb_path_query takes a document, a path and optional arguments; the others take only a document.
 func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall, of documentRun) (*Expr, error) {
 	at := b.positionOf(f.Location)
 	if of.of == function.JSONPathValues {

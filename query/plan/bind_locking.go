@@ -32,7 +32,7 @@ const (
 )
 
 // locking binds the locking clauses of a query. It returns the locks, and hidden columns with the primary keys
-// of the rows to lock.
+// of the rows to lock. exprs has the expression of each hidden column.
 func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []namedColumn, exprs []*Expr, err error) {
 	locks := map[*source]*Lock{}
 	var order []*source

@@ -320,8 +320,9 @@ func (b *binder) logic(s *scope, x *pgquery.BoolExpr) (*Expr, error) {
 	return e, nil
 }
 
-// guardParamCasts makes the casts of text parameters in a conjunct null where an earlier conjunct on the same parameter alone is false, as
-// in $1 <> ” AND id = $1::uuid. PostgreSQL folds such a condition first. Here the cast would be computed first, for the key of a lookup.
+// guardParamCasts rewrites each cast of a text parameter in the conjunct e, so that it is null if an earlier conjunct that tests
+// only parameters, this one among them, is false. An example is length($1) > 0 AND id = $1::uuid. PostgreSQL folds such a
+// condition first. Here the cast would be computed first, for the key of a lookup, and could fail.
 func guardParamCasts(e *Expr, earlier []*Expr) *Expr {
 	return e.Rewrite(func(e *Expr) *Expr {
 		if e.Op != Cast || e.Args[0].Op != Param || e.Args[0].Kind() != value.Text || e.Kind() == value.Text {

@@ -220,8 +220,8 @@ func (b *binder) enter() error {
 	return b.checkComplexity()
 }
 
-// maxNodes returns how many expressions and queries the statement may have. Those that are written out are fewer
-// than its bytes.
+// maxNodes returns how many expressions and queries the statement may have: the constant maxNodes, plus one for each byte of its
+// text. So only copies, such as those of CTEs, can exceed the limit.
 func (b *binder) maxNodes() int { return maxNodes + len(b.sql) }
 
 // checkComplexity returns an error if the statement exceeds a limit.

@@ -217,7 +217,8 @@ func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, oute
 	return nil
 }
 
-// fromAll binds a FROM clause. Without one the result has one row without columns.
+// fromAll binds a FROM clause as the cross join of its items, and adds their sources to s. Without one the result has one
+// row without columns.
 func (b *binder) fromAll(s *scope, list []*pgquery.Node) (Rel, error) {
 	if len(list) == 0 {
 		return &Values{Rows: [][]*Expr{{}}}, nil
@@ -291,7 +292,8 @@ func parseStar(n *pgquery.Node) (source string, ok bool) {
 	return source, true
 }
 
-// expandStar returns the columns of * or t.*.
+// expandStar returns the columns of * or t.*, and records that the statement needs the SELECT privilege on them. If t
+// belongs to an outer query, it marks the scopes in between as correlated.
 func (b *binder) expandStar(s *scope, source string, at int) (out []target, err error) {
 	known, around := false, s
 	for source != "" && around.outer != nil && !around.hasSource(source) {

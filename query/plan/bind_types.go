@@ -91,7 +91,7 @@ func numericLiteral(text string, at int) *Expr {
 	return &Expr{Op: Cast, Type: value.Type{Kind: value.Numeric}, Args: []*Expr{written}, At: at}
 }
 
-// literalText returns the text of a numericLiteral, and other expressions unchanged.
+// literalText returns the text constant inside a numericLiteral, and other expressions unchanged.
 func literalText(e *Expr) *Expr {
 	if e.Op == Cast && e.Type == (value.Type{Kind: value.Numeric}) && e.Args[0].Op == Constant && e.Args[0].Kind() == value.Text {
 		return e.Args[0]

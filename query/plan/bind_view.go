@@ -236,6 +236,7 @@ func visibleColumnNames(columns []catalog.Column) (names []string) {
 	return names
 }
 
+// queryText converts a syntax tree back to SQL.
 func queryText(q *pgquery.SelectStmt) (string, error) {
 	return parse.Statement(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: q}})
 }

@@ -56,7 +56,8 @@ func (d *distributor) aggregateDistinct(r *Aggregate, in Rel, f fragment, aggs [
 }
 
 // distinctArguments returns the arguments that all DISTINCT aggregates share. It returns nil if they differ, or
-// if another aggregate cannot be computed from partial results.
+// if another aggregate cannot be computed from partial results. It also returns nil if a DISTINCT aggregate has FILTER or
+// ORDER BY, or if its result could show which of several equal values is kept.
 func distinctArguments(aggs []Aggregation) (args []*Expr) {
 	for i := range aggs {
 		a := &aggs[i]

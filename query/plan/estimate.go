@@ -161,7 +161,8 @@ func (e *Estimator) limit(r *Limit) float64 {
 	return in
 }
 
-// setOperation returns the upper bound of the cardinality of UNION, INTERSECT or EXCEPT.
+// setOperation returns the upper bound of the cardinality of UNION, INTERSECT or EXCEPT, and records the statistics of its
+// columns.
 func (e *Estimator) setOperation(r *Set) float64 {
 	left, right := e.Rows(r.Left), e.Rows(r.Right)
 	ls, rs := r.Left.Outputs(), r.Right.Outputs()

@@ -84,8 +84,8 @@ func workingTables(r Rel) map[ID]bool {
 	return found
 }
 
-// recursive assumes recursionSteps steps, each with as many rows as First. It estimates Next only to record the
-// statistics of its columns.
+// recursive estimates the rows of a recursive query, and records the statistics of its columns. It assumes recursionSteps
+// steps, each with as many rows as First. It estimates Next only to record the statistics of the columns of Next.
 func (e *Estimator) recursive(r *Recursive) float64 {
 	first, _ := e.Rows(r.First), e.Rows(r.Next)
 	for _, id := range r.Columns {
@@ -94,7 +94,7 @@ func (e *Estimator) recursive(r *Recursive) float64 {
 	return recursionSteps * first
 }
 
-// workingTable assumes workingTableRows distinct rows as the input of a step.
+// workingTable estimates the input of a step as workingTableRows rows, and records that many distinct values for each column.
 func (e *Estimator) workingTable(r *WorkingTable) float64 {
 	for _, id := range r.Columns {
 		e.setStats(id, columnStats{distinct: workingTableRows})

@@ -239,7 +239,7 @@ func (d *distributor) distributeSorted(r Rel) (Rel, *fragment) {
 }
 
 // OffsetKey returns the sort key that is at the offset by from key, in the direction of the bound. Integers saturate
-// at the limits of bigint.
+// at the limits of bigint. A negative offset is an error.
 func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value, error) {
 	less := false
 	switch by.Kind() {

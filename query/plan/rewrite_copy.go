@@ -71,6 +71,7 @@ func renameColumns(r Rel, to map[ID]ID) Rel { return columnMapping(to).rel(r) }
 // A columnMapping maps columns to new IDs. Columns that it does not have keep their ID.
 type columnMapping map[ID]ID
 
+// id returns the new ID of a column, or its old one if the mapping does not have it.
 func (to columnMapping) id(id ID) ID {
 	if n := to[id]; n != 0 {
 		return n
@@ -78,6 +79,7 @@ func (to columnMapping) id(id ID) ID {
 	return id
 }
 
+// ids returns a copy of a list of columns with the new IDs.
 func (to columnMapping) ids(list []ID) []ID {
 	out := make([]ID, len(list))
 	for i, id := range list {

@@ -2,8 +2,8 @@ package plan
 
 import "slices"
 
-// equalUpToIDs reports whether two expressions are the same SQL text in effect. They may differ in their positions
-// and in the column IDs that their subqueries define.
+// equalUpToIDs reports whether two expressions are equal, except for their positions and the column IDs that their
+// subqueries define.
 func equalUpToIDs(a, b *Expr) bool {
 	if !containsSubquery(b) {
 		return a.Same(b)

@@ -60,7 +60,7 @@ func fold(e *Expr) *Expr {
 
 // compareUnconverted removes the cast of a column from a comparison with a constant, if the constant can be
 // converted to the column's type exactly. The comparison can then use indexes and skip blocks of the column
-// store.
+// store. It also rewrites the comparison of a date column with a timestamp: see dateAgainstTimestamp.
 func compareUnconverted(e *Expr) *Expr {
 	for i, a := range e.Args {
 		with := e.Args[1-i]

@@ -7,7 +7,7 @@ import "slices"
 const maxCopied = 300
 
 // chargeCopyBudget adds the operators of a tree to the count of copied ones, and reports whether that is still within
-// maxCopied. A volatile tree must never be copied.
+// maxCopied. It returns false for a volatile tree, which must never be copied.
 func (o *optimizer) chargeCopyBudget(r Rel) bool {
 	if Volatile(r) {
 		return false
@@ -32,7 +32,8 @@ func (o *optimizer) chargeCopyBudget(r Rel) bool {
 }
 
 // joinDomain decorrelates an operator for which there is no other rule. It computes the outer rows a second time
-// and joins them with the operator. The result is joined with the outer rows by their key.
+// and joins them with the operator. It adds to p.conds the conditions that join the result with the outer rows by their key.
+// It reports false if the outer rows have no key or cannot be copied, or if the operator cannot be inlined.
 func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
 	key := notNullKey(p.in)
 	if key == nil || !p.chargeCopyBudget(p.in) {
@@ -84,7 +85,8 @@ func (e *lateralInliner) isCorrelated(r Rel) bool {
 }
 
 // inline rewrites the lateral join of in with r without a lateral join: it pushes in down through r to the first
-// uncorrelated operator, and cross-joins it there. It reports false if that is not possible.
+// uncorrelated operator, and cross-joins it there. On the way it drops sorts, and groups aggregates by the columns of in
+// too. It reports false if that is not possible.
 func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	if !e.isCorrelated(r) {
 		return &Join{Left: in, Right: r}, true
@@ -141,7 +143,8 @@ func (o *optimizer) inlineLateral(r *Join) Rel {
 	return all
 }
 
-// join inlines a join whose right side may refer to the outer rows.
+// inlineJoin is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join condition. It
+// reports false if that is not possible.
 func (e *lateralInliner) join(in Rel, r *Join) (Rel, bool) {
 	c := *r
 	if r.Lateral || r.Kind == Full || r.On != nil && containsSubquery(r.On) {

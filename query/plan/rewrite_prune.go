@@ -120,7 +120,8 @@ func pruneSubs(e *Expr) *Expr {
 	})
 }
 
-// pruneAll prunes an operator whose output columns are all needed, in order.
+// pruneAll removes the unused columns below r, and keeps all output columns of r in their order. It drops a projection that only
+// renames columns, so the outputs may get other IDs.
 func pruneAll(r Rel) Rel {
 	ids := r.Outputs()
 	if p, ok := r.(*Project); ok && !slices.ContainsFunc(p.Columns, func(c Computed) bool { return c.Expr.Op != Column }) {

@@ -376,7 +376,8 @@ func conjuncts(e *Expr) []*Expr {
 	return slices.Clip(list)
 }
 
-// addFilter returns the rows of an operator for which all conditions are true. It merges adjacent filters.
+// addFilter returns r under a Filter with the conditions. It merges adjacent filters, and drops conditions that repeat or are
+// always true. It returns an empty relation if a condition is never true.
 func addFilter(r Rel, conds []*Expr) Rel {
 	if f, ok := r.(*Filter); ok && len(conds) > 0 {
 		r, conds = f.Input, append(conjuncts(f.Cond), conds...)

@@ -55,6 +55,7 @@ func (n *node) String() string {
 	return b.String()
 }
 
+// write writes the node's SQL to b: its text with a child in place of each @, or its children joined by sep.
 func (n *node) write(b *strings.Builder) {
 	if n.sep != "" {
 		for i, k := range n.kids {
@@ -118,7 +119,7 @@ func (n *node) eachReduction(yield func(*node) bool) bool {
 	return true
 }
 
-// eachNested calls yield for all nodes of a kind below the node.
+// eachNested calls yield for all nodes of a kind below the node. If yield returns false, it stops and returns false.
 func (n *node) eachNested(s nodeKind, yield func(*node) bool) bool {
 	for _, k := range n.kids {
 		if k.kind == s && !yield(k) || !k.eachNested(s, yield) {

@@ -14,7 +14,8 @@ import (
 // which a condition is true, false and null must together be all rows (Rigger and Su, Finding Bugs in Database
 // Systems via Query Partitioning, 2020). The count of rows for which it is true must equal a count without a
 // WHERE clause (Rigger and Su, Detecting Optimization Bugs in Database Engines via Non-Optimizing Reference
-// Engine Construction, 2020). Partition reports the first violation.
+// Engine Construction, 2020). Partition reports the first violation to t. It returns how many queries had rows, had none,
+// or failed.
 func Partition(t testing.TB, seed uint64, statements int, run Run) Counts {
 	t.Helper()
 	c := &comparison{t: t, run: run}

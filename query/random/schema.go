@@ -114,7 +114,7 @@ func newColumn(r *rand.Rand, name string, k value.Kind) column {
 	return c
 }
 
-// randomDistribution returns the SHARD BY clause of a table with a primary key.
+// randomDistribution returns a random SHARD BY clause for a table with a primary key, or "" for the default.
 func randomDistribution(r *rand.Rand, t *table) string {
 	switch r.IntN(5) {
 	case 0:

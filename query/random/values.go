@@ -267,7 +267,8 @@ var typeErrors = []string{
 }
 
 // isDocumentedDifference reports whether the answer may differ as documented: PhantomDB's numeric has fewer
-// digits, and the reference PostgreSQL's collation has no upper case for letters outside ASCII.
+// digits, and the reference PostgreSQL's collation has no upper case for letters outside ASCII. It also accepts the
+// concatenation of a char(4) and an array, where the blanks differ.
 func isDocumentedDifference(sql string, want []string) bool {
 	foreign := strings.ContainsFunc(sql, func(c rune) bool { return c >= utf8.RuneSelf })
 	if strings.Contains(sql, "||") && strings.Contains(sql, "char(4)") && strings.Contains(sql, "[]") {

@@ -115,6 +115,7 @@ func decodeInt(b string) (n int64, rest string, err error) {
 	return int64(u), b[1+size:], nil
 }
 
+// appendFloat appends the order-preserving encoding of a float in eight bytes. -0 equals 0, and NaN sorts last.
 func appendFloat(b []byte, f float64) []byte {
 	u := math.Float64bits(f)
 	switch {

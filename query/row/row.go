@@ -148,6 +148,7 @@ func (r *Reader) readBytes(n int) string {
 	return s
 }
 
+// fixed64 decodes eight bytes, little-endian. If there are fewer, it marks the row as malformed and returns 0.
 func (r *Reader) fixed64() uint64 {
 	s := r.readBytes(8)
 	if s == "" {
@@ -198,7 +199,8 @@ func (r *Reader) bytes(k value.Kind) string {
 	return r.readBytes(int(n))
 }
 
-// largeReference decodes a text whose length exceeds the row: either a reference to a large value, or an error.
+// largeReference decodes a text whose length n exceeds the row. If n is largeMark, it returns the reference to a large
+// value and records the column in r.large. Otherwise it marks the row as malformed.
 func (r *Reader) largeReference(n uint64) string {
 	if n != largeMark {
 		return r.readBytes(-1)

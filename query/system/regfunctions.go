@@ -21,6 +21,7 @@ var lookups = map[string]struct {
 	"to_regtype": {TypeOf, typeType}, "to_regnamespace": {SpaceOf, typeNamespace}, toRole: {RoleOf, typeRole},
 }
 
+// init registers the casts between regprocedure and text, and the functions of lookups, such as to_regclass.
 func init() {
 	functions[ProcedureOf] = []catalogFunction{{kindList{value.Text}, oid, oidByName((*pgCatalog).findProcedure)}}
 	functions[ProcedureName] = []catalogFunction{{kindList{value.Int8}, text, nameByOID((*pgCatalog).signature)}}

@@ -146,7 +146,7 @@ func Type(name string) (value.Type, bool) {
 	return typesByName[name].valueType(), true
 }
 
-// ListOf returns the array type of an element type.
+// ListOf returns the array type of an element type, and false if it has none. It returns an array type unchanged.
 func ListOf(t value.Type) (value.Type, bool) {
 	if t.Kind == value.Array { // of one more dimension, which the type does not record
 		return t, true

@@ -150,6 +150,7 @@ func (r *arrayReader) header() (of Kind, dimensions []Dimension, nulls bool) {
 	return Kind(h[0]), dimensions, h[1]&1 == 1
 }
 
+// element decodes the next element, which has kind k and is not null: see appendElement.
 func (r *arrayReader) element(k Kind) Value {
 	switch k.Layout() {
 	case LayoutFloats:

@@ -166,7 +166,7 @@ func (p *arrayParser) closeLevel(outside, n int) error {
 	return nil
 }
 
-// element parses an element, which may be in quotes.
+// element parses an element, which may be in quotes, and appends its value to p.items.
 func (p *arrayParser) element() error {
 	var text []byte
 	solid := 0 // the length without blanks at the end

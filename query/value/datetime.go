@@ -117,7 +117,7 @@ func cutZone(text string) (rest string, east int64, err error) {
 }
 
 // parseTime parses what follows a date: a space or T, and a time. The text is empty if only a time zone
-// followed the date.
+// followed the date. It returns the microseconds since midnight.
 func parseTime(text string) (micros int64, err error) {
 	if text == "" {
 		return 0, nil

@@ -130,6 +130,7 @@ func (m *dateTimeFields) readWord(text string) error {
 	return nil
 }
 
+// setZone looks up a time zone by its name and sets it. It returns errSyntax for an unknown name, or for a second zone.
 func (m *dateTimeFields) setZone(name string) error {
 	if m.zone = timezone.Find(name); m.zone == nil || m.zoned {
 		return errSyntax

@@ -327,7 +327,8 @@ func (d Decimal) MaxScale() int {
 	return min(int(d.scale)+MaxDigits-m.digits(), MaxScale)
 }
 
-// Trunc returns the number with a scale of at most its own, rounded towards zero.
+// Trunc rounds towards zero to scale digits after the point, and never pads. A negative scale truncates to tens,
+// hundreds and so on.
 func (d Decimal) Trunc(scale int) Decimal {
 	if scale >= int(d.scale) {
 		return d

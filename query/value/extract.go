@@ -23,6 +23,7 @@ func errUnitNotSupported(name string, k Kind) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "unit %q not supported for type %v", name, k)
 }
 
+// secondsAsNumeric converts microseconds to seconds, as a numeric with six digits after the decimal point.
 func secondsAsNumeric(micros int64) Value { return NewDecimal(DecimalOf(micros, 6)) }
 
 // Extract returns a field of a date, timestamp or interval, as EXTRACT does. Seconds have six digits after

@@ -64,7 +64,7 @@ type accumulator struct {
 	overflow                    bool // a field was out of range
 }
 
-// add adds n*scale to a field.
+// add adds n*scale to the field to. It sets a.overflow if the result does not fit in 64 bits.
 func (a *accumulator) add(to *int64, n, scale int64) {
 	p, ok := mulInts(n, scale)
 	sum, fits := addInts(*to, p)

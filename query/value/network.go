@@ -53,7 +53,7 @@ func (v Value) Network() (addr netip.Addr, bits int) {
 	return addr, min(int(v.s[1+size]), 8*size)
 }
 
-// appendNetwork appends an inet or a cidr. The netmask of a single address is left out, unless masked is set.
+// appendNetwork appends an inet or a cidr as text. The netmask of a single address is left out, unless masked is set.
 func appendNetwork(b []byte, v Value, masked bool) []byte {
 	addr, bits := v.Network()
 	b = AppendAddress(b, addr)

@@ -70,8 +70,8 @@ func (p Period) Mul(f float64) (Period, error) {
 	return p.scale(func(part float64) float64 { return part * f })
 }
 
-// scale applies a multiplication or division to each field. A division as a multiplication by 1/f would round
-// twice.
+// scale applies a multiplication or division to each field, and carries fractions of months to days and of days to time.
+// It takes a function because a division as a multiplication by 1/f would round twice.
 func (p Period) scale(by func(part float64) float64) (Period, error) {
 	months, days := by(float64(p.Months)), by(float64(p.Days))
 	if !fitsInt32(months) || !fitsInt32(days) {

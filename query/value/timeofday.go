@@ -112,6 +112,7 @@ func convertTime(v Value, k Kind) (Value, error) {
 	return Value{}, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %v to %v", v.kind, k)
 }
 
+// extractFromTime implements EXTRACT of the named field from a time of day, given in microseconds since midnight.
 func extractFromTime(name string, us int64) (Value, error) {
 	switch f := fieldName(name); f {
 	case "hour", "minute", "second", "millisecond", "microsecond", "epoch":

@@ -104,8 +104,8 @@ func floorSeconds(us int64) int64 {
 	return day*86_400 + rest/microsPerSecond
 }
 
-// cutNamedZone removes a time zone from the end of a time if it is written as a name, such as Europe/Berlin or EST. The zone is nil
-// if there is none.
+// cutNamedZone removes a time zone from the end of a time if it is written as a name, such as Europe/Berlin or EST. The zone is
+// nil if there is none, if it is unknown, or if it is Z, UTC or GMT. The caller must then ignore rest.
 func cutNamedZone(text string) (rest string, zone *time.Location) {
 	i := strings.LastIndexByte(text, ' ')
 	if i <= 0 || i+1 == len(text) || !isLetter(text[i+1]) || !isLetter(text[len(text)-1]) {

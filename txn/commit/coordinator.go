@@ -95,7 +95,8 @@ func (c *Coordinator) Outcome() Outcome {
 	return c.outcome
 }
 
-// Step processes an input. The returned outputs are valid until the next call.
+// Step advances the commit protocol by one input, and returns the outputs that the driver must execute: requests to send, a
+// refresh of the reads, the acknowledgement or the end. They are valid until the next call.
 func (c *Coordinator) Step(in Input) []Output {
 	c.out = c.out[:0]
 	switch in.Kind {
@@ -159,7 +160,7 @@ func (c *Coordinator) sendPending() {
 	}
 }
 
-// send sends the request of the present phase to a part.
+// send emits a Send output with the request of the present phase for part i.
 func (c *Coordinator) send(i int) {
 	c.out = append(c.out, Output{Kind: Send, Part: i, Request: c.request(c.parts[i])})
 }
@@ -187,7 +188,8 @@ func (c *Coordinator) request(p part) Request {
 	}
 }
 
-// handleReply processes the reply of part i. Replies of an earlier phase are ignored.
+// handleReply records the reply of part i, and enters the next phase if the present one is complete. It ignores replies of an
+// earlier phase or of a retired part.
 func (c *Coordinator) handleReply(i int, reply Reply) {
 	p := &c.parts[i]
 	if p.retired {

@@ -92,7 +92,9 @@ func (e Effect) String() string {
 // because it is fenced or too old.
 func (l Local) cannotBegin(t id.Txn) bool { return l.Fenced || t.Start < l.Edge }
 
-// Prepare writes intents with the timestamp ts, or with a higher one that m requires.
+// Prepare writes the missing intents with the timestamp ts, or with a higher one that m requires, and a Staging record if
+// m has promises. It writes nothing if the transaction has committed (Done), cannot write here (Refused), or must wait
+// for another one (Blocked).
 func (l Local) Prepare(m Prepare, ts hlc.Timestamp) (Effect, PrepareReply) {
 	switch l.Record.Status {
 	case Committed:

@@ -155,7 +155,8 @@ func NewOracleClient(ask func(ctx context.Context, count int) (Timestamp, error)
 	return &OracleClient{request: ask}
 }
 
-// Timestamp implements Source. A call whose context ends may leave a timestamp unused.
+// Timestamp waits for a timestamp from the client's next request to the oracle. It implements Source. A call whose context
+// ends may leave a timestamp unused.
 func (c *OracleClient) Timestamp(ctx context.Context) (Timestamp, error) {
 	t := &timestampWaiter{done: make(chan struct{})}
 	c.mu.Lock()
@@ -178,8 +179,8 @@ func (c *OracleClient) Timestamp(ctx context.Context) (Timestamp, error) {
 	}
 }
 
-// run sends requests while calls wait. A caller's context does not cancel a request that others
-// share.
+// run requests one batch of timestamps for the waiting calls, and wakes each with its timestamp or the error. It repeats
+// that until no call waits. A caller's context does not cancel a request that others share.
 func (c *OracleClient) run() {
 	for {
 		c.mu.Lock()

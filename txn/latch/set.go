@@ -229,7 +229,7 @@ func (m *Manager) watch(d *drain, want []Want) {
 	}
 }
 
-// endDrain ends a call of Wait.
+// endDrain removes d from the waiting calls, and wakes its call of Wait, which returns err.
 func (m *Manager) endDrain(d *drain, err error) {
 	delete(m.drains, d)
 	m.count--
@@ -283,7 +283,8 @@ func (m *Manager) allocateSet() *set {
 // largeSet is the largest capacity, in latches, of a set that is kept for reuse.
 const largeSet = 64
 
-// recycle keeps a released set for a later request.
+// recycle resets a removed set, which invalidates its Guard. It keeps the set for a later request, unless it is large or
+// there are enough spares.
 func (m *Manager) recycle(s *set) {
 	clear(s.latches) // releases the memory of the keys
 	clear(s.watchers)

@@ -18,7 +18,7 @@ type abortReason struct {
 	err   error
 }
 
-// add stores the reason for an owner that has none yet.
+// add stores the reason for an owner that has none yet. Beyond max it evicts the least recently used owner.
 func (e *abortReasons) add(owner id.Key, err error) {
 	if at := e.of[owner]; at != nil {
 		return // the first reason stays
@@ -29,7 +29,7 @@ func (e *abortReasons) add(owner id.Key, err error) {
 	}
 }
 
-// reason returns why an owner has lost its locks, nil if the owner is unknown.
+// reason returns why an owner has lost its locks, nil if the owner is unknown. It marks the owner as recently used.
 func (e *abortReasons) reason(owner id.Key) error {
 	if len(e.of) == 0 {
 		return nil

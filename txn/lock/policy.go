@@ -14,7 +14,7 @@ type conflictPolicy interface {
 	resolveConflicts(t *Table, w *waiter) error
 	// schedule grants the requests of a queue that w has just entered.
 	schedule(t *Table, w *waiter)
-	// waiting is called when a request begins to wait.
+	// waiting tells the policy that w begins to wait. Only detect acts on it: it reports the wait to Options.Blocked.
 	waiting(t *Table, w *waiter)
 	// recheckWaiters handles the requests that wait for an owner whose locks or requests have changed. See updateWaits and
 	// removeHold.
@@ -107,7 +107,7 @@ func (waitDie) resolveConflicts(t *Table, w *waiter) error {
 	return nil
 }
 
-// schedule refuses the requests that w has overtaken, and then grants those without a conflict.
+// schedule refuses the younger, conflicting requests that w has overtaken, and then grants the requests without a conflict.
 func (waitDie) schedule(t *Table, w *waiter) {
 	t.refuseOvertaken(w)
 	t.grantWaiters(w.queue)

@@ -2,7 +2,8 @@ package lock
 
 import "github.com/phantomdb/phantomdb/txn/id"
 
-// wound aborts an owner in favour of another transaction, because their locks on key conflict.
+// wound aborts the owner who in favour of the transaction by, because their locks on key conflict. It schedules a call of
+// Options.Wounded.
 func (t *Table) wound(who, by id.Key, key string) {
 	o := t.owners[who]
 	if o == nil {
@@ -15,7 +16,8 @@ func (t *Table) wound(who, by id.Key, key string) {
 	}
 }
 
-// abort releases all pending locks of an owner, fails its requests, and stores the reason.
+// abort stores err as the reason for an owner's abort, and fails its waiting requests. It releases the owner's locks that are
+// not prepared, and grants them to the next waiters.
 func (t *Table) abort(o *owner, err error) {
 	t.aborted.add(o.id, err)
 	var left []*queue

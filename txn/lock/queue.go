@@ -95,7 +95,7 @@ func (w *waiter) conflictingHolds() []*hold {
 	return all
 }
 
-// blocked reports whether a request has to wait.
+// blocked reports whether a request has to wait: it conflicts with another owner's lock, or with a request ahead of it.
 func (w *waiter) blocked() bool {
 	if w.queue.hasConflictingHold(w.mode, holdOf(w.owner, w.queue)) {
 		return true

@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// request grants a lock at once, or returns the request that waits for it, or an error. The caller holds mu,
+// request grants a lock at once and returns nil, or returns the request that waits for it, or an error. The caller holds mu,
 // as for all functions below.
 func (t *Table) request(who id.Key, key string, mode Mode) (*waiter, error) {
 	if t.closed != nil {
@@ -155,7 +155,7 @@ func (t *Table) dequeue(w *waiter) {
 	t.stats.Waiting--
 }
 
-// failWait ends a request with an error.
+// failWait removes a waiting request, wakes it with an error, and grants the requests that this unblocks.
 func (t *Table) failWait(w *waiter, err error) {
 	t.dequeue(w)
 	w.err = err

@@ -228,7 +228,8 @@ func (a *applier) stageOwnRow(row string, value []byte) {
 	}
 }
 
-// runCommand runs one command. An error means that the store has failed; a refused command is an Answer.
+// runCommand decodes and checks one command, stages its operations, and raises the closed timestamp and State.Reads to those of
+// its header. An error means that the store has failed; a refused command is an Answer, and changes nothing.
 func (a *applier) runCommand(command []byte) (Answer, error) {
 	r := read(command)
 	h := r.header()
@@ -305,8 +306,8 @@ func (r *reader) operation() (o operation) {
 	return o
 }
 
-// checkCommand decides whether a command is applied. It may raise the header's timestamp if the header allows
-// it.
+// checkCommand checks a command against the lease, fences, GC threshold and closed timestamp, and checks each operation in
+// a.ops. The verdict is Done if the command may be applied. It may raise the header's timestamp if the header allows it.
 func (a *applier) checkCommand(h *Header) (Answer, error) {
 	st := &a.state
 	switch {

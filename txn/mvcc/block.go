@@ -57,6 +57,7 @@ func (p *Packer) Delete(key string) {
 	p.raw = append(p.raw, 0)
 }
 
+// beginRow counts a row and appends its key. The caller appends the value.
 func (p *Packer) beginRow(key string) {
 	if p.raw == nil {
 		p.Grow(4 << 10)

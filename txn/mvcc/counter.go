@@ -84,7 +84,8 @@ func (a *applier) stagedAt(key string) (list []Version) {
 
 // checkAdditions checks whether additions keep their counters within their bounds, and raises the header's
 // timestamp if necessary. It checks each addition against the state before the command, so a command may
-// write such a key only once.
+// write such a key only once. The Answer has the verdict that refuses the command, or else the raised timestamp, if any.
+// It raises the timestamp only if h.Float is set, and answers TooLow otherwise.
 func (a *applier) checkAdditions(h *Header) (Answer, error) {
 	if a.writesKeyTwice() {
 		return Answer{Verdict: Malformed}, nil

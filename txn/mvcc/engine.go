@@ -31,6 +31,7 @@ type Options struct {
 	_      struct{}
 }
 
+// withDefaults returns the options with defaults for the zero fields, or an error if one is missing or out of range.
 func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil || o.Dir == "" {
 		return o, errors.New("mvcc: options: FS and Dir are required")
@@ -126,7 +127,7 @@ func Open(o Options) (*Engine, error) {
 	return e, nil
 }
 
-// openPebble opens Pebble. The file system may fail while it does.
+// openPebble opens Pebble and sets e.db. If the file system fails meanwhile, it closes Pebble again and returns that error.
 func (e *Engine) openPebble() (err error) {
 	e.db, err = pebble.Open(e.opts.Dir, e.options)
 	if err == nil {
@@ -198,14 +199,14 @@ func (e *Engine) eventListener() *pebble.EventListener {
 	}
 }
 
-// logger passes Pebble's messages to a slog.Logger.
+// logger passes Pebble's errors to a slog.Logger, and discards its informational messages.
 type logger struct{ l *slog.Logger }
 
 func (l logger) Infof(string, ...any)           {}
 func (l logger) Errorf(format string, a ...any) { l.l.Error("mvcc: " + fmt.Sprintf(format, a...)) }
 
-// Fatalf must not return. Pebble calls it when its state is inconsistent. Failed writes do not lead here: see
-// failStopFS.
+// Fatalf panics with the message, since it must not return. Pebble calls it when its state is inconsistent. Failed writes do not
+// lead here: see failStopFS.
 func (l logger) Fatalf(format string, a ...any) { panic("mvcc: " + fmt.Sprintf(format, a...)) }
 
 // failStop records that writes no longer become durable. Applied rows stay readable, and the stores refuse
@@ -240,8 +241,8 @@ var ErrClosed = errors.New("mvcc: not open")
 // Store implements shard.Stores.
 func (e *Engine) Store(id meta.ShardID) (shard.Store, error) { return e.Shard(id), nil }
 
-// Shard returns a store of a shard, which the caller must open. There must be at most one store of a shard at
-// a time.
+// Shard creates a new store of a shard, and registers it in place of an earlier one. The caller must open it. There must be at
+// most one store of a shard at a time.
 func (e *Engine) Shard(id meta.ShardID) *Store {
 	s := newStore(e, id)
 	e.mu.Lock()
@@ -316,7 +317,7 @@ func (e *Engine) trackDurability() {
 	}
 }
 
-// refreshDurable reads up to which index each store is durable. The caller keeps the engine open.
+// refreshDurable raises the durable index of each store to what Pebble has flushed. The caller keeps the engine open.
 func (e *Engine) refreshDurable() error {
 	list := e.storesNotDurable()
 	if len(list) == 0 {

@@ -83,7 +83,7 @@ func (s *failStopFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return f, err
 }
 
-// OpenDir implements vfs.FS.
+// OpenDir implements vfs.FS. A failed sync of the directory stops the file system.
 func (s *failStopFS) OpenDir(name string) (vfs.File, error) {
 	f, err := s.FS.OpenDir(name)
 	if err != nil {
@@ -92,7 +92,7 @@ func (s *failStopFS) OpenDir(name string) (vfs.File, error) {
 	return &failStopFile{f, s, false, false}, nil
 }
 
-// OpenReadWrite implements vfs.FS.
+// OpenReadWrite implements vfs.FS. After the stop it calls Create instead, and leaves the file on disk unchanged.
 func (s *failStopFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	if s.stopped.Load() {
 		return s.Create(name, c)
@@ -100,7 +100,7 @@ func (s *failStopFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vf
 	return s.FS.OpenReadWrite(name, c, o...)
 }
 
-// ReuseForWrite implements vfs.FS.
+// ReuseForWrite implements vfs.FS. After the stop it calls Create instead, and leaves the files on disk unchanged.
 func (s *failStopFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if s.stopped.Load() {
 		return s.Create(to, c)
@@ -108,11 +108,11 @@ func (s *failStopFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vf
 	return s.FS.ReuseForWrite(from, to, c)
 }
 
-// Link implements vfs.FS. Pebble links a table file that it ingests before it reads it; a link that
+// Link creates a hard link, even after the stop. Pebble links a table file that it ingests before it reads it; a link that
 // no manifest lists is removed later.
 func (s *failStopFS) Link(from, to string) error { return s.FS.Link(from, to) }
 
-// Remove implements vfs.FS.
+// Remove implements vfs.FS. After the stop it removes nothing and reports success. See also syncDirBeforeMarker.
 func (s *failStopFS) Remove(name string) error {
 	s.syncDirBeforeMarker(name)
 	return s.unlessStopped(func() error { return s.FS.Remove(name) })

@@ -6,7 +6,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
-// syncDirBeforeMarker syncs the directory before a marker file is created or removed.
+// syncDirBeforeMarker syncs the directory before a marker file is created or removed. It does nothing for other names. An error
+// stops the file system.
 //
 // A marker's name says which MANIFEST Pebble opens. Pebble 2.1.7 creates the MANIFEST,
 // creates its marker and removes the old marker, and syncs the directory once, after all

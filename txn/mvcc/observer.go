@@ -44,6 +44,7 @@ func (o *observer) overlaps(s meta.Span) bool {
 	return (s.End == "" || o.start < s.End) && (o.end == "" || s.Start < o.end)
 }
 
+// reset tells the Observer that the store has changed at index in a way that Applied does not describe.
 func (o *observer) reset(index uint64) { o.o.Reset(index) }
 
 // Observe passes each later batch that changes a key in [start, end) to an observer, until stop is called. An

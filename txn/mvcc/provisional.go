@@ -153,8 +153,9 @@ func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, er
 	return found, errors.Join(err, r.it.Error(), r.Close())
 }
 
-// AppendProvisional writes the rows of a packed Block as provisional versions of the header's writer, whose
-// anchor is given. Their timestamp is the header's. It must be above all versions of their keys, but may be
+// AppendProvisional appends to the command b an operation that writes the rows of a packed Block as provisional versions
+// of the header's writer, whose anchor is given.
+// Their timestamp is the header's. It must be above all versions of their keys, but may be
 // closed, because the leaseholder makes the transaction commit above the closed timestamp. It is refused as
 // Ended if the store knows the transaction's outcome.
 func AppendProvisional(b []byte, anchor string, packed []byte) []byte {
@@ -162,20 +163,21 @@ func AppendProvisional(b []byte, anchor string, packed []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(packed))), packed...)
 }
 
-// AppendOutcome records the outcome of a transaction with provisional versions: committed at ts, or aborted
-// if ts is zero. Later writes of the transaction are refused.
+// AppendOutcome appends to the command b an operation that records the outcome of a transaction with provisional versions:
+// committed at ts, or aborted if ts is zero. Later writes of the transaction are refused.
 func AppendOutcome(b []byte, txn id.Key, ts hlc.Timestamp) []byte {
 	return binary.BigEndian.AppendUint64(txn.Append(append(b, opOutcome)), uint64(ts))
 }
 
-// AppendDiscard removes the provisional versions of an aborted transaction in [start, end).
+// AppendDiscard appends to the command b an operation that removes the provisional versions of an aborted transaction in
+// [start, end).
 func AppendDiscard(b []byte, txn id.Key, start, end string) []byte {
 	return codec.AppendText(codec.AppendText(txn.Append(append(b, opDiscard)), start), end)
 }
 
-// AppendDeleteProvisional removes a transaction from the commit table. It is refused as Protected while the transaction is
-// open or above the GC threshold: a late request could still write for it, or a reader could see its versions
-// at their stored timestamps instead of the commit timestamp.
+// AppendDeleteProvisional appends to the command b an operation that removes a transaction from the commit table. It is
+// refused as Protected while the transaction is open or above the GC threshold: a late request could still write for it, or
+// a reader could see its versions at their stored timestamps instead of the commit timestamp.
 func AppendDeleteProvisional(b []byte, txn id.Key) []byte {
 	return txn.Append(append(b, opDeleteProvisional))
 }

@@ -287,7 +287,7 @@ func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Tim
 // fewVersions is the number of steps that are cheaper than a seek. Most keys have fewer versions.
 const fewVersions = 3
 
-// skipTo moves the iterator forward to the first entry at or after key.
+// skipTo moves the iterator forward to the first entry at or after key, and reports whether there is one.
 func skipTo(it *pebble.Iterator, key []byte) bool {
 	for range fewVersions {
 		if !it.Next() {

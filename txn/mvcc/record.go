@@ -42,6 +42,7 @@ type Record struct {
 // maxPromised is the largest number of keys in a record.
 const maxPromised = 1 << 20
 
+// append appends the encoded record to b.
 func (r *Record) append(b []byte) []byte {
 	float := byte(0)
 	if r.Float {

@@ -10,7 +10,7 @@ import (
 // Ingestion leaves an SSTable for each block, and Pebble never merges files that nothing overlaps. It keeps 1,000 files open;
 // with more, point reads spend their time opening files. So the engine merges neighbours when there are many.
 const (
-	// maxSmallTables is the number of small SSTables from which on they are merged.
+	// maxSmallTables is the number of small SSTables at which merging starts.
 	maxSmallTables = 512
 	// smallTableBytes is the size below which an SSTable is small. Pebble's own are at least as large, but for the last of a
 	// compaction.

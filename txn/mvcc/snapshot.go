@@ -36,7 +36,7 @@ type snapshotView struct {
 	snap *pebble.Snapshot // guarded by mu; nil once closed
 }
 
-// View implements consensus.StateMachine.
+// View implements consensus.StateMachine. It takes a Pebble snapshot at the applied index. The caller must close the view.
 func (s *Store) View() (consensus.View, error) {
 	if err := s.e.enter(); err != nil {
 		return nil, err
@@ -349,8 +349,9 @@ func (st *stagedSnapshot) State() consensus.State { return st.state }
 // Discard implements consensus.Staged.
 func (st *stagedSnapshot) Discard() error { return st.files.discard() }
 
-// Install implements consensus.Staged. If the snapshot is not ahead of the store, it is refused and stays
-// staged. After any other error the store must be closed.
+// Install implements consensus.Staged. It replaces the store's contents by the snapshot, flushes the engine, and discards
+// the staged files. If the snapshot is not ahead of the store, it is refused and stays staged. After any other error the
+// store must be closed.
 func (st *stagedSnapshot) Install(ctx context.Context) error {
 	s := st.s
 	if err := s.e.enter(); err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// A State is the replicated state against which commands are checked. It is immutable.
+// A State is the replicated state against which commands are checked. It is immutable once published: the applier
+// changes a copy.
 type State struct {
 	// Lease is the term of the latest lease that began.
 	Lease uint64
@@ -41,7 +42,8 @@ func (s *State) Protected(visit func(name uint64, p Protection)) {
 	}
 }
 
-// canRaiseThreshold reports whether the GC threshold can be raised to ts.
+// canRaiseThreshold reports whether the GC threshold can be raised to ts: ts is closed, and no protection is below it.
+// An expired protection counts until it is removed.
 func (s *State) canRaiseThreshold(ts hlc.Timestamp) bool {
 	for _, p := range s.protected {
 		if p.TS < ts {
@@ -51,7 +53,8 @@ func (s *State) canRaiseThreshold(ts hlc.Timestamp) bool {
 	return ts <= s.Closed
 }
 
-// merge adds the state of a shard that this one absorbs.
+// merge adds o, such as the state of an absorbed shard, to s. It keeps s.Lease. It clones the maps of s first, so
+// copies of s do not change.
 func (s *State) merge(o *State) {
 	s.Closed, s.Threshold, s.Reads = max(s.Closed, o.Closed), max(s.Threshold, o.Threshold), max(s.Reads, o.Reads)
 	s.fences, s.protected = maps.Clone(s.fences), maps.Clone(s.protected)

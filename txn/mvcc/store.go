@@ -90,7 +90,8 @@ func (s *Store) State() *State { return s.state.Load() }
 // Applied returns the index of the last applied entry.
 func (s *Store) Applied() uint64 { return s.applied.Load() }
 
-// Open implements consensus.StateMachine.
+// Open implements consensus.StateMachine. It loads the state, intents and records from Pebble, and returns the applied
+// position and the Host's rows.
 func (s *Store) Open() (consensus.State, error) {
 	if err := s.e.enter(); err != nil {
 		return consensus.State{}, err

@@ -106,6 +106,7 @@ func (r Retry) withDefaults() Retry {
 	return r
 }
 
+// isBounded reports whether Attempts or Deadline limits the retries.
 func (r *Retry) isBounded() bool { return r.Attempts != 0 || r.Deadline != 0 }
 
 // backoff returns the pause after the n-th failure: Initial doubled n-1 times, at most Max, times 0.5 + spread. The

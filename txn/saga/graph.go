@@ -103,7 +103,7 @@ func (g *graph) checkActions() (Flaw, string, string) {
 	return 0, "", ""
 }
 
-// linkSteps sets the predecessors and successors of all steps.
+// linkSteps sets the predecessors and successors of all steps. It returns a flaw for an unknown or repeated name in After.
 func (g *graph) linkSteps() (Flaw, string, string) {
 	for i := range g.steps {
 		for _, name := range g.steps[i].After {

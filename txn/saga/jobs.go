@@ -210,7 +210,8 @@ func (r *run) headerDue(clean []bool) bool {
 }
 
 // prepareJobs fills in the jobs that can start now, including the header that one of them may have to write, and
-// marks their steps as busy. While a job writes the header, it leaves out further transactions.
+// marks their steps as busy. It returns those jobs. After one that writes the header it leaves out further transactions, and
+// it returns none while an earlier job still writes the header.
 func (r *run) prepareJobs(jobs []*job, busy int, clean []bool) []*job {
 	if r.headerWriting {
 		return nil

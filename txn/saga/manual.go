@@ -44,7 +44,8 @@ func (o *Orchestrator) Retry(ctx context.Context, id ID) error {
 }
 
 // Resolve tells a saga whether a parked call, a step's Do or Undo, has happened. If a Do has happened, output
-// becomes the step's output. A call that has not happened is repeated, unless it is a Do and the saga compensates.
+// becomes the step's output. If an Undo has happened, Resolve releases the step's locks. A call that has not happened is
+// repeated, unless it is a Do and the saga compensates.
 func (o *Orchestrator) Resolve(ctx context.Context, id ID, step string, v Verdict, output []byte) error {
 	switch {
 	case v != Happened && v != NotHappened:

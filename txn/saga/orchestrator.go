@@ -36,8 +36,8 @@ type Orchestrator struct {
 	runs   map[ID]*run
 }
 
-// Open opens an orchestrator: it takes the lease, renews it, and takes over abandoned sagas. The caller must
-// close it.
+// Open opens an orchestrator and takes its lease. In the background it renews the lease and, as the options select, takes
+// over abandoned sagas and deletes expired ones. The caller must close it.
 func Open(ctx context.Context, client *txn.Client, o Options) (*Orchestrator, error) {
 	orc, err := open(ctx, client, o)
 	if err != nil {
@@ -53,7 +53,7 @@ func Open(ctx context.Context, client *txn.Client, o Options) (*Orchestrator, er
 	return orc, nil
 }
 
-// open opens an orchestrator without background work.
+// open compiles the definitions and takes the lease, like Open, but starts no background work.
 func open(ctx context.Context, client txRunner, o Options) (*Orchestrator, error) {
 	o, err := o.withDefaults()
 	if err != nil {

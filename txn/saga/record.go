@@ -71,6 +71,7 @@ type record struct {
 	locks    []string // keys that the step has locked
 }
 
+// append appends the encoded record to b.
 func (r *record) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, r.rev)
 	b = append(codec.AppendBool(b, r.undo), byte(r.state))
@@ -122,7 +123,7 @@ type header struct {
 	steps        []record
 }
 
-// encode puts token and state first, because every transaction of the saga reads them.
+// encode returns the header as it is stored. Token and state come first, because every transaction of the saga reads them.
 func (h *header) encode() []byte {
 	b := binary.AppendUvarint(append(make([]byte, 0, 128+len(h.input)), recordVersion), h.token)
 	b = codec.AppendText(append(b, byte(h.state)), h.owner)

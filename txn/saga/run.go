@@ -143,7 +143,7 @@ func (r *run) releaseSlot() {
 	}
 }
 
-// acquireSlot makes the run count towards Options.Limit again. It returns false if the orchestrator is
+// acquireSlot waits until the run counts towards Options.Limit again. It returns false if the orchestrator is
 // closing. If there is no free slot, it can swap with a run that has one but only waits. Without this
 // swap, sagas could deadlock: those with slots may wait for a lock that this one holds.
 func (r *run) acquireSlot() bool {
@@ -226,7 +226,8 @@ type jobResult struct {
 	err     error
 }
 
-// handleResult updates the progress of a step with the result of its job.
+// handleResult updates the progress of a step with the result of its job, and schedules retries. After a stale result it reads
+// the saga's rows again, and it resolves a transaction that is in doubt.
 func (r *run) handleResult(res jobResult) {
 	r.mu.Lock()
 	var p *stepProgress

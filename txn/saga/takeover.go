@@ -52,8 +52,8 @@ func loadSaga(ctx context.Context, tx *txn.Tx, id ID) (*header, error) {
 	return h, nil
 }
 
-// refresh reads the saga's rows, because an operator or another orchestrator may have changed them. It ends
-// the run if another orchestrator has taken over the saga.
+// refresh reloads the run's header and steps from the saga's rows, which an operator or another orchestrator may have changed.
+// It retries a failed read. It ends the run if another orchestrator has taken over the saga.
 func (r *run) refresh() {
 	var h *header
 	err := r.retryUntilKnown(func(ctx context.Context) error {
@@ -165,8 +165,8 @@ func (r *run) resolveInDoubt(why error) {
 	r.adoptHeader(h)
 }
 
-// takeOwnership makes this orchestrator the owner of a saga. The new token keeps earlier transactions from
-// committing.
+// takeOwnership sets this orchestrator as the owner in h, increments the token, and writes h and the saga's open row in tx.
+// The new token keeps earlier transactions from committing.
 func (o *Orchestrator) takeOwnership(tx *txn.Tx, id ID, h *header) error {
 	h.token, h.owner, h.incarnation = h.token+1, o.lease, o.incarnation
 	if err := o.updateOpenRow(tx, id, true); err != nil {

@@ -31,6 +31,7 @@ type page struct {
 	records [1 << recordBits]record // guarded by mu
 }
 
+// init draws the seed of the hash function.
 func (p *points) init() { p.seed = maphash.MakeSeed() }
 
 // add records a read of a key.

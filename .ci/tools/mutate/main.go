@@ -221,7 +221,8 @@ func (m *mutant) try(work string) (string, error) {
 	return result, err
 }
 
-// test compiles and runs the tests of a package. text is their output, or the compiler's.
+// test compiles and runs the tests of a package. result is survived if they pass, killed if they fail or exceed limit, and
+// invalid if they do not compile. text is their output, or the compiler's.
 func (p *pkg) test(work, overlay string, limit time.Duration) (result string, text []byte, err error) {
 	// Here the tests leave their files, also if they are killed.
 	temp := filepath.Join(work, "t")

@@ -87,6 +87,7 @@ func (s etcdStore) describe(ctx context.Context) (serverInfo, error) {
 
 func etcdKey(table, key string) string { return keyPrefix + table + "/" + key }
 
+// read returns the record at a key, nil if there is none.
 func (s etcdStore) read(ctx context.Context, table, key string) (record, error) {
 	r, err := s.client.Get(ctx, etcdKey(table, key))
 	if err != nil || len(r.Kvs) == 0 {
@@ -125,8 +126,8 @@ func (s etcdStore) insert(ctx context.Context, table, key string, r record) (boo
 	return err == nil && reply.Succeeded, err
 }
 
-// update is a read and a compare-and-swap, because etcd cannot change a part of a value. A plain put would lose concurrent updates of
-// other columns.
+// update sets some columns of a record, if it exists. It reads the record and repeats a compare-and-swap until that succeeds,
+// because etcd cannot change a part of a value. A plain put would lose concurrent updates of other columns.
 func (s etcdStore) update(ctx context.Context, table, key string, changes record) error {
 	key = etcdKey(table, key)
 	first, err := s.client.Get(ctx, key)
@@ -164,6 +165,7 @@ func (s etcdStore) load(ctx context.Context, table string, records map[string]re
 	return err
 }
 
+// drop deletes all records of a table.
 func (s etcdStore) drop(ctx context.Context, table string) error {
 	_, err := s.client.Delete(ctx, etcdKey(table, ""), clientv3.WithPrefix())
 	return err

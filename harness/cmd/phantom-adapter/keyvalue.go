@@ -68,6 +68,7 @@ func (keyValueSession) isolation() string { return "serializable" }
 func (keyValueSession) status() byte { return 'I' }
 func (keyValueSession) close()       {}
 
+// exec parses a statement and runs it on the store: CREATE TABLE, DROP TABLE, SELECT, INSERT, UPDATE or DELETE.
 func (db *keyValueDB) exec(ctx context.Context, s statement) (result, error) {
 	op, err := parseOperation(s)
 	if err != nil {

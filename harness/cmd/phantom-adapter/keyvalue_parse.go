@@ -173,13 +173,15 @@ func (p *parser) next() token {
 	return t
 }
 
-// identifier returns a name without quotes. Such a name has no character that separates the parts of a key.
+// identifier consumes an unquoted name and returns it in lower case. Any other token marks the parse as failed, so a
+// name has no character that separates the parts of a key.
 func (p *parser) identifier() string {
 	t := p.next()
 	p.failed = p.failed || !isWordByte(t.text[0]) || isDigit(t.text[0])
 	return t.name()
 }
 
+// identifiers consumes a list of names with commas between them.
 func (p *parser) identifiers() (names []string) {
 	for more := true; more; more = p.accept(",") {
 		names = append(names, p.identifier())
@@ -187,7 +189,7 @@ func (p *parser) identifiers() (names []string) {
 	return names
 }
 
-// literal returns a constant as text, nil for NULL.
+// literal consumes a constant and returns it as text, nil for NULL. Any other token marks the parse as failed.
 func (p *parser) literal() []byte {
 	sign := ""
 	if p.accept("-") {

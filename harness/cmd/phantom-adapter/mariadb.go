@@ -72,6 +72,7 @@ func startMariaDB(ctx context.Context, box *sandbox) (database, error) {
 
 func (m *mariaDB) close() { _ = m.pool.Close() }
 
+// describe reads the server's global variables, and returns its version, durability, copies and cache size.
 func (m *mariaDB) describe(ctx context.Context) (serverInfo, error) {
 	rows, err := m.pool.QueryContext(ctx, "show global variables")
 	if err != nil {
@@ -106,7 +107,7 @@ func mariaDBInfo(variables map[string]string) serverInfo {
 type mariaDBSession struct {
 	conn  *sql.Conn
 	level string
-	state byte
+	state byte // transaction status in PostgreSQL's protocol: 'I' idle, 'T' open, 'E' failed
 }
 
 func (m *mariaDB) openSession(ctx context.Context, level string) (session, error) {
@@ -147,6 +148,8 @@ func (s *mariaDBSession) isolation() string { return s.level }
 func (s *mariaDBSession) status() byte      { return s.state }
 func (s *mariaDBSession) close()            { _ = s.conn.Close() }
 
+// exec runs a statement in PostgreSQL's dialect, and updates the state of the transaction. After an error in a
+// transaction it refuses all statements but its end, and turns COMMIT into ROLLBACK.
 func (s *mariaDBSession) exec(ctx context.Context, st statement) (result, error) {
 	switch {
 	case st.hasPrefix("commit"), st.hasPrefix("end"):
@@ -196,6 +199,7 @@ func (s *mariaDBSession) query(ctx context.Context, text string) (result, error)
 	return r, translateError(err)
 }
 
+// readRows reads the column names and all rows into a result, and closes rows.
 func readRows(rows *sql.Rows) (r result, err error) {
 	defer rows.Close()
 	if r.columns, err = rows.Columns(); err != nil {

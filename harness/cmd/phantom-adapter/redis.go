@@ -21,6 +21,8 @@ func connectRedis(_ context.Context, address string) (database, error) {
 	return openRedis(options), nil
 }
 
+// openRedis returns a database on a Redis client without retries and without a read timeout. It does not connect yet. It
+// turns off the client library's log.
 func openRedis(options *redis.Options) database {
 	logging.Disable() // clients get the errors
 	// phantom retries, and has its own timeout.
@@ -98,6 +100,7 @@ var (
 		return #popped / 2`)
 )
 
+// read returns the record at key, nil if there is none.
 func (s redisStore) read(ctx context.Context, table, key string) (record, error) {
 	r, err := s.client.HGetAll(ctx, redisKeys(table, key)[0]).Result()
 	if len(r) == 0 {
@@ -127,6 +130,7 @@ func (s redisStore) insert(ctx context.Context, table, key string, r record) (bo
 	return insertScript.Run(ctx, s.client, redisKeys(table, key), appendFields([]any{key}, r)...).Bool()
 }
 
+// update sets some fields of a record. It does nothing if the key does not exist.
 func (s redisStore) update(ctx context.Context, table, key string, changes record) error {
 	return updateScript.Run(ctx, s.client, redisKeys(table, key)[:1], appendFields(nil, changes)...).Err()
 }
@@ -154,6 +158,7 @@ func (s redisStore) load(ctx context.Context, table string, records map[string]r
 	return err
 }
 
+// drop deletes all records of a table, 1,000 at a time.
 func (s redisStore) drop(ctx context.Context, table string) error {
 	for {
 		if n, err := dropScript.Run(ctx, s.client, redisKeys(table, "")).Int(); err != nil || n == 0 {

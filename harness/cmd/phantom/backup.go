@@ -43,6 +43,7 @@ type backupSpec struct {
 	name         string
 }
 
+// runBackup runs phantom backup, and returns its exit status. It takes a backup, or with --list or --verify examines a folder.
 func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var s backupSpec
 	fs := flag.NewFlagSet("backup", flag.ContinueOnError)
@@ -141,6 +142,7 @@ func (s *backupSpec) verifyBackup(ctx context.Context, c *cli.Console, folder st
 	return nil
 }
 
+// listBackups prints a table of the backups in a folder. It skips those whose manifest cannot be read, and returns their errors.
 func listBackups(c *cli.Console, folder string) error {
 	f, err := backup.Open(folder)
 	if err != nil {

@@ -135,6 +135,7 @@ func (n *backupNode) connection(ctx context.Context) (*pgconn.PgConn, error) {
 	return conn, withPortHint(err)
 }
 
+// close closes the idle connections, even if ctx has ended.
 func (n *backupNode) close(ctx context.Context) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -46,6 +46,7 @@ type certSpec struct {
 	args []string
 }
 
+// runCert runs phantom cert: it writes the requested certificate files, prints their folder, and returns the exit status.
 func runCert(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var s certSpec
 	fs := flag.NewFlagSet("cert", flag.ContinueOnError)

@@ -95,6 +95,7 @@ func (c *loadCluster) Stop(node uint64) error {
 	return c.shutDown(int(node))
 }
 
+// Restart starts a node that has crashed or stopped, and waits until it serves clients.
 func (c *loadCluster) Restart(node uint64) error { return c.start(int(node)) }
 
 func (c *loadCluster) Pause(node uint64) error {
@@ -235,7 +236,7 @@ func (c *loadCluster) addNode(ctx context.Context) error {
 	}
 }
 
-// removeNode removes the last node that was added.
+// removeNode has the cluster remove the last node that was added, and then kills its process.
 func (c *loadCluster) removeNode(ctx context.Context) error {
 	if len(c.added) == 0 {
 		return errors.New("no node was added")

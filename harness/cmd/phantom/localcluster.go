@@ -57,7 +57,7 @@ type localNode struct {
 	log     cli.Buffer  // of all its processes
 }
 
-// add starts another node, which joins the cluster.
+// add starts another node, which joins the cluster, and waits until it serves clients. With links it first starts its proxy.
 func (f *localCluster) add() error {
 	m := &localNode{program: f.program}
 	f.nodes = append(f.nodes, m)
@@ -87,7 +87,7 @@ func (f *localCluster) close() {
 	}
 }
 
-// start starts or restarts a node.
+// start launches node i, which is not running, and waits until it serves clients. It tries up to five times.
 func (f *localCluster) start(i int) error {
 	for range 5 { // another program may have taken its port
 		if err := f.launch(i); err != nil {
@@ -215,14 +215,14 @@ func (m *localNode) reap() error {
 	return err
 }
 
-// kill sends SIGKILL to a node. Unlike a power failure, that keeps the writes in the page cache.
+// kill sends SIGKILL to a node, and waits for its exit. Unlike a power failure, that keeps the writes in the page cache.
 func (f *localCluster) kill(i int) {
 	m := f.nodes[i-1]
 	_ = m.process.Process.Kill()
 	_ = m.reap() // the error only reports the signal
 }
 
-// shutDown stops a node gracefully.
+// shutDown stops a node gracefully by SIGTERM, and waits for its exit.
 func (f *localCluster) shutDown(i int) error {
 	m := f.nodes[i-1]
 	return errors.Join(m.process.Process.Signal(syscall.SIGTERM), m.reap())

@@ -42,7 +42,7 @@ func (t *tally) errorClasses() []classTally {
 	return list
 }
 
-// findings checks the results against the service levels.
+// findings returns the summary of a probe: its counts and latencies, the service levels that it has missed, and the exit status.
 func (t *tally) findings(levels *probeConfig) *probeFindings {
 	t.mu.Lock()
 	defer t.mu.Unlock()

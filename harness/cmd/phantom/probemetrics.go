@@ -11,7 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// routes returns the HTTP handler of a probe.
+// routes returns the HTTP handler of a probe, which serves /healthz and /metrics. Unless config.open is set, it wraps them in
+// localhttp.RequireLocalHost.
 func (p *prober) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })

@@ -161,8 +161,8 @@ func (n *probedNode) disconnect(ctx context.Context) {
 	}
 }
 
-// write increments the count of a node's row, and checks that no acknowledged write is missing. The count may be
-// higher than expected, because a failed write may have been committed.
+// write increments the count of a node's row, and records the acknowledgement. It creates the table if that is missing. A
+// count that is too low is tallied as lost writes. It may be too high, because a failed write may have been committed.
 func (p *prober) write(ctx context.Context, n *probedNode) error {
 	writes, err := queryInt(ctx, n.conn, probeWrite, n.id)
 	var refused *pgconn.PgError
@@ -250,7 +250,7 @@ func queryInt(ctx context.Context, conn *pgconn.PgConn, statement string, args .
 
 // deleteRows deletes the probe's rows. At the node where a row was written, the deletion also checks its last
 // write. At other nodes it does not, because an earlier attempt that returned an error may have deleted the row.
-// Rows that cannot be deleted are removed by a later probe after 30 days.
+// Rows that cannot be deleted are removed by a later probe after 30 days. At the end deleteRows closes all connections.
 func (p *prober) deleteRows(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.timeout)
 	defer cancel()

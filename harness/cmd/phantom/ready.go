@@ -32,7 +32,7 @@ func (n *server) readinessError(ctx context.Context) error {
 	return n.node.Ready(ctx)
 }
 
-// serveReady serves the readiness check.
+// serveReady answers the HTTP readiness check: "ready", or status 503 with the reason from readinessError.
 func (n *server) serveReady(w http.ResponseWriter, r *http.Request) {
 	if err := n.readinessError(r.Context()); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -40,6 +40,7 @@ Exit status: 0 if the node was removed, or kept with --cancel; 1 if the cluster 
 	}
 }
 
+// runRemove runs phantom remove: it removes a node and waits for that, or cancels a removal. It returns the exit status.
 func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("remove", flag.ContinueOnError)
 	cancel := fs.Bool("cancel", false, "cancel the removal of a node")

@@ -36,6 +36,8 @@ Exit status: 0 if the node can be started; 1 if not; 2 for invalid flags.
 	}
 }
 
+// runRepair moves the damaged files of a stopped node to a subfolder, so that the other nodes restore it after its next
+// start. It returns the exit status.
 func runRepair(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("repair", flag.ContinueOnError)
 	dir := fs.String("data", "", "`folder` of the node, which must be stopped")

@@ -34,6 +34,7 @@ Exit status: 0 if everything was restored; 1 if not; 2 for invalid arguments.
 	}
 }
 
+// runRestore parses the arguments of phantom restore, runs it, and returns the exit status.
 func runRestore(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var o backup.RestoreOptions
 	fs := flag.NewFlagSet("restore", flag.ContinueOnError)

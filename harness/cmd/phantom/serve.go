@@ -129,7 +129,8 @@ func isCorruption(err error) bool {
 // errReported stands for an error that has been printed already.
 var errReported = errors.New("already reported")
 
-// readServeConfig reads the configuration from flags, variables and a file. It returns all errors together.
+// readServeConfig reads the configuration from flags, variables and a file, validates it, and loads the SQL users and
+// certificates. It returns all errors together.
 func readServeConfig(c *cli.Console, self *cli.Command, args []string) (*serveConfig, error) {
 	s := &serveConfig{node: phantomdb.Options{}}
 	fs, config, level := s.newFlagSet()

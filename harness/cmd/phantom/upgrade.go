@@ -119,7 +119,8 @@ func (n *server) serveUpgrade(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(cluster.UpgradeOf(state)) // an error means that the reader has gone
 }
 
-// serveRaise raises the cluster format to the latest that this version supports.
+// serveRaise raises the cluster format to the latest that this version supports. It waits until this node sees the new format,
+// and replies as serveUpgrade does.
 func (n *server) serveRaise(w http.ResponseWriter, r *http.Request) {
 	if !n.ready.Load() {
 		http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)

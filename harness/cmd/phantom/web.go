@@ -12,7 +12,7 @@ import (
 const httpOpenHint = ", or --http-open"
 
 // routes returns the node's HTTP handler. The pprof pages reveal memory contents and can use a lot of CPU time,
-// so they are only served to this machine.
+// so they are only served to this machine. Without --http-open it also refuses requests whose Host is another machine.
 func (n *server) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })

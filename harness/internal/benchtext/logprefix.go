@@ -106,7 +106,7 @@ type logPrefix struct {
 // maxSources bounds the sources of a file.
 const maxSources = 100
 
-// findPrefixes finds the prefixes in a file.
+// findPrefixes returns the prefixes that log collectors have written before the output of go test, the longest first.
 func findPrefixes(lines []Line) []*logPrefix {
 	by := map[string]*logPrefix{}
 	var list []*logPrefix

@@ -57,6 +57,7 @@ type streamList struct {
 	bySource map[string]*stream
 }
 
+// add appends a line to the stream of a source, and creates the stream for its first line.
 func (s *streamList) add(source string, line Line) {
 	one := s.bySource[source]
 	if one == nil {

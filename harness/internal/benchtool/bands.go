@@ -31,6 +31,8 @@ benchmark with enough samples and a steady counter, or a run is not complete.
 	}
 }
 
+// runBands runs the command bands: it reads benchmark results, and prints a baseline with the range of allowed values, or band,
+// of each steady counter. It returns the exit status.
 func runBands(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("bands", flag.ContinueOnError)
 	files, err := self.Parse(c, fs, args)

@@ -49,6 +49,8 @@ compared; 3 if results are missing, or too few to confirm a large change.
 	}
 }
 
+// runCompare runs the compare command: it compares two files of results, and prints a table, Markdown or JSON. It returns
+// the exit status.
 func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	o := compare.Options{Thresholds: compare.Thresholds{}}
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
@@ -93,7 +95,7 @@ func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []str
 }
 
 // buildComparison compares two files of a set. Problems of the files are among the notices of the result and in its
-// status. The returned status is not 0 if they cannot be compared.
+// status. If the files cannot be compared, it prints why and returns a status other than 0.
 func buildComparison(c *cli.Console, command string, files [2]string, set *results.Set, o compare.Options) (*compare.Comparison, int) {
 	var sets [2]*results.Set
 	var notices []string

@@ -90,6 +90,7 @@ type gateSpec struct {
 	args                                        []string        // all arguments, to print the command
 }
 
+// parseGate parses and validates the flags and arguments of the gate command. It also prints the error that it returns.
 func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, error) {
 	s := &gateSpec{plan: gate.DefaultPlan(), benchtime: "1.5s", args: args}
 	fs := flag.NewFlagSet("gate", flag.ContinueOnError)

@@ -48,7 +48,8 @@ type gateRun struct {
 // A gateCase is a compared benchmark.
 type gateCase struct{ pkg, name string }
 
-// run measures and judges the benchmarks.
+// run runs the whole gate and returns its record. It builds both sides, screens all benchmarks, measures flagged ones again,
+// judges them, searches for the causes of regressions, and applies the commit trailers that accept them.
 func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	if err := m.prepareWithTimeout(ctx); err != nil {
 		return nil, err
@@ -108,7 +109,7 @@ func (m *gateRun) prepareWithTimeout(ctx context.Context) error {
 	return err
 }
 
-// prepare builds both sides, selects the benchmarks and opens the journal.
+// prepare locks the module against other gates, checks out and builds both sides, selects the benchmarks and opens the journal.
 func (m *gateRun) prepare(ctx context.Context) (err error) {
 	if m.root, err = findModule(); err != nil {
 		if m.root, err = os.Getwd(); err != nil { // enough for test binaries

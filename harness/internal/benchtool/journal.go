@@ -45,7 +45,7 @@ type journalLine struct {
 }
 
 // openJournal opens or creates the journal of a gate. It returns an error for the journal of a gate with
-// another key.
+// another key. It loads the existing lines, and truncates an incomplete last one.
 func openJournal(dir, key string) (*journal, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
@@ -106,7 +106,7 @@ func (j *journal) readLines() (good int64, err error) {
 	}
 }
 
-// appendLine writes a line.
+// appendLine appends a line to the file, without a sync, and to j.lines.
 func (j *journal) appendLine(line *journalLine) error {
 	text, err := json.Marshal(line)
 	if err == nil {

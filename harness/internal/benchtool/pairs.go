@@ -57,7 +57,8 @@ func (m *gateRun) measureRound(ctx context.Context, stage gate.Stage, plan gate.
 	return spent, nil
 }
 
-// needsPairs reports whether further pairs of a benchmark are useful.
+// needsPairs reports whether case i needs further pairs: it has no verdict, is not marked Same, and its screening pairs have not
+// settled it.
 func (m *gateRun) needsPairs(i int) bool {
 	s := gate.Series{Screen: m.journal.pairs(gate.Screening, m.cases[i])}
 	return m.series[i].Verdict == "" && !m.series[i].Same && !s.Settled()
@@ -150,8 +151,9 @@ func (m *gateRun) runBenchmark(ctx context.Context, side int, b gateCase, seed u
 	return fmt.Sprintf("%sok  \t%s\n", text.String(), b.pkg), nil
 }
 
-// findCauses looks for other differences of the benchmarks that have, or may have, regressed. It measures profiles
-// in separate runs, because they affect the times.
+// findCauses returns a Cause for each benchmark that has, or may have, regressed: the other figures that have moved, and how the
+// profiles differ. It measures profiles in separate runs, because they affect the times. It appends each Cause to the journal,
+// and reuses those that the journal has.
 func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.Series) ([]gate.Cause, error) {
 	var causes []gate.Cause
 	suspects := m.suspects(rows)

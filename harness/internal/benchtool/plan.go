@@ -60,6 +60,8 @@ type planSpec struct {
 	files             []string
 }
 
+// parsePlan parses and validates the arguments of the plan command, and reads the file of --history. It prints the error that it
+// returns.
 func parsePlan(c *cli.Console, self *cli.Command, args []string) (*planSpec, error) {
 	s := &planSpec{}
 	bench, history, until := "", "", ""

@@ -21,7 +21,8 @@ import (
 type sideProfiles struct{ cpu, heap gate.Profile }
 
 // compareProfiles runs both sides of a benchmark with profiles, keeps these beside the results and compares them. If
-// short runs have too few samples and there is time, it repeats them with longer ones.
+// short runs have too few samples and there is time, it repeats them with longer ones. It stores in c the costs that
+// differ, or a note on why the profiles show none.
 func (m *gateRun) compareProfiles(ctx context.Context, i int, series *gate.Series, c *gate.Cause) error {
 	module, length := m.sides[1].binaries[m.cases[i].pkg].module, m.journal.plainRun(m.cases[i])
 	for factor := 1.0; ; {
@@ -99,7 +100,8 @@ func (m *gateRun) longerRunsHint(times float64) string {
 	return fmt.Sprintf(": --benchtime %s --budget %s collects enough samples", formatDuration(length), formatDuration(budget))
 }
 
-// profileHarness profiles a benchmark with the harness, which excludes the setup.
+// profileHarness runs a benchmark of the harness once on one side, and adds its CPU and heap profiles to the argument to. The
+// profiles exclude the setup.
 func (m *gateRun) profileHarness(ctx context.Context, b gateCase, side, n int, dir string, to *sideProfiles) error {
 	text, err := m.runBenchmark(ctx, side, b, m.spec.plan.RunSeed(gate.Explaining, n),
 		[]string{"-test.artifacts", "-test.outputdir=" + dir}, []string{"PHANTOM_PROFILE=cpu,heap"})

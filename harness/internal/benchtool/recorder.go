@@ -53,7 +53,8 @@ func (r *recorder) open(name string) error {
 	return nil
 }
 
-// writeLine writes a line, and reports progress.
+// writeLine writes a line of the run's output to the file, unless r.ctx has ended. It passes a result line to the progress
+// display and the watcher, and prints a line about a failure or a skip.
 func (r *recorder) writeLine(text string) {
 	if r.ctx.Err() != nil {
 		return
@@ -93,7 +94,7 @@ func (r *recorder) markIncomplete(format string, args ...any) {
 	r.write(results.IncompleteMark + fmt.Sprintf(format, args...))
 }
 
-// close gives the file of a complete run its final name, and returns the file's name.
+// close closes the file and returns its name. The file gets its final name, unless the run is incomplete or a write has failed.
 func (r *recorder) close() (name string, err error) {
 	if r.err != nil || r.isIncomplete {
 		err = errors.Join(r.err, r.f.Close())

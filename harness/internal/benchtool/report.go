@@ -112,7 +112,7 @@ func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 }
 
 // readReportInput reads the result files for a report. It accepts incomplete results and several machines, because the
-// report shows both.
+// report shows both. It prints problems that make the input unusable, and returns the exit status with the results.
 func readReportInput(c *cli.Console, files []string) (*results.Set, int) {
 	set, status := results.ReadFiles(files...), cli.StatusOK
 	for _, p := range set.Problems {
@@ -209,7 +209,7 @@ func (s *reportSpec) write(c *cli.Console, m *report.Model) error {
 }
 
 // writeFiles writes all formats to temporary files before it renames the first one, so that after an error the
-// old files remain.
+// old files remain. It prints the format whose file is "-" to standard output, and skips formats without a file.
 func writeFiles(c *cli.Console, forms []*outputFile) (err error) {
 	forms = slices.DeleteFunc(forms, func(f *outputFile) bool { return f.file == "" })
 	piped := ""

@@ -253,7 +253,7 @@ func runBenchmarks(ctx context.Context, c *cli.Console, self *cli.Command, args 
 	return s.measure(ctx, c, p, cases)
 }
 
-// measure runs the cases, writes the output to a file and prints the table.
+// measure runs the cases, writes the output to a file and prints the table. It returns the exit status.
 func (s *runSpec) measure(ctx context.Context, c *cli.Console, p *caseProgress, cases []benchCase) int {
 	r := &recorder{p: p, ctx: ctx, keepText: s.precision > 0}
 	args, err := s.measureArgs()
@@ -373,7 +373,7 @@ func (s *runSpec) writeTable(c *cli.Console, set *results.Set, file string, stat
 	return nil
 }
 
-// printCases prints the cases and the expected time.
+// printCases prints the cases and the expected time, or with --json only the cases. It returns the exit status.
 func printCases(c *cli.Console, s *runSpec, cases []benchCase) int {
 	if s.json {
 		type row struct {

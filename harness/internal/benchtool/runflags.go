@@ -37,7 +37,7 @@ type benchPattern string
 
 func (p *benchPattern) String() string { return string(*p) }
 
-// Set returns an error for an invalid expression.
+// Set stores text as the pattern. It returns an error unless text is a valid regular expression.
 func (p *benchPattern) Set(text string) error {
 	if _, err := regexp.Compile(text); err != nil {
 		return fmt.Errorf("%w: expected a regular expression such as Encode/small", err)

@@ -85,6 +85,8 @@ type scaleSpec struct {
 	markdown, json bool
 }
 
+// parseScale parses and validates the arguments of the scale command, and selects the benchmarks or the result files. It prints
+// the error that it returns.
 func parseScale(c *cli.Console, self *cli.Command, args []string) (*scaleSpec, error) {
 	s := &scaleSpec{}
 	fs := flag.NewFlagSet("scale", flag.ContinueOnError)
@@ -145,7 +147,7 @@ func parseScale(c *cli.Console, self *cli.Command, args []string) (*scaleSpec, e
 	return s, err
 }
 
-// parseSizes parses comma-separated numbers.
+// parseSizes parses two or more different positive numbers, separated by commas, into s.sizes, and sorts them.
 func (s *scaleSpec) parseSizes(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
 		n, err := strconv.Atoi(word)

@@ -158,7 +158,8 @@ func (m *gateRun) noBenchmarkError() error {
 	return fmt.Errorf("neither side has a benchmark%s: expected one at least", matching)
 }
 
-// seriesOf returns an empty series for a benchmark of one or both sides.
+// seriesOf returns an empty series for a benchmark. Its verdict is New or Gone if a side lacks the benchmark. Otherwise Same
+// says whether both sides have the same binary.
 func (m *gateRun) seriesOf(b gateCase, inBase, inHead bool) gate.Series {
 	s := gate.Series{Package: b.pkg, Benchmark: b.name}
 	switch {
@@ -200,7 +201,7 @@ func (m *gateRun) moduleName() string {
 	return ""
 }
 
-// readBands reads the expected variation of counters from the module's baselines.
+// readBands sets the Bands of each series in m.series: the relative variation of counters that the module's baselines allow.
 func (m *gateRun) readBands() error {
 	dir := filepath.Join(m.root, "testdata", "baselines")
 	if _, err := os.Stat(dir); err != nil {
@@ -223,7 +224,7 @@ func (m *gateRun) readBands() error {
 	return nil
 }
 
-// listBenchmarks lists the matching benchmarks of a binary.
+// listBenchmarks runs a test binary to list its benchmarks that match bench. The names lack "Benchmark" and the processors.
 func (b *testBinary) listBenchmarks(ctx context.Context, c *cli.Console, bench string, env []string) ([]string, error) {
 	args := []string{"-test.run=^$", "-test.bench=" + bench, "-test.benchtime=1x"}
 	cases, status, text, err := listCases(ctx, c.Program(b.dir, b.file), args, env)

@@ -44,7 +44,7 @@ type testBinary struct {
 }
 
 // chooseSides sets m.sides to the base and the head, and checks out those that are revisions. A base that is given as
-// a revision is first resolved by forkPoint.
+// a revision is first resolved by forkPoint; an omitted one is defaultBase. With spec.equal, both sides are the base.
 func (m *gateRun) chooseSides(ctx context.Context) (err error) {
 	s := m.spec
 	if s.equal {

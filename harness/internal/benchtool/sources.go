@@ -70,7 +70,8 @@ func sourcesFormat() string {
 const packagesPerCommand = 200
 
 // hashPackages computes checksums of the sources and test data of all binaries. The binaries themselves differ,
-// because they contain the side's folder.
+// because they contain the side's folder. hashPackages runs go list, sets the sources and the fingerprint of each binary, and
+// adds the repository's modules to s.modules.
 func (s *side) hashPackages(ctx context.Context, c *cli.Console) error {
 	var text strings.Builder
 	for some := range slices.Chunk(sortedKeys(s.binaries), packagesPerCommand) {

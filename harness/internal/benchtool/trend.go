@@ -58,6 +58,7 @@ func trendCommands() []*cli.Command {
 	return []*cli.Command{trendAddCommand(), trendShowCommand(), trendReportCommand(), trendAnnotateCommand(), trendImportCommand(), trendPruneCommand()}
 }
 
+// runTrend runs the subcommand that args[0] names, and returns its exit status. Without one it prints the help or their names.
 func runTrend(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var names []string
 	for _, cmd := range trendCommands() {

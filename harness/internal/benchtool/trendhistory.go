@@ -17,7 +17,7 @@ import (
 const maxPrintedProblems = 5
 
 // importHistory imports the runs of another tool's history and reports those that were left out. h and err are the
-// results of histories.Read.
+// results of histories.Read. It returns an error if a run was left out, or if o sets a commit or a date: a history has its own.
 func importHistory(c *cli.Console, dir, file string, h *histories.History, err error, o origin) error {
 	if bad := (*benchtext.Error)(nil); errors.As(err, &bad) {
 		return withPosition(file, bad)

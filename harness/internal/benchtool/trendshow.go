@@ -135,7 +135,8 @@ func (s *trendSpec) analyse(c *cli.Console, name string) (*history.Trend, []resu
 	return t, problems, nil
 }
 
-// trendStatus returns the exit status of trend show.
+// trendStatus returns the exit status of trend show: statusRegressed for a new regression, otherwise StatusMissing if a run is
+// unreadable or no series is long enough to judge, otherwise StatusOK.
 func trendStatus(t *history.Trend, problems []results.Problem) int {
 	for i := range t.Changes {
 		if t.Changes[i].New() {

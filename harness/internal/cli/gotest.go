@@ -66,6 +66,7 @@ type LineWriter struct {
 // maxLine bounds the buffer of a LineWriter. Benchmark lines have about a kilobyte.
 const maxLine = 1 << 20
 
+// Write calls Line for each line that p completes, and keeps the remainder in Rest. It fails if Rest exceeds maxLine.
 func (w *LineWriter) Write(p []byte) (int, error) {
 	n := len(p)
 	for len(p) > 0 {

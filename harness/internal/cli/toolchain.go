@@ -8,7 +8,8 @@ import (
 )
 
 // SelectToolchain makes go commands that this process starts select their version by the module that they
-// build. go run and go tool otherwise pass on their own version by PATH and GOROOT.
+// build. It removes downloaded toolchains from this process's PATH and GOROOT, by which go run and go tool pass on their
+// own version.
 func SelectToolchain() {
 	path := filepath.SplitList(os.Getenv("PATH"))
 	for len(path) > 0 && isDownloadedToolchain(path[0]) {

@@ -84,7 +84,8 @@ func (r *Row) Title() string {
 	return fmt.Sprintf("%s-%d", r.Benchmark, r.Processors)
 }
 
-// Change formats the effect, "~" if it is not significant.
+// Change formats the effect in percent, with "?" after a doubtful one. It returns "~" if the effect is not significant, and
+// "from 0" if there is no ratio.
 func (r *Row) Change() string {
 	switch {
 	case r.Delta != "~" && r.Delta != "?":
@@ -127,7 +128,7 @@ func listFirst(list []string) string {
 // escapeCode makes text safe for use between backquotes in Markdown.
 func escapeCode(s string) string { return strings.NewReplacer("`", "'", "\n", " ").Replace(s) }
 
-// WriteJSON writes c as one value.
+// WriteJSON writes the comparison as one indented JSON object.
 func (c *Comparison) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -57,7 +57,7 @@ type Log struct {
 	broken  int
 }
 
-// Open opens the files of a log. They may have any order.
+// Open returns a Log that reads the files in the order of their first records. It returns an error for a file without a record.
 func Open(paths ...string) (*Log, error) {
 	begins := map[string]time.Time{}
 	for _, path := range paths {

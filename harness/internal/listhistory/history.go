@@ -132,8 +132,9 @@ func (r *Recorder) Appends() int {
 	return len(r.acknowledged)
 }
 
-// Check returns the number of transactions that the clients have committed. It returns an error if an acknowledged append is lost, or
-// if the history violates an isolation level. All clients must have finished.
+// Check verifies the history. It first rewrites and reads all used lists, and adds that read to the history. It returns the
+// number of transactions that the clients have committed, and an error if an acknowledged append is lost or the history
+// violates the isolation level. All clients must have finished.
 func (r *Recorder) Check(ctx context.Context, conn *pgconn.PgConn, level isolation.Level) (transactions int, err error) {
 	last := isolation.Txn{Client: 1 << 20, Begin: time.Since(r.began), Outcome: isolation.Committed}
 	used := fmt.Sprintf(" %s where id < %d", r.table, r.firstActive()+activeLists)

@@ -23,7 +23,8 @@ type Step struct {
 }
 
 // Replay runs the steps of sessions, which next returns in the order in which they are due until it returns nil. Sessions do not
-// wait for each other. Clients and Do of the workload have no effect, nor have the weights of its mix.
+// wait for each other. Clients and Do of the workload have no effect, nor have the weights of its mix. Replay ends early if
+// ctx ends, or with an overload if a step has waited longer than MaxWait. It returns when the running steps have ended.
 func (w *Workload) Replay(ctx context.Context, next func() *Step) *Result {
 	r := &replay{run: w.newRun("those before in the session"), queues: map[int]*queue{}}
 	r.backlog = r.waitingSteps

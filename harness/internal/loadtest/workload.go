@@ -79,7 +79,7 @@ func (w *Workload) newRun(waitsFor string) *run {
 	return r
 }
 
-// finish waits for the running operations, and returns a result for each phase.
+// finish waits until all clients have returned, stops cutSlices after a last interval, and returns a result for each phase.
 func (r *run) finish() (all []*Result) {
 	r.clients.Wait()
 	r.current.isGenerating.Store(false)

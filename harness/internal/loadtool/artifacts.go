@@ -15,7 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// writeArtifacts writes latencies by second, in the form that phantom report reads.
+// writeArtifacts writes the environment to folder, and the sample and the latencies by second of each measurement to a folder
+// below it, in the form that phantom report reads.
 func (r *summary) writeArtifacts(folder string) error {
 	process := rand.Text()
 	if err := os.MkdirAll(folder, 0o750); err != nil {
@@ -31,7 +32,8 @@ func (r *summary) writeArtifacts(folder string) error {
 	return err
 }
 
-// writeRunArtifacts writes the sample, the series and the latency log of one measurement to dir.
+// writeRunArtifacts writes the sample, the series and the latency log of one measurement to dir. process is the ID of the
+// environment, and order the measurement's index. The last measurement also gets the findings on growth.
 func (r *summary) writeRunArtifacts(dir, process string, order int, run measurement) error {
 	x := run.result
 	s := artifact.Sample{

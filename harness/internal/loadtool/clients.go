@@ -79,6 +79,7 @@ func (p *plan) reconnect(ctx context.Context, c *client) error {
 	return nil
 }
 
+// close closes the connections of all clients in parallel, and waits up to five seconds for that.
 func (l *clientPool) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -99,6 +99,8 @@ func Command(start Start) *cli.Command {
 	}
 }
 
+// runLoad runs the load command: it starts the nodes or the adapter if needed, prepares the tables, measures, and writes and
+// prints the results. It returns the exit status.
 func runLoad(ctx context.Context, c *cli.Console, self *cli.Command, args []string, start Start) int {
 	p, err := parsePlan(c, self, args)
 	if err != nil {

@@ -31,7 +31,8 @@ func (t *faultTarget) Affected() int {
 	return n
 }
 
-// Recover implements Cluster. It has nothing to do for hooks, whose second command heals the fault before it returns.
+// Recover implements Cluster. It waits until all nodes of the started cluster are healthy, and restarts those that have exited.
+// It has nothing to do for hooks, whose second command heals the fault before it returns.
 func (t *faultTarget) Recover(ctx context.Context) error {
 	if t.Cluster == nil {
 		return nil

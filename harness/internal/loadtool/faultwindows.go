@@ -59,6 +59,7 @@ type outcomes struct {
 	at   func(outcome) time.Duration
 }
 
+// sortedBy returns a copy of the recorded outcomes, sorted by the time that at selects.
 func (r *faultRecorder) sortedBy(at func(outcome) time.Duration) outcomes {
 	all := slices.Clone(r.outcomes)
 	slices.SortFunc(all, func(a, b outcome) int { return cmp.Compare(at(a), at(b)) })

@@ -103,6 +103,7 @@ func (p *plan) findGrowthSources(ctx context.Context) {
 	}
 }
 
+// addServer adds an empty series for a server, and returns it. read takes one sample of the server.
 func (g *growthMonitor) addServer(name string, read func(context.Context) map[string]float64) *serverSeries {
 	s := &serverSeries{name: name, read: read}
 	for _, c := range growthColumns {

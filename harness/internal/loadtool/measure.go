@@ -67,7 +67,8 @@ func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
 	return &loadtest.Workload{Clients: p.clients, Mix: p.mix, Seed: p.options.Seed, Do: clients.runAndCount, LagShare: p.maxLagShare, Retries: clients.retries.Load}
 }
 
-// measure measures the given rate, phases or recording, or else a latency curve over growing rates.
+// measure runs the load and adds the results to r: the given rate or phases with their warm-up and faults, or the recording.
+// Without these it measures the capacity in a closed loop, and then a latency curve at curveShares of that.
 func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) {
 	w := p.newWorkload(clients)
 	progress := cli.StartProgress(c, "load")

@@ -232,7 +232,8 @@ func (rec *recording) due(at time.Duration) time.Duration {
 	return time.Duration(float64(at-rec.begin) / rec.speed)
 }
 
-// replay sends the statements of the log.
+// replay sends the statements of the log to the server at their due times, each in its session, and adds the measured
+// result to r. It shows the progress, and closes the log and the sessions at the end.
 func (p *plan) replay(ctx context.Context, progress *cli.Progress, r *summary) {
 	rec := p.recording
 	defer rec.log.Close()

@@ -104,6 +104,7 @@ func (s *replayedSession) reconnect(ctx context.Context) error {
 	return nil
 }
 
+// close waits for running attempts to connect, and then disconnects all sessions.
 func (r *replayedSessions) close() {
 	r.work.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -153,7 +154,8 @@ func (s *replayedSession) step(e *jsonlog.Entry) *loadtest.Step {
 // errLost is the error of the remaining statements in a transaction whose connection broke.
 var errLost = errors.New("the connection broke earlier in the transaction")
 
-// runStatement runs a statement. A failure is no error if the statement also failed in the log.
+// runStatement runs a statement with retries, and keeps it in s.transaction for a later retry. After a broken connection it
+// skips the rest of the transaction with errLost. A failure is no error if the statement also failed in the log.
 func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	if s.isLost {
 		s.isLost = !endsTransaction(st.SQL)
@@ -210,7 +212,8 @@ func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statem
 	}
 }
 
-// sendAll sends statements until one fails. mayBeCommitted says that the transaction may still have been committed.
+// sendAll reconnects if necessary, and sends statements until one fails. mayBeCommitted says that the transaction may still
+// have been committed.
 func (s *replayedSession) sendAll(ctx context.Context, all []*jsonlog.Statement) (mayBeCommitted bool, err error) {
 	if err := s.reconnect(ctx); err != nil {
 		return false, err

@@ -25,8 +25,8 @@ var (
 // addressWords are the keywords of connection strings. An address that begins with one has no server name.
 var addressWords = map[string]bool{"host": true, "hostaddr": true, "port": true, "user": true, "dbname": true, "password": true, "service": true, "sslmode": true}
 
-// open finds or starts the server that an argument names: postgres, phantomdb, phantomdb:3, a system with an adapter, an address, or
-// NAME=ADDRESS.
+// open finds or starts the server that an argument names, and adds its nodes to p. The argument is postgres, phantomdb,
+// phantomdb:3, a system with an adapter, an address, or NAME=ADDRESS.
 func (s Servers) open(ctx context.Context, arg string, p *plan) (*comparedServer, error) {
 	x := &comparedServer{plan: p, name: arg, stop: func() {}}
 	if m := startedForm.FindStringSubmatch(arg); m != nil {

@@ -53,6 +53,7 @@ func (r *summary) verdict() livepage.Status {
 // hasFigures reports whether a result has valid latencies.
 func hasFigures(x *loadtest.Result) bool { return x.Invalid == "" && x.Done() > 0 }
 
+// hasFigures reports whether at least one measurement has valid latencies.
 func (r *summary) hasFigures() bool {
 	return slices.ContainsFunc(r.runs, func(run measurement) bool { return hasFigures(run.result) })
 }

@@ -301,6 +301,8 @@ func (v *comparison) chooseRates() (rates []float64) {
 	return rates
 }
 
+// close closes the connections of all clients and checkers, stops the servers that the comparison has started, and closes the
+// relay.
 func (v *comparison) close() {
 	for _, x := range v.compared {
 		if x.checks != nil {
@@ -360,7 +362,7 @@ func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation 
 	return err
 }
 
-// measureCapacity runs one round in a closed loop. It fails if the server cannot run the workload at all.
+// measureCapacity runs one round in a closed loop, and adds its throughput to x.capacities. It fails if no transaction succeeds.
 func (x *comparedServer) measureCapacity(ctx context.Context) error {
 	ctx, release := x.clients.probe.arm(ctx)
 	defer release()

@@ -24,6 +24,7 @@ func (all rounds) pool() (latency *measure.Histogram, failed int64) {
 	return latency, failed
 }
 
+// isOverloaded reports whether any round was overloaded.
 func (all rounds) isOverloaded() bool {
 	return slices.ContainsFunc(all, func(r *loadtest.Result) bool { return r.Overloaded != "" })
 }

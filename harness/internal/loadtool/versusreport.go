@@ -106,6 +106,7 @@ func (x *comparedServer) setting(name string) string {
 	return cmp.Or(value, "not known")
 }
 
+// table builds the table of results: each server's settings, capacity and latencies at each rate, then ratios and problems.
 func (v *comparison) table() versusTable {
 	t := versusTable{Facts: v.facts()}
 	for _, x := range v.compared {

@@ -179,7 +179,7 @@ func (w *watcher) countError(err error) {
 	}
 }
 
-// showCheck updates the state of a check on the page.
+// showCheck updates the state of a check on the page. At its first violation it also raises an alert.
 func (w *watcher) showCheck(c *check) {
 	if w == nil {
 		return

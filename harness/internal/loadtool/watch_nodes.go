@@ -91,7 +91,7 @@ func (w *watcher) scrapeUntilDone(ctx context.Context) {
 	}
 }
 
-// scrapeNodes reads the metrics of all nodes once.
+// scrapeNodes reads the metrics of all nodes once, in parallel, and passes them to recordNodeMetrics unless running has ended.
 func (w *watcher) scrapeNodes(running context.Context) {
 	ctx, cancel := context.WithTimeout(running, scrapeTimeout)
 	defer cancel()

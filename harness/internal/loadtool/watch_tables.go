@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/livepage"
 )
 
-// tables returns the tables below the charts: results, service levels, checks and errors. The caller holds w.mu.
+// tables returns the non-empty tables below the charts: results, kinds of transactions that the charts do not draw,
+// service levels, checks, errors and nodes. The caller holds w.mu.
 func (w *watcher) tables() (all []livepage.Table) {
 	all = append(all, w.results)
 	if !w.drawsKinds() && w.plan.mix.Len() > 1 {

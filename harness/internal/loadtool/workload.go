@@ -30,7 +30,8 @@ func cutWorkload(arg string) (name, mix string, ok bool) {
 	return name, mix, true
 }
 
-// openWorkload reads a workload, and plans its scripts with the weights of a mix.
+// openWorkload reads a workload file or a standard workload. It adds to the plan the scripts with the weights of a mix, and the
+// phases, service levels and checks.
 func (p *plan) openWorkload(name, mixName string) error {
 	w, err := workload.OpenStandard(name)
 	if strings.HasSuffix(name, workload.Ending) {

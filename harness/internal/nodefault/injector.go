@@ -72,7 +72,8 @@ func (j *Injector) Wall() time.Time {
 	return time.Now().Add(ahead)
 }
 
-// Serve executes one command per line until the input ends. Then it heals all faults.
+// Serve executes one command per line until the input ends. Then it heals all faults. It answers each line on out: "refused"
+// with the error, or "affected" with the number of operations that faults have affected since the last accepted command.
 func (j *Injector) Serve(in io.Reader, out io.Writer) {
 	defer j.healSyncs()
 	defer j.full.Store(nil)

@@ -87,7 +87,7 @@ func (v *volatileFS) wrap(name string, f vfs.File, err error) (vfs.File, error) 
 	return &volatileFile{File: f, data: v.files[name]}, nil
 }
 
-// Create implements vfs.FS.
+// Create implements vfs.FS. It discards the buffered writes of an earlier file with that name, and buffers the new ones.
 func (v *volatileFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	v.move(name, "")
 	f, err := v.FS.Create(name, c)
@@ -131,7 +131,7 @@ func (v *volatileFS) Link(from, to string) error {
 	return v.FS.Link(from, to)
 }
 
-// Rename implements vfs.FS.
+// Rename implements vfs.FS. The buffered writes move with the file, and stay unsynced.
 func (v *volatileFS) Rename(from, to string) error {
 	v.move(from, to)
 	return v.FS.Rename(from, to)
@@ -158,7 +158,7 @@ func (f *volatileFile) WriteAt(b []byte, at int64) (int, error) {
 	return len(b), nil
 }
 
-// Write implements vfs.File.
+// Write implements vfs.File. It only buffers the write, after the previous Write.
 func (f *volatileFile) Write(b []byte) (int, error) {
 	f.end += int64(len(b))
 	return f.WriteAt(b, f.end-int64(len(b)))

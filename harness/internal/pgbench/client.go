@@ -179,7 +179,8 @@ func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) er
 	return nil
 }
 
-// fail rolls back, and returns the error of a step.
+// fail ends an open pipeline, rolls back an open transaction, and returns err as an *Error with the line of the step at.
+// unknown says that the step may have committed.
 func (c *Client) fail(ctx context.Context, s *Script, at *step, unknown bool, err error) error {
 	c.abandon(ctx)
 	partial := c.checkpoint.committed
@@ -378,7 +379,8 @@ func (c *Client) startPipeline(ctx context.Context, steps []step) error {
 	return nil
 }
 
-// endPipeline waits for all results of a pipeline.
+// endPipeline sends a sync, reads all results of the pipeline, and leaves pipeline mode. Its error includes that of the
+// first statement that failed.
 func (c *Client) endPipeline() error {
 	p := c.pipeline
 	if p == nil {

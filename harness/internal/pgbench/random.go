@@ -55,7 +55,7 @@ func (r *Rand) upTo(most uint64) uint64 {
 
 func (r *Rand) uniform(low, high int64) int64 { return low + int64(r.upTo(uint64(high-low))) }
 
-// exponential has a density at high that is exp(-parameter) times that at low.
+// exponential draws from a truncated exponential distribution, with a density at high that is exp(-parameter) times that at low.
 func (r *Rand) exponential(low, high int64, parameter float64) int64 {
 	cut := math.Exp(-parameter)
 	x := -math.Log(cut+(1-cut)*(1-r.float())) / parameter

@@ -85,7 +85,7 @@ func ParseAt(name, text string, line int) (*Script, error) {
 	return p.result()
 }
 
-// statements parses statements and the commands between them.
+// statements parses all SQL statements and the backslash commands between them, and adds their steps to the script.
 func (p *parser) statements() error {
 	for p.sql.pos < len(p.sql.src) {
 		statement, backslash := p.sql.statement()
@@ -147,7 +147,7 @@ func (p *parser) lineOf(pos int) int {
 	return p.line
 }
 
-// command parses a backslash command after its backslash.
+// command parses a backslash command after its backslash, adds its steps to the script, and advances to the next line.
 func (p *parser) command() error {
 	l := lexer{src: p.sql.src, pos: p.sql.pos}
 	name := strings.ToLower(l.word())

@@ -107,7 +107,7 @@ func (l *sqlLexer) space(n int) {
 }
 
 // word consumes a name, or a whole string such as E'...', in which backslashes escape. It tracks BEGIN, CASE and END in
-// the body of a function.
+// the body of a function. It also records in l.traits the statement's first word, and whether the statement may write.
 func (l *sqlLexer) word(rest string) {
 	n := 1
 	for n < len(rest) && (isLetter(rest[n]) || isDigit(rest[n]) || rest[n] == '$') {
@@ -147,6 +147,7 @@ func (l *sqlLexer) createsFunction() bool {
 	return len(w) >= 2 && w[0] == "create" && (w[1] == "function" || w[1] == "procedure")
 }
 
+// opensParenthesis reports whether s begins with "(", ignoring blanks and line breaks.
 func opensParenthesis(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, blanks+"\n"), "(") }
 
 // commentLength returns the length of a comment, which may have nested comments.

@@ -60,6 +60,7 @@ func (v value) String() string {
 // isTrue is how \if and CASE read a value: null and zero are false.
 func (v value) isTrue() bool { return v.int != 0 || v.kind == double && v.float != 0 }
 
+// asBoolean returns a boolean value. Unlike isTrue, it fails for other kinds.
 func (v value) asBoolean() (bool, error) {
 	if v.kind != boolean {
 		return false, fmt.Errorf("%v is not a boolean", v.kind)
@@ -110,6 +111,7 @@ func (v *variable) literal() string {
 	return "'" + strings.ReplaceAll(v.text, "'", "''") + "'"
 }
 
+// asText returns the variable's text, without quotes. If it only has a value, it formats that and keeps the text.
 func (v *variable) asText() string {
 	if !v.hasText {
 		v.text, v.hasText = v.value.String(), true
@@ -117,6 +119,7 @@ func (v *variable) asText() string {
 	return v.text
 }
 
+// asValue returns the variable's value. If it only has a text, it parses that and keeps the value.
 func (v *variable) asValue() (value, error) {
 	if !v.hasValue {
 		parsed, err := parseValue(v.text)

@@ -99,6 +99,7 @@ func (f *Filler) anyTableExists(ctx context.Context) bool {
 	})
 }
 
+// markBegun inserts a row with this name into the bookkeeping table. The row has the scale and seed, and is not filled yet.
 func (f *Filler) markBegun(ctx context.Context, name string) error {
 	return f.exec(ctx, fmt.Sprintf(markBegunSQL, quote(name), fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))))
 }
@@ -121,6 +122,7 @@ func (f *Filler) Drop(ctx context.Context) error {
 	return f.exec(ctx, dropStateSQL)
 }
 
+// quote returns text as an SQL string literal.
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }

@@ -64,7 +64,7 @@ func (a *analysis) indexWrites() error {
 }
 
 // findCommitted determines the committed transactions. One with an unknown outcome has committed if a
-// committed transaction read one of its writes.
+// committed transaction read one of its writes, or if the given order of a key has one of them.
 func (a *analysis) findCommitted() {
 	a.committed = make([]bool, len(a.txns))
 	var queue []int32

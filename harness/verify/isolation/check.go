@@ -142,7 +142,7 @@ func (a *analysis) hasOp(txn, key int32, kinds ...OpKind) bool {
 
 // findNonadjacentRWCycles finds cycles with rw edges of which no two are adjacent. It searches a graph with two
 // copies of each node: one is reached by an rw edge, and has no outgoing rw edges; the other is reached by any
-// other edge.
+// other edge. It skips the components in found, and returns at most one cycle for each other component, as indexes of g's edges.
 func (a *analysis) findNonadjacentRWCycles(g *graph, component []int32, kinds kind, found map[int32]bool) map[int32][]int32 {
 	n := int32(g.nodes)
 	var doubled []edge

@@ -94,7 +94,8 @@ type tarjan struct {
 	visited, count int32 // numbers of nodes and components so far
 }
 
-// nextChild visits n if it is new, and follows its edges up to the next unvisited node.
+// nextChild visits n if it is new, and follows its edges up to the next unvisited node, which it returns. On the way it
+// lowers n's lowLink by the nodes on the stack. ok is false if no such edge is left.
 func (t *tarjan) nextChild(n int32) (child int32, ok bool) {
 	g := t.graph
 	if t.index[n] == 0 {

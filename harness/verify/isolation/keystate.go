@@ -33,8 +33,8 @@ func (p *keyState) writesOf(txn int32) []uint64 {
 	return p.ownWrites
 }
 
-// keyStateOf returns the state of a key. It fails if the key is used both as a list and as a
-// register.
+// keyStateOf returns the state of an operation's key, which it creates at the first use. It fails if the key is used both as a
+// list and as a register.
 func (a *analysis) keyStateOf(o *Op) (*keyState, error) {
 	list := o.Kind == Append || o.Kind == ReadList
 	i, ok := a.keys[o.Key]

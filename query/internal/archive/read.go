@@ -42,7 +42,8 @@ func newPacker(known []byte) *packer {
 
 func timestamp(at uint64) hlc.Timestamp { return hlc.Timestamp(at) }
 
-// read returns a block with the first rows of a span.
+// read returns a block with the first rows of a span. It reads them in a transaction of its own, at the timestamp q.At, or
+// at the present if that is 0.
 func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 	span := q.metaSpan()
 	if span.End != "" && span.End <= span.Start {

@@ -80,6 +80,7 @@ func serveCommand[Q, A any](message []byte, do func(*Q, []byte) (*A, []byte, err
 	return Encode(a, out)
 }
 
+// checkVersion returns an error unless this node supports the client's version of the backup commands.
 func checkVersion(v int) error {
 	if v < 1 || v > Version {
 		return sqlstate.New(sqlstate.NotInPrerequisiteState, "commands of version %d, expected 1 to %d: use this node's version of phantom", v, Version)

@@ -382,7 +382,8 @@ func (s *Server) runWhileActive(ctx context.Context, q *Write, fn func(tx *txn.T
 	}
 }
 
-// finish makes the restored tables visible.
+// finish makes the restored tables visible, marks the restore as finished, and deletes its records of written ranges.
+// Repeating it has no further effect.
 func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {

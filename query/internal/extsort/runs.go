@@ -38,7 +38,8 @@ func (p *partition) spillRun(to *spill.File) error {
 	return nil
 }
 
-// merge calls visit for the pairs in memory and in runs, in order. Key and value are valid during the call.
+// merge calls visit for the pairs in memory and in runs, in order. If there are runs, it first writes the pairs in memory as
+// another run. Key and value are valid during the call.
 func (p *partition) merge(file *spill.File, visit func(key, value []byte) error) error {
 	if len(p.runs) > 0 {
 		if err := p.spillRun(file); err != nil {

@@ -50,7 +50,8 @@ func (s *Sorter) Add(key, value []byte) {
 	s.bytes += p.add(key[len(prefix):], value)
 }
 
-// EndBatch ends a batch. It may emit blocks, or write to the file.
+// EndBatch ends the present batch, and emits partitions that are in order and fill a block. Above MemoryBytes it empties all
+// partitions, into blocks or into sorted runs in the file.
 func (s *Sorter) EndBatch() error {
 	added := 0
 	for _, p := range s.inBatch {

@@ -164,7 +164,7 @@ func (l *lexer) readEscape(at int) (r rune, end int, err error) {
 	return rune(escaped[i]), at + 2, nil
 }
 
-// unicodeEscape reads \uXXXX, or two of them that are a surrogate pair.
+// unicodeEscape reads \uXXXX, or two of them that are a surrogate pair. It returns the character and the offset after it.
 func (l *lexer) unicodeEscape(at int) (rune, int, error) {
 	r, err := l.readHex4(at + 2)
 	at += 6

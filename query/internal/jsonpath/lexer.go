@@ -109,6 +109,7 @@ func wordSize(s string) int {
 	return n
 }
 
+// digitsEnd returns the index after the digits that begin at index at of s, or at if there are none.
 func digitsEnd(s string, at int) int {
 	for at < len(s) && isDigit(s[at]) {
 		at++

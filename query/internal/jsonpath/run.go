@@ -256,7 +256,7 @@ func (r *run) evalStep(list []step, d jsonb.Doc, unwrap bool, found emit) error 
 	return next(v)
 }
 
-// missing returns an error, unless the path is lenient.
+// missing returns the error for an accessor that finds no member, object or array. It returns nil if the run is lenient.
 func (r *run) missing(code sqlstate.Code, format string, args ...any) error {
 	if r.lenient {
 		return nil

@@ -55,6 +55,7 @@ type occurrences struct {
 	unknown bool  // a lexeme has no positions
 }
 
+// mayMatch reports whether the part matches at some position, or lacks the positions to rule that out.
 func (o *occurrences) mayMatch() bool { return o.unknown || o.negated || len(o.ends) > 0 }
 
 // occurrences returns where in a vector the query matches, as a part of a phrase.

@@ -36,6 +36,7 @@ func (c *Configuration) PlainQuery(text string, op Operator) (*Query, error) {
 	return p.finish(p.normalize(Query{word: text}, op))
 }
 
+// parse parses the whole text as a tsquery with operators, and removes its stop words. It returns nil for a blank text.
 func (p *queryParser) parse() (*Query, error) {
 	if p.skipSpace(); p.rest == "" {
 		return nil, nil
@@ -211,7 +212,7 @@ func (p *queryParser) webOperand() *Query {
 	return p.normalize(Query{word: text}, Phrase)
 }
 
-// skipOr skips the word "or" if an operand follows it.
+// skipOr skips the word "or" if an operand follows it, and reports whether it has done so.
 func (p *queryParser) skipOr() bool {
 	if len(p.rest) < 3 || !strings.EqualFold(p.rest[:2], "or") {
 		return false

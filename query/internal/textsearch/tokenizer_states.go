@@ -125,7 +125,7 @@ func isAlnum(r rune) bool       { return isLetter(r) || isDigit(r) }
 func isAny(rune) bool           { return true }
 func isURLRune(r rune) bool     { return r > ' ' && r < 0x7f && !strings.ContainsRune("\"<>\\^`{|}", r) }
 
-// isLetter follows the C library, which counts the digits of other scripts as letters.
+// isLetter reports whether r is a letter. Like the C library, it counts the digits of other scripts as letters.
 func isLetter(r rune) bool {
 	if r < utf8.RuneSelf {
 		return isASCIILetter(r)
@@ -133,7 +133,7 @@ func isLetter(r rune) bool {
 	return unicode.In(r, unicode.L, unicode.Nl, unicode.Nd, unicode.Other_Alphabetic)
 }
 
-// isSpace follows the C library, which does not count no-break spaces.
+// isSpace reports whether r is white space. Like the C library, it does not count no-break spaces.
 func isSpace(r rune) bool {
 	return unicode.IsSpace(r) && r != 0x85 && r != 0xa0 && r != 0x2007 && r != 0x202f
 }

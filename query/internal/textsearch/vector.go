@@ -77,7 +77,7 @@ func NewVector(list []Lexeme) (Vector, error) {
 	return Vector(b), nil
 }
 
-// uniquePositions sorts positions, and keeps the greatest weight of each.
+// uniquePositions sorts positions in place and removes duplicates, keeping the greatest weight. It returns at most maxPositions.
 func uniquePositions(list []Position) []Position {
 	slices.SortFunc(list, func(a, b Position) int { return cmp.Or(a.number()-b.number(), b.weight()-a.weight()) })
 	list = slices.CompactFunc(list, func(a, b Position) bool { return a.number() == b.number() })
