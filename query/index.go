@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -152,35 +151,6 @@ func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 			}
 		}
 		if err := tx.Put(e.Key, e.Entry.Value); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// removeRow deletes a row and its index entries, except those of inverted indexes: see deleteTokens. next is the new version of the
-// row, nil if there is none: keys that both versions have stay, also that of the row itself. The table and the rows include the
-// values that indexes compute: see withComputed.
-func removeRow(ctx context.Context, s rowStore, t *catalog.Table, values, next []value.Value) error {
-	keeps := next != nil && sameColumns(t.Key, next, values)
-	if keeps && !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return !isEntryUnchanged(&x, next, values) }) {
-		return nil
-	}
-	list := changedEntries(t, t.EntriesWith(values, nil), next, values)
-	if keeps {
-		list = list[1:]
-	}
-	for _, e := range list {
-		if e.Unique && e.Filling { // another row may have this key, and must keep it
-			b, there, err := s.Get(ctx, e.Key)
-			if err != nil {
-				return err
-			}
-			if there && string(b) != string(e.Value) {
-				continue
-			}
-		}
-		if err := s.Delete(e.Key); err != nil {
 			return err
 		}
 	}

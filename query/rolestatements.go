@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -221,121 +220,156 @@ func (c *roleChange) findAll(list []*pgquery.Node) (roles []*catalog.Role, err e
 	return roles, nil
 }
 
-// grant runs GRANT and REVOKE of roles.
-func (c *roleChange) grant(context.Context) error {
-	s := c.node.GetGrantRoleStmt()
-	admin := false
-	for _, n := range s.Opt {
-		d := n.GetDefElem()
-		if d.Defname != "admin" {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "option %s of a membership is not supported", strings.ToUpper(d.Defname))
-		}
-		admin = !s.IsGrant || d.Arg == nil || d.Arg.GetBoolean().GetBoolval()
+// drop runs DROP ROLE.
+func (c *roleChange) drop(ctx context.Context) error {
+	s := c.node.GetDropRoleStmt()
+	if !c.by.mayCreateRoles() {
+		return denied("permission denied to drop role")
 	}
-	if s.Grantor != nil {
-		if by, err := c.find(s.Grantor); err != nil || by.OID != c.by.id() {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "grantor must be current user")
+	for _, n := range s.Roles {
+		r := n.GetRoleSpec()
+		if r.Roletype != pgquery.RoleSpecType_ROLESPEC_CSTRING {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "cannot use special role specifier in DROP ROLE")
 		}
-	}
-	for _, n := range s.GrantedRoles {
-		grantees, err := c.findAll(s.GranteeRoles)
+		role := c.roles.Find(r.Rolename)
+		switch {
+		case role == nil && s.MissingOk:
+			c.noticeSkipped("role %q does not exist", r.Rolename)
+			continue
+		case role == nil:
+			return errNoRole(r.Rolename)
+		case role.OID == c.by.id():
+			return sqlstate.New(sqlstate.ObjectInUse, "current user cannot be dropped")
+		case c.by.user != nil && role.OID == c.by.user.OID:
+			return sqlstate.New(sqlstate.ObjectInUse, "session user cannot be dropped")
+		case role.Superuser && !c.by.super:
+			return denied("must be superuser to drop superusers")
+		}
+		if err := c.refuseListed(role); err != nil {
+			return err
+		}
+		if role.BuiltIn() {
+			return sqlstate.New(sqlstate.DependentObjects, "cannot drop role %s because it is required by the database system", role.Name)
+		}
+		if err := c.refuseDependents(ctx, role); err != nil {
+			return err
+		}
+		next, err := c.roles.Drop(c.tx, role)
 		if err != nil {
 			return err
 		}
-		of := &pgquery.RoleSpec{Roletype: pgquery.RoleSpecType_ROLESPEC_CSTRING, Rolename: n.GetAccessPriv().GetPrivName()}
-		if s.IsGrant {
-			err = c.addMembers(of, grantees, admin)
-		} else {
-			err = c.removeMembers(of, grantees, admin)
-		}
-		if err != nil {
-			return err
-		}
+		c.roles = next
 	}
 	return nil
 }
 
-// findGroup returns the role whose members are about to change, and checks that the session may change them.
-func (c *roleChange) findGroup(of *pgquery.RoleSpec) (*catalog.Role, error) {
-	role, err := c.find(of)
+// rename runs ALTER ROLE ... RENAME TO.
+func (c *roleChange) rename(context.Context) error {
+	s := c.node.GetRenameStmt()
+	old := c.roles.Find(s.Subname)
+	switch {
+	case old == nil:
+		return errNoRole(s.Subname)
+	case c.by.user != nil && old.OID == c.by.user.OID:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "session user cannot be renamed")
+	case old.OID == c.by.id():
+		return sqlstate.New(sqlstate.FeatureNotSupported, "current user cannot be renamed")
+	case catalog.IsReserved(s.Newname):
+		return errReserved(s.Newname)
+	case c.roles.Find(s.Newname) != nil:
+		return errRoleExists(s.Newname)
+	case old.Superuser && !c.by.super:
+		return denied("must be superuser to rename superusers")
+	case !c.by.mayCreateRoles():
+		return denied("permission denied to rename role")
+	}
+	role, err := editableCopy(old)
+	if err == nil {
+		err = c.refuseListed(old)
+	}
+	if err != nil {
+		return err
+	}
+	role.Name = s.Newname
+	return c.put(role)
+}
+
+// comment runs COMMENT ON ROLE.
+func (c *roleChange) comment(context.Context) error {
+	s := c.node.GetCommentStmt()
+	old := c.roles.Find(s.Object.GetString_().GetSval())
+	switch {
+	case old == nil:
+		return errNoRole(s.Object.GetString_().GetSval())
+	case old.Superuser && !c.by.super:
+		return denied("must be superuser to comment on superuser roles")
+	case !c.by.mayCreateRoles():
+		return denied("must have CREATEROLE privilege")
+	}
+	role, err := editableCopy(old)
+	if err != nil {
+		return err
+	}
+	role.Comment = s.Comment
+	return c.put(role)
+}
+
+// set runs ALTER ROLE ... SET, which changes the settings that sessions of the role begin with.
+func (c *roleChange) set(ctx context.Context) error {
+	s := c.node.GetAlterRoleSetStmt()
+	if s.Role == nil {
+		if !c.by.super {
+			return denied("must be superuser to alter settings globally")
+		}
+		role := c.roles.ForAll().Copy()
+		var err error
+		if role.Settings, err = c.changedDefaults(role.Settings, s.Setstmt); err != nil {
+			return err
+		}
+		return c.put(role)
+	}
+	old, err := c.find(s.Role)
 	switch {
 	case err != nil:
-		return nil, err
-	case role.OID == catalog.DatabaseOwner:
-		return nil, sqlstate.New(sqlstate.InvalidGrant, "role %q cannot have explicit members", role.Name)
-	case role.Superuser && !c.by.super:
-		return nil, denied("must be superuser to alter superusers")
-	case !c.by.mayCreateRoles() && !c.administers(role):
-		return nil, denied("must have admin option on role %q", role.Name)
+		return err
+	case old.Superuser && !c.by.super:
+		return denied("must be superuser to alter superusers")
+	case !c.by.mayCreateRoles() && old.OID != c.by.id():
+		return denied("permission denied")
 	}
-	return role, nil
-}
-
-// administers reports whether the session's role has the admin option of a role.
-func (c *roleChange) administers(role *catalog.Role) bool {
-	for oid := range c.by.has {
-		if r := c.roles.Get(oid); r != nil && slices.ContainsFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == role.OID && m.Admin }) {
-			return true
-		}
-	}
-	return false
-}
-
-// addMembers makes the roles in list members of the role of, with the admin option if admin is set. It checks the
-// session's permission, and refuses a cycle.
-func (c *roleChange) addMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
-	group, err := c.findGroup(of)
+	role, err := editableCopy(old)
 	if err != nil {
 		return err
 	}
-	for _, m := range list {
-		m = c.roles.Get(m.OID)
-		if c.roles.IsIn(group.OID, m.OID) {
-			return sqlstate.New(sqlstate.InvalidGrant, "role %q is a member of role %q", group.Name, m.Name)
-		}
-		role, err := editableCopy(m)
-		if err != nil {
+	if s.Database == "" {
+		if role.Settings, err = c.changedDefaults(role.Settings, s.Setstmt); err != nil {
 			return err
 		}
-		i := slices.IndexFunc(role.MemberOf, func(o catalog.Membership) bool { return o.Role == group.OID })
-		switch {
-		case i < 0:
-			role.MemberOf = append(role.MemberOf, catalog.Membership{Role: group.OID, Admin: admin, By: c.by.id()})
-		case role.MemberOf[i].Admin || !admin:
-			c.notices = append(c.notices, sqlstate.New(sqlstate.Success, "role %q is already a member of role %q", role.Name, group.Name))
-			continue
-		default:
-			role.MemberOf[i].Admin = true
-		}
-		if err := c.put(role); err != nil {
-			return err
-		}
+		return c.put(role)
 	}
-	return nil
-}
-
-// removeMembers removes the roles in list from the role of. With admin it only revokes their admin option.
-func (c *roleChange) removeMembers(of *pgquery.RoleSpec, list []*catalog.Role, admin bool) error {
-	group, err := c.findGroup(of)
+	dir, err := catalog.LoadDirectory(ctx, c.tx, nil)
 	if err != nil {
 		return err
 	}
-	for _, m := range list {
-		role := c.roles.Get(m.OID).Copy()
-		i := slices.IndexFunc(role.MemberOf, func(o catalog.Membership) bool { return o.Role == group.OID })
-		if i < 0 {
-			c.notices = append(c.notices, sqlstate.New(sqlstate.Warning, "role %q is not a member of role %q", role.Name, group.Name))
-			continue
-		}
-		if role, err = editableCopy(role); err != nil {
-			return err
-		}
-		if role.MemberOf[i].Admin = false; !admin {
-			role.MemberOf = slices.Delete(role.MemberOf, i, i+1)
-		}
-		if err := c.put(role); err != nil {
-			return err
-		}
+	db := dir.Databases[s.Database]
+	if db == nil {
+		return errNoDatabase(s.Database, dir)
 	}
-	return nil
+	if role.Within == nil {
+		role.Within = map[uint32]map[string]string{}
+	}
+	if role.Within[db.ID], err = c.changedDefaults(role.Within[db.ID], s.Setstmt); err != nil {
+		return err
+	}
+	return c.put(role)
+}
+
+// refuseListed returns an error if a role that is about to be dropped or renamed has a user of its name in the node's
+// file of users. Without the role, that user would be a superuser.
+func (c *roleChange) refuseListed(role *catalog.Role) error {
+	if c.Client.Listed == nil || !c.Client.Listed.HasUser(role.Name) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.DependentObjects, "role %q cannot be dropped or renamed while the file of --users has a user of this name", role.Name).
+		With("A user of the file who has no role is a superuser.", "Remove the user from the file on all nodes, and send them SIGHUP. ALTER ROLE ... NOLOGIN keeps the user out at once.")
 }

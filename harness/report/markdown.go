@@ -1,7 +1,6 @@
 package report
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -176,15 +175,4 @@ func (m *Model) markdownMachines(s *strings.Builder) {
 	if m.Evidence != "" {
 		fmt.Fprintf(s, "\n%s\n", markdown.Escape(m.Evidence))
 	}
-}
-
-// WriteJSON writes the whole model.
-func (m *Model) WriteJSON(w io.Writer) error {
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "\t")
-	if err := e.Encode(m); err != nil {
-		return fmt.Errorf("report: json: %w", err)
-	}
-	return nil
 }

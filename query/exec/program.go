@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/spill"
 	"github.com/phantomdb/phantomdb/query/plan"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -273,35 +272,6 @@ func (p *Program) eachBatch(r *run, visit func(*batch.Batch) error) error {
 	}
 }
 
-// Compile compiles a plan. result are the columns to return.
-func Compile(r plan.Rel, result []plan.ID) (*Program, error) { return compile(r, result, layout{}) }
-
-// compile compiles a query that can refer to the columns outer of an outer row.
-func compile(r plan.Rel, result []plan.ID, outer layout) (*Program, error) {
-	return (&compiler{outer: outer}).program(r, result)
-}
-
-// program compiles a plan with the given result columns.
-func (c *compiler) program(r plan.Rel, result []plan.ID) (*Program, error) {
-	need := needs{}
-	for _, id := range result {
-		need[id] = true
-	}
-	op, l, err := c.rel(r, need)
-	if err != nil {
-		return nil, err
-	}
-	p := &Program{root: op, rels: c.rels, sizes: c.sizes}
-	for _, id := range result {
-		at, err := l.find(id)
-		if err != nil {
-			return nil, err
-		}
-		p.results, p.kinds = append(p.results, at), append(p.kinds, l.kinds[at])
-	}
-	return p, nil
-}
-
 // A compiler compiles one program.
 type compiler struct {
 	sizes
@@ -313,158 +283,10 @@ type compiler struct {
 	spooled         bool // an operator above is a spool
 }
 
-// A compiledScan is a scan of the program, with its access path.
-type compiledScan struct {
-	scan   *plan.Scan
-	access *accessPath
-}
-
-// addVector adds a buffer for the values of an expression, and returns its index.
-func (c *compiler) addVector() int {
-	c.scratch++
-	return c.scratch - 1
-}
-
-// addRowList adds a buffer for the rows of a condition, and returns its index.
-func (c *compiler) addRowList() int {
-	c.rowLists++
-	return c.rowLists - 1
-}
-
 // rowList returns the run's buffer with index list (see addRowList), resized to rows. Its content is undefined.
 func (r *run) rowList(list, rows int) []int32 {
 	if cap(r.rowLists[list]) < rows {
 		r.rowLists[list] = make([]int32, max(rows, batch.Size))
 	}
 	return r.rowLists[list][:rows]
-}
-
-// addMemo adds a memo, for a value that is computed once in a run, and returns its index.
-func (c *compiler) addMemo() int {
-	c.fixed++
-	return c.fixed - 1
-}
-
-// addReusable adds state that an operator keeps for the next run, and returns its index.
-func (c *compiler) addReusable() int {
-	c.spares++
-	return c.spares - 1
-}
-
-// needs is the set of columns that an operator above reads.
-type needs map[plan.ID]bool
-
-// with returns n and the columns that some expressions refer to. An expression can be nil.
-func (n needs) with(list ...*plan.Expr) needs {
-	more := make(needs, len(n)+4)
-	for id := range n {
-		more[id] = true
-	}
-	for _, e := range list {
-		if e != nil {
-			e.ReferencedColumns(func(id plan.ID) { more[id] = true })
-		}
-	}
-	return more
-}
-
-// A layout lists the columns of an operator's batches and their kinds.
-type layout struct {
-	ids   []plan.ID
-	kinds []value.Kind
-}
-
-func (l *layout) add(id plan.ID, k value.Kind) {
-	l.ids, l.kinds = append(l.ids, id), append(l.kinds, k)
-}
-
-// index returns the index of a column, -1 if there is none.
-func (l *layout) index(id plan.ID) int {
-	for i, other := range l.ids {
-		if other == id {
-			return i
-		}
-	}
-	return -1
-}
-
-// find returns the index of a column, or an internal error if there is none.
-func (l *layout) find(id plan.ID) (int, error) {
-	at := l.index(id)
-	if at < 0 {
-		return 0, sqlstate.New(sqlstate.InternalError, "column @%d not found in the operator's input", id)
-	}
-	return at, nil
-}
-
-// kindOf returns the kind of the vectors of a type. An unknown type is text.
-func kindOf(t value.Type) value.Kind {
-	if t.Kind == value.Null {
-		return value.Text
-	}
-	return t.Kind
-}
-
-// rel compiles a plan subtree, and wraps it in a spool if it needs one, or else in the counters of Report. need are
-// the columns that it must return.
-func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
-	if c.needsSpool(r) {
-		return c.spool(r, need)
-	}
-	at := len(c.rels)
-	c.rels = append(c.rels, r)
-	op, l, err := c.operator(r, need)
-	return withCounts(op, at), l, err
-}
-
-// operator calls the compile method for the type of r, without the wrappers that rel adds. It returns the operator
-// with the layout of its rows.
-func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
-	defer func(before []filteredColumn) { c.filteredColumns = before }(c.filteredColumns)
-	if !passesFilters(r) {
-		c.filteredColumns = nil
-	}
-	switch r := r.(type) {
-	case *plan.Scan:
-		return c.scan(r, nil, need)
-	case *plan.Filter:
-		return c.filter(r, need)
-	case *plan.Project:
-		return c.project(r, need)
-	case *plan.Join:
-		return c.join(r, need)
-	case *plan.Lookup:
-		return c.lookup(r, need)
-	case *plan.Aggregate:
-		return c.aggregate(r, need)
-	case *plan.Partial:
-		return c.partialAggregate(r, need)
-	case *plan.Final:
-		return c.finalAggregate(r, need)
-	case *plan.Gather:
-		return c.gather(r, need)
-	case *plan.Received:
-		return c.received(r)
-	case *plan.BloomBuild:
-		return c.bloomBuild(r, need)
-	case *plan.BloomProbe:
-		return c.bloomProbe(r, need)
-	case *plan.Window:
-		return c.window(r, need)
-	case *plan.ProjectSet:
-		return c.projectSet(r, need)
-	case *plan.Sort:
-		return c.sort(r, nil, need)
-	case *plan.Limit:
-		return c.limit(r, need)
-	case *plan.Set:
-		return c.setOperation(r, need)
-	case *plan.Recursive:
-		return c.recursive(r)
-	case *plan.WorkingTable:
-		return c.workingTable(r)
-	case *plan.Values:
-		return c.values(r, need)
-	}
-	return nil, layout{}, sqlstate.New(sqlstate.InternalError, "cannot execute plan node %T", r)
 }

@@ -2,6 +2,7 @@ package function
 
 import (
 	"math"
+	"math/big"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -157,4 +158,45 @@ var mathFunctions = []Scalar{
 	{Name: "mod", Args: kind{value.Int4, value.Int4}, Result: value.Int4, call: arithmetic(value.Mod)},
 	{Name: "mod", Args: kind{value.Int8, value.Int8}, Result: value.Int8, call: arithmetic(value.Mod)},
 	{Name: "mod", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: arithmetic(value.Mod)},
+}
+
+// integerQuotient implements div.
+func integerQuotient(a args) (value.Value, error) {
+	x, y := a[0].Decimal(), a[1].Decimal()
+	rest, err := x.Mod(y)
+	if err == nil {
+		if x, err = x.Sub(rest); err == nil {
+			x, err = x.Div(y)
+		}
+	}
+	return value.NewDecimal(x.Trunc(0)), err
+}
+
+// gcdOrLCM implements gcd, or lcm if multiple is set.
+func gcdOrLCM(multiple bool) func(args) (value.Value, error) {
+	return func(a args) (value.Value, error) {
+		x, y := big.NewInt(a[0].Int()), big.NewInt(a[1].Int())
+		x.Abs(x)
+		y.Abs(y)
+		d := new(big.Int).GCD(nil, nil, x, y)
+		if multiple && d.Sign() > 0 {
+			d.Mul(x, y).Quo(d, new(big.Int).GCD(nil, nil, x, y))
+		}
+		if !d.IsInt64() || a[0].Kind() == value.Int4 && int64(int32(d.Int64())) != d.Int64() {
+			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "%v out of range", a[0].Kind())
+		}
+		return value.NewInt(a[0].Kind(), d.Int64()), nil
+	}
+}
+
+func factorial(a args) (value.Value, error) {
+	n := a[0].Int()
+	if n < 0 {
+		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "factorial of a negative number is undefined")
+	}
+	if n > value.MaxDigits {
+		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format")
+	}
+	d, err := value.DecimalOfBig(new(big.Int).MulRange(1, n), 0)
+	return value.NewDecimal(d), err
 }

@@ -239,59 +239,6 @@ var textFunctions = []Scalar{
 	{Name: "like_escape", Args: kind{text, text}, Result: text, call: func(a args) (value.Value, error) { return a[0], nil }}, // never called: the binder replaces it
 }
 
-// like implements LIKE and ILIKE, with an optional escape character.
-func like(fold bool) func(args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
-		s, pattern := a[0].Text(), a[1].Text()
-		if len(a) > 2 {
-			var err error
-			if pattern, err = convertEscape(pattern, a[2].Text()); err != nil {
-				return value.Value{}, err
-			}
-		}
-		if fold {
-			s, pattern = strings.ToLower(s), strings.ToLower(pattern)
-		}
-		p, err := NewPattern(pattern, '\\')
-		if err != nil {
-			// A pattern that ends in an escape is only an error if the text matches up to there and has more characters.
-			if p, _ = NewPattern(strings.TrimSuffix(pattern, `\`)+"_%", '\\'); !p.Match(s) {
-				return value.NewBool(false), nil
-			}
-			return value.Value{}, err
-		}
-		return value.NewBool(p.Match(s)), nil
-	}
-}
-
-// convertEscape returns the pattern with backslash as the escape character.
-func convertEscape(pattern, escape string) (string, error) {
-	e, n := utf8.DecodeRuneInString(escape)
-	switch {
-	case n < len(escape):
-		return "", sqlstate.New(sqlstate.InvalidEscape, "invalid escape string").With("", "Escape string must be empty or one character.")
-	case n == 0:
-		return strings.ReplaceAll(pattern, `\`, `\\`), nil
-	case e == '\\':
-		return pattern, nil
-	}
-	var b strings.Builder
-	after := false // an escape
-	for _, r := range pattern {
-		switch {
-		case r == e && !after:
-			b.WriteByte('\\')
-			after = true
-			continue
-		case r == '\\' && !after:
-			b.WriteByte('\\')
-		}
-		b.WriteRune(r)
-		after = false
-	}
-	return b.String(), nil
-}
-
 // countNulls returns how many arguments are null, or if null is false how many are not.
 func countNulls(a args, null bool) (value.Value, error) {
 	n := int64(0)

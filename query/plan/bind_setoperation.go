@@ -1,47 +1,11 @@
 package plan
 
 import (
-	"slices"
-
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
-
-// limit binds LIMIT and OFFSET.
-func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
-	if q.LimitCount == nil && q.LimitOffset == nil {
-		return rel, nil
-	}
-	l := &Limit{Input: rel}
-	for _, part := range []struct {
-		n    *pgquery.Node
-		name string
-		to   **Expr
-	}{{q.LimitCount, "LIMIT", &l.Count}, {q.LimitOffset, "OFFSET", &l.Offset}} {
-		if part.n == nil {
-			continue
-		}
-		e, err := b.expr(&scope{outer: s.outer, ctes: s.ctes, place: part.name}, part.n)
-		if err == nil {
-			e, err = b.coerce(e, value.Type{Kind: value.Int8}, "argument of "+part.name)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if e.Op != Constant || !e.Value.IsNull() { // LIMIT ALL is a null
-			*part.to = e
-		}
-	}
-	if p, ok := rel.(*Project); ok && l.Offset == nil && len(q.LockingClause) == 0 {
-		if _, sorted := p.Input.(*Sort); sorted && slices.ContainsFunc(p.Columns, func(c Computed) bool { return needsSessionNode(c.Expr) }) {
-			l.Input = p.Input // functions with an effect are not called for the rows beyond the limit
-			return &Project{Input: l, Columns: p.Columns}, nil
-		}
-	}
-	return l, nil
-}
 
 // setOperation binds UNION, INTERSECT and EXCEPT.
 func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (Rel, []namedColumn, error) {
@@ -155,40 +119,4 @@ func literalOf(r Rel, id ID) *Expr {
 		}
 	}
 	return nil
-}
-
-// values binds a VALUES list.
-func (b *binder) values(s *scope, lists []*pgquery.Node) (Rel, []namedColumn, error) {
-	rows := make([][]*Expr, len(lists))
-	in := &scope{outer: s.outer, ctes: s.ctes, place: "VALUES"}
-	for i, n := range lists {
-		for _, item := range n.GetList().GetItems() {
-			e, err := b.expr(in, item)
-			if err != nil {
-				return nil, nil, err
-			}
-			rows[i] = append(rows[i], e)
-		}
-		if len(rows[i]) != len(rows[0]) {
-			return nil, nil, sqlstate.New(sqlstate.SyntaxError, "VALUES lists must all be the same length")
-		}
-	}
-	v := &Values{Rows: rows}
-	out := make([]namedColumn, len(rows[0]))
-	for i := range out {
-		column := make([]*Expr, len(rows))
-		for j := range rows {
-			column[j] = rows[j][i]
-		}
-		typ, err := b.unify(column, "VALUES")
-		if err != nil {
-			return nil, nil, err
-		}
-		for j := range rows {
-			rows[j][i] = column[j]
-		}
-		out[i] = namedColumn{name: "column" + value.NewInt(value.Int4, int64(i+1)).String(), id: b.newID(), typ: typ}
-		v.Columns = append(v.Columns, out[i].id)
-	}
-	return v, out, nil
 }

@@ -269,3 +269,18 @@ func (a *applier) addToCounter(key string, ts hlc.Timestamp, writer id.Key, delt
 	}
 	return nil
 }
+
+// Counter returns the value of a counter, zero if the key has no value. It returns false if the value is not
+// a counter.
+func Counter(v *Version) (n int64, ok bool) {
+	if !v.Exists() {
+		return 0, true
+	}
+	if len(v.Value) != counterBytes {
+		return 0, false
+	}
+	return int64(binary.BigEndian.Uint64(v.Value)), true
+}
+
+// AppendCounter appends the value of a counter.
+func AppendCounter(b []byte, n int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(n)) }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -292,4 +294,37 @@ func withFlagNames(err error) error {
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
+}
+
+// sqlOptions returns the options of the SQL server.
+func (s *serveConfig) sqlOptions() pgwire.Options {
+	o := pgwire.Options{TLS: s.tlsConfig, MaxConnections: s.maxConnections, MaxMessageBytes: int(s.maxMessageBytes)}
+	if s.secrets != nil {
+		o.Password = func(user string) (pgwire.Secret, bool) { secret, ok := s.secrets[user]; return secret, ok }
+		o.Decoy = pgwire.Decoy(s.secrets)
+	}
+	return o
+}
+
+// loadSQLTLS returns the TLS configuration of SQL. It uses sql.crt if there is one, and otherwise the node's
+// certificate. Client certificates are optional and must be signed by the same authority.
+func (s *serveConfig) loadSQLTLS() (*tls.Config, error) {
+	if s.certs == "" {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	name := "sql"
+	if _, err := os.Stat(filepath.Join(s.certs, "sql.crt")); errors.Is(err, os.ErrNotExist) {
+		name = "node"
+	}
+	cert, err := tls.LoadX509KeyPair(filepath.Join(s.certs, name+".crt"), filepath.Join(s.certs, name+".key"))
+	if err != nil {
+		return nil, err
+	}
+	pem, err := os.ReadFile(filepath.Join(s.certs, "ca.crt"))
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, ClientCAs: roots, ClientAuth: tls.VerifyClientCertIfGiven}, nil
 }

@@ -3,14 +3,11 @@ package main
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
@@ -107,37 +104,4 @@ func readUsers(file string) (map[string]pgwire.Secret, error) {
 		return nil, fmt.Errorf("%s: expected a line printed by phantom user", file)
 	}
 	return users, nil
-}
-
-// sqlOptions returns the options of the SQL server.
-func (s *serveConfig) sqlOptions() pgwire.Options {
-	o := pgwire.Options{TLS: s.tlsConfig, MaxConnections: s.maxConnections, MaxMessageBytes: int(s.maxMessageBytes)}
-	if s.secrets != nil {
-		o.Password = func(user string) (pgwire.Secret, bool) { secret, ok := s.secrets[user]; return secret, ok }
-		o.Decoy = pgwire.Decoy(s.secrets)
-	}
-	return o
-}
-
-// loadSQLTLS returns the TLS configuration of SQL. It uses sql.crt if there is one, and otherwise the node's
-// certificate. Client certificates are optional and must be signed by the same authority.
-func (s *serveConfig) loadSQLTLS() (*tls.Config, error) {
-	if s.certs == "" {
-		return nil, nil //nolint:nilnil // there is none
-	}
-	name := "sql"
-	if _, err := os.Stat(filepath.Join(s.certs, "sql.crt")); errors.Is(err, os.ErrNotExist) {
-		name = "node"
-	}
-	cert, err := tls.LoadX509KeyPair(filepath.Join(s.certs, name+".crt"), filepath.Join(s.certs, name+".key"))
-	if err != nil {
-		return nil, err
-	}
-	pem, err := os.ReadFile(filepath.Join(s.certs, "ca.crt"))
-	if err != nil {
-		return nil, err
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(pem)
-	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, ClientCAs: roots, ClientAuth: tls.VerifyClientCertIfGiven}, nil
 }

@@ -353,3 +353,10 @@ func processorSuffix() string {
 	}
 	return ""
 }
+
+// addRemark prints a remark, and adds it to the result.
+func (m *gateRun) addRemark(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	m.remarks = append(m.remarks, text)
+	m.progress.Remark(program.Name() + " gate: " + text)
+}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -184,4 +185,46 @@ func readProfile(path string) (*profile.Profile, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return p, nil
+}
+
+// findCauses returns a Cause for each benchmark that has, or may have, regressed: the other figures that have moved, and how the
+// profiles differ. It measures profiles in separate runs, because they affect the times. It appends each Cause to the journal,
+// and reuses those that the journal has.
+func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.Series) ([]gate.Cause, error) {
+	var causes []gate.Cause
+	suspects := m.suspects(rows)
+	m.suspectCount = len(suspects)
+	for _, i := range suspects {
+		b := m.cases[i]
+		c := m.journal.cause(b)
+		if c == nil {
+			m.progress.SetText("looking for the cause of " + b.name + ", after")
+			c = &gate.Cause{Package: b.pkg, Benchmark: b.name, Moved: gate.Moves(&list[i])}
+			if !list[i].Settled() {
+				err := m.compareProfiles(ctx, i, &list[i], c)
+				if ctx.Err() != nil {
+					return nil, ctx.Err()
+				}
+				if err != nil {
+					c.Note = "no profiles: " + err.Error()
+				}
+			}
+			if err := m.journal.appendLine(&journalLine{Cause: c}); err != nil {
+				return nil, err
+			}
+		}
+		causes = append(causes, *c)
+	}
+	return causes, nil
+}
+
+// suspects returns the cases to explain: regressions first, then possible ones, worst first.
+func (m *gateRun) suspects(rows []*gate.Row) (list []int) {
+	for _, r := range gate.WorstFirst(rows) {
+		i := slices.Index(m.cases, gateCase{r.Package, r.Benchmark})
+		if (r.Verdict == gate.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) && len(list) < maxExplained {
+			list = append(list, i)
+		}
+	}
+	return list
 }

@@ -269,3 +269,18 @@ func sortedKeys[V any](of map[string]V) []string {
 	slices.Sort(keys)
 	return keys
 }
+
+// selectsCasesItself reports whether the gate must select the benchmarks, because neither the user nor the module has.
+// It then measures the packages that differ.
+func (m *gateRun) selectsCasesItself() bool {
+	return m.spec.bench == "" && m.spec.packages == "" && m.sides[0].dir+m.sides[1].dir != "" && !exists(m.casesPath())
+}
+
+// casesPath returns the file in which the head selects the benchmarks of its gate.
+func (m *gateRun) casesPath() string {
+	tree := m.sides[1].dir
+	if tree == "" {
+		tree = m.sides[0].dir
+	}
+	return filepath.Join(tree, filepath.FromSlash(casesFile))
+}

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -127,14 +126,3 @@ func listFirst(list []string) string {
 
 // escapeCode makes text safe for use between backquotes in Markdown.
 func escapeCode(s string) string { return strings.NewReplacer("`", "'", "\n", " ").Replace(s) }
-
-// WriteJSON writes the comparison as one indented JSON object.
-func (c *Comparison) WriteJSON(w io.Writer) error {
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	if err := e.Encode(c); err != nil {
-		return fmt.Errorf("compare: json: %w", err)
-	}
-	return nil
-}

@@ -2,7 +2,6 @@ package function
 
 import (
 	"math"
-	"math/big"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
@@ -27,47 +26,6 @@ func finiteOnly(f func(float64) float64) func(args) (value.Value, error) {
 
 func errInputOutOfRange() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range")
-}
-
-// integerQuotient implements div.
-func integerQuotient(a args) (value.Value, error) {
-	x, y := a[0].Decimal(), a[1].Decimal()
-	rest, err := x.Mod(y)
-	if err == nil {
-		if x, err = x.Sub(rest); err == nil {
-			x, err = x.Div(y)
-		}
-	}
-	return value.NewDecimal(x.Trunc(0)), err
-}
-
-// gcdOrLCM implements gcd, or lcm if multiple is set.
-func gcdOrLCM(multiple bool) func(args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
-		x, y := big.NewInt(a[0].Int()), big.NewInt(a[1].Int())
-		x.Abs(x)
-		y.Abs(y)
-		d := new(big.Int).GCD(nil, nil, x, y)
-		if multiple && d.Sign() > 0 {
-			d.Mul(x, y).Quo(d, new(big.Int).GCD(nil, nil, x, y))
-		}
-		if !d.IsInt64() || a[0].Kind() == value.Int4 && int64(int32(d.Int64())) != d.Int64() {
-			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "%v out of range", a[0].Kind())
-		}
-		return value.NewInt(a[0].Kind(), d.Int64()), nil
-	}
-}
-
-func factorial(a args) (value.Value, error) {
-	n := a[0].Int()
-	if n < 0 {
-		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "factorial of a negative number is undefined")
-	}
-	if n > value.MaxDigits {
-		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format")
-	}
-	d, err := value.DecimalOfBig(new(big.Int).MulRange(1, n), 0)
-	return value.NewDecimal(d), err
 }
 
 // decimalGCD returns the greatest common divisor of two numerics, with the larger of their scales.

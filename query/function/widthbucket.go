@@ -1,0 +1,80 @@
+package function
+
+import (
+	"math"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// widthBucket implements width_bucket: the number of a value's bucket, among n equal ones between two bounds in either
+// order. It is 0 or n+1 outside the bounds.
+func widthBucket(a args) (value.Value, error) {
+	x, low, high, n := a[0], a[1], a[2], a[3].Int()
+	bad := func(reason string) (value.Value, error) {
+		return value.Value{}, sqlstate.New(sqlstate.InvalidWidthBucket, "%s", reason)
+	}
+	if n <= 0 {
+		return bad("count must be greater than zero")
+	}
+	if x.Kind() == value.Float8 {
+		switch {
+		case math.IsNaN(x.Float()) || math.IsNaN(low.Float()) || math.IsNaN(high.Float()):
+			return bad("operand, lower bound, and upper bound cannot be NaN")
+		case math.IsInf(low.Float(), 0) || math.IsInf(high.Float(), 0):
+			return bad("lower and upper bounds must be finite")
+		}
+	}
+	down := value.Compare(low, high)
+	if down == 0 {
+		return bad("lower bound cannot equal upper bound")
+	}
+	bucket := int64(0)
+	switch {
+	case value.Compare(x, low)*down > 0:
+	case value.Compare(x, high)*down <= 0:
+		bucket = n + 1
+	default:
+		at, err := bucketAt(x, low, high, n)
+		if err != nil {
+			return value.Value{}, err
+		}
+		bucket = at + 1
+	}
+	if bucket > math.MaxInt32 {
+		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "integer out of range")
+	}
+	return value.NewInt(int4, bucket), nil
+}
+
+// bucketAt returns (x - low) * n / (high - low), rounded down.
+func bucketAt(x, low, high value.Value, n int64) (int64, error) {
+	if x.Kind() == value.Float8 {
+		part, whole := x.Float()-low.Float(), high.Float()-low.Float()
+		if math.IsInf(whole, 0) { // the halves do not overflow
+			part, whole = x.Float()/2-low.Float()/2, high.Float()/2-low.Float()/2
+		}
+		return min(int64(part/whole*float64(n)), n-1), nil // the quotient can be rounded up to 1
+	}
+	steps := []struct {
+		op   value.Op
+		a, b *value.Value
+	}{{value.Sub, &x, &low}, {value.Sub, &high, &low}}
+	for _, s := range steps {
+		v, err := value.Calculate(s.op, *s.a, *s.b)
+		if err != nil {
+			return 0, err
+		}
+		*s.a = v
+	}
+	v, err := value.Calculate(value.Mul, x, value.NewDecimal(value.DecimalOf(n, 0)))
+	if err != nil {
+		return 0, err
+	}
+	quotient, err := integerQuotient(args{v, high})
+	if err != nil {
+		return 0, err
+	}
+	whole, _ := quotient.Decimal().Int()
+	return whole, nil
+}

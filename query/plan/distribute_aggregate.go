@@ -1,0 +1,102 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// A Partial aggregates a part of the rows. A Final combines the results.
+type Partial struct {
+	Aggregate
+	// Parts has the columns with the intermediate results of each aggregate.
+	Parts [][]ID
+}
+
+// A Final combines the results of Partials. An aggregate without Parts is computed from the grouping columns of
+// the Partials.
+type Final struct {
+	Aggregate
+	Parts [][]ID
+}
+
+// Outputs implements Rel.
+func (r *Partial) Outputs() []ID {
+	return append(r.Group[:len(r.Group):len(r.Group)], slices.Concat(r.Parts...)...)
+}
+
+func (r *Partial) explainLine() string { return r.Aggregate.explainLine() + " in part" }
+
+func (r *Final) explainLine() string { return r.Aggregate.explainLine() + " of parts" }
+
+// partialColumns returns how many columns the intermediate result of an aggregate has. It is 0 if partial
+// results cannot be combined.
+func (a *Aggregation) partialColumns() int {
+	if a.Distinct || len(a.Order) > 0 || len(a.Args) > 0 && a.Args[0].Type.Kind == value.Interval || a.Type().Kind == value.Float4 && a.Func.Name == "sum" {
+		return 0
+	}
+	switch a.Func.Name {
+	case "count", "sum", "min", "max", "bool_and", "bool_or":
+		return 1
+	case "avg":
+		return 2
+	}
+	return 0
+}
+
+// aggregate groups rows in the fragments. If a group can have rows in several buckets, the fragments compute
+// partial aggregates.
+func (d *distributor) aggregate(r *Aggregate) (Rel, *fragment) {
+	d.markReduced(r.Input)
+	in, s := d.distribute(r.Input)
+	if s == nil {
+		return &Aggregate{Input: in, Group: r.Group, Aggs: mapAggs(r.Aggs, d.distributeSubqueries), One: r.One}, nil
+	}
+	aggs, fits, parts := make([]Aggregation, len(r.Aggs)), true, true
+	f := *s
+	for i := range r.Aggs {
+		aggs[i] = r.Aggs[i]
+		a := &aggs[i]
+		a.Args = slices.Clone(a.Args)
+		for j := range a.Args {
+			if fits {
+				a.Args[j], fits = d.precompute(&f, a.Args[j])
+			}
+		}
+		if fits {
+			a.Filter, fits = d.precompute(&f, a.Filter)
+		}
+		for _, k := range a.Order {
+			fits = fits && k.Expr.Sub == nil
+		}
+		parts = parts && a.partialColumns() > 0
+	}
+	group := newColumnSet(r.Group)
+	inside := len(s.partitionedBy) > 0 && !r.One && !slices.ContainsFunc(s.partitionedBy, func(c columnSet) bool { return !c.intersects(group) })
+	switch {
+	case fits && inside:
+		f.Input, f.Order, f.Whole = &Aggregate{Input: s.Input, Group: r.Group, Aggs: aggs}, nil, true
+		f.partitionedBy = make([]columnSet, len(s.partitionedBy))
+		for i := range f.partitionedBy {
+			f.partitionedBy[i] = s.partitionedBy[i].intersect(group)
+		}
+		return nil, &f
+	case fits && parts:
+		all := Aggregate{Input: s.Input, Group: r.Group, Aggs: aggs, One: r.One}
+		list := make([][]ID, len(aggs))
+		for i := range aggs {
+			for range aggs[i].partialColumns() {
+				d.lastID++
+				list[i] = append(list[i], d.lastID)
+			}
+		}
+		f.Input, f.Order = &Partial{all, list}, nil
+		all.Input = d.gather(&f)
+		return &Final{all, list}, nil
+	case fits:
+		if out := d.aggregateDistinct(r, s.Input, f, aggs); out != nil {
+			return out, nil
+		}
+	}
+	return &Aggregate{Input: d.gather(s), Group: r.Group, Aggs: mapAggs(r.Aggs, d.distributeSubqueries), One: r.One}, nil
+}

@@ -1,0 +1,172 @@
+package plan
+
+// eachExpr calls visit for the expressions of an operator.
+func eachExpr(r Rel, visit func(*Expr)) {
+	some := func(e *Expr) {
+		if e != nil {
+			visit(e)
+		}
+	}
+	switch r := r.(type) {
+	case *Filter:
+		visit(r.Cond)
+	case *Project:
+		for i := range r.Columns {
+			visit(r.Columns[i].Expr)
+		}
+	case *Join:
+		some(r.On)
+	case *Lookup:
+		some(r.On)
+	case *Aggregate:
+		for i := range r.Aggs {
+			a := &r.Aggs[i]
+			for _, e := range a.Args {
+				visit(e)
+			}
+			some(a.Filter)
+			for j := range a.Order {
+				visit(a.Order[j].Expr)
+			}
+		}
+	case *Window:
+		r.eachExpr(visit)
+	case *ProjectSet:
+		for i := range r.Runs {
+			for _, e := range r.Runs[i].Exprs() {
+				visit(e)
+			}
+		}
+	case *Sort:
+		for i := range r.Keys {
+			visit(r.Keys[i].Expr)
+		}
+	case *Limit:
+		some(r.Count)
+		some(r.Offset)
+	case *Values:
+		for _, row := range r.Rows {
+			for _, e := range row {
+				visit(e)
+			}
+		}
+	}
+}
+
+// Map returns an operator tree with fn applied to all expressions. fn has to handle subqueries itself.
+func Map(r Rel, fn func(*Expr) *Expr) Rel {
+	return rebuild(r, func(in Rel) Rel { return Map(in, fn) }, fn)
+}
+
+// rebuild returns an operator with rel applied to its inputs and fn to its expressions.
+func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
+	one := func(e *Expr) *Expr {
+		if e == nil {
+			return nil
+		}
+		return fn(e)
+	}
+	switch r := r.(type) {
+	case *Scan:
+		if r.Search != nil {
+			c := *r
+			c.Search = r.Search.rebuild(fn)
+			return &c
+		}
+	case *Filter:
+		return &Filter{rel(r.Input), fn(r.Cond)}
+	case *Project:
+		c := &Project{Input: rel(r.Input), Columns: make([]Computed, len(r.Columns))}
+		for i, col := range r.Columns {
+			c.Columns[i] = Computed{col.ID, fn(col.Expr)}
+		}
+		return c
+	case *Join:
+		c := *r
+		c.Left, c.Right, c.On = rel(r.Left), rel(r.Right), one(r.On)
+		return &c
+	case *Lookup:
+		c := *r
+		c.Left, c.Right, c.On, c.Keys = rel(r.Left), rel(r.Right), one(r.On), mapExprs(r.Keys, fn)
+		return &c
+	case *Aggregate:
+		return &Aggregate{rel(r.Input), r.Group, mapAggs(r.Aggs, fn), r.One}
+	case *Partial:
+		c := *r
+		c.Input, c.Aggs = rel(r.Input), mapAggs(r.Aggs, fn)
+		return &c
+	case *Final:
+		c := *r
+		c.Input, c.Aggs = rel(r.Input), mapAggs(r.Aggs, fn)
+		return &c
+	case *BloomBuild:
+		c := *r
+		c.Input, c.Keys = rel(r.Input), mapExprs(r.Keys, fn)
+		return &c
+	case *BloomProbe:
+		c := *r
+		c.Input, c.Keys = rel(r.Input), mapExprs(r.Keys, fn)
+		return &c
+	case *Window:
+		return r.rebuild(rel(r.Input), fn)
+	case *ProjectSet:
+		return r.rebuild(rel(r.Input), fn)
+	case *Sort:
+		return &Sort{rel(r.Input), mapKeys(r.Keys, fn)}
+	case *Limit:
+		return &Limit{rel(r.Input), one(r.Count), one(r.Offset)}
+	case *Set:
+		c := *r
+		c.Left, c.Right = rel(r.Left), rel(r.Right)
+		return &c
+	case *Recursive:
+		return r.rebuild(rel)
+	case *Values:
+		c := &Values{Columns: r.Columns, Rows: make([][]*Expr, len(r.Rows)), Types: r.Types}
+		for i := range r.Rows {
+			c.Rows[i] = mapExprs(r.Rows[i], fn)
+		}
+		return c
+	}
+	return r
+}
+
+// mapSubqueries returns an expression with rel applied to its subqueries.
+func mapSubqueries(e *Expr, rel func(Rel) Rel) *Expr {
+	return e.Rewrite(func(e *Expr) *Expr {
+		if e.Sub == nil {
+			return e
+		}
+		c := *e
+		c.Sub, c.Args = rel(e.Sub), mapExprs(e.Args, func(a *Expr) *Expr { return mapSubqueries(a, rel) })
+		return &c
+	})
+}
+
+func mapExprs(list []*Expr, fn func(*Expr) *Expr) []*Expr {
+	out := make([]*Expr, len(list))
+	for i, e := range list {
+		out[i] = fn(e)
+	}
+	return out
+}
+
+func mapAggs(list []Aggregation, fn func(*Expr) *Expr) []Aggregation {
+	out := make([]Aggregation, len(list))
+	for i, a := range list {
+		a.Args, a.Order = mapExprs(a.Args, fn), mapKeys(a.Order, fn)
+		if a.Filter != nil {
+			a.Filter = fn(a.Filter)
+		}
+		out[i] = a
+	}
+	return out
+}
+
+func mapKeys(list []Key, fn func(*Expr) *Expr) []Key {
+	out := make([]Key, len(list))
+	for i, k := range list {
+		out[i] = Key{fn(k.Expr), k.Desc, k.First}
+	}
+	return out
+}

@@ -1,0 +1,100 @@
+package plan
+
+import "slices"
+
+// A lateralInliner replaces a lateral join by evaluating the right side on top of the left side.
+type lateralInliner struct {
+	*optimizer
+	outer columnSet
+}
+
+// isCorrelated reports whether r refers to a column of the outer rows.
+func (e *lateralInliner) isCorrelated(r Rel) bool {
+	var s columnSet
+	s.addRelReferences(r)
+	return s.intersects(e.outer)
+}
+
+// inline rewrites the lateral join of in with r without a lateral join: it pushes in down through r to the first
+// uncorrelated operator, and cross-joins it there. On the way it drops sorts, and groups aggregates by the columns of in
+// too. It reports false if that is not possible.
+func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
+	if !e.isCorrelated(r) {
+		return &Join{Left: in, Right: r}, true
+	}
+	switch r := r.(type) {
+	case *Filter:
+		all, ok := e.inline(in, r.Input)
+		return addFilter(all, conjuncts(r.Cond)), ok && !containsSubquery(r.Cond)
+	case *Project:
+		all, ok := e.inline(in, r.Input)
+		c := &Project{Input: all, Columns: slices.Clone(r.Columns)}
+		for _, id := range in.Outputs() {
+			c.Columns = append(c.Columns, Computed{id, columnRef(id, columnType(in, id))})
+		}
+		return c, ok && !slices.ContainsFunc(r.Columns, func(c Computed) bool { return containsSubquery(c.Expr) })
+	case *Sort:
+		return e.inline(in, r.Input)
+	case *Aggregate:
+		all, ok := e.inline(in, r.Input)
+		return &Aggregate{Input: all, Group: append(in.Outputs(), r.Group...), Aggs: r.Aggs}, ok && !r.One
+	case *ProjectSet:
+		all, ok := e.inline(in, r.Input)
+		c := *r
+		c.Input = all
+		return &c, ok && !slices.ContainsFunc(r.Runs, func(of SetFunction) bool { return slices.ContainsFunc(of.Exprs(), containsSubquery) })
+	case *Join:
+		return e.join(in, r)
+	}
+	return nil, false
+}
+
+// inlineLateral inlines the right side of a lateral join into the left side. This is how set-returning functions
+// run for each row. It keeps the join if the right side aggregates or sorts.
+func (o *optimizer) inlineLateral(r *Join) Rel {
+	var whole func(Rel) bool
+	whole = func(in Rel) bool {
+		switch in.(type) {
+		case *Aggregate, *Sort:
+			return true
+		}
+		return slices.ContainsFunc(in.Inputs(), whole)
+	}
+	if r.Kind != Inner || whole(r.Right) {
+		return r
+	}
+	e := lateralInliner{o, outputs(r.Left)}
+	all, ok := e.inline(r.Left, r.Right)
+	if !ok {
+		return r
+	}
+	if r.On != nil {
+		all = addFilter(all, conjuncts(r.On))
+	}
+	return all
+}
+
+// inlineJoin is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join condition. It
+// reports false if that is not possible.
+func (e *lateralInliner) join(in Rel, r *Join) (Rel, bool) {
+	c := *r
+	if r.Lateral || r.Kind == Full || r.On != nil && containsSubquery(r.On) {
+		return nil, false
+	}
+	var ok bool
+	if c.Left, ok = e.inline(in, r.Left); !ok || !e.isCorrelated(r.Right) {
+		return &c, ok
+	}
+	// The outer rows are part of the left side now, so the join condition can refer to them.
+	p := &decorrelator{optimizer: e.optimizer, outer: e.outer, ignoreDuplicates: r.Kind == Semi || r.Kind == Anti}
+	if c.Right, ok = p.decorrelate(r.Right); !ok || p.overNoRows != nil || p.deferred != nil {
+		return nil, false
+	}
+	if r.On != nil {
+		p.conds = append(p.conds, conjuncts(r.On)...)
+	}
+	if c.On = nil; len(p.conds) > 0 {
+		c.On = conjunction(p.conds)
+	}
+	return &c, true
+}
