@@ -66,7 +66,8 @@ func (n *Node) transferLeaderships(ctx context.Context) error {
 }
 
 // nextTransferTargets returns the replica to try next for each group that this node leads: of those with the fewest
-// attempts, the one with the longest replicated log.
+// attempts, the one with the longest replicated log. It considers only voters on live nodes with fewer than
+// maxTransferTries attempts, and omits a group without one.
 func (n *Node) nextTransferTargets(tried map[transferTarget]int) (list []transferTarget) {
 	state, _ := n.cluster.View()
 	host := n.cluster.Host()

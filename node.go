@@ -172,7 +172,7 @@ func (o *Options) clusterAnswers(ctx context.Context, w cluster.Wire, addrs []st
 
 // start starts the layers from the bottom up, and divides Options.MemoryBytes among them: 1/4 for statements, 3/8 for
 // fragments of other nodes' statements and the columnar mirrors of tables, 1/4 for the block cache, 1/64 for each
-// memtable, and 1/16 for the cache of the log.
+// memtable, and 1/16 for the cache of the log. It then starts maintain in the background.
 func (n *Node) start(ctx context.Context, c cluster.Options) (err error) {
 	o := &n.o
 	if n.pool, err = consensus.NewPool(consensus.PoolOptions{}); err != nil {

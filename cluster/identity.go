@@ -21,7 +21,7 @@ type identity struct {
 	Format  uint64           `json:",omitempty"`
 	Request uint64           // identifies the node until it has an id
 	Cluster uint64           `json:",omitempty"`
-	Node    consensus.NodeID `json:",omitempty"` // 0 until it has joined
+	Node    consensus.NodeID `json:",omitempty"` // 0 until the cluster has assigned an id
 	Joined  bool             `json:",omitempty"` // the cluster has recorded a start
 }
 

@@ -130,7 +130,8 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 	return a, err
 }
 
-// serveJoin proposes the Join of another node, and returns the answer and this node's view.
+// serveJoin proposes the Join or Rejoin of another node, and returns the answer and this node's view. If the node is
+// accepted, it first waits until the view has it.
 func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	c, err := meta.Decode(req)
 	if err != nil {

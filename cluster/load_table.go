@@ -46,7 +46,7 @@ func (t *loadTable) apply(from consensus.NodeID, epoch uint64, f *loadFrame) byt
 	return frameApplied
 }
 
-// reset clears the table when the node no longer leads the meta group.
+// reset clears the table when the node does not lead the meta group, or leads it in a new term.
 func (t *loadTable) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -120,7 +120,7 @@ func (t *loadTable) addTo(p *placement.State) {
 }
 
 // loadOf returns the leader, the main client's node and the load of a shard with replicas on the
-// given nodes. mu must be held.
+// given nodes. The meta shard is reported without a leader, so that no plan moves its leadership. mu must be held.
 func (t *loadTable) loadOf(id meta.ShardID, on []placement.NodeID) (leader, near placement.NodeID, l placement.Load) {
 	followers := 0
 	for _, at := range on {

@@ -10,9 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// nextMergeStep returns the next step of a merge, from the state of both shards. The right shard is
-// frozen, and when all its replicas have applied that, the left one subsumes it. If a node is lost
-// meanwhile, the merge is given up: a Fence in the left shard's log prevents it, and then the right
+// nextMergeStep returns the next step of a merge, from the state of both shards. The right shard's replicas first move to
+// the nodes of the left one's. Then it is frozen, and when all its replicas have applied that, the left one subsumes it.
+// If a node is lost meanwhile, the merge is given up: a Fence in the left shard's log prevents it, and then the right
 // shard is thawed.
 func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shardReply) moveStep {
 	leftHeader := left.Header

@@ -29,9 +29,9 @@ func (n *Node) Leased() (*meta.State, bool) {
 
 const serviceLatest = "cluster.latest"
 
-// Latest returns a State that has every change acknowledged before the call. A node with a replica
-// of the meta group uses ReadIndex. Another node asks the leader for the latest index and waits
-// until its view has it. Latest retries until ctx ends.
+// Latest returns a State that has every change acknowledged before the call. A node with a replica of the meta group uses
+// ReadIndex if it knows the leader. Otherwise, and in every second attempt, the node asks a member for the latest index
+// and waits until its view has it. Latest retries until ctx ends.
 func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 	delay := firstPollInterval
 	for i := 0; ; i++ {

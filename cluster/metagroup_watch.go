@@ -114,7 +114,9 @@ func (v *clusterView) setCancelWatch(stop context.CancelFunc) {
 	v.cancelWatch = stop
 }
 
-// serveWatch returns the changes since an index, as soon as there are any or after watchTimeout.
+// serveWatch returns the changes since an index, as soon as there are any or after watchTimeout. If this node has no
+// replica of the meta group, or one that is behind the index, it returns its whole view at once, or an error if the view
+// is not later than the index.
 func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	since, k := binary.Uvarint(req)
 	if k != len(req) || k <= 0 {

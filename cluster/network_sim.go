@@ -54,6 +54,7 @@ type simTransport struct {
 	w *Sim
 }
 
+// Close removes the node from the network's table of clusters, and closes its simulated transport.
 func (e *simTransport) Close() error {
 	e.w.mu.Lock()
 	delete(e.w.clusters, e.Node())

@@ -64,6 +64,7 @@ type tcpTransport struct {
 	w *TCP
 }
 
+// Close removes the transport from the network's list, and closes it.
 func (e *tcpTransport) Close() error {
 	e.w.mu.Lock()
 	e.w.transports = slices.DeleteFunc(e.w.transports, func(t *transport.TCP) bool { return t == e.TCP })

@@ -43,6 +43,7 @@ func (state *replicaMoveState) learnerOn(n consensus.NodeID) (consensus.Member, 
 	return memberOn(state.status.Learners, n)
 }
 
+// memberOn returns the member of list that is on node n, and false if there is none.
 func memberOn(list []consensus.Member, n consensus.NodeID) (consensus.Member, bool) {
 	i := slices.IndexFunc(list, func(m consensus.Member) bool { return m.Node == n })
 	if i < 0 {
@@ -99,8 +100,8 @@ func (state *replicaMoveState) hasCaughtUp(learner consensus.Member) bool {
 	return state.committedBefore > 0 && state.status.Match[learner.Replica] >= state.committedBefore && state.isLive(learner)
 }
 
-// promotionStep returns the step that promotes the learners that have caught up, or else the one
-// that removes the replica on the node that is being replaced.
+// promotionStep returns the step that promotes the learners that have caught up, or else the one that removes the replica
+// on the node that is being replaced. It leaves one learner out if promotableLearners says so.
 func (state *replicaMoveState) promotionStep(replaced consensus.NodeID) moveStep {
 	var steps []consensus.ChangeStep
 	for _, l := range state.status.Learners {

@@ -136,8 +136,8 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 	return true
 }
 
-// removeStaleReplica starts to remove this node's replica of a shard if s does not list it. It
-// returns true if there is nothing to remove.
+// removeStaleReplica starts to remove this node's replica of a shard if s does not list it. It returns true if there is
+// nothing to remove. It keeps a replica that a merge still needs, and returns false.
 //
 // A replica that its shard never heard of, because its move was given up, or that stopped after an
 // error is destroyed at once. Any other unknown replica asks the shard's members whether it was

@@ -14,9 +14,9 @@ import (
 
 const serviceShard = "cluster.shard"
 
-// A shardRequest is a request of the rebalancer to the leader of a shard: a membership change if
-// there are Steps, a transfer of leadership if Transfer is set, or a change of the header. The
-// reply has the shard's status afterwards.
+// A shardRequest is a request to the leader of a shard: a membership change if there are Steps, a transfer of leadership
+// if Transfer is set, or a change of the header. The reply has the shard's status afterwards. StatusOnly, Flush and
+// CheckSize go to any replica. The rebalancer sends most requests, Node.Merge and thawShard the others.
 type shardRequest struct {
 	Shard    meta.ShardID
 	Steps    []consensus.ChangeStep `json:",omitempty"`
@@ -50,8 +50,9 @@ func (n *Node) serveShard(ctx context.Context, _ consensus.NodeID, req []byte) (
 	return json.Marshal(n.runShardRequest(ctx, request))
 }
 
-// runShardRequest carries out a request at the local replica. If it leads, the reply has its status
-// even if the change failed, and the reason in Err.
+// runShardRequest carries out a request at the local replica. Any replica answers Flush, CheckSize and StatusOnly. The
+// other requests need the leader: its reply has its status even if the change failed, and the reason in Err. Another
+// replica only names the leader. After a change of the header or the members, it queues a report to the meta group.
 func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardReply {
 	g := consensus.GroupID(request.Shard)
 	switch {

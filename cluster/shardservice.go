@@ -85,7 +85,7 @@ type requestReply struct {
 	body    []byte           // the answer, or the text of an error
 	leader  consensus.NodeID // for outcomeNotLeader
 	header  *shard.Header    // for outcomeStaleSpan
-	err     error            // if the request was served by this node
+	err     error            // for outcomeRejected, outcomeUnknown and outcomeFailed; only its text if from another node
 }
 
 // The outcomes of a request that a proposal does not have.
@@ -106,6 +106,8 @@ func (r requestReply) encode() []byte {
 	return append(r.body, r.outcome)
 }
 
+// decodeReply decodes the reply to a shard request. The last byte is the outcome, which says whether the rest is a result,
+// the leader's node, the shard's header or an error text.
 func decodeReply(b []byte) (requestReply, error) {
 	last := len(b) - 1
 	if last < 0 || b[last] > outcomeFailed {

@@ -31,6 +31,7 @@ func (f *splitReplicas) adjust(id meta.ShardID, n int) {
 	}
 }
 
+// isPending reports whether a split is still creating a replica of the shard on this node.
 func (f *splitReplicas) isPending(id meta.ShardID) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -24,7 +24,7 @@ func (d *logWrite) Written(err error) {
 
 // appendLog starts to write a MsgStorageAppend to the log; logWritten sends its responses. A
 // message with a snapshot starts the installation instead, and later messages are queued until that
-// ends.
+// ends. It also moves the replica's own batches among the entries to inflight.
 func (r *replica) appendLog(m *pb.Message) {
 	if m.Snapshot != nil && !raft.IsEmptySnap(m.Snapshot) {
 		r.beginInstall(m)

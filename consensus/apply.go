@@ -34,7 +34,8 @@ func (inlineApplier) submit(t *applyTask) {
 }
 
 // apply handles a MsgStorageApply. Configuration changes and lost batches are handled here, on the
-// worker. The host's applier applies the commands to the machine. While an earlier task runs, m waits in r.applyBacklog.
+// worker. The host's applier applies the commands to the machine. While an earlier task runs, m waits in r.applyBacklog. It
+// drops m if the replica or host is stopping. An invalid configuration change stops the replica.
 func (r *replica) apply(m *pb.Message) {
 	if parts := splitAtStandalone(m); parts != nil {
 		for _, part := range parts {
@@ -97,9 +98,9 @@ func splitAtStandalone(m *pb.Message) []*pb.Message {
 	return parts
 }
 
-// applyDone follows up on applied entries: it advances the applied index, sends the responses to
-// Raft, completes reads and a membership change, and truncates the log. The first entry of its own
-// term makes a leader ready. If the task failed, applyDone stops the replica.
+// applyDone follows up on applied entries: it advances the applied index, sends the responses to Raft, completes reads and
+// a membership change, truncates the log, and checks for the replica's removal. The first entry of its own term makes a
+// leader ready and starts its fortification. If the task failed, applyDone stops the replica.
 func (r *replica) applyDone(t *applyTask) {
 	if t.err != nil {
 		t.failBatches(t.err)

@@ -68,7 +68,8 @@ func (p *applyPool) submit(t *applyTask) {
 }
 
 // asyncApplyDone completes a task of the pool on the replica's worker. Then it applies the backlog, and continues a
-// snapshot installation that waits for the machine.
+// snapshot installation that waits for the machine. If the replica or host has stopped, it only releases the machine and
+// completes the batches of a failed task.
 func (r *replica) asyncApplyDone(t *applyTask) {
 	r.applying = false
 	r.releaseMachine()

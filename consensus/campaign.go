@@ -16,10 +16,10 @@ import (
 // election timeout, which is random, decides.
 const maxCampaigns = 3
 
-// campaign starts an election, and schedules another one for the next tick: voters whose support
-// for the lost leader has not expired, or that have a longer log, refuse the first. A candidate
-// does not restart its own election, except once when campaigns is 0, because the votes of an
-// earlier election may have been lost.
+// campaign starts an election unless a leader is known. It schedules another one for the next tick, up to maxCampaigns:
+// voters whose support for the lost leader has not expired, or that have a longer log, refuse the first. A candidate does
+// not restart its own election, except once when campaigns is 0, because the votes of an earlier election may have been
+// lost.
 func (r *replica) campaign() {
 	r.handleReady() // role must be current: a pre-vote in this pass may have made the replica a candidate
 	if r.lead != 0 || r.role == raft.StateLeader || r.role == raft.StateCandidate && r.campaigns > 0 {
@@ -34,7 +34,7 @@ func (r *replica) campaign() {
 // afterVoteRequest reacts to a vote request that Raft has handled. If the candidate cannot win,
 // because its log is behind this replica's or the vote is split, it schedules a campaign; the
 // replica with the lowest id campaigns first. A replica that granted its vote postpones its own
-// campaign.
+// campaign. A replica that knows a leader or is no voter schedules none.
 func (r *replica) afterVoteRequest(m *pb.Message) {
 	r.handleReady()
 	if m.GetType() == pb.MsgVote && r.campaignIn > 0 && r.rn.BasicStatus().GetVote() == m.GetFrom() {

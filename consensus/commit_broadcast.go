@@ -25,7 +25,7 @@ type addressedMessage struct {
 	m  *pb.Message
 }
 
-// deferCommit keeps an append without entries until broadcastCommit.
+// deferCommit keeps an append without entries until broadcastCommit. It replaces an earlier one to the same replica.
 func (r *replica) deferCommit(m *pb.Message) {
 	a := addressedMessage{r.nodeOf(ReplicaID(m.GetTo())), m}
 	for i := range r.deferredCommits.messages {

@@ -121,15 +121,15 @@ func (h *Host) runOn(w *worker, fn func()) bool {
 	}
 }
 
-// Close stops all replicas and syncs the log. Proposals in flight end in ErrUnknown. The pool keeps
-// running.
+// Close stops all replicas, closes their machines and the transport, and syncs and closes the log. Proposals in flight end
+// in ErrUnknown. The pool keeps running.
 func (h *Host) Close() error { return h.stop(false) }
 
 // Crash stops the host as a killed process would: unflushed log writes are lost, and machines are
 // closed without a flush. For tests.
 func (h *Host) Crash() { _ = h.stop(true) }
 
-// stop implements Close and Crash.
+// stop implements Close and, with crash, Crash. A second call waits for the first and returns nil.
 func (h *Host) stop(crash bool) error {
 	h.mu.Lock()
 	again := h.closed

@@ -170,7 +170,7 @@ func (h *Host) recoverReplica(g GroupID) (*replica, error) {
 	return h.openReplica(g, lg, sm, state)
 }
 
-// openReplica creates a replica from its log and machine, and registers it.
+// openReplica creates a replica from its log and machine, and registers it. After an error it closes the machine.
 func (h *Host) openReplica(g GroupID, lg *raftlog.Group, sm StateMachine, state State) (*replica, error) {
 	r, err := newReplica(h, g, lg, sm, state)
 	if err != nil {
@@ -219,7 +219,8 @@ func (h *Host) Machine(g GroupID) (StateMachine, error) {
 }
 
 // Destroy removes the node's replica of g and writes a tombstone: the node never creates a replica
-// with the same or a lower id again. Proposals in flight end in ErrUnknown.
+// with the same or a lower id again. Proposals in flight end in ErrUnknown. It waits until the tombstone is durable. The
+// machine is deleted afterwards, in the background.
 func (h *Host) Destroy(g GroupID) error {
 	r, err := h.replica(g)
 	if err != nil {

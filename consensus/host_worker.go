@@ -65,7 +65,7 @@ func (hw *hostWorker) admitControl(bytes int64) bool {
 	return true
 }
 
-// addReplica starts to run a new replica.
+// addReplica registers a new replica with the worker and wakes it, unless it has stopped already.
 func (hw *hostWorker) addReplica(r *replica) {
 	if r.stopped {
 		return // destroyed before it was attached
@@ -84,7 +84,7 @@ func (hw *hostWorker) removeReplica(r *replica) {
 	hw.host.replicas.CompareAndDelete(r.group, r)
 }
 
-// send queues m until the end of the pass.
+// send queues m until the end of the pass. It drops m if to is 0, an unknown node.
 func (hw *hostWorker) send(to NodeID, class transport.Class, m transport.Message) {
 	if to == 0 {
 		return
@@ -106,7 +106,7 @@ func (hw *hostWorker) scheduleLogFlush() {
 }
 
 // flush ends a pass. It sends the outboxes, then flushes the log if the log has no flusher
-// goroutine.
+// goroutine. A failed flush stops the host. For a dead host it does nothing.
 func (hw *hostWorker) flush() {
 	hw.flushScheduled = false
 	if hw.host.dead.Load() {

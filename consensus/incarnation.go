@@ -57,7 +57,8 @@ func (i incarnation) next(epoch uint64, lease time.Duration) (incarnation, error
 
 // beginIncarnation chooses the epoch of this start and makes it durable before the node receives anything or gives
 // support in it. If an epoch were used twice, other nodes would take the node for its earlier incarnation, whose
-// support it has forgotten. A node with recovered replicas does not vote until that support has expired.
+// support it has forgotten. A node with recovered replicas does not vote until that support has expired. On a restart it
+// first asks Options.Admit, and returns its error.
 func (h *Host) beginIncarnation(recovered []raftlog.Info) error {
 	last, err := decodeIncarnation(h.log.Meta())
 	if err != nil {

@@ -163,8 +163,9 @@ func (r *replica) endLease() {
 	r.fortification.leaseEndedTerm = r.term
 }
 
-// fortify publishes a leaseSupport for the present voters if there is none, and asks those that do not support this leader for
-// support. It runs once the leader has applied an entry of its term, and on its ticks.
+// fortify publishes a leaseSupport for the present voters if there is none. It asks a voter to support this leader if its
+// node's support is not the one recorded for it. It does nothing unless the replica leads, has applied an entry of its
+// term, and has not given up its lease.
 func (r *replica) fortify() {
 	if r.role != raft.StateLeader || !r.leaderReady || r.fortification.leaseEndedTerm == r.term {
 		return
@@ -236,7 +237,8 @@ func (ls *leaseSupport) supportOf(id ReplicaID) (epoch, gen uint64) {
 }
 
 // onFortify makes this replica support its leader, and answers with the epoch and generation of the
-// support.
+// support. It ignores the request unless the sender is its leader in the present term and this node supports the sender's
+// node.
 func (r *replica) onFortify(m *controlMessage) {
 	term := m.uvarint(0)
 	if term != r.term || r.lead != m.fromReplica || r.role != raft.StateFollower {
@@ -251,7 +253,8 @@ func (r *replica) onFortify(m *controlMessage) {
 	r.sendControl(m.fromReplica, kindFortified, term, r.host.opts.Epoch, gen, epoch)
 }
 
-// onFortified records a follower's support.
+// onFortified records a follower's support. It ignores the message unless this replica has a leaseSupport as leader of that
+// term, and the support is for this node's present epoch.
 func (r *replica) onFortified(m *controlMessage) {
 	ls := r.leaseSupport.Load()
 	if ls == nil || m.uvarint(0) != ls.term || r.role != raft.StateLeader || m.uvarint(3) != r.host.opts.Epoch {
@@ -312,7 +315,7 @@ func (r *replica) withdrawSupport() {
 
 // askLeader asks a silent leader, whose node is alive, whether it still leads. It answers with
 // heartbeats if it does, else with a release. The request goes to the supported node, because a
-// leader that left the configuration has no address there.
+// leader that left the configuration has no address there. A replica without a fortification sends nothing.
 func (r *replica) askLeader() {
 	if r.fortification.peer != nil {
 		r.sendControlTo(r.fortification.peer.node, r.fortification.leader, kindAskLeader, r.fortification.term)

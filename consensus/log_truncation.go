@@ -86,7 +86,8 @@ func (r *replica) snapshotPinsLog() bool {
 	return pinned || r.snapshotsSending > 0
 }
 
-// flushMachine flushes the machine in the background and truncates the log afterwards.
+// flushMachine flushes the machine in the background and truncates the log afterwards. It does nothing during another flush
+// or a snapshot installation, or if the host is stopping.
 func (r *replica) flushMachine() {
 	if r.flushing || r.installing != nil || r.host.stopping.Load() {
 		return
@@ -101,7 +102,8 @@ func (r *replica) flushMachine() {
 }
 
 // machineFlushed runs on the worker after flushMachine. It truncates the log up to what the machine
-// has made durable, or starts the installation of a snapshot that has waited for the flush.
+// has made durable, or starts the installation of a snapshot that has waited for the flush. A failed flush stops the
+// replica.
 func (r *replica) machineFlushed(err error) {
 	r.flushing = false
 	truncate := r.truncateAfterFlush

@@ -71,7 +71,8 @@ func decodeNodeHeartbeat(b []byte) (nodeHeartbeat, bool) {
 }
 
 // receiveHeartbeat records a node heartbeat, tells the workers if its sender has restarted or
-// returned, and passes its payload to the hooks. It runs on a goroutine of the transport.
+// returned, and passes its payload to the hooks. It runs on a goroutine of the transport. It drops a heartbeat that is
+// malformed, stale, from this node, or from an unknown node beyond maxUnreferencedPeers.
 func (t *peerTable) receiveHeartbeat(from NodeID, payload []byte) {
 	hb, ok := decodeNodeHeartbeat(payload)
 	if !ok || from == t.h.opts.Node {

@@ -191,6 +191,8 @@ func (o *Options) heartbeatInterval() time.Duration {
 	return time.Duration(o.HeartbeatTicks) * o.TickInterval
 }
 
+// validate returns an error for the first option that is missing or out of range, or if Net cannot carry the largest
+// message.
 func (o *Options) validate() error {
 	for _, c := range []struct {
 		ok   bool

@@ -126,7 +126,7 @@ func (t *peerTable) updateRefs(up, down *config) {
 	}
 }
 
-// addRef adds by to the references to a node, and creates its peer if needed. t.mu must be held.
+// addRef adds by to the references to a node, and creates its peer if needed. It ignores this node. t.mu must be held.
 func (t *peerTable) addRef(node NodeID, by int32) {
 	if node == t.h.opts.Node {
 		return
@@ -225,7 +225,7 @@ func (t *peerTable) postToWorkers(what inputKind, node NodeID) {
 }
 
 // shouldReportUnreachable reports whether to tell the workers that node is unreachable, at most
-// once per tick.
+// once per tick. It returns false for a node that is not in the table.
 func (t *peerTable) shouldReportUnreachable(node NodeID) bool {
 	now := int64(t.h.opts.Clock.Mono()) + 1
 	p := t.find(node)

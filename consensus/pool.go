@@ -19,7 +19,7 @@ type PoolOptions struct {
 	// clients share a batch. It costs nothing on an idle machine, where Gosched returns at once.
 	// Negative: never. Default: 2.
 	Yields int
-	// Manual starts no goroutines: the caller calls Run.
+	// Manual starts no workers and ignores Workers: the pool has one worker, which the caller drives with Run.
 	Manual bool
 	// Charge, if set, returns after each pass how long the pass would have used a processor; the
 	// worker sleeps for that time. With virtual time and one pool of one worker per node, a process

@@ -81,9 +81,9 @@ const commandOverhead = 32
 // maxFormat bounds Command.Format so that it fits into commandOverhead.
 const maxFormat = 1<<14 - 1
 
-// enqueue charges a command to the quotas, adds it to the open batch and wakes the worker. It
-// returns the batch and the command's position in it. It rejects the command if the replica does
-// not lead.
+// enqueue charges a command to the quotas, adds it to the open batch and wakes the worker. It returns the batch and the
+// command's position in it. It rejects a command that is too large or exceeds a quota, and all commands if the replica does
+// not lead or has stopped.
 func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	o := &r.host.opts
 	if len(c.Data) > o.MaxCommandBytes {

@@ -72,6 +72,7 @@ func (r *replica) resolveInflightBySnapshot(index, term uint64) {
 	}
 }
 
+// popInflight removes the oldest element of r.inflight, which must not be empty.
 func (r *replica) popInflight() {
 	r.inflight[0] = nil
 	r.inflight = r.inflight[1:]

@@ -71,8 +71,8 @@ func (r *replica) quiesceMembers(last uint64) (quiescing []Member, absent []Node
 	return quiescing, absent, voters > len(r.config.state.GetVoters())/2
 }
 
-// canQuiesce reports whether the leader has nothing to do: no proposals, reads, membership changes or
-// snapshots, and a lease with the support of a quorum.
+// canQuiesce reports whether the leader is ready and has nothing to do: no proposals, reads, membership change, snapshot or
+// transfer. It also requires hasQuorumSupport.
 func (r *replica) canQuiesce() bool {
 	r.mu.Lock()
 	waiting := len(r.queue) > 0 || r.nextRead != nil
@@ -176,7 +176,7 @@ func (t *peerTable) supportBetween(node NodeID, now time.Duration) (given, recei
 	return given, s != nil && now < s.until
 }
 
-// wake makes a quiesced replica tick again. A leader also sends Raft heartbeats at once.
+// wake makes a quiesced replica tick again, and emits EventWake. A leader also sends Raft heartbeats at once.
 func (r *replica) wake() {
 	if r.awake {
 		return

@@ -105,8 +105,8 @@ func dataBytes(m *pb.Message) int64 {
 	return n
 }
 
-// reportUnreachable reports a lost message to the leaders of this worker, so that Raft probes the
-// follower instead of waiting for its response.
+// reportUnreachable reports a lost message to the awake leaders of this worker, so that Raft probes the follower on node
+// instead of waiting for its response.
 func (hw *hostWorker) reportUnreachable(node NodeID) {
 	for _, bucket := range hw.buckets {
 		for _, r := range bucket {

@@ -202,8 +202,8 @@ func (c *config) toConfChange(ch *Change) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// replacementLeader reports whether the change takes the vote of this leader, and returns the voter
-// with the longest log to replace it.
+// replacementLeader reports whether the change takes the vote of this leader, and returns the remaining voter with the
+// longest log to replace it, 0 if there is none.
 func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 	leaving := map[ReplicaID]bool{}
 	for _, s := range c.Steps {

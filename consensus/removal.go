@@ -51,7 +51,7 @@ type removalNotice struct {
 // maxRemovalNotices bounds the stored notices. No group has as many voters.
 const maxRemovalNotices = 32
 
-// record stores a voter's notice in place of its earlier one.
+// record stores a voter's notice in place of its earlier one. Beyond maxRemovalNotices it drops the oldest.
 func (rm *removal) record(from ReplicaID, voters []Member) {
 	rm.notices = slices.DeleteFunc(rm.notices, func(notice removalNotice) bool { return notice.from == from })
 	if len(rm.notices) == maxRemovalNotices {

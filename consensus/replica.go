@@ -125,7 +125,8 @@ func (s storage) Snapshot() (*pb.Snapshot, error) { return s.r.snapshotMetadata(
 // rowConfig is the key of the row that holds the configuration.
 var rowConfig = []byte("conf")
 
-// newReplica creates a replica from its log and the state of its opened machine.
+// newReplica creates a replica from its log and the state of its opened machine. It may write to both: see
+// applyInitialConfig and reconcileLog.
 func newReplica(h *Host, g GroupID, lg *raftlog.Group, sm StateMachine, state State) (*replica, error) {
 	w := h.pool.workerOf(g)
 	r := &replica{host: h, worker: w, hostWorker: h.workers[w.id], group: g, id: lg.Replica(), log: lg, sm: sm}

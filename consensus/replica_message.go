@@ -9,8 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
-// nodeOf returns the node of a replica, and for one outside the configuration the node it last sent
-// from.
+// nodeOf returns the node of a replica, from the configuration or else from learnAddress. It returns 0 if neither knows it.
 func (r *replica) nodeOf(id ReplicaID) NodeID {
 	if n := r.config.node(id); n != 0 {
 		return n
@@ -26,7 +25,7 @@ func (r *replica) nodeOf(id ReplicaID) NodeID {
 const maxAddressHints = 8
 
 // learnAddress remembers on which node the sender of a message is, if the configuration does not have that
-// replica yet.
+// replica yet. It keeps the latest maxAddressHints addresses.
 func (r *replica) learnAddress(id ReplicaID, node NodeID) {
 	if id == 0 || r.nodeOf(id) == node || r.config.node(id) != 0 {
 		return
@@ -72,8 +71,9 @@ func (r *replica) post(to NodeID, m *pb.Message) {
 	r.hostWorker.send(to, class, transport.Message{Group: r.group, From: r.id, To: ReplicaID(m.GetTo()), Kind: kindRaft, Raft: m})
 }
 
-// step gives a received message to Raft and wakes the replica. It drops an implausible message, and
-// a vote request from a removed replica or against a supported leader.
+// step gives a received message to Raft and wakes the replica. It drops an implausible message, a vote request from a
+// removed replica or against a supported leader, a forwarded read that it cannot accept, and a MsgTimeoutNow during a
+// replay. A vote request may also schedule a campaign.
 func (r *replica) step(in *input) {
 	m := in.msg.(*pb.Message)
 	from := ReplicaID(m.GetFrom())

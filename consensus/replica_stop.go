@@ -9,7 +9,8 @@ import (
 )
 
 // destroy stops the replica, fails its pending calls and writes a tombstone to the log. done is
-// called when the tombstone is durable. The machine is deleted afterwards.
+// called when the tombstone is durable. The machine is deleted afterwards. If the replica is already destroyed or closed,
+// done gets ErrNoReplica at once.
 func (r *replica) destroy(done raftlog.Completion) {
 	if r.destroyed || r.stopped && r.failed.Load() == nil {
 		done.Written(rejected(r.group, ErrNoReplica))
@@ -28,7 +29,7 @@ func (r *replica) destroy(done raftlog.Completion) {
 // fail logs err, stops the replica and fails its pending calls, after an error of its machine or a message that contradicts
 // its state. A failed call of the machine cannot be repeated, because it is unknown which part of the batch took effect. The
 // node's other groups continue. Log and machine stay as they are, so a restart after the cause is fixed resumes from what
-// the machine has stored.
+// the machine has stored. It does nothing if the replica has stopped already.
 func (r *replica) fail(err error) {
 	if r.stopped {
 		return
@@ -144,7 +145,7 @@ func (r *replica) runInBackground(what string, work func() error, then func()) {
 }
 
 // scheduleMachineDestroy destroys the machine in the background, because the worker must not wait
-// for a disk. If the host is stopping, Host.stop does it.
+// for a disk. If the host is stopping, Host.stop does it. A manual host does it at once.
 func (r *replica) scheduleMachineDestroy() {
 	if r.host.stopping.Load() {
 		return

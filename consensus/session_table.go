@@ -58,6 +58,7 @@ func (s *sessionTable) open(id, index, limit, maxResult uint64) (Row, error) {
 	return Row{Key: sessionKey(id), Value: binary.AppendUvarint(v, maxResult)}, nil
 }
 
+// getOrCreate returns the session with that id. If there is none, it adds an empty one at the end of the order.
 func (s *sessionTable) getOrCreate(id uint64) *session {
 	if s.byID == nil {
 		s.byID = map[uint64]*session{}

@@ -45,9 +45,9 @@ func (r *replica) runInstall() {
 	})
 }
 
-// installDone runs on the worker after an installation. It resets the log to the snapshot's
-// position, and continues with the appends that have arrived meanwhile. If the installation has
-// failed, it stops the replica.
+// installDone runs on the worker after an installation. It adopts the snapshot's configuration, sessions and applied index,
+// resets the log to its position, and completes the batches and reads that it covers. Then it continues with the appends
+// that have arrived meanwhile. If the installation has failed, it stops the replica.
 func (r *replica) installDone(err error) {
 	install := r.installing
 	if r.stopped || r.host.dead.Load() || err != nil && r.host.stopping.Load() {

@@ -39,6 +39,7 @@ func newSnapshotter(h *Host) *snapshotter {
 	}
 }
 
+// tryAcquire takes a slot of the semaphore without waiting, and reports whether one was free.
 func tryAcquire(sem chan struct{}) bool {
 	select {
 	case sem <- struct{}{}:

@@ -17,7 +17,7 @@ type hostStats struct {
 type Stats struct {
 	Applied           uint64 // commands applied on this node
 	Elections         uint64 // times a replica of this node became leader
-	Dropped           uint64 // messages dropped because a worker's inbox was full
+	Dropped           uint64 // messages dropped because a worker's inbox or the log's buffer was full
 	Refused           uint64 // malformed messages and messages of unknown kind
 	Overloads         uint64 // proposals rejected by a quota
 	Truncations       uint64

@@ -32,8 +32,8 @@ type Status struct {
 	Highest ReplicaID
 	// Match is, on the leader, the index up to which each member's log matches.
 	Match map[ReplicaID]uint64
-	// Err is the machine error that stopped the replica, or nil. A stopped replica takes no part in
-	// its group until the host restarts or the replica is destroyed.
+	// Err is the error that stopped the replica, or nil: one of its machine, or a message that contradicts its log.
+	// A stopped replica takes no part in its group until the host restarts or the replica is destroyed.
 	Err error
 }
 

@@ -27,7 +27,7 @@ func (h *Host) tickLoop() {
 
 // tickBucket runs step n of the tick loop: it posts a tick to each worker with awake replicas in the
 // step's bucket. The first step of each tick also checks the watchdog, sends the node heartbeats,
-// and at intervals truncates long logs.
+// and at intervals truncates long logs. For a dead host it does nothing.
 func (h *Host) tickBucket(n int) {
 	if h.dead.Load() {
 		return // a failed node must not ask for support
@@ -101,7 +101,8 @@ func (hw *hostWorker) addToBucket(r *replica) {
 }
 
 // tick advances an awake replica by one tick. A leader renews its fortification and may quiesce.
-// Another replica ticks Raft and may campaign, unless it supports a leader or is replaying its log.
+// Another replica ticks Raft and may campaign, unless it supports a leader or is replaying its log. The tick also drives
+// read retries, read-ahead expiry, transfers and removal checks. While skipTicks is set, it only counts that down.
 func (r *replica) tick(now time.Duration) {
 	r.removal.asked = false
 	if r.skipTicks > 0 {

@@ -48,7 +48,8 @@ func (t *pendingTransfer) finish(err error) {
 	close(t.done)
 }
 
-// beginTransfer starts a leadership transfer, or fails it if it is impossible now.
+// beginTransfer starts a leadership transfer, or fails it if it is impossible now. A transfer to the leader itself succeeds
+// at once.
 func (r *replica) beginTransfer(t *pendingTransfer) {
 	r.handleReady()
 	stopped := r.checkRunning()

@@ -137,7 +137,7 @@ func (l *artifactWriter) sampleNumber(name string) (order, index int) {
 	return order, index
 }
 
-// writeMissing records that the case of b was requested but not measured.
+// writeMissing records that the case of b was requested but not measured. It does nothing without -artifacts.
 func writeMissing(b *testing.B, why string) {
 	l := activeArtifactWriter.Load()
 	if l == nil || !l.artifacts {

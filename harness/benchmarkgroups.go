@@ -54,8 +54,9 @@ func (p *params) groupByLength(benchmarks []string, benchtimeGiven bool) []bench
 	return list
 }
 
-// runGroups runs the tests once and then each group of benchmarks. It returns the first exit status that is not
-// zero. Between groups it changes the flags of package testing, which reads them at every Run.
+// runGroups runs the tests once and then each group of benchmarks. It returns the first exit status that is not zero.
+// Between groups it changes the flags of package testing, which reads them at every Run. It prints the deferred output after
+// each group, and returns 2 with an error if a flag cannot be set.
 func runGroups(m *testing.M, list []benchmarkGroup) (code int, err error) {
 	skip, cpu := flagText("test.skip"), flagText("test.cpu")
 	cpuFlag.Store(&cpu)
@@ -87,6 +88,7 @@ func runGroups(m *testing.M, list []benchmarkGroup) (code int, err error) {
 	return code, nil
 }
 
+// setFlag sets a flag of this process's command line, such as test.benchtime.
 func setFlag(name, value string) error {
 	if err := flag.Set(name, value); err != nil {
 		return fmt.Errorf("harness: %s %q: %w", name, value, err)
@@ -186,10 +188,11 @@ const listPrefix = "# case "
 // listedLength is the length of the group that is being listed. Main writes it before the benchmarks run.
 var listedLength string
 
-// Begin declares that b is about to start its system. From then on the watchdog watches b, and a run that only
-// lists its cases ends b. Run, Events, Micro, Dir and DurableDir call Begin; a benchmark whose system starts
-// slowly calls it earlier. Further calls have no effect. Begin fails b if its name ends in a hyphen and digits:
-// with one processor, such a name could not be distinguished from a number of processors.
+// Begin declares that b is about to start its system. From then on the watchdog watches b, and a run that only lists its
+// cases prints b's name and ends b. Begin also sets GOMAXPROCS for b's first sample. Run, Events, Micro, Dir and DurableDir
+// call Begin; a benchmark whose system starts slowly calls it earlier. Further calls only restart the watchdog's time limit.
+// Begin fails b if its name ends in a hyphen and digits: with one processor, such a name could not be distinguished from a
+// number of processors.
 func Begin(b *testing.B) {
 	b.Helper()
 	if endsLikeProcs(b.Name()) {

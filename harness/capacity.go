@@ -145,8 +145,9 @@ func (x *capacitySearch) warmUpRate() float64 {
 // maxOffered bounds the rate, in operations per second. The load generator itself is the bottleneck beyond it.
 const maxOffered = 1e6
 
-// bisect doubles or halves the rate until the capacity lies between two measured rates, then narrows the
-// interval at its geometric mean.
+// bisect doubles or halves the rate until the capacity lies between two measured rates, then narrows the interval at its
+// geometric mean. It ends when the interval is narrow enough, when time or steps run out, when the rate leaves the range
+// from 1 to maxOffered, when a worker is lost, or when a step has too few operations before any rate has met the level.
 func (x *capacitySearch) bisect(rate float64) {
 	for x.steps < maxSteps && x.hasTime() {
 		enough := x.measureStep(rate)
@@ -170,14 +171,14 @@ func (x *capacitySearch) bisect(rate float64) {
 	}
 }
 
-// hasTime reports whether there is time for another step of the bisection. The rest of the run is reserved for
-// confirm.
+// hasTime reports whether there is time for another step of the bisection. The rest of the run is reserved for confirm. With
+// a fixed number of operations there is always time.
 func (x *capacitySearch) hasTime() bool {
 	return x.count > 0 || x.began.Now() < time.Duration(searchShare*float64(x.length))
 }
 
-// confirm measures the rate that the bisection found in a longer run. If the service level is not met, it tries
-// lower rates.
+// confirm measures the rate that the bisection found in a longer run. If the service level is not met, it tries lower rates.
+// x.rate is then the confirmed rate. It is 0 if none was confirmed, or if the run is too short for a verdict.
 func (x *capacitySearch) confirm() {
 	found := x.rate
 	x.rate = 0 // until shown again
@@ -207,11 +208,11 @@ func (x *capacitySearch) confirm() {
 	}
 }
 
-// measureStep runs one step of the bisection and updates the bracket. It returns false if the step had too few
-// operations for a verdict.
+// measureStep runs one step of the bisection and updates the bracket. It returns false if the step had too few operations
+// for a verdict.
 //
-// A step is repeated once if its figures contradict each other, or if late operations came in one burst. A step
-// that meets the level counts even if the load generator was late, because that only adds to the latencies.
+// A step is repeated once if its figures contradict each other, or if it is undecided and there is time. A step that meets
+// the level counts even if the load generator was late, because that only adds to the latencies.
 func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 	x.steps++
 	// Twice the time of the minimum number of operations, if the budget allows.
@@ -232,7 +233,7 @@ func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 }
 
 // judgeRate runs arrivals at a rate for a window, and judges the service level. It sets x.contradiction if the figures
-// contradict each other.
+// contradict each other. A rate that saturates the system is broken, whatever its latencies are.
 func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c confidence) (l *sloCounter, o sloVerdict, why string) {
 	l, overflow := x.measureRate(rate, window)
 	o, why = l.judge(math.MaxInt64, c)
@@ -252,8 +253,8 @@ func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c confide
 	return l, o, why
 }
 
-// measureRate runs arrivals at a rate until the window ends or the service level is certainly broken. It
-// returns overflow if more operations queued than a stable system would have.
+// measureRate runs arrivals at a rate until the window ends or the service level is certainly broken, and returns the counts
+// of late and failed operations. It also stops, and returns overflow, if more operations queue than in a stable system.
 func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *sloCounter, overflow bool) {
 	x.spec.Schedule = x.arrivals(rate)
 	// A backlog that takes ten times the limit to drain means saturation.
@@ -280,7 +281,8 @@ func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *slo
 	return l, overflow
 }
 
-// saturationReason returns why the system did not keep up with the arrivals, or "" if it did.
+// saturationReason returns why the system did not keep up with the arrivals, or "" if it did. Without an overflow, it also
+// returns "" for a pass with fewer than minCheckedOps operations.
 func (x *capacitySearch) saturationReason(overflow bool) string {
 	r := &x.trial.openPass
 	if overflow {
@@ -309,7 +311,8 @@ func (x *capacitySearch) updateBracket(rate float64, o sloVerdict, why string) {
 	}
 }
 
-// report prints the benchmark line and a remark on the capacity, and returns the result of the search.
+// report prints the benchmark line and a remark on the capacity, and returns the result of the search. If no rate was
+// confirmed and the last step's figures contradict each other, it marks the result as invalid instead.
 func (x *capacitySearch) report() CapacityResult {
 	r := CapacityResult{Result: x.result(), Rate: x.rate, Limit: x.limit, Broke: x.violation, Steps: x.steps, Confirms: x.confirms}
 	if r.Rate == 0 && x.contradiction != "" {

@@ -109,7 +109,8 @@ func newClientPool(ctx context.Context, s Spec, op Op) *clientPool {
 	return c
 }
 
-// runWorker executes permits until the pool stops. It is the main function of a worker's goroutine.
+// runWorker executes permits until the pool stops. It is the main function of a worker's goroutine. If an operation ends the
+// goroutine, it marks the worker as exited, stops the phase, and discards further permits.
 func (c *clientPool) runWorker(m *worker) {
 	orderly := false
 	defer func() {

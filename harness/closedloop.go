@@ -12,8 +12,8 @@ func overdue(count int, length, elapsed time.Duration) bool {
 	return count == 0 && elapsed > 2*length+time.Second
 }
 
-// loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of
-// operations.
+// loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of operations. Once
+// the loop is overdue, it skips the remaining iterations.
 func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (n int) {
 	m := c.workers[0]
 	start := c.beginIdleTime()
@@ -40,9 +40,9 @@ func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (
 	return n
 }
 
-// runLoop runs a closed loop of several clients, and returns the number of operations. The first iteration
-// waits for its operation, because b.Loop predicts from its time. Then permits for batches of operations are
-// issued.
+// runLoop runs a closed loop of several clients, and returns the number of operations. The first iteration waits for its
+// operation, because b.Loop predicts from its time. Then permits for batches of operations are issued. Once the loop is
+// overdue, it skips the remaining iterations.
 func (c *clientPool) runLoop(b *testing.B, count int, length time.Duration) int {
 	late := false
 	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.workers), next: func() bool { return !late && b.Loop() }}

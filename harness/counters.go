@@ -93,7 +93,8 @@ func (r *reading) readCPU() {
 	r.cpu, r.hasCPU = user+system, ok
 }
 
-// reportCosts prints the costs per operation of n operations between two readings.
+// reportCosts prints the costs per operation of n operations between two readings. It also prints the number of elections
+// and the balance of the nodes' loads. It omits a counter whose total is 0.
 func reportCosts(b *testing.B, n int, from, to reading) {
 	per := func(unit string, before, after int64) {
 		if after != 0 {

@@ -15,7 +15,7 @@ import (
 // runs it and then prints the values, and any output in between breaks the line. Main flushes it.
 var pendingOutput deferredOutput
 
-// A deferredOutput has lines and remarks that are printed at the end of the process.
+// A deferredOutput has lines and remarks that are printed after each group of benchmarks.
 type deferredOutput struct {
 	mu      sync.Mutex
 	lines   []string // benchmark lines, for standard output
@@ -63,9 +63,10 @@ func (q *deferredOutput) print(stdout, stderr io.Writer) {
 	}
 }
 
-// reportKinds queues a benchmark line for each kind of operation in a mix. Tools read them like other
-// benchmarks: the name has the suffix /kind=name. They have no costs, which are not measured by kind, and no
-// ns/op, which would be the time of the whole run divided by the operations of one kind.
+// reportKinds queues a benchmark line for each kind of operation in a mix. Tools read them like other benchmarks: the name
+// has the suffix /kind=name. They have no costs, which are not measured by kind, and no ns/op, which would be the time of
+// the whole run divided by the operations of one kind. It also adds each line to the record of the sample. A kind without
+// operations has no line.
 func reportKinds(b *testing.B, m *meter, r Result) {
 	procs := runtime.GOMAXPROCS(0)
 	for _, k := range r.Kinds {

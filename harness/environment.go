@@ -47,8 +47,8 @@ const (
 	probeCount = 63
 )
 
-// probeDisk measures how long it takes to overwrite and flush blocks one by one, as the Raft log does in its
-// preallocated segments.
+// probeDisk measures how long it takes to overwrite and flush blocks one by one, as the Raft log does in its preallocated
+// segments. It returns nil if the measurement fails.
 func probeDisk(dir string) *artifact.DiskProbe {
 	f, err := os.CreateTemp(dir, "phantom-probe-*")
 	if err != nil {
@@ -69,7 +69,7 @@ func probeDisk(dir string) *artifact.DiskProbe {
 	return d
 }
 
-// medianFlushTime overwrites and flushes each block of f once, and returns the median time.
+// medianFlushTime overwrites and flushes each block of f once, and returns the median time. It returns nil after an error.
 func medianFlushTime(f *os.File, sync func(*os.File) error) *artifact.Probe {
 	if err := f.Sync(); err != nil { // earlier writes
 		return nil
@@ -95,7 +95,7 @@ func medianTime(times []time.Duration) *artifact.Probe {
 	return &artifact.Probe{P50: int64(times[len(times)/2]), Count: len(times)}
 }
 
-// probeLoopback measures the round trip of one byte over TCP within this process.
+// probeLoopback measures the round trip of one byte over TCP within this process. It returns nil if the measurement fails.
 func probeLoopback() *artifact.Probe {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -229,7 +229,7 @@ func describeLinux(e *artifact.Environment, root string) {
 	}
 }
 
-// fieldOf returns the text after the colon in the first line that starts with key.
+// fieldOf returns the trimmed value of the first line of the form "key: value", or "" if there is none.
 func fieldOf(text, key string) string {
 	for line := range strings.Lines(text) {
 		if k, v, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(k) == key {
@@ -239,7 +239,7 @@ func fieldOf(text, key string) string {
 	return ""
 }
 
-// readBounded reads at most limit bytes of a regular file.
+// readBounded reads at most limit bytes of a regular file. A read error only ends the text early.
 func readBounded(path string, limit int) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil {

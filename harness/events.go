@@ -28,7 +28,7 @@ type Event struct {
 // -benchtime includes the preparation of the events: an event of a millisecond can take a second to prepare.
 //
 // ns/op is the mean of Event.Took. The line also has the distribution, and the units of Event.Values. Costs such as
-// fsyncs/op, msgs/op and B/op include the preparation. Clients, Schedule and Mix of s are ignored.
+// fsyncs/op, msgs/op and B/op include the preparation. Clients, Schedule, Mix and Start of s are ignored.
 //
 // There are s.Warmup events before the measured ones, by default one, because the first election or recovery of a
 // process is slower than later ones. i counts all events from 0. An error counts as a failed event. b fails if all

@@ -88,12 +88,13 @@ type latencyTrend struct {
 	isRamp      bool    // more was offered in the second half than in the first
 }
 
-// trend returns the trend of the mean latency over the slices.
+// trend returns the trend of the mean latency over the slices. It returns the zero trend if fewer than minSlices have
+// arrivals.
 //
-// The backlog of a system that is exactly at its capacity is a random walk, and can be larger at the end by
-// chance. A random walk of k steps deviates by the standard deviation of a step times the square root of k. A
-// stable system stays below that; an overloaded one has steps in one direction. A single stall increases the
-// standard deviation as well, so it does not count as a trend.
+// The backlog of a system that is exactly at its capacity is a random walk, and can be larger at the end by chance. A random
+// walk of k steps deviates by the standard deviation of a step times the square root of k. A stable system stays below that;
+// an overloaded one has steps in one direction. A single stall increases the standard deviation as well, so it does not
+// count as a trend.
 func (c *latencyTimeline) trend() latencyTrend {
 	list := c.slicesWithArrivals()
 	if len(list) < minSlices {

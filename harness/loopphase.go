@@ -92,8 +92,8 @@ func (s *loopPhase) runWorker(m *worker) {
 	m.share.phase = nil
 }
 
-// takePermit gives a worker a permit for some operations, and returns their number. 0 means that the phase has
-// no more.
+// takePermit gives a worker a permit for some operations, and returns their number. 0 means that the phase has no more. A
+// worker that is far ahead of the others first yields the processor.
 func (s *loopPhase) takePermit(m *worker) int {
 	t := &m.share
 	// A client whose operations never block would keep the processor from the others, for the
@@ -115,7 +115,9 @@ func (s *loopPhase) takePrefetched() bool {
 	return s.prefetched.Load() > 0 && s.prefetched.Add(-1) >= 0
 }
 
-// fetchOperations requests operations from next under the mutex, and returns how many the worker gets.
+// fetchOperations requests operations from next under the mutex, and returns how many the worker gets. 0 means that the
+// phase has ended. Without batches it requests some operations ahead, for other workers. It also reports progress to the
+// watchdog.
 func (s *loopPhase) fetchOperations(t *phaseShare) (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock() // also when next ends the goroutine

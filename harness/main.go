@@ -102,8 +102,8 @@ func Skip(b *testing.B, why string) {
 	b.SkipNow()
 }
 
-// beginBenchmarks prints the configuration lines, groups the benchmarks by length, and starts the artifact writer
-// and the watchdog.
+// beginBenchmarks prints the configuration lines, groups the benchmarks by length, and starts the artifact writer and the
+// watchdog. A run that only lists its cases gets the groups, and nothing is printed or started.
 func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 	for _, name := range unknownVariables(os.Environ()) {
 		fmt.Fprintf(os.Stderr, "# harness: ignoring unknown parameter %s\n", name)
@@ -159,7 +159,7 @@ func flagText(name string) string {
 	return ""
 }
 
-// benchtime returns the value of -benchtime: a number of iterations or a duration.
+// benchtime returns the value of -benchtime: a number of iterations or a duration. The other result is 0.
 func benchtime() (n int, d time.Duration) {
 	text := flagText("test.benchtime")
 	if count, ok := strings.CutSuffix(text, "x"); ok {

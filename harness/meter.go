@@ -57,8 +57,9 @@ func (m *meter) stop() {
 	}
 }
 
-// reportAllocations prints the allocations of n operations. Package testing truncates allocs/op and B/op to
-// integers, so that 9 allocations in 10 operations would be 0. Therefore mallocs/op has the fraction too.
+// reportAllocations prints the allocations of n operations. Package testing truncates allocs/op and B/op to integers, so
+// that 9 allocations in 10 operations would be 0. Therefore mallocs/op has the fraction too. It prints nothing if the system
+// runs in other processes (Spec.Elsewhere).
 func (m *meter) reportAllocations(b *testing.B, n int) {
 	if m.spec.Elsewhere {
 		return

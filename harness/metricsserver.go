@@ -114,7 +114,8 @@ func (w *watcher) readCounters() (c Counters) {
 	return c
 }
 
-// writeMeterMetrics writes the system's counters and the current values of the meters.
+// writeMeterMetrics writes the system's counters and the current values of the meters. After the run it only writes the
+// counters.
 func (w *watcher) writeMeterMetrics(e exposition.Writer, name []string) {
 	writeCounterMetrics(e, w.readCounters(), name)
 	w.mu.Lock()

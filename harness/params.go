@@ -137,7 +137,8 @@ func Axis[T int | string](key string, values ...T) []T {
 	return values
 }
 
-// number returns the value of a numeric parameter: as given, or else the default of the mode.
+// number returns the value of a numeric parameter: as given, or else the default of the mode. It panics for a parameter that
+// has neither.
 func (p *params) number(key string) int {
 	if p.given[key] {
 		return p.numbers[key]
@@ -273,8 +274,8 @@ func orNone(s string) string {
 	return s
 }
 
-// String returns the configuration line of the results: all parameters, with an exclamation mark after those
-// that the user gave.
+// String returns all parameters as name=value, for the remark before the results. An exclamation mark follows the name of
+// those that the user gave.
 func (p *params) String() string {
 	var s strings.Builder
 	for i, t := range p.settingList() {

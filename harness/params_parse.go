@@ -150,6 +150,7 @@ func wordParameter(key string) parameter {
 	}}
 }
 
+// boolParameter returns a parameter that parses true or false into a field of params. Its flag needs no value.
 func boolParameter(name, usage string, field func(*params) *bool) parameter {
 	return parameter{name, usage, true, func(p *params, s string) error {
 		v, err := strconv.ParseBool(s)
@@ -161,6 +162,7 @@ func boolParameter(name, usage string, field func(*params) *bool) parameter {
 	}}
 }
 
+// setMode parses the name of a Mode, the preset for the size and length of cases, such as "quick" or "standard".
 func (p *params) setMode(s string) error {
 	if _, ok := findMode(Mode(s)); !ok {
 		return fmt.Errorf("want %s", modeList())
@@ -189,6 +191,7 @@ func (p *params) setDuration(s string) error {
 	return nil
 }
 
+// setDir sets the directory for the data of durable cases. It must exist.
 func (p *params) setDir(s string) error {
 	info, err := os.Stat(s)
 	if err != nil {
@@ -221,6 +224,7 @@ func (p *params) setTarget(s string) error {
 	return nil
 }
 
+// setSeed parses the seed of workloads and faults, an unsigned 64-bit integer.
 func (p *params) setSeed(s string) error {
 	v, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
@@ -230,6 +234,7 @@ func (p *params) setSeed(s string) error {
 	return nil
 }
 
+// setWatchdog parses how long a benchmark may make no progress before it is killed. 0 disables the watchdog.
 func (p *params) setWatchdog(s string) error {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < 0 || d > 0 && d < time.Second {

@@ -18,8 +18,10 @@ import (
 // unknown is a missing measurement.
 var unknown = math.NaN()
 
-// writeArtifacts writes the artifacts of the sample, reports drift in the long-running mode, and closes the meters. It
-// runs when the benchmark has ended, so that values which the benchmark reports after its run are included.
+// writeArtifacts writes the artifacts of the sample, reports drift in the long-running mode, and closes the meters. It runs
+// when the benchmark has ended, so that values which the benchmark reports after its run are included. For a failed
+// benchmark it only records the case as missing, and for a skipped one it writes nothing. An invalid sample is written, and
+// also recorded as missing.
 func (w *watcher) writeArtifacts() {
 	defer func() {
 		if err := w.meters.Close(); err != nil {
@@ -58,7 +60,7 @@ func (w *watcher) writeArtifacts() {
 	}
 }
 
-// sample returns the record of the benchmark line.
+// sample gives the sample its number in this process, and returns the record of its benchmark line.
 func (w *watcher) sample() artifact.Sample {
 	p := settings()
 	order, index := w.artifacts.sampleNumber(w.b.Name())

@@ -111,9 +111,9 @@ func (k passStats) contradiction() string {
 	return ""
 }
 
-// checkClientTime checks a closed loop: the sum of all latencies must be the time of all clients, without the
-// time they spent between operations. For short operations that part is large, so it only checks that the
-// latencies do not exceed the time.
+// checkClientTime checks a closed loop: the sum of all latencies must be the time of all clients, without the time they
+// spent between operations. For short operations that part is large, so it only checks that the latencies do not exceed the
+// time. It returns the discrepancy, or "" if there is none.
 func (k passStats) checkClientTime() string {
 	had := float64(k.clients) * float64(k.elapsed)
 	margin := tolerance*had + float64(k.clients)*float64(perClientTolerance)
@@ -127,10 +127,10 @@ func (k passStats) checkClientTime() string {
 	return ""
 }
 
-// checkLittlesLaw checks an open loop by Little's law: the mean number of running operations equals the
-// throughput times the mean latency. The number comes from clock readings when operations are offered and
-// finished, the latency from the recorders. Lost latencies, and latencies that do not include queueing, violate
-// it.
+// checkLittlesLaw checks an open loop by Little's law: the mean number of running operations equals the throughput times the
+// mean latency. The number comes from clock readings when operations are offered and finished, the latency from the
+// recorders. Lost latencies, and latencies that do not include queueing, violate it. It returns the discrepancy, or "" if
+// there is none.
 func (k passStats) checkLittlesLaw() string {
 	pending := k.inFlightTime + k.lagSum
 	if math.Abs(pending-k.latencySum) <= tolerance*math.Max(pending, k.latencySum)+float64(k.ops)*float64(perOpTolerance) {
@@ -171,8 +171,9 @@ func (k passStats) checkSaturation() string {
 	return ""
 }
 
-// markInvalid marks the result of b as invalid. Its line only has the unit "invalid", which no tool compares.
-// Package testing always prints the line, and skipping b would lose its other samples.
+// markInvalid marks the result of b as invalid. Its line only has the unit "invalid", which no tool compares. Package
+// testing always prints the line, and skipping b would lose its other samples. It also queues a remark and counts b as
+// skipped, which fails the run with PHANTOM_STRICT=1.
 func markInvalid(b *testing.B, m *meter, why string) {
 	skips.Add(1)
 	b.ReportMetric(0, "ns/op") // which is then not printed

@@ -25,7 +25,8 @@ type trial struct {
 	invalid  string
 }
 
-// newTrial waits until the system is ready and creates the clients. s must be valid.
+// newTrial waits until the system is ready and creates the clients. s must be valid. It calls Begin, and fails b if
+// Spec.Ready returns an error.
 func newTrial(b *testing.B, s *Spec, op Op) *trial {
 	b.Helper()
 	Begin(b)
@@ -41,14 +42,14 @@ func newTrial(b *testing.B, s *Spec, op Op) *trial {
 	return t
 }
 
-// stopClients stops the clients. It may be called twice.
+// stopClients ends the clients' goroutines, flushes their latencies and cancels their context. It may be called twice.
 func (t *trial) stopClients() {
 	t.clients.stop()
 	t.cancel()
 }
 
-// warmUp runs the operations before the measurement. In an open loop their number follows from the arrival
-// rate.
+// warmUp runs the operations before the measurement. In an open loop their number follows from the arrival rate. It fails
+// the benchmark if all of them fail.
 func (t *trial) warmUp() {
 	c, asked, count, length := t.clients, t.spec.Warmup, t.count, t.length
 	if s := t.spec.Schedule; s != nil && count == 0 {
@@ -80,7 +81,8 @@ func (t *trial) start() {
 	t.meter = startMeter(t.b, t.spec, t.clients.tracks(t.spec.Mix)...)
 }
 
-// stop ends a pass and checks its results for consistency.
+// stop ends a pass: it stops the meter, flushes the latencies, and sets t.invalid to the reason if the measurements are
+// inconsistent. It skips that check if all operations failed or a worker was lost.
 func (t *trial) stop() {
 	t.meter.stop()
 	t.elapsed = t.meter.elapsed
@@ -141,6 +143,7 @@ func (t *trial) runPass() {
 	t.elapsed = t.openPass.elapsed
 }
 
+// result returns the measurements of the last pass.
 func (t *trial) result() Result {
 	r := Result{
 		Ops: t.ops, Errors: t.clients.totalErrors(), Elapsed: t.elapsed, Latency: t.clients.pool.Histogram(),

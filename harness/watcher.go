@@ -40,7 +40,7 @@ type watcher struct {
 	profile *profiler
 
 	mu            sync.Mutex // guards the rest until the run has stopped
-	began         time.Time  // zero between watch and start
+	began         time.Time  // zero until start
 	meters        *measure.Meters
 	scrape        *measure.Snapshot // for live metrics
 	interval      time.Duration
@@ -80,8 +80,9 @@ func (r *row) size() (n int) {
 	return n
 }
 
-// newWatcher returns a watcher of b and starts its profiles. It returns nil if no artifacts are requested. It must be
-// called before the costs are measured, because it allocates.
+// newWatcher returns a watcher of b, registers it to write the artifacts when b ends, and starts its profiles. It returns
+// nil if the run has no artifacts, live metrics or drift detection. It must be called before the costs are measured, because
+// it allocates.
 func newWatcher(b *testing.B, s *Spec, perLoop bool, tracks ...latencyTrack) *watcher {
 	l := activeArtifactWriter.Load()
 	if l == nil {

@@ -60,6 +60,7 @@ func (a *activities) add(s *Session) {
 	a.all[s.activity] = true
 }
 
+// remove takes the activity of a session out of the set.
 func (a *activities) remove(s *Session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -223,7 +224,8 @@ func (s *Session) hasPrivilegesOf(login uint32, role string) bool {
 	return k.has[cmp.Or(login, catalog.FirstRole)] || r != nil && k.has[r.OID]
 }
 
-// signalBackend computes pg_cancel_backend and pg_terminate_backend, for the sessions of this node.
+// signalBackend computes pg_cancel_backend and pg_terminate_backend, for the sessions of this node. It reports whether it
+// has signaled the session; an unknown process ID gives a warning. It fails if the role lacks the privilege.
 func (s *Session) signalBackend(name string, args []value.Value) (value.Value, error) {
 	pid := uint32(int32(args[0].Int()))
 	all := s.e.activities.list()

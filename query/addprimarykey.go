@@ -80,7 +80,8 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 	return err
 }
 
-// tableBeingMoved finds the table whose rows are being moved to another one.
+// tableBeingMoved returns the table whose rows are being copied to the table to. It fails if that move is no longer under
+// way.
 func tableBeingMoved(schema *catalog.Schema, to *catalog.Table) (*catalog.Table, error) {
 	old := schema.Tables[to.QualifiedName()]
 	if old == nil || old.Moving == nil || old.Moving.ID != to.ID {

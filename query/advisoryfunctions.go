@@ -55,8 +55,8 @@ func (s *Session) advisoryFunction(ctx context.Context, name string, c function.
 	return value.NewText(""), nil
 }
 
-// advisoryDatabase names the database to which the session's advisory locks belong. It need not exist yet: tools lock before
-// they create the first table.
+// advisoryDatabase names the database of the session's advisory locks and notifications, "" for the first one. It need not
+// exist yet: tools lock before they create the first table.
 func (s *Session) advisoryDatabase() string {
 	if s.db == s.e.first {
 		return ""
@@ -109,7 +109,8 @@ func (s *Session) claim(l heldLock) advisory.Claim {
 	return advisory.Claim{Owner: advisory.Owner{Node: uint64(s.e.n.ID()), Epoch: s.e.n.Epoch(), Session: s.locked.owner}, Mode: l.mode}
 }
 
-// unlockAdvisory releases a lock once. It returns false, with a warning, if the session does not have it.
+// unlockAdvisory decrements the session-level count of a lock, and releases the lock if no count remains. It returns false,
+// with a warning, unless the session holds the lock at session level.
 func (s *Session) unlockAdvisory(ctx context.Context, lock heldLock) bool {
 	var n *lockCount
 	if s.locked != nil {
@@ -126,8 +127,8 @@ func (s *Session) unlockAdvisory(ctx context.Context, lock heldLock) bool {
 	return true
 }
 
-// releaseAdvisory applies change to the counts of all the session's locks, and releases the locks whose counts are
-// zero.
+// releaseAdvisory applies change to the counts of all the session's locks, and releases the locks whose counts are zero. The
+// lock of temporary tables stays unless change clears its flag. A session without locks is unregistered.
 func (s *Session) releaseAdvisory(ctx context.Context, change func(*lockCount)) {
 	if s.locked == nil {
 		return

@@ -80,7 +80,9 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 	return a, st.alterInPlace(ctx, tx, schema, old, a)
 }
 
-// alterInPlace applies an alteration that needs no rewrite of the table's rows.
+// alterInPlace applies an alteration that needs no rewrite of the table's rows. It checks new NOT NULL columns, sets the
+// missing values of added ones, and drops indexes. It validates new constraints unless validateLater does. Outside of a
+// block it records the build of a new index.
 func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *plan.Alteration) error {
 	for _, i := range a.NotNull {
 		if err := st.refuseNulls(ctx, tx, schema, old, i); err != nil {

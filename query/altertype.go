@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// alterTypeIn runs ALTER TYPE, ALTER DOMAIN and COMMENT ON either.
+// alterTypeIn runs ALTER TYPE, ALTER DOMAIN and COMMENT ON either. It checks stored values against a domain's new
+// constraints, and after RENAME VALUE rewrites the tables that use the enum.
 func (st *statement) alterTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Type) error {
 	t := old.Copy()
 	if err := st.bindAlterType(ctx, schema, t); err != nil {
@@ -86,6 +87,7 @@ func (st *statement) alterLabels(t *catalog.Type, s *pgquery.AlterEnumStmt) erro
 	return nil
 }
 
+// renameDomainCheck renames a CHECK constraint of the domain t in place. It fails if from does not exist, or to does.
 func renameDomainCheck(t *catalog.Type, from, to string) error {
 	switch i := t.Domain.Check(from); {
 	case i < 0:

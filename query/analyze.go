@@ -92,7 +92,7 @@ func (st *statement) filterOwnedTables(ctx context.Context, list []*catalog.Tabl
 	return own, nil
 }
 
-// tablesToAnalyze returns the tables that an ANALYZE names, or all.
+// tablesToAnalyze returns the tables that an ANALYZE names, or all if it names none. It leaves out views.
 func tablesToAnalyze(schema *catalog.Schema, s *pgquery.VacuumStmt) (tables []*catalog.Table, err error) {
 	if len(s.Rels) == 0 {
 		for _, name := range slices.Sorted(maps.Keys(schema.Tables)) {

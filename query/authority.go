@@ -23,7 +23,7 @@ const (
 type authority struct {
 	source authoritySource
 
-	roles   *catalog.Roles // as the session sees them: see catalog.Roles.As
+	roles   *catalog.Roles // as the session sees them: see catalog.Roles.SeenBy
 	user    *catalog.Role  // session_user; nil if it was dropped
 	role    *catalog.Role  // current_user; nil if it was dropped, or may no longer be assumed
 	owner   uint32         // of the session's database

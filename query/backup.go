@@ -33,7 +33,8 @@ func isBackup(n *pgquery.Node) bool {
 		len(c.Args) == 2 && c.Args[0].GetParamRef().GetNumber() == 1 && c.Args[1].GetParamRef().GetNumber() == 2
 }
 
-// backup runs a call of backupProcedure. It returns nil for other statements.
+// backup runs a call of backupProcedure. It returns nil for other statements. The call needs a superuser, and fails in a
+// block.
 func (s *Session) backup(ctx context.Context, st *statement, n *pgquery.Node) (*Result, error) {
 	switch {
 	case !isBackup(n) || len(st.args) != 2:

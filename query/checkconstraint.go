@@ -69,7 +69,8 @@ func failingRowDetail(t *catalog.Table, values []value.Value) string {
 	return "Failing row contains " + describeRow(t, values) + "."
 }
 
-// describeRow returns the values of a row for an error's detail.
+// describeRow returns the values of a row for an error's detail. It leaves out hidden columns, and cuts values to
+// maxDescribedBytes.
 func describeRow(t *catalog.Table, values []value.Value) string {
 	var list []string
 	for i, c := range t.Columns {

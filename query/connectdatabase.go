@@ -60,9 +60,10 @@ func errNoDirectory(err error) error {
 		With("", "Most nodes must be up, and reach each other.")
 }
 
-// enterDatabase attaches the session to the database that the client has named, checks the CONNECT privilege, and
-// applies the settings of the database and the role. By the setting unknown_databases, an unknown name is an error,
-// the first database, or an empty database that its first table creates.
+// enterDatabase attaches the session to the database that the client has named, checks the CONNECT privilege, and applies
+// the settings of the database and the role. By the setting unknown_databases, an unknown name is an error, the first
+// database, or an empty database that its first table creates. A session that names no database stays in the first one,
+// without the check and that database's settings.
 func (s *Session) enterDatabase(ctx context.Context) error {
 	e, c := s.e, &s.Client
 	if c.Database == "" {
@@ -112,8 +113,9 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 	return err
 }
 
-// applyDefaultSettings applies the settings that ALTER ROLE ALL has stored, then those of the session's database, and
-// then those of its role. db is nil if the session has named no database, or one that does not exist.
+// applyDefaultSettings applies the settings that ALTER ROLE ALL has stored, then those of the session's database, and then
+// those of its role. db is nil if the session has named no database, or one that does not exist. An invalid setting is
+// skipped with a notice.
 func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database) error {
 	a, err := s.authority(ctx)
 	if err != nil {

@@ -138,6 +138,7 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 	return r, nil
 }
 
+// initProgress creates the COPY's record for pg_stat_progress_copy. Count registers it.
 func (c *Copy) initProgress(command string, t *catalog.Table) {
 	c.progress = c.s.newProgress(t, command)
 	c.progress.info.Type = "PIPE"
@@ -159,8 +160,8 @@ func quotedTable(t *catalog.Table) string { return quoteName(t.SchemaName()) + "
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// bindTable resolves the table and the columns of COPY FROM, checks the INSERT privilege, and prepares defaults and
-// foreign key checks.
+// bindTable resolves the table and the columns of COPY FROM, checks the INSERT privilege, and prepares defaults and foreign
+// key checks. It turns FREEZE off for a table with triggers or foreign keys.
 func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt) error {
 	schema, err := st.schemaFor(ctx, st.tx)
 	if err != nil {

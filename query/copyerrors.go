@@ -9,7 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// FailAt adds to err the position in the client's data at which it occurred, such as "line 3, column a".
+// FailAt adds to err the position in the client's data at which it occurred, such as "line 3, column a". It returns err
+// unchanged if that is no sqlstate.Error, or has a context already.
 func (c *Copy) FailAt(place string, err error) error {
 	var known *sqlstate.Error
 	if errors.As(err, &known) && known.Context == "" {
@@ -18,8 +19,8 @@ func (c *Copy) FailAt(place string, err error) error {
 	return err
 }
 
-// locateViolation adds a line to the error of a constraint, if one of some rows violates it. Constraints are checked for many rows
-// at once, so the row is found again by the detail of the error.
+// locateViolation adds to a constraint violation the input line number of the row that caused it, if that is one of rows.
+// Constraints are checked for many rows at once, so it finds the row by the detail of the error.
 func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) error {
 	var known *sqlstate.Error
 	if !errors.As(err, &known) || known.Table != c.table.Name {

@@ -43,8 +43,9 @@ type database struct {
 	users map[*Session]func() // guarded by Engine.opening; the functions that end the sessions
 }
 
-// schemaFor returns the tables that a transaction sees. For the same version it returns the same
-// *catalog.Schema, as the plan cache compares pointers.
+// schemaFor returns the tables that a transaction sees. For the same version it returns the same *catalog.Schema, as the
+// plan cache compares pointers. It makes the commit fail if a definition changes. A database that does not exist yet has an
+// empty schema, and a dropped one gives an error.
 func (d *database) schemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
 	root := d.root.Load()
 	if root == nil {
@@ -118,7 +119,8 @@ func (d *database) schemaOfVersion(version uint64) *catalog.Schema {
 	return nil
 }
 
-// renewLease begins a lease of the schema that a transaction sees.
+// renewLease begins a lease of the schema that a transaction sees, unless the database does not exist yet or a change is
+// under way.
 func (d *database) renewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema) error {
 	root := d.root.Load()
 	if root == nil || s == d.none {
@@ -176,6 +178,7 @@ func (e *Engine) databaseOf(root *catalog.Root) *database {
 	return newDatabase(e, "", root)
 }
 
+// newDatabase returns the engine's in-memory state for a database. It stores nothing. root may be nil.
 func newDatabase(e *Engine, name string, root *catalog.Root) *database {
 	d := &database{e: e, name: name, none: &catalog.Schema{Tables: map[string]*catalog.Table{}, Next: 1}, users: map[*Session]func(){}}
 	d.archive = &archive.Server{Node: e.n, Client: e.c, Cover: e.createShards, Catalog: (*archiveCatalog)(d)}

@@ -119,6 +119,8 @@ func (e *Engine) changeDirectory(ctx context.Context, change directoryChange) er
 	})
 }
 
+// createDatabase runs CREATE DATABASE: it adds the database to the directory, for the current role or the given OWNER. It
+// fails if the name exists, or if unknown names lead to a shared database.
 func (st *statement) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt) error {
 	a, err := st.authority(ctx)
 	if err != nil {
@@ -162,8 +164,8 @@ func errDatabaseExists(name string) error {
 	return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", name)
 }
 
-// ensureSessionDatabase creates the session's database if it does not exist. It is called before the first table
-// is created.
+// ensureSessionDatabase creates the session's database if it does not exist. It is called before the first table is created.
+// Creating it needs a superuser or CREATEDB.
 func (st *statement) ensureSessionDatabase(ctx context.Context) error {
 	if st.db.root.Load() != nil {
 		return nil

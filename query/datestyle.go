@@ -43,6 +43,7 @@ func withOrder(text, current string) string {
 	return text
 }
 
+// dateOrder returns the order of day, month and year that the DateStyle setting selects, by default MDY.
 func (s settings) dateOrder() value.DateOrder {
 	switch text := s[dateStyleSetting]; {
 	case strings.HasSuffix(text, "DMY"):

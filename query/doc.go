@@ -83,8 +83,8 @@
 // They do not affect other databases. Each commit of rows checks the schema by which they were
 // written, so a table is never written by two schemas. An index on a filled table is first written
 // by all transactions, then backfilled, then read; a unique one refuses duplicates from the
-// beginning. If the session that creates it fails, the index stays unread until the same statement
-// finishes it, or it is dropped. A table that gets a primary key when it has rows is read-only
+// beginning. If the build fails, its session drops the index. If its node dies, Maintain does, unless
+// the same statement has finished it. A table that gets a primary key when it has rows is read-only
 // until they have moved. The rows of dropped tables are removed later.
 //
 // All nodes learn of a change before the statement returns. If one does not answer, the statement

@@ -28,6 +28,7 @@ type connector struct {
 	name string
 }
 
+// Connect opens a session on the connector's database, or the engine's default session if it names none.
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if c.name == "" {
 		return &conn{s: c.e.Session()}, nil
@@ -61,6 +62,8 @@ func (c *conn) Close() error {
 
 func (c *conn) Begin() (driver.Tx, error) { return c.BeginTx(context.Background(), driver.TxOptions{}) }
 
+// BeginTx runs BEGIN with the options. Snapshot becomes repeatable read, and levels below that become read committed. A
+// level above serializable is an error.
 func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	text := "begin"
 	switch level := sql.IsolationLevel(o.Isolation); level {
@@ -144,6 +147,7 @@ func (c *conn) ExecContext(ctx context.Context, text string, args []driver.Named
 	return driver.RowsAffected(r.Changed), nil
 }
 
+// QueryContext runs a statement, and reads all of its rows into memory before it returns.
 func (c *conn) QueryContext(ctx context.Context, text string, args []driver.NamedValue) (driver.Rows, error) {
 	r, err := c.run(ctx, text, args)
 	if err == nil {

@@ -174,7 +174,8 @@ func (st *statement) dropNamed(tx *txn.Tx, schema *catalog.Schema, name string, 
 	return st.dropSequence(tx, schema, name, r)
 }
 
-// dropRelation drops a table or a view.
+// dropRelation drops a table or a view, with the sequences that it owns. With CASCADE it also drops the views, foreign keys
+// and defaults that depend on them; without, it fails if there are any.
 func (st *statement) dropRelation(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (*catalog.Schema, error) {
 	schema, err := st.dropTableDependents(tx, schema, t, r)
 	if err != nil {

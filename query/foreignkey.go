@@ -153,8 +153,8 @@ func (f *foreignKeys) addRow(ctx context.Context, t *catalog.Table, old, next []
 	return nil
 }
 
-// addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. It deletes the
-// row's existence key, so that transactions that refer to the row conflict.
+// addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. If the primary key is
+// among them, it deletes the row's existence key, so that transactions that refer to the row conflict.
 func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
 	released := false
 	for _, r := range f.schema.ReferencesTo(t.QualifiedName()) {

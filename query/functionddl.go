@@ -116,7 +116,8 @@ func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, sche
 	return err
 }
 
-// dropFunction drops a function, with CASCADE also its triggers.
+// dropFunction drops a function, with CASCADE also its triggers. Even with CASCADE it fails if a view, a default, a
+// constraint, an index or a generated column calls the function.
 func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, cascade bool) (*catalog.Schema, error) {
 	what := describeFunction(f)
 	if caller := describeStoredCaller(schema, f); caller != "" { // which CASCADE does not drop

@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// piecesFormat is the first cluster format that stores large values out of line, in pieces: see catalog.Large. Older
-// nodes cannot read them.
+// piecesFormat is the first cluster format that stores large values out of line, in pieces: see catalog.MaxRowBytes.
+// Older nodes cannot read them.
 const piecesFormat = 2
 
 // supportsPieces reports whether large values may be stored in pieces.

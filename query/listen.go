@@ -63,7 +63,8 @@ func (b *inbox) receive(sent *storedNotifications) {
 // statement. Another goroutine calls arrived, which must not block. Without it the session receives no notifications.
 func (s *Session) OnNotification(arrived func()) { s.inbox = &inbox{arrived: arrived, overflow: s.end} }
 
-// Notifications returns the notifications since the last call. PostgreSQL sends none within a transaction.
+// Notifications removes and returns all notifications that have arrived, even within a transaction. PostgreSQL sends
+// them only between transactions, so the caller should wait until the transaction has ended.
 func (s *Session) Notifications() []Notification {
 	if s.inbox == nil {
 		return nil
@@ -107,6 +108,7 @@ type outboxMark struct{ notifications, changes int }
 // mark returns the current position, for rollbackTo.
 func (o *outbox) mark() outboxMark { return outboxMark{len(o.list), len(o.changes)} }
 
+// rollbackTo discards the notifications and the changes by LISTEN and UNLISTEN that were added after m.
 func (o *outbox) rollbackTo(m outboxMark) {
 	for _, n := range o.list[m.notifications:] {
 		delete(o.has, n)
@@ -179,10 +181,11 @@ func (s *Session) notifyFunction(args []value.Value) (value.Value, error) {
 	return value.NewText(""), s.notify(texts[0], texts[1])
 }
 
-// notificationRowBytes bounds the notifications in a row, apart from the last one.
+// notificationRowBytes is the size at which writeNotifications begins a new row. A row may exceed it by one notification.
 const notificationRowBytes = 64 << 10
 
-// writeNotifications writes the notifications as a part of a transaction that is about to commit.
+// writeNotifications writes the notifications as a part of a transaction that is about to commit. It skips a read-only
+// transaction: flushOutbox writes them then.
 func (s *Session) writeNotifications(tx *txn.Tx) error {
 	if len(s.outbox.list) == 0 || tx.ReadOnly() {
 		return nil

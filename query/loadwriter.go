@@ -18,7 +18,7 @@ const (
 	// A block has up to about blockRows keys or blockBytes. A replica applies nothing else for the 5 ms that it takes.
 	blockRows  = 16 << 10
 	blockBytes = 1 << 20
-	// sortBytes bounds the memory in which a load sorts. A node with little memory takes an eighth of that for statements.
+	// sortBytes bounds the memory in which a load sorts. With little memory it is an eighth of Options.MemoryBytes.
 	sortBytes = 64 << 20
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// queryRows returns the rows of a query. In a block it locks the rows of SELECT ... FOR UPDATE or FOR SHARE
-// until the block ends. Outside of a block such a SELECT only reads, unless it is part of a change.
+// queryRows returns the rows of a query. In a block it locks the rows of SELECT ... FOR UPDATE or FOR SHARE until the block
+// ends. Outside of a block such a SELECT only reads, unless it is part of a change. In a read-only transaction it fails.
 func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery, now value.Value) (rows [][]value.Value, err error) {
 	switch {
 	case q.Hidden == 0:

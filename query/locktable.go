@@ -15,9 +15,10 @@ import (
 // table's definition, which each transaction that uses a table does anyway.
 const shareLock = 5
 
-// lockTable runs LOCK TABLE. Two blocks that lock a table exclude each other by a lock. Writers that do not lock it need
-// no request for it: instead, the rows that the block finds must be the same at its commit, and the commit aborts the
-// transactions that have written to the table since.
+// lockTable runs LOCK TABLE, after it has written the block's bulk loads. In the modes from SHARE on, blocks that lock a
+// table wait for each other, unless both use SHARE. Writers that do not lock it need no request for it: instead, the rows
+// that the block finds must be the same at its commit, and above SHARE the commit aborts the transactions that have written
+// to the table since.
 func (st *statement) lockTable(ctx context.Context, s *pgquery.LockStmt) (*Result, error) {
 	if st.tx == nil || st.implicit {
 		return nil, sqlstate.New(sqlstate.NoActiveTransaction, "LOCK TABLE can only be used in transaction blocks")

@@ -227,6 +227,7 @@ func (c *cteChange) eachKey(visit func(key string)) error {
 	})
 }
 
+// close closes the rows that were computed for each change.
 func (l *cteChanges) close() {
 	for _, c := range l.list {
 		if c.rows != nil {

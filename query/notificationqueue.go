@@ -61,6 +61,7 @@ type notificationQueue struct {
 	sweeping hlc.Timestamp // Maintain removes notifications up to here; 0 if there are none
 }
 
+// init sets the default window, and creates the queue's maps and channels. It starts no goroutine.
 func (n *notificationQueue) init() {
 	n.window = notificationWindow
 	n.listeners, n.seen = map[*Session]bool{}, map[string]bool{}

@@ -30,7 +30,8 @@ func ownerToRole(n *pgquery.Node) *pgquery.RoleSpec {
 	return list[0].GetAlterTableCmd().Newowner
 }
 
-// changeOwnerIn runs ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. The sequences of a table's columns get the same owner.
+// changeOwnerIn runs ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. The sequences of a table's columns get the same owner. For
+// an index it only warns.
 func (st *statement) changeOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterTableStmt()
 	st.notices = nil

@@ -197,7 +197,9 @@ func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
 	return r, err
 }
 
-// planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns.
+// planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns. It first
+// runs data-modifying WITH queries and locking subqueries. Outside of a block it returns errNeedsBlock for a plan that calls
+// user-defined functions or triggers.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
 	if err == nil && p.query.bound.Procedures && st.tx == nil && st.isExecuted() {

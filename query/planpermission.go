@@ -46,7 +46,8 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 	return nil
 }
 
-// requirePrivileges returns an error if the role lacks a privilege that a statement needs.
+// requirePrivileges returns an error if the role lacks a privilege that a statement needs. That includes USAGE on the
+// object's schema. For an object that a view reads, it checks the view's owner instead.
 func (a *authority) requirePrivileges(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
 	for _, n := range needs {
 		var err error

@@ -167,6 +167,7 @@ func (f *frame) runAssign(ctx context.Context, s *plpgsql.Statement) error {
 	return f.assign(ctx, s.Number, v)
 }
 
+// runIf runs the first branch of an IF whose condition is true, or else its ELSE part, and returns that branch's jump.
 func (f *frame) runIf(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	is, err := f.evalCondition(ctx, s.Cond)
 	if err != nil || is {
@@ -186,6 +187,8 @@ func (f *frame) runIf(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	return f.runAll(ctx, s.Else)
 }
 
+// runCase runs the first WHEN of a CASE that matches, or else its ELSE part, and returns that branch's jump. Without a match
+// and without ELSE it fails with case_not_found.
 func (f *frame) runCase(ctx context.Context, s *plpgsql.Statement) (jump, error) {
 	if s.Test != nil {
 		v, err := f.eval(ctx, s.Test.Text)

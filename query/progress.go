@@ -30,6 +30,7 @@ type progresses struct {
 	list []*progress // guarded by mu
 }
 
+// newProgress returns the progress record of a command on t in this session. It does not register the record.
 func (s *Session) newProgress(t *catalog.Table, command string) *progress {
 	name := s.databaseName()
 	oid, _ := s.databaseOID(name).(uint32)
@@ -49,12 +50,14 @@ func (st *statement) showIndexProgress(ctx context.Context, t *catalog.Table, in
 	return p, func() { st.e.running.remove(p) }
 }
 
+// add registers the progress of a command that has begun.
 func (p *progresses) add(one *progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.list = append(p.list, one)
 }
 
+// remove unregisters the progress of a command that has ended.
 func (p *progresses) remove(one *progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

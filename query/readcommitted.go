@@ -114,9 +114,9 @@ func (s *Session) statementOptions() txn.TxOptions {
 // memory. Of two blocks that insert more rows with the same keys, the one that commits last fails with 40001.
 const maxLockedInserts = 1 << 14
 
-// checkNewKeys finds out which keys of new rows are free, with one request per shard. It returns a store for
-// putEntries. At READ COMMITTED, and with lock_timeout, it locks the keys: it waits for a transaction that has inserted
-// the same key.
+// checkNewKeys finds out which keys of new rows are free, with one request per shard. It returns a store for putEntries. At
+// READ COMMITTED, and with lock_timeout, it locks the keys: it waits for a transaction that has inserted the same key.
+// Beyond maxLockedInserts it locks none.
 func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string) (rowStore, error) {
 	if !tx.PerStatement() && hasLockTimeout(ctx) && len(keys) <= maxLockedInserts && !hasHiddenKey(t) {
 		if err := lockAll(ctx, tx, keys); err != nil {
@@ -190,9 +190,10 @@ func (s lockedStore) Get(ctx context.Context, key string) ([]byte, bool, error) 
 	return s.Tx.Get(ctx, key)
 }
 
-// lockNewRows locks the keys of rows that INSERT ... ON CONFLICT is about to write, at READ COMMITTED. Existing rows that DO
-// NOTHING skips need no lock. arbiters are the indexes of the entries that can conflict. The rows include the values that
-// indexes compute: see withComputed. updates says that the statement has DO UPDATE, which locks the keys of all rows.
+// lockNewRows locks the keys of rows that INSERT ... ON CONFLICT is about to write, at READ COMMITTED or for DO UPDATE under
+// lock_timeout. Existing rows that DO NOTHING skips need no lock. arbiters are the indexes of the entries that can conflict.
+// The rows include the values that indexes compute: see withComputed. updates says that the statement has DO UPDATE, which
+// locks the keys of all rows.
 func (d *writeBuffer) lockNewRows(ctx context.Context, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) error {
 	var keys []string     // of all rows
 	var first []string    // of the arbiters

@@ -38,7 +38,7 @@ func estimateSpanBytes(_ context.Context, rows *txn.Rows, _ []byte) ([]byte, err
 	return binary.AppendVarint(nil, max(size, counted)), err
 }
 
-// relationSizes computes a function such as pg_relation_size for several rows.
+// relationSizes computes a function such as pg_relation_size for several rows. The result is null for an unknown relation.
 func (s *Session) relationSizes(ctx context.Context, name string, args [][]value.Value) ([]value.Value, error) {
 	sizes := make([]value.Value, len(args))
 	var spans []meta.Span
@@ -75,7 +75,8 @@ func (s *Session) relationSizes(ctx context.Context, name string, args [][]value
 	return sizes, err
 }
 
-// databaseSpans returns the key spans of a database, which v names or gives by its OID.
+// databaseSpans returns the key spans of a database, which v names or gives by its OID. An unknown name is an error, and an
+// unknown OID has no spans.
 func (s *Session) databaseSpans(ctx context.Context, v value.Value) ([]meta.Span, error) {
 	if _, err := s.e.directory(ctx); err != nil {
 		return nil, err

@@ -119,7 +119,7 @@ func (c *roleChange) applyOptions(role *catalog.Role, options map[string]*pgquer
 }
 
 // secretOf returns the SCRAM secret to store for a password. The password may be a secret already, as in the output of
-// pg_dumpall. No error contains it.
+// pg_dumpall. No error contains it. The secret is empty for NULL and for an empty password. An MD5 secret is refused.
 func (c *roleChange) secretOf(arg *pgquery.Node) (string, error) {
 	password := arg.GetString_().GetSval()
 	if arg == nil {

@@ -145,7 +145,7 @@ type txnSource struct {
 const firstPageRows, maxPageRows = 256, 16 << 10
 
 // Open returns an iterator over the rows in [start, end), which the transaction reads in growing pages. It implements
-// exec.Source.
+// exec.Source. For a span of one key it may lock the row: see rowAt.
 func (s txnSource) Open(ctx context.Context, start, end string) exec.Rows {
 	if end == start+"\x00" {
 		return s.rowAt(ctx, start)

@@ -120,7 +120,7 @@ func (st *statement) beginSchemaChange(ctx context.Context) (*catalog.Schema, er
 }
 
 // commitBlock applies ON COMMIT, writes the notifications, and commits the transaction of the block. If the block has
-// changed the schema, it first waits until all schema leases have ended.
+// changed the schema, it first waits until all schema leases have ended. After such a commit it calls afterSchemaChange.
 func (s *Session) commitBlock(ctx context.Context) error {
 	err := s.applyOnCommit(ctx)
 	if err == nil {

@@ -11,8 +11,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// permitChange checks whether the session may run a statement that changes the schema, in the transaction that changes it.
-// A statement without a rule is refused. An object that does not exist is left to the statement, which reports it.
+// permitChange checks whether the session may run a statement that changes the schema, in the transaction that changes it. A
+// statement without a rule is refused. An object that does not exist is left to the statement, which reports it. Superusers,
+// and the parts of another statement or of a restore, are not checked.
 func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) error {
 	if st.trusted || st.node == nil { // a part of another statement, or of a restore
 		return nil

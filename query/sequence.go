@@ -170,8 +170,9 @@ func (s *Session) nextNumbers(ctx context.Context, q *catalog.Sequence, n int) (
 	return list, nil
 }
 
-// isBlockValid reports whether the node may still give out the numbers of a block. After blockLease it reads the
-// sequence, and extends the lease unless the sequence was reset.
+// isBlockValid reports whether the node may still give out the numbers of a block. After blockLease it reads the sequence,
+// and extends the lease unless the sequence was reset. On a single node a block is always valid. With several nodes and
+// CACHE 1 it never is.
 func (e *Engine) isBlockValid(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *numberBlock) bool {
 	if e.isSingleNode() { // resets are made by this process
 		return true
@@ -262,6 +263,7 @@ func numbersAfter(q *catalog.Sequence, n int64) uint64 {
 	return (uint64(n) - uint64(q.Min)) / -uint64(q.Increment)
 }
 
+// errSequenceEnd returns the error of nextval at the maximum of an ascending sequence, or the minimum of a descending one.
 func errSequenceEnd(q *catalog.Sequence) error {
 	if q.Increment > 0 {
 		return sqlstate.New(sqlstate.SequenceLimitExceeded, "nextval: reached maximum value of sequence %q (%d)", q.Name, q.Max)
@@ -354,7 +356,8 @@ func (s *Session) lastNumber(ctx context.Context, q *catalog.Sequence) (last int
 	return state.Last, true, nil
 }
 
-// returnNumbers returns the unused numbers of this node's block to the sequence, unless other nodes have reserved some since.
+// returnNumbers empties this node's block. It gives the unused numbers back to the sequence, unless that was reset or other
+// nodes have reserved some since.
 func (e *Engine) returnNumbers(ctx context.Context, root *catalog.Root, q *catalog.Sequence) error {
 	b := e.numbers.lock(root.SequenceKey(q))
 	defer b.mu.Unlock()

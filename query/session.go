@@ -169,8 +169,8 @@ type Session struct {
 	numbers      map[int64]int64
 	lastSequence int64
 
-	// login is the OID of the role that has logged in, 0 for a user without one, and acts the session's privileges: see
-	// authority. ownRoles are the roles as the block has changed them, nil if it has not.
+	// login is the OID of the role that has logged in, 0 for a user without one. cachedAuthority has the session's
+	// privileges. ownRoles are the roles as the block has changed them, nil if it has not.
 	login           uint32
 	activity        *activity // nil if Connect has not made the session
 	cachedAuthority *authority

@@ -107,6 +107,7 @@ func (s *Session) nextval(ctx context.Context, oid int64, n int) ([]int64, error
 	return list, err
 }
 
+// setCurrval stores n as the value that currval returns in this session for the sequence with that OID.
 func (s *Session) setCurrval(oid, n int64) {
 	if s.numbers == nil {
 		s.numbers = map[int64]int64{}

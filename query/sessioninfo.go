@@ -134,6 +134,7 @@ func (s *Session) databases() []*catalog.Database {
 	return list
 }
 
+// factValues returns the value of each fact in this session, nil if there are no facts.
 func (s *Session) factValues(facts []system.Fact) []value.Value {
 	if len(facts) == 0 {
 		return nil

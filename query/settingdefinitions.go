@@ -100,7 +100,7 @@ var settingsInOrder = func() []setting {
 	return all
 }()
 
-// unknownDatabases is a setting of the whole cluster: see catalog.Unknown.
+// unknownDatabases is a setting of the whole cluster: see catalog.UnknownPolicy.
 const unknownDatabases = "unknown_databases"
 
 // maxConnections shows Client.MaxConnections.

@@ -206,8 +206,9 @@ func assignedSetting(set *pgquery.VariableSetStmt) (name, text string, err error
 	return name, text, err
 }
 
-// changeSetting changes a setting, or resets it if set is false. An empty name resets all. A local change ends
-// with the transaction.
+// changeSetting changes a setting, or resets it if set is false. An empty name resets all but role and
+// session_authorization. A change of session_authorization also resets role. A local change ends with the transaction, and
+// is ignored without one.
 func (s *Session) changeSetting(name, text string, set, local bool) {
 	if name == "" { // which does not end SET ROLE
 		s.now, s.kept = s.initial.withRoleOf(s.now), s.initial.withRoleOf(s.kept)
@@ -249,8 +250,8 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	return value.NewText(s.Setting(name)), nil
 }
 
-// checkSetting checks a new value of a setting, and returns it in the form that SHOW prints. If here is
-// false, it checks whether the setting can be reset.
+// checkSetting checks a new value of a setting, and returns it in the form that SHOW prints. If here is false, as for RESET,
+// it only checks that the name is known. A name with a dot accepts any value.
 func checkSetting(name, text string, here bool) (string, error) {
 	k, ok := settingsByName[name]
 	own := strings.Contains(name, ".") // a name with a dot is the client's own setting
@@ -312,7 +313,8 @@ func setValueText(n *pgquery.Node) string {
 }
 
 // setTransaction runs SET TRANSACTION, which replaces the block's unused transaction by one with the new options, and SET
-// SESSION CHARACTERISTICS, which changes the default_transaction_* settings.
+// SESSION CHARACTERISTICS, which changes the default_transaction_* settings. Outside of a block SET TRANSACTION does
+// nothing.
 func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	if set.Name == "TRANSACTION" {
 		switch {

@@ -66,7 +66,8 @@ func (s *Session) countStatement(st *statement, began time.Time, r *Result, err 
 	}
 }
 
-// count adds a call of a statement. key is a buffer for the key, which is returned.
+// count adds a call of a statement, unless its text is empty, cannot be scanned or exceeds maxStatementText. key is a buffer
+// for the key, which is returned.
 func (c *statementStatistics) count(s *Session, st *statement, key []byte, took time.Duration, rows int) []byte {
 	if !st.scan.Scanned(st.sql) { // other statements were run for this one, or it ended before its scan
 		if err := st.scan.Scan(st.sql); err != nil {
@@ -119,6 +120,7 @@ func (c *statementStatistics) evict() {
 	c.evicted++
 }
 
+// clear discards the statistics of all statements and the count of evictions, and records the time of the reset.
 func (c *statementStatistics) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -185,7 +185,8 @@ func (e *Engine) sweepTemporary(ctx context.Context) error {
 	return nil
 }
 
-// hasSession reports whether a session still holds the lock of its temporary tables.
+// hasSession reports whether a session still holds the lock of its temporary tables. It first removes the sessions of dead
+// nodes from that lock.
 func (e *Engine) hasSession(ctx context.Context, token int64) (alive bool, err error) {
 	l, err := e.changeAdvisoryLock(ctx, temporaryLock(token).key, func(context.Context, *txn.Tx, *advisory.Lock) error { return nil })
 	return len(l.Holders) > 0, err
@@ -205,7 +206,8 @@ func hasOnCommitTables(schema *catalog.Schema) bool {
 	return false
 }
 
-// applyOnCommit drops or empties the temporary tables that have ON COMMIT, before a block commits.
+// applyOnCommit drops or empties the temporary tables that have ON COMMIT, before a block commits. It does nothing in a
+// read-only block.
 func (s *Session) applyOnCommit(ctx context.Context) error {
 	if s.temporary == 0 || s.readOnly {
 		return nil

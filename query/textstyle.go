@@ -17,6 +17,7 @@ type textStyle struct {
 	order     value.DateOrder     // of dates that are read
 }
 
+// textStyle returns the settings that affect the text form of values. The default interval style, postgres, becomes "".
 func (s settings) textStyle() textStyle {
 	style := textStyle{s.floatDigits(), value.IntervalStyle(s["intervalstyle"]), s.zoneName(), s.dateOrder()}
 	if style.intervals == "postgres" {

@@ -12,7 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// transactionStatement runs BEGIN, COMMIT and the like.
+// transactionStatement runs BEGIN, COMMIT, ROLLBACK and the statements about savepoints. COMMIT also runs deferred checks,
+// publishes bulk loads, and announces changed roles and notifications. In a failed block it rolls back.
 func (s *Session) transactionStatement(ctx context.Context, t *pgquery.TransactionStmt) (*Result, error) {
 	if t.Chain && (s.tx == nil || s.implicit) {
 		return nil, s.fail(sqlstate.New(sqlstate.NoActiveTransaction, "AND CHAIN can only be used in transaction blocks"))
@@ -196,7 +197,8 @@ func (s *Session) savepointStatement(t *pgquery.TransactionStmt) (*Result, error
 	return nil, s.fail(sqlstate.New(sqlstate.InvalidSavepoint, "savepoint %q does not exist", name))
 }
 
-// txOptionsFor reads the options of BEGIN. It also returns the isolation level as text.
+// txOptionsFor applies the options of BEGIN to the session's defaults, and read_staleness if the result is read-only. It
+// also returns the isolation level as text.
 func (s *Session) txOptionsFor(list []*pgquery.Node) (o txn.TxOptions, isolation string, err error) {
 	o, isolation = s.defaultTxOptions()
 	if isolation, err = s.applyBeginOptions(&o, isolation, list); err != nil {

@@ -18,6 +18,7 @@ import (
 // A changedRow is a row that a statement has changed. before is nil for a new one, and after for one that is gone.
 type changedRow struct{ before, after []value.Value }
 
+// event returns whether the row was inserted, deleted or updated.
 func (r changedRow) event() catalog.Event {
 	switch {
 	case r.before == nil:
@@ -220,6 +221,7 @@ func (c *changedRows) eachChangedRow(of *plan.Change, visit func(r changedRow) e
 	})
 }
 
+// eachRow calls visit for each row, and stops at the first error.
 func eachRow(list []changedRow, visit func(r changedRow) error) error {
 	for _, r := range list {
 		if err := visit(r); err != nil {

@@ -48,8 +48,9 @@ func (st *statement) prepareValidation(ctx context.Context, tx *txn.Tx, old *cat
 	return some, nil
 }
 
-// validateLater checks the existing rows after constraints were added, and marks these as valid. It drops them if a row
-// violates them.
+// validateLater checks the existing rows against the constraints a.Validate, and marks these as valid. If the check fails
+// for any reason, it drops those that the statement has added, even if ctx has ended. If the table was renamed
+// meanwhile, they remain and are not marked as valid.
 func (st *statement) validateLater(ctx context.Context, a *plan.Alteration) error {
 	if len(a.Validate) == 0 {
 		return nil
@@ -76,7 +77,8 @@ func (st *statement) validateLater(ctx context.Context, a *plan.Alteration) erro
 	}))
 }
 
-// tableWithConstraints returns the table whose constraints are being validated.
+// tableWithConstraints returns the schema that tx sees, and in it the table whose constraints are being validated. It fails
+// if the table was dropped, renamed or rewritten.
 func (st *statement) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *plan.Alteration) (*catalog.Schema, *catalog.Table, error) {
 	schema, err := st.db.schemaFor(ctx, tx)
 	if err != nil {
@@ -89,7 +91,8 @@ func (st *statement) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *pl
 	return schema, t, nil
 }
 
-// changeConstraints changes the constraints of a table in a transaction of its own.
+// changeConstraints changes the constraints of a table in a transaction of its own. It does nothing if the table was
+// dropped, renamed or rewritten since a.
 func (st *statement) changeConstraints(ctx context.Context, a *plan.Alteration, change func(t *catalog.Table)) error {
 	return st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		for _, t := range schema.Tables {

@@ -184,7 +184,7 @@ func dropColumnCommand(cmds []*pgquery.Node, column string) int {
 }
 
 // renameInViews changes the queries of the views that read a table which was renamed, or whose columns were. before is the
-// schema in which it had the old ones.
+// schema in which it had the old ones. It fails if a view joins by the name of a renamed column.
 func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.Table) (*catalog.Schema, error) {
 	for _, v := range viewsOf(before, old, -1, nil) {
 		text, err := plan.RenameInView(before, v, func(o *catalog.Table) *catalog.Table {

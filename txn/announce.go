@@ -63,9 +63,9 @@ func (c *Client) OnAnnounce(fn AnnounceFunc) {
 	c.p.announcer.callbacks = append(c.p.announcer.callbacks, fn)
 }
 
-// Announce makes all transactions that begin after it, on any node, read above at, and calls the
-// functions of OnAnnounce on all nodes. It returns the highest of their results. It fails if a node
-// does not answer.
+// Announce makes all transactions that begin after it, on any node, read above at, and calls the functions of OnAnnounce
+// on all nodes. It returns the highest of their results. It fails if a node does not answer, or if this node's list of
+// nodes is out of date.
 func (c *Client) Announce(ctx context.Context, at hlc.Timestamp) (until hlc.Timestamp, err error) {
 	return c.AnnounceSubject(ctx, "", at)
 }
@@ -113,8 +113,9 @@ func (p *Participant) announceToLive(ctx context.Context, ts hlc.Timestamp) {
 // that concurrent commits cost each node.
 const announcePausePerNode = 100 * time.Microsecond
 
-// announceCommit announces a commit timestamp to all nodes, or only to the live ones, unless an
-// earlier announcement covers it.
+// announceCommit announces a commit timestamp to all nodes, or only to the live ones, unless an earlier announcement
+// covers it. With all it fails if the list of nodes is too old. Without all, a failed announcement also covers later
+// calls.
 func (p *Participant) announceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
 	t := &p.announcer
 	select {
@@ -181,8 +182,9 @@ func (p *Participant) announce(ctx context.Context, list []consensus.NodeID, at 
 	return until, errors.Join(errs...)
 }
 
-// serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks
-// for it. It replies with its own clock and the highest result of the callbacks.
+// serveAnnounce advances this node's clock to an announced timestamp, and runs the callbacks if the request asks for it.
+// It replies with its own clock and the highest result of the callbacks. It records the sender in startingNodes, so that
+// later announcements reach it.
 func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	r := newReader(req)
 	at, notify, subject := r.ts(), r.Bool(), ""
@@ -209,8 +211,8 @@ func (p *Participant) serveAnnounce(_ context.Context, from consensus.NodeID, re
 	return appendTS(appendTS(nil, p.clock.Now()), until), nil
 }
 
-// announceTargets returns the nodes on which transactions may begin, including this one: all of
-// them, or the live ones.
+// announceTargets returns the nodes on which transactions may begin, including this one: all of them, or the live ones.
+// Both include the startingNodes, from which it removes those that have joined or left since.
 func (p *Participant) announceTargets(all bool) (list []consensus.NodeID) {
 	now := time.Now()
 	s, age := p.node.Load().View()

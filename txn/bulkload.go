@@ -34,8 +34,8 @@ type packedRows struct {
 
 // Fill makes the transaction write rows to unused keys. The keys must ascend. Fill takes the
 // leading rows that belong to one shard, up to 4 MiB, and returns their number; the caller writes
-// the others in further transactions. It returns 0 if it cannot be used, for example if the
-// cluster's format is that of an earlier release.
+// the others in further transactions. It returns 0 if that would be fewer than 16 rows, if their shard is
+// unknown, or if the cluster's format is that of an earlier release.
 //
 // The transaction must write nothing else, and does not see the rows. If a key has a row, a
 // tombstone or a lock, or if there is an intent between the first and the last key, Commit writes
@@ -147,6 +147,7 @@ func (f *fillRequest) encode() []byte {
 	return append(appendSpans(codec.AppendBool(b, f.fixedTimestamp), f.spans), f.block...)
 }
 
+// parseFill decodes a fillRequest. Its block aliases the rest of b.
 func parseFill(b []byte) (f fillRequest, err error) {
 	r := newReader(b)
 	f = fillRequest{txn: r.txn(), at: r.ts(), read: r.ts(), fixedTimestamp: r.Bool(), spans: r.spans()}
@@ -154,7 +155,8 @@ func parseFill(b []byte) (f fillRequest, err error) {
 	return f, r.finish(serviceFill)
 }
 
-// serveFill commits a transaction with Fill, and replies with its commit timestamp or a Refusal.
+// serveFill commits a transaction with Fill, and replies with its commit timestamp or a Refusal. It refuses with DiskFull
+// if the disk is nearly full.
 func (p *Participant) serveFill(ctx context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	f, err := parseFill(q.Body)
 	if err != nil {

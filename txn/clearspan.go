@@ -70,9 +70,9 @@ func (p *Participant) serveClear(ctx context.Context, s *leaseholder, q *cluster
 	return []byte{0}, err
 }
 
-// clear removes the versions in a dropped span, and reports whether it did. It does not once the wall clock has
-// reached until, nor while the GC threshold is below dropped; it then closes that timestamp so that the threshold
-// can rise. The span has no intents, because the GC threshold stays below the oldest one.
+// clear removes the versions in a dropped span, and reports whether it did. While the GC threshold is below dropped,
+// it only closes that timestamp, so that the threshold can rise. It removes nothing once the wall clock has reached
+// until. The span has no intents, because the GC threshold stays below the oldest one.
 func (s *leaseholder) clear(ctx context.Context, span meta.Span, dropped, until hlc.Timestamp) (bool, error) {
 	if s.store.State().Threshold < dropped {
 		s.closeTimestamp(dropped) // without writes the threshold would not rise

@@ -23,7 +23,7 @@ const (
 	Serializable Level = iota
 	// Snapshot: a transaction reads the snapshot of its read timestamp, and commits only if no
 	// other transaction has written its keys since. It permits write skew: two transactions may
-	// each write what the other one has read.
+	// each write what the other one has read. A transaction that has read nothing skips the check.
 	Snapshot
 	// Strict: strict serializability. The serial order agrees with real time: a transaction that
 	// begins after another one has returned follows it.
@@ -171,7 +171,8 @@ func (c *Client) Level() Level { return c.o.Level }
 // MaxUncertainty returns the greatest possible difference between Tx.Horizon and Tx.At.
 func (c *Client) MaxUncertainty() time.Duration { return 2 * c.p.clock.Bound() }
 
-// Begin begins a transaction, which Commit or Rollback must end. It sends no request.
+// Begin begins a transaction, which Commit or Rollback must end. It sends no request. It waits for the node's first
+// comparison of clocks, and fails if the clock is wrong. In a cluster of format 1, ReadCommitted becomes Serializable.
 func (c *Client) Begin(ctx context.Context, o TxOptions) (*Tx, error) { return c.begin(ctx, o, 0) }
 
 // begin begins a transaction. Its age decides lock conflicts; 0 stands for a new transaction.
@@ -268,9 +269,9 @@ func raise(at *atomic.Uint64, ts hlc.Timestamp) {
 	}
 }
 
-// Run runs fn in a transaction and commits it. If the transaction is aborted for a transient
-// reason, Run calls fn again in a new transaction of the same age; fn must not keep results of an
-// earlier call. An error of fn rolls the transaction back and is returned.
+// Run runs fn in a transaction and commits it. If the transaction is aborted for a transient reason, Run calls fn again in
+// a new transaction of the same age, up to MaxTries times in all; fn must not keep results of an earlier call. Any other
+// error of fn rolls the transaction back and is returned.
 func (c *Client) Run(ctx context.Context, o TxOptions, fn func(*Tx) error) error {
 	var age hlc.Timestamp
 	for try := 1; ; try++ {
@@ -306,7 +307,8 @@ func (c *Client) Run(ctx context.Context, o TxOptions, fn func(*Tx) error) error
 // clock has passed its uncertainty interval.
 const strictWaitAfter = 8
 
-// runAndCommit runs fn in the transaction and commits it.
+// runAndCommit runs fn in the transaction and commits it with Finish. If fn fails or panics, it rolls the transaction
+// back.
 func (t *Tx) runAndCommit(ctx context.Context, fn func(*Tx) error) error {
 	defer t.Rollback(ctx) // also if fn panics and a caller recovers
 	if err := fn(t); err != nil {

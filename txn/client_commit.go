@@ -75,8 +75,9 @@ func (t *Tx) finalWrites() []mvcc.Write {
 
 // Commit commits the transaction. It has three outcomes. Committed: the error is nil. Aborted: the error is an
 // *AbortedError, or wraps consensus.ErrRejected if ctx ended before the commit was sent. Unknown: the error is an
-// *UnknownError, because ctx ended before the outcome was known, or during the commit wait of a strict
-// transaction. Commit may then be called again any number of times; the transaction takes effect at most once.
+// *UnknownError, because ctx ended before the outcome was known, or during the commit wait of a strict transaction. Commit
+// may then be called again any number of times; the transaction takes effect at most once. A transaction without writes
+// only waits for its dependencies: its reads are not validated.
 func (t *Tx) Commit(ctx context.Context) error {
 	if t.unknown {
 		return t.findOutcome(ctx)

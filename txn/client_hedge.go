@@ -46,6 +46,7 @@ func hedgeDelay(median time.Duration) time.Duration {
 	return min(max(minHedgeDelay, hedgeFactor*median), maxHedgeDelay)
 }
 
+// newStragglerTimer starts a timer for that many requests. It closes late after maxHedgeDelay at the latest.
 func newStragglerTimer(requests int) *stragglerTimer {
 	p := &stragglerTimer{began: time.Now(), late: make(chan struct{}), left: (requests + 1) / 2}
 	p.timer = time.AfterFunc(maxHedgeDelay, func() { close(p.late) })

@@ -46,7 +46,8 @@ func sizeOfAll(writes []mvcc.Write) (bytes int) {
 // many latches.
 const formatLargeRecovery = 2
 
-// splitLargeParts divides the parts that exceed one command.
+// splitLargeParts divides the parts that exceed one command. Before formatLargeRecovery, it returns a *LimitError for a
+// part with more than maxLatches writes.
 func (t *Tx) splitLargeParts(parts []*shardPart) ([]*shardPart, error) {
 	var list []*shardPart
 	for _, s := range parts {
@@ -98,6 +99,7 @@ func (t slots) acquire(ctx context.Context) error {
 	}
 }
 
+// release frees the slot of a part that has ended.
 func (t slots) release() {
 	if t != nil {
 		<-t

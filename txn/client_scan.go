@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// Scan returns the rows with keys in [start, end) in order of keys, at most limit of them. A limit
-// of 0 means no limit; an empty end means no upper bound.
+// Scan returns the rows with keys in [start, end) in order of keys, at most limit of them. A limit of 0 means no limit; an
+// empty end means no upper bound. It sees the transaction's own writes, and adds the scanned span to the read set.
 func (t *Tx) Scan(ctx context.Context, start, end string, limit int) ([]Row, error) {
 	if err := t.checkOpen("scan"); err != nil {
 		return nil, err

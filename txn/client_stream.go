@@ -17,7 +17,7 @@ import (
 )
 
 // A large transaction writes most keys as blocks of provisional versions, each in one shard. It
-// writes the rest as intents: its anchor, whose version proves the outcome for good, additions to
+// writes the rest as intents: its anchor, whose version is the permanent proof of the outcome, additions to
 // counters, and large values.
 
 const (
@@ -39,7 +39,8 @@ type block struct {
 	stored       hlc.Timestamp // timestamp of its versions
 }
 
-// supportsProvisional reports whether the shards accept provisional versions of the transaction.
+// supportsProvisional reports whether the transaction can write provisional versions: the cluster's format has them, and
+// the transaction does not use Fill.
 func (t *Tx) supportsProvisional() bool {
 	v, _ := t.c.n.View()
 	return v.Format >= mvcc.FormatProvisional && t.fill == nil
@@ -51,10 +52,10 @@ func (t *Tx) mayStream() bool {
 	return len(t.openSavepoints) == 0 && !t.readOnly && t.supportsProvisional()
 }
 
-// Stream sends the buffered writes to the shards if they are large. A transaction that calls it
-// regularly has no size limit; ClientOptions.MaxBytes applies to the writes between two calls.
-// Stream does nothing while the transaction has savepoints. If it fails after shards may have
-// received some of the writes, the transaction ends.
+// Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
+// limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
+// savepoints, or in a cluster of format 1. If it fails after shards may have received some of the writes, the transaction
+// ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {
 		return err

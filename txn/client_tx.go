@@ -92,8 +92,9 @@ func (t *Tx) At() hlc.Timestamp { return t.at }
 // without writes never exceeds it.
 func (t *Tx) Horizon() hlc.Timestamp { return max(t.at, t.horizon) }
 
-// RefreshSnapshot moves the read timestamp to the present if the transaction has read and written nothing yet. So
-// its snapshot is that of its first statement, however long ago it began.
+// RefreshSnapshot moves the read timestamp to the present if the transaction has read and written nothing yet. So its
+// snapshot is that of its first statement, however long ago it began. It does nothing if the timestamp is fixed, if the
+// transaction reads from followers, or if the source of timestamps is not the node's clock.
 func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	used := t.points.len()+len(t.spans)+len(t.list)+len(t.locked)+len(t.held)+len(t.heldSpans)+len(t.guards) > 0
 	if used || t.ended != nil || t.fixedTimestamp || t.readsFollowers || !t.c.source.isNodeClock() {
@@ -275,7 +276,8 @@ func (t *Tx) noteWaiting(key string) (end func()) {
 	return t.c.p.registry.noteWait(t.id.Key, key)
 }
 
-// advanceReadTimestamp moves the read timestamp forward. It fails if the read set has changed in between.
+// advanceReadTimestamp moves the read timestamp forward, and makes the client's later transactions begin above it. It
+// fails if the timestamp is fixed, or if the read set has changed in between: see staleStatement.
 func (t *Tx) advanceReadTimestamp(ctx context.Context, to hlc.Timestamp) error {
 	if t.fixedTimestamp {
 		return fmt.Errorf("txn: %v reads at %v: %w", t.id.Key, t.at, ErrReadOnly)
@@ -322,7 +324,9 @@ func (t *Tx) readSpans() (list []meta.Span) {
 	return slices.Concat(list, t.spans, t.otherReads)
 }
 
-// spansToValidate returns the spans that must not have changed at the commit timestamp.
+// spansToValidate returns the spans that must not have changed at the commit timestamp. At Snapshot these are the held
+// reads and the keys that were locked but not written. At ReadCommitted there are none: see guardsToValidate. At the
+// other levels they are the whole read set.
 func (t *Tx) spansToValidate() (list []meta.Span) {
 	switch t.level {
 	case Snapshot:

@@ -20,8 +20,8 @@ func (t *Tx) Put(key string, value []byte) error {
 // Delete buffers the deletion of a key until the commit.
 func (t *Tx) Delete(key string) error { return t.write(mvcc.Write{Key: key, Kind: mvcc.Delete}) }
 
-// Add adds to the counter at a key, which is 0 if there is no value. Concurrent additions do not
-// wait for each other.
+// Add adds to the counter at a key, which is 0 if there is no value. Concurrent additions do not wait for each other. It
+// fails if Stream may have sent a write of the key.
 func (t *Tx) Add(key string, delta int64) error { return t.write(mvcc.Unbounded(key, delta)) }
 
 // AddBounded is Add to a counter with bounds. If the result would be out of bounds, the transaction

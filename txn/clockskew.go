@@ -44,6 +44,7 @@ type clockMonitor struct {
 	nextTarget int             // rotates the targets of leadership transfers
 }
 
+// init prepares the monitor for the clock c, with no offsets, an empty verdict, and the present drift as the base.
 func (k *clockMonitor) init(c *hlc.Clock) {
 	k.offsets, k.began = hlc.NewOffsets(c.Bound()), time.Now()
 	k.stepped, k.compared = make(chan struct{}, 1), make(chan struct{})
@@ -162,7 +163,8 @@ func (p *Participant) awaitMembership() bool {
 	return err == nil
 }
 
-// compareClocks measures the offsets to all peers and fences the node, or lets it serve again.
+// compareClocks measures the offsets to all peers and fences the node, or lets it serve again. If the clock is set during
+// the comparison, it discards the result.
 func (p *Participant) compareClocks() {
 	_ = p.CheckClock() // detects a jump that no request has noticed
 	k, before := &p.clockMonitor, p.clockMonitor.drift(p.clock)

@@ -117,11 +117,10 @@ type Call struct {
 	Arg        []byte
 }
 
-// Compute calls a program for each span on the shard's leaseholder. The calls run concurrently and
-// see the same snapshot. It returns the results in the order of the calls. With
-// TxOptions.Followers, followers run calls too. The program does not see the transaction's own
-// writes; see Wrote. If a span crosses a shard boundary, Compute returns an error that wraps
-// cluster.ErrSplit, and the transaction remains usable.
+// Compute calls a program for each span on the shard's leaseholder. The calls run concurrently and see the same snapshot.
+// It returns the results in the order of the calls. With TxOptions.Followers, followers run calls too. The program does
+// not see the transaction's own writes; see Wrote. If a span crosses a shard boundary, Compute returns an error that wraps
+// cluster.ErrSplit, and the transaction remains usable. Without Followers, the spans join the read set.
 func (t *Tx) Compute(ctx context.Context, program string, calls []Call) ([][]byte, error) {
 	if err := t.checkOpen("compute"); err != nil {
 		return nil, err
@@ -183,8 +182,8 @@ func (t *Tx) computeShard(ctx context.Context, span meta.Span, q *computeRequest
 	return parseComputed(b)
 }
 
-// Wrote reports whether the transaction has written a key in [start, end). An empty end means no
-// upper bound.
+// Wrote reports whether the transaction has written a key in [start, end). An empty end means no upper bound. After Stream
+// it may also report true for a span between written keys. The rows of Fill do not count.
 func (t *Tx) Wrote(start, end string) bool {
 	span := meta.Span{Start: start, End: end}
 	if len(t.writes) > maxUnsortedWrites {

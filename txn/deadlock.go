@@ -150,7 +150,7 @@ func (r *reader) txnKeys() (list []id.Key) {
 }
 
 // serveWaits replies with the transactions for which a transaction of this node waits. It forwards the request to
-// serveEdges in every shard at which it may wait.
+// serveEdges in every shard at which it may wait. It ignores shards that do not answer.
 func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []byte) ([]byte, error) {
 	r := newReader(req)
 	txn, _ := r.txnKey(), r.txnKeys()

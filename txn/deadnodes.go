@@ -29,8 +29,8 @@ const (
 // A nodeEpoch identifies a node from one start to the next.
 type nodeEpoch struct{ node, epoch uint64 }
 
-// deadNodesIn returns the nodes with intents in a span that are dead: the node has a later epoch,
-// was declared dead or was removed.
+// deadNodesIn returns the dead nodes that have intents or open provisional versions in a span. A node is dead if it has a
+// later epoch, was declared dead or was removed.
 func (p *Participant) deadNodesIn(store *mvcc.Store, span meta.Span) map[nodeEpoch]bool {
 	s, _ := p.node.Load().View()
 	isDead := map[nodeEpoch]bool{}
@@ -160,6 +160,7 @@ func appendTxns(b []byte, list []id.Txn) []byte {
 	return b
 }
 
+// parseOutcomes decodes a reply of serviceOutcomes with want transaction records, or returns the error that the reply has.
 func parseOutcomes(b []byte, want int) (list []commit.Record, err error) {
 	r := newReader(b)
 	if err := r.checkAnswer(serviceOutcomes); err != nil {

@@ -17,8 +17,9 @@ import (
 // serviceExist returns for each key whether it has a value.
 const serviceExist = "txn.absent"
 
-// PrefetchAbsent finds out which of many keys have no row, with one request per shard. Get then
-// returns for these keys without a request. It speeds up the insertion of many rows.
+// PrefetchAbsent finds out which of many keys have no row, in batches by shard, and adds those to the read set. The next
+// Get of such a key needs no request, which speeds up the insertion of many rows. It does nothing for a single key, or
+// with TxOptions.Followers.
 func (t *Tx) PrefetchAbsent(ctx context.Context, keys []string) error {
 	if err := t.checkOpen("prefetch"); err != nil {
 		return err
@@ -176,6 +177,7 @@ func (q *existRequest) encode() []byte {
 	return b
 }
 
+// parseExist decodes an existRequest: a read view and the keys to look for.
 func parseExist(b []byte) (q existRequest, err error) {
 	r := newReader(b)
 	q.readView = r.readView()

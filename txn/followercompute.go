@@ -260,6 +260,7 @@ func appendNodeResults(b []byte, answers [][]byte) []byte {
 	return b
 }
 
+// parseNodeResults decodes the answers to the n calls of a nodeComputeRequest. A call without an answer has nil.
 func parseNodeResults(b []byte, n int) ([][]byte, error) {
 	r, answers := newReader(b), make([][]byte, n)
 	for i := range answers {

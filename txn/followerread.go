@@ -185,9 +185,9 @@ func (p *Participant) closeThen(h func(context.Context, *leaseholder, *cluster.R
 	}
 }
 
-// closeTimestamp closes a timestamp for follower reads if it is at least ClosedLag old. Writes
-// close timestamps anyway; without any, followers could not serve newer timestamps. It works in the
-// background, because the leaseholder answers the present request itself.
+// closeTimestamp closes a timestamp for follower reads if it is at least ClosedLag old. Writes close timestamps anyway;
+// without any, followers could not serve newer timestamps. It works in the background, because the leaseholder answers the
+// present request itself. It does nothing if an earlier call is in progress, or began less than half a ClosedLag ago.
 func (s *leaseholder) closeTimestamp(at hlc.Timestamp) {
 	lag := s.p.o.ClosedLag
 	if s.store.State().Closed >= at || hlc.At(s.p.clock.Wall()).Add(-lag) < at || !s.closer.inProgress.TryLock() {

@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// Hold makes Commit fail if the key has changed since the read timestamp. Levels above Snapshot do
-// so for all keys that were read.
+// Hold makes Commit fail if the key has changed since the read timestamp. Levels above Snapshot do so for all keys that
+// were read. A transaction without writes commits without this check.
 func (t *Tx) Hold(key string) error {
 	if err := errors.Join(t.checkOpen("hold"), checkKey(key)); err != nil {
 		return err
@@ -25,8 +25,9 @@ func (t *Tx) Hold(key string) error {
 	return nil
 }
 
-// HoldReads calls fn. Commit fails if something that fn has read has changed since the read timestamp, on any
-// isolation level. This also holds for keys that did not exist, in the spans that fn has scanned.
+// HoldReads calls fn. Commit fails if something that fn has read has changed since the read timestamp, on any isolation
+// level. This also holds for keys that did not exist, in the spans that fn has scanned. As with Hold, a transaction
+// without writes commits without this check.
 func (t *Tx) HoldReads(fn func() error) (err error) {
 	points, spans, before := t.points, t.spans, t.otherReads
 	t.otherReads = t.readSpans()

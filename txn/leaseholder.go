@@ -64,8 +64,9 @@ var errLeaseEnded = fmt.Errorf("txn: the shard's leaseholder has changed: %w", c
 // leaseBits is the width of the number of a lease within its term.
 const leaseBits = 20
 
-// leaseholder returns the state of a shard that this node leads, and begins a lease if necessary.
-// If the node's Raft lease has expired, the group confirms the leadership: see confirmLease.
+// leaseholder returns the state of a shard that this node leads, and begins a lease if necessary. If the node's Raft lease
+// has expired, the group confirms the leadership: see confirmLease. It fails with ErrRejected if the node does not lead,
+// or has no Raft lease and is stalled.
 func (p *Participant) leaseholder(ctx context.Context, r *cluster.Replica, generation uint64) (*leaseholder, error) {
 	l, ok := r.Holds()
 	if l.Term == 0 || !ok && isStalled(r) {

@@ -32,8 +32,9 @@ type earlyRelease struct {
 	version *mvcc.Version
 }
 
-// keysWithWaiters returns the keys whose locks can be released early to a waiter. Deleted keys are
-// excluded: the dependency on a tombstone cannot be checked, because the tombstone may be removed.
+// keysWithWaiters returns the keys whose locks can be released early to a waiter. Deleted keys are excluded: the
+// dependency on a tombstone cannot be checked, because the tombstone may be removed. It returns none if the request adds
+// to a counter.
 func (s *leaseholder) keysWithWaiters(w *writeRequest) (list []string) {
 	for i := range w.writes {
 		switch wr := &w.writes[i]; {

@@ -172,8 +172,8 @@ func appendEffect(b []byte, txn id.Txn, e *commit.Effect) []byte {
 	return b
 }
 
-// lowestTimestamp returns the lowest timestamp at which a request can write: above the closed
-// timestamp, and above all reads and versions of its keys.
+// lowestTimestamp returns the lowest timestamp, from w.at on, at which a request can write: above the closed timestamp,
+// above other transactions' reads of its keys and, except for additions, above their versions.
 func (s *leaseholder) lowestTimestamp(w *writeRequest, l *evaluation) hlc.Timestamp {
 	at := max(w.at, s.store.State().Closed.Next())
 	for i := range w.writes {
@@ -186,8 +186,9 @@ func (s *leaseholder) lowestTimestamp(w *writeRequest, l *evaluation) hlc.Timest
 	return at
 }
 
-// snapshotConflict returns a Refusal if another transaction has written one of the keys too recently: after that
-// key's timestamp in w.since, or else, with firstCommitterWins, after the read timestamp.
+// snapshotConflict returns a Refusal if another transaction has written one of the keys too recently: after that key's
+// timestamp in w.since, or else, with firstCommitterWins, after the read timestamp. It skips additions, and keys at which
+// the transaction has an intent.
 func (w *writeRequest) snapshotConflict(l *evaluation) *Refusal {
 	if !w.firstCommitterWins && w.since == nil {
 		return nil

@@ -82,7 +82,7 @@ func (s *leaseholder) latchResolved(ctx context.Context, txn id.Key, key string)
 	}
 }
 
-// refusalOf converts errors of the lock table, and TooOldError, to a Refusal.
+// refusalOf converts errors of the lock table, and TooOldError, to a Refusal. It returns other errors unchanged.
 func refusalOf(err error) error {
 	var wounded *lock.WoundedError
 	var died *lock.DieError

@@ -54,6 +54,7 @@ func (q *prewriteRequest) encode() []byte {
 // prewriteSince replaces firstCommitterWins in a prewriteRequest if timestamps follow.
 const prewriteSince = 2
 
+// parsePrewrite decodes a prewriteRequest. Its block aliases the rest of b.
 func parsePrewrite(b []byte) (q prewriteRequest, err error) {
 	r := newReader(b)
 	q = prewriteRequest{txn: r.txn(), at: r.ts(), read: r.ts()}
@@ -174,7 +175,7 @@ func (s *leaseholder) acquireSpan(ctx context.Context, w *writeRequest, keys []s
 	return s.acquire(ctx, w)
 }
 
-// findOpenProvisional returns the provisional versions of another open transaction at one of the sorted
+// findOpenProvisional returns an open transaction, other than but, that has a provisional version at one of the sorted
 // keys, or nil.
 func (s *leaseholder) findOpenProvisional(keys []string, but id.Key) (found *mvcc.Provisional, err error) {
 	some := false
@@ -190,8 +191,8 @@ func (s *leaseholder) findOpenProvisional(keys []string, but id.Key) (found *mvc
 	return found, err
 }
 
-// awaitTxnLock waits for a transaction whose provisional versions conflict with a write or a lock
-// of another one.
+// awaitTxnLock makes who wait for the transaction lock of p, whose provisional versions conflict with a write or a lock of
+// who. It returns a Refusal if the lock policy or deadlock detection aborts who.
 func (s *leaseholder) awaitTxnLock(ctx context.Context, who id.Key, p *mvcc.Provisional) error {
 	txn, lockKey := p.Txn.Key, txnLockKey(p.Txn.Key)
 	if len(s.locks.Holders(lockKey)) == 0 { // its latest request may have failed
@@ -274,6 +275,8 @@ func (s *leaseholder) conflictingProvisional(
 	return in, known, nil
 }
 
+// serveResolveProvisional serves a request to commit a transaction's provisional versions at a timestamp, or to abort them
+// if that is 0.
 func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	r := newReader(q.Body)
 	txn, ts := r.txnKey(), r.ts()
@@ -283,9 +286,9 @@ func (p *Participant) serveResolveProvisional(_ context.Context, s *leaseholder,
 	return encodeRefusal([]byte{answerOK}, s.resolveProvisional(txn, ts))
 }
 
-// resolveProvisional makes the provisional versions of a transaction valid from its commit timestamp on, or
-// never if ts is 0. It replicates that outcome, and releases the transaction's lock. After an abort no late request can
-// write for it.
+// resolveProvisional makes the provisional versions of a transaction valid from its commit timestamp on, or never if ts is
+// 0. It replicates that outcome, and releases the transaction's lock. After an abort no late request can write for it. It
+// does nothing if the store knows the outcome already, or for a commit without versions here.
 func (s *leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 	if p := s.store.Provisional(txn); p != nil && !p.Open() || p == nil && ts != 0 {
 		return s.checkActive()

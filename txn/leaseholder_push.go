@@ -90,8 +90,8 @@ func (s *leaseholder) push(holder, by id.Key) {
 	})
 }
 
-// pushTxn returns the push of a transaction that holds a lock, and starts it if there is none. by is the
-// waiting transaction.
+// pushTxn returns the push of a transaction that holds a lock, and starts it if there is none. by is the waiting
+// transaction, or zero. If by is the older one, the push recovers txn sooner: see shouldRecover.
 func (s *leaseholder) pushTxn(txn id.Txn, by id.Key) *push {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,8 +204,8 @@ func (s *leaseholder) answerReads(p *push, q *statusQuery, st txnStatus, err err
 	return q.older && p.fixed && st.state != txnDeciding
 }
 
-// commitsAbove reports whether a transaction can only commit above a timestamp. It asks the
-// coordinator if reads can push the transaction: if one has done so, or if the transaction is large.
+// commitsAbove pushes a transaction above ts, and reports whether it can now only commit there. It asks the coordinator
+// only if a read has pushed the transaction before, or if the transaction is large. Otherwise it returns false.
 func (s *leaseholder) commitsAbove(txn id.Key, ts hlc.Timestamp) bool {
 	s.mu.Lock()
 	p := s.pushing[txn]
@@ -323,8 +323,8 @@ func shouldRecover(older bool, st txnStatus, waited, age time.Duration) bool {
 	return false // the coordinator resolves the intents, or gives up after coordinatorIdleTimeout
 }
 
-// recoverTxn recovers a transaction, and returns when its intents and provisional versions in this
-// shard are resolved.
+// recoverTxn waits for the recovery of a transaction, and then resolves its provisional versions in this shard. It reports
+// no failure, so the caller must check whether writes remain.
 func (s *leaseholder) recoverTxn(txn id.Txn) {
 	r := s.p.recover(txn, s.recoveryHint(txn))
 	select {

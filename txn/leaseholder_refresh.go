@@ -46,9 +46,9 @@ func (s *leaseholder) noteRead(sp meta.Span, at hlc.Timestamp, by id.Key) {
 	s.reads.ReadSpan(sp.Start, sp.End, at, by)
 }
 
-// validateReads returns a Refusal if another transaction has written in spans after one timestamp
-// and up to another. Otherwise it records the read at the later one, so that this remains true. The
-// caller has latches on the spans.
+// validateReads returns a Refusal if another transaction has written in spans in (after, at], or has open writes there and
+// cannot be pushed above at. It also refuses if the check needs versions below the GC threshold. It records the read at
+// the timestamp at, so that a successful check remains true. The caller has latches on the spans.
 func (s *leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) error {
 	if len(spans) == 0 {
 		return nil

@@ -117,7 +117,8 @@ func (s *leaseholder) abortWaits(txn id.Txn, key string) {
 	s.locks.Abort(txn.Key, &lock.WoundedError{Owner: txn.Key, Key: key})
 }
 
-// commitIntents turns a transaction's intents into versions, and releases their locks.
+// commitIntents turns a transaction's intents into versions, and releases their locks. Its command also carries the queued
+// deletions of records.
 func (s *leaseholder) commitIntents(m commit.Resolve) error {
 	h := s.header()
 	e := commit.Effect{Commit: m.Keys, CommitTS: m.TS}
@@ -137,8 +138,9 @@ func (s *leaseholder) commitIntents(m commit.Resolve) error {
 // recordDeletionBatch is the number of removable records that justifies a command of their own.
 const recordDeletionBatch = 128
 
-// queueRecordDeletion queues the record of a committed and resolved transaction for deletion by one of the next commands. It
-// proposes a command itself when the queue is full. If the lease ends before, maintenance deletes the record.
+// queueRecordDeletion queues the record of a committed and resolved transaction for deletion by one of the next commands.
+// It proposes a command itself when the queue is full. If the lease ends before, maintenance deletes the record. It does
+// nothing if the record is missing or not Committed.
 func (s *leaseholder) queueRecordDeletion(txn id.Txn) error {
 	rec, err := s.store.Record(txn)
 	if err != nil || rec == nil || rec.Status != mvcc.Committed {

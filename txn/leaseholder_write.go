@@ -191,8 +191,8 @@ func (s *leaseholder) checkConflict(txn id.Key, key string, add bool) error {
 // command was applied.
 const maxWriteTries = 16
 
-// commit commits a transaction that writes in one shard only, by one command, and returns the
-// commit timestamp.
+// commit commits a transaction that writes in one shard only, by one command, and returns the commit timestamp. A repeated
+// request gets the earlier timestamp. If a fixed timestamp is too low, it refuses with pushed and keeps the locks.
 func (s *leaseholder) commit(ctx context.Context, w *writeRequest) (ts hlc.Timestamp, err error) {
 	h, err := s.acquireGaps(ctx, w)
 	keys := []string(nil) // nil in gaps, where no key has a version

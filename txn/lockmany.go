@@ -32,13 +32,14 @@ type LockOptions struct {
 }
 
 // Lock locks keys until the transaction ends, with one request per shard. It returns the keys that
-// NoWait and Same have skipped.
+// NoWait and Same have skipped. Those that Same has skipped are locked too.
 //
 // At ReadCommitted it returns ErrStatementStale, with all locks, if one of the keys was read before and has changed since.
 func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped map[string]bool, err error) {
 	return t.lockMany(ctx, t.withoutLocked(keys, c.mode()), c, nil)
 }
 
+// mode returns the mode of the locks to acquire: shared or exclusive.
 func (c *LockOptions) mode() lock.Mode {
 	if c.Shared {
 		return lock.Shared
@@ -263,8 +264,8 @@ func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, noWait bool) 
 	return f, nil
 }
 
-// hasOpenWriter reports whether another open transaction has a provisional version at the key. If
-// so, it releases the lock.
+// hasOpenWriter reports whether another open transaction has a provisional version at the key. If so, it releases the
+// lock. A transaction whose coordinator does not answer does not count as open.
 func (s *leaseholder) hasOpenWriter(ctx context.Context, g *lockRequest) (bool, error) {
 	p, err := s.findOpenProvisional([]string{g.key}, g.txn)
 	if p == nil || err != nil {

@@ -175,9 +175,9 @@ func (s *leaseholder) isAbandonedCheckDue(at, now hlc.Timestamp) bool {
 	return ages(now) > ages(s.lastMaintained)
 }
 
-// recoverIfAbandoned recovers a transaction with old intents or an old record, unless its coordinator
-// still works on it. No request waits for it, so the coordinator gets up to maxGrace. ago is the age of the
-// transaction's write. The work runs in the background.
+// recoverIfAbandoned recovers a transaction with old intents or an old record, unless its coordinator still works on it.
+// No request waits for it, so the coordinator gets up to maxGrace. ago is the age of the transaction's write. The work
+// runs in the background. It queues a commit record without keys for deletion instead: see queueKeylessRecord.
 func (s *leaseholder) recoverIfAbandoned(txn id.Txn, ago time.Duration) {
 	s.p.background.Go(func() {
 		st, err := s.p.askStatus(s.ctx, txn.Key, 0)

@@ -58,7 +58,7 @@ func (s *openSnapshots) remove(t *Tx) {
 	t.link.next, t.link.prev = nil, nil
 }
 
-// oldest returns the lowest read timestamp in [from, to], or 0 if there is none.
+// oldest returns the lowest snapshotLink.oldest in [from, to] among the open transactions, or 0 if there is none.
 func (s *openSnapshots) oldest(from, to hlc.Timestamp) (oldest hlc.Timestamp) {
 	for i := range s {
 		s[i].mu.Lock()
@@ -101,8 +101,8 @@ func (p *Participant) protectSnapshots() {
 	}
 }
 
-// keepSnapshot sends a protection to all shards, and reports whether all have accepted it. within
-// is its timeout, so that a shard that hangs does not delay the renewal at the others.
+// keepSnapshot sends a protection to all shards, and reports whether each has accepted it or has a GC threshold above it
+// already. within is its timeout, so that a shard that hangs does not delay the renewal at the others.
 func (p *Participant) keepSnapshot(g *protectRequest, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()

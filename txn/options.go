@@ -26,8 +26,8 @@ type Options struct {
 	// Retention is how long replaced versions, and with them the outcomes of transactions, are
 	// kept. Default: 5 min.
 	Retention time.Duration
-	// MaxSnapshotAge is how long beyond Retention versions are kept for open transactions of this
-	// node's clients that read them. An older transaction may fail with ErrSnapshotTooOld. Default:
+	// MaxSnapshotAge is the age up to which open transactions of this node's clients keep their
+	// snapshots from garbage collection. An older transaction may fail with ErrSnapshotTooOld. Default:
 	// 12 h.
 	MaxSnapshotAge time.Duration
 	// Store configures the storage engine of the node's shards. FS and Dir must be unset.

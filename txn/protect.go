@@ -44,7 +44,8 @@ const (
 	protectFull
 )
 
-// serveProtect adds, renews or removes a protection.
+// serveProtect adds, renews or removes a protection. It refuses a new one beyond maxProtections, and one below the GC
+// threshold.
 func (p *Participant) serveProtect(_ context.Context, s *leaseholder, q *cluster.Request) ([]byte, error) {
 	g, err := parseProtect(q.Body)
 	if err != nil {

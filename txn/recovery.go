@@ -49,7 +49,8 @@ type recovery struct {
 	err      error
 }
 
-// recover starts the recovery of a transaction in the background, or returns the one that is running.
+// recover starts the recovery of a transaction in the background, or returns the one that is running. In that case it
+// ignores h.
 func (p *Participant) recover(txn id.Txn, h commit.Hint) *recovery {
 	p.recoveries.mu.Lock()
 	defer p.recoveries.mu.Unlock()
@@ -166,7 +167,7 @@ func (p *Participant) splitKeys(keys []string) (parts [][]string) {
 	return parts
 }
 
-// withKeys returns a copy of a request with other keys.
+// withKeys returns a copy of a Prevent or Resolve request with other keys. It panics for other requests.
 func withKeys(m commit.Request, keys []string) commit.Request {
 	switch m := m.(type) {
 	case commit.Prevent:
@@ -179,7 +180,8 @@ func withKeys(m commit.Request, keys []string) commit.Request {
 	panic(fmt.Sprintf("txn: %T is not about keys", m))
 }
 
-// mergeReplies combines the replies of several shards.
+// mergeReplies combines the replies of several shards to a Prevent or Resolve request. It skips nil replies, and returns
+// nil if there are no others.
 func mergeReplies(list []commit.Reply) (all commit.Reply) {
 	for _, r := range list {
 		switch r := r.(type) {

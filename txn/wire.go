@@ -40,8 +40,10 @@ func newReader(b []byte) *reader { return &reader{codec.Read(b)} }
 
 func (r *reader) ts() hlc.Timestamp { return hlc.Timestamp(r.Uint64()) }
 
+// key reads the key of a row, of at most mvcc.MaxKeyBytes.
 func (r *reader) key() string { return r.Text(mvcc.MaxKeyBytes) }
 
+// txnKey reads the id.Key of a transaction. If it is malformed, the reader fails.
 func (r *reader) txnKey() id.Key {
 	k, rest, err := id.DecodeKey(r.Rest)
 	if err != nil {
@@ -52,6 +54,7 @@ func (r *reader) txnKey() id.Key {
 	return k
 }
 
+// txn reads an id.Txn: a transaction's key with its anchor. If it is malformed, the reader fails.
 func (r *reader) txn() id.Txn {
 	t, rest, err := id.DecodeTxn(r.Rest)
 	if err != nil {
@@ -114,6 +117,7 @@ type getRequest struct {
 	key string
 }
 
+// parseGet decodes a getRequest: the read view is in the body, and the key is the start of the request's span.
 func parseGet(q *cluster.Request) (g getRequest, err error) {
 	r := newReader(q.Body)
 	g.readView, g.key = r.readView(), q.Span.Start
@@ -231,6 +235,7 @@ func appendSpans(b []byte, spans []meta.Span) []byte {
 	return b
 }
 
+// spans reads a count, at most maxSpans, and that many key spans.
 func (r *reader) spans() (list []meta.Span) {
 	for n := r.Count(maxSpans); n > 0 && !r.Bad; n-- {
 		list = append(list, meta.Span{Start: r.key(), End: r.key()})
@@ -330,7 +335,7 @@ func appendVersion(b []byte, v *mvcc.Version) []byte {
 type Row struct {
 	Key   string
 	Value []byte
-	// TS is the timestamp of the version.
+	// TS is the timestamp of the version, 0 for a row that only the transaction's buffered write provides.
 	TS hlc.Timestamp
 }
 
@@ -396,6 +401,7 @@ func appendKeys(b []byte, keys []string) []byte {
 	return b
 }
 
+// keys reads a count, at most maxKeys, and that many keys.
 func (r *reader) keys() (list []string) {
 	for n := r.Count(maxKeys); n > 0 && !r.Bad; n-- {
 		list = append(list, r.key())
@@ -403,6 +409,7 @@ func (r *reader) keys() (list []string) {
 	return list
 }
 
+// parseWrite decodes a writeRequest. It rejects one without writes, with an unknown mode, or with invalid dependencies.
 func parseWrite(b []byte) (w writeRequest, err error) {
 	r := newReader(b)
 	w = writeRequest{txn: r.txn(), mode: writeMode(r.Byte()), at: r.ts(), read: r.ts(), fixedTimestamp: r.Bool(), firstCommitterWins: r.Bool(), spans: r.spans()}

@@ -45,6 +45,8 @@ func encodeCommitRequest(m commit.Request) []byte {
 	panic(fmt.Sprintf("txn: no message for %T", m))
 }
 
+// parseCommitRequest decodes a request of the commit protocol: Decide, Query, Prevent, Resolve or Forget. One that goes
+// neither to keys nor to the anchor is an error.
 func parseCommitRequest(b []byte) (m commit.Request, err error) {
 	r := newReader(b)
 	kind := r.Byte()

@@ -48,6 +48,7 @@ func New(now time.Duration, o Options) (*Detector, error) {
 	return &Detector{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), started: now, lastTick: now, multiplier: 1}, nil
 }
 
+// find returns the state of a watched node, and false if the detector does not watch it.
 func (d *Detector) find(id consensus.NodeID) (*watchedNode, bool) {
 	i, ok := slices.BinarySearchFunc(d.nodes, id, func(w *watchedNode, id consensus.NodeID) int { return cmp.Compare(w.id, id) })
 	if !ok {
@@ -104,8 +105,8 @@ func (d *Detector) Heartbeat(id consensus.NodeID, epoch uint64, lag, now time.Du
 	return true
 }
 
-// ProbeResult records the result of a probe. via is the node that probed, or 0 for the observer
-// itself. The driver does not call it for a prober that did not report.
+// ProbeResult records the result of a probe. via is the node that probed, or 0 for the observer itself. The driver does
+// not call it for a prober that did not report. It ignores the result unless a probe of the node is under way.
 func (d *Detector) ProbeResult(id, via consensus.NodeID, reached bool, now time.Duration) {
 	w, ok := d.find(id)
 	if !ok || !w.probing {
@@ -167,8 +168,9 @@ func (d *Detector) isSilent(w *watchedNode, now time.Duration) bool {
 	return w.condition != Dead && d.phi(w, now) >= d.o.Phi && !(w.condition == Unheard || w.reached && w.probing)
 }
 
-// evaluate advances the state of one node and appends the resulting actions. A node below Options.Phi becomes Alive, and others
-// are probed. If mayDeclare is set, an unreached node becomes Suspect, and Dead after Options.SuspectFor.
+// evaluate advances the state of one node and appends the resulting actions. A node below Options.Phi becomes Alive, and
+// others are probed. If mayDeclare is set, an unreached node becomes Suspect, and Dead after Options.SuspectFor. A Dead
+// node stays Dead.
 func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration, mayDeclare bool) []Action {
 	if w.condition == Dead {
 		return actions
@@ -198,9 +200,9 @@ func (d *Detector) evaluate(actions []Action, w *watchedNode, now time.Duration,
 	return append(actions, d.startProbe(w, now))
 }
 
-// evaluateProbe ends a probe that succeeded or timed out, and appends the resulting actions. A node
-// that was reached becomes Unheard, one that was not becomes Suspect if mayDeclare is set. If no
-// prober reported, the local health degrades first.
+// evaluateProbe ends a probe that succeeded or timed out, and appends the resulting actions. A node that was reached
+// becomes Unheard, one that was not becomes Suspect if mayDeclare is set. If probers were asked and none reported, the
+// local health degrades, and the node becomes Suspect only once the multiplier is at its maximum.
 func (d *Detector) evaluateProbe(actions []Action, w *watchedNode, now time.Duration, mayDeclare bool) []Action {
 	switch {
 	case w.reached:

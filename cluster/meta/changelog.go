@@ -61,7 +61,8 @@ func sizeInMemory(list []change) (n int) {
 	return n
 }
 
-// changesSince returns the changes after index. It returns false if they are no longer in the log.
+// changesSince returns the changes after index. It returns false if they are no longer in the log, or if index is 0 or
+// ahead of the log.
 func (l *changeLog) changesSince(index uint64) (Delta, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

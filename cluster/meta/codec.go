@@ -26,6 +26,7 @@ func readTexts(r *codec.Reader, maxCount, limit int) []string {
 	return list
 }
 
+// appendTexts appends the number of texts, and then each one with its length.
 func appendTexts(b []byte, list []string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(list)))
 	for _, s := range list {

@@ -28,9 +28,9 @@ func (c *Begin) decode(r *codec.Reader) {
 	c.Key, c.Why = r.Text(MaxKeyBytes), r.Text(MaxWhyBytes)
 }
 
-// apply records the move and reserves the id of its new replica or shard. It refuses a second move of
-// a shard. A Begin with the same arguments as the current move is a repeated proposal, and returns
-// that move's id.
+// apply records the move and reserves the id of its new replica or shard; for a merge it marks the right neighbour. It
+// refuses an invalid move, a second move of a shard, and one that hinders a merge into the left neighbour. A Begin with
+// the same arguments as the current move is a repeated proposal, and returns that move's id.
 func (c *Begin) apply(t *transition) Answer {
 	sh, a := t.findShard(c.Shard)
 	if a.code != 0 {
@@ -82,8 +82,8 @@ func (c *Begin) apply(t *transition) Answer {
 	return accepted(m.ID)
 }
 
-// checkReplicaMove refuses a move that adds a replica to a node that has one, removes a missing
-// replica or the last one, or makes the shard too large.
+// checkReplicaMove refuses a move that adds a replica to a node that has one or accepts none, removes a missing replica
+// or the last one, makes the shard too large, or has fields that do not suit its kind.
 func (t *transition) checkReplicaMove(sh *Shard, c *Begin) Answer {
 	_, from := sh.On(c.From)
 	_, to := sh.On(c.To)
@@ -108,8 +108,8 @@ func (t *transition) checkReplicaMove(sh *Shard, c *Begin) Answer {
 	return Answer{}
 }
 
-// checkSplit refuses a split outside of the span, and one before the shard's first report: until
-// then its log may not have the span yet.
+// checkSplit refuses a split outside of the span, beyond MaxShards or with fields of another kind of move. It also
+// refuses one before the shard's first report: until then its log may not have the span yet.
 func (t *transition) checkSplit(sh *Shard, c *Begin) Answer {
 	switch {
 	case c.From != 0 || c.To != 0 || c.Other != 0:
@@ -124,8 +124,8 @@ func (t *transition) checkSplit(sh *Shard, c *Begin) Answer {
 	return Answer{}
 }
 
-// checkMerge refuses shards that are not adjacent, and a right neighbour that has a move of its
-// own.
+// checkMerge refuses shards that are not adjacent or have not reported yet, a right neighbour that is missing or has a
+// move of its own, and fields of another kind of move.
 func (t *transition) checkMerge(sh *Shard, c *Begin) Answer {
 	right, a := t.findShard(c.Other)
 	if a.code != 0 {
@@ -157,8 +157,9 @@ func (c *End) append(b []byte) []byte { return appendNumbers(b, uint64(c.Shard),
 
 func (c *End) decode(r *codec.Reader) { c.Shard, c.Move = ShardID(r.Uvarint()), r.Uvarint() }
 
-// apply deletes the move, and releases the right neighbour of a merge that was given up. After a
-// successful merge that shard no longer exists.
+// apply deletes the move, and releases the right neighbour of a merge that was given up. After a successful merge that
+// shard no longer exists. An End of a move that is over already is accepted and changes nothing; one with a later id than
+// the shard's move is refused.
 func (c *End) apply(t *transition) Answer {
 	m, ok := t.moves.Get(c.Shard)
 	switch {

@@ -39,7 +39,8 @@ func (m *Machine) Changed() <-chan struct{} {
 	return t.changed
 }
 
-// Since returns the changes after index, or the whole State if they are no longer in the log.
+// Since returns the changes after index. It returns the whole State if they are no longer in the log, or if index is 0 or
+// ahead of the machine.
 func (m *Machine) Since(index uint64) Delta {
 	if d, ok := m.commands.log.changesSince(index); ok {
 		return d

@@ -53,6 +53,7 @@ func readNode(r *codec.Reader) *Node {
 	return n
 }
 
+// append appends the encoding of the shard's record, which begins with recordVersion.
 func (sh *Shard) append(b []byte) []byte {
 	b = appendNumbers(append(b, recordVersion), uint64(sh.ID), sh.Generation, sh.Version, uint64(sh.Want), uint64(sh.Replicas), sh.Request)
 	b = appendNumbers(b, uint64(sh.Parent), sh.Born, uint64(sh.Into))

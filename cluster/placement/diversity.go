@@ -53,8 +53,8 @@ func (l *layout) diversityScore(sh *layoutShard, without, with int) (sum float64
 	return sum
 }
 
-// improveDiversity plans moves of replicas to nodes in other failure domains, at most one per shard: the one
-// that improves the score most.
+// improveDiversity plans moves of followers to nodes in other failure domains, at most one per shard: the one that
+// improves the score most. It skips shards that have a move already.
 func (p *planner) improveDiversity() {
 	if p.noLocalities {
 		return

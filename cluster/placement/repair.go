@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// repair gives each shard the replicas it is configured to have, on permitted nodes. Shards that
-// lack most replicas come first.
+// repair plans a move for each shard that has too few, too many or misplaced replicas, unless it has a move already or
+// the plan is full. Shards that lack most replicas come first.
 func (p *planner) repair() {
 	order := make([]int, 0, len(p.shards))
 	alive := make([]int, len(p.shards))
@@ -33,8 +33,9 @@ func (p *planner) repair() {
 	}
 }
 
-// repairShard plans at most one move. It removes or replaces a misplaced replica before it corrects
-// the number of replicas. If no node can take a new replica, it adds the shard to p.Short.
+// repairShard plans at most one move. It removes or replaces a misplaced replica before it corrects the number of
+// replicas. If no node can take a new replica, it adds the shard to p.Short. If the replica that has to go leads, it
+// tries to plan a transfer of leadership instead.
 func (p *planner) repairShard(shard int) {
 	sh := &p.shards[shard]
 	misplaced, why := p.misplacedReplica(sh)

@@ -129,6 +129,7 @@ func (s *Shard) check(nodes map[NodeID]bool) error {
 // defaultReplicas is the default of Shard.Want.
 const defaultReplicas = 3
 
+// replicationFactor returns how many replicas the shard should have: Want, or defaultReplicas if that is 0.
 func (s *Shard) replicationFactor() int {
 	if s.Want == 0 {
 		return defaultReplicas

@@ -4,9 +4,8 @@ import (
 	"slices"
 )
 
-// bestSwap returns the replica move that lowers the cost most: onto at.node if deviation is
-// negative, else away from it. Its shard is -1 if there is none. It moves leaders only if no
-// follower helps.
+// bestSwap returns the replica move that lowers the cost most: onto at.node if deviation is negative, else away from it.
+// Its shard is -1 if there is none. It moves a leader only away from at.node, and only if no follower helps.
 func (p *planner) bestSwap(at nodeLoad, deviation float64) candidate {
 	c, n := noCandidate, at.node
 	if deviation < 0 {

@@ -4,10 +4,10 @@ import (
 	"sync"
 )
 
-// BlockReads rejects reads of key and the keys above it until the header changes or every caller
-// has called undo. The leader calls it before it proposes a split at key, because the new shard may
-// serve writes before this replica has applied the split. undo is only called when the split is
-// known never to be applied. BlockReads returns a *StaleError if the shard has another generation.
+// BlockReads rejects reads of key and the keys above it until the header changes or every caller has called undo. The
+// leader calls it before it proposes a split at key, because the new shard may serve writes before this replica has
+// applied the split. undo is only called when the split is known never to be applied. BlockReads returns a *StaleError if
+// the shard has another generation, accepts no commands, or blocks reads from another key on.
 func (m *Machine) BlockReads(generation uint64, key string) (undo func(), err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -74,7 +74,8 @@ func (m *Machine) HasEnded(generation uint64) bool { return generation < m.close
 // rowHeader is the key of the row that holds the header. The Host keeps its own rows beside it.
 var rowHeader = []byte("shard")
 
-// extractHeader removes the header's row from s and decodes it.
+// extractHeader removes the header's row from s and decodes it. Without that row it returns the header of a shard before
+// Begin.
 func (m *Machine) extractHeader(s *consensus.State) (*Header, error) {
 	h := &Header{Shard: m.o.Shard}
 	i := slices.IndexFunc(s.Rows, func(r consensus.Row) bool { return string(r.Key) == string(rowHeader) })

@@ -11,10 +11,10 @@ import (
 // that commands proposed for either are stale.
 func mergedGeneration(c *Control) uint64 { return max(c.Generation, c.OtherGeneration) + 1 }
 
-// applySubsume merges the frozen right neighbour into the shard, copying the data from its replica
-// on this node, and returns the new header. It returns nil if the shard's members or span are not
-// those that c requires. It returns an error, which stops the replica, if the neighbour's replica
-// is not in the expected state: skipping the command would let the replicas diverge.
+// applySubsume merges the frozen right neighbour into the shard, copying the data from its replica on this node, and
+// publishes and returns the new header. It first drops pending splits that overlap the neighbour. It returns nil if the
+// shard's members or span are not those that c requires. It returns an error, which stops the replica, if the neighbour's
+// replica is not in the expected state: skipping the command would let the replicas diverge.
 func (m *Machine) applySubsume(b *consensus.Batch, h *Header, c *Control, results []consensus.Result) (*Header, error) {
 	own, err := m.store.View()
 	if err != nil {

@@ -30,6 +30,7 @@ func (m *Machine) SizeUpTo(limit int64) (int64, error) {
 // A limitedCounter counts the bytes written and fails at a limit.
 type limitedCounter struct{ n, limit int64 }
 
+// Write counts and discards b. It returns errSizeLimit once the count reaches the limit.
 func (s *limitedCounter) Write(b []byte) (int, error) {
 	if s.n += int64(len(b)); s.n >= s.limit {
 		return 0, errSizeLimit

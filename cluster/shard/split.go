@@ -4,9 +4,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// applySplit ends the span at c.Key, keeps the rest as a pendingSplit, and returns the new header.
-// It writes both to the store, and the answer to results[0]. It returns nil if c names no new shard,
-// if c.Key is not strictly inside the span, or if the group is in a joint configuration.
+// applySplit ends the span at c.Key, keeps the rest as a pendingSplit, and returns the new header. It writes both to the
+// store, and the answer to results[0]. It then calls Options.Fork and publishes the header. It returns nil if c names no
+// new shard, if c.Key is not strictly inside the span, or if the group is in a joint configuration.
 func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results []consensus.Result) (*Header, error) {
 	if c.Other == 0 || c.Key <= h.Span.Start || !h.Span.Contains(c.Key) {
 		return nil, nil

@@ -55,6 +55,7 @@ func (s *state) compareAndSwap(c *command) []byte {
 	return shortResults[bitDone|foundBit(present)]
 }
 
+// foundBit returns bitFound if the key is present, and 0 otherwise.
 func foundBit(present bool) byte {
 	if present {
 		return bitFound

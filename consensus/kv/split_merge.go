@@ -8,9 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// Drop deletes all pairs with keys in [start, end) and sets rows, atomically and without changing
-// the index. An empty end means no limit. Its time grows with the number of deleted pairs. It may
-// be called while Apply runs.
+// Drop deletes all pairs with keys in [start, end) and sets rows, atomically and without changing the index. An empty end
+// means no limit. Its time grows with the number of deleted pairs. It may be called while Apply runs. It then passes the
+// remaining pairs to Load of the custom commands, if any.
 func (m *Machine) Drop(start, end string, rows []consensus.Row) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -35,8 +35,8 @@ func (m *Machine) Drop(start, end string, rows []consensus.Row) error {
 	return m.options.loadCommands(&m.state)
 }
 
-// Absorb applies b, which must have no commands, and atomically adds the pairs in [start, end) of
-// from, a view of another Machine. They replace existing pairs.
+// Absorb applies b, which must have no commands, and atomically adds the pairs in [start, end) of from, a view of another
+// Machine. They replace existing pairs. It then passes all pairs to Load of the custom commands, if any.
 func (m *Machine) Absorb(b *consensus.Batch, from consensus.View, start, end string) error {
 	view, ok := from.(*machineView)
 	if !ok {

@@ -38,18 +38,21 @@ func (t *optionalTree) Len() int {
 	return t.tree.Len()
 }
 
+// Scan visits all keys in ascending order, until visit returns false.
 func (t *optionalTree) Scan(visit func(key string, value []byte) bool) {
 	if t != nil {
 		t.tree.Scan(visit)
 	}
 }
 
+// Ascend visits the keys at or after from in ascending order, until visit returns false.
 func (t *optionalTree) Ascend(from string, visit func(key string, value []byte) bool) {
 	if t != nil {
 		t.tree.Ascend(from, visit)
 	}
 }
 
+// clone returns a copy that shares its nodes with t until either is written. A nil tree stays nil.
 func (t *optionalTree) clone() *optionalTree {
 	if t == nil {
 		return nil

@@ -218,6 +218,7 @@ func (d *Disk) stopping() bool {
 	}
 }
 
+// closeFiles closes the open files of all segments, without a sync, and returns their joined errors.
 func (d *Disk) closeFiles() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -223,7 +223,8 @@ func (d *Disk) sync() error {
 }
 
 // writeEndFrame ends the log with an empty frame that records everything before it as durable.
-// Damage to the last writes can then be distinguished from a torn end.
+// Damage to the last writes can then be distinguished from a torn end. It writes nothing if the log is empty or the Disk
+// has failed.
 func (d *Disk) writeEndFrame() {
 	d.mu.Lock()
 	empty := d.written == position{d.segments[0].num, segmentHeaderBytes}

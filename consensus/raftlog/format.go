@@ -55,6 +55,7 @@ func checksumSeed(store uint64, p position) uint32 {
 	return uint32(x >> 32)
 }
 
+// checksum returns the CRC-32C of data at position p of a store, see checksumSeed.
 func checksum(store uint64, p position, data []byte) uint32 {
 	return crc32.Update(checksumSeed(store, p), castagnoli, data)
 }
@@ -105,6 +106,7 @@ func frameSize(records int) int {
 	return frameHeaderBytes + (records+frameAlign-1)&^(frameAlign-1)
 }
 
+// encode writes the header to the first 32 bytes of b. Its checksum also covers store and the frame's position at.
 func (h frameHeader) encode(b []byte, store uint64, at position) {
 	le.PutUint32(b, frameMagic)
 	le.PutUint32(b[4:], h.length)

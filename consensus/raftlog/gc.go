@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// prepareLoop garbage collects old segments and preallocates a spare one at each wake-up, until the Disk closes.
+// prepareLoop garbage collects old segments and preallocates a spare one at each wake-up, until the Disk closes. An error
+// stops the Disk.
 func (d *Disk) prepareLoop() {
 	for {
 		select {
@@ -54,7 +55,8 @@ func (d *Disk) needsGC() bool {
 }
 
 // collectGarbage frees the oldest segments while needsGC: it copies their live records to the end
-// of the log, waits until the copies are durable, and retires the files. The caller holds gcLock.
+// of the log, waits until the copies are durable, and retires the files. The caller holds gcLock. It gives up if
+// removeOldest refuses or the Disk closes. An error stops the Disk.
 func (d *Disk) collectGarbage() {
 	for d.needsGC() && !d.stopping() {
 		d.mu.Lock()

@@ -219,7 +219,8 @@ func (g *Group) releaseEntries(d *Disk, from, to int) {
 }
 
 // Truncate discards the entries up to and including index. The term of index stays available. It
-// requests no sync. An index below FirstIndex has no effect; one above LastIndex panics.
+// requests no sync. An index below FirstIndex has no effect; one above LastIndex panics. After the Log or Disk is closed it
+// discards nothing.
 func (g *Group) Truncate(index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -270,7 +271,7 @@ func (g *Group) Destroy(done Completion) {
 }
 
 // resetState discards all entries, calls change, and appends a state record with the flags that
-// change returns.
+// change returns. If the log is closed, it changes nothing and done gets ErrClosed.
 func (g *Group) resetState(done Completion, change func() (flags uint64)) {
 	g.mu.Lock()
 	d := g.log.disk

@@ -39,6 +39,7 @@ func (x *entryIndex) get(i uint64) *indexEntry {
 // end returns one above the highest index.
 func (x *entryIndex) end() uint64 { return x.first + uint64(x.n) }
 
+// append adds e after the last entry. It doubles the ring if that is full.
 func (x *entryIndex) append(e indexEntry) {
 	if x.n == len(x.ring) {
 		x.resize(max(minIndexEntries, 2*x.n))
@@ -94,6 +95,7 @@ func (x *entryIndex) shrink() {
 	}
 }
 
+// resize moves the entries to the start of a new ring with size slots, which must be a power of two.
 func (x *entryIndex) resize(size int) {
 	buf := make([]indexEntry, size)
 	for i := range x.n {

@@ -40,7 +40,7 @@ func (l *Log) Groups() []Info {
 	return list
 }
 
-// Group returns a group. The error wraps ErrNoGroup if it does not exist.
+// Group returns a group. The error wraps ErrNoGroup if it does not exist or was destroyed, or if the Log is closed.
 func (l *Log) Group(id GroupID) (*Group, error) {
 	l.ownerState.mu.Lock()
 	defer l.ownerState.mu.Unlock()

@@ -27,7 +27,7 @@ func newReplay(d *Disk, only *owner, segs []*segment) *replay {
 	return rp
 }
 
-// apply replays one record.
+// apply replays one record into its owner or group. It ignores skip records and, if only is set, those of other owners.
 func (rp *replay) apply(r *record) error {
 	rp.records++
 	if r.kind == kindSkip || rp.only != nil && r.owner != rp.only.id {
@@ -104,7 +104,7 @@ func (g *Group) replayEntry(r *record, maxGap uint64) error {
 }
 
 // replayRewrite replays the copy of an entry that garbage collection has moved to a newer segment. Unlike
-// replayEntry, it keeps the entries after it.
+// replayEntry, it keeps the entries after it. It ignores the copy of a truncated entry.
 func (g *Group) replayRewrite(r *record, maxGap uint64) error {
 	e := indexEntry{term: r.term, cumulativeBytes: uint64(r.length), pos: r.at}
 	switch {

@@ -28,7 +28,7 @@ func newScanner(store uint64, segs []*segment) *scanner {
 	return &scanner{storeID: store, buf: make([]byte, 0, size), frameEnds: make(map[uint32]uint32, len(segs))}
 }
 
-// loadSegment reads the first size bytes of a segment.
+// loadSegment reads the first size bytes of a segment into sc.buf. Bytes beyond the end of the file are zero.
 func (sc *scanner) loadSegment(s *segment, size int64) error {
 	sc.seg, sc.buf = s.num, sc.buf[:size]
 	const piece = 4 << 20
@@ -72,7 +72,7 @@ func (sc *scanner) firstHeader() (frameHeader, bool) {
 }
 
 // scanFrames calls apply for the records in the frames from an offset on, up to the first invalid
-// frame, and returns its offset.
+// frame, and returns its offset. It also records that offset in frameEnds, and raises sc.durable.
 func (sc *scanner) scanFrames(off uint32, apply func(*record) error) (uint32, error) {
 	for {
 		n, ok := sc.checkFrame(off)

@@ -77,6 +77,7 @@ func (d *Disk) pinSegment(num uint32) (*segment, error) {
 	return s, nil
 }
 
+// unpinSegment decrements the segment's count of readers, at the end of a read.
 func (d *Disk) unpinSegment(s *segment) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

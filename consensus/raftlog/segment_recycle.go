@@ -61,7 +61,8 @@ func (d *Disk) makeSpare(bytes, fill int64) (spare, error) {
 	return sp, nil
 }
 
-// prepareSpare keeps one spare of the next segment's size ready, and deletes smaller ones.
+// prepareSpare keeps one spare of the next segment's size ready, and deletes smaller ones. With Options.Unprepared it
+// creates none.
 func (d *Disk) prepareSpare() error {
 	d.mu.Lock()
 	want := d.nextSegmentBytes

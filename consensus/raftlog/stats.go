@@ -31,7 +31,7 @@ type Stats struct {
 	Segments   int   // present number of segments
 	DiskBytes  int64 // size of those segments, without spare files
 	LiveBytes  int64 // live records in them
-	CacheBytes int64 // written entries in memory
+	CacheBytes int64 // entries in the cache, including unwritten ones and truncated ones not yet evicted
 	// LiveEntries is the number of live entries in all groups. Each takes at most IndexBytes of
 	// memory besides the cache.
 	LiveEntries int64

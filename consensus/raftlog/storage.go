@@ -98,7 +98,7 @@ type uncachedEntry struct {
 	extent
 }
 
-// lookupEntries returns the cached entries, and lists those missing from the cache.
+// lookupEntries returns the result of Entries with nil for each entry that is not cached, and lists those in missing.
 func (g *Group) lookupEntries(lo, hi, maxSize uint64) (list []*pb.Entry, missing []uncachedEntry, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -44,7 +44,7 @@
 //
 // # Concurrency
 //
-// A Transport and a Network are safe for concurrent use. They start goroutines only when created,
+// A Transport and a Network are safe for concurrent use. They start goroutines as they need them,
 // and Close waits for all of them. They use the time of package time, so a Network can run in a
 // synctest bubble.
 package transport

@@ -68,12 +68,14 @@ func (e *endpoint) checkServiceName(svc string, taken bool) {
 	}
 }
 
+// handler returns the handler for calls of a service, nil if none is registered.
 func (e *endpoint) handler(svc string) Handler {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	return e.handlers[svc]
 }
 
+// streamHandler returns the handler for streams of a service, nil if none is registered.
 func (e *endpoint) streamHandler(svc string) StreamHandler {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
@@ -107,7 +109,8 @@ func (e *endpoint) observeStamp(stamp uint64) {
 	}
 }
 
-// receive passes messages to the receiver. bytes is zero for messages of the node to itself.
+// receive counts messages and passes them to the receiver, or drops them if there is none. bytes is zero for messages of
+// the node to itself, which are not counted as received.
 func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 	if bytes > 0 {
 		e.in[c].count(len(m), bytes)

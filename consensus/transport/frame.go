@@ -92,7 +92,8 @@ func newFrameReader(r io.Reader, limit int) *frameReader {
 	return &frameReader{r: bufio.NewReaderSize(r, readBufferBytes), limit: limit}
 }
 
-// readFrame reads a frame. It returns io.EOF if the connection ended between frames.
+// readFrame reads a frame and checks its length, checksum, version and class. It returns io.EOF if the connection ended
+// between frames.
 func (f *frameReader) readFrame() (frame, error) {
 	h, err := f.r.Peek(headerBytes)
 	if err != nil {
@@ -158,7 +159,8 @@ func (f *frameReader) readBody(n int, retained bool) ([]byte, error) {
 	return body, err
 }
 
-// readLongBody reads a body that exceeds maxBodyStep. Its buffer grows with the received data.
+// readLongBody reads a body that exceeds maxBodyStep. Its buffer grows with the received data. It reports any read error as
+// io.ErrUnexpectedEOF.
 func (f *frameReader) readLongBody(n int) ([]byte, error) {
 	body := make([]byte, 0, maxBodyStep)
 	for len(body) < n {

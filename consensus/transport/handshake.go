@@ -127,6 +127,7 @@ func (h hello) validate(cluster uint64, node NodeID) (handshakeStatus, error) {
 	return handshakeOK, nil
 }
 
+// appendWelcome appends the server's reply to a hello: protocol version, status, cluster and node, with a checksum.
 func appendWelcome(dst []byte, v handshakeStatus, cluster uint64, node NodeID) []byte {
 	at := len(dst)
 	dst = append(dst, helloMagic...)
@@ -144,6 +145,7 @@ type welcome struct {
 	node    NodeID
 }
 
+// readWelcome reads and verifies the server's reply to a hello. Another protocol version is an errFormat.
 func readWelcome(r io.Reader) (welcome, error) {
 	b, version, err := readHandshake(r, welcomeBytes)
 	if err != nil {

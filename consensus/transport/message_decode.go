@@ -108,6 +108,7 @@ func (d *decoder) fail(format string, args ...any) {
 	}
 }
 
+// byte reads one byte. If there is none it fails the decoder, with what as the field's name, and returns 0.
 func (d *decoder) byte(what string) byte {
 	if d.at >= len(d.body) {
 		d.fail("%s missing", what)
@@ -117,6 +118,7 @@ func (d *decoder) byte(what string) byte {
 	return d.body[d.at-1]
 }
 
+// uvarint reads an unsigned varint. If it is malformed it fails the decoder, with what as the field's name, and returns 0.
 func (d *decoder) uvarint(what string) uint64 {
 	if d.at < len(d.body) && d.body[d.at] < 0x80 {
 		d.at++
@@ -166,6 +168,7 @@ func (d *decoder) allocNumber(v uint64) *uint64 {
 	return p
 }
 
+// decodeMessage reads the next message into m: its group and replicas, then a Raft message for kind 0, or else a payload.
 func (d *decoder) decodeMessage(m *Message) {
 	m.Group = raftlog.GroupID(d.uvarint("group"))
 	m.From = raftlog.ReplicaID(d.uvarint("from"))
@@ -184,6 +187,7 @@ func (d *decoder) decodeMessage(m *Message) {
 	d.decodeRaft(m.Raft)
 }
 
+// decodeRaft reads a Raft message into r: a mask of the present fields, and then those fields.
 func (d *decoder) decodeRaft(r *pb.Message) {
 	fields := uint16(d.byte("fields"))
 	fields |= uint16(d.byte("fields")) << 8
@@ -213,6 +217,8 @@ func (d *decoder) decodeRaft(r *pb.Message) {
 	}
 }
 
+// decodeEntries reads the log entries of a Raft message into r.Entries. An entry can omit its term if that repeats, and its
+// index if that is the next one.
 func (d *decoder) decodeEntries(r *pb.Message) {
 	n := d.count("entries of a message", uint64(len(d.entries)))
 	if n == 0 {

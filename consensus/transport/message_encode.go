@@ -137,6 +137,7 @@ func sizeOf(m *Message) messageSize {
 	return s
 }
 
+// addEntriesSize adds the size of r's encoded log entries to s, without the count that precedes them.
 func addEntriesSize(s *messageSize, r *pb.Message) {
 	term, index := r.LogTerm, r.GetIndex()
 	for _, e := range r.Entries {
@@ -201,6 +202,7 @@ func appendMessage(dst []byte, m *Message) []byte {
 	return appendRaft(dst, m.Raft)
 }
 
+// appendRaft appends a Raft message: a mask of the present fields in two bytes, and then those fields.
 func appendRaft(dst []byte, r *pb.Message) []byte {
 	at := len(dst)
 	dst = append(dst, 0, 0)
@@ -237,6 +239,8 @@ func appendRaft(dst []byte, r *pb.Message) []byte {
 	return dst
 }
 
+// appendEntries appends the number of r's log entries, and each entry after a byte of flags. It omits a term that repeats
+// and an index that is the next one. It panics for an unknown type of entry.
 func appendEntries(dst []byte, r *pb.Message) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(r.Entries)))
 	term, index := r.LogTerm, r.GetIndex()

@@ -20,6 +20,7 @@ type pipe struct {
 	openEnds  int         // number of ends not closed
 }
 
+// newPipe returns a pipe with a buffer for each direction. Node a has the opener's end, and node b the accepter's.
 func newPipe(a, b NodeID) *pipe {
 	p := &pipe{a: a, b: b, broken: make(chan struct{}), openEnds: 2}
 	out, back := newPipeBuffer(a, b), newPipeBuffer(b, a)
@@ -59,7 +60,8 @@ func (p *pipe) bindContext(ctx context.Context) {
 	p.stopWatch = stop
 }
 
-// breakWith makes all reads and writes fail with err. It acquires no lock of the network.
+// breakWith makes all reads and writes fail with err, and calls the callback of onBreak. It does nothing if the stream is
+// broken already. It acquires no lock of the network.
 func (p *pipe) breakWith(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

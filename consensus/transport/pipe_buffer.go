@@ -154,7 +154,8 @@ func (buf *pipeBuffer) read(p *pipe, b []byte) (int, error) {
 }
 
 // takeArrived copies data that has arrived to b. If there is none, it returns the time until the
-// next chunk arrives, or zero if none is in transit.
+// next chunk arrives, or zero if none is in transit. It returns io.EOF after the last data of a closed writer, and
+// io.ErrClosedPipe after closeReader.
 func (buf *pipeBuffer) takeArrived(b []byte) (int, time.Duration, error) {
 	buf.mu.Lock()
 	defer buf.mu.Unlock()

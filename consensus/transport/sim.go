@@ -44,7 +44,8 @@ func (s *Sim) newCallEpoch() *callEpoch {
 	return e
 }
 
-// Break fails the running calls to a node with ErrBroken. It implements Breaker.
+// Break fails the running calls to a node with ErrBroken. It does not interrupt a handler that runs on its caller's
+// goroutine, over perfect links. It implements Breaker.
 func (s *Sim) Break(to NodeID) {
 	if to != s.id {
 		s.route(to).callEpoch.Swap(s.newCallEpoch()).cancel()
@@ -110,8 +111,8 @@ func (s *Sim) signalDrained() {
 	}
 }
 
-// Send delivers messages to a node, subject to the link's delays and faults. On a manual network
-// it holds them instead. It implements Transport.
+// Send delivers messages to a node, subject to the link's delays and faults. On a manual network it holds them instead. It
+// drops them if either node is down. It implements Transport.
 func (s *Sim) Send(to NodeID, c Class, m []Message) {
 	if len(m) == 0 {
 		return
@@ -164,7 +165,7 @@ func (s *Sim) countUnreachable(link *simLink, c Class, messages int) {
 
 // sendOverLink sends d over a link with faults or delays: it drops, reorders and duplicates
 // messages as drawn, and delivers the rest at once or queues them until their time of arrival. It
-// copies d.messages, which is the caller's slice.
+// copies d.messages, which is the caller's slice. It drops all messages on a cut link, and those beyond QueueBytes.
 func (s *Sim) sendOverLink(cond *linkState, d delivery) {
 	link := d.link
 	if cond.cut {

@@ -51,6 +51,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	return response, err
 }
 
+// callError wraps err with the service and node of a failed call.
 func callError(to NodeID, svc string, err error) error {
 	return fmt.Errorf("transport: call of %q on node %d: %w", svc, to, err)
 }

@@ -36,7 +36,8 @@ type deliveryQueue struct {
 	pending deliveries
 }
 
-// push schedules a message for its time of delivery. It starts the delivering goroutine if none is running.
+// push schedules d for its time of arrival, or drops it if the queue or its receiver is closed. It starts the delivering
+// goroutine if none is running.
 func (q *deliveryQueue) push(d delivery) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

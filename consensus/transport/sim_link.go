@@ -17,8 +17,8 @@ type Link struct {
 	// NetworkOptions.Precise.
 	Delay, Jitter time.Duration
 	// Loss, Duplicate and Reorder are probabilities per message, in [0, 1]. A call breaks if its
-	// request or response is lost; a stream breaks only if Loss is 1. A duplicate has its own
-	// jitter. A reordered message is delayed by another Delay + Jitter, at least a millisecond, so
+	// request or response is lost, and so does the opening of a stream. An open stream loses nothing. A duplicate has
+	// its own jitter. A reordered message is delayed by another Delay + Jitter, at least a millisecond, so
 	// that later ones overtake it.
 	Loss, Duplicate, Reorder float64
 	// BytesPerSecond is the bandwidth, shared by all traffic on the link; Control has priority.

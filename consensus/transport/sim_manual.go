@@ -26,7 +26,8 @@ type heldMessage struct {
 }
 
 // holdMessages queues copies of d's messages until Deliver. It drops, duplicates or reorders each at
-// random, by the rates in cond. A reordered message is placed before a random one on the same link.
+// random, by the rates in cond. A reordered message is placed before a random one on the same link. On a cut link it drops
+// all.
 func (s *Sim) holdMessages(cond *linkState, d delivery) {
 	n, link := s.net, d.link
 	h := &n.manual
@@ -38,13 +39,13 @@ func (s *Sim) holdMessages(cond *linkState, d delivery) {
 	for i := range all {
 		d.messages = all[i : i+1 : i+1]
 		d.bytes = frameBytesOf(d.messages)
-		lost, again, late := link.draw(cond.Loss), link.draw(cond.Duplicate), link.draw(cond.Reorder)
+		lost, again, reorder := link.draw(cond.Loss), link.draw(cond.Duplicate), link.draw(cond.Reorder)
 		s.out[d.class].count(1, d.bytes)
 		if lost || cond.cut {
 			s.out[d.class].dropped.Add(1)
 			continue
 		}
-		h.insert(d, late)
+		h.insert(d, reorder)
 		if again {
 			s.out[d.class].count(1, d.bytes)
 			h.insert(d, false)
@@ -52,15 +53,16 @@ func (s *Sim) holdMessages(cond *linkState, d delivery) {
 	}
 }
 
-// insert adds a delivery to the queue. A late one overtakes some earlier messages of its link.
-func (q *manualQueue) insert(d delivery, late bool) {
+// insert adds a delivery to the end of the queue, or with reorder before a random message of its link. The caller
+// holds q.mu and the link's mutex.
+func (q *manualQueue) insert(d delivery, reorder bool) {
 	q.seq++
 	item := heldMessage{
 		Pending:  Pending{Seq: q.seq, From: d.link.from, To: d.link.to, Class: d.class, Message: d.messages[0]},
 		delivery: d,
 	}
 	at := len(q.items)
-	if late {
+	if reorder {
 		var same []int
 		for i := range q.items {
 			if q.items[i].delivery.link == d.link {

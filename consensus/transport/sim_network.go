@@ -32,6 +32,7 @@ type NetworkOptions struct {
 	_          struct{}
 }
 
+// withDefaults returns o with the default for QueueBytes, and an error if QueueBytes or the default link is invalid.
 func (o NetworkOptions) withDefaults() (NetworkOptions, error) {
 	if o.QueueBytes == 0 {
 		o.QueueBytes = 64 << 20
@@ -112,7 +113,7 @@ func (n *Network) SetLink(from, to NodeID, l Link) {
 }
 
 // Cut drops all messages from one node to another, including those in transit. The other direction
-// is not affected. Streams between the two break.
+// is not affected. Streams between the two break. Calls that need the link wait until Heal.
 func (n *Network) Cut(from, to NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

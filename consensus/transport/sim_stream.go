@@ -18,7 +18,8 @@ const (
 	bulkBacklog = 5 * time.Millisecond
 )
 
-// Stream implements Transport.
+// Stream opens a stream in memory to a service of a node, and starts its handler on a new goroutine. The end of ctx breaks
+// the stream. It implements Transport.
 func (s *Sim) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCloser, error) {
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, s.id)
@@ -90,6 +91,7 @@ func (s *Sim) openStream(ctx context.Context, dest *Sim, r route, svc string) (S
 	return h, nil
 }
 
+// streamError wraps err with the service and node of a stream that could not be opened.
 func streamError(to NodeID, svc string, err error) error {
 	return fmt.Errorf("transport: stream %q to node %d: %w", svc, to, err)
 }

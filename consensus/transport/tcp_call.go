@@ -34,7 +34,8 @@ const (
 	directWriteBytes = 32 << 10
 )
 
-// Call implements Transport.
+// Call sends a request over the shared connection to a node, which it opens if necessary, and waits for the response. It
+// refuses a request that exceeds MaxFrameBytes. It implements Transport.
 func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]byte, error) {
 	if t.closing.Load() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, t.id)
@@ -202,6 +203,7 @@ func newCallSession(t *TCP, to NodeID, conn net.Conn) *callSession {
 	return s
 }
 
+// alive reports whether the session has not ended with an error yet.
 func (s *callSession) alive() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,7 +211,7 @@ func (s *callSession) alive() bool {
 }
 
 // call sends a request and waits for its response. Errors before the request is sent wrap
-// ErrUnreachable or ErrBusy.
+// ErrUnreachable or ErrBusy. If ctx ends first, it tells the peer to cancel the call.
 func (s *callSession) call(ctx context.Context, svc string, req []byte) ([]byte, error) {
 	done := make(chan callResult, 1)
 	bytes := len(req) + callEnvelope
@@ -270,6 +272,8 @@ func (s *callSession) cancel(id uint64) {
 	}
 }
 
+// removePending removes an unanswered call and returns it, or false if there is none. Its bytes no longer count as
+// unanswered.
 func (s *callSession) removePending(id uint64) (pendingCall, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -328,6 +332,7 @@ func (s *callSession) readResponses() error {
 	}
 }
 
+// decodeResponse converts the status and data of a response to the result of call w: the data, or the status's error.
 func (s *callSession) decodeResponse(w pendingCall, status byte, data []byte) callResult {
 	switch status {
 	case statusError:

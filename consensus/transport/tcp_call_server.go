@@ -29,6 +29,7 @@ type request struct {
 	data    []byte
 }
 
+// parseRequest decodes a call's id, timeout, service and data from the body of a frame. The data aliases body.
 func parseRequest(body []byte) (request, error) {
 	truncated := fmt.Errorf("transport: %w: request of %d bytes is truncated", errFormat, len(body))
 	id, n := binary.Uvarint(body)
@@ -48,7 +49,8 @@ func parseRequest(body []byte) (request, error) {
 	return request{id, time.Duration(timeout), string(body[1:end]), body[end:len(body):len(body)]}, nil
 }
 
-// serveCalls serves requests until the connection ends, and then waits for the running handlers.
+// serveCalls serves requests until the connection ends. Then it closes the connection, cancels the running handlers and
+// waits for them.
 func (t *TCP) serveCalls(c net.Conn, from NodeID) error {
 	connDone := make(chan struct{})
 	s := &callServer{t: t, from: from, writer: newWriteCombiner(c, t, connDone), running: make(map[uint64]context.CancelFunc)}

@@ -325,7 +325,7 @@ func (o *outbox) appendFrame(dst []byte, items []queuedMessage, sum messageSize)
 	return dst
 }
 
-// writeBuffer writes o.buf to the connection, within TCPOptions.WriteTimeout.
+// writeBuffer writes o.buf to the connection. TCPOptions.WriteTimeout applies to each writeTarget bytes.
 func (o *outbox) writeBuffer() error { return writeWithin(o.t.opts.WriteTimeout, o.conn, o.buf) }
 
 // writeWithin writes b. The timeout applies to each writeTarget bytes, so that large data may take

@@ -166,6 +166,7 @@ func (s *tcpStream) wrapError(err error) error {
 	return fmt.Errorf("%w: %w", ErrBroken, err)
 }
 
+// readFrame reads the stream's next frame, and counts it as incoming bulk traffic.
 func (s *tcpStream) readFrame() (frame, error) {
 	f, err := s.frames.readFrame()
 	if err == nil {
@@ -270,13 +271,14 @@ func (s *tcpStream) finishAndDrain() {
 	_, _ = io.Copy(io.Discard, s.conn)
 }
 
+// closeConn closes and unregisters the stream's connection, and closes connClosed. It must be called only once.
 func (s *tcpStream) closeConn() {
 	s.t.dropConn(s.conn)
 	close(s.connClosed)
 }
 
 // Abort closes the connection at once, without an end frame. The peer sees a break instead of an end, and the kernel
-// discards buffered data. It implements Duplex.
+// discards buffered data. After Close it does nothing. It implements Duplex.
 func (s *tcpStream) Abort() error {
 	s.once.Do(func() {
 		s.stopWatch()

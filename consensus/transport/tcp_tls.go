@@ -10,7 +10,7 @@ import (
 // tlsConfigs holds the TLS configurations of the client's and server's side.
 type tlsConfigs struct{ client, server *tls.Config }
 
-// initTLS derives both TLS configurations from the options.
+// initTLS derives both TLS configurations from the options, and sets the default of Identify. Without TLS it does nothing.
 func (t *TCP) initTLS() error {
 	if t.opts.TLS == nil {
 		return nil

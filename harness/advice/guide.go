@@ -57,7 +57,8 @@ func pickCase(cases []*Case, units []string, value func(*Case) float64) (best *C
 	return best
 }
 
-// longestTail returns the case with the highest ratio of p99 to p50 latency.
+// longestTail returns the path for high latency. pickCase chooses its case by the ratio of p99 to p50 latency. It returns
+// nil if no case has both.
 func longestTail(cases []*Case) *Path {
 	tail := func(c *Case) float64 {
 		if p50 := c.median("p50-ns"); p50 > 0 {
@@ -76,7 +77,8 @@ func longestTail(cases []*Case) *Path {
 	}
 }
 
-// idleProcessors returns the case with several clients that left the largest share of its processors idle.
+// idleProcessors returns the path for low throughput. pickCase chooses its case among those with several clients, by the
+// share of idle processors. It returns nil if there is none.
 func idleProcessors(cases []*Case) *Path {
 	unused := func(c *Case) float64 {
 		if c.usedProcessors() == 0 || c.number("clients") < 2 {
@@ -95,8 +97,8 @@ func idleProcessors(cases []*Case) *Path {
 	}
 }
 
-// worstScaling returns the case whose throughput rose least with more processors. If no case varies them it
-// compares by shards, then by clients.
+// worstScaling returns the path for poor scaling. pickCase chooses its case by how little the throughput rose with more
+// processors. If no case varies them it compares by shards, then by clients. It returns nil if none of these varies.
 func worstScaling(cases []*Case) *Path {
 	for _, key := range []string{"cpu", "groups", "clients"} {
 		lost := func(c *Case) float64 {

@@ -54,7 +54,8 @@ type Rule struct {
 // Rules returns all rules.
 func Rules() []Rule { return slices.Clone(rules) }
 
-// Judge returns the advice of all rules that apply to a case, largest gain first.
+// Judge returns the advice of all rules that apply to a case, largest gain first. It adds the case's Disturbance to the
+// evidence against each. It returns nil if all samples are invalid.
 func Judge(c *Case) []*Advice {
 	var list []*Advice
 	if len(c.Row.Samples) == c.Row.Invalid() {

@@ -17,7 +17,8 @@ const (
 	retryShare   = 0.1  // retries per operation
 )
 
-// adviseProcessorUse detects a process that uses nearly all of its processors.
+// adviseProcessorUse returns advice if the process uses nearly all of its processors and can be tested with another
+// number of them, otherwise nil.
 func adviseProcessorUse(c *Case) *Advice {
 	rate, procs := c.median("ops/s"), float64(c.Row.Procs)
 	if c.usedProcessors() < busyShare*procs {
@@ -91,8 +92,8 @@ func adviseElections(c *Case) *Advice {
 	}
 }
 
-// adviseConflicts detects transactions that are retried because of conflicts. It tests that with fewer clients,
-// or with a uniform access pattern.
+// adviseConflicts detects transactions that are retried because of conflicts. It tests that with fewer clients, or with a
+// uniform access pattern. It returns nil if the case permits neither test.
 func adviseConflicts(c *Case) *Advice {
 	retries, rate := c.median("retries/op"), c.median("ops/s")
 	if retries < retryShare || rate == 0 {

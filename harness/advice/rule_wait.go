@@ -86,7 +86,8 @@ func adviseRoundTrips(c *Case) *Advice {
 	}
 }
 
-// adviseWideAreaRounds recommends the variant of the case that needs the fewest round trips.
+// adviseWideAreaRounds recommends the variant of the case that needs the fewest round trips. It returns nil unless that
+// saves more than a tenth of them.
 func (c *Case) adviseWideAreaRounds(p50, rounds float64) *Advice {
 	trip := p50 / rounds
 	a := &Advice{Evidence: []Fact{{"sequential round trips", rounds, "rounds/op"}, {"a round trip", trip, "ns"}}}

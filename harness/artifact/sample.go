@@ -156,6 +156,7 @@ func checkCase(schema int, pkg, name string, procs int) error {
 	return checkName("name", name)
 }
 
+// checkSchema returns an error unless a file's format version is Schema.
 func checkSchema(schema int) error {
 	if schema > Schema {
 		return fmt.Errorf("schema %d: want %d: use the later version of phantom that wrote it", schema, Schema)

@@ -131,6 +131,7 @@ func (m *Meters) check() error {
 	return nil
 }
 
+// checkMeter returns an error if the name is empty, the name or unit exceeds 100 bytes, or the kind is not Gauge or Counter.
 func checkMeter(name, unit, kind string) error {
 	if name == "" || len(name) > 100 || len(unit) > 100 {
 		return fmt.Errorf("meter %.80q in %.80q: want a name and a unit of at most 100 bytes", name, unit)

@@ -62,6 +62,7 @@ func Load(path string) ([]*Entry, error) {
 	return entries, errors.Join(errs...)
 }
 
+// loadFile reads and parses one file of baselines.
 func loadFile(path string) ([]*Entry, error) {
 	f, err := os.Open(path)
 	if err != nil {

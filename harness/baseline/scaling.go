@@ -16,8 +16,8 @@ type point struct {
 	perNode results.Summary
 }
 
-// judgeScaling judges a scaling law by the rows of one benchmark. Rows with different numbers of processors or
-// modes are judged separately.
+// judgeScaling judges a scaling law by the rows of one benchmark. Rows with different numbers of processors or modes are
+// judged separately. The verdict is Missing if a required size was not measured, or a row lacks usable samples.
 func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 	type curve struct {
 		procs int

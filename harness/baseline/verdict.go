@@ -269,8 +269,8 @@ func (e *Entry) judgeRow(row *results.Row) Finding {
 	return f
 }
 
-// judgeLimit sets f's verdict and margin by comparing the median with the limit. The verdict is Noise if the interval contains
-// the limit.
+// judgeLimit sets f's verdict and margin by comparing the median with the limit. The verdict is Noise if the interval
+// contains the limit. Otherwise a miss within the entry's Known limit is Known.
 func (f *Finding) judgeLimit() {
 	l := f.Entry.Limit
 	f.Margin = l.margin(f.Summary.Median)
@@ -287,8 +287,9 @@ func (f *Finding) judgeLimit() {
 	}
 }
 
-// judgeBand sets f's verdict and margin by comparing the median and its interval with the band. A better value misses it too: an
-// unexpected improvement is as suspicious as a regression, and an outdated band would hide the next one.
+// judgeBand sets f's verdict and margin by comparing the median and its interval with the band. A better value misses it
+// too: an unexpected improvement is as suspicious as a regression, and an outdated band would hide the next one. The
+// verdict is Noise if the interval contains an end of the band.
 func (f *Finding) judgeBand() {
 	e, s := f.Entry, f.Summary
 	low, high := e.Value-e.Allow, e.Value+e.Allow

@@ -72,6 +72,7 @@ func (w Writer) Metric(name, kind, help string, samples ...Sample) {
 	}
 }
 
+// write writes the parts one after the other to the buffer. Flush reports any error.
 func (w Writer) write(parts ...string) {
 	for _, p := range parts {
 		_, _ = w.out.WriteString(p) // Flush returns the error

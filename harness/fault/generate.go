@@ -64,6 +64,8 @@ func (o *Options) setDefaultsAndValidate() error {
 	return o.setDefaultsAndValidateTimes()
 }
 
+// setDefaultsAndValidateTimes sets the defaults of the durations. It returns an error if one is not positive, if MaxFor is
+// below MinFor, or if there would be more than maxEvents faults.
 func (o *Options) setDefaultsAndValidateTimes() error {
 	or := func(d *time.Duration, byDefault time.Duration) {
 		if *d == 0 {

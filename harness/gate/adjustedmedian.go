@@ -8,10 +8,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// adjustedMedians returns typical values of both sides, without the variation of the machine between pairs.
-// These are the adjusted means of a randomized block design, with medians. effect is the logarithm of their
-// ratio. The medians of all runs of each side could contradict it if the speed of the machine changes within a
-// few pairs.
+// adjustedMedians returns typical values of both sides, without the variation of the machine between pairs. These are the
+// adjusted means of a randomized block design, with medians. effect is the logarithm of their ratio. The medians of all runs
+// of each side could contradict it if the speed of the machine changes within a few pairs. If no pair has the unit on both
+// sides, it returns the plain medians. An adjusted value within the resolution becomes 0.
 func (u unit) adjustedMedians(pairs []Pair, effect float64) (ofBase, ofHead float64) {
 	var middles []float64 // of the pairs, as logarithms
 	for _, p := range pairs {

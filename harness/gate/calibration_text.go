@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Sentences describes the gate's false alarm rate and its statistical power. For an A/A test, which is run to measure
-// these, it lists the power for all sizes of regressions.
+// Sentences describes the gate's false alarm rate and its statistical power. For an A/A test, which is run to measure these,
+// it lists the power for all sizes of regressions. It returns nil if no benchmark had enough pairs for a calibration.
 func (c *Calibration) Sentences() []string {
 	if c.Pairs == 0 {
 		return nil

@@ -45,8 +45,8 @@ type Cost struct {
 // not verdicts, so it applies to each row.
 const movedAlpha = 0.005
 
-// Moves returns the quantities of a series that differ between its sides, the largest effects
-// first. It leaves out those that follow from others.
+// Moves returns the quantities of a series that differ between its sides, the largest effects first. It leaves out those
+// that follow from others. If the series is Settled, it only considers the units in the lists judged and memory.
 func Moves(s *Series) []Move {
 	pairs := append(append([]Pair{}, s.Screen...), s.Confirm...)
 	var moves []Move
@@ -92,10 +92,10 @@ const (
 	minSigmas    = 3    // smallest listed difference, in standard deviations of the sampling error
 )
 
-// Costs compares one value, such as cpu or alloc_space, in the profiles of two sides. It
-// returns the functions whose cost per operation differs most. The cost of the runtime and of
-// other modules is charged to the calling function of module, as that is the one that has
-// changed.
+// Costs compares one value, such as cpu or alloc_space, in the profiles of two sides. It returns the functions whose cost
+// per operation differs most. The cost of the runtime and of other modules is charged to the calling function of module, as
+// that is the one that has changed. It lists at most maxCosts, and none whose difference is below 1 % of the total or within
+// the sampling error.
 func Costs(base, head Profile, value, module string) ([]Cost, error) {
 	before, err := base.functionCosts(value, module)
 	if err != nil {
@@ -126,6 +126,7 @@ type charge struct{ sum, variance float64 }
 
 type charges map[string]charge
 
+// total returns the cost per operation of all functions together.
 func (c charges) total() (sum float64) {
 	for _, one := range c {
 		sum += one.sum
@@ -145,7 +146,8 @@ func functionNames(a, b charges) map[string]bool {
 	return names
 }
 
-// functionCosts charges the samples of the runs to functions of module.
+// functionCosts returns the cost per operation of each function of module, in the sample type value, such as cpu. It returns
+// an error if a profile lacks that type.
 func (p Profile) functionCosts(value, module string) (charges, error) {
 	c := charges{}
 	ops := float64(max(p.Operations, 1))

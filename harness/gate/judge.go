@@ -152,7 +152,8 @@ func (s *Series) Settled() bool {
 	})
 }
 
-// screen judges the Screen pairs of a series.
+// screen judges the Screen pairs of a series, and returns a row for each judged unit. It returns a single row for the whole
+// benchmark if both sides are the same binary, if the series already has a verdict, or if it has no pairs or no judged unit.
 func (s *Series) screen() []*Row {
 	whole := &Row{Package: s.Package, Benchmark: s.Benchmark, Verdict: s.Verdict, Note: s.Note}
 	switch {
@@ -199,7 +200,9 @@ func (s *Series) logRatios(u unit, pairs []Pair) []float64 {
 	return d
 }
 
-// judgeUnit judges one unit by the Screen pairs.
+// judgeUnit judges one unit by the Screen pairs. The row is New or Gone if only one side has the unit. Exact counters and
+// constant counts are compared directly. Other units are flagged for confirmation if the signed-rank test finds an effect
+// above the floor.
 func (s *Series) judgeUnit(u unit) *Row {
 	r := &Row{
 		Package: s.Package, Benchmark: s.Benchmark, Unit: u.name, Class: u.class, unit: u,
@@ -245,7 +248,8 @@ func (s *Series) hasConstantCount(u unit) bool {
 	})
 }
 
-// judgeConstantCount judges a count that does not vary within a side.
+// judgeConstantCount judges a count that does not vary within a side, by the log ratio of the sides. Within the floor the
+// row is equivalent; beyond it, it is a confirmed regression or improvement.
 func (r *Row) judgeConstantCount(ratio float64) {
 	r.setEstimate(Estimate{Center: ratio, Low: ratio, High: ratio, P: 1})
 	r.Detectable, r.steady = r.Floor, true
@@ -342,9 +346,9 @@ type retest struct {
 	ratios []float64
 }
 
-// confirm judges flagged rows by new pairs, which were not used to flag them. The probability that
-// any row of equal sides is confirmed is at most confirmAlpha (Holm's method). rows is the number
-// of all rows, of which the list may only have some.
+// confirm judges flagged rows by new pairs, which were not used to flag them, and sets their estimates and verdicts. The
+// probability that any row of equal sides is confirmed is at most confirmAlpha (Holm's method). rows is the number of all
+// flagged rows, of which the list may only have some. It sorts the list by p-value.
 func confirm(list []*retest, rows int) {
 	estimates := map[*retest]Estimate{}
 	for _, s := range list {
@@ -368,8 +372,9 @@ func confirm(list []*retest, rows int) {
 	}
 }
 
-// rejectUnconfirmed marks a row as Unconfirmed if it was not confirmed but may have regressed: there were too few pairs
-// to confirm any effect, or the whole interval is a regression. Such a row does not pass.
+// rejectUnconfirmed marks a row as Unconfirmed if it was not confirmed but may have regressed: there were too few pairs to
+// confirm any effect, or the whole interval is a regression. Such a row does not pass. In both cases the verdict becomes
+// Inconclusive. Equivalent and invalid rows stay as they are.
 func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
 	worst := min(e.Low*r.unit.worseSign(), e.High*r.unit.worseSign())
 	switch {

@@ -57,7 +57,8 @@ var memory = []unit{{"allocs/op", Counter, 0.5}, {"B/op", Counter, 1}}
 // speeds are the units of speed. A line can have several; the first one is judged.
 var speeds = []unit{{"ops/s", Rate, 1e-9}, {"MB/s", Rate, 1e-9}, {"entries/s", Rate, 1e-9}, {"ns/op", Time, 0.01}}
 
-// units returns the units to judge for a benchmark.
+// units returns the units to judge for a benchmark. If it has Exact counters, only those are judged. Otherwise its first
+// unit of speed is judged, with its units of the lists judged and memory and its custom units.
 func (s *Series) units() []unit {
 	var list []unit
 	has := func(name string) bool { return s.hasUnit(name, base) || s.hasUnit(name, head) }
@@ -111,7 +112,8 @@ func (s *Series) unit(name string) (u unit, isJudged bool) {
 	return unit{name, Time, 0.001}, false
 }
 
-// logRatio returns the logarithm of head/base: 0.05 is about 5 % more.
+// logRatio returns the logarithm of head/base: 0.05 is about 5 % more. A value below the unit's resolution counts as the
+// resolution.
 func (u unit) logRatio(base, head float64) float64 {
 	return math.Log(max(head, u.resolution) / max(base, u.resolution))
 }

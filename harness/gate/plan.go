@@ -91,9 +91,9 @@ func (p Plan) MustStop(pairs int, left, reserve, pair time.Duration) bool {
 	return pairs >= MinPairs && left < max(reserve, (enoughConfirm+1)*pair)
 }
 
-// ConfirmWithin adapts the number of additional pairs to the remaining time. pair is the time of one pair, and flagged
-// has the number of flagged rows of each benchmark. If there is not enough time for all benchmarks, the first ones get
-// it.
+// ConfirmWithin adapts the number of additional pairs to the remaining time. pair is the time of one pair, and flagged has
+// the number of flagged rows of each benchmark. If there is not enough time for all benchmarks, the first ones get it. It
+// sets Again to their number, and returns an error if the time is too short even for one.
 func (p Plan) ConfirmWithin(left, pair time.Duration, flagged []int) (Plan, error) {
 	rows := 0
 	for _, n := range flagged {

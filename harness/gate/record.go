@@ -104,6 +104,7 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
+// writeMarkdownTable writes a table with the verdict, values and effect of each row, or nothing if there are no rows.
 func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	if len(rows) == 0 {
 		return
@@ -130,7 +131,8 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	s.WriteByte('\n')
 }
 
-// Range formats the effect with its interval.
+// Range formats the effect with its interval. It omits the interval for an exact counter, if both bounds are equal, or if a
+// side is 0.
 func (r *Row) Range() string {
 	if r.Class == Exact || r.Low == r.High || r.Base == 0 || r.Head == 0 {
 		return r.Change()
@@ -138,7 +140,7 @@ func (r *Row) Range() string {
 	return fmt.Sprintf("%v [%v, %v]", r.Effect, r.Low, r.High)
 }
 
-// DetectableEffect formats the smallest effect that the row would have shown.
+// DetectableEffect formats the smallest effect that the row would have shown. For an exact counter it returns "any".
 func (r *Row) DetectableEffect() string {
 	if r.Class == Exact {
 		return "any"

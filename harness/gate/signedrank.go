@@ -31,7 +31,8 @@ const Confidence = 0.95
 // chance with a probability of 1/16.
 const MinPairs = 6
 
-// signedRankEstimate applies the Wilcoxon signed-rank test to log ratios.
+// signedRankEstimate applies the Wilcoxon signed-rank test to log ratios. It returns the p-value, and the center with its
+// confidence interval. Without ratios the center is NaN.
 func signedRankEstimate(d []float64) Estimate {
 	e := Estimate{N: len(d), P: signedRankP(d), Low: math.Inf(-1), High: math.Inf(1)}
 	if len(d) == 0 {

@@ -51,9 +51,9 @@ type noiseModel struct {
 	pairs  int
 }
 
-// Calibrate simulates gates with a plan: it swaps the sides of random pairs of some series, judges
-// them, and counts the results. If equal is false, it first subtracts the difference between the
-// sides.
+// Calibrate simulates gates with a plan: it swaps the sides of random pairs of some series, judges them, and counts the
+// results. If equal is false, it first subtracts the difference between the sides. It ignores series with fewer than
+// MinPairs pairs. If none remains, Pairs is 0 and the result has no figures.
 func Calibrate(list []Series, p Plan, equal bool, relabellings int) Calibration {
 	c := Calibration{Relabellings: relabellings, Equal: equal}
 	var all []noiseModel
@@ -92,7 +92,8 @@ func Calibrate(list []Series, p Plan, equal bool, relabellings int) Calibration 
 	return c
 }
 
-// noiseOf returns the log ratios of a series. Unless equal is set, it subtracts the effect from them.
+// noiseOf returns the log ratios of a series. Unless equal is set, it subtracts the effect from them. It omits rows without
+// noise and those that a pair lacks. A series of one binary, or with a preset verdict, has no rows.
 func noiseOf(s *Series, equal bool) noiseModel {
 	var n noiseModel
 	if s.Same || s.Verdict != "" {
@@ -169,8 +170,8 @@ func (r *Row) rescreen(d []float64, p Plan) *retest {
 // trials is the number of simulated gates for one size and class.
 const trials = 400
 
-// estimatePower adds regressions of each size to the noise, and returns for each class the share that simulated gates
-// find.
+// estimatePower adds regressions of each size to the noise, and returns for each class the share that simulated gates find.
+// It ignores errors/op, and omits classes without rows.
 func estimatePower(all []noiseModel, random *rand.Rand, p Plan) []Power {
 	var list []Power
 	for _, class := range []Class{Counter, Time, Rate, Tail} {

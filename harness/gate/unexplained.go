@@ -14,9 +14,10 @@ const powerSigmas = 0.84
 // to its processor time, it waits for something else.
 const contention = 10
 
-// Unexplained explains by the processor profiles of both sides why Costs names no function for a slowdown:
-// operations wait, the cost is spread over many functions, or there are too few samples. For the last one,
-// longer is how many times as many samples would be needed to find a single responsible function.
+// Unexplained explains by the processor profiles of both sides why Costs names no function for a slowdown: operations wait,
+// the cost is spread over many functions, or there are too few samples. For the last one, longer is how many times as many
+// samples would be needed to find a single responsible function. Without a significant slowdown, why only says that the
+// profiles name no function.
 func (s *Series) Unexplained(base, head Profile, module string) (why string, longer float64, err error) {
 	before, err := base.functionCosts("cpu", module)
 	if err != nil {
@@ -49,9 +50,9 @@ func (s *Series) Unexplained(base, head Profile, module string) (why string, lon
 	return fmt.Sprintf("%.0f samples of processor time are too few to name the function that costs more", taken), max(needed/max(taken, 1), 1), nil
 }
 
-// slowdown returns the nanoseconds per operation in the base, and the relative slowdown of the head, 0 if it is
-// not significant. It prefers processor time, as clients that wait for each other take longer than their
-// operations cost.
+// slowdown returns the nanoseconds per operation in the base, and the relative slowdown of the head. Both are 0 if the
+// slowdown is not significant or below the floor. It prefers processor time, as clients that wait for each other take longer
+// than their operations cost.
 func (s *Series) slowdown() (took, share float64) {
 	pairs := append(append([]Pair{}, s.Screen...), s.Confirm...)
 	for _, name := range []string{"cpu-ns/op", "ns/op"} {

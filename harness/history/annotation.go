@@ -106,6 +106,7 @@ func (s *Store) Annotations() ([]Annotation, error) {
 	return list, errors.Join(problems...)
 }
 
+// readAnnotation reads and validates a file with one annotation in JSON. Unknown fields and trailing text are errors.
 func readAnnotation(path string) (a Annotation, err error) {
 	f, err := os.Open(path)
 	if err != nil {

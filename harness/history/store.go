@@ -87,6 +87,7 @@ func (s *Store) Load(last int) ([]Stored, []results.Problem, error) {
 // A runLocation is the location of a run: a file, or an entry of a pack.
 type runLocation struct{ id, file, entry string }
 
+// path returns the run's file, followed by "/" and the entry if the run is in a pack.
 func (k runLocation) path() string {
 	if k.entry == "" {
 		return k.file

@@ -90,8 +90,8 @@ func (c *Change) New() bool { return c.State == StateRegressed }
 // maxCauses bounds the commands that Causes returns.
 const maxCauses = 5
 
-// Causes returns commands that find the causes of the regressions, by comparing the commits around
-// them. There is one for each benchmark.
+// Causes returns commands that find the causes of the regressions, by comparing the commits around them. There is one for
+// each benchmark, and at most maxCauses in all.
 func (t *Trend) Causes() (list []string) {
 	for i := range t.Changes {
 		c := &t.Changes[i]

@@ -66,6 +66,7 @@ func (r rampShape) timeOf(share float64) float64 {
 	return share * sum / (r.from + root)
 }
 
+// check returns an error if the first or the last rate is out of range.
 func (r rampShape) check() error {
 	if err := checkRate("from", r.from, 0); err != nil {
 		return err
@@ -95,6 +96,7 @@ func (s spikeShape) timeOf(share float64) float64 {
 	return begin + s.share + left/s.base
 }
 
+// check returns an error if the spike's share of the run, the base rate or the peak rate is out of range.
 func (s spikeShape) check() error {
 	if !(s.share > 0 && s.share < 1) {
 		return fmt.Errorf("a share of %v of the run: want more than 0 and less than 1", s.share)
@@ -134,6 +136,7 @@ func (s sineShape) timeOf(share float64) float64 {
 	return (low + high) / 2
 }
 
+// check returns an error if the number of waves, the mean rate, the amplitude or the highest rate is out of range.
 func (s sineShape) check() error {
 	if s.waves < 1 || s.waves > maxWaves {
 		return fmt.Errorf("%d waves: want 1 to %d", s.waves, maxWaves)

@@ -149,6 +149,7 @@ func Length(s Schedule, count int) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
+// checkRate returns an error unless rate, in operations per second, is from least to maxRate. what names it in the error.
 func checkRate(what string, rate, least float64) error {
 	if !(rate >= least && rate <= maxRate) { // NaN is neither
 		return fmt.Errorf("%s of %v operations/s: want %v to %v", what, rate, least, maxRate)

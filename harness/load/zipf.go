@@ -70,6 +70,7 @@ type zetaSums struct {
 // exactTerms are added up one by one.
 const exactTerms = 16
 
+// newZetaSums precomputes the first partial sums of i^-theta.
 func newZetaSums(theta float64) *zetaSums {
 	s := &zetaSums{theta: theta}
 	sum := 0.0

@@ -23,6 +23,7 @@ func Human(v float64, unit string) string {
 	return fmt.Sprintf("%.4g", v)
 }
 
+// humanTime formats nanoseconds with three digits in s, ms, us or ns, such as "1.25 ms".
 func humanTime(ns float64) string {
 	for _, u := range []struct {
 		size time.Duration

@@ -143,6 +143,7 @@ var cpuMeters = []Meter{
 func (cpuSource) meters() []Meter { return cpuMeters }
 func (cpuSource) close() error    { return nil }
 
+// read stores the user and the system time of the process in into, in nanoseconds, or NaN if they are unknown.
 func (cpuSource) read(into []float64) {
 	user, system, ok := CPU()
 	if !ok {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// This file parses /proc without a library: only eight small files are needed, and the usual library allocates at
-// each reading, which a measured run must not. The parsers do not need Linux, so their tests run everywhere.
+// This file parses /proc without a library: only about ten small files are needed, and the usual library allocates at each
+// reading, which a measured run must not. The parsers do not need Linux, so their tests run everywhere.
 
 // clockTick is the unit of processor times in /proc/stat, in nanoseconds:
 // USER_HZ has been 100 on every platform that Go runs on.
@@ -85,6 +85,7 @@ func procSources(root string) []source {
 	return out
 }
 
+// statusMeters returns the meters of /proc/self/status: the resident memory and the threads of this process.
 func statusMeters() []Meter {
 	return []Meter{
 		{Name: "rss", Unit: "B", Kind: Gauge},
@@ -108,6 +109,7 @@ func parseStatus(text []byte, into []float64) {
 	}
 }
 
+// ioMeters returns the meters of /proc/self/io: the bytes and system calls of this process's reads and writes.
 func ioMeters() []Meter {
 	return []Meter{
 		{Name: "os-read", Unit: "B", Kind: Counter}, // from devices
@@ -136,6 +138,7 @@ func parseIO(text []byte, into []float64) {
 	}
 }
 
+// statMeters returns the meters of /proc/stat: the processor time of the whole machine.
 func statMeters() []Meter {
 	return []Meter{
 		// The total of all processors. The difference to this process's time belongs to other programs.

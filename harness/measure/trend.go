@@ -67,7 +67,8 @@ func TheilSen(xs, ys []float64, confidence float64) (t Trend, ok bool) {
 	}, true
 }
 
-// Student returns the half width of a confidence interval in standard errors, for a line through some points.
+// Student approximates the two-sided quantile of Student's t-distribution for a line through some points: the half
+// width of a confidence interval, in standard errors.
 func Student(confidence float64, points int) float64 {
 	return studentQuantile(math.Sqrt2*math.Erfinv(confidence), float64(points))
 }

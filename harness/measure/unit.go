@@ -133,7 +133,7 @@ func Exact(unit string) bool { return strings.HasPrefix(unit, exactPrefix) && Kn
 // Units returns the units of this project in the order of their declaration.
 func Units() []Unit { return slices.Clone(units) }
 
-// Known reports whether this project declares the unit.
+// Known reports whether the unit is declared, by this project or by package testing.
 func Known(unit string) bool {
 	return slices.Contains(builtin, unit) ||
 		slices.ContainsFunc(units, func(u Unit) bool { return u.Name == unit })

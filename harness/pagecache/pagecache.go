@@ -163,6 +163,7 @@ type openFile struct {
 	offset int64 // guarded by mu; of Write
 }
 
+// Write writes b to the file at the current offset, and marks its pages as dirty.
 func (f *openFile) Write(b []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -172,6 +173,7 @@ func (f *openFile) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// WriteAt writes b to the file at an offset, and marks its pages as dirty.
 func (f *openFile) WriteAt(b []byte, at int64) (int, error) {
 	n, err := f.File.WriteAt(b, at)
 	f.markDirty(at, n)

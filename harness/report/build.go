@@ -124,7 +124,8 @@ func (b *builder) groupRows() []row {
 	return list
 }
 
-// judge adds the verdicts of the baselines, unless the results are from several machines.
+// judge sets the model's overall verdict, and adds those of the baselines, the worst first. It marks their cases in
+// b.judged. It judges no baseline if the results are from several machines.
 func (b *builder) judge() {
 	b.judged = map[string]bool{}
 	if len(b.machines) > 1 {

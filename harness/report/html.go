@@ -67,7 +67,7 @@ type overlay struct {
 	Name string `json:"name"`
 }
 
-// WriteHTML writes the report as a single self-contained page.
+// WriteHTML writes the report as a single self-contained page, with at most MaxCases cases.
 func (m *Model) WriteHTML(w io.Writer) error {
 	v := &pageView{
 		Model: m, CSS: webpage.Style(), ChartCSS: webpage.ChartStyle(), JS: template.JS(pageJS), Charts: webpage.Charts(),

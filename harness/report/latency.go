@@ -24,7 +24,8 @@ const (
 	perDecade  = 8
 )
 
-// latencyHeatMap returns the number of operations by time and latency. The latency axis is logarithmic.
+// latencyHeatMap returns the number of operations by time and latency. The latency axis is logarithmic. It returns nil
+// without operations, or for fewer than two intervals.
 func latencyHeatMap(intervals []measure.Interval) *Heat {
 	least, most := time.Duration(math.MaxInt64), time.Duration(0)
 	for _, in := range intervals {

@@ -13,8 +13,8 @@ import (
 // maxMarkdown bounds the Markdown report in bytes: GitHub drops a job summary above 1 MiB entirely.
 const maxMarkdown = 900 << 10
 
-// WriteMarkdown writes the model for the summary of a job: verdict, notices,
-// baselines, and the tables of every benchmark.
+// WriteMarkdown writes the model for the summary of a job: verdict, notices, baselines, advice, the tables of the
+// benchmarks, and the machines. It leaves out the tables that would exceed the size limit of a summary.
 func (m *Model) WriteMarkdown(w io.Writer) error {
 	var s strings.Builder
 	fmt.Fprintf(&s, "## %s %s\n\n", verdictSign(m.Verdict.State), markdown.Escape(m.Verdict.Sentence))

@@ -13,7 +13,8 @@ import (
 // A Number is a formatted value. The unit is separate, so that a page can style it.
 type Number struct{ Digits, Unit string }
 
-// NumberOf formats a value as formatNumber does, but a whole count below 1000 without decimals.
+// NumberOf formats a value as formatNumber does, but a whole count below 1000 without decimals. Times and shares keep
+// their decimals.
 func NumberOf(v float64, unit string) Number {
 	n := formatNumber(v, unit)
 	if v == math.Trunc(v) && math.Abs(v) < 1000 && !isNanoseconds(unit) && !slices.Contains(shares, unit) {

@@ -72,8 +72,9 @@ var charts = []struct {
 	{"Bytes", "B/s", false, []panelLine{{"disk", "disk-bytes", 1, false}, {"wire", "wire-bytes", 1, false}}},
 }
 
-// panels returns the charts of a series. tag names a kind of operations, and is empty for all. Missing columns have no line,
-// and neither have those that are always zero, except the first of a chart.
+// panels returns the charts of a series. tag names a kind of operations, and is empty for all. Missing columns have no
+// line, and neither have those that are always zero, except the first of a chart. It omits a chart unless one of its
+// lines has two known values.
 func panels(s artifact.Series, tag string) []Panel {
 	if len(s.Ends) < 2 {
 		return nil
@@ -106,7 +107,7 @@ func panels(s artifact.Series, tag string) []Panel {
 	return list
 }
 
-// countKnown returns the number of known values.
+// countKnown returns the number of values that are not NaN.
 func countKnown(values artifact.Floats) (n int) {
 	for _, v := range values {
 		if !math.IsNaN(v) {
@@ -116,7 +117,8 @@ func countKnown(values artifact.Floats) (n int) {
 	return n
 }
 
-// perSecond converts the counts of each interval to rates. Gauges are only scaled.
+// perSecond returns the values of a column, multiplied by scale and rounded. It converts the counts of a counter to
+// rates per second.
 func perSecond(c artifact.Column, ends artifact.Floats, scale float64) artifact.Floats {
 	out := make(artifact.Floats, len(c.Values))
 	last := 0.0
@@ -135,7 +137,7 @@ func perSecond(c artifact.Column, ends artifact.Floats, scale float64) artifact.
 	return out
 }
 
-// usedResources returns the meters to show: counters that increased, and gauges.
+// usedResources returns the meters to show: counters that increased, gauges, and the 99th percentile of distributions.
 func usedResources(m artifact.Meters) []Meter {
 	var list []Meter
 	for _, one := range m.Meters {

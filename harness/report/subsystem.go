@@ -48,6 +48,7 @@ func subsystemOf(pkg string) string {
 	return first
 }
 
+// subsystemTitle returns the heading of a subsystem, or its name if it is not in the list subsystems.
 func subsystemTitle(name string) string {
 	for _, f := range subsystems {
 		if f.name == name {

@@ -44,7 +44,8 @@ type gridCell struct {
 // A glyph draws p50, p99 and the maximum latency on a common logarithmic axis, in percent of its width.
 type glyph struct{ P50, P99, Max float64 }
 
-// grids divides the units of a benchmark into tables: throughput and latency, cost per operation, and the rest.
+// grids divides the units of a benchmark into tables: throughput and latency, cost per operation, and the rest. It leaves
+// out min-ns, p90-ns and redundant units. A benchmark without a name stands for a package, and gets one packageGrid.
 func grids(x *Benchmark) []grid {
 	if x.Name == "" {
 		return []grid{packageGrid(x)}

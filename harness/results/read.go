@@ -72,8 +72,8 @@ func ToPlainText(file []byte) []byte {
 	return text.Bytes()
 }
 
-// Better returns the better direction of a unit: 1 if higher is better, -1 if lower is, and 0 if
-// neither the files nor the harness declare it.
+// Better returns the better direction of a unit: 1 if higher is better, -1 if lower is, and 0 if that is unknown. A
+// declaration in the files decides, otherwise measure.Better, which guesses for units that it does not know.
 func (s *Set) Better(unit string) int {
 	if s.units.Get(unit, "better") != nil {
 		return s.units.GetBetter(unit)

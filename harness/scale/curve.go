@@ -84,9 +84,9 @@ func (c *Curve) Measure() string {
 // projected reports whether Work is a projection: see Measure.
 func (c *Curve) projected() bool { return c.Axis == Nodes && !c.Virtual }
 
-// Curves finds scaling curves in results: rows whose names differ only in a size, and in values that are
-// multiples of it. It omits invalid samples, and does not mix virtual and real time: see Models. The artifacts
-// of the run show how busy resources were; tree may be nil.
+// Curves finds scaling curves in results: rows whose names differ only in a size, and in values that are multiples of it.
+// It omits invalid samples, and rows that exist in both virtual and real time: see Models. The artifacts of the run show
+// how busy resources were; tree may be nil.
 func Curves(set *results.Set, tree *artifact.Tree) []*Curve {
 	all := set.Rows()
 	rows := slices.DeleteFunc(slices.Clone(all), func(r *results.Row) bool { return otherTimeRow(r, all) != nil })

@@ -33,9 +33,9 @@ type Range struct{ Low, High float64 }
 // A Fit is the scaling law that fits some points best, with the uncertainty of its parameters.
 type Fit struct {
 	Law
-	// LambdaIn, SigmaIn, KappaIn and PeakIn are where the parameters and the size
-	// with the highest throughput are. PeakIn is infinite above where the points do
-	// not show that throughput falls anywhere.
+	// LambdaIn, SigmaIn and KappaIn are the confidence intervals of the parameters, and
+	// PeakIn that of the size with the highest throughput. PeakIn.High is infinite if
+	// the points do not show that throughput ever falls.
 	LambdaIn, SigmaIn, KappaIn, PeakIn Range
 	// From and To are the smallest and the largest size that was measured.
 	From, To float64

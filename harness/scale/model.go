@@ -10,7 +10,7 @@ import (
 
 // A Model compares a benchmark in virtual time with the same one in real time.
 type Model struct {
-	Package, Name string // with * for the time
+	Package, Name string // Name has "time=*" in place of "time=virtual" or "time=real"
 	// Virtual and Real are operations per CPU-second. Other programs reduce the throughput of a real run, but hardly
 	// this ratio.
 	Virtual, Real results.Summary

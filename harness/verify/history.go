@@ -192,6 +192,7 @@ func (c *Call) String() string {
 	return fmt.Sprintf("client %d: %s -> %s [%v, %s]", c.client, c.requestText(), c.outcomeText(), c.called, until)
 }
 
+// requestText formats the operation and its arguments, such as `put k "v"`.
 func (c *Call) requestText() string {
 	switch c.action {
 	case get:
@@ -204,6 +205,7 @@ func (c *Call) requestText() string {
 	return fmt.Sprintf("add %s %d", c.key, c.delta)
 }
 
+// outcomeText formats the call's answer, such as the value that it read, or "failed" or "unknown".
 func (c *Call) outcomeText() string {
 	switch {
 	case c.result == failed:

@@ -44,8 +44,9 @@ func Create(ctx context.Context, n Node, dir string, o CreateOptions) (*Manifest
 	return m, errors.Join(err, unlock())
 }
 
-// createLocked writes a backup into a folder whose lock the caller holds. Unless o.Full is set, it reuses the ranges of
-// the last backup and of interrupted ones.
+// createLocked writes a backup into a folder whose lock the caller holds. Unless o.Full is set, it reuses the ranges of the
+// last backup and of interrupted ones. It refuses a folder with backups of another cluster. It keeps a journal, and removes
+// it on success.
 func (f *Folder) createLocked(ctx context.Context, n Node, o *CreateOptions) (*Manifest, error) {
 	var known, interrupted []Range
 	if !o.Full {
@@ -100,7 +101,8 @@ type backupRun struct {
 	progress     Progress // guarded by mu
 }
 
-// run takes a snapshot, and writes all blocks and then the manifest. check can reject the snapshot.
+// run takes a snapshot, writes all blocks and then the manifest, and returns that. Meanwhile it renews the snapshot's hold.
+// check can reject the snapshot.
 func (t *backupRun) run(ctx context.Context, check func(*archive.Snapshot) error) (*Manifest, error) {
 	if _, err := call(ctx, t.node, archive.CommandBegin, &archive.Begin{Version: archive.Version, For: snapshotHoldSeconds, Database: t.options.Database}, nil, &t.snapshot); err != nil {
 		return nil, err
@@ -188,7 +190,7 @@ func spansToCopy(s *archive.Snapshot) (list []archive.Span) {
 	return list
 }
 
-// withGaps returns the known ranges within an area, and the gaps between them.
+// withGaps returns the known ranges that lie wholly within an area, and ranges without a digest for the gaps, in order.
 func withGaps(area archive.Span, known []Range) (list []Range) {
 	at := area.Start
 	for _, r := range known {
@@ -206,7 +208,8 @@ func withGaps(area archive.Span, known []Range) (list []Range) {
 	return append(list, Range{Span: archive.Span{Start: at, End: area.End}})
 }
 
-// mergeSmallRanges merges small adjacent ranges.
+// mergeSmallRanges merges adjacent ranges that have rows, while their sum is below mergeBelowBytes. A merged range has no
+// digest.
 func mergeSmallRanges(list []Range) (out []Range) {
 	for _, r := range list {
 		if n := len(out); n > 0 && out[n-1].Bytes+r.Bytes < mergeBelowBytes && out[n-1].Rows > 0 && r.Rows > 0 {
@@ -218,7 +221,9 @@ func mergeSmallRanges(list []Range) (out []Range) {
 	return out
 }
 
-// copyRange reads and stores the first block of a range, and adds the rest of the range to the queue.
+// copyRange reads the first block of a range, stores it unless it is empty or unchanged, records it in the journal and
+// reports the progress. It queues the rest of the range with add. If an unchanged block is missing, it queues the range
+// again instead.
 func (t *backupRun) copyRange(ctx context.Context, r Range, add func(Range)) error {
 	var b archive.Block
 	data, err := call(ctx, t.node, archive.CommandRead, &archive.Read{At: t.snapshot.At, Span: r.Span, Known: r.Digest}, nil, &b)
@@ -285,7 +290,7 @@ func (t *backupRun) newManifest() *Manifest {
 // A Progress is the progress of a backup or a restore.
 type Progress struct {
 	// Bytes of keys and values have been read or written. Total is their final number, 0 if it is
-	// unknown.
+	// unknown. A backup estimates Total from earlier backups, and sets it to 0 once Bytes exceeds it.
 	Bytes, Total int64
 	// Stored is how many bytes a backup has added to its folder. Same is how many of Bytes the folder
 	// had already.

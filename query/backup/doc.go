@@ -6,9 +6,9 @@
 //
 // # The folder
 //
-//	20260131T120000Z.backup   the manifest of a backup: its key ranges, and their blocks
-//	blocks/4f/4f0c…           rows of a key range; the name is the SHA-256 digest of the content
-//	unfinished                journal of an interrupted backup, from which the next one continues
+//	20260131T120000.000Z.backup   the manifest of a backup: its key ranges, and their blocks
+//	blocks/4f/4f0c…               rows of a key range; the name is the SHA-256 digest of the content
+//	unfinished                    journal of an interrupted backup, from which the next one continues
 //
 // A folder holds any number of backups of one cluster. They share equal blocks, so each backup after the first
 // stores only ranges that have changed. Still, none depends on another to be restored, and any can be removed

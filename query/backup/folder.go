@@ -119,7 +119,8 @@ func (f *Folder) Names() (names []string, err error) {
 	return names, nil
 }
 
-// Manifest returns the manifest of a backup, with an empty name that of the latest.
+// Manifest returns the manifest of a backup, with an empty name that of the latest. It returns ErrUnfinished if the folder
+// has no complete backup.
 func (f *Folder) Manifest(name string) (*Manifest, error) {
 	names, err := f.Names()
 	switch {
@@ -150,7 +151,8 @@ func (f *Folder) has(digest []byte) bool {
 	return err == nil && info.Size() > 0
 }
 
-// put writes a block unless the folder has it, and returns the number of written bytes.
+// put writes a block unless the folder has it, and returns the number of written bytes. With f.rewrite it replaces a block
+// of an earlier backup.
 func (f *Folder) put(digest, data []byte) (int64, error) {
 	f.mu.Lock()
 	there := f.written[string(digest)]
@@ -226,8 +228,8 @@ func (f *Folder) finish(m *Manifest) error {
 	return syncDir(f.dir)
 }
 
-// openForWriting opens a directory for writing. It must be empty or have backups. Until unlock is called, no
-// other process can write to it.
+// openForWriting creates a directory if necessary, and locks it. It must be empty or have backups. Until unlock is called,
+// no other process can write to it.
 func openForWriting(dir string) (f *Folder, unlock func() error, err error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, nil, fmt.Errorf("backup: %w", err)

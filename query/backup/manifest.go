@@ -26,7 +26,7 @@ var (
 // A Manifest describes a backup.
 type Manifest struct {
 	Format int `json:"format"`
-	// Name is the time of the backup, such as 20260131T120000Z.
+	// Name is the time of the backup, such as 20260131T120000.000Z.
 	Name string `json:"name"`
 	// Cluster is the cluster's ID, and ClusterFormat its storage format.
 	Cluster       uint64 `json:"cluster"`

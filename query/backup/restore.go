@@ -187,7 +187,8 @@ func interleave(ranges []Range, shards []archive.Span) []Range {
 	return out
 }
 
-// writeRange sends a block to the cluster, unless it was written before an interruption.
+// writeRange sends a block to the cluster, unless it was written before an interruption. It passes on earlier written
+// ranges for the cluster to record, and reports the progress.
 func (r *restoreRun) writeRange(ctx context.Context, part Range, _ func(Range)) error {
 	if !r.writtenBefore[string(part.Start)] {
 		b, err := r.from.read(blockName(part.Digest)) // the node compares it with its digest once more
@@ -228,7 +229,8 @@ func (r *restoreRun) reportProgress(bytes int64) {
 	}
 }
 
-// verifyRange compares a range with the rows in the cluster.
+// verifyRange compares the digest of a range with that of its restored rows in the cluster, and reports the progress. It
+// returns errRowsDiffer if they differ.
 func (r *restoreRun) verifyRange(ctx context.Context, part Range, _ func(Range)) error {
 	b, err := r.from.readBlock(part.Digest)
 	if err != nil {

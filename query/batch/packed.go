@@ -71,8 +71,8 @@ func Pack(v *Vector) *Packed {
 	return p
 }
 
-// packInts stores integers as offsets from the lowest one, in as few bytes as they need (frame of reference),
-// and records the zone of the values.
+// packInts stores integers as offsets from the lowest one, in as few bytes as they need (frame of reference), and records
+// the zone of the values. If they need more than four bytes, it copies them to p.plain instead.
 func (p *Packed) packInts(v *Vector) {
 	low, high := int64(math.MaxInt64), int64(math.MinInt64)
 	for i, x := range v.Ints {

@@ -24,7 +24,7 @@ type Vector struct {
 	Periods  []value.Period
 }
 
-// Reset makes the vector hold n undefined values of a kind, without nulls.
+// Reset makes the vector hold n undefined values of a kind, without nulls. With the kind Null, all are null.
 func (v *Vector) Reset(k value.Kind, n int) {
 	v.Kind, v.Nulls = k, v.Nulls[:0]
 	switch k.Layout() {
@@ -44,6 +44,7 @@ func (v *Vector) Reset(k value.Kind, n int) {
 	}
 }
 
+// setAllNull resizes v.Nulls to n rows, and marks all of them as NULL.
 func (v *Vector) setAllNull(n int) {
 	v.Nulls = setLength(v.Nulls, n)
 	for i := range v.Nulls {
@@ -240,6 +241,7 @@ func (v *Vector) Scatter(from *Vector, rows, places []int32, n int) {
 	}
 }
 
+// scatter copies from[rows[i]] to to[places[i]] for each i.
 func scatter[T any](to, from []T, rows, places []int32) {
 	places = places[:len(rows)]
 	for i, r := range rows {

@@ -159,7 +159,7 @@ func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 	return b
 }
 
-// mixedScales replaces the common scale of the decimals if each has its own.
+// mixedScales replaces the common scale of the decimals if their scales differ, or if one needs more than 64 bits.
 const mixedScales = 0xff
 
 // Read decodes a batch into the vectors of another one, and returns the bytes after it. Texts are copied.

@@ -71,7 +71,8 @@ func (r *Remnant) ExpireLoad(ctx context.Context, tx *txn.Tx) error {
 	return now.put(tx)
 }
 
-// HoldLoad makes a transaction that writes rows of a load fail if the load ends before it commits.
+// HoldLoad makes a transaction that writes rows of a load fail if the load ends before it commits. It returns an error if
+// the load has ended already.
 func HoldLoad(ctx context.Context, tx *txn.Tx, to *Table) error {
 	r := remnantOfLoad(to)
 	now, err := r.reload(ctx, tx)
@@ -101,6 +102,7 @@ func SameDefinition(a, b *Table) bool {
 // writes a tombstone.
 const tableVersionKeys = Home + "form/"
 
+// tableVersionKey returns the key that HoldTableVersion holds for t.
 func tableVersionKey(t *Table) string {
 	if t.versionKey != "" {
 		return t.versionKey

@@ -23,7 +23,8 @@ type field struct {
 	missingValue value.Value // its value in rows that are older than the column
 }
 
-// Decoder returns a decoder for some columns. The first column goes to the first vector.
+// Decoder returns a decoder for some columns. The first column goes to the first vector. If t.Index is set, the
+// decoder reads the entries of that index instead of rows.
 func (t *Table) Decoder(columns []int) *Decoder {
 	d := &Decoder{kinds: make([]value.Kind, len(columns))}
 	to := make([]int, len(t.Columns))

@@ -205,8 +205,8 @@ func (d *Directory) SetUnknownPolicy(tx *txn.Tx, u UnknownPolicy) (*Directory, e
 	return next, next.saveVersion(tx)
 }
 
-// Drop removes a database from the catalog. Its rows are removed later: see Remnants. Transactions that have
-// loaded its schema fail at their commit.
+// Drop removes a database from the catalog. Its rows are removed later: see Remnants. Transactions that have loaded its
+// schema fail at their commit. It refuses the first database.
 func (d *Directory) Drop(ctx context.Context, tx *txn.Tx, db *Database) (*Directory, error) {
 	r := db.Root()
 	if r.id == 0 {

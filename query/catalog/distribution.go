@@ -158,7 +158,8 @@ func (d *Distribution) Below(v value.Value, or, above bool) float64 {
 	return min(max(share, 0), 1)
 }
 
-// fractionBetween returns the position of a value between two others, from 0 to 1.
+// fractionBetween returns the position of a value between two others, from 0 to 1. It returns 0.5 if high is not above low,
+// and for kinds without a distance, such as texts.
 func fractionBetween(low, v, high value.Value) float64 {
 	at := func(v value.Value) float64 {
 		switch {

@@ -85,6 +85,7 @@ func (f *Function) InlinePath() []string {
 
 const functionObjects = objectKeys + "function/"
 
+// parseFunction decodes a function's definition from the JSON in its catalog row.
 func parseFunction(r *txn.Row) (*Function, error) {
 	f := new(Function)
 	if err := json.Unmarshal(r.Value, f); err != nil {
@@ -133,7 +134,8 @@ func (s *Schema) VisibleFunctions(namespace, name string) []*Function {
 	return slices.CompactFunc(list, func(a, b *Function) bool { return a.Signature() == b.Signature() })
 }
 
-// PutFunction creates a function, or replaces the one with the same name and arguments.
+// PutFunction creates a function, or replaces the one with the same name and arguments. Replacing one calls
+// invalidateLoadedSchemas.
 func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 	next = s.nextVersion()
 	if old := s.Functions[f.Key()]; old != nil {
@@ -157,7 +159,7 @@ func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
 	return errors.Join(tx.Put(s.root.prefix+functionObjects+f.Key(), b), s.saveVersion(tx))
 }
 
-// DropFunction drops a function.
+// DropFunction drops a function. Unless that is temporary, concurrent transactions that have loaded the schema fail.
 func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error) {
 	next = s.nextVersion()
 	delete(next.Functions, f.Key())

@@ -201,6 +201,7 @@ func (s *Schema) putNamespace(tx *txn.Tx, n *Namespace) error {
 	return errors.Join(tx.Put(s.root.namespaceKey(n.Name), b), s.saveVersion(tx))
 }
 
+// addNamespace puts n into s in place. It writes nothing to the catalog.
 func (s *Schema) addNamespace(n *Namespace) {
 	if s.Namespaces == nil {
 		s.Namespaces = map[string]*Namespace{}
@@ -254,6 +255,7 @@ func (r *Root) TemporaryNamespaces(ctx context.Context, tx *txn.Tx) ([]*Namespac
 	return list, nil
 }
 
+// parseNamespace decodes an SQL schema from the JSON in its catalog row.
 func parseNamespace(r *txn.Row) (*Namespace, error) {
 	n := new(Namespace)
 	if err := json.Unmarshal(r.Value, n); err != nil {

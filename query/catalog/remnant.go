@@ -31,6 +31,7 @@ type Remnant struct {
 	Dropped hlc.Timestamp `json:"-"`
 }
 
+// key returns the catalog key under which the remnant is recorded.
 func (r *Remnant) key() string {
 	of := ""
 	if r.Keys != nil {

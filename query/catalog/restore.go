@@ -118,8 +118,9 @@ func (b Backup) ReserveAll(ctx context.Context, tx *txn.Tx) ([]Relocation, error
 	return []Relocation{{End: Home}, {Start: Prefix}}, err
 }
 
-// PublishAll replaces the catalog by that of the backup. Advisory locks and the keys with the prefix keep stay as they
-// are.
+// PublishAll replaces the catalog by that of the backup. Advisory locks and the keys with the prefix keep stay as they are.
+// It fails unless the cluster is empty. It leaves out lease barriers, abandons unfinished moves, and raises all versions, so
+// that nodes reload what they have cached.
 func (b Backup) PublishAll(ctx context.Context, tx *txn.Tx, keep string) error {
 	if _, err := b.checkClusterEmpty(ctx, tx); err != nil {
 		return err
@@ -227,7 +228,7 @@ func (b Backup) database(name string) (*Database, error) {
 	return db, nil
 }
 
-// tables returns the tables of a database in the backup.
+// tables returns the tables and views of a database in the backup, with Moving cleared.
 func (b Backup) tables(r *Root) (list []*Table, err error) {
 	rows := slices.Concat(b.rowsWithPrefix(r.tablesPrefix()), b.rowsWithPrefix(r.prefix+tableObjects))
 	for i := range rows {

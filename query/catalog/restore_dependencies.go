@@ -47,6 +47,7 @@ func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table) (_ *Schema, _ *Table,
 	return s, changes.table(t), nil
 }
 
+// requireNamespace returns an error unless the SQL schema exists, which a restored table needs.
 func (s *Schema) requireNamespace(name string) error {
 	if s.Namespace(name) == nil {
 		return sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name).With("", "Create it before the table is restored.")

@@ -226,6 +226,7 @@ func LoadRoles(ctx context.Context, tx *txn.Tx, known *Roles) (*Roles, error) {
 	return r, nil
 }
 
+// parseRoles decodes a role from the JSON in each catalog row.
 func parseRoles(rows []txn.Row) (list []*Role, err error) {
 	for _, row := range rows {
 		role := new(Role)

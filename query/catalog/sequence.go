@@ -57,6 +57,7 @@ func IsSequenceKey(key string) bool {
 	return len(key) > len(sequenceStates)+8 && strings.HasSuffix(key[:len(key)-8], sequenceStates)
 }
 
+// parseSequence decodes a sequence's definition from the JSON in its catalog row.
 func parseSequence(r *txn.Row) (*Sequence, error) {
 	q := new(Sequence)
 	if err := json.Unmarshal(r.Value, q); err != nil {
@@ -75,6 +76,7 @@ func NextvalDefault(sequence string) string {
 	return "nextval('" + strings.ReplaceAll(name, "'", "''") + "'::regclass)"
 }
 
+// addSequence puts q into s in place, under its qualified name. It writes nothing to the catalog.
 func (s *Schema) addSequence(q *Sequence) {
 	if s.Sequences == nil {
 		s.Sequences = map[string]*Sequence{}
@@ -109,7 +111,8 @@ func (s *Schema) CreateSequence(tx *txn.Tx, q Sequence) (created *Sequence, next
 	return &q, next, err
 }
 
-// AlterSequence replaces the definition of a sequence.
+// AlterSequence replaces the definition of a sequence, and keeps its state. Unless the sequence is temporary, concurrent
+// transactions that have loaded the schema fail.
 func (s *Schema) AlterSequence(tx *txn.Tx, old *Sequence, q Sequence) (next *Schema, err error) {
 	if next, err = s.withoutSequence(tx, old); err == nil {
 		err = next.putSequence(tx, &q)
@@ -117,7 +120,8 @@ func (s *Schema) AlterSequence(tx *txn.Tx, old *Sequence, q Sequence) (next *Sch
 	return next, err
 }
 
-// DropSequence drops a sequence. A column that owns it no longer does.
+// DropSequence drops a sequence. A column that owns it no longer does. Unless the sequence is temporary, concurrent
+// transactions that have loaded the schema fail.
 func (s *Schema) DropSequence(tx *txn.Tx, q *Sequence) (next *Schema, err error) {
 	if next, err = s.withoutSequence(tx, q); err != nil {
 		return nil, err

@@ -220,8 +220,8 @@ func splitMix64(h uint64) uint64 {
 	return h ^ h>>31
 }
 
-// Threshold returns the sample's threshold, an exclusive upper bound of its tags. Collectors for other parts of the
-// table need not sample rows beyond it: see Limit.
+// Threshold returns the sample's threshold. A row is sampled if its tag, the hash of its primary key, is below it.
+// Collectors for other parts of the table need not sample rows beyond it: see Limit.
 func (c *StatisticsCollector) Threshold() uint64 { return c.sample.threshold }
 
 // Limit sets the sample's threshold. The collector must have no rows yet.

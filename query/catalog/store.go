@@ -161,6 +161,7 @@ func (s *Schema) findHashGroup(kinds []value.Kind, buckets int) *Group {
 	return nil
 }
 
+// kindBytes encodes each kind as one byte.
 func kindBytes(kinds []value.Kind) []byte {
 	b := make([]byte, len(kinds))
 	for i, k := range kinds {
@@ -169,6 +170,7 @@ func kindBytes(kinds []value.Kind) []byte {
 	return b
 }
 
+// parseTable decodes a table's definition from the JSON in its catalog row.
 func parseTable(r *txn.Row) (*Table, error) {
 	t := new(Table)
 	if err := json.Unmarshal(r.Value, t); err != nil {
@@ -177,8 +179,9 @@ func parseTable(r *txn.Row) (*Table, error) {
 	return t, nil
 }
 
-// Create creates a table. It returns the table with its IDs, and the new schema, which others see after the
-// commit. If the table is the first one of a group, the caller must create its shards.
+// Create creates a table. It returns the table with its IDs, and the new schema, which others see after the commit. If the
+// table is the first one of a group, the caller must create its shards. If the table has foreign keys or can shadow another
+// one, concurrent transactions that have loaded the schema fail.
 func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []int) (created *Table, next *Schema, err error) {
 	c := *t
 	next = s.nextVersion()

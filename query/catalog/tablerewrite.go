@@ -51,8 +51,8 @@ func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (ne
 	return next, next.putTable(tx, to)
 }
 
-// Rekey replaces old by t, which has another primary key, and returns t with a new ID. It moves the statistics, and schedules the
-// removal of the old rows. The caller writes the new rows in the same transaction.
+// Rekey replaces old by t, whose rows must all be rewritten, and returns t with a new ID. It moves the statistics, and
+// schedules the removal of the old rows. The caller writes the new rows in the same transaction.
 func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Table, next *Schema, err error) {
 	if err = recordRemnant(tx, old, 0); err != nil {
 		return nil, nil, err
@@ -69,8 +69,8 @@ func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Tabl
 	return to, next, err
 }
 
-// assignNewID returns a copy of t, the new definition of old, with a new ID, because all rows will be rewritten. If old
-// is sharded by hash, the copy is sharded by its primary key.
+// assignNewID returns a copy of t, the new definition of old, with a new ID, because all rows will be rewritten. If old is
+// sharded by hash, the copy is sharded by its primary key. The copy has no move and no missing values.
 func (s *Schema) assignNewID(old, t *Table) (to *Table, err error) {
 	to = t.successor()
 	to.Moving = nil

@@ -132,6 +132,7 @@ func (t *Type) IsTypeOf(v value.Type) bool { return v.Enum != "" && v.OID == t.O
 
 const typeObjects = objectKeys + "type/"
 
+// parseType decodes a type's definition from the JSON in its catalog row.
 func parseType(r *txn.Row) (*Type, error) {
 	t := new(Type)
 	if err := json.Unmarshal(r.Value, t); err != nil {
@@ -215,7 +216,7 @@ func (s *Schema) putType(tx *txn.Tx, t *Type) error {
 	return errors.Join(tx.Put(s.root.prefix+typeObjects+t.QualifiedName(), b), s.saveVersion(tx))
 }
 
-// DropType drops a type on which nothing depends.
+// DropType drops a type on which nothing depends. Concurrent transactions that have loaded the schema fail.
 func (s *Schema) DropType(tx *txn.Tx, t *Type) (next *Schema, err error) {
 	next = s.nextVersion()
 	delete(next.Types, t.QualifiedName())

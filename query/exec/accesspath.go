@@ -45,8 +45,8 @@ type span struct {
 	bucket     int
 }
 
-// maxPoints bounds the combinations of key values that are looked up one by one. The values of further
-// columns are not used to find rows.
+// maxPoints bounds the combinations of key values that are looked up one by one. A column whose values
+// would exceed it is not used to find rows.
 const maxPoints = 1 << 12
 
 // accessPath compiles the access path of a scan. cond may be nil.
@@ -157,8 +157,9 @@ func (c *compiler) columnValues(s *plan.Scan, x *plan.Expr) (column int, list []
 	return column, list, nil
 }
 
-// columnComparison recognizes a comparison of a column with an expression that is the same for all rows.
-// It returns the column's index, the test with the column on its left, and the compiled expression. Otherwise it returns -1.
+// columnComparison recognizes a comparison of a column with an expression of the same kind that is the same for all rows.
+// It returns the column's index, the test with the column on its left, and the compiled expression. Otherwise it returns
+// -1.
 func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, test plan.Test, with expr, err error) {
 	if x.Op != plan.Compare {
 		return -1, 0, with, nil
@@ -184,7 +185,8 @@ func (c *compiler) columnComparison(s *plan.Scan, x *plan.Expr) (column int, tes
 }
 
 // spans returns the key ranges that can have matching rows, in key order and without duplicates. If the run is for one
-// bucket, it returns those of that bucket. It may read a unique index. The result may use buffer.
+// bucket, it returns those of that bucket. It may read a unique index. The result may use buffer. If r.input.points is set,
+// it takes the ranges from there instead.
 func (a *accessPath) spans(r *run, buffer []span) (list []span, err error) {
 	if r.input.points != nil {
 		return spansInBucket(r.input.points, r.input.Bucket), nil

@@ -149,6 +149,7 @@ func (s *floatSumState) merge(v []*batch.Vector, rows, groups []int32) error {
 	return s.addToSums(v[0].Floats, rows, groups)
 }
 
+// result writes the sum or the mean of each group to v, NULL for a group without values.
 func (s *floatSumState) result(v *batch.Vector) error {
 	for g, n := range s.n {
 		switch {
@@ -275,6 +276,7 @@ func (x *sum) big() *big.Int {
 	return n.Lsh(n, 64).Add(n, new(big.Int).SetUint64(x.lo))
 }
 
+// decimal returns the sum as a decimal, or an error if it is out of range.
 func (x *sum) decimal() (value.Decimal, error) {
 	if x.large == nil {
 		if d, ok := value.DecimalOfBits(x.hi, x.lo, x.scale); ok {
@@ -284,6 +286,7 @@ func (x *sum) decimal() (value.Decimal, error) {
 	return value.DecimalOfBig(x.big(), x.scale)
 }
 
+// writePartial writes each group's sum as a decimal to v[0], and its count as writePartialCounts does.
 func (s *sumState) writePartial(v []*batch.Vector) error {
 	for g := range s.sums {
 		d, err := s.sums[g].decimal()
@@ -304,6 +307,7 @@ func (s *sumState) merge(v []*batch.Vector, rows, groups []int32) error {
 	return nil
 }
 
+// result writes the sum or the mean of each group to v, NULL for a group without values.
 func (s *sumState) result(v *batch.Vector) error {
 	for g := range s.sums {
 		x := &s.sums[g]
@@ -355,6 +359,7 @@ func (s *minMaxState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 	return s.merge(args, rows, groups)
 }
 
+// merge keeps for each group the least or the greatest of its value so far and those of its rows in v[0].
 func (s *minMaxState) merge(v []*batch.Vector, rows, groups []int32) error {
 	if integral(s.best.Kind) && len(rows) > 0 {
 		s.mergeIntegers(v[0].Ints, rows, groups)
@@ -407,6 +412,7 @@ func (s *minMaxState) mergeIntegers(of []int64, rows, groups []int32) {
 
 func (s *minMaxState) writePartial(v []*batch.Vector) error { return s.result(v[0]) }
 
+// result sets v to the minimum or maximum of each group, NULL for a group without values. v shares the state's memory.
 func (s *minMaxState) result(v *batch.Vector) error {
 	*v = s.best
 	for g, some := range s.hasValue {
@@ -429,6 +435,7 @@ type genericState struct {
 // clear returns false: the state cannot be used again.
 func (s *genericState) clear() bool { return false }
 
+// grow adds empty states until there are n groups.
 func (s *genericState) grow(n int) {
 	for len(s.states) < n {
 		s.states = append(s.states, s.Func.Begin())

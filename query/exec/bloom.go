@@ -32,6 +32,7 @@ func newBloom(keys int) bloom {
 	return make(bloom, blockBytes<<bits.Len(uint(max(blocks, 1)-1)))
 }
 
+// add inserts the hashes of keys into the filter. Each sets one bit in every word of its block.
 func (f bloom) add(hashes []uint64) {
 	for _, h := range hashes {
 		block := f.block(h)

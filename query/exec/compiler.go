@@ -68,7 +68,7 @@ func (c *compiler) addReusable() int {
 // needs is the set of columns that an operator above reads.
 type needs map[plan.ID]bool
 
-// with returns n and the columns that some expressions refer to. An expression can be nil.
+// with returns a copy of n with the columns added that some expressions refer to. An expression can be nil.
 func (n needs) with(list ...*plan.Expr) needs {
 	more := make(needs, len(n)+4)
 	for id := range n {

@@ -112,7 +112,8 @@ func (c *compiler) fixedValue(k value.Kind, of func(*run) (value.Value, error)) 
 	}}
 }
 
-// compileOperator compiles an operator, with a loop over vectors where there is one.
+// compileOperator compiles a scalar operator or call on compiled arguments: as a loop over vectors if there is one,
+// otherwise row by row.
 func (c *compiler) compileOperator(x *plan.Expr, args []expr) eval {
 	switch x.Op {
 	case plan.And, plan.Or:
@@ -143,7 +144,7 @@ func (c *compiler) compileOperator(x *plan.Expr, args []expr) eval {
 	return c.rowAtATime(x, args)
 }
 
-// rowAtATime compiles any operator, one value at a time.
+// rowAtATime compiles any scalar operator or call, one value at a time.
 func (c *compiler) rowAtATime(x *plan.Expr, args []expr) eval {
 	to, k := c.addVector(), kindOf(x.Type)
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {

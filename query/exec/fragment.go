@@ -240,7 +240,8 @@ func (s *Server) Answer(ctx context.Context, rows Source, arg []byte) ([]byte, e
 	return out, nil
 }
 
-// run runs the fragment of a request, and returns the encoded answer. A panic becomes an error.
+// run runs the fragment of a request, and returns the encoded answer. A panic becomes an error. It answers unknownFragment
+// if it lacks the program, and returns errTooLarge if the rows exceed the limit of an answer.
 func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, err error) {
 	defer func() {
 		if d := recover(); d != nil {

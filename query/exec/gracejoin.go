@@ -143,7 +143,8 @@ func (b *hashJoin) partitionJoinOp() *joinOp {
 	return &p
 }
 
-// partitionRight partitions the build side: first the rows in memory, then the rest.
+// partitionRight partitions the build side: first the rows in memory, then the rest. It drops rows that cannot match
+// because of a null key, except in a full join.
 func (b *hashJoin) partitionRight(rest cursor, p *joinOp) (*hashPartitions, error) {
 	l := layout{slices.Clone(p.buildLayout.ids), slices.Clone(p.buildLayout.kinds)}
 	for _, k := range p.kinds {

@@ -15,7 +15,8 @@ type hashJoin struct {
 }
 
 // next builds the hash table, and then returns the matches of the probe side. If the build side exceeds
-// memory, it continues with a grace join or with the next chunk of the build side.
+// memory, it continues with a grace join or with the next chunk of the build side. An inner or semi join with an empty
+// build side does not read the probe side. At the end it releases its memory.
 func (b *hashJoin) next() (*batch.Batch, error) {
 	for {
 		if b.table == nil {

@@ -27,6 +27,8 @@ type hashTable struct {
 	uncached []int32 // buffer: rows that are not in recent
 }
 
+// newHashTable returns an empty table for keys of these kinds. A single integer key gets a direct table instead of slots,
+// and a single text key a cache of recent texts.
 func newHashTable(kinds []value.Kind) *hashTable {
 	t := &hashTable{keys: make([]batch.Vector, len(kinds))}
 	for i, k := range kinds {

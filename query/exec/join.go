@@ -438,7 +438,8 @@ func (p *joinProbe) semiRows(found func(int32) bool) *batch.Batch {
 }
 
 // finishLeft ends the current batch of the left side. It returns the rows that remain: those of a semi
-// or anti join, or the unmatched ones of an outer join.
+// or anti join, or the unmatched ones of an outer join. It returns nil if there are none, or if more chunks of the build
+// side follow.
 func (p *joinProbe) finishLeft() *batch.Batch {
 	if p.moreChunks {
 		p.left = nil

@@ -73,7 +73,8 @@ func (m *limitIter) next() (*batch.Batch, error) {
 // A limitBounds evaluates OFFSET and LIMIT.
 type limitBounds func(r *run) (skip, count int64, err error)
 
-// limitBounds compiles the expressions of OFFSET and LIMIT, which are evaluated once for each execution.
+// limitBounds compiles the expressions of OFFSET and LIMIT, which are evaluated once for each execution. A missing or null
+// one means no offset or no limit. A negative one is an error.
 func (c *compiler) limitBounds(m *plan.Limit) (limitBounds, error) {
 	part := func(x *plan.Expr, none int64, name string, code sqlstate.Code) (func(r *run) (int64, error), error) {
 		if x == nil {

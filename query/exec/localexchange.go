@@ -170,8 +170,8 @@ func sharedBuildInput(j *plan.Join) int {
 	return -1
 }
 
-// useSharedBuild uses the build side that all fragments share. The first fragment builds it, and the others wait for
-// it. It returns false if there is none.
+// useSharedBuild uses the build side that all fragments share, and sets its min/max filters. The first fragment builds it,
+// and the others wait for it. It returns false if there is none, or if it does not fit in memory.
 func (b *hashJoin) useSharedBuild() (bool, error) {
 	x := b.r.input.local
 	if x == nil || b.inputIndex < 0 || b.grace.leftStream != nil {

@@ -144,7 +144,8 @@ func (r *run) root() *run {
 	return r
 }
 
-// reserve reserves memory until the run ends, or releases it if bytes is negative.
+// reserve reserves memory until the run ends, or releases it if bytes is negative. It returns an out-of-memory error if the
+// limit does not allow that.
 func (r *run) reserve(bytes int64) error {
 	b := r.input.budget
 	if b == nil {

@@ -191,7 +191,7 @@ type nestedRun struct {
 	nextFunc cursor // the method value next, kept to allocate it once
 }
 
-// begin starts the program and returns its rows.
+// begin starts p as part of the run r, and returns a cursor of its result.
 func (n *nestedRun) begin(p *Program, r *run, in *Input) cursor {
 	if n.nextFunc == nil {
 		n.nextFunc = n.next

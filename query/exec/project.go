@@ -5,7 +5,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 )
 
-// project compiles an operator that computes columns.
+// project compiles an operator that computes columns. It omits those that are not needed, unless they are volatile.
 func (c *compiler) project(p *plan.Project, need needs) (operator, layout, error) {
 	var columns []plan.Computed
 	var exprs []*plan.Expr

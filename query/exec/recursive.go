@@ -37,6 +37,7 @@ func (c *compiler) recursive(s *plan.Recursive) (operator, layout, error) {
 	return o.begin, o.layout, err
 }
 
+// newNeeds returns the set of the columns in list.
 func newNeeds(list []plan.ID) needs {
 	n := needs{}
 	for _, id := range list {

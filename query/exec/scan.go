@@ -120,7 +120,7 @@ type scanIter struct {
 }
 
 // next returns the next rows of the table: from columnar storage if the source has it, otherwise decoded from
-// key-value pairs.
+// key-value pairs. It skips rows that zone maps or the filters of a join or top-N sort exclude. It returns nil at the end.
 func (s *scanIter) next() (*batch.Batch, error) {
 	if err := s.r.ctx.Err(); err != nil {
 		return nil, err

@@ -89,7 +89,7 @@ type sortIter struct {
 	inputKeys    []*batch.Vector // the keys of the input batch
 	nextFunc     cursor          // the method value next, kept to allocate it once
 
-	compares func(a, b int32) int // likewise compare
+	compares func(a, b int32) int // the method value compare, kept to allocate it once
 
 	// A result of at most one batch: its buffer, the rows that remain, and the method value page.
 	out        batch.Batch

@@ -92,7 +92,7 @@ func (s *spillStream) add(b *batch.Batch) error {
 	return nil
 }
 
-// flush writes the current block.
+// flush writes the current block, unless it is empty. After a write it returns an error if the statement was cancelled.
 func (s *spillStream) flush() error {
 	if len(s.pending) == 0 {
 		return nil

@@ -14,7 +14,7 @@ import (
 var errDecided = errors.New("exec: the remaining rows are not needed")
 
 // subquery compiles EXISTS, ANY, ALL or a scalar subquery. The query runs once for each distinct
-// combination of the values that it depends on.
+// combination of the values that it depends on. A volatile query that depends on the row runs for each row.
 func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 	var result []plan.ID
 	if x.Op != plan.Exists {
@@ -119,7 +119,8 @@ func (q *subquery) exists(r *run, outer []value.Value) (value.Value, error) {
 	return value.NewBool(false), err
 }
 
-// scalar returns the value of a scalar subquery for an outer row: null if the subquery has no row.
+// scalar returns the value of a scalar subquery for an outer row: null if the subquery has no row. More than one row is an
+// error.
 func (q *subquery) scalar(r *run, outer []value.Value) (v value.Value, err error) {
 	some := false
 	err = q.run(r, outer, func(b *batch.Batch) error {

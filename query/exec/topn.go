@@ -72,7 +72,7 @@ func (s *sortIter) setBoundary(keys []*batch.Vector, row int32) {
 	}
 }
 
-// pruneToLimit drops all but the first N rows when memory has more than four times as many, and reports whether
+// pruneToLimit drops all but the first N rows when memory has more than about 4 * (N + maxPointReads), and reports whether
 // it did. It sets the boundary as soon as there are N rows.
 func (s *sortIter) pruneToLimit() bool {
 	n := int64(s.rows.rows)

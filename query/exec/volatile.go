@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// callSession compiles a call of a function that the session computes. One call of Input.Calls has all rows of a batch.
+// callSession compiles a call of a function that the session computes. One call of Input.Calls has all rows of a batch. A
+// row with a null argument gives null without a call, unless the function takes nulls.
 func (c *compiler) callSession(x *plan.Expr, args []expr) eval {
 	to, k := c.addVector(), kindOf(x.Type)
 	return func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {

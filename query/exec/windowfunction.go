@@ -78,12 +78,14 @@ type rankFunction struct {
 	end     int   // the first row after it
 }
 
+// begin resets the ranks to the first row of a new partition.
 func (f *rankFunction) begin(p *partition) {
 	f.row.begin(p)
 	f.peerEnd.begin(p)
 	f.rows, f.group, f.first, f.end = p.rows, -1, 0, 0
 }
 
+// fill computes row_number, rank, dense_rank, percent_rank or cume_dist for the rows [from, to).
 func (f *rankFunction) fill(out *batch.Vector, at, from, to int) error {
 	for i := from; i < to; i++ {
 		to := at + i - from
@@ -134,11 +136,13 @@ type ntileFunction struct {
 	longer int64 // how many buckets have one more row
 }
 
+// begin starts a new partition. The next fill computes its bucket sizes.
 func (f *ntileFunction) begin(p *partition) {
 	f.row.begin(p)
 	f.rows, f.number, f.left = int64(p.rows), 0, 0
 }
 
+// fill computes the bucket numbers of the rows [from, to). If the rows do not divide evenly, the first buckets get one more.
 func (f *ntileFunction) fill(out *batch.Vector, at, from, to int) error {
 	for i := from; i < to; i++ {
 		if f.number == 0 { // the first row with an argument sets the number of buckets
@@ -176,12 +180,14 @@ type lagFunction struct {
 	row, other partitionView
 }
 
+// begin points the function at a new partition.
 func (f *lagFunction) begin(p *partition) {
 	f.rows = p.rows
 	f.row.begin(p)
 	f.other.begin(p)
 }
 
+// fill computes lag or lead for the rows [from, to). Outside of the partition the result is the default argument, or NULL.
 func (f *lagFunction) fill(out *batch.Vector, at, from, to int) error {
 	for i := from; i < to; i++ {
 		j, by := 0, int64(1)
@@ -222,11 +228,13 @@ type nthValueFunction struct {
 	picked partitionView
 }
 
+// begin resets the frame to the start of a new partition.
 func (f *nthValueFunction) begin(p *partition) {
 	f.frameTracker.begin(p)
 	f.picked.begin(p)
 }
 
+// fill computes first_value, last_value or nth_value for the rows [from, to), NULL if the frame has no such row.
 func (f *nthValueFunction) fill(out *batch.Vector, at, from, to int) error {
 	for i := from; i < to; i++ {
 		if err := f.moveTo(i); err != nil {

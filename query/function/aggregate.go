@@ -116,7 +116,7 @@ func (c *count) Remove([]value.Value) bool {
 
 func (c *count) Result() (value.Value, error) { return value.NewInt(value.Int8, int64(*c)), nil }
 
-// An intSum sums integers of 32 bits. That cannot overflow.
+// An intSum sums integers of at most 32 bits in 64 bits. That cannot overflow below 2^32 rows.
 type intSum struct{ n, rows int64 }
 
 func (s *intSum) Add(a []value.Value) error {
@@ -125,6 +125,7 @@ func (s *intSum) Add(a []value.Value) error {
 	return nil
 }
 
+// Remove subtracts a value that was added earlier, and returns true because that is always possible.
 func (s *intSum) Remove(a []value.Value) bool {
 	s.n -= a[0].Int()
 	s.rows--
@@ -196,6 +197,7 @@ func (s *decimalSum) remove(x *big.Int, scale int) bool {
 
 func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
+// Result returns the sum or the mean, NULL without rows.
 func (s *decimalSum) Result() (value.Value, error) {
 	if s.rows == 0 {
 		return value.Value{}, nil
@@ -224,6 +226,7 @@ func (s *sequentialSum) Add(a []value.Value) (err error) {
 	return err
 }
 
+// Result returns the sum or the mean, NULL without rows.
 func (s *sequentialSum) Result() (value.Value, error) {
 	if s.rows == 0 || !s.mean {
 		return s.sum, nil
@@ -275,6 +278,7 @@ type stringAgg struct {
 	rows int64
 }
 
+// Add appends the text a[0], after the delimiter a[1] unless it is the first. It fails beyond MaxTextBytes.
 func (j *stringAgg) Add(a []value.Value) error {
 	if j.rows > 0 {
 		j.b.WriteString(a[1].Text())

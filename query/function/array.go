@@ -167,7 +167,8 @@ func elementOf(a args) (value.Value, error) {
 	return a[0].Elements()[at], nil
 }
 
-// sliceOf returns a slice of the array a[0]. a[1:] has the first and the last subscript of each dimension.
+// sliceOf returns a slice of the array a[0]. a[1:] has the first and the last subscript of each dimension. Subscripts are
+// limited to the array's bounds, and those of the result begin at 1.
 func sliceOf(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) == 0 || len(dimensions) < (len(a)-1)/2 {
@@ -234,7 +235,8 @@ func insertElement(list, e value.Value, first bool) (value.Value, error) {
 	return value.NewArray(slices.Insert(items, at, e), value.Dimension{Lower: dimensions[0].Lower, Length: len(items) + 1}), nil
 }
 
-// arrayCat implements array_cat: an array and one of as many dimensions, or of one less, which is then an element of it.
+// arrayCat implements array_cat: an array and one of as many dimensions, or of one less, which is then an element of it. A
+// null or empty array leaves the other unchanged.
 func arrayCat(a args) (value.Value, error) {
 	x, y := a[0], a[1]
 	switch {
@@ -307,6 +309,7 @@ func errMultidimensionalSearch() error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "searching for elements in multidimensional arrays is not supported")
 }
 
+// arrayPosition implements array_position: the first subscript of a[1] in the array a[0], from a[2] on if given, or NULL.
 func arrayPosition(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
@@ -327,6 +330,7 @@ func arrayPosition(a args) (value.Value, error) {
 	return value.Value{}, nil
 }
 
+// arrayPositions implements array_positions: all subscripts of a[1] in the one-dimensional array a[0].
 func arrayPositions(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
@@ -356,6 +360,7 @@ func arrayBound(f func(value.Dimension) int) func(args) (value.Value, error) {
 	}
 }
 
+// arrayDims implements array_dims: the bounds of an array as text, such as [1:2][1:3], or NULL if it is empty.
 func arrayDims(a args) (value.Value, error) {
 	dimensions := a[0].Dimensions()
 	if len(dimensions) == 0 {
@@ -368,6 +373,7 @@ func arrayDims(a args) (value.Value, error) {
 	return value.NewText(b.String()), nil
 }
 
+// arrayFill implements array_fill: an array of copies of a[0], with the lengths a[1] and the optional lower bounds a[2].
 func arrayFill(a args) (value.Value, error) {
 	if a[1].IsNull() || len(a) > 2 && a[2].IsNull() {
 		return value.Value{}, sqlstate.New(sqlstate.NullNotAllowed, "dimension array or low bound array cannot be null")
@@ -398,6 +404,7 @@ func arrayFill(a args) (value.Value, error) {
 	return value.NewArray(slices.Repeat(args{a[0]}, n), dimensions...), nil
 }
 
+// trimArray implements trim_array: the array a[0] without the last a[1] elements of its first dimension.
 func trimArray(a args) (value.Value, error) {
 	dimensions, n := a[0].Dimensions(), a[1].Int()
 	length := 0
@@ -414,7 +421,8 @@ func trimArray(a args) (value.Value, error) {
 	return sliceOf(args{a[0], value.NewInt(int4, MinSubscript), value.NewInt(int4, last)})
 }
 
-// stringToArray implements string_to_array. With a null delimiter the elements are the characters.
+// stringToArray implements string_to_array. With a null delimiter the elements are the characters. Elements equal to the
+// optional a[2] become null.
 func stringToArray(a args) (value.Value, error) {
 	if a[0].IsNull() {
 		return a[0], nil
@@ -438,7 +446,7 @@ func stringToArray(a args) (value.Value, error) {
 	return value.NewArray(items), nil
 }
 
-// arrayToString implements array_to_string.
+// arrayToString implements array_to_string. It skips null elements, unless a[2] is a text to write for them.
 func arrayToString(a args) (value.Value, error) {
 	if a[0].IsNull() || a[1].IsNull() {
 		return value.Value{}, nil
@@ -479,6 +487,7 @@ type arrayAgg struct {
 	bytes      int
 }
 
+// Add appends the array a[0] along the first dimension. It must not be empty, and its other dimensions must match.
 func (g *arrayAgg) Add(a []value.Value) error {
 	dimensions := a[0].Dimensions()
 	switch {

@@ -19,6 +19,7 @@ func byteSlice(s string, from, to int64) string {
 	return s[from:to]
 }
 
+// substringOfBytes implements substring for bytea: a[2] bytes, or all, from position a[1] on, which counts from 1.
 func substringOfBytes(a args) (value.Value, error) {
 	from, to := a[1].Int()-1, int64(1)<<40
 	if len(a) > 2 {
@@ -34,6 +35,7 @@ func errNegativeLength() error {
 	return sqlstate.New(sqlstate.SubstringError, "negative substring length not allowed")
 }
 
+// overlayBytes implements overlay for bytea: a[1] replaces a[3] bytes of a[0], by default its own length, at position a[2].
 func overlayBytes(a args) (value.Value, error) {
 	s, with, from := a[0].Text(), a[1].Text(), a[2].Int()
 	n := optionalInt(a, 3, int64(len(with)))
@@ -56,6 +58,7 @@ func checkedByteaIndex(a args, of int64) (i int64, err error) {
 	return i, nil
 }
 
+// getByte implements get_byte: byte a[1] of the bytea a[0], counted from 0.
 func getByte(a args) (value.Value, error) {
 	i, err := checkedByteaIndex(a, 1)
 	if err != nil {
@@ -64,6 +67,7 @@ func getByte(a args) (value.Value, error) {
 	return value.NewInt(int4, int64(a[0].Text()[i])), nil
 }
 
+// setByte implements set_byte: a copy of the bytea a[0] whose byte a[1], counted from 0, is a[2].
 func setByte(a args) (value.Value, error) {
 	i, err := checkedByteaIndex(a, 1)
 	if err != nil {
@@ -74,6 +78,7 @@ func setByte(a args) (value.Value, error) {
 	return value.NewBytes(string(b)), nil
 }
 
+// getBit implements get_bit: bit a[1] of the bytea a[0]. Bit 0 is the lowest bit of the first byte.
 func getBit(a args) (value.Value, error) {
 	i, err := checkedByteaIndex(a, 8)
 	if err != nil {
@@ -82,6 +87,7 @@ func getBit(a args) (value.Value, error) {
 	return value.NewInt(int4, int64(a[0].Text()[i/8]>>(i%8)&1)), nil
 }
 
+// setBit implements set_bit: a copy of the bytea a[0] whose bit a[1] is a[2].
 func setBit(a args) (value.Value, error) {
 	i, err := checkedByteaIndex(a, 8)
 	if err != nil {
@@ -95,6 +101,7 @@ func setBit(a args) (value.Value, error) {
 	return value.NewBytes(string(b)), nil
 }
 
+// bitCount implements bit_count: the number of bits that are set in a bytea.
 func bitCount(a args) (value.Value, error) {
 	n := 0
 	for _, c := range []byte(a[0].Text()) {
@@ -141,6 +148,8 @@ func trimBytes(left, right bool) func(a args) (value.Value, error) {
 	}
 }
 
+// convertFrom implements convert_from: it checks the encoding's name a[1], and returns the bytea a[0] as text if it is
+// valid.
 func convertFrom(a args) (value.Value, error) {
 	if err := checkEncodingName(a[1].Text()); err != nil {
 		return value.Value{}, err

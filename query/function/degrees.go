@@ -55,11 +55,13 @@ func firstQuadrant(x float64) (angle, sine, cosine float64) {
 	return angle, sine, cosine
 }
 
+// sind returns the sine of x degrees.
 func sind(x float64) float64 {
 	angle, sign, _ := firstQuadrant(x)
 	return sign * sineTo90(angle)
 }
 
+// cosd returns the cosine of x degrees.
 func cosd(x float64) float64 {
 	angle, _, sign := firstQuadrant(x)
 	return sign * cosineTo90(angle)
@@ -79,6 +81,7 @@ func tand(inverse bool) func(x float64) float64 {
 	}
 }
 
+// asind returns the arcsine of x in degrees.
 func asind(x float64) float64 {
 	switch {
 	case x < 0:
@@ -89,6 +92,7 @@ func asind(x float64) float64 {
 	return 90 - libm.Acos(x)/acosHalf*60
 }
 
+// acosd returns the arccosine of x in degrees.
 func acosd(x float64) float64 {
 	switch {
 	case x < 0:

@@ -98,7 +98,7 @@ func (r *timeReader) set(field, name string, x int) {
 	r.fields[field] = x
 }
 
-// patternAt returns the pattern at the beginning of a format, in any case.
+// patternAt returns the longest pattern at the beginning of a format, in any case, or "" if there is none.
 func patternAt(f string) string {
 	for _, upper := range patternsByLength {
 		if len(f) >= len(upper) && strings.EqualFold(f[:len(upper)], upper) {

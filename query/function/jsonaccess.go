@@ -70,6 +70,7 @@ var jsonAccessors = []Scalar{
 	}},
 }
 
+// textsOf returns the Go strings of text arguments.
 func textsOf(a args) []string {
 	all := make([]string, len(a))
 	for i, v := range a {

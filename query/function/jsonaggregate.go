@@ -35,6 +35,7 @@ type jsonAgg struct {
 	ends, separator string
 }
 
+// Add appends the JSON text of an array element or, with two arguments, a key and its value. It fails beyond MaxTextBytes.
 func (g *jsonAgg) Add(a []value.Value) error {
 	if len(g.b) > 0 {
 		g.b = append(g.b, g.separator...)
@@ -49,6 +50,7 @@ func (g *jsonAgg) Add(a []value.Value) error {
 	return nil
 }
 
+// Result returns the json array or object, NULL without rows.
 func (g *jsonAgg) Result() (value.Value, error) {
 	switch {
 	case len(g.b) == 0:
@@ -66,6 +68,7 @@ type documentAgg struct {
 	size   int
 }
 
+// Add collects a jsonb array element or, with two arguments, a key and its value. It fails beyond jsonb.MaxBytes.
 func (g *documentAgg) Add(a []value.Value) error {
 	m := jsonb.Member{Value: jsonb.Doc(strings.Clone(a[len(a)-1].Text())).Node()} // the batch is not kept
 	if len(a) > 1 {
@@ -78,6 +81,7 @@ func (g *documentAgg) Add(a []value.Value) error {
 	return nil
 }
 
+// Result returns the jsonb array or object, NULL without rows.
 func (g *documentAgg) Result() (value.Value, error) {
 	if g.list == nil {
 		return value.Value{}, nil

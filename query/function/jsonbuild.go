@@ -52,8 +52,10 @@ var jsonBuilders = []Scalar{
 	{Name: "jsonb_object", Args: kind{texts, texts}, Result: value.JSONB, call: jsonbObjectOfTexts},
 }
 
+// toJSON implements to_json: it converts an SQL value to a json, and null to the null of JSON.
 func toJSON(a args) (value.Value, error) { return value.NewJSON(string(appendJSON(nil, a[0]))), nil }
 
+// toJSONB implements to_jsonb: it converts an SQL value to a jsonb document.
 func toJSONB(a args) (value.Value, error) {
 	n, err := nodeOf(a[0])
 	if err != nil {
@@ -78,6 +80,7 @@ func buildJSONObject(a args) (value.Value, error) {
 	return jsonObject(a, ", ", " : ")
 }
 
+// checkEvenArguments returns an error unless the function name has an even number of arguments, for keys and values.
 func checkEvenArguments(name string, a args) error {
 	if len(a)%2 != 0 {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "argument list must have even number of elements").

@@ -9,7 +9,7 @@ import (
 // texts is the kind of an array of texts.
 const texts = value.Array
 
-// elementTexts returns the elements of an array of texts. It reports false if one is null.
+// elementTexts returns the elements of an array of texts. If one is null, it returns those before it, and false.
 func elementTexts(list value.Value) ([]string, bool, error) {
 	items, err := ElementsOf(list)
 	all := make([]string, len(items))
@@ -91,7 +91,7 @@ func jsonbOrError(d jsonb.Doc, err error) (value.Value, error) {
 	return value.NewJSONB(d), nil
 }
 
-// jsonbAtPath returns the part of a jsonb at a path, which is the second argument.
+// jsonbAtPath returns the part of the jsonb a[0] at the path a[1], and false if there is none or the path has a null.
 func jsonbAtPath(a args) (jsonb.Doc, bool) {
 	path, ok, err := elementTexts(a[1])
 	if err != nil || !ok {

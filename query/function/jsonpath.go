@@ -10,7 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// JSONPathValues returns all values that a path finds as one array, for the set-returning function jsonb_path_query.
+// JSONPathValues names the internal function behind the set-returning jsonb_path_query. It returns all values that a
+// path finds as one array.
 const JSONPathValues = "path values"
 
 // NormalPath checks a jsonpath, and returns it as PostgreSQL writes it.
@@ -108,7 +109,7 @@ func (c pathCall) ignores(err error) bool {
 	return c.silent && strings.HasPrefix(string(sqlstate.Of(err)), "22")
 }
 
-// exists implements jsonb_path_exists and @?.
+// exists implements jsonb_path_exists and @?: whether the path finds a value. It is null after an ignored error.
 func (c pathCall) exists() (value.Value, error) {
 	n := 1
 	if c.path.Strict() { // all values are looked at for errors
@@ -124,7 +125,8 @@ func (c pathCall) exists() (value.Value, error) {
 	return value.NewBool(len(list) > 0), nil
 }
 
-// match implements jsonb_path_match and @@.
+// match implements jsonb_path_match and @@: it returns the path's result, which must be one boolean or null. Another result
+// is an error, or null in a silent call.
 func (c pathCall) match() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) {
@@ -145,7 +147,7 @@ func (c pathCall) match() (value.Value, error) {
 	return value.Value{}, sqlstate.New("22038", "single boolean result is expected")
 }
 
-// first implements jsonb_path_query_first.
+// first implements jsonb_path_query_first: the first value that the path finds, null if there is none.
 func (c pathCall) first() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) {
@@ -157,7 +159,7 @@ func (c pathCall) first() (value.Value, error) {
 	return jsonbOrError(list[0].Value.Encode())
 }
 
-// array implements jsonb_path_query_array.
+// array implements jsonb_path_query_array: all values that the path finds, or those before an ignored error.
 func (c pathCall) array() (value.Value, error) {
 	list, err := c.values(-1)
 	if err != nil && !c.ignores(err) {

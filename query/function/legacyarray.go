@@ -272,6 +272,7 @@ type legacyArrayAgg struct {
 	text strings.Builder
 }
 
+// Add appends the text of an element to the array literal. It fails if the literal already exceeds MaxTextBytes.
 func (g *legacyArrayAgg) Add(a []value.Value) error {
 	if g.text.Len() > MaxTextBytes {
 		return errTooLong()
@@ -281,6 +282,7 @@ func (g *legacyArrayAgg) Add(a []value.Value) error {
 	return nil
 }
 
+// Result returns the array literal as text, NULL without rows.
 func (g *legacyArrayAgg) Result() (value.Value, error) {
 	if g.text.Len() == 0 {
 		return value.Value{}, nil

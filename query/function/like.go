@@ -154,7 +154,8 @@ func (p *part) matchesSuffix(s string) bool {
 	return runes == 0 && p.matchPrefix(s[at:]) == len(s)-at
 }
 
-// like implements LIKE and ILIKE, with an optional escape character.
+// like returns the function that implements LIKE, or ILIKE if fold is set. Its third argument is an optional escape
+// character.
 func like(fold bool) func(args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		s, pattern := a[0].Text(), a[1].Text()

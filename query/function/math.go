@@ -89,11 +89,13 @@ func digitsAfterPoint(a args) int {
 	return min(n, max(d.MaxScale(), d.Scale()))
 }
 
+// round implements round for numerics: it rounds a[0] half away from zero, to a[1] digits after the point, by default 0.
 func round(a args) (value.Value, error) {
 	d, err := a[0].Decimal().Round(digitsAfterPoint(a))
 	return value.NewDecimal(d), err
 }
 
+// trunc implements trunc for numerics: it cuts a[0] toward zero, to the given number of digits after the point.
 func trunc(a args) (value.Value, error) {
 	n, d := digitsAfterPoint(a), a[0].Decimal()
 	if n > d.Scale() {
@@ -112,6 +114,7 @@ func floatFunction(f func(float64) float64) func(args) (value.Value, error) {
 	return fallibleFloatFunction(func(x float64) (float64, error) { return f(x), nil })
 }
 
+// sign returns -1, 0 or 1 by the sign of x, and 0 for NaN.
 func sign(x float64) float64 {
 	switch {
 	case x > 0:
@@ -160,7 +163,7 @@ var mathFunctions = []Scalar{
 	{Name: "mod", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: arithmetic(value.Mod)},
 }
 
-// integerQuotient implements div.
+// integerQuotient implements div: the quotient of two numerics, truncated toward zero.
 func integerQuotient(a args) (value.Value, error) {
 	x, y := a[0].Decimal(), a[1].Decimal()
 	rest, err := x.Mod(y)

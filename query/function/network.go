@@ -90,7 +90,7 @@ func (n network) contains(other network) bool {
 	return other.bits >= n.bits && netip.PrefixFrom(n.addr, n.bits).Contains(other.addr)
 }
 
-// abbreviateNetwork implements abbrev(cidr), which leaves out the bytes after the netmask.
+// abbreviateNetwork implements abbrev(cidr), which leaves out the bytes after the netmask. It supports only IPv4.
 func abbreviateNetwork(a args) (value.Value, error) {
 	addr, bits := a[0].Network()
 	if !addr.Is4() {

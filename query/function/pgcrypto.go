@@ -80,6 +80,7 @@ func errNoBcrypt(function string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s with another algorithm than bf is not supported", function)
 }
 
+// checkBcryptCost returns an error unless cost is from minBcryptCost to maxBcryptCost.
 func checkBcryptCost(cost int) error {
 	switch {
 	case cost < minBcryptCost || cost > 31:
@@ -106,7 +107,8 @@ func generateSalt(a args) (value.Value, error) {
 	return value.NewText(fmt.Sprintf("$2a$%02d$%s", cost, bcryptBase64.EncodeToString(randomBytes(16)))), checkBcryptCost(cost)
 }
 
-// crypt implements bcrypt (Provos and Mazières, 1999). Package bcrypt cannot be used, as it takes no salt.
+// crypt implements crypt(password, salt): it returns the bcrypt hash (Provos and Mazières, 1999), and refuses other
+// algorithms. Package bcrypt cannot be used, as it takes no salt.
 func crypt(a args) (value.Value, error) {
 	m := bcryptSalt.FindStringSubmatch(a[1].Text())
 	if m == nil && strings.HasPrefix(a[1].Text(), "$2a$") {

@@ -118,6 +118,7 @@ func searchOf(name, instead string, a args, start, flags int) (*search, error) {
 	return newSearch(a[0].Text(), a[1].Text(), optionalInt(a, start, 1), letters)
 }
 
+// regexpLike implements regexp_like: whether the pattern a[1] matches in a[0], with the optional flags a[2] other than g.
 func regexpLike(a args) (value.Value, error) {
 	if err := rejectGlobalFlag("regexp_like", optionalText(a, 2), ""); err != nil {
 		return value.Value{}, err
@@ -125,6 +126,7 @@ func regexpLike(a args) (value.Value, error) {
 	return matchRegexp(optionalText(a, 2), false)(a)
 }
 
+// regexpCount implements regexp_count: the number of matches of a[1] in a[0], with an optional start position and flags.
 func regexpCount(a args) (value.Value, error) {
 	s, err := searchOf("regexp_count", "", a, 2, 3)
 	if err != nil {
@@ -134,7 +136,8 @@ func regexpCount(a args) (value.Value, error) {
 	return value.NewInt(int4, int64(len(all))), err
 }
 
-// regexpSubstring implements regexp_substr.
+// regexpSubstring implements regexp_substr(text, pattern [, start [, n [, flags [, group]]]]): match n or a group of it, or
+// null.
 func regexpSubstring(a args) (value.Value, error) {
 	s, err := searchOf("regexp_substr", "", a, 2, 4)
 	if err != nil {
@@ -147,7 +150,8 @@ func regexpSubstring(a args) (value.Value, error) {
 	return s.group(m, optionalInt(a, 5, 0)), err
 }
 
-// regexpPosition implements regexp_instr.
+// regexpPosition implements regexp_instr(text, pattern [, start [, n [, end [, flags [, group]]]]]): the position from 1 at
+// which match n or a group of it begins, or with end the position after it. It is 0 without a match.
 func regexpPosition(a args) (value.Value, error) {
 	s, err := searchOf("regexp_instr", "", a, 2, 5)
 	if err != nil {
@@ -278,7 +282,7 @@ func (s *search) capture(m []int) (list []value.Value) {
 // array. The spaces keep SQL from calling it by name.
 const RegexpMatches = "matches of regexp"
 
-// regexpMatch implements regexp_match: the groups of the first match.
+// regexpMatch implements regexp_match: the groups of the first match as an array, null without a match.
 func regexpMatch(a args) (value.Value, error) {
 	s, err := searchOf("regexp_match", "regexp_matches", a, len(a), 2)
 	if err != nil {

@@ -72,7 +72,8 @@ func tableCell(table string, row, column int) (value.Value, error) {
 	return value.NewText(texts[begin:end]), nil
 }
 
-// lookupSetting implements current_setting. Its arguments are a table of names and values, the name, and missing_ok.
+// lookupSetting implements current_setting. Its arguments are a table of names and values, the name, and missing_ok. An
+// unknown name is an error, or null with missing_ok.
 func lookupSetting(a args) (value.Value, error) {
 	rows, _, err := tableSize(a[0].Text())
 	name := strings.ToLower(a[1].Text())

@@ -50,6 +50,7 @@ func translate(a args) (value.Value, error) {
 	}, a[0].Text())), nil
 }
 
+// initcap converts the first character of each word to upper case, and the others to lower case.
 func initcap(s string) string {
 	inside := false
 	return strings.Map(func(r rune) rune {
@@ -62,6 +63,7 @@ func initcap(s string) string {
 	}, s)
 }
 
+// overlay implements SQL's overlay: a[1] replaces a[3] characters of a[0], by default its own length, at position a[2].
 func overlay(a args) (value.Value, error) {
 	s, with, from := a[0].Text(), a[1].Text(), a[2].Int()
 	n := int64(utf8.RuneCountInString(with))
@@ -106,6 +108,7 @@ func ascii(s string) int {
 	return int(r)
 }
 
+// chr returns the character with the Unicode code point a[0]. 0 and invalid code points are errors.
 func chr(a args) (value.Value, error) {
 	n := a[0].Int()
 	switch {
@@ -126,7 +129,7 @@ func md5Hex(s string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// digest returns a function that computes a hash.
+// digest returns a function that computes the hash of a bytea by an algorithm, as a bytea.
 func digest(algorithm func() hash.Hash) func(a args) (value.Value, error) {
 	return func(a args) (value.Value, error) {
 		h := algorithm()
@@ -135,6 +138,7 @@ func digest(algorithm func() hash.Hash) func(a args) (value.Value, error) {
 	}
 }
 
+// quoteLiteral returns s as an SQL string literal, with the prefix E if it has a backslash.
 func quoteLiteral(s string) string {
 	quoted := "'" + strings.ReplaceAll(s, "'", "''") + "'"
 	if strings.Contains(s, `\`) {

@@ -48,6 +48,7 @@ func runeSlice(s string, from, to int64) string {
 	return s[min(start, end):end]
 }
 
+// substring returns a[2] characters of a[0], or all, from position a[1] on, which counts from 1.
 func substring(a args) (value.Value, error) {
 	from, to := a[1].Int()-1, int64(1)<<40
 	if len(a) > 2 {
@@ -111,6 +112,7 @@ func padFunction(left bool) func(args) (value.Value, error) {
 	}
 }
 
+// repeat returns the text a[0] repeated a[1] times. It fails beyond MaxTextBytes.
 func repeat(a args) (value.Value, error) {
 	s, n := a[0].Text(), max(a[1].Int(), 0)
 	if n*int64(len(s)) > MaxTextBytes {
@@ -128,6 +130,8 @@ func position(s, part string) int {
 	return utf8.RuneCountInString(s[:i]) + 1
 }
 
+// splitPart implements split_part: field a[2] of a[0], split at a[1], or "" if there is none. Fields count from 1, and
+// negative ones from the end.
 func splitPart(a args) (value.Value, error) {
 	parts, n := []string{a[0].Text()}, a[2].Int()
 	if a[1].Text() != "" {
@@ -145,6 +149,7 @@ func splitPart(a args) (value.Value, error) {
 	return value.NewText(parts[n-1]), nil
 }
 
+// reverse returns the characters of s in reverse order.
 func reverse(s string) string {
 	b := make([]byte, 0, len(s))
 	for len(s) > 0 {
@@ -179,6 +184,7 @@ func concatBytes(a args) (value.Value, error) {
 	return value.NewBytes(v.Text()), err
 }
 
+// replaceText implements replace: a[0] with each occurrence of a[1] replaced by a[2].
 func replaceText(a args) (value.Value, error) {
 	s, from, to := a[0].Text(), a[1].Text(), a[2].Text()
 	if from == "" {

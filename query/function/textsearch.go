@@ -121,10 +121,12 @@ var queryFunctions = []Scalar{
 
 func tsvectorOf(v value.Value) textsearch.Vector { return textsearch.Vector(v.Text()) }
 
+// vectorValue returns v as a tsvector, and passes err on.
 func vectorValue(v textsearch.Vector, err error) (value.Value, error) {
 	return value.NewString(tsvector, string(v)), err
 }
 
+// queryValue returns q as a tsquery, and passes err on.
 func queryValue(q *textsearch.Query, err error) (value.Value, error) {
 	return value.NewString(tsquery, q.String()), err
 }

@@ -27,6 +27,7 @@ func dateTrunc(a args) (value.Value, error) {
 	return value.TruncateTime(strings.ToLower(a[0].Text()), a[1])
 }
 
+// makeDate implements make_date(year, month, day).
 func makeDate(a args) (value.Value, error) {
 	v, ok := value.DateOf(a[0].Int(), a[1].Int(), a[2].Int())
 	if !ok {
@@ -79,7 +80,8 @@ var timeFunctions = []Scalar{
 	{Name: "justify_interval", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.Justify)},
 }
 
-// age implements age: it returns the interval from a[1] to a[0] in months, days and time.
+// age implements age: it returns the interval from a[1] to a[0] in months, days and time. An infinite timestamp is an
+// error.
 func age(a args) (value.Value, error) {
 	if a[0].Infinite() || a[1].Infinite() {
 		return value.Calculate(value.Sub, a[0], a[1]) // an error

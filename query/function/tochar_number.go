@@ -22,6 +22,7 @@ type numberFormat struct {
 // numberPatterns are the patterns of number formats, longer ones first.
 var numberPatterns = []string{"FM", "MI", "PL", "SG", "PR", "9", "0", ",", "G", ".", "D", "S", "L"}
 
+// parseNumberFormat parses a template of to_char for numbers, such as FM999.00. Unsupported patterns are errors.
 func parseNumberFormat(format string) (*numberFormat, error) {
 	p := &numberFormat{zero: -1}
 	for f := format; f != ""; {
@@ -140,7 +141,7 @@ func (p *numberFormat) addDigit(word string, behind bool) {
 	}
 }
 
-// numberToChar implements to_char for numbers.
+// numberToChar implements to_char for numbers. A number that does not fit the format is written with # for each digit.
 func numberToChar(a args) (value.Value, error) {
 	p, err := parseNumberFormat(a[1].Text())
 	if err != nil {

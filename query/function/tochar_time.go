@@ -170,7 +170,8 @@ func copyQuoted(b *strings.Builder, f string) string {
 	return ""
 }
 
-// matchPattern returns the pattern at the beginning of a format, and its value. short suppresses padding.
+// matchPattern returns the pattern at the beginning of a format, and its value. short suppresses padding. Both are empty if
+// there is none.
 func (c clock) matchPattern(f string, short bool) (word, text string) {
 	for _, upper := range patternsByLength {
 		if len(f) < len(upper) {

@@ -68,6 +68,7 @@ func minScale(d value.Decimal) int {
 // FloatRoot is the operator |/, which unlike sqrt has no form for numeric.
 const FloatRoot = "root of float"
 
+// moreMathFunctions are the trigonometric functions in radians, and div, gcd, lcm, factorial, scale and cbrt.
 var moreMathFunctions = []Scalar{
 	{Name: FloatRoot, Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(squareRoot)},
 	{Name: "log10", Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(checkLogarithm(libm.Log10))},

@@ -43,6 +43,7 @@ func (s *exactVariance) Remove(a []value.Value) bool {
 	return s.sum.Remove(a) && s.squares.remove(x.Mul(x, x), 2*d.Scale())
 }
 
+// Result returns the variance or, with root, the standard deviation. It is NULL without rows, and for a sample of one.
 func (s *exactVariance) Result() (value.Value, error) {
 	n := big.NewInt(s.sum.rows)
 	if s.sum.rows == 0 || s.sample && s.sum.rows == 1 {
@@ -85,8 +86,8 @@ func (s *floatVariance) Add(a []value.Value) error {
 
 func isFinite(x float64) bool { return !math.IsNaN(x) && !math.IsInf(x, 0) }
 
-// checkDeviations checks a sum of squared or multiplied deviations. As in PostgreSQL, only finite inputs
-// overflow; any other input makes the sum NaN.
+// checkDeviations sets a sum of squared or multiplied deviations to NaN unless its inputs are finite. If they are and the
+// sum is not, it returns an overflow error, as PostgreSQL does.
 func checkDeviations(sum *float64, finiteInputs bool) error {
 	switch {
 	case !finiteInputs:
@@ -97,6 +98,7 @@ func checkDeviations(sum *float64, finiteInputs bool) error {
 	return nil
 }
 
+// Result returns the variance or, with root, the standard deviation. It is NULL without rows, and for a sample of one.
 func (s *floatVariance) Result() (value.Value, error) {
 	by := s.n
 	if s.sample {
@@ -134,6 +136,7 @@ func (r *regression) Add(a []value.Value) error {
 	return cmp.Or(checkDeviations(&r.xx, finiteX), checkDeviations(&r.yy, finiteY), checkDeviations(&r.xy, finiteX && finiteY))
 }
 
+// Result returns the statistic that r.result computes, NULL without rows or if it is undefined.
 func (r *regression) Result() (value.Value, error) {
 	if r.n == 0 {
 		return value.Value{}, nil

@@ -85,7 +85,8 @@ func RandomStatistics() Answer {
 	}
 }
 
-// SharedMemory is Columnar within one process, where fragments share received rows in memory.
+// SharedMemory is Columnar within one process, where fragments share received rows in memory. bytes limits the memory, 0
+// for no limit.
 func SharedMemory(rows func(plan.Rel) float64, bytes int64, group int) Answer {
 	var m *exec.Memory
 	if bytes > 0 {
@@ -218,7 +219,7 @@ func (c columnarRange) Columns(t *catalog.Table, start, end string, list []int, 
 	return c.columnarBatches(t, c.d.keysBetween(max(start, c.start), min(end, c.end)), list, skip)
 }
 
-// columnarBatches returns a function that returns the rows at some keys as batches of columns.
+// columnarBatches returns a cursor of the rows at some keys as batches of columns, or nil if a row cannot be decoded.
 func (c columnarRange) columnarBatches(t *catalog.Table, keys []string, list []int, skip func([]batch.Zone) bool) func() (*batch.Batch, error) {
 	next, err := mirror.Sealed(t, func(yield func(string, []byte) bool) {
 		for _, key := range keys {

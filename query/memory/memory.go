@@ -60,7 +60,8 @@ func New(answer Answer, buckets int) *Tables {
 // Answer sets the executor that runs the plans.
 func (d *Tables) Answer(a Answer) { d.answer = a }
 
-// Run runs a statement and returns its rows.
+// Run runs the first statement of sql and returns its rows. It supports SELECT, INSERT without ON CONFLICT, UPDATE, DELETE,
+// CREATE TABLE, CREATE INDEX, DROP TABLE, BEGIN and ROLLBACK.
 func (d *Tables) Run(ctx context.Context, sql string) ([][]value.Value, error) {
 	sql, division, err := parse.CutShardClause(sql)
 	if err != nil {
@@ -111,7 +112,7 @@ func (d *Tables) Run(ctx context.Context, sql string) ([][]value.Value, error) {
 	return d.applyChange(c, rows)
 }
 
-// runQuery runs a plan, and removes the hidden columns of the result.
+// runQuery runs a plan, and removes the hidden columns of the result. It refuses a statement with parameters.
 func (d *Tables) runQuery(ctx context.Context, q *plan.Query) ([][]value.Value, error) {
 	if len(q.Params) > len(q.Facts) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
@@ -157,6 +158,8 @@ func (d *Tables) sortedKeys() []string {
 	return d.keys
 }
 
+// createTable binds CREATE TABLE and adds the table to the schema. By default it is hashed by its key; by can name other
+// columns and buckets, and a range or reference table gets one bucket.
 func (d *Tables) createTable(sql string, s *pgquery.CreateStmt, by parse.ShardClause) error {
 	t, _, err := plan.BindCreateTable(&d.schema, sql, s)
 	if err != nil {
@@ -246,8 +249,9 @@ func (d *Tables) runTransactionStatement(s *pgquery.TransactionStmt) error {
 	return nil
 }
 
-// applyChange applies the rows of an INSERT, UPDATE or DELETE, and returns those of RETURNING. Like a session, it
-// removes all old rows before it stores new ones. After an error the table is unchanged.
+// applyChange applies the rows of an INSERT, UPDATE or DELETE, and returns those of RETURNING. Like a session, it removes
+// all old rows before it stores new ones. After an error the table is unchanged. A row that occurs twice in an UPDATE or
+// DELETE changes once.
 func (d *Tables) applyChange(c *plan.Change, rows [][]value.Value) (out [][]value.Value, err error) {
 	before := maps.Clone(d.rows)
 	defer func() {
@@ -289,8 +293,8 @@ func (d *Tables) applyChange(c *plan.Change, rows [][]value.Value) (out [][]valu
 	return out, nil
 }
 
-// putRow stores a row and its index entries, or returns the error of a violated constraint. fresh says that the row is new, and
-// not the result of an UPDATE.
+// putRow stores a row and its index entries, or returns the error of a violated NOT NULL or unique constraint. fresh says
+// that the row is not the result of an UPDATE: it then gets a new number in its hidden key, if it has one.
 func (d *Tables) putRow(t *catalog.Table, values []value.Value, fresh bool) error {
 	for j, c := range t.Columns {
 		if c.Hidden && fresh {

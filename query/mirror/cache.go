@@ -59,8 +59,8 @@ func (c *Cache) OpenKnown(rows *txn.Rows, t *catalog.Table, start, end string, c
 	return m.open(rows, columns, skip, false)
 }
 
-// open returns the columns of a key range from its mirror, which it builds on first use. It returns nil if
-// the range cannot be mirrored.
+// open implements Open, and with back OpenBackward. It builds the mirror on first use, which may evict others. It returns
+// nil if the rows must be read from the store.
 func (c *Cache) open(rows *txn.Rows, t *catalog.Table, start, end string, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
 	if !rows.Complete() {
 		return nil

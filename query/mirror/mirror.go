@@ -45,6 +45,7 @@ type mirror struct {
 	scratch []*batch.Vector // of one row
 }
 
+// newMirror returns an empty mirror of all columns of t for the keys from start to end.
 func newMirror(t *catalog.Table, start, end string) *mirror {
 	all := make([]int, len(t.Columns))
 	for i := range all {
@@ -116,7 +117,8 @@ func (m *mirror) build(s *mvcc.Store, maxBytes int64) {
 
 var errUnread = errors.New("mirror: the rows were not read to the end")
 
-// readRows reads the existing rows. It needs no lock, because readers wait for ready.
+// readRows adds the latest version of each existing row, in sealed groups, and closes r. It returns errFull beyond
+// maxBytes. It needs no lock, because readers wait for ready.
 func (m *mirror) readRows(r *mvcc.Reader, maxBytes int64) (err error) {
 	defer func() { err = errors.Join(err, r.Close()) }()
 	rows := m.table.BatchDecoder()
@@ -155,7 +157,8 @@ func (m *mirror) finishBuild(err error) {
 	m.pending = nil
 }
 
-// addSealedGroup adds the rows that a decoder has collected, if any, as versions that are older than the mirror.
+// addSealedGroup adds the rows that a decoder has collected, if any, as versions that are older than the mirror. Columns
+// with large values are excluded from the mirror.
 func (m *mirror) addSealedGroup(rows *catalog.BatchDecoder) error {
 	b, list, err := rows.Decode(func(e *catalog.LargeError, _ []*batch.Vector, _ int) error {
 		m.noteLarge(e)
@@ -177,7 +180,8 @@ func (m *mirror) noteLarge(e *catalog.LargeError) {
 	}
 }
 
-// add appends a version that is valid since the timestamp from.
+// add decodes a row and appends it as a version that is valid since the timestamp from, to a new group if the last one is
+// sealed. Columns with large values are excluded from the mirror.
 func (m *mirror) add(key string, data []byte, from hlc.Timestamp) error {
 	m.decoder.Begin(m.scratch, 1)
 	err := m.decoder.Decode(key, string(data), m.scratch, 0)
@@ -303,9 +307,9 @@ func (m *mirror) open(rows *txn.Rows, columns []int, skip func([]batch.Zone) boo
 	return m.read(at, columns, skip, back)
 }
 
-// read returns a cursor of the rows that are visible at a timestamp. The cursor must not be used after it has
-// returned no rows. It omits sealed groups for whose zone maps skip returns true. With back it returns the last
-// group first. The caller holds mu.
+// read returns a cursor of the rows that are visible at a timestamp. The cursor must not be used after it has returned nil.
+// It omits sealed groups for whose zone maps skip returns true. With back it returns the last group first. The caller holds
+// mu.
 func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) bool, back bool) func() (*batch.Batch, error) {
 	r, ok := scanPool.Get().(*scan)
 	if !ok {
@@ -337,8 +341,8 @@ type scan struct {
 	nextFunc func() (*batch.Batch, error) // the method value next, kept to allocate it once
 }
 
-// next returns the next row group that the filters do not exclude. At the end it returns the scan to its
-// pool.
+// next returns the visible rows of the next group that the zone maps do not exclude. At the end it returns nil, and puts
+// the scan back into its pool.
 func (r *scan) next() (*batch.Batch, error) {
 	for len(r.groups) > 0 {
 		g := r.groups[0]

@@ -102,6 +102,7 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 	return nil, sqlstate.New(sqlstate.InternalError, "no way to answer %T", r)
 }
 
+// scan returns all rows of the table, with only the columns that r uses.
 func (e *evaluator) scan(r *plan.Scan) (out [][]value.Value, err error) {
 	err = e.in.Scan(e.ctx, r.Table, func(values []value.Value) error {
 		var kept []value.Value
@@ -116,6 +117,7 @@ func (e *evaluator) scan(r *plan.Scan) (out [][]value.Value, err error) {
 	return out, err
 }
 
+// values evaluates the expressions of a VALUES list, and returns its rows.
 func (e *evaluator) values(r *plan.Values) ([][]value.Value, error) {
 	out := make([][]value.Value, len(r.Rows))
 	for i, exprs := range r.Rows {
@@ -130,6 +132,7 @@ func (e *evaluator) values(r *plan.Values) ([][]value.Value, error) {
 	return out, nil
 }
 
+// filter returns the rows of the input for which the condition is true.
 func (e *evaluator) filter(r *plan.Filter) (out [][]value.Value, err error) {
 	in, err := e.rows(r.Input)
 	ids := r.Input.Outputs()
@@ -155,6 +158,7 @@ func (e *evaluator) holds(x *plan.Expr) (bool, error) {
 	return !v.IsNull() && v.Bool(), err
 }
 
+// project evaluates r's expressions for each row of the input.
 func (e *evaluator) project(r *plan.Project) ([][]value.Value, error) {
 	in, err := e.rows(r.Input)
 	if err != nil {
@@ -174,6 +178,8 @@ func (e *evaluator) project(r *plan.Project) ([][]value.Value, error) {
 	return out, nil
 }
 
+// join returns the rows of a join of any kind, by testing the candidates of each left row. A lateral join evaluates its
+// right side again for each. It fails if the result grows beyond the limit of rows.
 func (e *evaluator) join(r *plan.Join) (out [][]value.Value, err error) {
 	left, err := e.rows(r.Left)
 	if err != nil {
@@ -291,6 +297,7 @@ type group struct {
 	states []*state
 }
 
+// aggregate groups the input, and returns each group's keys and aggregates, in the order of the groups' first rows.
 func (e *evaluator) aggregate(r *plan.Aggregate) ([][]value.Value, error) {
 	in, err := e.rows(r.Input)
 	if err != nil {
@@ -409,6 +416,8 @@ func boolInt(b bool) int {
 	return 0
 }
 
+// limit applies OFFSET and LIMIT to the input. NULL means none, and a negative number is an error. It stops a recursive
+// query in the input once there are enough rows.
 func (e *evaluator) limit(r *plan.Limit) ([][]value.Value, error) {
 	count := func(x *plan.Expr, none int64, name string, code sqlstate.Code) (int64, error) {
 		if x == nil {
@@ -442,6 +451,7 @@ func (e *evaluator) limit(r *plan.Limit) ([][]value.Value, error) {
 	return in[:min(n, int64(len(in)))], nil
 }
 
+// setOperation returns the UNION ALL, INTERSECT ALL or EXCEPT ALL of both sides. It removes no duplicates.
 func (e *evaluator) setOperation(r *plan.Set) (out [][]value.Value, err error) {
 	left, err := e.rows(r.Left)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// recursive computes the terms of a recursive query until a step has no more rows.
+// recursive returns the rows of a recursive query. It repeats the step until that has no new rows, or a LIMIT has enough.
+// It fails beyond Input.Limit rows.
 func (e *evaluator) recursive(r *plan.Recursive) (out [][]value.Value, err error) {
 	step, err := e.rows(r.First)
 	seen := map[string]bool{}

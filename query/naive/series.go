@@ -41,7 +41,8 @@ func (e *evaluator) projectSet(r *plan.ProjectSet) (out [][]value.Value, err err
 	return out, nil
 }
 
-// setFunction returns all values of a set-returning function for the current row.
+// setFunction returns all values of a set-returning function for the current row: the elements of an array or a JSON array,
+// or a series. It returns none if an argument is null.
 func (e *evaluator) setFunction(r *plan.SetFunction) (list []value.Value, err error) {
 	var args []value.Value
 	for _, x := range r.Exprs() {

@@ -8,8 +8,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// EachLockingSubquery calls fn for each subquery with a locking clause, until fn returns an error. fn may
-// replace the subquery. Before the call, the subquery gets the WITH queries of the queries around it.
+// EachLockingSubquery calls fn for each subquery with a locking clause, until fn returns an error. fn may replace the
+// subquery. Before the call, the subquery gets the WITH queries of the queries around it. It skips the outermost SELECT,
+// and does not look inside a subquery that it has passed to fn.
 func EachLockingSubquery(n *pgquery.Node, fn func(*pgquery.SelectStmt) error) error {
 	l := lockingSubqueries{fn: fn, outermost: n.GetSelectStmt()}
 	l.visit(n.ProtoReflect(), nil)

@@ -42,7 +42,8 @@ type parameterizer struct {
 	stays   func(at int, where bool) bool
 }
 
-// visitNode replaces a node by a parameter if it is a constant that may be lifted, and otherwise visits its children.
+// visitNode replaces a node by a parameter if it is a constant that may be lifted, and otherwise visits its children. It
+// skips type names, and constants that must stay: see Parameterize.
 func (l *parameterizer) visitNode(n *pgquery.Node) {
 	if n == nil {
 		return

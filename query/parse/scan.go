@@ -347,8 +347,8 @@ func (s *Scanner) addConstant(class Class, start, end int) int {
 	return end
 }
 
-// Value returns the value of a constant. That of a String is a text. It returns an error for a Decimal that a
-// numeric cannot represent exactly.
+// Value returns the value of a constant. That of a String is a text. It returns an error for a bit string, for a malformed
+// constant, and for a Decimal that a numeric cannot represent exactly.
 func (c Constant) Value(sql string) (value.Value, error) {
 	text := sql[c.Start:c.End]
 	switch c.Class {

@@ -19,8 +19,8 @@ type ShardClause struct {
 	Buckets int // 0: not specified
 }
 
-// CutShardClause parses the SHARD BY clause at the end of a CREATE TABLE, and returns the statement without it,
-// because PostgreSQL's grammar does not have it.
+// CutShardClause parses the SHARD BY clause at the end of a CREATE TABLE, and returns the statement without it, because
+// PostgreSQL's grammar does not have it. It returns a statement without the clause unchanged.
 func CutShardClause(sql string) (string, ShardClause, error) {
 	var d ShardClause
 	words := tokenize(sql)

@@ -53,6 +53,7 @@ type conn struct {
 	busy   bool               // guarded by mu; a statement is running
 }
 
+// newConn returns the state of a client's connection, with a random cancel key and the server's current authentication.
 func newConn(s *Server, id uint32, n net.Conn) *conn {
 	c := &conn{s: s, id: id, auth: s.auth.Load(), net: n}
 	_, _ = rand.Read(c.key[:]) // never fails
@@ -91,6 +92,7 @@ func (n countingConn) Read(b []byte) (int, error) {
 	return got, err
 }
 
+// Write writes b within the write timeout, if there is one, and adds the bytes to the server's statistics.
 func (n countingConn) Write(b []byte) (int, error) {
 	if n.c.writeTimeout > 0 {
 		if err := n.SetWriteDeadline(time.Now().Add(n.c.writeTimeout)); err != nil {
@@ -199,7 +201,8 @@ func (e messageTooLongError) Error() string { return e.why.Error() }
 // Unwrap returns the error for the client.
 func (e messageTooLongError) Unwrap() error { return e.why }
 
-// rejectLongMessage responds to a skipped message as to a failed statement.
+// rejectLongMessage responds to a skipped message as to a failed statement: it fails the transaction and sends err. After a
+// Query it sends ReadyForQuery; otherwise messages are skipped until the next Sync.
 func (c *conn) rejectLongMessage(kind byte, err error) error {
 	c.sendError(c.session.Fail(err))
 	if kind == 'Q' {
@@ -278,7 +281,8 @@ func (c *conn) notify() {
 }
 
 // resumeAfterInterrupt resets the read deadline after an interruption, so that a later one counts. It reports whether
-// notify was the reason, and then sends the notifications, unless the client expects something else now.
+// notify was the reason. It then sends the notifications, except during a statement, in a transaction block or before a
+// Sync.
 func (c *conn) resumeAfterInterrupt() (notified bool, err error) {
 	if err := c.wire.SetReadDeadline(time.Time{}); err != nil || !c.notified.Swap(false) {
 		return false, err
@@ -321,8 +325,8 @@ func (c *conn) beginStatement() context.Context {
 // peerCheckInterval is the interval at which watchPeer checks a client whose statement is running.
 const peerCheckInterval = time.Second
 
-// watchPeer cancels the running statement if the client has closed the connection. Otherwise only the next read would
-// notice that, after the statement.
+// watchPeer cancels the running statement if the client has closed the connection, and otherwise restarts its timer.
+// Without it, only the next read would notice the close, after the statement.
 func (c *conn) watchPeer() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -367,7 +371,7 @@ func (c *conn) cancelWithKey(key []byte) {
 	}
 }
 
-// cancelStatement cancels the running statement.
+// cancelStatement cancels the running statement, if there is one, and interrupts a pending read, as of a COPY FROM STDIN.
 func (c *conn) cancelStatement() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,7 +16,8 @@ import (
 // copySignature begins the binary format of COPY. The flags and the length of the header extension follow, both 0.
 const copySignature = "PGCOPY\n\xff\r\n\x00"
 
-// runCopy transfers the rows of a COPY from or to the client, and returns their number.
+// runCopy sends CopyInResponse or CopyOutResponse, transfers the rows of a COPY from or to the client, and returns their
+// number.
 func (c *conn) runCopy(ctx context.Context, r *query.Result) (int, error) {
 	kind, format := byte('H'), byte(formatText)
 	if r.Copy.In {

@@ -44,7 +44,8 @@ func errBadCopy(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.BadCopyFormat, format, args...)
 }
 
-// feed parses more data, and calls row with the fields of each complete row. They are valid during the call.
+// feed parses more data, and calls row with the fields of each complete row. They are valid during the call. It keeps an
+// incomplete row for the next call, up to maxRowBytes, and ignores data after the end marker.
 func (l *copyParser) feed(data []byte, row func([][]byte) error) error {
 	if len(l.partialRow) > 0 {
 		l.partialRow = append(l.partialRow, data...)
@@ -70,7 +71,8 @@ func (l *copyParser) feed(data []byte, row func([][]byte) error) error {
 	return nil
 }
 
-// finish parses a last line without a line end.
+// finish ends the data: it parses a last line without a line end, and calls row with its fields. An incomplete binary row
+// and an open CSV quote are errors.
 func (l *copyParser) finish(row func([][]byte) error) error {
 	switch {
 	case l.ended, len(l.partialRow) == 0:
@@ -355,7 +357,7 @@ func (l *copyParser) parseBinary(data []byte, row func([][]byte) error) (int, er
 	return at, row(l.fields)
 }
 
-// parseValues converts the fields of a row to the types of their columns.
+// parseValues converts the fields of a row to the types of their columns, into row. Missing and extra fields are errors.
 func (l *copyParser) parseValues(fields [][]byte, row []value.Value) (err error) {
 	if len(fields) > len(l.columns) {
 		return l.failField("", l.raw, errBadCopy("extra data after last expected column"))

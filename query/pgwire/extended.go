@@ -97,7 +97,8 @@ func (c *conn) closePortals() {
 
 func errMalformed(err error) error { return sqlstate.New(sqlstate.ProtocolViolation, "%w", err) }
 
-// parse handles a Parse message: it prepares a statement.
+// parse handles a Parse message: it prepares a statement, stores it in the session, and sends ParseComplete. It drops the
+// previous unnamed statement even if the new one fails.
 func (c *conn) parse(body []byte) error {
 	var m pgproto3.Parse
 	if err := m.Decode(body); err != nil {
@@ -144,7 +145,8 @@ func parameterOIDs(p *query.Prepared) []uint32 {
 	return p.Types
 }
 
-// bind handles a Bind message: it creates a portal.
+// bind handles a Bind message: it decodes the parameters, creates a portal and sends BindComplete. An unnamed portal
+// replaces the previous one; a name in use is an error.
 func (c *conn) bind(body []byte) error {
 	m := &c.bindMessage
 	if err := m.decode(body); err != nil {
@@ -207,7 +209,8 @@ func (c *conn) findPortal(name string) (*portal, error) {
 	return nil, sqlstate.New(sqlstate.InvalidCursorName, "portal %q does not exist", name)
 }
 
-// describe handles a Describe message: it sends the types of a statement's parameters and result columns.
+// describe handles a Describe message: it sends the result columns of a statement, portal or cursor, or NoData. For a
+// statement it first sends the types of the parameters.
 func (c *conn) describe(body []byte) error {
 	var m pgproto3.Describe
 	if err := m.Decode(body); err != nil {
@@ -244,7 +247,9 @@ func (c *conn) describe(body []byte) error {
 	return nil
 }
 
-// execute handles an Execute message: it runs a portal, or sends its next rows.
+// execute handles an Execute message: it runs a portal, unless it has run, and sends its next rows. It ends with
+// CommandComplete, or with PortalSuspended at the row limit. Unless a Sync follows, the statement shares an implicit
+// transaction with later ones.
 func (c *conn) execute(body []byte) error {
 	var m pgproto3.Execute
 	if err := m.Decode(body); err != nil {

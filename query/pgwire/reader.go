@@ -42,6 +42,7 @@ type messageReader struct {
 	skipBytes int
 }
 
+// newReader returns a reader whose messages are limited to maxStartupBytes at first.
 func newReader(from io.Reader) *messageReader {
 	r := &messageReader{conn: from, maxBytes: maxStartupBytes}
 	r.buf = r.idleBuffer[:]

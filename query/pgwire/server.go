@@ -105,8 +105,8 @@ func New(e *query.Engine, o Options) (*Server, error) {
 	return s, nil
 }
 
-// Serve accepts connections from a listener until Shutdown, and then returns nil. It closes the listener. It may be
-// called for several listeners concurrently.
+// Serve accepts connections from a listener until Shutdown, and then returns nil. It closes the listener. It may be called
+// for several listeners concurrently. It returns ErrTrust if clients need no password and the listener is not local.
 func (s *Server) Serve(l net.Listener) error {
 	if !s.addListener(l) {
 		return l.Close()
@@ -243,7 +243,8 @@ func (s *Server) removeConn(c *conn) {
 	}
 }
 
-// admit counts an authenticated client. It returns false if there are too many.
+// admit counts an authenticated client towards MaxConnections. If there are too many, it counts a refusal and returns
+// false.
 func (s *Server) admit(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,7 +19,7 @@ var reportedNames = [...]string{
 }
 
 // applyStartupSettings applies the settings of the startup message, and reports the resulting ones. An invalid one causes
-// only a notice, because drivers always send some that this server does not support.
+// only a warning, because drivers always send some that this server does not support.
 func (c *conn) applyStartupSettings(all map[string]string) error {
 	set := func(name, text string) {
 		err := c.session.SetInitial(name, text)

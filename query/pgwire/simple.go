@@ -79,8 +79,8 @@ func (c *conn) sendRows(rows [][]value.Value, columns []plan.Output, formats []i
 	return nil
 }
 
-// commandComplete sends CommandComplete with the statement's tag, or EmptyQueryResponse. rows is the number of rows
-// sent. It then reports the settings that have changed.
+// commandComplete sends CommandComplete with the statement's tag, or EmptyQueryResponse. rows is the number of rows sent.
+// If the statement can change settings, it then reports those that have changed.
 func (c *conn) commandComplete(r *query.Result, rows int) {
 	b := c.out.startMessage()
 	if r.Command == "" {

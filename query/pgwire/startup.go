@@ -199,7 +199,7 @@ func (c *conn) startTLS() (bool, error) {
 }
 
 // negotiateVersion decodes a StartupMessage. It responds with NegotiateProtocolVersion to a minor version above 3.0 or to
-// unknown protocol options.
+// unknown protocol options. It refuses a major version other than 3.
 func (c *conn) negotiateVersion(code uint32, body []byte) (*pgproto3.StartupMessage, error) {
 	if code>>16 != 3 {
 		return nil, newConnectionEnd(sqlstate.FeatureNotSupported, "unsupported frontend protocol %d.%d: server supports 3.0", code>>16, code&0xffff)

@@ -23,6 +23,7 @@ func appendTSVector(b []byte, v value.Value) []byte {
 	return b
 }
 
+// parseTSVector decodes a tsvector from PostgreSQL's binary format.
 func parseTSVector(data []byte) (value.Value, error) {
 	bad := func() (value.Value, error) {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "incorrect binary data format: a tsvector of %d bytes", len(data))

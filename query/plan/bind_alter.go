@@ -47,7 +47,8 @@ type Alteration struct {
 	Skipped []string
 }
 
-// BindAlter binds an ALTER TABLE.
+// BindAlter binds an ALTER TABLE, and decides whether the table's rows must be rewritten. It also checks an ALTER INDEX,
+// which changes nothing.
 func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*Alteration, error) {
 	b := &binder{schema: schema, sql: sql}
 	if s.Objtype == pgquery.ObjectType_OBJECT_INDEX {

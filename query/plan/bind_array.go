@@ -108,8 +108,8 @@ func (b *binder) arrayItems(s *scope, x *pgquery.A_ArrayExpr) ([]*Expr, error) {
 	return items, nil
 }
 
-// arrayLiteral gives the literal of an array its type. The elements of types such as regtype are names. Timestamps with time zone
-// depend on the session, so their text is kept.
+// arrayLiteral gives the literal of an array its type. The elements of types such as regtype are names. Dates and
+// timestamps depend on the session, so their text is kept under a cast.
 func (b *binder) arrayLiteral(e *Expr, t value.Type) (*Expr, error) {
 	switch of := t.ElementType(); {
 	case isRegType(of):
@@ -141,7 +141,8 @@ func (b *binder) arrayLiteral(e *Expr, t value.Type) (*Expr, error) {
 	return &Expr{Op: Constant, Type: t, Value: v, At: e.At}, atPosition(err, e.At)
 }
 
-// castArray binds a cast of an array to another type.
+// castArray binds a cast from or to an array type: between arrays, of an array to text, or of a text or a vector to an
+// array.
 func (b *binder) castArray(e *Expr, t value.Type, at int) (*Expr, error) {
 	if t.Kind == value.Array {
 		e = b.vectorAsArray(e)

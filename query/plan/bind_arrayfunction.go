@@ -132,8 +132,9 @@ func (b *binder) concatArrays(left, right *Expr, at int) (*Expr, error) {
 // maxListed is the maximum length of an array literal that ANY or ALL expands into a list of comparisons.
 const maxListed = 100
 
-// anyOfArray binds a comparison with ANY or ALL of an array. For a constant array it is a list of comparisons, which can
-// use an index.
+// anyOfArray binds an operator with ANY or ALL of an array. ARRAY[...] and a quoted literal become a list of comparisons,
+// which can use an index. Other arrays, and a literal that is compared and has more than maxListed elements, become a call
+// that goes through the elements at run time.
 func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*Expr, error) {
 	at, all := b.positionOf(x.Location), x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
 	left, err := b.expr(s, x.Lexpr)

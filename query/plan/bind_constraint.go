@@ -190,8 +190,8 @@ func alterConstraint(t *catalog.Table, c *pgquery.Constraint) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", c.Conname, t.Name)
 }
 
-// revalidate checks that the constraints on columns with a new type can still be bound. If the table is rewritten, it
-// adds them to those that a must validate.
+// revalidate checks that the constraints on columns with a new type can still be bound. If the table is rewritten, it adds
+// them to those that a must validate. Foreign keys of other tables that refer to these columns go to a.Revalidate instead.
 func (b *binder) revalidate(a *Alteration) error {
 	t := a.Table
 	retyped := func(columns []int) bool {

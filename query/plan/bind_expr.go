@@ -133,7 +133,8 @@ func (b *binder) constant(c *pgquery.A_Const) (*Expr, error) {
 	return e, atPosition(err, e.At)
 }
 
-// reference binds a column reference, with or without a table name.
+// reference binds a column reference, with or without a table name. It passes one that can mean a variable of a procedure
+// to binder.variable.
 func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*Expr, error) {
 	if p := r.Fields[len(r.Fields)-1].GetParamRef(); p != nil {
 		return b.variable(s, r, p)
@@ -520,7 +521,8 @@ func (b *binder) coalesce(s *scope, op Op, list []*pgquery.Node, name string, lo
 	return &Expr{Op: op, Type: t, Args: args, At: b.positionOf(location)}, err
 }
 
-// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL with a comparison.
+// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL with a comparison. It rewrites (a,
+// b) IN (SELECT ...) with EXISTS: see rowInSubquery.
 func (b *binder) subquery(s *scope, l *pgquery.SubLink) (*Expr, error) {
 	at := b.positionOf(l.Location)
 	if l.Testexpr.GetRowExpr() != nil {

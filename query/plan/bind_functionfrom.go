@@ -10,8 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// fromFunction binds functions in FROM: one, or those of ROWS FROM, which run in lockstep. Their arguments can refer
-// to earlier items of the clause.
+// fromFunction binds functions in FROM: one, or those of ROWS FROM, which run in lockstep. Their arguments can refer to
+// earlier items of the clause. A function that returns a system relation is bound as that relation, and json_to_record and
+// its variants by recordsFromDocument.
 func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*source, error) {
 	first := r.Functions[0].GetList().GetItems()[0]
 	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality && len(r.Coldeflist) == 0 {

@@ -230,6 +230,7 @@ func errGenerated(text string, c *catalog.Column) *sqlstate.Error {
 	return sqlstate.New(sqlstate.GeneratedAlways, text, c.Name).With(fmt.Sprintf("Column %q is %s.", c.Name, what), "")
 }
 
+// errInsertGenerated returns the error for a value that an INSERT gives to a generated or identity column.
 func errInsertGenerated(c *catalog.Column) error {
 	err := errGenerated("cannot insert a non-DEFAULT value into column %q", c)
 	if c.Generated == "" {

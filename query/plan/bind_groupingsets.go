@@ -271,6 +271,8 @@ func sameNode(a, b *pgquery.Node) bool {
 	return proto.Equal(withoutLocations(a), withoutLocations(b))
 }
 
+// withoutLocations returns a copy of a syntax tree without positions in the SQL text, so that equal expressions are equal
+// trees.
 func withoutLocations(n *pgquery.Node) *pgquery.Node {
 	c := proto.Clone(n).(*pgquery.Node) //nolint:forcetypeassert // a clone has the type
 	parse.Walk(c.ProtoReflect(), func(n any) bool {

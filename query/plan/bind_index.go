@@ -11,7 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// maxIndexes is how many indexes a table can have in its lifetime. Index numbers are never reused.
+// maxIndexes is how many indexes, CHECK constraints and foreign keys a table can have in its lifetime, in all. They share
+// their numbers, which are never reused.
 const maxIndexes = 1<<16 - 2
 
 // BindIndex binds a CREATE INDEX. It returns the table and the new index, which has no ID yet. If the statement

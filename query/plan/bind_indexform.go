@@ -21,7 +21,8 @@ var operatorClasses = []string{
 }
 
 // bindIndexForm checks the clauses of CREATE INDEX that do not affect lookups: access method, sort order, operator
-// classes, INCLUDE and WITH. It stores them in x.Form, so that the definition can be shown.
+// classes, INCLUDE and WITH. It stores them in x.Form, so that the definition can be shown. It leaves USING gin, which
+// does affect lookups, to bindGinForm.
 func (b *binder) bindIndexForm(t *catalog.Table, x *catalog.Index, s *pgquery.IndexStmt) error {
 	f := new(catalog.IndexForm)
 	switch method := cmp.Or(s.AccessMethod, "btree"); {

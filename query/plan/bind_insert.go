@@ -42,6 +42,7 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 	return b.bindInsert(s)
 }
 
+// bindInsert binds an INSERT with its WITH, ON CONFLICT and RETURNING clauses, and requires the INSERT privilege.
 func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	b.inserts = true
 	t, err := b.table(s.Relation)

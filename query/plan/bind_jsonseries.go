@@ -34,7 +34,7 @@ var documentSeries = func() map[string]documentRun {
 // elementName is the column of functions such as jsonb_array_elements, also if they have an alias.
 const elementName = "value"
 
-// bindSoleDocument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
+// documentArgument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
 // function's name decides whether the argument must be json or jsonb.
 func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)

@@ -17,6 +17,7 @@ var nameType, charType = mustType("name"), mustType("char")
 // walPositionType is pg_lsn, which monitoring programs subtract.
 var walPositionType = mustType("pg_lsn")
 
+// mustType returns the built-in type of that name, and panics if there is none.
 func mustType(name string) value.Type {
 	t, ok := system.Type(name)
 	if !ok {

@@ -14,8 +14,8 @@ import (
 // tests has the comparison operators.
 var tests = map[string]Test{"=": Equal, "<>": NotEqual, "!=": NotEqual, "<": Less, "<=": LessEqual, ">": Greater, ">=": GreaterEqual}
 
-// operator binds a binary or unary operator, and the constructs that the grammar represents like one: IN,
-// BETWEEN, LIKE, IS DISTINCT FROM, NULLIF and ANY.
+// operator binds a binary or unary operator, and the constructs that the grammar represents like one: IN, BETWEEN, LIKE,
+// IS DISTINCT FROM, SIMILAR TO, NULLIF, ANY and ALL. It binds a comparison of rows as comparisons of their columns.
 func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*Expr, error) {
 	name, at := x.Name[len(x.Name)-1].GetString_().GetSval(), b.positionOf(x.Location)
 	if rows, err := b.compareRows(x, name); err != nil || rows != nil {

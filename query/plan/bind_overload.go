@@ -23,6 +23,7 @@ const (
 	networks
 )
 
+// categoryOf returns the type category of k for the resolution of overloads: numbers, texts, times, networks or others.
 func categoryOf(k value.Kind) category {
 	switch {
 	case k.Number():

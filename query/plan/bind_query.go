@@ -284,7 +284,9 @@ func exprSize(e *Expr, limit int) int {
 // leave ends the level of nesting that enter began.
 func (b *binder) leave() { b.depth-- }
 
-// query binds a query and returns the columns of its result.
+// query binds a query of any form with its WITH clause, ORDER BY and LIMIT: a SELECT, a set operation, VALUES, or the
+// placeholder of a subquery that ran before. It expands grouping sets first. It returns the plan and the columns of its
+// result.
 func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (Rel, []namedColumn, error) {
 	if err := b.enter(); err != nil {
 		return nil, nil, err

@@ -9,8 +9,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// BindRename binds an ALTER TABLE ... RENAME. It returns the old and the new table definition. Both are nil if
-// nothing changes.
+// BindRename binds the RENAME of a table, a view, a column, a constraint or an index. It returns the old and the new table
+// definition. Both are nil if nothing changes.
 func BindRename(schema *catalog.Schema, sql string, s *pgquery.RenameStmt) (old, t *catalog.Table, err error) {
 	b := &binder{schema: schema, sql: sql}
 	if t, x := schema.Index(relationName(schema, s.Relation)); t != nil || s.RenameType == pgquery.ObjectType_OBJECT_INDEX {

@@ -407,7 +407,7 @@ func subqueryName(l *pgquery.SubLink) string {
 }
 
 // orderBy binds an ORDER BY clause. A key is a result column, by name or number, or an expression. exprs are the
-// expressions of the result; nil means that keys can only refer to the result.
+// expressions of the result; if it is nil, a key that names a result column is a reference to that column.
 func (b *binder) orderBy(s *scope, list []*pgquery.Node, out []namedColumn, exprs []*Expr) (keys []Key, err error) {
 	for _, n := range list {
 		by := n.GetSortBy()
@@ -449,7 +449,7 @@ func (b *binder) sortKey(n *pgquery.Node, e *Expr) (Key, error) {
 	return k, nil
 }
 
-// outputOrExpr binds an item of ORDER BY or GROUP BY: the number or the name of a result column, or an
+// outputOrExpr binds an item of ORDER BY, GROUP BY or DISTINCT ON: the number or the name of a result column, or an
 // expression. first says that a result column takes precedence over an input column of the same name.
 func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, exprs []*Expr, clause string, first bool) (*Expr, error) {
 	result := func(i int) *Expr {

@@ -202,6 +202,7 @@ func sequenceNumber(n *pgquery.Node) (int64, error) {
 	return int64(n.GetInteger().GetIval()), nil
 }
 
+// integerRange returns the least and the greatest value of int2 or int4, and those of int8 for any other kind.
 func integerRange(k value.Kind) (low, high int64) {
 	switch k {
 	case value.Int2:

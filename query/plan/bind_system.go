@@ -14,8 +14,8 @@ func (b *binder) systemTable(r *pgquery.RangeVar) *system.Relation {
 	return system.Lookup(b.schema, r.Schemaname, r.Relname)
 }
 
-// fromSystem binds a system relation. The plan contains its rows, so it is only valid for the schema that it was
-// bound in.
+// fromSystem binds a system relation. The plan contains its rows, so it is only valid for the schema that it was bound in.
+// A relation whose rows the session supplies is the exception: see fromSession.
 func (b *binder) fromSystem(of *system.Relation, r *pgquery.RangeVar) (Rel, []*source, error) {
 	b.systemTables = append(b.systemTables, of)
 	if of.FactsOf() != 0 {

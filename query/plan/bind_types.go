@@ -33,7 +33,8 @@ func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s must be type %s, not type %s", purpose, typeText(t), typeText(e.Type)).At(e.At)
 }
 
-// setType returns an untyped expression with the type t. It parses a literal, and records the type of a parameter.
+// setType returns an untyped expression with the type t. It parses a literal, and records the type of a parameter. A
+// literal that depends on the clock or the date order, such as 'today', becomes an expression that is computed later.
 func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 	c := *e
 	c.Type = t
@@ -196,9 +197,9 @@ func (b *binder) unify(list []*Expr, purpose string) (value.Type, error) {
 	return t, err
 }
 
-// commonType returns the type of a result that is one of several expressions of kind k, such as that of CASE. If
-// all have the same type, its length is kept. For texts, the first expression decides between text, varchar and
-// char.
+// commonType returns the type of a result that is one of several expressions of kind k, such as that of CASE. If all are
+// texts of the same type, its length is kept; other scalar kinds lose their precision and length. For texts, the first
+// expression decides between text, varchar and char.
 func commonType(list []*Expr, k value.Kind) value.Type {
 	if k == value.Array {
 		return commonArrayType(list)
@@ -313,6 +314,7 @@ func (b *binder) integersAsOID(pair []*Expr) (err error) {
 
 const castHint = "No %s matches the given name and argument types. You might need to add explicit type casts."
 
+// errNoOperator returns the error that no operator fits the types of x and y. x is nil for a prefix operator.
 func errNoOperator(operator string, x, y *Expr, at int) error {
 	text := operator + " " + typeText(y.Type)
 	if x != nil {
@@ -321,6 +323,7 @@ func errNoOperator(operator string, x, y *Expr, at int) error {
 	return sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s", text).With("", strings.Replace(castHint, "%s", "operator", 1)).At(at)
 }
 
+// errNoFunction returns the error that no function fits the types of args. If the name is unknown it suggests a similar one.
 func errNoFunction(name string, args []*Expr, at int) error {
 	kinds := make([]string, len(args))
 	for i, a := range args {

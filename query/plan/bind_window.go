@@ -361,7 +361,8 @@ func (w *windowCollector) sortExprs() (list []*Expr) {
 	return list
 }
 
-// addWindows adds Window operators above rel. Windows with the same order, or a prefix of it, share one sort.
+// addWindows adds Window operators above rel. Windows with the same order, or a prefix of it, share one sort. A projection
+// below them computes their keys and arguments, unless these are columns or constants.
 func (w *windowCollector) addWindows(b *binder, rel Rel) Rel {
 	before, own := &Project{Input: rel}, outputs(rel)
 	for _, id := range rel.Outputs() {

@@ -44,8 +44,9 @@ func (a *Aggregation) partialColumns() int {
 	return 0
 }
 
-// aggregate groups rows in the fragments. If a group can have rows in several buckets, the fragments compute
-// partial aggregates.
+// aggregate groups rows in the fragments. If a group can have rows in several buckets, the fragments compute partial
+// aggregates. For DISTINCT see aggregateDistinct. If the fragments cannot compute the aggregates, even in part, it
+// aggregates after gathering the rows.
 func (d *distributor) aggregate(r *Aggregate) (Rel, *fragment) {
 	d.markReduced(r.Input)
 	in, s := d.distribute(r.Input)

@@ -60,7 +60,8 @@ func (d *distributor) filterInput(f *Filter) (Rel, *fragment) {
 
 // indexPathFor returns the path for a scan of index x. It is nil if the conditions do not bound the index, if a full
 // scan is cheaper, or if they fix a whole unique key, which package exec looks up by itself. from has the rows that are
-// in the index: with statistics, even a full scan of a partial index can pay.
+// in the index: with statistics, even a full scan of a partial index can pay. Without statistics, the conditions must fix
+// all columns of the index, or the first column of a covering one.
 func (d *distributor) indexPathFor(s *Scan, x *catalog.Index, conds []*Expr, from Rel) *indexPath {
 	if x.Filling {
 		return nil
@@ -116,7 +117,8 @@ func (r *Scan) coveredBy(entries *catalog.Table) bool {
 	return true
 }
 
-// hasIndexFor reports whether the conditions fix all columns of an index.
+// hasIndexFor reports whether the conditions fix all columns of an index. It ignores expression and partial indexes, and
+// those that are still being filled.
 func (r *Scan) hasIndexFor(conds []*Expr) bool {
 	return slices.ContainsFunc(r.Table.Indexes, func(x catalog.Index) bool {
 		return !x.Filling && !x.Computes() && !slices.ContainsFunc(x.Columns, func(column int) bool {
@@ -170,8 +172,8 @@ func (d *distributor) scanIndex(s *Scan, w *indexPath) (Rel, *fragment) {
 	return nil, f
 }
 
-// indexLookupOption returns the cheapest way to join by lookups in an index, followed by lookups of the rows. It
-// returns nil if there is no suitable index.
+// indexLookupOption returns the cheapest way to join by lookups in an index, followed by lookups of the rows unless the
+// index is covering. It returns nil if there is no suitable index.
 func (d *distributor) indexLookupOption(r *Join, few *joinInput, s *Scan, f *Filter, conds []*Expr) (best *joinOption) {
 	if len(s.Table.Indexes) == 0 {
 		return nil
@@ -213,8 +215,8 @@ func (d *distributor) indexLookupOption(r *Join, few *joinInput, s *Scan, f *Fil
 	return best
 }
 
-// newIndexLookup plans the join r as two lookups: from the rows of few into the index of by keys, and from its
-// entries into the table s. conds are the conditions of the first lookup, and f is the filter on s.
+// newIndexLookup plans the join r as two lookups: from the rows of few into an index by keys, and from its entries into
+// the table s. The table of has the entries, conds are the conditions of the first lookup, and f is the filter on s.
 func (d *distributor) newIndexLookup(r *Join, few *joinInput, s *Scan, f *Filter, of *catalog.Table, keys, conds []*Expr) *Lookup {
 	entries, on := d.indexEntries(s, of, conds)
 	rows, owner, same := d.rowsOfEntries(s, entries)
@@ -227,7 +229,7 @@ func (d *distributor) newIndexLookup(r *Join, few *joinInput, s *Scan, f *Filter
 	return d.newLookup(&second, d.newLookup(first, few.gatherRows(d), entries, nil, keys), rows, f, owner)
 }
 
-// keyConditions returns the conditions that equate the listed columns with columns of the set.
+// keyConditions returns the conditions that equate a listed column with an expression that uses only columns of the set.
 func (r *Scan) keyConditions(list []int, of columnSet, conds []*Expr) (some []*Expr) {
 	for _, c := range conds {
 		if slices.ContainsFunc(list, func(column int) bool {

@@ -19,7 +19,8 @@ type JoinOptions struct {
 // A Strategy restricts the methods for distributed joins.
 type Strategy byte
 
-// The strategies. If one is not possible, both sides are gathered.
+// The strategies. All but Cheapest prefer a co-located join to their own method. If neither is possible, both sides are
+// gathered.
 const (
 	Cheapest    Strategy = iota
 	Gathered             // send both sides to the node that runs the query

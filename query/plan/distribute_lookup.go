@@ -45,7 +45,8 @@ func (r *Scan) lookupLine() string {
 	return what + fmt.Sprintf("%s %s by %s", r.Table.Name, formatIDs(r.Columns), formatIDs(names))
 }
 
-// lookupOptions returns the ways to join by looking up one side for each row of the other.
+// lookupOptions returns the ways to join by looking up one side for each row of the other. A semi join can also look up
+// its left side, for each distinct key of the right one.
 func (d *distributor) lookupOptions(r *Join, x, y *joinInput) (list []joinOption) {
 	if r.Kind == Full || r.On == nil || len(subqueries(r.On)) > 0 || isVolatile(r.On) {
 		return nil
@@ -220,8 +221,8 @@ func isSelective(r Rel) bool {
 	return false
 }
 
-// isKeyLookup reports whether an operator reads rows of a table by a unique key or by the partitioning columns,
-// if the given columns have known values.
+// isKeyLookup reports whether an operator reads rows of a table by a unique key or by the partitioning columns together
+// with the first column of the primary key, if the given columns have known values.
 func isKeyLookup(r Rel, given columnSet) bool {
 	if f, ok := r.(*Filter); ok {
 		r, given = f.Input, determinedColumns(given, conjuncts(f.Cond), outputs(r))

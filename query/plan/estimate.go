@@ -20,7 +20,7 @@ type OptimizerInput struct {
 	Local bool
 }
 
-// Defaults without statistics. The selectivities are PostgreSQL's, so that plans are similar.
+// Defaults without statistics. defaultDistinct and defaultRange are PostgreSQL's, so that plans are similar.
 const (
 	defaultRows     = 1_000
 	defaultDistinct = 200

@@ -17,6 +17,7 @@ func ReferencedColumns(r Rel) (list []ID) {
 // Correlated reports whether a query refers to columns of an outer one.
 func Correlated(r Rel) bool { return isCorrelated(r) }
 
+// each calls visit for each column of the set, in ascending order.
 func (s columnSet) each(visit func(ID)) {
 	for w, word := range s {
 		for ; word != 0; word &= word - 1 {

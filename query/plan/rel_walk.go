@@ -143,6 +143,7 @@ func mapSubqueries(e *Expr, rel func(Rel) Rel) *Expr {
 	})
 }
 
+// mapExprs returns a new list with the result of fn for each expression. It does not descend into them.
 func mapExprs(list []*Expr, fn func(*Expr) *Expr) []*Expr {
 	out := make([]*Expr, len(list))
 	for i, e := range list {
@@ -151,6 +152,7 @@ func mapExprs(list []*Expr, fn func(*Expr) *Expr) []*Expr {
 	return out
 }
 
+// mapAggs returns a copy of list with fn applied to each aggregate's arguments, sort keys and filter.
 func mapAggs(list []Aggregation, fn func(*Expr) *Expr) []Aggregation {
 	out := make([]Aggregation, len(list))
 	for i, a := range list {
@@ -163,6 +165,7 @@ func mapAggs(list []Aggregation, fn func(*Expr) *Expr) []Aggregation {
 	return out
 }
 
+// mapKeys returns a copy of the sort keys with fn applied to their expressions.
 func mapKeys(list []Key, fn func(*Expr) *Expr) []Key {
 	out := make([]Key, len(list))
 	for i, k := range list {

@@ -216,8 +216,8 @@ func (p *decorrelator) aggregate(r *Aggregate) (Rel, bool) {
 	return c, true
 }
 
-// groupBy adds to group the columns that the conditions equate with outer expressions. It adds a projection for
-// those that are expressions themselves.
+// groupBy adds to group the columns that the conditions equate with outer expressions. It adds a projection for those that
+// are expressions themselves. It reports false if a condition on the columns of in is no such equality.
 func (p *decorrelator) groupBy(in Rel, group *[]ID) (Rel, bool) {
 	own := outputs(in)
 	by := &Project{Input: in}

@@ -49,8 +49,8 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	return nil, false
 }
 
-// inlineLateral inlines the right side of a lateral join into the left side. This is how set-returning functions
-// run for each row. It keeps the join if the right side aggregates or sorts.
+// inlineLateral inlines the right side of a lateral join into the left side. This is how set-returning functions run for
+// each row. It keeps the join if it is not an inner join, or if the right side aggregates, sorts or cannot be inlined.
 func (o *optimizer) inlineLateral(r *Join) Rel {
 	var whole func(Rel) bool
 	whole = func(in Rel) bool {
@@ -74,8 +74,8 @@ func (o *optimizer) inlineLateral(r *Join) Rel {
 	return all
 }
 
-// inlineJoin is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join condition. It
-// reports false if that is not possible.
+// join is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join
+// condition. It reports false if that is not possible.
 func (e *lateralInliner) join(in Rel, r *Join) (Rel, bool) {
 	c := *r
 	if r.Lateral || r.Kind == Full || r.On != nil && containsSubquery(r.On) {

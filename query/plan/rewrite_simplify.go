@@ -60,7 +60,8 @@ func emptyRel(r Rel) Rel {
 	return v
 }
 
-// project simplifies a Project. exact says that its output columns and their order must not change.
+// project simplifies a Project, and merges it with the one below. exact says that its output columns and their order must
+// not change. Otherwise it records copied columns in o.aliases, and drops a Project that only copies.
 func (o *optimizer) project(r *Project, exact bool) Rel {
 	in := o.simplify(r.Input)
 	if isEmpty(in) && exact {
@@ -157,8 +158,8 @@ func (o *optimizer) simplifyPositional(r Rel) Rel {
 	return o.project(p, true)
 }
 
-// join simplifies a join: it removes conditions that are always true, a LATERAL without references, and sides
-// that are empty.
+// join simplifies a join: it removes conditions that are always true, a LATERAL without references, and sides that are
+// empty. It then moves projections of its inputs above it: see projectLate.
 func (o *optimizer) join(r *Join) Rel {
 	c := *r
 	c.Left, c.Right = o.simplify(r.Left), o.simplify(r.Right)
@@ -232,8 +233,9 @@ func (r *Join) projectLate() Rel {
 	return above
 }
 
-// aggregate simplifies an aggregate: it removes sorts that do not matter, and constant or duplicate grouping
-// columns.
+// aggregate simplifies an aggregate: it removes sorts that do not matter, and constant or duplicate grouping columns. It
+// computes volatile arguments in a projection below, and drops an aggregate that only removes duplicates if there are
+// none.
 func (o *optimizer) aggregate(r *Aggregate) Rel {
 	c := o.hoistVolatileArguments(&Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One})
 	if !slices.ContainsFunc(c.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() }) {

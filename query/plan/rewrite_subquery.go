@@ -2,7 +2,8 @@ package plan
 
 import "github.com/phantomdb/phantomdb/query/value"
 
-// subquery optimizes the subquery of an expression. It replaces the expression if the result is known.
+// subquery optimizes the subquery of an expression. It replaces the expression if the result is known. ANY or ALL over
+// exactly one row becomes a comparison, and a scalar subquery without FROM becomes its expression. It modifies e.
 func (o *optimizer) subquery(e *Expr) *Expr {
 	if e.Op == Exists {
 		e.Sub = o.unnestAndPush(o.existsInput(o.simplify(e.Sub)))

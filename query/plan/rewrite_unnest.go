@@ -10,9 +10,10 @@ import (
 // countAll is the aggregate count(*).
 var countAll = function.Aggregates("count")[0]
 
-// unnest turns correlated subqueries into joins (Neumann and Kemper, Unnesting Arbitrary Queries, 2015). Their
-// correlated conditions become join conditions. Subqueries for which that is not possible stay as they are. So
-// do uncorrelated ones, which run only once.
+// unnest turns correlated subqueries into joins (Neumann and Kemper, Unnesting Arbitrary Queries, 2015). Their correlated
+// conditions become join conditions. Subqueries for which that is not possible stay as they are. So do uncorrelated ones,
+// which run only once, except that a condition with = ANY (IN) or <> ALL becomes a semi or anti join. unnest also removes
+// lateral joins where it can.
 func (o *optimizer) unnest(r Rel) Rel {
 	switch r := r.(type) {
 	case *Filter:
@@ -126,7 +127,8 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 }
 
 // allToAntiJoin replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or
-// null. x and y are the compared expressions.
+// null. x and y are the compared expressions. Without other join conditions (conds), it tests for nulls by EXISTS over
+// copies of right, and reports false if right cannot be copied.
 func (o *optimizer) allToAntiJoin(in, right Rel, c, x, y *Expr, conds []*Expr) (Rel, bool) {
 	cond := &Expr{Op: Compare, Type: boolean, Test: c.Test.Not(), Args: []*Expr{x, y}, At: c.At}
 	full := unionOf(notNullColumns(in), notNullColumns(right))
@@ -202,8 +204,9 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 	})
 }
 
-// joinScalar joins a scalar subquery to an operator by a left join, and returns the expression that replaces it.
-// It updates *in. It returns nil if the subquery is uncorrelated or cannot be decorrelated.
+// joinScalar joins a scalar subquery to an operator by a left join, and returns the expression that replaces it. It
+// updates *in. If no rule decorrelates the subquery, it tries aggregateAfterJoin, and then a copy of the outer rows
+// (joinDomain). It returns nil if the subquery is uncorrelated, cannot be decorrelated, or may have several rows.
 func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 	p := &decorrelator{optimizer: o, outer: unionOf(outputs(*in), outerColumns(sub))}
 	if !p.isCorrelated(sub) {

@@ -83,8 +83,9 @@ func (c Counts) String() string {
 	return fmt.Sprintf("%d the same rows, %d none, %d the same error, %d open (%d of them slow), %d refused", c.Rows, c.None, c.Errors, c.Open, c.Slow, c.Refused)
 }
 
-// Compare generates tables and statements and compares PhantomDB's answers with PostgreSQL's. It reports the
-// first difference, with the statement and its tables reduced.
+// Compare generates tables and statements and compares PhantomDB's answers with PostgreSQL's. It reports the first
+// difference, with the statement and its tables reduced. It returns the counts of the comparisons. With a large table it
+// runs only an eighth of the statements.
 func Compare(t testing.TB, seed uint64, statements int, ask Ask, run Run) Counts {
 	t.Helper()
 	c := &comparison{t: t, ask: ask, run: run}
@@ -151,8 +152,8 @@ func (s *Statement) script() []string {
 	return []string{"begin", s.String(), s.readBack, "rollback"}
 }
 
-// compareWithPostgreSQL returns the first statement that PhantomDB and PostgreSQL answer differently, nil if
-// there is none.
+// compareWithPostgreSQL loads a schema into PhantomDB and PostgreSQL, and runs the statements on both. It rolls back their
+// changes. It returns the first one that they answer differently, nil if there is none.
 func (c *comparison) compareWithPostgreSQL(s *Schema, list []*Statement) *difference {
 	c.t.Helper()
 	ask := []string{dropAll, createAll}
@@ -201,7 +202,8 @@ func (c *comparison) compareWithPostgreSQL(s *Schema, list []*Statement) *differ
 	return nil
 }
 
-// loadSchema creates the schema's tables in PhantomDB, in place of those of the last schema.
+// loadSchema creates the schema's tables in PhantomDB, in place of those of the last schema. It does nothing if s is loaded
+// already.
 func (c *comparison) loadSchema(s *Schema) {
 	if c.loaded == s {
 		return
@@ -236,8 +238,8 @@ func (c *comparison) runRecovered(sql string) (rows [][]value.Value, err error) 
 	return c.run(sql)
 }
 
-// countAndCompare reports whether PhantomDB's answer differs from want, and counts the result. It fills in d's
-// answers if they differ.
+// countAndCompare reports whether PhantomDB's answer differs from want, and then fills in d's answers. Otherwise it counts
+// the result. Timeouts, limits, unsupported statements and ambiguous errors are no difference.
 func (c *comparison) countAndCompare(d *difference, rows [][]value.Value, err error, want corpus.Answer, ordered bool) bool {
 	code := ""
 	if err != nil {

@@ -89,9 +89,11 @@ type generator struct {
 	paddedColumns map[*node]*node
 }
 
+// pick returns a random element of list.
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
-// expr generates an expression of kind k with at most depth levels.
+// expr generates an expression of kind k with at most depth levels. When typeErrorIn reaches 0, it generates one of a
+// random kind or an unknown column instead.
 func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
 	if g.typeErrorIn--; g.typeErrorIn == 0 {
 		if g.IntN(3) == 0 {
@@ -206,7 +208,7 @@ func (g *generator) leaf(s *scope, k value.Kind) *node {
 	return &node{kind: nodeKind(k), text: text, leaf: true}
 }
 
-// column returns a column of kind k, nil if there is none.
+// column returns a random column of kind k, of the current or an outer query, nil if there is none.
 func (g *generator) column(s *scope, k value.Kind) *node {
 	candidates, outer := s.columnsOfKind(k)
 	if len(outer) > 0 && (len(candidates) == 0 || g.IntN(3) == 0) {

@@ -49,11 +49,13 @@ func (s *Schema) sessionSteps(r *rand.Rand, steps int) []step {
 	return w.list
 }
 
+// addCommand appends a step with a formatted SQL command.
 func (w *sessionGenerator) addCommand(format string, args ...any) {
 	w.list = append(w.list, step{sql: fmt.Sprintf(format, args...), schema: w.schema})
 }
 
-// transaction generates a BEGIN, COMMIT, ROLLBACK, SAVEPOINT, ROLLBACK TO or RELEASE.
+// transaction appends a step with BEGIN, COMMIT, ROLLBACK, SAVEPOINT, ROLLBACK TO or RELEASE, and tracks its effect on the
+// schema.
 func (w *sessionGenerator) transaction() {
 	name := pick(w.Rand, []string{"a", "b"})
 	i := len(w.savepoints) - 1

@@ -224,7 +224,8 @@ func substitute(form string, args []string) string {
 	return strings.Join(parts, "")
 }
 
-// Values generates expressions of constants and reports all that PhantomDB and PostgreSQL answer differently.
+// Values generates expressions of constants and reports all that PhantomDB and PostgreSQL answer differently, except for
+// known differences: see the package comment. It returns the counts of the others.
 func Values(t testing.TB, seed uint64, statements int, ask Ask, run Run) (c Counts) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 2))

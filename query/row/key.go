@@ -19,8 +19,8 @@ const (
 	middle  = 0x80 // of integers and numerics: zero
 )
 
-// IsKeyKind reports whether values of a kind can be decoded from a key. That is impossible for intervals: one
-// month and 30 days have the same key, but are different values.
+// IsKeyKind reports whether values of a kind can be decoded from a key. It is false for Null, and for intervals, arrays and
+// jsonb, where different values can have the same key, such as one month and 30 days.
 func IsKeyKind(k value.Kind) bool {
 	return k != value.Null && k != value.Interval && (k.Exact() || !k.Bytes())
 }
@@ -97,6 +97,7 @@ func appendInt(b []byte, n int64) []byte {
 	return b
 }
 
+// decodeInt decodes the integer at the start of the key b, whose first byte has its sign and length, and returns the rest.
 func decodeInt(b string) (n int64, rest string, err error) {
 	size := int(b[0]) - middle
 	u := uint64(0)
@@ -132,6 +133,7 @@ func appendFloat(b []byte, f float64) []byte {
 	return binary.BigEndian.AppendUint64(b, u)
 }
 
+// decodeFloat decodes the float of kind k at the start of the key b, and returns the rest.
 func decodeFloat(b string, k value.Kind) (value.Value, string, error) {
 	if len(b) < 9 || b[0] != present {
 		return value.Value{}, "", ErrMalformed
@@ -157,6 +159,8 @@ func appendEscaped(b []byte, s string) []byte {
 	}
 }
 
+// decodeEscaped decodes the string of kind k at the start of the key b, and returns the rest. The bytes 0x00 0xff stand for
+// a zero byte, and 0x00 0x01 end the string.
 func decodeEscaped(b string, k value.Kind) (value.Value, string, error) {
 	if b[0] != present {
 		return value.Value{}, "", ErrMalformed
@@ -218,6 +222,8 @@ func appendDecimal(b []byte, d value.Decimal) []byte {
 	return b
 }
 
+// decodeDecimal decodes the numeric at the start of the key b, from its sign, exponent and pairs of digits. It returns the
+// rest.
 func decodeDecimal(b string) (value.Value, string, error) {
 	mask := byte(0)
 	switch {

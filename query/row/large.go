@@ -35,6 +35,7 @@ func (l *Large) Matches(text string) bool {
 	return uint64(len(text)) == l.Bytes && checksum(text) == l.Sum
 }
 
+// checksum returns the CRC-32C of text.
 func checksum(text string) (sum uint32) {
 	var b [4096]byte // so that the entire text is not copied
 	for len(text) > 0 {
@@ -44,6 +45,7 @@ func checksum(text string) (sum uint32) {
 	return sum
 }
 
+// append appends the reference as a row stores it: largeMark, then ID, length and checksum.
 func (l *Large) append(b []byte) []byte {
 	b = append(binary.AppendUvarint(b, largeMark), l.ID[:]...)
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(b, l.Bytes), l.Sum)

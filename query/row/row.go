@@ -88,8 +88,8 @@ func (r *Reader) Begin(columns int) error {
 // Has reports whether the row has the next column. Rows that are older than a column do not have it.
 func (r *Reader) Has() bool { return r.column < r.columns }
 
-// Next returns the value of the next column, which has kind k. It returns null if the row does not have the
-// column, or is malformed: End reports the latter.
+// Next returns the value of the next column, which has kind k. It returns null if the row does not have the column, or is
+// malformed: End reports the latter. For a large value it returns the encoded reference: see Large.
 func (r *Reader) Next(k value.Kind) value.Value {
 	i := r.column
 	r.column++
@@ -157,6 +157,7 @@ func (r *Reader) fixed64() uint64 {
 	return binary.LittleEndian.Uint64([]byte(s))
 }
 
+// uvarint reads an unsigned varint. If there is none, it marks the row as malformed and returns 0.
 func (r *Reader) uvarint() (u uint64) {
 	for i := range min(len(r.rest), binary.MaxVarintLen64) {
 		c := r.rest[i]
@@ -187,7 +188,7 @@ func (r *Reader) float(k value.Kind) float64 {
 	return float64(math.Float32frombits(binary.LittleEndian.Uint32([]byte(s))))
 }
 
-// bytes decodes a value of a kind with LayoutTexts.
+// bytes decodes a value of a kind with LayoutTexts. For a large value it returns the encoded reference: see largeReference.
 func (r *Reader) bytes(k value.Kind) string {
 	if k == value.UUID {
 		return r.readBytes(value.UUIDBytes)

@@ -31,8 +31,8 @@ type Runner struct {
 	labels    map[string]string
 }
 
-// File runs a file, and fails t for each record with an unexpected result. With update it writes the actual
-// results to the file instead.
+// File runs a file, and fails t for each record with an unexpected result. With update it writes the actual results to the
+// file, and fails t only for the records that this does not correct.
 func (r *Runner) File(t testing.TB, path string, update bool) {
 	t.Helper()
 	b, err := os.ReadFile(path)

@@ -10,8 +10,8 @@ import (
 // maxSuggestions bounds the names in a hint.
 const maxSuggestions = 3
 
-// SuggestName adds a hint with the names that are most similar to one that does not exist. For a qualified name
-// it compares the part after the dot.
+// SuggestName returns the error with a hint that lists the candidates most similar to name, or unchanged if none is close.
+// Of a qualified candidate it compares the part after the dot.
 func (e *Error) SuggestName(name string, candidates []string) *Error {
 	near := closestNames(name, candidates)
 	if len(near) == 0 {
@@ -23,8 +23,8 @@ func (e *Error) SuggestName(name string, candidates []string) *Error {
 	return e.With(e.Detail, "Perhaps you meant "+strings.Join(near, " or ")+".")
 }
 
-// closestNames returns the candidates with the smallest edit distance to a name, which must be at most half of
-// its length.
+// closestNames returns up to maxSuggestions candidates with the smallest edit distance to a name, sorted. The distance must
+// be at most half of the name's length, rounded up.
 func closestNames(name string, candidates []string) []string {
 	type near struct {
 		name string

@@ -22,7 +22,7 @@ type constraint struct {
 	to      *table              // that a foreign key refers to
 }
 
-// constraintsOf returns the constraints of a table.
+// constraintsOf returns the constraints of a table. It omits a foreign key whose referenced table is not in the catalog.
 func (w *pgCatalog) constraintsOf(t *table) (list []*constraint) {
 	for _, x := range t.indexes {
 		if x.constraint {
@@ -186,7 +186,8 @@ func (w *pgCatalog) notNullName(t *table, column int) string {
 	return strconv.Itoa(int(w.namespaces[t.schema])) + "_" + strconv.Itoa(int(t.oid)) + "_" + strconv.Itoa(column+1) + "_not_null"
 }
 
-// fillInfoConstraints adds the rows of information_schema.table_constraints.
+// fillInfoConstraints adds the rows of information_schema.table_constraints. As in PostgreSQL, NOT NULL counts as a CHECK
+// constraint.
 func fillInfoConstraints(w *pgCatalog, add func(row)) {
 	describe := func(t *table, name, kind string, r row) {
 		r["constraint_catalog"], r["constraint_schema"], r["constraint_name"] = Database, t.schema, name

@@ -19,7 +19,7 @@ const (
 // IsCreatedOID reports whether an OID is one of a user-defined object.
 func IsCreatedOID(oid uint32) bool { return oid >= firstOID }
 
-// typeInfoOf returns the row of pg_type for a type. For an enum it has no schema in its names.
+// typeInfoOf returns the row of pg_type for a type, nil if there is none. For an enum it has no schema in its names.
 func typeInfoOf(t value.Type) *typeInfo {
 	if t.Enum == "" {
 		return types[TypeOID(t)]

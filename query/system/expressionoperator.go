@@ -103,8 +103,8 @@ func (w *expressionWriter) binary(name string, left, right expressionText, prec 
 	return w.enclose(expressionText{w.parenthesize(left, first).text + " " + name + " " + w.parenthesize(right, prec).text, prec, booleanOID})
 }
 
-// membership formats IN, ANY and ALL as "of name word (ARRAY[items])". name is the comparison operator, and word is
-// ANY or ALL. = ANY with a single item becomes a plain equality.
+// membership formats a comparison with a list, such as x = ANY (ARRAY[1, 2]), for IN, ANY and ALL. of is the left operand,
+// name the comparison operator, and word ANY or ALL. = ANY with a single item becomes a plain equality.
 func (w *expressionWriter) membership(name string, of *pgquery.Node, items []*pgquery.Node, word string) expressionText {
 	list := w.writeWithCommonType(append([]*pgquery.Node{of}, items...), true)
 	if len(items) == 1 && word == "ANY" && name == "=" {

@@ -61,7 +61,8 @@ func ExpressionText(t *catalog.Table, sql string) string {
 	return text
 }
 
-// expressionDefinition returns a condition in PostgreSQL's form, and the columns that it refers to.
+// expressionDefinition returns a condition in PostgreSQL's form, and the columns that it refers to. If sql cannot be
+// parsed, it returns it unchanged.
 func expressionDefinition(t *catalog.Table, sql string, pretty bool) (text string, columns []int) {
 	return (&expressionWriter{of: t, pretty: pretty}).writeSQL(sql)
 }
@@ -186,7 +187,8 @@ func (w *expressionWriter) constant(c *pgquery.A_Const) expressionText {
 	return expressionText{"NULL", atom, 0}
 }
 
-// castTo converts an expression to a type, as PostgreSQL shows an implicit cast.
+// castTo adds a cast to the type with that OID to an expression, as PostgreSQL shows an implicit cast. It adds none if the
+// expression has the type already or is opaque, or if the type is unknown.
 func (w *expressionWriter) castTo(t expressionText, oid uint32) expressionText {
 	d := types[oid]
 	switch {

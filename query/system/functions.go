@@ -321,8 +321,8 @@ func getExpr(w *pgCatalog, a values) (value.Value, error) {
 	return value.NewText(w.unqualifySQL(sql)), nil
 }
 
-// oidByName returns a function that converts a name to an OID with f. A number is returned as it is, and "-" is
-// 0.
+// oidByName returns a function that converts a name to an OID with f. It does not call f for a number, which is the OID, or
+// for "-", which is 0.
 func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		name := a[0].Text()
@@ -341,8 +341,8 @@ func oidByName(f func(w *pgCatalog, name string) (uint32, error)) func(*pgCatalo
 	}
 }
 
-// nameByOID returns a function that converts an OID to a name with f. An object without a name is written as its
-// OID.
+// nameByOID returns a function that converts an OID to a name with f. It writes 0 as "-", and an object without a name as
+// its OID.
 func nameByOID(f func(w *pgCatalog, oid uint32) string) func(*pgCatalog, values) (value.Value, error) {
 	return func(w *pgCatalog, a values) (value.Value, error) {
 		oid := uint32(a[0].Int())

@@ -37,7 +37,7 @@ func (x *index) columnSQL(column int, pretty bool) string {
 	return function.QuoteName(x.of.Columns[column].Name)
 }
 
-// partNames returns the names of the index's own columns, which the catalog lists as those of a relation.
+// partNames returns the column names that pg_attribute lists for the index: those of the key, then those of INCLUDE.
 func (x *index) partNames() []string {
 	if x.stored == nil {
 		return x.of.PartNames(&catalog.Index{Columns: x.columns})

@@ -94,7 +94,7 @@ func pgCatalogOf(s *catalog.Schema) *pgCatalog {
 	}).(*pgCatalog)
 }
 
-// newPGCatalog assigns OIDs to all tables and indexes of a schema and adds the system relations.
+// newPGCatalog assigns OIDs to all namespaces, tables, indexes and sequences of a schema, and adds the system relations.
 func newPGCatalog(s *catalog.Schema) *pgCatalog {
 	w := &pgCatalog{schema: s, byOID: map[uint32]*object{}, byName: map[string]uint32{}, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
 	for name, oid := range namespaces {
@@ -238,7 +238,8 @@ var sequenceName = regexp.MustCompile(`nextval\('((?:[^']|'')+)'::regclass\)`)
 // leadingKeyword matches a keyword of SQL for a value at the start of an expression. PostgreSQL shows those in capitals.
 var leadingKeyword = regexp.MustCompile(`^(current_(date|time|timestamp|user|role|catalog|schema)|localtime|localtimestamp)\b`)
 
-// defaultExpression returns a column's default as PostgreSQL shows it: a quoted literal is followed by its type.
+// defaultExpression returns a column's default as PostgreSQL shows it, or the expression of a generated column. Most quoted
+// literals are followed by their type. Names have a schema only if the search path does not find them.
 func (w *pgCatalog) defaultExpression(c *catalog.Column) string {
 	if c.Generated != "" {
 		return w.unqualifySQL(c.Generated)

@@ -207,8 +207,8 @@ func (w *pgCatalog) relation(of value.Value) (*object, error) {
 // systemAccess lets all roles read the relations of the system catalog.
 var systemAccess = &catalog.Access{Grants: []catalog.Grant{{By: catalog.FirstRole, May: catalog.MaySelect}}}
 
-// tableAccess returns the privileges on the relation that an argument gives by name or OID. The kind is 0 for an
-// unknown OID.
+// tableAccess returns the privileges on the relation that an argument gives by name or OID. The kind is 0 for an unknown
+// OID. All roles may read relations other than the user's tables and sequences.
 func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	if err != nil || o == nil {

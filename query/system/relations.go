@@ -113,7 +113,8 @@ func (r *Relation) DependsOnPath() bool {
 		r.Schema == Information && (r.Name == "columns" || r.Name == "domains" || r.Name == "triggers")
 }
 
-// Rows computes the rows of the relation for a schema.
+// Rows computes the rows of the relation for a schema. It returns nil for a relation that is always empty, or whose rows
+// are a fact: see FactsOf.
 func (r *Relation) Rows(s *catalog.Schema) (rows [][]value.Value) {
 	fill := rowFunctions[r.Schema+"."+r.Name]
 	if fill == nil {
@@ -268,7 +269,8 @@ func zeroValue(k value.Kind) value.Value {
 	return value.NewInt(k, 0)
 }
 
-// value converts a Go value to one of the column's type. It converts nil to null.
+// value converts a Go value to one of the column's type. It converts nil to null, and parses a string for an array column.
+// For a column of privileges it wraps the string in an array of one element instead.
 func (c *Column) value(v any) value.Value {
 	text, ok := v.(string)
 	switch {

@@ -17,7 +17,8 @@ func (r *Relation) LastValue(column int) bool {
 	return r.Name == "pg_sequences" && r.Columns[column].Name == lastValue
 }
 
-// eachSequence calls visit for all sequences, with the column that owns them, nil if there is none.
+// eachSequence calls visit for all sequences, with their OID and the table and column that own them. t is nil if there is
+// none.
 func (w *pgCatalog) eachSequence(visit func(q *catalog.Sequence, oid uint32, t *table, column int)) {
 	owners := map[uint32]*table{}
 	places := map[uint32]int{}
@@ -54,7 +55,7 @@ func fillSequences(w *pgCatalog, add func(row)) {
 	})
 }
 
-// fillInfoSequences adds the rows of information_schema.sequences.
+// fillInfoSequences adds the rows of information_schema.sequences. It omits those of identity columns.
 func fillInfoSequences(w *pgCatalog, add func(row)) {
 	text := func(n int64) string { return strconv.FormatInt(n, 10) }
 	w.eachSequence(func(q *catalog.Sequence, _ uint32, t *table, column int) {

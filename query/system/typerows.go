@@ -74,7 +74,7 @@ func fillOperatorFamily(_ *pgCatalog, add func(row)) {
 	}
 }
 
-// operatorClassOf returns the OID of the operator class by which an index orders a type.
+// operatorClassOf returns the OID of the operator class by which an index orders a type, 0 if there is none.
 func operatorClassOf(t value.Type) int {
 	if t.Fixed {
 		return bpcharOps

@@ -138,7 +138,8 @@ func parseOID(s string) uint32 {
 	return uint32(n)
 }
 
-// Type returns a catalog type that has no Kind of its own but that statements can name, such as regclass.
+// Type returns a catalog type that has no Kind of its own but that statements can name, such as regclass. It returns false
+// for other names.
 func Type(name string) (value.Type, bool) {
 	if !slices.Contains([]string{"char", "name", "oid", "xid", "int2vector", "oidvector", "cid", "regproc", "regprocedure", "regclass", "regtype", "regnamespace", "regrole", "jsonpath", "regconfig", "regoperator", "regdictionary", "aclitem", "pg_lsn"}, name) {
 		return value.Type{}, false

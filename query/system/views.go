@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// viewDefinition returns the query of a view with a line for each clause, as PostgreSQL does. Relations have a schema before their names
-// if the search path does not find them.
+// viewDefinition returns the query of a view with a line for each clause, as PostgreSQL does. A query with a set operation,
+// VALUES, WITH or WINDOW is one line. Names have a schema only if the search path does not find them.
 func (w *pgCatalog) viewDefinition(t *catalog.Table) string {
 	list, err := parse.Parse(t.View.Query)
 	if err != nil {
@@ -83,7 +83,7 @@ func fromItemText(n *pgquery.Node) string {
 
 const joinLine = "\n     "
 
-// queryText returns a query, or a part of one, as SQL.
+// queryText returns a query, or a part of one, as SQL. It returns "" if the deparser fails.
 func queryText(s *pgquery.SelectStmt) string {
 	text, err := parse.Statement(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: s}})
 	if err != nil {

@@ -39,7 +39,8 @@ type generator struct {
 	suppliers, parts, customers, orders int // number of rows
 }
 
-// emit passes a row to the reader, with its fields as text.
+// emit passes a row to the reader, with its fields as text. It sets g.done when the reader stops, and then drops further
+// rows.
 func (g *generator) emit(table string, fields ...any) {
 	texts := make([]string, len(fields))
 	for i, f := range fields {
@@ -93,6 +94,7 @@ func (g *generator) phone(nation int) string {
 // balance returns a random account balance.
 func (g *generator) balance() cents { return cents(g.randomInt(-999_99, 9999_99)) }
 
+// emitSupplier emits the row of supplier i+1. In every 2,000, one comment has a complaint and one a recommendation.
 func (g *generator) emitSupplier(i int) {
 	var phrase []string
 	switch i % 2_000 { // customers complain about one, and recommend another
@@ -115,7 +117,7 @@ func (g *generator) supplierOf(part, i int) int {
 	return (part+i*(quarter+part/g.suppliers%max(third-quarter, 1)))%g.suppliers + 1
 }
 
-// emitPart emits part i and its four rows of partsupp.
+// emitPart emits part i+1 and its four rows of partsupp.
 func (g *generator) emitPart(i int) {
 	part, maker := i+1, g.randomInt(1, 5)
 	g.emit("part", part, g.partName(), fmt.Sprintf("Manufacturer#%d", maker), fmt.Sprintf("Brand#%d%d", maker, g.randomInt(1, 5)),

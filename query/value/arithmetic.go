@@ -37,8 +37,8 @@ const (
 
 func (o Op) String() string { return string(rune(o)) }
 
-// Result returns the kind of an operator's result, and the kinds to which the operands must be converted
-// first. It returns false if there is no such operator.
+// Result returns the kinds to which an operator's operands must be converted, and the kind of its result. It returns false
+// if there is no such operator.
 func Result(o Op, a, b Kind) (left, right, result Kind, ok bool) {
 	if a.Number() && b.Number() {
 		k := max(a, b)
@@ -151,6 +151,7 @@ func Calculate(o Op, a, b Value) (Value, error) {
 	return Value{}, sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %v %v %v", a.kind, o, b.kind)
 }
 
+// calculateInts applies o to two integers. The result has a's kind; an overflow of it and a division by zero are errors.
 func calculateInts(o Op, a, b Value) (Value, error) {
 	n, ok := int64(0), true
 	switch o {
@@ -178,6 +179,7 @@ func calculateInts(o Op, a, b Value) (Value, error) {
 	return NewInt(a.kind, n), nil
 }
 
+// calculateFloats applies o to two floats. Overflow, underflow and a division by zero are errors.
 func calculateFloats(o Op, a, b float64) (Value, error) {
 	var f float64
 	switch o {
@@ -248,6 +250,7 @@ func calculateDecimals(o Op, a, b Decimal) (Decimal, error) {
 	return a.Pow(b)
 }
 
+// calculatePeriods adds or subtracts the interval b, or multiplies or divides the interval a by the float b.
 func calculatePeriods(o Op, a Period, b Value) (Period, error) {
 	switch o {
 	case Add:

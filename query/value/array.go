@@ -173,6 +173,7 @@ func (r *arrayReader) element(k Kind) Value {
 	return NewInt(k, r.varint())
 }
 
+// readBytes returns the next n bytes. If there are fewer, or n is negative, it discards the rest and returns none.
 func (r *arrayReader) readBytes(n int) string {
 	if n < 0 || n > len(r.rest) {
 		r.rest = ""
@@ -183,6 +184,7 @@ func (r *arrayReader) readBytes(n int) string {
 	return s
 }
 
+// uvarint reads an unsigned varint. If there is none, it discards the rest and returns 0.
 func (r *arrayReader) uvarint() (u uint64) {
 	for i := range min(len(r.rest), binary.MaxVarintLen64) {
 		c := r.rest[i]
@@ -240,7 +242,8 @@ func compareArrays(a, b Value) int {
 	return 0
 }
 
-// convertArray converts an array, or the text of one, to an array type. convert converts an element.
+// convertArray converts an array, or the text of one, to an array type. convert converts an element. It returns the array
+// as it is if the elements need no conversion.
 func convertArray(v Value, t Type, convert func(Value, Type) (Value, error)) (Value, error) {
 	of := t.ElementType()
 	if v.kind == Text {
@@ -266,7 +269,7 @@ func convertArray(v Value, t Type, convert func(Value, Type) (Value, error)) (Va
 	return NewArray(items, v.Dimensions()...), nil
 }
 
-// padElement adds the trailing blanks of a char(n). In an array they are stored.
+// padElement pads an element of a char(n)[] with blanks to n characters, as arrays store them. It returns others unchanged.
 func padElement(v Value, of Type) Value {
 	if missing := int(of.Size) - utf8.RuneCountInString(v.s); of.Fixed && v.kind == Text && missing > 0 {
 		v.s += strings.Repeat(" ", missing)

@@ -47,7 +47,8 @@ func appendBits(b []byte, n int64, count int) []byte {
 	return b
 }
 
-// castToBits implements the explicit cast to a bit string type, which cuts or pads what an assignment refuses.
+// castToBits implements the explicit cast to a bit string type, which cuts or pads what an assignment refuses. Of an
+// integer it takes the lowest bits.
 func castToBits(v Value, t Type) (_ Value, err error) {
 	size := int(t.Size)
 	if v.kind.Integer() {

@@ -56,14 +56,14 @@ func Age(to, from Value) Value {
 	return NewInterval(Period{Months: int32(months) * sign, Days: int32(d) * sign, Micros: us * int64(sign)})
 }
 
-// JustifyHours converts each 24 hours to a day.
+// JustifyHours converts each 24 hours to a day. Days and time get the same sign.
 func (p Period) JustifyHours() (Period, error) {
 	q, err := checkedPeriod(int64(p.Months), int64(p.Days)+p.Micros/microsPerDay, p.Micros%microsPerDay, true)
 	q.Days, q.Micros = alignSigns(q.Days, q.Micros, microsPerDay)
 	return q, err
 }
 
-// JustifyDays converts each 30 days to a month.
+// JustifyDays converts each 30 days to a month. Months and days get the same sign.
 func (p Period) JustifyDays() (Period, error) {
 	q, err := checkedPeriod(int64(p.Months)+int64(p.Days/30), int64(p.Days%30), p.Micros, true)
 	months, rest := alignSigns(q.Months, int64(q.Days), 30)
@@ -97,8 +97,8 @@ func alignSigns(large int32, small, unit int64) (int32, int64) {
 	return large, small
 }
 
-// Bin returns the start of the interval that contains a timestamp. The intervals have the length stride, and
-// one of them starts at origin.
+// Bin returns the start of the interval that contains a timestamp. The intervals have the length stride, and one of them
+// starts at origin. It returns an infinite v unchanged. A stride that has months or is not positive is an error.
 func Bin(stride Period, v, origin Value) (Value, error) {
 	if v.Infinite() {
 		return v, nil

@@ -61,7 +61,8 @@ func Castable(from, to Kind) bool {
 	return from.Day() && to.Day()
 }
 
-// convert converts a value to another kind. It must not be null.
+// convert converts v, which must not be null, to the kind k, without length, precision or scale. It returns an error if
+// there is no such cast.
 func (v Value) convert(k Kind) (Value, error) {
 	switch {
 	case v.kind == Text:
@@ -106,8 +107,8 @@ func (v Value) convert(k Kind) (Value, error) {
 	return Value{}, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %v to %v", v.kind, k)
 }
 
-// convertNumber converts a number to another kind. To integers it rounds: floats half to even, numerics half
-// away from zero.
+// convertNumber converts a number to another kind. To integers it rounds: floats half to even, numerics half away from
+// zero. A result out of range is an error.
 func (v Value) convertNumber(k Kind) (Value, error) {
 	switch k {
 	case Float8:
@@ -227,7 +228,8 @@ func firstByte(s string) string {
 	return string(rune(c))
 }
 
-// applyModifier applies the length, precision and scale of a type to a value of its kind.
+// applyModifier applies the length, precision and scale of a type to a value of its kind. It returns an error if the value
+// does not fit. It removes the trailing blanks of a char(n).
 func (v Value) applyModifier(t Type) (Value, error) {
 	switch t.Kind {
 	case Text:

@@ -28,7 +28,7 @@ func Civil(day int64) (year, month, dayOfMonth int) {
 	return y, int(m), d
 }
 
-// checkedDate returns a date, or an error if it is out of range.
+// checkedDate returns the date of a day since 1970, which may be infinite, or an error if it is out of range.
 func checkedDate(day int64) (Value, error) {
 	if isInfinite(day) {
 		return NewDate(day), nil
@@ -50,7 +50,8 @@ func checkedTimestamp(us int64, k Kind) (Value, error) {
 	return NewInt(k, us), nil
 }
 
-// parseDay parses a date of ISO 8601, or "epoch". It returns the days since 1970, and the text after the date.
+// parseDay parses a date of ISO 8601, or "epoch". It returns the days since 1970, and the text after the date. It returns
+// errSyntax for other formats, and a range error for a day that does not exist or is BC.
 func parseDay(text string) (day int64, rest string, err error) {
 	switch word := strings.ToLower(text); {
 	case word == "epoch":
@@ -178,7 +179,7 @@ func (m meridiem) to24Hours(h uint64, clock string) (uint64, error) {
 	return h % 12, nil
 }
 
-// appendDateTime appends a date or timestamp.
+// appendDateTime appends a date or timestamp in ISO 8601, one with time zone in UTC, or "infinity" or "-infinity".
 func (v Value) appendDateTime(b []byte) []byte {
 	switch {
 	case isInfinite(v.n):
@@ -210,8 +211,8 @@ func splitTimestamp(us int64) (day, rest int64) {
 	return day, rest
 }
 
-// addPeriod adds an interval to a timestamp: first the months, where the day is limited to the length of the
-// new month, then the days, then the time.
+// addPeriod adds an interval to a timestamp: first the months, where the day is limited to the length of the new month,
+// then the days, then the time. An infinite timestamp stays as it is. A result out of range is an error.
 func addPeriod(us int64, p Period, k Kind) (Value, error) {
 	if isInfinite(us) {
 		return NewInt(k, us), nil

@@ -154,7 +154,8 @@ func (m *dateTimeFields) setMonthName(month int) error {
 	return nil
 }
 
-// readDate reads a token with separators: a date such as 2001-02-03, or a time zone such as Europe/Berlin.
+// readDate reads a token with separators: a date such as 2001-02-03, or a time zone such as Europe/Berlin. A date may end
+// with a time, as in 2001-02-03t040506.
 func (m *dateTimeFields) readDate(text string) error {
 	if m.has == wholeDate || isLetter(text[0]) && strings.Contains(text, "/") && !isMonth(text[:strings.IndexByte(text, '/')]) {
 		return m.setZone(text)
@@ -271,7 +272,8 @@ func (m *dateTimeFields) assignDateField(digits string) error {
 // errDateRange reports numbers that are not a valid date.
 var errDateRange = sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range")
 
-// dayNumber returns the date in days since 1970.
+// dayNumber returns the date in days since 1970. A year of two digits is from 1970 to 2069. It returns errSyntax if a field
+// is missing, and errDateRange if the date does not exist or is BC.
 func (m *dateTimeFields) dayNumber() (int64, error) {
 	switch {
 	case m.julian > 0:

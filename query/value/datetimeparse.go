@@ -73,6 +73,7 @@ func dateTimeError(err error, text string, k Kind) error {
 	return err
 }
 
+// parseDate parses a date in the locale's field order, an infinity, or a word such as today. It drops a time of day.
 func parseDate(text string, in Locale) (Value, error) {
 	if n, ok := parseInfinity(text); ok {
 		return NewDate(n), nil

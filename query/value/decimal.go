@@ -296,8 +296,8 @@ func (d Decimal) Mod(e Decimal) (Decimal, error) {
 	return decimalOfCoefficient(x.Rem(x, e.coefficientAt(scale)), int(scale))
 }
 
-// Round rounds half away from zero to scale digits after the point, or pads with zeros. A negative scale rounds to
-// tens, hundreds and so on.
+// Round rounds half away from zero to scale digits after the point, or pads with zeros. A negative scale rounds to tens,
+// hundreds and so on. It returns an error if the digits do not fit.
 func (d Decimal) Round(scale int) (Decimal, error) {
 	switch {
 	case scale == int(d.scale):
@@ -318,7 +318,7 @@ func (d Decimal) Round(scale int) (Decimal, error) {
 	return decimalOfCoefficient(divRounded(d.Big(), powerOfTen(int(d.scale)-scale)), scale)
 }
 
-// MaxScale returns the largest scale that the number can have.
+// MaxScale returns the largest scale to which the number can be padded with zeros.
 func (d Decimal) MaxScale() int {
 	_, m := d.signAndMagnitude()
 	if m == (uint128{}) {
@@ -435,7 +435,8 @@ func divRounded(x, y *big.Int) *big.Int {
 	return q
 }
 
-// DecimalOfBig returns x divided by ten to the power of scale. It rounds if the digits do not fit in a Decimal.
+// DecimalOfBig returns x divided by ten to the power of scale. It rounds if the digits do not fit in a Decimal. It returns
+// an error if there are too many before the point, or if rounding would leave fewer than 16 significant ones.
 func DecimalOfBig(x *big.Int, scale int) (Decimal, error) {
 	return decimalOfCoefficient(new(big.Int).Set(x), scale)
 }
@@ -471,7 +472,7 @@ func (d Decimal) Within(scale int) (Decimal, error) {
 	return d.Round(scale)
 }
 
-// digitsOf returns the number of digits.
+// digitsOf returns the number of decimal digits of x, without the sign.
 func digitsOf(x *big.Int) int { return len(new(big.Int).Abs(x).String()) }
 
 // magnitudeOf returns the absolute value, and false if it has more than MaxDigits digits.

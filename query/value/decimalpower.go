@@ -14,8 +14,8 @@ const floatPrecisionBits = 512
 // significantDigits is the minimum number of significant digits of such results in PostgreSQL.
 const significantDigits = 16
 
-// resultScale returns the scale of a result with that many digits before the decimal point. It is at least
-// the scale of each operand.
+// resultScale returns the scale of a result with that many digits before the decimal point: enough for 16 significant
+// digits, at least the scale of each operand, and at most 1000.
 func resultScale(before int, of ...Decimal) int {
 	scale := max(significantDigits-before, 0)
 	for _, d := range of {

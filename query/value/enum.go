@@ -31,6 +31,7 @@ func NewEnumType(schema, name string, values []Value) EnumType {
 	return EnumType(strings.Join(parts, "\x00") + "\x00")
 }
 
+// split returns the three parts of t, which zero bytes separate. The values remain encoded.
 func (t EnumType) split() (schema, name, values string) {
 	schema, rest, _ := strings.Cut(string(t), "\x00")
 	name, values, _ = strings.Cut(rest, "\x00")
@@ -102,7 +103,8 @@ func NewEnumBetween(before, after Value, label string) Value {
 	}
 }
 
-// Relabel returns an enum, or an array of enums, with the labels that the type now has for their sort keys.
+// Relabel returns an enum, or an array of enums, with the labels that the type now has for their sort keys. A value whose
+// sort key the type lacks stays as it is.
 func (t EnumType) Relabel(v Value) Value {
 	if v.kind == Array {
 		items := v.Elements()

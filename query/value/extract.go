@@ -26,8 +26,8 @@ func errUnitNotSupported(name string, k Kind) error {
 // secondsAsNumeric converts microseconds to seconds, as a numeric with six digits after the decimal point.
 func secondsAsNumeric(micros int64) Value { return NewDecimal(DecimalOf(micros, 6)) }
 
-// Extract returns a field of a date, timestamp or interval, as EXTRACT does. Seconds have six digits after
-// the decimal point.
+// Extract returns a field of a date, timestamp or interval, as EXTRACT does. Seconds have six digits after the decimal
+// point. For an infinite value see extractFromInfinity.
 func Extract(name string, v Value) (Value, error) {
 	if v.kind == Interval {
 		return extractFromPeriod(name, v.Period())

@@ -18,6 +18,8 @@ func (v Value) Infinite() bool { return v.kind.Day() && isInfinite(v.n) }
 
 func isInfinite(n int64) bool { return n == InfiniteFuture || n == InfinitePast }
 
+// parseInfinity returns InfiniteFuture for "infinity" and InfinitePast for "-infinity", in any case. Otherwise found is
+// false.
 func parseInfinity(text string) (n int64, found bool) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "infinity", "+infinity":
@@ -28,6 +30,7 @@ func parseInfinity(text string) (n int64, found bool) {
 	return 0, false
 }
 
+// appendInfinity appends "-infinity" if n is InfinitePast, and "infinity" otherwise.
 func appendInfinity(b []byte, n int64) []byte {
 	if n == InfinitePast {
 		b = append(b, '-')

@@ -24,7 +24,8 @@ type IntervalFields struct {
 	Size int32
 }
 
-// ParseInterval parses an interval with these fields.
+// ParseInterval parses an interval in one of PostgreSQL's formats or in ISO 8601. It truncates the result to the field
+// of.Last, unless that is second.
 func ParseInterval(text string, of IntervalFields) (Period, error) {
 	p, err := parsePostgresInterval(text, of)
 	if errors.Is(err, errSyntax) {

@@ -18,6 +18,7 @@ const (
 // intervalParts has the parts of an interval that its formats show, each with its sign.
 type intervalParts struct{ years, months, days, hours, minutes, seconds, micros int64 }
 
+// parts splits the interval into years, months, days, hours, minutes, seconds and microseconds.
 func (p Period) parts() intervalParts {
 	const second = 1_000_000
 	return intervalParts{
@@ -52,6 +53,7 @@ func (f intervalParts) clockSeconds(format string) string {
 	return text
 }
 
+// formatISO formats the interval as an ISO 8601 duration, such as P1Y2M3DT4H5M6S.
 func (f intervalParts) formatISO() string {
 	if f == (intervalParts{}) {
 		return "PT0S"

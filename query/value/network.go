@@ -21,7 +21,8 @@ const (
 	familyIPv6 = 3
 )
 
-// NewNetwork returns an inet or a cidr from an address and the length of its netmask, which must fit.
+// NewNetwork returns an inet or a cidr from an address and the length of its netmask, which must fit. For a cidr it clears
+// the host bits.
 func NewNetwork(k Kind, addr netip.Addr, bits int) Value {
 	family := byte(familyIPv6)
 	if addr.Is4() {
@@ -71,6 +72,8 @@ func AppendAddress(b []byte, addr netip.Addr) []byte {
 	return addr.AppendTo(b)
 }
 
+// parseNetwork parses an IPv4 or IPv6 address with an optional prefix length, as inet or cidr. A cidr must have no host
+// bits.
 func parseNetwork(text string, k Kind) (Value, error) {
 	address, length, masked := strings.Cut(text, "/")
 	bits := -1

@@ -191,7 +191,8 @@ func ParsePeriod(text, last string) (Period, error) {
 // errSyntax reports a malformed text. The caller, which knows the type, replaces it by a complete message.
 var errSyntax = fmt.Errorf("syntax")
 
-// minutesAndSeconds parses the minutes and seconds of a time.
+// minutesAndSeconds parses the minutes and seconds of a time, and returns the seconds as microseconds. ok is false if they
+// are malformed, or above 59 and 60.
 func minutesAndSeconds(minute, second string) (minutes, micros int64, ok bool) {
 	second, fraction, _ := strings.Cut(second, ".")
 	m, err1 := strconv.ParseUint(minute, 10, 8)
@@ -206,6 +207,7 @@ func minutesAndSeconds(minute, second string) (minutes, micros int64, ok bool) {
 	return int64(m), int64(s)*microsPerSecond + int64(math.RoundToEven(part*microsPerSecond)), true
 }
 
+// allDigits reports whether s has only ASCII digits. That is true of "".
 func allDigits(s string) bool {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {

@@ -220,6 +220,7 @@ func checkedText(text string) (Value, error) {
 	return NewText(text), nil
 }
 
+// parseBool parses true, yes, on or 1, their opposites, or an unambiguous prefix, in any case.
 func parseBool(text string) (Value, error) {
 	word := strings.ToLower(strings.TrimSpace(text))
 	for _, full := range []string{"true", "yes", "on", "1"} {
@@ -235,6 +236,7 @@ func parseBool(text string) (Value, error) {
 	return Value{}, errInvalidText(text, Bool)
 }
 
+// parseFloat parses a double precision number in PostgreSQL's syntax. Overflow and underflow to 0 are errors.
 func parseFloat(text string) (Value, error) {
 	word := strings.ToLower(strings.TrimSpace(text))
 	switch word {
@@ -254,6 +256,7 @@ func parseFloat(text string) (Value, error) {
 	return NewFloat(f), nil
 }
 
+// parseReal is parseFloat for the type real, which has 32 bits.
 func parseReal(text string) (Value, error) {
 	outOfRange := func() (Value, error) {
 		return Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "%q is out of range for type real", text)

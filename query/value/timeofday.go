@@ -7,7 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// parseTimeOfDay parses a time without time zone. A date before it and a time zone after it are ignored.
+// parseTimeOfDay parses a time without time zone. A date before it and a time zone after it are ignored. "now" is the
+// system clock's time in UTC.
 func parseTimeOfDay(text string) (Value, error) {
 	trimmed := strings.TrimSpace(text)
 	if strings.EqualFold(trimmed, "allballs") {
@@ -97,7 +98,8 @@ func calculateTimes(o Op, a, b Value) (Value, error) {
 	return NewTime(us), nil
 }
 
-// convertTime converts a time of day to an interval, or a timestamp or interval to a time of day.
+// convertTime converts a time of day to an interval, or a timestamp or interval to a time of day. An infinite timestamp
+// gives null.
 func convertTime(v Value, k Kind) (Value, error) {
 	us := v.n
 	switch {

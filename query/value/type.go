@@ -141,7 +141,8 @@ const MaxPrecision = 6
 // Precise returns the type time(digits), timestamp(digits) or timestamptz(digits).
 func Precise(k Kind, digits int32) Type { return Type{Kind: k, Size: digits + 1} }
 
-// Precision returns the number of fractional digits in the seconds of a timestamp, and false for a type without this modifier.
+// Precision returns the number of fractional digits in the seconds of a time or timestamp, and false for a type without
+// this modifier.
 func (t Type) Precision() (digits int32, ok bool) {
 	return t.Size - 1, (t.Kind == Timestamp || t.Kind == TimestampTZ || t.Kind == Time) && t.Size > 0
 }

@@ -72,7 +72,7 @@ func (v Value) IsNull() bool { return v.kind == Null }
 // Bool returns a boolean.
 func (v Value) Bool() bool { return v.n != 0 }
 
-// Int returns an integer, the days of a date or the microseconds of a timestamp.
+// Int returns an integer, the days of a date, or the microseconds of a time or timestamp.
 func (v Value) Int() int64 { return v.n }
 
 // Float returns a double precision.
@@ -81,7 +81,7 @@ func (v Value) Float() float64 { return math.Float64frombits(uint64(v.n)) }
 // Decimal returns a numeric.
 func (v Value) Decimal() Decimal { return v.d }
 
-// Text returns a text, or the bytes of a bytea or a uuid.
+// Text returns a text, or the bytes of another kind with LayoutTexts, such as a bytea or a uuid.
 func (v Value) Text() string { return v.s }
 
 // Period returns an interval.

@@ -118,8 +118,9 @@ func (c *Coordinator) Step(in Input) []Output {
 	return c.out
 }
 
-// Resplit replaces a part whose keys no longer live in a single shard by new parts, which get the next free
-// numbers. Replies for the old part are ignored from then on.
+// Resplit replaces a part whose keys no longer live in a single shard by new parts, which get the next free numbers.
+// Replies for the old part are ignored from then on. It returns the requests of the present phase for the new parts. It
+// does nothing for a part that was replaced before.
 func (c *Coordinator) Resplit(i int, into [][]string) []Output {
 	c.out = c.out[:0]
 	old := c.parts[i]
@@ -224,7 +225,7 @@ func (c *Coordinator) handleReply(i int, reply Reply) {
 }
 
 // handlePrepareReply marks a part as prepared, and proceeds to commit after the last one. A refusal aborts the
-// transaction. If the part reports it as committed already, the intents are resolved.
+// transaction. If the part reports it as committed already, the intents are resolved. A Blocked reply changes nothing.
 func (c *Coordinator) handlePrepareReply(p *part, r PrepareReply) {
 	switch r.Answer {
 	case Prepared:
@@ -245,7 +246,8 @@ func (c *Coordinator) handlePrepareReply(p *part, r PrepareReply) {
 	}
 }
 
-// commitPrepared commits after all parts are prepared, or first refreshes the reads if an intent was pushed.
+// commitPrepared chooses the commit timestamp after all parts are prepared, and asks the anchor to commit. If the
+// timestamp is above Plan.TS and the plan is not Floating, it asks the driver to refresh the reads instead.
 func (c *Coordinator) commitPrepared() {
 	ts := max(c.latest, c.plan.TS)
 	if c.plan.Choose != nil {
@@ -292,8 +294,8 @@ func (c *Coordinator) giveUp(why Reason) {
 	// In later phases a decision is on its way, and only the anchor knows the outcome.
 }
 
-// abort aborts the transaction. If certain is false, a recovery may have committed it, so that the anchor
-// must decide.
+// abort acknowledges an abort and resolves the intents. If certain is false and the protocol is OneRound, a recovery may
+// have committed the transaction, so abort only asks the anchor to decide.
 func (c *Coordinator) abort(why Reason, certain bool) {
 	o := Outcome{Status: Aborted, Reason: why}
 	if certain || c.plan.Protocol == TwoPhase {

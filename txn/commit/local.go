@@ -236,9 +236,9 @@ func (l Local) resolveIntents(t id.Txn, keys []string, commit bool, ts hlc.Times
 	return Effect{Drop: l.keysWhere(keys, Key.hasIntent), Bury: l.keysNeedingTombstone(t, keys, false)}
 }
 
-// keysNeedingTombstone returns the keys that need a tombstone to prevent a later intent of the transaction. The
-// anchor needs none, because its record has the same effect. If withoutIntent is true, keys with an intent are left
-// out, because the intent stays.
+// keysNeedingTombstone returns the keys that need a tombstone to prevent a later intent of the transaction. The anchor
+// needs none, because its record has the same effect. If withoutIntent is true, keys with an intent are left out, because
+// the intent stays. It returns none if the transaction is fenced or too old.
 func (l Local) keysNeedingTombstone(t id.Txn, keys []string, withoutIntent bool) []string {
 	if l.cannotBegin(t) {
 		return nil
@@ -252,12 +252,14 @@ func (l Local) keysNeedingTombstone(t id.Txn, keys []string, withoutIntent bool)
 	return list
 }
 
-// Resolve turns the intents of a decided transaction into versions, or removes them.
+// Resolve turns the intents of a decided transaction into versions, or removes them. After an abort it also leaves
+// tombstones: see keysNeedingTombstone.
 func (l Local) Resolve(m Resolve) (Effect, ResolveReply) {
 	return l.resolveIntents(m.Txn, m.Keys, m.Commit, m.TS), ResolveReply{Keys: m.Keys}
 }
 
-// Prevent returns the state of the keys, and puts a tombstone at those without an intent.
+// Prevent returns the state of the keys, and puts a tombstone at those without an intent that need one: see
+// keysNeedingTombstone.
 func (l Local) Prevent(m Prevent) (Effect, PreventReply) {
 	r := PreventReply{Keys: make([]Found, len(m.Keys))}
 	for i, k := range l.Keys {

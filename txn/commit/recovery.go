@@ -79,7 +79,8 @@ func (r *Recovery) Outcome() Outcome {
 	return r.outcome
 }
 
-// Step processes an input. The returned outputs are valid until the next call.
+// Step advances the recovery by one input, and returns the outputs that the driver must execute: a request to send, the
+// acknowledgement or the end. They are valid until the next call. It ignores Refreshed and GiveUp.
 func (r *Recovery) Step(in Input) []Output {
 	r.out = r.out[:0]
 	switch in.Kind {
@@ -189,9 +190,10 @@ func (r *Recovery) handleRecord(rec Record) {
 	}
 }
 
-// handleFound processes the state of promised keys. A single missing intent suffices to propose an abort: the
-// transaction cannot have committed, unless its intent was resolved long ago, and then the anchor answers the
-// proposal with that outcome. A commit requires that all keys have intents.
+// handleFound processes the state of promised keys. A single missing intent suffices to propose an abort: the transaction
+// cannot have committed, unless its intent was resolved long ago, and then the anchor answers the proposal with that
+// outcome. A version proves the commit, and the intents are resolved at once. When all keys have intents it proposes a
+// commit, or an abort if one is later than a record that is not Floating.
 func (r *Recovery) handleFound(keys []Found) {
 	for _, k := range keys {
 		switch k.What {

@@ -74,7 +74,8 @@ func (o *Offsets) Of(peer uint64, now time.Time) (Offset, bool) {
 	return o.bestEstimate(peer, now)
 }
 
-// bestEstimate returns the best estimate for a peer: that of the shortest round trip.
+// bestEstimate returns the estimate of the shortest round trip to a peer within staleAfter of now, and false if there is
+// none. The caller holds mu.
 func (o *Offsets) bestEstimate(peer uint64, now time.Time) (best Offset, ok bool) {
 	w := o.peers[peer]
 	if w == nil {

@@ -136,8 +136,8 @@ func (m *Manager) eachConflictingPoint(w Want, visit func(*latch)) {
 	})
 }
 
-// remove removes a set, granted or not, and grants the sets that only it has blocked. The caller
-// holds mu.
+// remove removes a set, granted or not, and grants the sets that only it has blocked. It also ends the calls of Wait that
+// waited only for it. The caller holds mu.
 func (m *Manager) remove(s *set) {
 	for i := range s.latches {
 		x := &s.latches[i]

@@ -32,7 +32,7 @@ func (firstComeFirstServed) resolveConflicts(*Table, *waiter) error { return nil
 func (firstComeFirstServed) schedule(t *Table, w *waiter)           { t.grantWaiters(w.queue) }
 func (firstComeFirstServed) waiting(*Table, *waiter)                {}
 
-// recheckWaiters resolves the conflicts of the requests for the owner's keys again.
+// recheckWaiters resolves the conflicts of the requests for the owner's keys again, and fails those that must not wait.
 func (firstComeFirstServed) recheckWaiters(t *Table, o *owner) {
 	var keys []string
 	for _, h := range o.holds {

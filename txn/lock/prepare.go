@@ -123,7 +123,7 @@ func modeWith(own *hold, mode Mode) Mode {
 	return own.mode.Join(mode)
 }
 
-// prepare gives an owner a prepared lock.
+// prepare grants or upgrades an owner's lock on key, marks it as prepared, and returns it. It checks no conflicts.
 func (t *Table) prepare(o *owner, key string, mode Mode) *hold {
 	q := t.ensureQueue(key)
 	h := holdOf(o, q)

@@ -83,7 +83,8 @@ func (t *Table) overloaded(o *owner, q *queue) error {
 	return err
 }
 
-// grant gives an owner a lock, or upgrades the one that it has.
+// grant gives an owner a lock, or upgrades own, the one that it has. It checks no conflicts. It then updates the owner's
+// waiting requests for the key: see updateWaits.
 func (t *Table) grant(o *owner, q *queue, own *hold, mode Mode) *hold {
 	t.stats.Grants++
 	h := own

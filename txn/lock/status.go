@@ -32,6 +32,7 @@ func (t *Table) Held(who id.Key, key string) Mode {
 	return t.heldMode(who, key)
 }
 
+// heldMode returns the mode in which the transaction who holds the lock on key, 0 if it does not.
 func (t *Table) heldMode(who id.Key, key string) Mode {
 	if h := t.findHold(who, key); h != nil {
 		return h.mode

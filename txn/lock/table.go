@@ -108,8 +108,8 @@ func (t *Table) Acquire(ctx context.Context, who id.Key, key string, mode Mode) 
 	return t.await(ctx, w)
 }
 
-// Try is Acquire without waiting. If other owners hold conflicting locks or wait for the key, it returns a
-// *ConflictError and changes nothing.
+// Try is Acquire without waiting. It returns a *ConflictError if other owners hold conflicting locks, or if they wait for
+// a key that the owner has not locked yet. It then changes no lock, but pushes a conflicting holder that is prepared.
 func (t *Table) Try(who id.Key, key string, mode Mode) error {
 	if err := validateRequest(who, mode); err != nil {
 		return err

@@ -391,7 +391,8 @@ func (a *applier) checkOperation(h *Header, o *operation) Verdict {
 	return Done
 }
 
-// versionExists reports whether the version on which a command depends exists. See AppendDependency.
+// versionExists reports whether the version on which a command depends exists. See AppendDependency. If the batch has
+// versions of the key, only the last staged one counts.
 func (a *applier) versionExists(o *operation) (bool, error) {
 	if list := a.stagedAt(o.write.Key); len(list) > 0 {
 		v := &list[len(list)-1]
@@ -507,7 +508,8 @@ func (a *applier) stageWrite(h *Header, o *operation) error {
 	return nil
 }
 
-// resolveIntent removes an intent and, if the transaction has committed, stages its version.
+// resolveIntent removes an intent and stages it as a version at o.ts, unless that is zero. Without an intent it does
+// nothing.
 func (a *applier) resolveIntent(o *operation) error {
 	s, key := a.s, o.write.Key
 	i := s.findIntent(o.txn.Key, key)

@@ -85,7 +85,8 @@ func (p *Packer) Pack() []byte {
 	return s2.Encode(nil, p.raw)
 }
 
-// ParseBlock decompresses a block that Pack has returned.
+// ParseBlock decompresses a block that Pack has returned. It fails if the block is empty, exceeds MaxBlockBytes, or has
+// keys that do not ascend.
 func ParseBlock(packed []byte) (*Block, error) {
 	if n, err := s2.DecodedLen(packed); err != nil || n > MaxBlockBytes {
 		return nil, fmt.Errorf("mvcc: block of %d bytes is %w", n, errMalformed)

@@ -88,7 +88,8 @@ func (a *applier) setVersions(h *Header, b *Block, flag byte, each func(key stri
 	}
 }
 
-// stageClear stages the removal of all versions in a span.
+// stageClear stages the removal of all versions in a span. It clears the cache of counters, and has the observers of the
+// span reset.
 func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
@@ -96,8 +97,9 @@ func (a *applier) stageClear(start, end string) error {
 	return a.batch.DeleteRange(lower, upper, nil)
 }
 
-// OnBulkWrite has fn called for each bulk write, with a span that contains its keys. OnVersion reports all other
-// versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends the calls.
+// OnBulkWrite has fn called for each bulk write and each commit of provisional versions, with a span that contains the
+// keys. OnVersion reports all other versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends
+// the calls.
 func (s *Store) OnBulkWrite(fn func(start, end string, ts hlc.Timestamp, by id.Key)) (stop func()) {
 	s.onSpan.Store(&fn)
 	return func() { s.onSpan.CompareAndSwap(&fn, nil) }

@@ -186,7 +186,8 @@ func AppendRecord(b []byte, r *Record) []byte { return r.append(append(b, opReco
 // AppendDeleteRecord removes the record of a transaction.
 func AppendDeleteRecord(b []byte, txn id.Txn) []byte { return txn.Append(append(b, opDeleteRecord)) }
 
-// AppendLease begins a lease. Later commands that were evaluated under other leases are refused.
+// AppendLease begins a lease. Later commands that were evaluated under other leases are refused. It is refused as Unleased
+// if a lease with a higher term has begun.
 func AppendLease(b []byte, term uint64) []byte {
 	return binary.AppendUvarint(append(b, opLease), term)
 }
@@ -204,8 +205,9 @@ func AppendThreshold(b []byte, ts hlc.Timestamp) []byte {
 	return binary.BigEndian.AppendUint64(append(b, opThreshold), uint64(ts))
 }
 
-// AppendProtect keeps the versions that are visible at a timestamp from garbage collection until a deadline,
-// under a name. It is refused as Expired if the GC threshold is above the timestamp.
+// AppendProtect keeps the versions that are visible at a timestamp from garbage collection until a deadline, under a name.
+// It is refused as Expired if the GC threshold is above the timestamp. The protection replaces an earlier one of that
+// name, and holds beyond the deadline until AppendUnprotect removes it.
 func AppendProtect(b []byte, name uint64, ts, until hlc.Timestamp) []byte {
 	b = binary.AppendUvarint(append(b, opProtect), name)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(ts)), uint64(until))
@@ -248,6 +250,7 @@ type Answer struct {
 	TS      hlc.Timestamp
 }
 
+// encode returns the verdict's byte, followed by the timestamp unless that is 0. Without one, the result is a shared slice.
 func (a Answer) encode() []byte {
 	if a.TS == 0 {
 		return verdicts[a.Verdict]
@@ -284,6 +287,7 @@ func read(b []byte) reader { return reader{codec.Read(b)} }
 
 func (r *reader) timestamp() hlc.Timestamp { return hlc.Timestamp(r.Uint64()) }
 
+// txnKey reads the id.Key of a transaction. If it is malformed, the reader fails.
 func (r *reader) txnKey() id.Key {
 	k, rest, err := id.DecodeKey(r.Rest)
 	if err != nil {
@@ -294,6 +298,7 @@ func (r *reader) txnKey() id.Key {
 	return k
 }
 
+// txn reads an id.Txn: a transaction's key with its anchor. If it is malformed, the reader fails.
 func (r *reader) txn() id.Txn {
 	t, rest, err := id.DecodeTxn(r.Rest)
 	if err != nil {
@@ -304,6 +309,7 @@ func (r *reader) txn() id.Txn {
 	return t
 }
 
+// header reads the header of a command. The reader fails if the version is not commandVersion.
 func (r *reader) header() (h Header) {
 	if r.Byte() != commandVersion {
 		r.Fail()

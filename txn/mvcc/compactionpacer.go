@@ -43,7 +43,8 @@ func newPacer(db func() *pebble.DB) *pacer {
 	}}
 }
 
-// pauseIfDue is called after each write of a compaction. It sleeps if a pause is due.
+// pauseIfDue is called after each write of a compaction. After a slice of work it sleeps pacePause times as long, if
+// processors are contended and compactions are not behind.
 func (p *pacer) pauseIfDue() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

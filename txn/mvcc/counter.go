@@ -182,7 +182,7 @@ func (a *applier) latestCounter(key string) (c counter, ok bool, err error) {
 	return counter{list[0].TS, n}, ok, nil
 }
 
-// cacheCounter caches the latest version of a counter.
+// cacheCounter caches the latest version of a counter. If the cache is full, it empties it first.
 func (a *applier) cacheCounter(key string, c counter) {
 	if len(a.s.counters) >= maxCounters {
 		clear(a.s.counters)
@@ -190,8 +190,8 @@ func (a *applier) cacheCounter(key string, c counter) {
 	a.s.counters[key] = c
 }
 
-// staysInBounds reports whether a counter of value n stays within the bounds of w, whichever of the existing
-// intents commit.
+// staysInBounds reports whether a counter of value n stays within bounds after the addition w, whichever additions of
+// other transactions commit. It checks only the bound in the direction of w.Delta.
 func (a *applier) staysInBounds(writer id.Key, w *Write, n int64) bool {
 	low, high := n, n
 	list, _ := a.s.intents.Get(w.Key)

@@ -118,17 +118,17 @@ func (s *failStopFS) Remove(name string) error {
 	return s.unlessStopped(func() error { return s.FS.Remove(name) })
 }
 
-// RemoveAll implements vfs.FS.
+// RemoveAll implements vfs.FS. After the stop it removes nothing and reports success.
 func (s *failStopFS) RemoveAll(name string) error {
 	return s.unlessStopped(func() error { return s.FS.RemoveAll(name) })
 }
 
-// Rename implements vfs.FS.
+// Rename implements vfs.FS. After the stop it renames nothing and reports success.
 func (s *failStopFS) Rename(from, to string) error {
 	return s.unlessStopped(func() error { return s.FS.Rename(from, to) })
 }
 
-// MkdirAll implements vfs.FS.
+// MkdirAll implements vfs.FS. After the stop it creates nothing and reports success.
 func (s *failStopFS) MkdirAll(dir string, perm os.FileMode) error {
 	return s.unlessStopped(func() error { return s.FS.MkdirAll(dir, perm) })
 }
@@ -156,7 +156,8 @@ func (f *failStopFile) writeUnlessStopped(do func() error) error {
 	return nil
 }
 
-// Write implements vfs.File. The pacer may pause the writes of a compaction.
+// Write implements vfs.File. A failed write stops the file system, and may be reported as a success: see
+// writeUnlessStopped. The pacer may pause the writes of a compaction.
 func (f *failStopFile) Write(b []byte) (int, error) {
 	err := f.writeUnlessStopped(func() error { _, err := f.File.Write(b); return err })
 	if f.paced && f.s.pace != nil {

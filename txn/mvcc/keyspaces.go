@@ -26,7 +26,7 @@ const (
 // prefixBytes is the size of the shard and the table at the beginning of each key.
 const prefixBytes = 8 + 1
 
-// appendKey appends a Pebble key without a suffix. It sorts before all keys that have one.
+// appendKey appends a Pebble key without a suffix. It sorts before the Pebble keys of the same key that have one.
 func appendKey(b []byte, shard uint64, t table, key string) []byte {
 	b = append(binary.BigEndian.AppendUint64(b, shard), byte(t))
 	return append(append(b, key...), 0)

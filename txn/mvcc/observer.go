@@ -63,8 +63,9 @@ func (s *Store) Observe(o Observer, start, end string, with func(index uint64)) 
 	}
 }
 
-// OnVersion has fn called for each version that is written, before readers can see it. fn must neither block nor
-// retain the value. The next call of OnVersion replaces fn, and stop ends the calls.
+// OnVersion has fn called for each version that is written, before readers can see it, except for those of blocks: see
+// OnBulkWrite. fn must neither block nor retain the value. The next call of OnVersion replaces fn, and stop ends the
+// calls.
 func (s *Store) OnVersion(fn func(key string, v *Version)) (stop func()) {
 	s.onVersion.Store(&fn)
 	return func() { s.onVersion.CompareAndSwap(&fn, nil) }

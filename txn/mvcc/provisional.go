@@ -42,6 +42,7 @@ type Provisional struct {
 // Open reports whether the store does not know the outcome of the transaction yet.
 func (p *Provisional) Open() bool { return p.Status == 0 }
 
+// overlaps reports whether the span of the transaction's versions overlaps s. An entry without versions overlaps nothing.
 func (p *Provisional) overlaps(s meta.Span) bool {
 	return p.Start < p.End && (s.End == "" || p.Start < s.End) && s.Start < p.End
 }
@@ -51,6 +52,7 @@ func (p *Provisional) overlaps(s meta.Span) bool {
 // valid.
 func (p *Provisional) covers(key string) bool { return p.Start <= key && key < p.End }
 
+// encode returns the stored form of p. It omits the transaction's key, which parseProvisional takes as an argument.
 func (p *Provisional) encode() []byte {
 	b := codec.AppendText(codec.AppendText(codec.AppendText(nil, p.Txn.Anchor), p.Start), p.End)
 	for _, ts := range []hlc.Timestamp{p.First, p.Last, p.TS} {
@@ -164,13 +166,14 @@ func AppendProvisional(b []byte, anchor string, packed []byte) []byte {
 }
 
 // AppendOutcome appends to the command b an operation that records the outcome of a transaction with provisional versions:
-// committed at ts, or aborted if ts is zero. Later writes of the transaction are refused.
+// committed at ts, or aborted if ts is zero. Later writes of the transaction are refused. The first outcome stands, and a
+// commit is ignored if the commit table has no entry of the transaction.
 func AppendOutcome(b []byte, txn id.Key, ts hlc.Timestamp) []byte {
 	return binary.BigEndian.AppendUint64(txn.Append(append(b, opOutcome)), uint64(ts))
 }
 
 // AppendDiscard appends to the command b an operation that removes the provisional versions of an aborted transaction in
-// [start, end).
+// [start, end). It is refused as Protected unless the commit table has the transaction as aborted.
 func AppendDiscard(b []byte, txn id.Key, start, end string) []byte {
 	return codec.AppendText(codec.AppendText(txn.Append(append(b, opDiscard)), start), end)
 }
@@ -204,7 +207,8 @@ func (a *applier) dropProvisional(txn id.Key) {
 	a.stageOwnRow(provisionalRow(txn), nil)
 }
 
-// restrictProvisional removes the entries of the commit table outside of [start, end).
+// restrictProvisional clips the spans of the commit table's entries to [start, end), and removes the entries that lie
+// outside. Entries without versions stay. An empty end means no upper bound.
 func (a *applier) restrictProvisional(start, end string) {
 	was := a.state.table
 	a.state.table = was.restrictTo(start, end)
@@ -236,7 +240,8 @@ func (b *provisionalBlock) version(key string) (v Version, found bool) {
 	return Version{TS: b.ts, Writer: b.writer, Deleted: b.value(i) == nil, Value: b.value(i), provisional: true}, true
 }
 
-// stageProvisional stages the rows of a block as provisional versions.
+// stageProvisional stages the rows of a block as provisional versions. It creates or extends the writer's entry of the
+// commit table.
 func (a *applier) stageProvisional(h *Header, anchor string, b *Block) {
 	span := b.span()
 	p := &Provisional{Txn: id.Txn{Key: h.Writer, Anchor: anchor}, Start: span.Start, End: span.End, First: h.TS, Last: h.TS}
@@ -248,7 +253,8 @@ func (a *applier) stageProvisional(h *Header, anchor string, b *Block) {
 	a.setProvisional(p)
 }
 
-// recordOutcome records the outcome of a transaction in the commit table.
+// recordOutcome records in the commit table that a transaction committed at ts, or aborted if ts is zero. The first
+// outcome stands. Without an entry, it records only the abort of a transaction that began above the GC threshold.
 func (a *applier) recordOutcome(txn id.Key, ts hlc.Timestamp) {
 	was := a.state.table.get(txn)
 	switch {
@@ -265,7 +271,8 @@ func (a *applier) recordOutcome(txn id.Key, ts hlc.Timestamp) {
 	a.setProvisional(&p)
 }
 
-// notifyCommitted tells observers and OnBulkWrite that the versions of a transaction have become visible.
+// notifyCommitted tells observers and OnBulkWrite that the versions of a transaction have become visible. They may
+// replace any version in their span, so it also clears the cache of counters and advances latestReplacing.
 func (a *applier) notifyCommitted(p *Provisional) {
 	clear(a.s.counters)
 	a.s.latestReplacing = max(a.s.latestReplacing, p.TS)
@@ -300,8 +307,8 @@ func (a *applier) discardProvisional(txn id.Key, start, end string) error {
 }
 
 // stagedByOthers returns a function that reports whether the batch has a version of another transaction at a key and a
-// timestamp. Such a version replaces one of txn: two transactions can write at the same timestamp if that follows from
-// the same earlier version.
+// timestamp. Such a version replaces one of txn. Two transactions can write a key at the same timestamp if both
+// derive that timestamp from the same earlier version.
 func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) bool {
 	type versionKey struct {
 		key string
@@ -340,7 +347,8 @@ func (s *Store) eachVersion(start, end string, visit func(key string, v *Version
 
 // Discardable divides the removal of an aborted transaction's versions in a span into parts. It returns the end of
 // the first part, and the number of the transaction's versions in it: about limit at most, among up to 16 times as
-// many versions in total. If nothing is left the end is "".
+// many versions in total. The end is "" if nothing is left, or if the commit table
+// does not have the transaction as aborted.
 //
 // The span must lie within that of the shard. Beyond it the store may have the initial rows of a shard that was split
 // off, and all replicas of that shard must begin with the same ones.

@@ -43,6 +43,7 @@ func (t *commitTable) each(visit func(*Provisional) bool) {
 	}
 }
 
+// len returns the number of transactions in the table, 0 if t is nil.
 func (t *commitTable) len() int {
 	if t == nil {
 		return 0

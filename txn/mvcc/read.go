@@ -351,8 +351,9 @@ func (s *Store) OpenTransaction(txn id.Key) (holder id.Txn, ok bool) {
 	return holder, false
 }
 
-// OpenTransactions calls visit for each open transaction with intents or provisional versions in [start, end), until
-// visit returns false. oldest is a lower bound of their timestamps. An empty end means no upper bound.
+// OpenTransactions calls visit for each open transaction with intents or provisional versions in [start, end), until visit
+// returns false. oldest is a lower bound of their timestamps. An empty end means no upper bound. A transaction with both
+// kinds of writes is visited twice.
 func (s *Store) OpenTransactions(start, end string, visit func(txn id.Txn, oldest hlc.Timestamp) bool) {
 	goOn := true
 	s.ProvisionalsIn(start, end, func(p *Provisional) bool {

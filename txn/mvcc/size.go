@@ -4,7 +4,7 @@ package mvcc
 // that were not flushed.
 func (s *Store) SizeBytes() int64 { return s.SizeOf("", "") }
 
-// SizeOf is SizeBytes for the keys in [start, end). An empty end means no upper bound.
+// SizeOf is SizeBytes for the keys in [start, end). An empty end means no upper bound. It returns 0 after an error.
 func (s *Store) SizeOf(start, end string) int64 {
 	if end != "" && end <= start || s.e.enter() != nil {
 		return 0

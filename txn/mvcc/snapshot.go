@@ -140,6 +140,7 @@ func (f *snapshotView) Close() error {
 	return f.closeSnapshot()
 }
 
+// closeSnapshot releases the storage engine's snapshot. Further calls do nothing.
 func (f *snapshotView) closeSnapshot() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -368,7 +369,8 @@ func (st *stagedSnapshot) Install(ctx context.Context) error {
 	return st.Discard()
 }
 
-// install ingests the files of the snapshot and reloads the state in memory.
+// install ingests the files of the snapshot, reloads the state in memory, and resets the observers. It fails if the store
+// is closed or the snapshot is not ahead of it.
 func (st *stagedSnapshot) install(ctx context.Context) error {
 	s := st.s
 	s.mu.Lock()

@@ -35,7 +35,7 @@ func (s *State) Fenced(node, epoch uint64) bool {
 	return ok && epoch <= fenced
 }
 
-// Protected calls visit for each protection.
+// Protected calls visit for each protection, including expired ones that are not removed yet.
 func (s *State) Protected(visit func(name uint64, p Protection)) {
 	for name, p := range s.protected {
 		visit(name, p)

@@ -34,6 +34,7 @@ type removal struct {
 // Sweep visits about limit versions, and removes those that no reader at or above the GC threshold can see.
 // After the last version it removes the Aborted records and prevented intents of transactions that began at or
 // below the threshold. It continues where the last call stopped, and reports whether it has reached the end.
+// It does nothing while another call is running.
 //
 // Each replica sweeps independently. If the store's contents were replaced during a call, the call removes
 // nothing and the next one starts over. A complete pass is repeated only when the threshold has risen and
@@ -105,8 +106,8 @@ func (s *Store) applyRemoval(r *removal, err error) (ok bool, _ error) {
 	return ok, nil
 }
 
-// commitRemoval writes a removal's batch to Pebble without a sync, and updates the store's counts of Aborted records
-// and prevented intents. It returns false and does nothing if a snapshot has replaced the store meanwhile.
+// commitRemoval writes a removal's batch to Pebble without a sync, and updates the store's counts of Aborted records and
+// prevented intents. It returns false and does nothing if the store's generation has changed since the rows were read.
 func (s *Store) commitRemoval(r *removal) (ok bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

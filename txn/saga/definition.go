@@ -96,6 +96,7 @@ type Retry struct {
 	_        struct{}
 }
 
+// withDefaults returns r with defaults for zero fields: 10 ms for Initial, and 10 s or Initial, if that is longer, for Max.
 func (r Retry) withDefaults() Retry {
 	if r.Initial == 0 {
 		r.Initial = 10 * time.Millisecond

@@ -139,7 +139,8 @@ func (r *run) canStart(i int) bool {
 	return true
 }
 
-// canCompensate reports whether a step can be compensated: it is done, and no successor has effects left.
+// canCompensate reports whether a step's Undo can start: the saga compensates, the step is done and has an Undo, and no
+// successor has effects left.
 func (r *run) canCompensate(i int, clean []bool) bool {
 	p := &r.steps[i]
 	if r.h.state != Compensating || r.g.steps[i].NoUndo || p.undo != (p.state == Pending) {

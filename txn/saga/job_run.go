@@ -124,8 +124,8 @@ func (r *run) callResult(j *job, out []byte) jobResult {
 	return jobResult{job: j, outcome: answered, record: rec}
 }
 
-// commitJob runs the transaction of a job: the writes of fn, and the record of the step. A transaction that
-// may have committed has the outcome inDoubt.
+// commitJob runs the transaction of a job: checkUnchanged, the writes of fn, and storeResult. It classifies an error as
+// stale, retryLater or failed, or as inDoubt if the transaction may have committed.
 func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
 	res := jobResult{job: j}
 	var guarded, own error // errors of checkUnchanged and of the job's own work in the last attempt
@@ -158,8 +158,8 @@ func (r *run) commitJob(j *job, fn func(*txn.Tx, *record) error) jobResult {
 }
 
 // checkUnchanged returns errStale unless the stored header has the token and state that the job expects, and
-// errAlreadyStarted if the job starts a saga that exists. Because it reads the header, the transaction also fails if
-// the header changes before its commit.
+// errAlreadyStarted if the job starts a saga that exists. Because it reads the header, the transaction also fails if the
+// header changes before its commit. It also returns errStale if the record of a parked or stuck step has changed.
 func (r *run) checkUnchanged(tx *txn.Tx, j *job) error {
 	b, found, err := tx.Get(r.o.ctx, headerKey(r.id))
 	switch {

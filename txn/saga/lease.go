@@ -37,6 +37,7 @@ func getLease(ctx context.Context, tx *txn.Tx, key string) (l lease, err error) 
 	return parseLease(key, b)
 }
 
+// parseLease decodes a lease's incarnation and expiry from b. key is only for the error.
 func parseLease(key string, b []byte) (l lease, err error) {
 	c := codec.Read(b)
 	l.incarnation, l.until = c.Uvarint(), hlc.Timestamp(c.Uint64())
@@ -82,7 +83,8 @@ func (o *Orchestrator) setLeaseEnd(ctx context.Context, d time.Duration) error {
 	})
 }
 
-// releaseLease releases the lease, so that other orchestrators can take over unfinished sagas at once.
+// releaseLease releases the lease, so that other orchestrators can take over unfinished sagas at once. It does nothing if
+// the orchestrator is fenced.
 func (o *Orchestrator) releaseLease(ctx context.Context) error {
 	if o.closeReason() == ErrFenced { //nolint:errorlint // set here, and never wrapped
 		return nil

@@ -7,9 +7,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Abort makes a saga compensate, whichever orchestrator runs it. If the pivot is done, or its call may have
-// happened, Abort returns a *StateError and changes nothing. Another orchestrator notices the abort at the
-// saga's next transaction, or during a long pause after Options.Scan.
+// Abort makes a saga compensate, whichever orchestrator runs it. If the pivot is done, or its call may have happened,
+// Abort returns a *StateError and changes nothing. Another orchestrator notices the abort at the saga's next transaction,
+// or during a long pause after Options.Scan. Abort of a saga that compensates already does nothing.
 func (o *Orchestrator) Abort(ctx context.Context, id ID, why string) error {
 	return o.changeUnfinished(ctx, id, "abort", func(tx *txn.Tx, h *header, g *graph) error {
 		if h.state == Compensating {

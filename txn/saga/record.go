@@ -86,6 +86,7 @@ func (r *record) append(b []byte) []byte {
 	return b
 }
 
+// readRecord reads the record of one step. The caller checks c for errors.
 func readRecord(c *codec.Reader) (r record) {
 	r = record{rev: c.Uvarint(), undo: c.Bool(), state: StepState(c.Byte()), attempts: int(c.Uvarint()), since: c.Varint()}
 	r.note, r.output = c.Text(maxNote), c.Bytes(maxOutput)

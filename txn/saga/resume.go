@@ -77,8 +77,9 @@ func (o *Orchestrator) TakeOver(ctx context.Context, id ID) error {
 	return err
 }
 
-// resumeSaga takes over a saga and runs it in a new goroutine. It returns false if the saga runs here already, has
-// a live orchestrator, or no longer exists. With force it takes over from a live orchestrator too.
+// resumeSaga waits for a slot, takes over a saga and runs it in a new goroutine. It returns false if the saga runs here
+// already, has a live orchestrator, or no longer exists. With force it takes over from a live orchestrator too, and a
+// missing saga is ErrNotFound.
 func (o *Orchestrator) resumeSaga(ctx context.Context, id ID, force bool) (bool, error) {
 	r, mine, err := o.admit(ctx, id, true)
 	if err != nil || !mine {

@@ -52,8 +52,9 @@ func loadSaga(ctx context.Context, tx *txn.Tx, id ID) (*header, error) {
 	return h, nil
 }
 
-// refresh reloads the run's header and steps from the saga's rows, which an operator or another orchestrator may have changed.
-// It retries a failed read. It ends the run if another orchestrator has taken over the saga.
+// refresh reloads the run's header and steps from the saga's rows, which an operator or another orchestrator may have
+// changed. It retries a failed read. It ends the run if another orchestrator has taken over the saga, if the saga is gone
+// or another run has started it, or if the orchestrator closes during the retries.
 func (r *run) refresh() {
 	var h *header
 	err := r.retryUntilKnown(func(ctx context.Context) error {
@@ -178,8 +179,8 @@ func (o *Orchestrator) takeOwnership(tx *txn.Tx, id ID, h *header) error {
 // errLeaseHeld says that the orchestrator of a saga has a valid lease.
 var errLeaseHeld = errors.New("saga: the owning orchestrator still holds its lease")
 
-// takeOver makes this orchestrator the owner of a stored saga. Without force it returns errLeaseHeld if the
-// owner has a valid lease.
+// takeOver makes this orchestrator the owner of a stored saga, loads the saga into the run, and closes r.stored. A
+// finished saga is only loaded. Without force it returns errLeaseHeld if another owner has a valid lease.
 func (r *run) takeOver(ctx context.Context, force bool) error {
 	var h *header
 	var g *graph

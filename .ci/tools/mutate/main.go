@@ -128,7 +128,8 @@ func report(out io.Writer, seed uint64, all, tried int, survivors []*mutant) {
 // place is how an argument names a line.
 var place = regexp.MustCompile(`^(.+\.go):(\d+)$`)
 
-// find lists the mutants of packages or lines, in the same order each time.
+// find lists the mutants of packages or lines, in the same order each time. It skips packages without tests, and
+// generated files.
 func find(args []string) (all []mutant, err error) {
 	lines := map[string]bool{}
 	var patterns []string

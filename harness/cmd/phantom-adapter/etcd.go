@@ -29,6 +29,7 @@ func connectEtcd(_ context.Context, address string) (database, error) {
 	return openEtcd(config)
 }
 
+// openEtcd returns a database on an etcd client, which logs nothing and accepts responses of up to 2 GiB.
 func openEtcd(config clientv3.Config) (database, error) {
 	config.Logger, config.MaxCallRecvMsgSize = zap.NewNop(), math.MaxInt32 // clients get the errors
 	config.DialTimeout = connectTimeout
@@ -96,6 +97,7 @@ func (s etcdStore) read(ctx context.Context, table, key string) (record, error) 
 	return decodeRecord(r.Kvs[0].Value)
 }
 
+// scan returns up to limit records of a table, in key order from the key from on.
 func (s etcdStore) scan(ctx context.Context, table, from string, limit int) ([]record, error) {
 	end := clientv3.GetPrefixRangeEnd(etcdKey(table, ""))
 	r, err := s.client.Get(ctx, etcdKey(table, from), clientv3.WithRange(end), clientv3.WithLimit(int64(limit)))
@@ -181,6 +183,7 @@ func encodeRecord(r record) string {
 	return string(b)
 }
 
+// decodeRecord decodes an etcd value: column names and values in turn, each after its length.
 func decodeRecord(b []byte) (record, error) {
 	r := record{}
 	for len(b) > 0 {

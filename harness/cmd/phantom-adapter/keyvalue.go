@@ -135,6 +135,7 @@ func (db *keyValueDB) lookUp(ctx context.Context, table string) (*schema, error)
 	return t, nil
 }
 
+// createTable stores the table's columns and key in catalogTable. An existing table is an error, except with IF NOT EXISTS.
 func (db *keyValueDB) createTable(ctx context.Context, op *operation) error {
 	r := record{"columns": strings.Join(op.columns, " "), "key": op.keyColumn, "text": strconv.FormatBool(op.textKey)}
 	created, err := db.insert(ctx, catalogTable, op.table, r)
@@ -144,6 +145,8 @@ func (db *keyValueDB) createTable(ctx context.Context, op *operation) error {
 	return err
 }
 
+// dropTable deletes the table's records, its entry in catalogTable and its cached schema. A missing table is an error,
+// except with IF EXISTS.
 func (db *keyValueDB) dropTable(ctx context.Context, op *operation) error {
 	if _, err := db.lookUp(ctx, op.table); err != nil && !op.lenient {
 		return err
@@ -155,6 +158,7 @@ func (db *keyValueDB) dropTable(ctx context.Context, op *operation) error {
 	return db.remove(ctx, catalogTable, op.table)
 }
 
+// selectRows runs a SELECT: it returns the table's count(*), or the requested columns of the records that match.
 func (db *keyValueDB) selectRows(ctx context.Context, t *schema, op *operation) (result, error) {
 	if op.countAs != "" {
 		n, err := db.count(ctx, t.name)
@@ -193,6 +197,7 @@ func (db *keyValueDB) findRecords(ctx context.Context, t *schema, op *operation)
 	return []record{r}, err
 }
 
+// insertRow inserts one row. An existing key is a unique violation, except with ON CONFLICT DO NOTHING.
 func (db *keyValueDB) insertRow(ctx context.Context, t *schema, op *operation) error {
 	columns := op.columns
 	if len(columns) == 0 {

@@ -62,6 +62,7 @@ func parseOperation(s statement) (*operation, error) {
 	return &p.op, nil
 }
 
+// parseCreate parses the text after CREATE TABLE into p.op. It fails the parser unless a column is the primary key.
 func (p *parser) parseCreate() {
 	p.op.lenient = p.accept("if", "not", "exists")
 	p.op.table = p.identifier()
@@ -82,6 +83,7 @@ func (p *parser) parseCreate() {
 	p.failed = p.failed || p.op.keyColumn == ""
 }
 
+// parseSelect parses the text after SELECT into p.op: a count(*), a read by key or, with LIMIT, a range scan.
 func (p *parser) parseSelect() {
 	if p.accept("count", "(", "*", ")") {
 		if p.op.countAs = "count"; p.accept("as") {
@@ -114,6 +116,7 @@ func (p *parser) parseRange() {
 	p.op.limit, p.failed = int(n), p.failed || err != nil
 }
 
+// parseInsert parses the rest of an INSERT into p.op: one row of literals, and an optional ON CONFLICT DO NOTHING.
 func (p *parser) parseInsert() {
 	p.op.table = p.identifier()
 	if p.accept("(") {
@@ -131,6 +134,7 @@ func (p *parser) parseInsert() {
 	}
 }
 
+// parseUpdate parses the text after UPDATE into p.op: literals for some columns, and a condition on the key.
 func (p *parser) parseUpdate() {
 	p.op.table = p.identifier()
 	p.expect("set")

@@ -80,7 +80,8 @@ func run(ctx context.Context, server string, in io.Reader, out io.Writer) (err e
 	return listenAndServe(ctx, db, box.sockets, out)
 }
 
-// listenAndServe prints the address of a socket in dir, and serves it until ctx ends.
+// listenAndServe asks the server to describe itself, and fails if it does not answer. It then prints the address of a socket
+// in dir, and serves it until ctx ends.
 func listenAndServe(ctx context.Context, db database, dir string, out io.Writer) error {
 	asking, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()

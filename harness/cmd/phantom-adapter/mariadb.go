@@ -110,6 +110,7 @@ type mariaDBSession struct {
 	state byte // transaction status in PostgreSQL's protocol: 'I' idle, 'T' open, 'E' failed
 }
 
+// openSession takes a connection from the pool for a new session, and sets its isolation level.
 func (m *mariaDB) openSession(ctx context.Context, level string) (session, error) {
 	conn, err := m.pool.Conn(ctx)
 	if err != nil {
@@ -222,7 +223,7 @@ func readRows(rows *sql.Rows) (r result, err error) {
 // insertBatchRows keeps an INSERT of wide rows far below max_allowed_packet, 16 MiB.
 const insertBatchRows = 500
 
-// copyRows inserts all rows in one transaction.
+// copyRows inserts all rows in one transaction of its own. It fails if the session is in a transaction already.
 func (s *mariaDBSession) copyRows(ctx context.Context, table string, next func() (row, error)) error {
 	if s.state != 'I' {
 		return errorf(featureNotSupported, "COPY in a transaction")

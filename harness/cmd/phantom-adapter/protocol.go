@@ -145,6 +145,7 @@ func singleValue(column, value string) result {
 // textOID is the type of all columns.
 const textOID = 25
 
+// sendRows queues the description of a result's columns, all as text, and its rows. It sends nothing without columns.
 func (c *client) sendRows(r result) {
 	if len(r.columns) == 0 {
 		return
@@ -195,6 +196,7 @@ type copyReader struct {
 	err  error
 }
 
+// Read returns the data of the client's CopyData messages, and io.EOF after CopyDone. Any other message cancels the COPY.
 func (r *copyReader) Read(p []byte) (int, error) {
 	for len(r.data) == 0 && r.err == nil {
 		m, err := r.wire.Receive()

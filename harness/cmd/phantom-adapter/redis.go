@@ -13,6 +13,7 @@ import (
 // operations on both atomic. They use keys that they are not given, so Redis Cluster is not supported.
 type redisStore struct{ client *redis.Client }
 
+// connectRedis parses a redis:// address and returns a database for it. The client connects at its first use.
 func connectRedis(_ context.Context, address string) (database, error) {
 	options, err := redis.ParseURL(address)
 	if err != nil { // it would quote the password
@@ -109,6 +110,7 @@ func (s redisStore) read(ctx context.Context, table, key string) (record, error)
 	return r, err
 }
 
+// scan returns up to limit records of a table, in key order from the key from on. It runs scanScript on the server.
 func (s redisStore) scan(ctx context.Context, table, from string, limit int) ([]record, error) {
 	hashes, err := scanScript.Run(ctx, s.client, redisKeys(table, ""), from, limit).Slice()
 	records := make([]record, len(hashes))
@@ -135,6 +137,7 @@ func (s redisStore) update(ctx context.Context, table, key string, changes recor
 	return updateScript.Run(ctx, s.client, redisKeys(table, key)[:1], appendFields(nil, changes)...).Err()
 }
 
+// remove deletes a record's hash and its key in the table's sorted set, in one transaction.
 func (s redisStore) remove(ctx context.Context, table, key string) error {
 	keys := redisKeys(table, key)
 	_, err := s.client.TxPipelined(ctx, func(p redis.Pipeliner) error {

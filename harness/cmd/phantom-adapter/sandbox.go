@@ -48,7 +48,8 @@ func findProgram(name, pkg string) (string, error) {
 	return "", fmt.Errorf("%s %w: install it (Debian: %s), or give the address of a running server", name, errNotInstalled, pkg)
 }
 
-// start starts the server, and calls connect until that succeeds.
+// start starts the server, and calls connect until the database answers. It fails if the server exits, or after startTimeout.
+// The process runs until close, also after an error.
 func (b *sandbox) start(ctx context.Context, program string, args []string, connect func(context.Context) (database, error)) (database, error) {
 	log, err := os.Create(filepath.Join(b.sockets, "server.log"))
 	if err != nil {

@@ -96,7 +96,7 @@ func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 	}
 }
 
-// printError prints an error. The session continues.
+// printError prints err in red on standard error, unless it is nil.
 func (s *shell) printError(err error) {
 	if err != nil {
 		fmt.Fprintln(s.c.Err, s.c.Paint(cli.Red, err.Error()))

@@ -212,7 +212,8 @@ func (c *loadCluster) restartAll(ctx context.Context) error {
 	return nil
 }
 
-// addNode adds a node, and waits until it has replicas and no move is in progress.
+// addNode adds a node, and waits until it has replicas and no move is in progress. If ctx ends first, it returns nil, and the
+// fault does not count as affecting a node.
 func (c *loadCluster) addNode(ctx context.Context) error {
 	if err := c.add(); err != nil {
 		return err

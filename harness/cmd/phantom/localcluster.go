@@ -245,7 +245,8 @@ func (f *localCluster) inject(i int, fault string) (affected int, err error) {
 	return affected, nil
 }
 
-// hasEnded reports whether a process has exited unexpectedly.
+// hasEnded reports whether the node's process has exited: its standard output is closed. It discards a pending line of that
+// output.
 func (m *localNode) hasEnded() bool {
 	select {
 	case _, ok := <-m.lines:

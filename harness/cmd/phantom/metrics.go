@@ -102,6 +102,7 @@ func counter(name, help string, value uint64) scalar {
 	return scalar{name, exposition.Counter, help, float64(value)}
 }
 
+// exposeScalars writes each scalar to e as a metric with one sample.
 func exposeScalars(e exposition.Writer, list ...scalar) {
 	for _, s := range list {
 		e.Metric(s.name, s.kind, s.help, exposition.Of(s.value))

@@ -68,6 +68,7 @@ type ack struct {
 // maxAcks bounds the acknowledgements that are kept of a row. At the highest rate they cover at least a second.
 const maxAcks = 128
 
+// newProber returns a prober of the configured nodes, each with an id that is unique to this run. It does not connect yet.
 func newProber(config *probeConfig) *prober {
 	p := &prober{config: config, clock: measure.StartClock()}
 	names, run := []string{}, rand.Text()
@@ -118,8 +119,8 @@ func (p *prober) waitUntil(ctx context.Context, due time.Duration) bool {
 	return pace.Sleep(ctx, due-p.clock.Now())
 }
 
-// probeOnce performs the next operation at a node, and returns its kind. It connects first if necessary, and
-// closes the connection after an error.
+// probeOnce writes at a node in even turns, and reads another node's row there in odd turns. It connects first if there is no
+// connection or that is older than --reconnect; the kind is kindConnect then. It closes the connection after an error.
 func (p *prober) probeOnce(ctx context.Context, node, turn int) (kind probeKind, err error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.timeout)
 	defer cancel()
@@ -209,8 +210,8 @@ func (p *prober) createTable(ctx context.Context, conn *pgconn.PgConn) error {
 	return err
 }
 
-// read reads the row of another node, and records its staleness: the age of the oldest acknowledged write that
-// the read did not see.
+// read reads the row of another node, and records its staleness: the age of the oldest acknowledged write that the read did
+// not see. If that row has no acknowledged write yet, it only sends probePing.
 func (p *prober) read(ctx context.Context, node int, of *probedNode) error {
 	began := p.clock.Now()
 	of.mu.Lock()

@@ -100,6 +100,7 @@ var optionFlags = map[string]string{
 	"Authority": "certs", "Certificate": "certs", "Key": "certs",
 }
 
+// runServe reads the configuration, runs a node until it shuts down or fails, and returns the exit status.
 func runServe(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	read := func() (*serveConfig, error) { return readServeConfig(c, self, args) }
 	s, err := read()
@@ -272,6 +273,7 @@ func isAddress(text string) bool {
 }
 
 // checkAddress returns an error with an example unless the value of a flag is a host and a port.
+// checkAddress returns an error that names the flag unless text is an address such as 127.0.0.1:5432.
 func checkAddress(flag, text, example string) error {
 	if !isAddress(text) {
 		return fmt.Errorf("--%s is %q, expected an address such as %s", flag, text, example)

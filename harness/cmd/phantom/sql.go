@@ -163,7 +163,8 @@ func withPortHint(err error) error {
 	return err
 }
 
-// runScript runs statements and commands up to the first error.
+// runScript runs statements and backslash commands up to the first error or \q. If s.inline is set, the lines after a COPY
+// FROM STDIN are its rows.
 func (s *shell) runScript(ctx context.Context, text string) error {
 	for len(text) > 0 {
 		end := strings.IndexByte(text, '\n') + 1
@@ -280,7 +281,8 @@ func (s *shell) switchDatabase(ctx context.Context, database string) error {
 	return nil
 }
 
-// runStatement runs a statement and prints its result.
+// runStatement runs a statement and prints its result. COPY FROM STDIN reads s.rows, and fails without them. COPY TO STDOUT
+// prints the rows.
 func (s *shell) runStatement(ctx context.Context, statement string) error {
 	switch in, copies := isClientCopy(statement); {
 	case copies && in && s.rows == nil:

@@ -39,6 +39,8 @@ cannot be raised yet; 2 if the node does not answer.
 	}
 }
 
+// runUpgrade asks a node for the state of the upgrade, raises the format with --raise, and prints the state. It returns the
+// exit status.
 func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("upgrade", flag.ContinueOnError)
 	raise := fs.Bool("raise", false, "raise the format if all nodes support it; this cannot be undone")

@@ -16,6 +16,6 @@
 //   - Nothing is dropped that might be a result: lines that Parse cannot join are returned unchanged.
 //   - Time and memory grow with the size of the file alone.
 //
-// Packages results and history read through it. It only splits the text into lines; golang.org/x/perf/benchfmt
+// The package only splits the text into lines; golang.org/x/perf/benchfmt
 // parses the lines.
 package benchtext

@@ -26,7 +26,7 @@ func parseAcceptance(text string, packages func(name string) bool) acceptance {
 	return a
 }
 
-// matches reports whether the trailer names the benchmark of a row.
+// matches reports whether the trailer names the benchmark of a row. A name that ends in * is a prefix.
 func (a *acceptance) matches(r *gate.Row, module string) bool {
 	if a.pkg != "" && !isPackage(a.pkg, r.Package, module) {
 		return false
@@ -69,7 +69,8 @@ func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error
 	return nil
 }
 
-// acceptRows marks the rows that a trailer accepts, and reports a trailer that matches none.
+// acceptRows sets Accepted in the rows that a trailer names and that fail the gate, except invalid ones. A trailer without a
+// reason accepts nothing. It adds a remark for such a trailer, and for one that names no row.
 func (m *gateRun) acceptRows(a *acceptance, rows []*gate.Row) {
 	named := false
 	for _, r := range rows {

@@ -66,8 +66,8 @@ func selectEvenly(cases []gateCase, most int) []gateCase {
 	return slices.DeleteFunc(slices.Clone(cases), func(b gateCase) bool { return !slices.Contains(list, b) })
 }
 
-// dropSlow drops the benchmarks whose first pairs were so slow that there is no time for enough of them.
-// It returns how long a round of the others takes.
+// dropSlow drops the benchmarks whose first pairs were so slow that there is no time for enough of them. It returns how long
+// a round of the others takes. It always keeps the fastest one.
 func (m *gateRun) dropSlow(plan gate.Plan, left, round time.Duration) (time.Duration, error) {
 	took := map[int]time.Duration{}
 	var open []int

@@ -65,8 +65,8 @@ func (p *caseProgress) find(pkg, name string) int {
 	return -1
 }
 
-// isKindOfMix reports whether a line has one kind of operation of a mix, which is an additional line of the same
-// sample.
+// isKindOfMix reports whether name is that of a case followed by "/kind=". Such a line reports one kind of
+// operation of a mixed workload, and belongs to the same sample as the line of its case.
 func (p *caseProgress) isKindOfMix(pkg, name string) bool {
 	i := strings.LastIndex(name, "/kind=")
 	return i > 0 && p.find(pkg, name[:i]) >= 0

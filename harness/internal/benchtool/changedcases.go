@@ -24,7 +24,8 @@ const (
 )
 
 // dropUnchanged drops packages that are the same on both sides, and those for which a side that is a test binary has no
-// counterpart. It returns an error if no package has benchmarks.
+// counterpart. It returns an error if no package has benchmarks. It counts the equal packages in m.unchanged. With --equal it
+// drops nothing.
 func (m *gateRun) dropUnchanged() error {
 	base, head := m.sides[0], m.sides[1]
 	if len(base.binaries)+len(head.binaries) == 0 {
@@ -51,8 +52,8 @@ func (m *gateRun) dropUnchanged() error {
 	return nil
 }
 
-// dropFailing drops packages whose benchmarks fail on both sides, for example because they need a server. If
-// only the head fails, that is an error of the change.
+// dropFailing drops the cases of packages whose benchmarks fail on a side, for example because they need a server, and adds a
+// remark. If a package fails in the head but works in the base, it returns an error instead: the change has broken it.
 func (m *gateRun) dropFailing(failed [2]map[string]error) error {
 	for _, pkg := range sortedKeys(failed[1]) {
 		if failed[0][pkg] == nil && m.sides[0].binaries[pkg] != nil {

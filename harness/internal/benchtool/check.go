@@ -50,6 +50,7 @@ to be missed, or none applies.
 	}
 }
 
+// runCheck judges result files against the baselines, prints the findings as text or JSON, and returns the exit status.
 func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
 	where := fs.String("baselines", "", "`file or folder` of baselines; default: testdata/baselines of the module")
@@ -147,7 +148,8 @@ func addMissing(set *results.Set, dir string) error {
 	return nil
 }
 
-// selectEntries loads baselines and keeps those whose name matches.
+// selectEntries loads the baselines in where, or those of the module if where is "", and returns those whose name matches. It
+// returns an error if none does.
 func selectEntries(where, match string) ([]*baseline.Entry, error) {
 	re, err := regexp.Compile(match)
 	if err != nil {
@@ -266,6 +268,7 @@ func countSmallSamples(findings []baseline.Finding) (n int) {
 	return n
 }
 
+// formatSampleCount formats the number of samples of a finding, "-" if there are none.
 func formatSampleCount(f baseline.Finding) string {
 	if f.Summary.N == 0 {
 		return "-"

@@ -130,6 +130,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	return s, nil
 }
 
+// runGate builds and measures both sides, writes the results, and returns the exit status of the verdict.
 func runGate(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parseGate(c, self, args)
 	if err != nil {
@@ -211,8 +212,8 @@ func failsGate(r *gate.Row, strict bool) bool {
 	return false
 }
 
-// failedRowsCommand returns a command that only measures the rows that prevent the gate from passing, "" if there
-// is none. It does not contain local paths.
+// failedRowsCommand returns a command that only measures the rows that prevent the gate from passing, except those that are
+// gone. It returns "" if there is none, and with --equal. The command does not contain local paths.
 func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	var list []*baseline.Entry
 	for _, r := range rows {

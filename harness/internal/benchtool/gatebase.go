@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/program"
 )
 
-// forkPoint returns the merge base of the head and a base revision. If the head is an ancestor of a base that
-// the user named, it returns that base, as the head would otherwise be compared with itself.
+// forkPoint returns the merge base of the head and a base revision. If the head is an ancestor of that base and has no
+// uncommitted changes, it returns the base itself, as the head would otherwise be compared with itself.
 func (m *gateRun) forkPoint(ctx context.Context, base string) (string, error) {
 	tip := m.spec.head
 	if _, err := os.Stat(tip); err == nil || tip == "" {

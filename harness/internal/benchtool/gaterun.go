@@ -262,7 +262,8 @@ func (m *gateRun) screenCases(ctx context.Context) (gate.Plan, error) {
 // timeLeft returns the rest of the budget.
 func (m *gateRun) timeLeft() time.Duration { return m.spec.budget - time.Since(m.measuringSince) }
 
-// confirmFlagged measures flagged benchmarks again with new pairs, as far as the budget allows.
+// confirmFlagged measures flagged benchmarks again with new pairs, as far as the budget allows. It returns the plan that it
+// followed, and appends one that it has fitted to the budget to the journal.
 func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan, error) {
 	again, rows := m.flaggedCases()
 	if m.spec.budget > 0 && len(again) > 0 && m.measuredPairs > 0 {

@@ -118,7 +118,7 @@ func (m *gateRun) measurePair(ctx context.Context, stage gate.Stage, plan gate.P
 	return time.Since(begin), nil
 }
 
-// noteMachine records the machine that a run reports.
+// noteMachine sets m.machine from the output of a run, unless it is set already.
 func (m *gateRun) noteMachine(text string) {
 	if m.machine != "" {
 		return

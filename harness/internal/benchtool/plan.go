@@ -150,6 +150,7 @@ type loadForecast struct {
 	Loads  int      `json:"loads"`
 }
 
+// runPlan prints a capacity plan for each selected benchmark in the result files, and returns the exit status.
 func runPlan(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parsePlan(c, self, args)
 	if err != nil {

@@ -187,9 +187,9 @@ func readProfile(path string) (*profile.Profile, error) {
 	return p, nil
 }
 
-// findCauses returns a Cause for each benchmark that has, or may have, regressed: the other figures that have moved, and how the
-// profiles differ. It measures profiles in separate runs, because they affect the times. It appends each Cause to the journal,
-// and reuses those that the journal has.
+// findCauses returns a Cause for up to maxExplained benchmarks that have, or may have, regressed: the other figures that have
+// moved, and how the profiles differ. It measures profiles in separate runs, because they affect the times. It appends each
+// Cause to the journal, and reuses those that the journal has.
 func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.Series) ([]gate.Cause, error) {
 	var causes []gate.Cause
 	suspects := m.suspects(rows)
@@ -218,7 +218,7 @@ func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.
 	return causes, nil
 }
 
-// suspects returns the cases to explain: regressions first, then possible ones, worst first.
+// suspects returns the indexes of up to maxExplained cases to explain: regressions first, then possible ones, worst first.
 func (m *gateRun) suspects(rows []*gate.Row) (list []int) {
 	for _, r := range gate.WorstFirst(rows) {
 		i := slices.Index(m.cases, gateCase{r.Package, r.Benchmark})

@@ -63,6 +63,8 @@ type reportSpec struct {
 	verify, merge                              bool
 }
 
+// runReport writes a report of result files, or a comparison if they have the same cases. With --verify-advice it first runs
+// the what-if benchmarks. It returns the exit status.
 func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s := &reportSpec{}
 	fs := flag.NewFlagSet("report", flag.ContinueOnError)

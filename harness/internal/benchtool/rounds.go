@@ -84,7 +84,7 @@ func (p precision) unreachedBy(cases []benchCase, set *results.Set) (open []*bas
 	return open
 }
 
-// isReached reports whether the median of a case is precise enough.
+// isReached reports whether the median of a case is precise enough. It is true for a case without a valid time or rate.
 func (p precision) isReached(row *results.Row) bool {
 	values := timesOf(row)
 	return len(values) == 0 || p.isMetBy(values)

@@ -101,7 +101,8 @@ func (w *runWatcher) pollMetrics(ctx context.Context) {
 	}
 }
 
-// addPoint records the progress of the running benchmark since the last poll. Latencies are cumulative since its start.
+// addPoint records the progress of the running benchmark since the last poll. Latencies are cumulative since its start. A new
+// benchmark begins a phase on the page.
 func (w *runWatcher) addPoint(at time.Time, metrics map[string]float64) {
 	name, done, failed, p50, p99 := "", 0.0, 0.0, math.NaN(), math.NaN()
 	larger := func(to *float64, v float64) {
@@ -176,7 +177,7 @@ func (w *runWatcher) tables() []livepage.Table {
 	return []livepage.Table{{Title: "Samples", Head: append([]string{"benchmark"}, "a second", "p50", "p99", "mean"), Right: []bool{false, true, true, true, true}, Rows: slices.Clone(w.rows)}}
 }
 
-// finish shows the outcome of the run in open browser tabs.
+// finish shows the outcome of the run in open browser tabs, and stops serving the page.
 func (w *runWatcher) finish(status, samples int) {
 	if w == nil {
 		return

@@ -193,6 +193,7 @@ func (s *scaleSpec) selectBenchmarks(c *cli.Console, packages []string) error {
 	return checkNewFile(r.out)
 }
 
+// runScale runs the benchmarks at each size, if sizes are given, and prints the scaling curves. It returns the exit status.
 func runScale(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	s, err := parseScale(c, self, args)
 	if err != nil {
@@ -226,8 +227,9 @@ func runScale(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	return status
 }
 
-// sweep runs go test for each size, in rounds, with every other round in reverse order. It writes the output to a
-// file, stores the results in s.measured, and returns the highest exit status.
+// sweep runs go test for each size, in rounds, with every other round in reverse order. It writes the output to a file,
+// stores the results in s.measured, and returns the highest exit status. It fails after the first round if fewer than two of
+// the given sizes had a benchmark.
 func (s *scaleSpec) sweep(ctx context.Context, c *cli.Console) (status int, err error) {
 	args, err := s.run.measureArgs()
 	if err != nil {

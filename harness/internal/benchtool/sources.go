@@ -16,8 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 )
 
-// listPackages fills s.binaries with the packages that match patterns, have tests and pass the filter wanted, and
-// computes their fingerprints. A package that the side does not have is omitted.
+// listPackages fills s.binaries with the packages that match patterns, have tests and pass the filter wanted, and computes
+// their fingerprints. A package that the side does not have is omitted. It does nothing if s.binaries is set already.
 func (s *side) listPackages(ctx context.Context, c *cli.Console, patterns []string, wanted func(dir string) (bool, error)) error {
 	if s.binaries != nil {
 		return nil // it is a test binary, or the same as the other side

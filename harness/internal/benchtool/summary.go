@@ -18,6 +18,7 @@ type summaryRow struct {
 	Values     map[string]float64 `json:"values"`
 }
 
+// summaryRows returns a row for each benchmark, with its number of samples and the median of each unit.
 func summaryRows(set *results.Set) []summaryRow {
 	list := []summaryRow{}
 	for _, row := range set.Rows() {

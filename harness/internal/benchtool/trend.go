@@ -98,7 +98,7 @@ func createStore(dir string) (*history.Store, error) {
 	return history.Create(dir)
 }
 
-// openStore opens a store that has results.
+// openStore opens an existing store. It returns an error if the folder is missing.
 func openStore(dir string) (*history.Store, error) {
 	if !exists(dir) {
 		return nil, fmt.Errorf("--store %s: there is no such folder: trend add and trend import create it", dir)
@@ -116,6 +116,7 @@ type trendSpec struct {
 	last               int
 }
 
+// addFlags declares the flags that select the series: --store, --match, --unit and --last.
 func (s *trendSpec) addFlags(fs *flag.FlagSet) {
 	fs.StringVar(&s.store, "store", trendFolder, "`folder` of results")
 	fs.StringVar(&s.match, "match", "", "only cases whose package and name, with a space between, match this `regexp`")

@@ -97,6 +97,7 @@ func (o *origin) apply(e *artifact.Environment) error {
 	return nil
 }
 
+// parseTime parses an RFC 3339 time, a date, or a compact form such as 20261103T040506Z or 20261103, and returns it in UTC.
 func parseTime(s string) (time.Time, error) {
 	for _, form := range []string{time.RFC3339, time.DateOnly, "20060102T150405Z", "20060102"} {
 		if at, err := time.Parse(form, s); err == nil {

@@ -53,6 +53,7 @@ cannot be read, or there are too few runs for a verdict.
 	}
 }
 
+// trendShow runs the command trend show: it analyses the stored runs, prints the changes, and returns the exit status.
 func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	fs := flag.NewFlagSet("show", flag.ContinueOnError)
 	var s trendSpec

@@ -118,6 +118,7 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 }
 
 // printHelp prints the usage, the help text and the flags, if there are any.
+// printHelp prints the command's usage line, its help text, and the flags of fs with their defaults.
 func (cmd *Command) printHelp(c *Console, fs *flag.FlagSet) {
 	fmt.Fprintf(c.Out, "Usage: %s %s\n%s\n%s", program.Call(), strings.TrimSpace(cmd.Name+" "+cmd.Usage), programNameNote(), expandHelp(cmd.Help))
 	var lines [][2]string

@@ -26,6 +26,7 @@ func runProcessGroup(cmd *exec.Cmd) error {
 	return err
 }
 
+// signalGroup sends s to all processes in the group of leader. It returns os.ErrProcessDone if none is left.
 func signalGroup(leader int, s syscall.Signal) error {
 	err := syscall.Kill(-leader, s)
 	if errors.Is(err, syscall.ESRCH) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// SelectToolchain makes go commands that this process starts select their version by the module that they
-// build. It removes downloaded toolchains from this process's PATH and GOROOT, by which go run and go tool pass on their
-// own version.
+// SelectToolchain makes go commands that this process starts select their version by the module that they build. It removes
+// downloaded toolchains from this process's PATH and GOROOT, by which go run and go tool pass on their own version. It
+// changes nothing if PATH has no other go command.
 func SelectToolchain() {
 	path := filepath.SplitList(os.Getenv("PATH"))
 	for len(path) > 0 && isDownloadedToolchain(path[0]) {

@@ -80,6 +80,7 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	}
 }
 
+// formatSampleCounts formats the numbers of samples of both sides, such as "6 and 10 samples" or "6 samples each".
 func formatSampleCounts(a, b int) string {
 	switch {
 	case a != b:

@@ -52,7 +52,8 @@ const warmUpShare = 1.0 / 3
 // minTrendIntervals is the minimum number of intervals for a verdict.
 const minTrendIntervals = 30
 
-// Find returns findings for quantities that leak, and for performance that degrades during the run.
+// Find returns findings for quantities that leak, and for performance that degrades during the run. It ignores the first
+// third of the run, and returns nil if fewer than minTrendIntervals remain.
 func Find(s *artifact.Series) []artifact.Finding {
 	from := int(float64(len(s.Ends)) * warmUpShare)
 	ends := s.Ends[from:]

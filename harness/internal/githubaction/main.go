@@ -30,6 +30,7 @@ func main() {
 
 // reportGate reports the result of the gate in a folder to GitHub Actions: annotations on out, the step's summary and
 // its outputs. It rewrites summary.md in the folder, and returns the step's exit status. failOn says what fails it.
+// prefix precedes the file name in annotations.
 func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefix string) (int, error) {
 	record, err := readRecord(filepath.Join(folder, "gate.json"))
 	if err != nil {

@@ -53,6 +53,7 @@ func (d *document) errorAt(err error, begin int) *benchtext.Error {
 	return &benchtext.Error{Line: d.lineAt(at), Text: text}
 }
 
+// jsonTypeName names the JSON type for a kind of Go value, such as "an array". Kinds that it does not list are "a number".
 func jsonTypeName(kind reflect.Kind) string {
 	switch kind {
 	case reflect.String:

@@ -117,6 +117,7 @@ func Do(ctx context.Context, conn *pgconn.PgConn, statements []string, visit fun
 	return isolation.Unknown, err
 }
 
+// parseList parses numbers that are separated by white space. A malformed one becomes 0.
 func parseList(text string) (list []uint64) {
 	for f := range strings.FieldsSeq(text) {
 		v, _ := strconv.ParseUint(f, 10, 64) // 0 if it is malformed: no element is 0

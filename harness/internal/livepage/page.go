@@ -232,7 +232,7 @@ func (p *Page) Note(kind, text string) {
 	p.addMark(Mark{Kind: kind, Text: text, From: at, To: &at})
 }
 
-// AddCurve adds the latencies of a measurement that is over.
+// AddCurve adds the percentile curve of a measurement that is over. It ignores one with fewer than 20 latencies.
 func (p *Page) AddCurve(name string, h *measure.Histogram) {
 	c := Curve{Name: name}
 	if c.Curve.Nines, c.Curve.Nanos = latencyseries.Curve(h); c.Curve.Nines != nil {

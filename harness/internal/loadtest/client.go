@@ -21,6 +21,7 @@ type client struct {
 	lag       *measure.Recorder
 }
 
+// newClient returns a client in the run's current phase, with a random source from the seed and id.
 func (r *run) newClient(id int, q *queue) *client {
 	c := &client{run: r, id: id, random: rand.New(rand.NewPCG(r.Seed, uint64(id))), queue: q}
 	c.switchPhase(r.current)
@@ -82,7 +83,7 @@ func (c *client) runOpenLoop(ctx context.Context) {
 	}
 }
 
-// recordOperation records the latency or the error of a finished operation.
+// recordOperation records the latency or the error of a finished operation, and passes the operation to Workload.Ended.
 func (c *client) recordOperation(due time.Duration, kind int, err error) {
 	now := c.clock.Now()
 	c.phase.lastEvent.Store(int64(now)) // clients end nearly in the order of their clocks

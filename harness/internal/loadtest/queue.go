@@ -28,6 +28,7 @@ func newQueue() *queue {
 	return q
 }
 
+// push appends an arrival, and wakes one waiting client.
 func (q *queue) push(a arrival) {
 	q.mu.Lock()
 	if q.first > len(q.arrivals)/2 {

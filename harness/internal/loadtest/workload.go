@@ -132,7 +132,8 @@ func (r *run) countRetries() int64 {
 	return r.Retries()
 }
 
-// cutSlice appends the phase's latencies and failures since the previous call to p.slices, and adds them to total.
+// cutSlice appends the phase's latencies and failures since the previous call to p.slices, and adds them to total. It does
+// nothing after the slice in which the phase's last operation ended.
 func (p *phaseState) cutSlice(total *Slice) {
 	if p.isFinal || total.End <= p.sliceEnd {
 		return

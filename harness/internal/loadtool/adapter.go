@@ -35,6 +35,7 @@ var standardSystems = []string{"etcd", "mariadb", "redis"}
 
 var systemForm = regexp.MustCompile(`^[a-z][a-z0-9]*$`)
 
+// defineAdapterFlag declares the repeatable flag --adapter system=command, which fills p.adapters.
 func (p *plan) defineAdapterFlag(fs *flag.FlagSet) {
 	p.adapters = map[string]commandLine{}
 	fs.Func("adapter", "`system=command` of a program that translates statements for servers at system://ADDRESS", func(text string) (err error) {

@@ -45,6 +45,8 @@ func writeTextTrailer(w io.Writer, passed bool) {
 	}
 }
 
+// writeBenchmarkText writes the summary in Go's benchmark format: the server's settings, the lines of each run with its
+// faults and spike, and the results of the checks.
 func (r *summary) writeBenchmarkText(w io.Writer) {
 	writeTextHeader(w)
 	fmt.Fprintf(w, "server: %s\n", r.server.version)
@@ -121,7 +123,8 @@ func writeComments(w io.Writer, texts []string) {
 	}
 }
 
-// writeResultLines writes a line for all transactions of a result, and one for each kind.
+// writeResultLines writes a line for all transactions of a result, and one for each kind if there are several. For an invalid
+// or overloaded result it adds a comment with the reason.
 func writeResultLines(w io.Writer, name string, x *loadtest.Result) {
 	writeBenchmarkLine(w, name, x, x.Latency, x.Unsuccessful())
 	if len(x.Kinds) > 1 {

@@ -102,8 +102,9 @@ func (l *clientPool) newChecker(ctx context.Context) (*checker, error) {
 	return c, nil
 }
 
-// evaluateUntilDone evaluates one check per --check-every until ctx ends. Each query reads a snapshot, which must have all transactions
-// that were acknowledged before the query, and none that begin after it.
+// evaluateUntilDone evaluates one check per --check-every until ctx ends. Each query reads a snapshot, which must have all
+// transactions that were acknowledged before the query, and none that begin after it. With --check-every 0 it returns at
+// once.
 func (c *checker) evaluateUntilDone(ctx context.Context) {
 	if c.plan.checkEvery == 0 {
 		return
@@ -120,6 +121,7 @@ func (c *checker) evaluateUntilDone(ctx context.Context) {
 	}
 }
 
+// close closes the checker's connection to the database, if it has one.
 func (c *checker) close() {
 	if c.conn != nil {
 		_ = c.conn.Close(context.Background())

@@ -95,7 +95,9 @@ func (l *clientPool) close() {
 // errUnknown is the error of a transaction that may have been committed.
 var errUnknown = errors.New("the connection broke, and the outcome is not known")
 
-// runAndCount runs the script with index kind on a client, with retries, and counts its outcome.
+// runAndCount runs the script with index kind on a client, with retries, and counts its outcome. A transaction that may be
+// committed, in whole or in part, counts as neither acknowledged nor failed. The server's first internal error is kept in
+// l.internalError.
 func (l *clientPool) runAndCount(ctx context.Context, client, kind int) error {
 	n := &l.counts[kind]
 	n.begun.Add(1)

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
+// defineFaultFlags declares the flags --faults, --fault-hook and --heal-hook, which add faults and hooks to p.
 func (p *plan) defineFaultFlags(fs *flag.FlagSet) {
 	all := joinKinds(slices.Concat(nodeKinds, clusterKinds, statementKinds))
 	fs.Func("faults", "comma-separated `kinds` of faults to inject in rotation, one every 10 s: "+all, func(text string) error {

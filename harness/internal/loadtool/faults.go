@@ -111,7 +111,8 @@ func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64
 // recoveryTimeout is how long nodes may take to become healthy before the next fault.
 const recoveryTimeout = 30 * time.Second
 
-// awaitRecovery waits up to recoveryTimeout until all nodes are healthy. It returns nil if ctx ends.
+// awaitRecovery waits up to recoveryTimeout until all nodes are healthy. It restarts those that have exited unexpectedly, and
+// returns an error for them. It returns nil if ctx ends.
 func (r *faultRecorder) awaitRecovery(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()

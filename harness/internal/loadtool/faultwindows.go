@@ -76,7 +76,8 @@ func (o outcomes) between(from, to time.Duration) []outcome {
 	return o.list[i:max(i, find(to))]
 }
 
-// effects returns the effects of all faults, and the service level by which they were judged.
+// effects returns the effects of all faults, and the service level by which they were judged. A level without a limit gets
+// five times the p99 before the first fault, and at least 50 ms. A fault within afterWindow of the run's end is invalid.
 func (r *faultRecorder) effects(length time.Duration, level faultLevel) faultEffects {
 	due := r.sortedBy(func(o outcome) time.Duration { return o.due })
 	ended := r.sortedBy(func(o outcome) time.Duration { return o.end })

@@ -95,7 +95,7 @@ func parseIsolationLevel(name string) isolation.Level {
 	return isolation.ReadCommitted
 }
 
-// runClient runs transactions on random nodes until ctx ends.
+// runClient runs transactions on random nodes until ctx ends. It pauses while isQuiet is true, and counts its failures in w.
 func (w *historyChecker) runClient(ctx context.Context, client int, random *rand.Rand, isQuiet func() bool) {
 	var conn *pgconn.PgConn
 	for pace.Sleep(ctx, historyThinkTime) {
@@ -121,7 +121,8 @@ func (w *historyChecker) runClient(ctx context.Context, client int, random *rand
 	}
 }
 
-// check stops the clients and checks their history. It drops the table of lists if the check passes.
+// check stops the clients and checks their history. It drops the table of lists if the check passes. A history with fewer
+// than historyMinAppends appends gets no verdict, or the error of explainShortHistory.
 func (w *historyChecker) check(ctx context.Context) (t historyResult) {
 	w.stop()
 	w.clients.Wait()
@@ -160,7 +161,8 @@ func (w *historyChecker) explainShortHistory() error {
 	return fmt.Errorf("only %d appends were acknowledged, too few for a check; %d transactions failed, the last one with: %w", w.lists.Appends(), failures, *w.lastFailure.Load())
 }
 
-// writeHistoryResult prints whether the history satisfies the isolation level.
+// writeHistoryResult prints whether the history satisfies the isolation level. It prints nothing if there is no verdict, as
+// in a run without faults.
 func (r *summary) writeHistoryResult(c *cli.Console) {
 	switch t := r.history; {
 	case t.err != nil:

@@ -72,7 +72,8 @@ func (s *serverSeries) longestUptime() *artifact.Series {
 	return uptime
 }
 
-// findings returns the leaks, each with the functions whose memory or goroutines have grown.
+// findings returns the leaks in the server's longest uptime, each with the functions whose memory or goroutines have grown.
+// Growth of memory that caches can explain has the reason cacheReason instead.
 func (s *serverSeries) findings() []artifact.Finding {
 	uptime := s.longestUptime()
 	found := drift.Find(uptime)

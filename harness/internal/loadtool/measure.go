@@ -68,7 +68,8 @@ func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
 }
 
 // measure runs the load and adds the results to r: the given rate or phases with their warm-up and faults, or the recording.
-// Without these it measures the capacity in a closed loop, and then a latency curve at curveShares of that.
+// Without these it measures the capacity in a closed loop, and then a latency curve at curveShares of that. The curve omits
+// rates below minCurveRate.
 func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) {
 	w := p.newWorkload(clients)
 	progress := cli.StartProgress(c, "load")

@@ -50,7 +50,8 @@ type recordedSession struct {
 	last       string       // the text of the last one
 }
 
-// kindOf returns the index of a statement's kind, by its first word. It adds the kind if it is new.
+// kindOf returns the index of a statement's kind: select, insert, update, delete, commit or other, by its first word.
+// It adds the kind if it is new.
 func (rec *recording) kindOf(sql string) int {
 	name := "other"
 	switch word := jsonlog.FirstWord(sql); word {

@@ -238,7 +238,8 @@ func endsTransaction(sql string) bool {
 	return false
 }
 
-// send sends a statement by the same protocol as in the log: simple or extended.
+// send sends a statement by the same protocol as in the log: simple or extended. It first prepares a named statement that the
+// connection does not have yet.
 func (s *replayedSession) send(ctx context.Context, st *jsonlog.Statement) error {
 	if !st.IsExtended {
 		if st.Prepare != "" && !s.defined[st.Prepare] { // before the log began

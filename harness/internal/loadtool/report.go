@@ -48,7 +48,8 @@ func (r *summary) add(load string, result *loadtest.Result) {
 	r.addMeasurement(measurement{load: load, result: result, begin: time.Now().Add(-result.Elapsed)})
 }
 
-// addMeasurement checks a measurement against the service levels, adds it, and updates the live page.
+// addMeasurement adds a measurement, with the service levels that it has missed, and updates the live page. Levels do not
+// apply to a closed loop, or if no transaction was due.
 func (r *summary) addMeasurement(run measurement) {
 	if run.result.Lag != nil && run.result.Offered > 0 { // the latency of a closed loop is that of its number of clients
 		for _, l := range r.plan.levelsOf(run.phase) {

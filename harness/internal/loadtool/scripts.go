@@ -74,6 +74,7 @@ func cutWeight(arg string) (name, weight string) {
 	return arg, ""
 }
 
+// readScript reads and parses a file with a pgbench script.
 func readScript(path string) (*pgbench.Script, error) {
 	text, err := readText(path)
 	if err != nil {

@@ -17,8 +17,8 @@ type serviceLevel struct {
 	text      string
 	phase     string  // the phase that it applies to; "": all phases without a level of their own
 	script    string  // the kind that it applies to; "": all
-	quantile  float64 // of the latency; 0: see the following
-	statistic string  // avg, max, errors
+	quantile  float64 // of the latency; 0 unless statistic is a percentile
+	statistic string  // avg, max, errors, or a percentile such as p99
 	latency   time.Duration
 	share     float64 // of errors
 }
@@ -93,7 +93,8 @@ type latencies interface {
 	Quantile(q float64) time.Duration
 }
 
-// violation says how transactions miss the level, or returns "". A failed transaction counts as slower than any limit.
+// violation says how transactions miss the level, or returns "". For percentiles and the maximum, a failed transaction
+// counts as slower than any limit. The mean ignores failures up to maxFailedShareOfMean.
 func (l serviceLevel) violation(latency latencies, failed int64) string {
 	share := failedShare(latency.Count(), failed)
 	tooManyFailed := fmt.Sprintf("%s: %.3g %% failed", l.text, 100*share)

@@ -30,7 +30,8 @@ const (
 	recoveredErrorShare = 0.1
 )
 
-// spikeEffectOf measures the recovery from a spike in the middle of a run.
+// spikeEffectOf measures the recovery from a spike in the middle of a run. The diagnosis is set if the server did not
+// recover, and also if the run was too short to tell.
 func spikeEffectOf(x *loadtest.Result, length time.Duration) spikeEffect {
 	half := time.Duration(spikeShare / 2 * float64(length))
 	from, to := length/2-half, length/2+half

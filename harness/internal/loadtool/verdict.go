@@ -58,7 +58,8 @@ func (r *summary) hasFigures() bool {
 	return slices.ContainsFunc(r.runs, func(run measurement) bool { return hasFigures(run.result) })
 }
 
-// correctnessErrors returns the violations that no load excuses: failed checks, internal errors, and faults that did not heal.
+// correctnessErrors returns the violations that no load excuses: failed checks, internal errors, faults that went wrong or
+// did not heal, and the error of the isolation check.
 func (r *summary) correctnessErrors() []string {
 	all := r.plan.wrongResults(r.internalError)
 	for _, err := range append(slices.Clip(r.faultErrors), r.history.err) {

@@ -88,6 +88,7 @@ type comparedServer struct {
 	runs []rounds
 }
 
+// runVersus measures one workload on several servers, writes the comparison, and returns the exit status.
 func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []string, servers Servers) int {
 	v, err := parseVersus(c, self, args)
 	if err != nil {
@@ -112,6 +113,7 @@ func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	return v.status()
 }
 
+// parseVersus parses and validates the arguments of the versus command, and reads its workload. It also prints any error.
 func parseVersus(c *cli.Console, self *cli.Command, args []string) (*comparison, error) {
 	v := &comparison{plan: newPlan(c)}
 	fs := flag.NewFlagSet("versus", flag.ContinueOnError)

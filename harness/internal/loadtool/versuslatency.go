@@ -77,6 +77,7 @@ func (all rounds) meanCell() string {
 	return formatDuration(time.Duration(pooled.Mean())) + all.overloadSuffix()
 }
 
+// overloadSuffix returns ", overloaded" if the rounds count as overloaded, and "" otherwise.
 func (all rounds) overloadSuffix() string {
 	if all.isOverloaded() {
 		return ", overloaded"

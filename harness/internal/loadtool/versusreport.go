@@ -252,6 +252,7 @@ func (v *comparison) writeResults(c *cli.Console) error {
 	return errors.Join(errs...)
 }
 
+// print prints the facts and figures with a column for each server, then the ratios, and then the checks in red.
 func (t versusTable) print(c *cli.Console) {
 	table := &cli.Table{Head: append([]string{""}, t.Servers...), Right: make([]bool, len(t.Servers)+1)}
 	for i := range t.Servers {

@@ -19,7 +19,7 @@ import (
 // that a single slow transaction among few does not cause one.
 const levelWindow = 10 * time.Second
 
-// A watcher updates the live page of a run. Its methods do nothing if it is nil, without --watch.
+// A watcher updates the live page of a run. It is nil without --watch and --page, and its updates then do nothing.
 type watcher struct {
 	plan     *plan
 	page     *livepage.Page
@@ -136,7 +136,8 @@ func (w *watcher) beginMeasurement(ph phase, ago time.Duration) {
 	}
 }
 
-// endMeasurement ends a measurement, and shows the results of all.
+// endMeasurement ends the page's phase and the alerts of service levels. It shows the results of all measurements, and the
+// latency curve of the last one unless that is invalid.
 func (w *watcher) endMeasurement(r *summary) {
 	if w == nil {
 		return
@@ -202,7 +203,8 @@ func (w *watcher) showCheck(c *check) {
 	}
 }
 
-// addSlice adds the slice of the last second to the charts, evaluates the service levels and refreshes the tables.
+// addSlice adds the slice of the last second to the charts, evaluates the service levels and refreshes the tables. It ignores
+// a slice of less than half a second, and evaluates no levels during a warm-up.
 func (w *watcher) addSlice(s loadtest.Slice) {
 	if w == nil {
 		return
@@ -310,7 +312,8 @@ func (l *watchedLevel) clearAlert() {
 	}
 }
 
-// finish shows the result of the run, also in open tabs. faults is the table of faults, nil if there were none.
+// finish shows the result of the run, also in open tabs, and stops serving the page. Only its first call has an effect.
+// faults is the table of faults, nil if there were none.
 func (w *watcher) finish(s livepage.Status, faults *cli.Table) {
 	if w == nil || w.finished {
 		return

@@ -28,6 +28,7 @@ const maxArguments = 16
 
 var functions map[string]function
 
+// init fills the table of pgbench's operators and functions.
 func init() { // functions refer to themselves through the client
 	functions = map[string]function{
 		"+":   arithmetic(func(a, b float64) float64 { return a + b }, addIntegers),
@@ -144,6 +145,7 @@ func divideIntegers(a, b int64) (int64, error) {
 	return a / b, nil
 }
 
+// asIntegers converts all arguments to integers, or returns the first error.
 func asIntegers(args []value) ([]int64, error) {
 	all := make([]int64, len(args))
 	for i, a := range args {
@@ -166,6 +168,7 @@ func asDoubles(args []value) ([]float64, error) {
 	return all, nil
 }
 
+// hasDouble reports whether any argument is a double.
 func hasDouble(args []value) bool {
 	for _, a := range args {
 		if a.kind == double {

@@ -44,7 +44,8 @@ func ParseRows(name, text string, line int) (*Script, error) {
 	return p.result()
 }
 
-// Generate appends the rows that a script makes for i, in the text format of COPY. They follow from the seed and i alone.
+// Generate appends the rows that a script makes for i, in the text format of COPY. They follow from the seed and i alone. It
+// reseeds the client's random numbers, and sets the variable i.
 func (c *Client) Generate(to []byte, s *Script, seed uint64, i int64) ([]byte, error) {
 	c.rand = NewRand(seed ^ uint64(hashMurmur2(i, seed)))
 	c.set("i", newInteger(i))

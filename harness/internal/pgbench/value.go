@@ -83,6 +83,7 @@ func (v value) asInteger() (int64, error) {
 	return 0, fmt.Errorf("%v is not a number", v.kind)
 }
 
+// asDouble returns an integer or a double as a float64. Any other value is an error.
 func (v value) asDouble() (float64, error) {
 	switch v.kind {
 	case integer:

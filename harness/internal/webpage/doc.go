@@ -2,5 +2,5 @@
 // charts by uPlot.
 //
 // Charts is a script for a page. It defines the object phantom, whose functions draw lines, legends and tables;
-// charts.js describes them. Basics is the same without uPlot. A page is a single file with all assets inlined.
+// charts.js describes them. A page is a single file with all assets inlined.
 package webpage

@@ -24,8 +24,8 @@ type File struct {
 	committed bool
 }
 
-// Create starts to write the new content of path to a temporary file beside it. The temporary name is path with
-// ending; with an empty ending it is unique.
+// Create starts to write the new content of path to a temporary file beside it. The temporary name is path with ending; with
+// an empty ending it is unique. A device or pipe is opened for appending instead: see InPlace.
 func Create(path, ending string) (*File, error) {
 	target, err := renameTarget(path)
 	if err != nil {
@@ -121,7 +121,8 @@ func (f *File) Discard() error {
 	return err
 }
 
-// Write replaces the content of path by the output of write. After an error the content is unchanged.
+// Write replaces the content of path by the output of write. After an error the content is unchanged, unless path is written
+// in place or only the sync of its folder failed.
 func Write(path string, write func(io.Writer) error) error {
 	f, err := Create(path, "")
 	if err != nil {

@@ -43,7 +43,8 @@ type Filler struct {
 	OnProgress func(table string, share float64)
 }
 
-// Fill creates and fills the tables that are missing or incomplete.
+// Fill creates and fills the tables that are missing or incomplete, and then runs [finish]. It does nothing if an earlier
+// Fill has completed, and fails if that had another scale or seed.
 func (f *Filler) Fill(ctx context.Context) error {
 	if err := f.exec(ctx, createStateSQL); err != nil {
 		return err

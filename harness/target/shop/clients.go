@@ -38,6 +38,7 @@ type pgxClient struct {
 	prepared bool
 }
 
+// execute runs the statement through pgx and discards its rows. Unless it is prepared, args are written into its text.
 func (d *pgxClient) execute(ctx context.Context, args []int32) error {
 	sql, all := d.sql, make([]any, 0, 4)
 	if d.prepared {
@@ -119,6 +120,8 @@ func (r *rawClient) exchange() error {
 	}
 }
 
+// execute sends the statement and reads the reply: as Bind, Execute and Sync with binary args if it is prepared, and
+// otherwise as a Query with args written into its text.
 func (r *rawClient) execute(_ context.Context, args []int32) error {
 	if !r.prepared {
 		r.out, _ = (&pgproto3.Query{String: inlineArgs(r.sql, args)}).Encode(r.out)

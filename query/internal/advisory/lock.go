@@ -98,6 +98,7 @@ func (l *Lock) admits(c Claim) bool {
 	return !slices.ContainsFunc(l.Holders, func(h Claim) bool { return conflict(h, c) })
 }
 
+// conflict reports whether two claims belong to different sessions and one of them is exclusive.
 func conflict(a, b Claim) bool {
 	return a.Owner != b.Owner && (a.Mode == Exclusive || b.Mode == Exclusive)
 }

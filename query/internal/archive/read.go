@@ -72,7 +72,7 @@ func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 }
 
 // buildBlockAtReplica has a node that stores the rows build the block. It returns nil if the rows are in several shards and
-// must stay in one range, because an earlier backup has it.
+// must stay in one range, because an earlier backup has it. Otherwise the block ends with the first shard.
 func (s *Server) buildBlockAtReplica(ctx context.Context, tx *txn.Tx, span meta.Span, known []byte) (*Block, error) {
 	parts := s.Node.Parts(span)
 	switch {

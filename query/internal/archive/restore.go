@@ -145,6 +145,7 @@ func loadProgress(ctx context.Context, tx *txn.Tx, id string) (*progress, error)
 	return p, nil
 }
 
+// save writes the progress of the restore id to tx, as JSON. It does not commit.
 func (p *progress) save(tx *txn.Tx, id string) error {
 	b, err := json.Marshal(p)
 	if err != nil {
@@ -184,8 +185,9 @@ func (s *Server) catalogRows(packed []byte) (rows []txn.Row, err error) {
 	return rows, err
 }
 
-// prepare starts a restore, or returns the state of one that was interrupted. It creates the shards for the rows.
-// packed has the compressed rows of the backup's catalog.
+// prepare starts a restore, or returns the state of one that was interrupted. It creates the shards for the rows. packed
+// has the compressed rows of the backup's catalog. It refuses a backup of a later format than the cluster's. Before a
+// restore of the whole cluster it removes the rows of dropped tables.
 func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepared, error) {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {
@@ -277,7 +279,8 @@ const (
 	writeBytes = 3 << 19
 )
 
-// write writes the rows of a block, and records the ranges in q.Done as written. Repeating it has no further effect.
+// write writes the rows of a block under the keys that the restore's plan gives them, and records the ranges in q.Done as
+// written. It fails for a damaged block, or if the restore has ended. Repeating it has no further effect.
 func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 	raw, err := Unpack(block, q.Digest)
 	if err != nil {
@@ -383,7 +386,7 @@ func (s *Server) runWhileActive(ctx context.Context, q *Write, fn func(tx *txn.T
 }
 
 // finish makes the restored tables visible, marks the restore as finished, and deletes its records of written ranges.
-// Repeating it has no further effect.
+// Repeating it has no further effect. It fails for an unknown restore.
 func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {
@@ -410,7 +413,8 @@ func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 	return s.deleteDoneRecords(ctx, q.ID)
 }
 
-// cancel ends a restore, and starts the removal of what it has written.
+// cancel ends a restore, and starts the removal of what it has written. It leaves the tables of a finished restore, and
+// accepts an unknown one.
 func (s *Server) cancel(ctx context.Context, q *Prepare, packed []byte) error {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {

@@ -44,6 +44,7 @@ func (p *partition) key(x pair) []byte { return p.data[x.at:][:x.keyBytes] }
 
 func (p *partition) value(x pair) []byte { return p.data[x.at+int(x.keyBytes):][:x.valueBytes] }
 
+// sort sorts pairs by their keys. It only reads the whole keys if their heads are equal.
 func (p *partition) sort(pairs []pair) {
 	slices.SortFunc(pairs, func(a, b pair) int {
 		if a.head != b.head {

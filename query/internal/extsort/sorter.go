@@ -88,7 +88,7 @@ func (s *Sorter) isFull(rows, bytes int) bool {
 	return rows >= s.o.BlockRows || bytes >= s.o.BlockBytes
 }
 
-// emitAlone emits the pairs of a partition that is in order, in blocks of their own.
+// emitAlone emits the pairs of a partition that is in order, in blocks of their own, and removes them from memory.
 func (s *Sorter) emitAlone(p *partition) error {
 	for i, at := range p.pairs {
 		s.block.add(p.prefix, p.key(at), p.value(at))
@@ -176,6 +176,7 @@ type blockBuilder struct {
 	ends         [][2]int // of each pair in keys and values
 }
 
+// add appends a pair, whose key is prefix followed by key.
 func (b *blockBuilder) add(prefix string, key, value []byte) {
 	b.keys, b.values = append(append(b.keys, prefix...), key...), append(b.values, value...)
 	b.ends = append(b.ends, [2]int{len(b.keys), len(b.values)})

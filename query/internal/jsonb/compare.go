@@ -17,6 +17,7 @@ func Compare(a, b Doc) int {
 
 func (d Doc) isEmptyArray() bool { return d.Type() == Array && d.Len() == 0 }
 
+// btoi returns 1 for true and 0 for false.
 func btoi(b bool) int {
 	if b {
 		return 1
@@ -63,6 +64,7 @@ type parsedNumber struct {
 	rest   string // further digits, after the decimal point
 }
 
+// parseNumber normalizes the text of a number, which has no exponent.
 func parseNumber(text string) (n parsedNumber) {
 	digits, negative := strings.CutPrefix(text, "-")
 	whole, fraction, _ := strings.Cut(digits, ".")
@@ -81,6 +83,7 @@ func parseNumber(text string) (n parsedNumber) {
 	return n
 }
 
+// compareNumbers compares two decimal numbers in text form by value, and returns -1, 0 or 1.
 func compareNumbers(a, b string) int {
 	if a == b {
 		return 0

@@ -147,7 +147,8 @@ const (
 	Delete
 )
 
-// Edit returns the document after an edit at a path. v is the new value, unless the edit is Delete.
+// Edit returns the document after an edit at a path. v is the new value, unless the edit is Delete. It returns d unchanged
+// if the path is empty or a step before its last one is missing. A scalar d is an error.
 func (d Doc) Edit(path []string, edit Edit, v Node) (Doc, error) {
 	switch {
 	case !d.IsContainer() && edit == Delete:
@@ -183,6 +184,8 @@ func (e *editor) apply(d Doc, level int) (Node, error) {
 	return d.Node(), nil
 }
 
+// applyToObject returns the object d with the edit applied at or below the key e.path[level]. A missing key is only added at
+// the end of the path. To insert an existing key is an error.
 func (e *editor) applyToObject(d Doc, level int) (n Node, err error) {
 	list, last := d.Members(), level == len(e.path)-1
 	at, ok := d.Find(e.path[level])
@@ -205,6 +208,8 @@ func (e *editor) applyToObject(d Doc, level int) (n Node, err error) {
 	return ObjectOf(list), nil
 }
 
+// applyToArray returns the array d with the edit applied at or below the index e.path[level], from the end if negative. At
+// the end of the path, a new value whose index is out of range becomes the first or the last element.
 func (e *editor) applyToArray(d Doc, level int) (n Node, err error) {
 	at, err := strconv.ParseInt(strings.TrimLeft(e.path[level], " "), 10, 32)
 	if err != nil {

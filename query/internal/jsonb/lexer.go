@@ -79,6 +79,7 @@ func (l *lexer) wordEnd(at int) int {
 	return at
 }
 
+// digitsEnd returns the offset of the first byte at or after at that is not a digit.
 func (l *lexer) digitsEnd(at int) int {
 	for at < len(l.text) && l.text[at] >= '0' && l.text[at] <= '9' {
 		at++
@@ -86,6 +87,7 @@ func (l *lexer) digitsEnd(at int) int {
 	return at
 }
 
+// readNumber scans the JSON number at l.start and sets l.end. It fails if the number is malformed or runs into a word.
 func (l *lexer) readNumber() error {
 	at := l.start
 	if l.text[at] == '-' {

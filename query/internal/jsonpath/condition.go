@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 )
 
-// test evaluates a condition for the current item at, which is @ in the path. An error in it makes it unknown.
+// test evaluates a condition for the current item at, which is @ in the path. An error in an operand makes it unknown.
 func (r *run) test(e *expr, at jsonb.Doc) truth {
 	switch e.op {
 	case "&&", "||":
@@ -36,7 +36,8 @@ func (r *run) test(e *expr, at jsonb.Doc) truth {
 	return r.compareItems(e, at)
 }
 
-// compareItems tests all pairs of the operands' values. In lax mode the first one that is true decides.
+// compareItems applies the comparison e to all pairs of its operands' values. In lax mode a true pair makes the result
+// true; in strict mode an unknown pair makes it unknown.
 func (r *run) compareItems(e *expr, at jsonb.Doc) truth {
 	left, err := r.items(e.left, at, true)
 	if err != nil {

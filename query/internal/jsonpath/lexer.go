@@ -28,6 +28,7 @@ const (
 // operators lists longer operators before their prefixes.
 var operators = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "$", "@", ".", "[", "]", "{", "}", "(", ")", "?", ",", "*", "/", "%", "+", "-", "<", ">", "!", "="}
 
+// tokenize splits a path into tokens, without blanks and comments. It unquotes strings.
 func tokenize(text string) (list []token, err error) {
 	for at := 0; at < len(text); {
 		c := text[at]
@@ -209,6 +210,7 @@ func joinSurrogates(high rune, rest string) rune {
 
 var errUnfinished = sqlstate.New(sqlstate.SyntaxError, "unterminated quoted string")
 
+// syntaxError returns the error for an unexpected token t in text, or for the end of the input.
 func syntaxError(text string, t token) error {
 	if t.at >= len(text) || text == "" {
 		return sqlstate.New(sqlstate.SyntaxError, "syntax error at end of jsonpath input")

@@ -79,6 +79,7 @@ func Parse(text string) (*Path, error) {
 	return path, err
 }
 
+// peek returns the next token without consuming it, or an empty token at the end of the input.
 func (p *parser) peek() token {
 	if len(p.rest) == 0 {
 		return token{at: len(p.text)}
@@ -97,6 +98,7 @@ func (p *parser) accept(o string) bool {
 	return true
 }
 
+// acceptWord consumes the next token if it is the keyword w, and reports whether it was.
 func (p *parser) acceptWord(w string) bool {
 	if t := p.peek(); t.kind != word || t.text != w {
 		return false
@@ -105,6 +107,7 @@ func (p *parser) acceptWord(w string) bool {
 	return true
 }
 
+// expect consumes the operator o, or returns a syntax error.
 func (p *parser) expect(o string) error {
 	if !p.accept(o) {
 		return p.unexpected()
@@ -137,6 +140,7 @@ func (p *parser) parseOr() (*expr, error) { return p.binary(p.parseAnd, "||") }
 
 func (p *parser) parseAnd() (*expr, error) { return p.binary(p.parseNot, "&&") }
 
+// parseNot parses a predicate after "!", or else a comparison. It bounds the depth of nesting.
 func (p *parser) parseNot() (*expr, error) {
 	if p.depth++; p.depth > maxDepth {
 		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
@@ -152,6 +156,7 @@ func (p *parser) parseNot() (*expr, error) {
 	return p.parseComparison()
 }
 
+// parseComparison parses a sum, and an optional comparison, "is unknown", "starts with" or "like_regex" after it.
 func (p *parser) parseComparison() (*expr, error) {
 	left, err := p.parseSum()
 	if err != nil {
@@ -229,6 +234,7 @@ func (p *parser) parseSum() (*expr, error) { return p.binary(p.parseProduct, "+"
 
 func (p *parser) parseProduct() (*expr, error) { return p.binary(p.parseUnary, "*", "/", "%") }
 
+// parseUnary parses a path with any number of signs before it.
 func (p *parser) parseUnary() (*expr, error) {
 	for _, o := range []string{"+", "-"} {
 		if p.accept(o) {
@@ -264,6 +270,7 @@ func literalExpr(n jsonb.Node) (*expr, error) {
 	return &expr{op: "literal", value: d}, err
 }
 
+// parsePrimary parses a literal, a variable, $, @, last, exists(...) or an expression in parentheses.
 func (p *parser) parsePrimary() (*expr, error) {
 	t := p.peek()
 	if len(p.rest) > 0 {

@@ -132,7 +132,7 @@ func (r *run) items(e *expr, at jsonb.Doc, unwrap bool) (list []jsonb.Doc, err e
 	return list, err
 }
 
-// sign evaluates a unary + or -.
+// sign evaluates a unary + or -, and calls next with the result for each value of the operand. All must be numbers.
 func (r *run) sign(e *expr, at jsonb.Doc, next emit) error {
 	list, err := r.items(e.left, at, true)
 	if err != nil {
@@ -328,7 +328,8 @@ func (r *run) evalSubscripts(s *step, d jsonb.Doc, next emit) error {
 	return nil
 }
 
-// index evaluates a subscript of an array.
+// index evaluates the subscript e for an array of size elements, and truncates it to an integer. It must be a single
+// number.
 func (r *run) index(e *expr, d jsonb.Doc, size int) (int, error) {
 	defer func(was int) { r.last = was }(r.last)
 	r.last = size - 1

@@ -58,6 +58,7 @@ func (a doubleDouble) sqrt() doubleDouble {
 	return fastTwoSum(x, r.hi/(2*x))
 }
 
+// float returns the nearest float64.
 func (a doubleDouble) float() float64 { return a.hi + a.lo }
 
 // inverseFactorials has 1/n! at index n.

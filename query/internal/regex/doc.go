@@ -6,7 +6,9 @@
 //
 // # Limits
 //
-// A search by regexp2 ends after MaxSearch with an error. Equivalence classes and collating elements are single characters.
+// A search by regexp2 ends after MaxSearch with an error, and takes the first match in backtracking order. Regex.All also uses
+// it for several matches of a pattern that can match an empty text. Equivalence classes and collating elements are single
+// characters.
 //
 // # Concurrency
 //

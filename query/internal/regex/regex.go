@@ -270,8 +270,8 @@ var cached = struct {
 	patterns map[string]*Regex
 }{patterns: map[string]*Regex{}}
 
-// Cached is Compile for the letters of PostgreSQL's option arguments. It keeps patterns that were used lately, as most statements
-// have one for all rows. It returns an error if a letter is unknown.
+// Cached is Compile for the letters of PostgreSQL's option arguments. It keeps up to maxCached patterns, as most statements
+// have one for all rows, and drops all when that is full. It returns an error if a letter is unknown.
 func Cached(pattern, letters string) (*Regex, error) {
 	key := letters + "\x00" + pattern
 	cached.Lock()

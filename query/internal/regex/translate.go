@@ -66,7 +66,8 @@ func (t *translator) translate(pattern string) (p preference, err error) {
 	return p, err
 }
 
-// directors reads the directors (***= and ***:) and the embedded options, such as (?i), at the beginning of a pattern.
+// directors reads the directors (***= and ***:) and the embedded options, such as (?i), at the beginning of a pattern. It
+// sets t.flags by them.
 func (t *translator) directors() error {
 	if rest, ok := strings.CutPrefix(t.rest, "***="); ok {
 		t.rest, t.flags.Literal = rest, true
@@ -114,7 +115,8 @@ func (f *Flags) add(letters string) bool {
 	return true
 }
 
-// alternatives reads branches up to the end or a closing parenthesis.
+// alternatives translates branches to t.out, up to the end or a closing parenthesis. It returns the preference of the only
+// branch, or longest for several.
 func (t *translator) alternatives() (preference, error) {
 	for n := 1; ; n++ {
 		p, err := t.branch()
@@ -132,7 +134,7 @@ func (t *translator) alternatives() (preference, error) {
 	}
 }
 
-// branch reads a sequence of atoms with their quantifiers. The first one with a preference decides for all.
+// branch translates a sequence of atoms with their quantifiers to t.out, and returns the first preference among them.
 func (t *translator) branch() (all preference, err error) {
 	for {
 		if t.skipIgnored(); t.rest == "" || t.rest[0] == '|' || t.rest[0] == ')' {
@@ -265,7 +267,8 @@ func (t *translator) atom() (p preference, quantifiable bool, err error) {
 // lookarounds are the groups that match nothing but constrain what is around them.
 var lookarounds = []string{"(?=", "(?!", "(?<=", "(?<!"}
 
-// group reads a group in parentheses or a lookaround constraint.
+// group translates a group in parentheses or a lookaround constraint to t.out, and returns its preference. quantifiable is
+// false for a constraint.
 func (t *translator) group() (p preference, quantifiable bool, err error) {
 	begin, capturing, constraint := "(", true, false
 	if i := slices.IndexFunc(lookarounds, func(s string) bool { return strings.HasPrefix(t.rest, s) }); i >= 0 {

@@ -34,6 +34,7 @@ own same so than too very s t can will just don should now`
 var otherLanguages = wordSet(`arabic armenian basque catalan danish dutch finnish french german greek hindi hungarian indonesian irish italian
 lithuanian nepali norwegian portuguese romanian russian serbian spanish swedish tamil turkish yiddish`)
 
+// wordSet returns the set of the words in a text, which white space separates.
 func wordSet(words string) map[string]bool {
 	set := map[string]bool{}
 	for w := range strings.FieldsSeq(words) {
@@ -58,7 +59,8 @@ func FindConfiguration(name string) (*Configuration, error) {
 // maxStemmedBytes is the length of the longest word that PostgreSQL gives to a stemmer.
 const maxStemmedBytes = 1000
 
-// lexemes returns the lexemes of a text with their positions, from 1. Stop words have a position and no lexeme.
+// lexemes returns the lexemes of a text with their positions, from 1. Stop words have a position and no lexeme. It skips
+// tokens longer than maxLexemeBytes.
 func (c *Configuration) lexemes(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		position, env := 0, snowballstem.NewEnv("")

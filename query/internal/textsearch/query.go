@@ -105,6 +105,7 @@ func (q *Query) appendWithin(b []byte, least Operator) []byte {
 	return q.right.appendWithin(b, Not) // phrases are not associative
 }
 
+// appendOperand appends the quoted word of a leaf, with its prefix mark and weights, such as 'cat':*AB.
 func (q *Query) appendOperand(b []byte) []byte {
 	b = appendQuoted(b, q.word)
 	if q.prefix || q.weights != 0 {

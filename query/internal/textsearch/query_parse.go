@@ -129,7 +129,8 @@ func (p *queryParser) unary() (*Query, error) {
 	return p.operand()
 }
 
-// operand parses a word with its modifiers, such as cat:*AB.
+// operand parses a word with its modifiers, such as cat:*AB. With a configuration it returns the word's lexemes as a
+// phrase, nil for a stop word.
 func (p *queryParser) operand() (_ *Query, err error) {
 	q := Query{op: operand}
 	if q.word, err = p.word(operatorCharacters + ":"); err != nil {
@@ -151,7 +152,8 @@ func (p *queryParser) operand() (_ *Query, err error) {
 	return &q, nil
 }
 
-// normalize returns the lexemes of an operand's text, joined by op. Each has the modifiers of the operand.
+// normalize returns the lexemes of an operand's text, joined by op. Each has the modifiers of the operand. It returns nil
+// if there are none, as for a stop word.
 func (p *queryParser) normalize(of Query, op Operator) (all *Query) {
 	last := 0
 	for position, w := range p.configuration.lexemes(of.word) {

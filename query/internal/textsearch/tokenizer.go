@@ -87,7 +87,7 @@ func (t *tokenizer) next() (tokenKind, string) {
 }
 
 // allows reports whether a transition applies to the next character, whose size is 0 at the end. A lookahead that succeeds
-// moves c past the text that it has read.
+// moves c past the text that it has read. The condition hostWanted clears t.wantHost when it applies.
 func (t *tokenizer) allows(x *transition, r rune, size int, c *choice) bool {
 	switch x.lookahead {
 	case inScript:

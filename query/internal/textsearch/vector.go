@@ -87,6 +87,7 @@ func uniquePositions(list []Position) []Position {
 // encodedPositions are the positions of a lexeme as a Vector has them.
 type encodedPositions string
 
+// decode returns the positions with their weights. Each is stored in two inverted bytes.
 func (e encodedPositions) decode() []Position {
 	list := make([]Position, len(e)/2)
 	for i := range list {
@@ -181,6 +182,7 @@ func (v Vector) Append(b []byte) []byte {
 	return b
 }
 
+// appendQuoted appends w in single quotes, and doubles its quotes and backslashes.
 func appendQuoted(b []byte, w string) []byte {
 	b = append(b, '\'')
 	for i := range len(w) {

@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A countingWindow is a window whose functions count the rows up to the current one: row_number,
-// rank and dense_rank. It streams: no rows are kept.
+// A countingWindow is a window with only the ranking functions row_number, rank and dense_rank.
+// It streams, and keeps only the previous row.
 type countingWindow struct {
 	*windowOp
 	next     cursor

@@ -37,7 +37,7 @@ type record struct {
 	cells []typedValue
 }
 
-// A frame is a running procedure: its variables, by their index in plpgsql.Function.Datums.
+// A frame is one run of PL/pgSQL code. It holds the variables, by their index in plpgsql.Function.Datums.
 type frame struct {
 	host     procedureHost
 	of       *plpgsql.Function
