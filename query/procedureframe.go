@@ -73,7 +73,7 @@ func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, arg
 		}
 		if _, there := f.names[d.Name]; !there {
 			f.names[d.Name] = i
-		} else if d.Default != nil || d.Line <= begins {
+		} else if isDeclared(&of.Datums[i]) || d.Default != nil || d.Line <= begins {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable %q is declared twice, which is not supported", d.Name)
 		}
 		if d.Default != nil && d.Line > outermostBlock(of).Line {
@@ -100,11 +100,16 @@ func outermostBlock(of *plpgsql.Function) *plpgsql.Statement {
 	return block
 }
 
+// isDeclared reports whether a variable comes from DECLARE, unlike a parameter, FOUND or the variable of a loop.
+func isDeclared(d *plpgsql.Wrapped[plpgsql.Datum]) bool {
+	return d.Of.Line != 0 && !strings.Contains(d.Of.Type.Of.Name, `pg_catalog."`)
+}
+
 // declare gives a variable its type and its first value.
 func (f *frame) declare(ctx context.Context, i int) error {
 	d := &f.of.Datums[i].Of
-	if f.of.Datums[i].Kind == plpgsql.Record || d.Line == 0 || strings.Contains(d.Type.Of.Name, `pg_catalog."`) {
-		return nil // a parameter, FOUND or a variable of a loop
+	if f.of.Datums[i].Kind == plpgsql.Record || !isDeclared(&f.of.Datums[i]) {
+		return nil
 	}
 	if strings.Contains(d.Type.Of.Name, "%") {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%%TYPE and %%ROWTYPE of variable %q are not supported", d.Name)
