@@ -144,8 +144,8 @@ func (s *Session) listenStatement(ctx context.Context, _ *statement, n *pgquery.
 	return &Result{Command: command}, nil
 }
 
-// maxPayload bounds a payload in bytes: it must be shorter.
-const maxPayload = 8000
+// maxPayloadBytes bounds a payload in bytes: it must be shorter.
+const maxPayloadBytes = 8000
 
 // notify queues a notification for the commit of the transaction. It drops duplicates within the transaction.
 func (s *Session) notify(channel, payload string) error {
@@ -154,7 +154,7 @@ func (s *Session) notify(channel, payload string) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "channel name cannot be empty")
 	case len(channel) > maxName:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "channel name too long")
-	case len(payload) >= maxPayload:
+	case len(payload) >= maxPayloadBytes:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "payload string too long")
 	case !s.e.supportsFormat(formatDatabases):
 		return errBeforeUpgrade("NOTIFY is", "")

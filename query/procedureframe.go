@@ -39,17 +39,17 @@ type record struct {
 
 // A frame is one run of PL/pgSQL code. It holds the variables, by their index in plpgsql.Function.Datums.
 type frame struct {
-	host     procedureHost
-	of       *plpgsql.Function
-	values   []typedValue
-	types    []value.Type // of declared variables; the zero Type if it follows from the value
-	rows     []*record    // nil: not assigned
-	names    map[string]int
-	constant map[string]typedValue // such as tg_op, and sqlerrm in a handler
-	args     []typedValue          // $1 and so on
-	changed  int                   // ROW_COUNT
-	result   *plpgsql.Expr         // of RETURN
-	caught   error                 // in a handler, for RAISE
+	host      procedureHost
+	of        *plpgsql.Function
+	values    []typedValue
+	types     []value.Type // of declared variables; the zero Type if it follows from the value
+	rows      []*record    // nil: not assigned
+	names     map[string]int
+	constants map[string]typedValue // such as tg_op, and sqlerrm in a handler
+	args      []typedValue          // $1 and so on
+	rowCount  int                   // ROW_COUNT
+	result    *plpgsql.Expr         // of RETURN
+	caught    error                 // in a handler, for RAISE
 
 	returnsValue bool       // false in DO blocks, triggers and functions that return void
 	returned     typedValue // the value of result, if returnsValue
@@ -60,10 +60,10 @@ func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, arg
 	n := len(of.Datums)
 	f := &frame{
 		host: host, of: of, values: make([]typedValue, n), types: make([]value.Type, n), rows: make([]*record, n), names: map[string]int{},
-		constant: constant, args: args,
+		constants: constant, args: args,
 	}
-	if f.constant == nil {
-		f.constant = map[string]typedValue{}
+	if f.constants == nil {
+		f.constants = map[string]typedValue{}
 	}
 	begins := of.Action.Of.Line
 	for i := range of.Datums {
@@ -155,7 +155,7 @@ func (f *frame) setFound(found bool) {
 
 // lookup returns the value of a variable or of a record's field, and false if no variable has the name.
 func (f *frame) lookup(names []string) (v typedValue, ok bool, err error) {
-	if v, ok := f.constant[names[0]]; ok && len(names) == 1 {
+	if v, ok := f.constants[names[0]]; ok && len(names) == 1 {
 		return v, true, nil
 	}
 	i, ok := f.names[names[0]]

@@ -87,7 +87,7 @@ func (f *frame) runOne(ctx context.Context, n *plpgsql.Node) (j jump, err error)
 			if item.Of.Kind != "ROW_COUNT" || s.Stacked {
 				return j, sqlstate.New(sqlstate.FeatureNotSupported, "GET DIAGNOSTICS of %s is not supported", item.Of.Kind)
 			}
-			if err := f.assign(ctx, item.Of.Target, typedValue{value.NewInt(value.Int8, int64(f.changed)), value.Type{Kind: value.Int8}}); err != nil {
+			if err := f.assign(ctx, item.Of.Target, typedValue{value.NewInt(value.Int8, int64(f.rowCount)), value.Type{Kind: value.Int8}}); err != nil {
 				return j, err
 			}
 		}
@@ -136,15 +136,15 @@ func (f *frame) runExceptionHandler(ctx context.Context, s *plpgsql.Statement, c
 			if !catches(c.Of.Name, sqlstate.Of(caught)) {
 				continue
 			}
-			before, outer := f.constant, f.caught
-			defer func() { f.constant, f.caught = before, outer }()
+			before, outer := f.constants, f.caught
+			defer func() { f.constants, f.caught = before, outer }()
 			text := value.Type{Kind: value.Text}
-			f.constant = map[string]typedValue{
+			f.constants = map[string]typedValue{
 				"sqlstate": {value.NewText(string(sqlstate.Of(caught))), text}, "sqlerrm": {value.NewText(sqlstate.MessageOf(caught)), text},
 			}
 			for name, v := range before {
-				if _, there := f.constant[name]; !there {
-					f.constant[name] = v
+				if _, there := f.constants[name]; !there {
+					f.constants[name] = v
 				}
 			}
 			f.caught = caught
@@ -350,11 +350,11 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.Statement) error {
 	if err != nil {
 		return err
 	}
-	if f.changed = r.Changed; r.Columns != nil && f.changed == 0 {
-		f.changed = len(r.Rows)
+	if f.rowCount = r.Changed; r.Columns != nil && f.rowCount == 0 {
+		f.rowCount = len(r.Rows)
 	}
 	if s.Query == nil { // EXECUTE does not set it
-		f.setFound(f.changed > 0)
+		f.setFound(f.rowCount > 0)
 	}
 	if !s.Into {
 		if s.SQL != nil && len(r.Columns) > 0 && r.Command == "SELECT" {

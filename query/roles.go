@@ -168,7 +168,7 @@ func denied(format string, args ...any) error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, format, args...)
 }
 
-func errReserved(name string) error {
+func errReservedRoleName(name string) error {
 	return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", name).With(`Role names starting with "pg_" are reserved.`, "")
 }
 

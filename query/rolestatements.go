@@ -33,7 +33,7 @@ func (c *roleChange) create(context.Context) error {
 	case !c.by.mayCreateRoles():
 		return denied("permission denied to create role")
 	case catalog.IsReserved(s.Role):
-		return errReserved(s.Role)
+		return errReservedRoleName(s.Role)
 	case c.isNameTaken(s.Role):
 		return errRoleExists(s.Role)
 	}
@@ -275,7 +275,7 @@ func (c *roleChange) rename(context.Context) error {
 	case old.OID == c.by.id():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "current user cannot be renamed")
 	case catalog.IsReserved(s.Newname):
-		return errReserved(s.Newname)
+		return errReservedRoleName(s.Newname)
 	case c.roles.Find(s.Newname) != nil:
 		return errRoleExists(s.Newname)
 	case old.Superuser && !c.by.super:

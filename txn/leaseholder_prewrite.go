@@ -294,7 +294,7 @@ func (s *leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 		return s.checkActive()
 	}
 	if ts == 0 {
-		s.abortWaits(id.Txn{Key: txn}, "")
+		s.abortInLockTable(id.Txn{Key: txn}, "")
 	}
 	h := s.header()
 	a, err := s.propose(mvcc.AppendOutcome(mvcc.AppendHeader(nil, &h), txn, ts))

@@ -83,20 +83,20 @@ func (s *leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply 
 	switch m := m.(type) {
 	case commit.Decide:
 		if !m.Commit {
-			s.abortWaits(m.Txn, m.Txn.Anchor)
+			s.abortInLockTable(m.Txn, m.Txn.Anchor)
 		}
 		err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Decide(m)); return e })
 	case commit.Query:
 		if m.Abort != commit.NoReason {
-			s.abortWaits(m.Txn, m.Txn.Anchor)
+			s.abortInLockTable(m.Txn, m.Txn.Anchor)
 		}
 		err = s.evaluateAndPropose(ctx, m.Txn, nil, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Query(m)); return e })
 	case commit.Prevent:
-		s.abortWaits(m.Txn, m.Keys[0])
+		s.abortInLockTable(m.Txn, m.Keys[0])
 		err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Prevent(m)); return e })
 	case commit.Resolve:
 		if !m.Commit {
-			s.abortWaits(m.Txn, m.Keys[0])
+			s.abortInLockTable(m.Txn, m.Keys[0])
 			err = s.evaluateAndPropose(ctx, m.Txn, m.Keys, func(l commit.Local) (e commit.Effect) { e, reply = asReply(l.Resolve(m)); return e })
 			break
 		}
@@ -111,9 +111,9 @@ func (s *leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply 
 // asReply returns its arguments, with the reply converted to the interface commit.Reply.
 func asReply[R commit.Reply](e commit.Effect, r R) (commit.Effect, commit.Reply) { return e, r }
 
-// abortWaits aborts a transaction in the lock table: its waiting requests fail as wounded at key, and its locks that
+// abortInLockTable aborts a transaction in the lock table: its waiting requests fail as wounded at key, and its locks that
 // are not prepared are released.
-func (s *leaseholder) abortWaits(txn id.Txn, key string) {
+func (s *leaseholder) abortInLockTable(txn id.Txn, key string) {
 	s.locks.Abort(txn.Key, &lock.WoundedError{Owner: txn.Key, Key: key})
 }
 

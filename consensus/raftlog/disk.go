@@ -98,7 +98,7 @@ func OpenDisk(fs vfs.FS, dir string, o Options) (*Disk, error) {
 	}
 	if !o.Inline {
 		d.wg.Go(d.flushLoop)
-		d.preparer.Go(d.prepareLoop)
+		d.preparer.Go(d.gcAndPreallocateLoop)
 		signal(d.prepareWake)
 	}
 	return d, nil

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// prepareLoop garbage collects old segments and preallocates a spare one at each wake-up, until the Disk closes. An error
+// gcAndPreallocateLoop garbage collects old segments and preallocates a spare one at each wake-up, until the Disk closes. An error
 // stops the Disk.
-func (d *Disk) prepareLoop() {
+func (d *Disk) gcAndPreallocateLoop() {
 	for {
 		select {
 		case <-d.prepareWake:

@@ -227,9 +227,9 @@ func sparkline(values artifact.Floats) string {
 	const most = 40
 	var s strings.Builder
 	group := (len(values) + most - 1) / most
-	highest := joinIntervals(values, artifact.Gauge)
+	highest := mergeIntervals(values, artifact.Gauge)
 	for part := range slices.Chunk(values, max(group, 1)) {
-		v := joinIntervals(part, artifact.Gauge)
+		v := mergeIntervals(part, artifact.Gauge)
 		switch {
 		case v != v:
 			s.WriteByte(' ')

@@ -84,7 +84,7 @@ func (p *Path) markdown(s *strings.Builder) {
 		for _, c := range p.Charts {
 			panel := p.evidence.Series[c.Panel]
 			for _, l := range panel.Lines {
-				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", markdown.Escape(panel.Title), markdown.Escape(l.Name), sparkline(l.Values), formatNumber(joinIntervals(l.Values, "gauge"), panel.Unit))
+				fmt.Fprintf(s, "| %s, %s | %s | %v |\n", markdown.Escape(panel.Title), markdown.Escape(l.Name), sparkline(l.Values), formatNumber(mergeIntervals(l.Values, "gauge"), panel.Unit))
 			}
 		}
 		s.WriteByte('\n')

@@ -26,16 +26,16 @@ func downsample(s artifact.Series) artifact.Series {
 		joined := c
 		joined.Values = nil
 		for part := range slices.Chunk(c.Values, group) {
-			joined.Values = append(joined.Values, joinIntervals(part, c.Kind))
+			joined.Values = append(joined.Values, mergeIntervals(part, c.Kind))
 		}
 		out.Columns = append(out.Columns, joined)
 	}
 	return out
 }
 
-// joinIntervals merges the values of neighbouring intervals: it adds up counters, and keeps the maximum of
+// mergeIntervals merges the values of neighbouring intervals: it adds up counters, and keeps the maximum of
 // gauges.
-func joinIntervals(part artifact.Floats, kind string) float64 {
+func mergeIntervals(part artifact.Floats, kind string) float64 {
 	v := math.NaN()
 	for _, x := range part {
 		switch {

@@ -21,8 +21,8 @@ const (
 	MaxMisfit = 0.15
 )
 
-// repetitions is the number of bootstrap resamples.
-const repetitions = 1000
+// bootstrapResamples is the number of bootstrap resamples.
+const bootstrapResamples = 1000
 
 // A Point is a measured throughput X at size N.
 type Point struct{ N, X float64 }
@@ -115,7 +115,7 @@ func (f *Fit) bootstrap(points []Point, deviations []float64) {
 	widen := math.Sqrt(float64(len(points))/spare) * studentFactor(spare)
 	r := rand.New(rand.NewPCG(1, uint64(len(points))))
 	again := make([]Point, len(points))
-	for range repetitions {
+	for range bootstrapResamples {
 		for i, p := range points {
 			again[i] = Point{p.N, f.At(p.N) * (1 + widen*deviations[r.IntN(len(deviations))])}
 		}

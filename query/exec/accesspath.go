@@ -57,7 +57,7 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error
 	}
 	a := &accessPath{table: s.Table, search: search}
 	if cond != nil {
-		if err := c.collectBounds(a, s, cond); err != nil {
+		if err := c.collectPredicates(a, s, cond); err != nil {
 			return nil, err
 		}
 	}
@@ -79,9 +79,9 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (*accessPath, error
 	return a, nil
 }
 
-// collectBounds records in a what a condition says of the table's columns: values, ranges and null tests. If the
+// collectPredicates records in a what a condition says of the table's columns: values, ranges and null tests. If the
 // primary key is not fully known, it chooses a unique index whose columns are.
-func (c *compiler) collectBounds(a *accessPath, s *plan.Scan, cond *plan.Expr) error {
+func (c *compiler) collectPredicates(a *accessPath, s *plan.Scan, cond *plan.Expr) error {
 	for _, x := range plan.Conjuncts(cond) {
 		if column, null := nullTest(s, x); column >= 0 {
 			if null {

@@ -7,9 +7,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A countingWindow is a window with only the ranking functions row_number, rank and dense_rank.
+// A rankingWindow is a window with only the ranking functions row_number, rank and dense_rank.
 // It streams, and keeps only the previous row.
-type countingWindow struct {
+type rankingWindow struct {
 	*windowOp
 	next     cursor
 	previous *columnStore // the previous row; nil: none yet
@@ -22,10 +22,10 @@ type countingWindow struct {
 	rankIndex []int // by function: its index in ranks
 }
 
-// streamedFunctions are the functions in the order of countingWindow.ranks.
+// streamedFunctions are the functions in the order of rankingWindow.ranks.
 var streamedFunctions = []string{"row_number", "rank", "dense_rank"}
 
-// canStream reports whether a countingWindow can compute all functions.
+// canStream reports whether a rankingWindow can compute all functions.
 func (o *windowOp) canStream() bool {
 	return !slices.ContainsFunc(o.funcs, func(f compiledWindowFunction) bool {
 		return f.Agg != nil || !slices.Contains(streamedFunctions, f.Name)
@@ -34,7 +34,7 @@ func (o *windowOp) canStream() bool {
 
 // stream returns a cursor over the input rows with their ranks appended, computed without buffering rows.
 func (o *windowOp) stream(r *run) cursor {
-	n := &countingWindow{windowOp: o, next: o.in(r), results: make([]batch.Vector, len(o.funcs))}
+	n := &rankingWindow{windowOp: o, next: o.in(r), results: make([]batch.Vector, len(o.funcs))}
 	n.out.Columns = make([]*batch.Vector, len(o.inputColumns), len(o.inputColumns)+len(o.funcs))
 	for i := range n.results {
 		n.out.Columns = append(n.out.Columns, &n.results[i])
@@ -44,7 +44,7 @@ func (o *windowOp) stream(r *run) cursor {
 }
 
 // nextBatch returns the next batch of the input with a column for each ranking function, nil at the end.
-func (n *countingWindow) nextBatch() (*batch.Batch, error) {
+func (n *rankingWindow) nextBatch() (*batch.Batch, error) {
 	b, err := n.next()
 	if b == nil || err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (n *countingWindow) nextBatch() (*batch.Batch, error) {
 }
 
 // markBoundaries sets marks for the rows of a batch, and saves the last row to compare the next batch with.
-func (n *countingWindow) markBoundaries(rows []int32) {
+func (n *rankingWindow) markBoundaries(rows []int32) {
 	n.marks = slices.Grow(n.marks[:0], len(rows))[:len(rows)]
 	clear(n.marks)
 	if n.previous == nil {
@@ -92,7 +92,7 @@ func (n *countingWindow) markBoundaries(rows []int32) {
 }
 
 // writeRanks writes the results of all functions.
-func (n *countingWindow) writeRanks(rows []int32) {
+func (n *rankingWindow) writeRanks(rows []int32) {
 	last := &n.ranks
 	for i, mark := range n.marks {
 		if mark == 2 {

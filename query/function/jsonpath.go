@@ -54,9 +54,9 @@ var jsonPathFunctions = func() (list []Scalar) {
 
 // A pathCall is a call of a function with a path.
 type pathCall struct {
-	path            *jsonpath.Path
-	document, names jsonb.Doc
-	silent          bool // errors of the evaluation count as no result
+	path           *jsonpath.Path
+	document, vars jsonb.Doc
+	silent         bool // errors of the evaluation count as no result
 }
 
 type parsedPath struct {
@@ -87,7 +87,7 @@ func callPath(a args, f func(pathCall) (value.Value, error)) (value.Value, error
 	}
 	c := pathCall{path: p, document: a[0].Document()}
 	if len(a) > 2 {
-		if c.names = a[2].Document(); c.names.Type() != jsonb.Object {
+		if c.vars = a[2].Document(); c.vars.Type() != jsonb.Object {
 			return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, `"vars" argument is not an object`).With("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.", "")
 		}
 	}
@@ -97,7 +97,7 @@ func callPath(a args, f func(pathCall) (value.Value, error)) (value.Value, error
 
 // values returns the first n values that the path finds, all if n is negative.
 func (c pathCall) values(n int) (list []jsonb.Member, err error) {
-	err = c.path.Values(c.document, c.names, func(d jsonb.Doc) bool {
+	err = c.path.Values(c.document, c.vars, func(d jsonb.Doc) bool {
 		list = append(list, jsonb.Member{Value: d.Node()})
 		return len(list) != n
 	})

@@ -122,7 +122,7 @@ func (b *binder) setIdentity(a *Alteration, c *catalog.Column, options []*pgquer
 	}
 	place := a.Table.Column(c.Name)
 	if i := slices.IndexFunc(b.sequences, func(q ColumnSequence) bool { return q.Column == place }); i >= 0 { // of the same statement
-		return b.sequenceOptions(&b.sequences[i].SequenceChange, change.Options, false)
+		return b.applySequenceOptions(&b.sequences[i].SequenceChange, change.Options, false)
 	}
 	change.Sequence = b.schema.SequenceByID(a.Table.OwnedBy(place)[0])
 	a.Identities = append(a.Identities, change)

@@ -12,7 +12,7 @@ import (
 
 // fromFunction binds functions in FROM: one, or those of ROWS FROM, which run in lockstep. Their arguments can refer to
 // earlier items of the clause. A function that returns a system relation is bound as that relation, and json_to_record and
-// its variants by recordsFromDocument.
+// its variants by bindJSONToRecord.
 func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*source, error) {
 	first := r.Functions[0].GetList().GetItems()[0]
 	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality && len(r.Coldeflist) == 0 {
@@ -20,8 +20,8 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 			return b.fromSystem(of, &pgquery.RangeVar{Relname: functionName(f), Alias: r.Alias, Location: f.Location})
 		}
 	}
-	if of := documentRecords[defaultName(first)]; of != "" && len(r.Coldeflist) > 0 && len(r.Functions) == 1 && !r.Ordinality {
-		return b.recordsFromDocument(s, r, of)
+	if of := jsonRecordFunctions[defaultName(first)]; of != "" && len(r.Coldeflist) > 0 && len(r.Functions) == 1 && !r.Ordinality {
+		return b.bindJSONToRecord(s, r, of)
 	}
 	if len(r.Coldeflist) > 0 {
 		return nil, nil, b.unsupported(first, "a function with a column definition list")
@@ -69,7 +69,7 @@ func (c *functionColumns) addFunction(n *pgquery.Node) error {
 		}
 		return err
 	}
-	if run, ok := documentSeries[functionName(f)]; ok && run.values {
+	if run, ok := documentSeries[functionName(f)]; ok && run.keyValue {
 		return c.addMembers(f)
 	}
 	calls := []*pgquery.FuncCall{f}
@@ -88,7 +88,7 @@ func (c *functionColumns) addFunction(n *pgquery.Node) error {
 			return c.addFields(e)
 		}
 		name := functionName(f)
-		if documentSeries[name].of == function.JSONElements {
+		if documentSeries[name].listFunction == function.JSONElements {
 			name = elementName
 		}
 		c.addColumn(name, e)

@@ -7,25 +7,25 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// documentRecords are the functions that return a row of the columns that the statement defines, or one for each element of an
+// jsonRecordFunctions are the functions that return a row of the columns that the statement defines, or one for each element of an
 // array.
-var documentRecords = map[string]string{
+var jsonRecordFunctions = map[string]string{
 	"json_to_record": "record", "jsonb_to_record": "record", "json_to_recordset": "recordset", "jsonb_to_recordset": "recordset",
 }
 
-// recordsFromDocument binds a call of json_to_record or one of its variants in FROM. Each column is the JSON member
+// bindJSONToRecord binds a call of json_to_record or one of its variants in FROM. Each column is the JSON member
 // with its name. of is "record" for one row, or "recordset" for a row per element of an array.
-func (b *binder) recordsFromDocument(s *scope, r *pgquery.RangeFunction, of string) (Rel, []*source, error) {
+func (b *binder) bindJSONToRecord(s *scope, r *pgquery.RangeFunction, of string) (Rel, []*source, error) {
 	f := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
 	at := b.positionOf(f.Location)
-	document, err := b.documentArgument(s, f)
+	document, err := b.bindSoleDocument(s, f)
 	if err != nil {
 		return nil, nil, err
 	}
 	var in Rel = &Values{Rows: [][]*Expr{{}}}
 	if of == "recordset" {
 		rows := seriesCollector{}
-		if document, err = b.documentValues(&rows, document, functionName(f), documentRun{of: function.JSONElements}, at); err != nil {
+		if document, err = b.documentValues(&rows, document, functionName(f), jsonSetFunction{listFunction: function.JSONElements}, at); err != nil {
 			return nil, nil, err
 		}
 		in = rows.addSeries(nil)

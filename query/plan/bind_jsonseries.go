@@ -10,33 +10,33 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A documentRun says how a set-returning function of json and jsonb finds its values.
-type documentRun struct {
-	of     string // the function that returns them as one array
-	plain  bool   // they are returned as text
-	values bool   // it returns two columns, key and value, as json_each does
+// A jsonSetFunction says how a set-returning function of json and jsonb finds its values.
+type jsonSetFunction struct {
+	listFunction string // the function that returns them as one array
+	asText       bool   // they are returned as text
+	keyValue     bool   // it returns two columns, key and value, as json_each does
 }
 
 // documentSeries are the set-returning functions of json and jsonb.
-var documentSeries = func() map[string]documentRun {
-	all := map[string]documentRun{}
+var documentSeries = func() map[string]jsonSetFunction {
+	all := map[string]jsonSetFunction{}
 	for _, prefix := range []string{"json_", "jsonb_"} {
-		all[prefix+"array_elements"] = documentRun{of: function.JSONElements}
-		all[prefix+"array_elements_text"] = documentRun{of: function.JSONElements, plain: true}
-		all[prefix+"object_keys"] = documentRun{of: function.JSONKeys, plain: true}
-		all[prefix+"each"] = documentRun{of: function.JSONValues, values: true}
-		all[prefix+"each_text"] = documentRun{of: function.JSONValues, plain: true, values: true}
+		all[prefix+"array_elements"] = jsonSetFunction{listFunction: function.JSONElements}
+		all[prefix+"array_elements_text"] = jsonSetFunction{listFunction: function.JSONElements, asText: true}
+		all[prefix+"object_keys"] = jsonSetFunction{listFunction: function.JSONKeys, asText: true}
+		all[prefix+"each"] = jsonSetFunction{listFunction: function.JSONValues, keyValue: true}
+		all[prefix+"each_text"] = jsonSetFunction{listFunction: function.JSONValues, asText: true, keyValue: true}
 	}
-	all["jsonb_path_query"] = documentRun{of: function.JSONPathValues}
+	all["jsonb_path_query"] = jsonSetFunction{listFunction: function.JSONPathValues}
 	return all
 }()
 
 // elementName is the column of functions such as jsonb_array_elements, also if they have an alias.
 const elementName = "value"
 
-// documentArgument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
+// bindSoleDocument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
 // function's name decides whether the argument must be json or jsonb.
-func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) {
+func (b *binder) bindSoleDocument(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)
 	args := make([]*Expr, len(f.Args))
 	for i, n := range f.Args {
@@ -57,19 +57,19 @@ func (b *binder) documentArgument(s *scope, f *pgquery.FuncCall) (*Expr, error) 
 
 // documentSeriesColumn binds one of documentSeries that returns a single column, adds it to rows, and returns a reference
 // to its current value. jsonb_path_query takes a document, a path and optional arguments; the others take only a document.
-func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall, of documentRun) (*Expr, error) {
+func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall, of jsonSetFunction) (*Expr, error) {
 	at := b.positionOf(f.Location)
-	if of.of == function.JSONPathValues {
+	if of.listFunction == function.JSONPathValues {
 		args, err := b.arguments(s, functionName(f), f.Args)
 		if err != nil {
 			return nil, err
 		}
-		if ok, err := b.documentArguments(of.of, args); err != nil {
+		if ok, err := b.documentArguments(of.listFunction, args); err != nil {
 			return nil, err
 		} else if !ok {
 			return nil, errNoFunction(functionName(f), args, at)
 		}
-		list, err := b.callFunction(of.of, args, at)
+		list, err := b.callFunction(of.listFunction, args, at)
 		if sqlstate.Of(err) == sqlstate.UndefinedFunction {
 			err = errNoFunction(functionName(f), args, at)
 		}
@@ -78,7 +78,7 @@ func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquer
 		}
 		return b.elementsColumn(rows, list), nil
 	}
-	document, err := b.documentArgument(s, f)
+	document, err := b.bindSoleDocument(s, f)
 	if err != nil {
 		return nil, err
 	}
@@ -98,13 +98,13 @@ func (b *binder) elementsColumn(rows *seriesCollector, list *Expr) *Expr {
 
 // documentValues adds a set function to rows that returns the elements, keys or values of a document, as of selects. It
 // returns a reference to the current one. name is the SQL function, for errors.
-func (b *binder) documentValues(rows *seriesCollector, document *Expr, name string, of documentRun, at int) (*Expr, error) {
-	list, err := b.callFunction(of.of, []*Expr{document, textConstant(name)}, at)
+func (b *binder) documentValues(rows *seriesCollector, document *Expr, name string, of jsonSetFunction, at int) (*Expr, error) {
+	list, err := b.callFunction(of.listFunction, []*Expr{document, textConstant(name)}, at)
 	if err != nil {
 		return nil, err
 	}
 	e := b.elementsColumn(rows, list)
-	if of.plain {
+	if of.asText {
 		return b.callFunction(function.PlainJSON, []*Expr{e}, at)
 	}
 	return e, nil
@@ -113,11 +113,11 @@ func (b *binder) documentValues(rows *seriesCollector, document *Expr, name stri
 // addMembers binds json_each, jsonb_each and their _text forms, and adds the columns key and value.
 func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
 	name, at := functionName(f), c.positionOf(f.Location)
-	document, err := c.documentArgument(c.scope, f)
+	document, err := c.bindSoleDocument(c.scope, f)
 	if err != nil {
 		return err
 	}
-	key, err := c.documentValues(&c.rows, document, name, documentRun{of: function.JSONKeys, plain: true}, at)
+	key, err := c.documentValues(&c.rows, document, name, jsonSetFunction{listFunction: function.JSONKeys, asText: true}, at)
 	if err != nil {
 		return err
 	}

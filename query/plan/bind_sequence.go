@@ -35,7 +35,7 @@ func BindCreateSequence(schema *catalog.Schema, sql string, s *pgquery.CreateSeq
 		return nil, err
 	}
 	c := &SequenceChange{Sequence: catalog.Sequence{Namespace: namespace, Name: name, Type: value.Int8, Increment: 1}}
-	return c, b.sequenceOptions(c, s.Options, true)
+	return c, b.applySequenceOptions(c, s.Options, true)
 }
 
 // BindAlterSequence binds an ALTER SEQUENCE. It returns the old sequence, nil if IF EXISTS has found none.
@@ -48,13 +48,13 @@ func BindAlterSequence(schema *catalog.Schema, sql string, s *pgquery.AlterSeqSt
 		return nil, nil, err
 	}
 	c = &SequenceChange{Sequence: *old}
-	return old, c, b.sequenceOptions(c, s.Options, false)
+	return old, c, b.applySequenceOptions(c, s.Options, false)
 }
 
 // BindSequenceOptions binds options for an existing sequence.
 func BindSequenceOptions(schema *catalog.Schema, sql string, q *catalog.Sequence, options []*pgquery.Node) (*SequenceChange, error) {
 	c := &SequenceChange{Sequence: *q}
-	return c, (&binder{schema: schema, sql: sql}).sequenceOptions(c, options, false)
+	return c, (&binder{schema: schema, sql: sql}).applySequenceOptions(c, options, false)
 }
 
 // sequence finds a sequence by its name.
@@ -82,9 +82,9 @@ func (given sequenceOptionSet) readNumber(name string, to *int64) (err error) {
 	return err
 }
 
-// sequenceOptions applies the options of CREATE or ALTER SEQUENCE to c, and validates the result. first says that the
+// applySequenceOptions applies the options of CREATE or ALTER SEQUENCE to c, and validates the result. first says that the
 // sequence is new, so that missing options get their defaults.
-func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, first bool) error {
+func (b *binder) applySequenceOptions(c *SequenceChange, options []*pgquery.Node, first bool) error {
 	given := sequenceOptionSet{}
 	for _, n := range options {
 		d := n.GetDefElem()
@@ -117,7 +117,7 @@ func (b *binder) sequenceOptions(c *SequenceChange, options []*pgquery.Node, fir
 		return err
 	}
 	if d := given["owned_by"]; d != nil {
-		return b.sequenceOwner(c, d)
+		return b.bindOwnedBy(c, d)
 	}
 	return nil
 }
@@ -238,8 +238,8 @@ func checkSequence(c *SequenceChange, low, high int64) error {
 	return nil
 }
 
-// sequenceOwner binds OWNED BY.
-func (b *binder) sequenceOwner(c *SequenceChange, d *pgquery.DefElem) error {
+// bindOwnedBy binds OWNED BY.
+func (b *binder) bindOwnedBy(c *SequenceChange, d *pgquery.DefElem) error {
 	c.Owned = true
 	var names []string
 	for _, n := range d.Arg.GetList().GetItems() {
@@ -294,7 +294,7 @@ func (b *binder) addColumnSequence(t *catalog.Table, place int, c *catalog.Colum
 			rest = append(rest, n)
 		}
 	}
-	if err := b.sequenceOptions(&q, rest, true); err != nil {
+	if err := b.applySequenceOptions(&q, rest, true); err != nil {
 		return err
 	}
 	if q.Name == "" {

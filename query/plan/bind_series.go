@@ -65,7 +65,7 @@ func functionName(f *pgquery.FuncCall) string {
 func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)
 	if of, ok := documentSeries[name]; ok {
-		if of.values {
+		if of.keyValue {
 			return nil, b.unsupported(f, name+" outside of FROM")
 		}
 		return b.documentSeriesColumn(s, rows, f, of)

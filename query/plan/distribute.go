@@ -150,7 +150,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		if here, others := r.splitSessionConditions(); here != nil {
 			return &Filter{d.gatherRows(others), d.distributeSubqueries(conjunction(here))}, nil
 		}
-		in, s := d.filterInput(r)
+		in, s := d.distributeFilterInput(r)
 		if s == nil {
 			return &Filter{in, d.distributeSubqueries(r.Cond)}, nil
 		}

@@ -26,9 +26,9 @@ type indexPath struct {
 	cost     float64
 }
 
-// filterInput distributes the input of a filter. For a table it chooses an index scan if one is cheaper than a
+// distributeFilterInput distributes the input of a filter. For a table it chooses an index scan if one is cheaper than a
 // full scan.
-func (d *distributor) filterInput(f *Filter) (Rel, *fragment) {
+func (d *distributor) distributeFilterInput(f *Filter) (Rel, *fragment) {
 	s, ok := f.Input.(*Scan)
 	if !ok || len(s.Table.Indexes) == 0 || isKeyLookup(f, nil) {
 		return d.distribute(f.Input)

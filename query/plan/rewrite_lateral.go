@@ -44,7 +44,7 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 		c.Input = all
 		return &c, ok && !slices.ContainsFunc(r.Runs, func(of SetFunction) bool { return slices.ContainsFunc(of.Exprs(), containsSubquery) })
 	case *Join:
-		return e.join(in, r)
+		return e.inlineJoin(in, r)
 	}
 	return nil, false
 }
@@ -74,9 +74,9 @@ func (o *optimizer) inlineLateral(r *Join) Rel {
 	return all
 }
 
-// join is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join
+// inlineJoin is inline for a join: it pushes in down the left side of r, and decorrelates the right side into the join
 // condition. It reports false if that is not possible.
-func (e *lateralInliner) join(in Rel, r *Join) (Rel, bool) {
+func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 	c := *r
 	if r.Lateral || r.Kind == Full || r.On != nil && containsSubquery(r.On) {
 		return nil, false

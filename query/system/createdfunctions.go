@@ -234,9 +234,9 @@ func describeFunction(created func(*pgCatalog, *catalog.Function) string, builtI
 	}
 }
 
-// fillFunctionDepend adds the rows of pg_depend from triggers to their tables and functions. It also adds those from
+// fillTriggerDepend adds the rows of pg_depend from triggers to their tables and functions. It also adds those from
 // functions to their language.
-func fillFunctionDepend(w *pgCatalog, add func(row)) {
+func fillTriggerDepend(w *pgCatalog, add func(row)) {
 	for _, f := range w.createdFunctions() {
 		if f.Language != "sql" { // which cannot be dropped
 			add(dependency(address{"pg_proc", functionOID(f), 0}, address{"pg_language", languagePLpgSQL, 0}, dependsNormally))

@@ -459,7 +459,7 @@ func (a *applier) applyState(st *State, o *operation) {
 		next := *st
 		next.fences = nil
 		next.merge(&State{fences: st.fences})
-		set(&next.fences, o.n, max(o.m, st.fences[o.n]))
+		setInMap(&next.fences, o.n, max(o.m, st.fences[o.n]))
 		*st = next
 		a.stageOwnRow(numberedRow(rowFence, o.n), encode64(next.fences[o.n]))
 	case opProtect, opUnprotect:
@@ -473,7 +473,7 @@ func (a *applier) applyState(st *State, o *operation) {
 			return
 		}
 		p := Protection{o.ts, hlc.Timestamp(o.m)}
-		set(&st.protected, o.n, p)
+		setInMap(&st.protected, o.n, p)
 		a.stageOwnRow(numberedRow(rowProtect, o.n), p.encode())
 	}
 }

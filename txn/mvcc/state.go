@@ -59,16 +59,16 @@ func (s *State) merge(o *State) {
 	s.Closed, s.Threshold, s.Reads = max(s.Closed, o.Closed), max(s.Threshold, o.Threshold), max(s.Reads, o.Reads)
 	s.fences, s.protected = maps.Clone(s.fences), maps.Clone(s.protected)
 	for node, epoch := range o.fences {
-		set(&s.fences, node, max(epoch, s.fences[node]))
+		setInMap(&s.fences, node, max(epoch, s.fences[node]))
 	}
 	for name, p := range o.protected {
-		set(&s.protected, name, p)
+		setInMap(&s.protected, name, p)
 	}
 	s.table = s.table.merge(o.table)
 }
 
-// set sets an element of a map that may be nil.
-func set[V any](m *map[uint64]V, k uint64, v V) {
+// setInMap sets an element of a map that may be nil.
+func setInMap[V any](m *map[uint64]V, k uint64, v V) {
 	if *m == nil {
 		*m = map[uint64]V{}
 	}
@@ -145,11 +145,11 @@ func (s *State) loadRow(row string, value []byte) error {
 		return err
 	case len(row) != 9:
 	case row[0] == rowFence && len(value) == 8:
-		set(&s.fences, binary.BigEndian.Uint64([]byte(row[1:])), binary.BigEndian.Uint64(value))
+		setInMap(&s.fences, binary.BigEndian.Uint64([]byte(row[1:])), binary.BigEndian.Uint64(value))
 		return nil
 	case row[0] == rowProtect && len(value) == 16:
 		p := Protection{hlc.Timestamp(binary.BigEndian.Uint64(value)), hlc.Timestamp(binary.BigEndian.Uint64(value[8:]))}
-		set(&s.protected, binary.BigEndian.Uint64([]byte(row[1:])), p)
+		setInMap(&s.protected, binary.BigEndian.Uint64([]byte(row[1:])), p)
 		return nil
 	}
 	return fmt.Errorf("mvcc: row %q is %w", row, errMalformed)

@@ -37,7 +37,7 @@ func (p *caseProgress) countSample(pkg, name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := p.find(pkg, name)
-	if i < 0 && p.isKindOfMix(pkg, name) {
+	if i < 0 && p.isMixBreakdown(pkg, name) {
 		return
 	}
 	p.done++
@@ -65,9 +65,9 @@ func (p *caseProgress) find(pkg, name string) int {
 	return -1
 }
 
-// isKindOfMix reports whether name is that of a case followed by "/kind=". Such a line reports one kind of
+// isMixBreakdown reports whether name is that of a case followed by "/kind=". Such a line reports one kind of
 // operation of a mixed workload, and belongs to the same sample as the line of its case.
-func (p *caseProgress) isKindOfMix(pkg, name string) bool {
+func (p *caseProgress) isMixBreakdown(pkg, name string) bool {
 	i := strings.LastIndex(name, "/kind=")
 	return i > 0 && p.find(pkg, name[:i]) >= 0
 }
