@@ -118,8 +118,9 @@ func TestMetastableFailure(t *testing.T) {
 }
 
 func TestShortSpikeReportsNoRecoveryTime(t *testing.T) {
-	out, _ := loadCrowded(t, "-b=select-only", "--rate=spike:10..20", "--for=4s")
+	out, status := loadCrowded(t, "-b=select-only", "--rate=spike:10..20", "--for=4s")
 	require.Contains(t, out, "The run was too short to measure whether the server recovers")
 	require.Regexp(t, `effect=spike\t1\t[0-9]+ waiting-ops\n`, out)
 	require.NotContains(t, out, "did not recover")
+	require.Equal(t, cli.StatusMissing, status)
 }

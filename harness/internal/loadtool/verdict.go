@@ -112,7 +112,7 @@ func (run measurement) misses() []string {
 		return nil
 	case x.Overloaded != "":
 		return []string{overloaded + x.Overloaded}
-	case run.spike != nil && run.spike.diagnosis != "":
+	case run.spike != nil && run.spike.diagnosis != "" && !run.spike.tooShort:
 		return []string{name + run.spike.diagnosis}
 	case x.Done() == 0 && len(run.missed) == 0:
 		return []string{name + noSuccessError(x.Errors).Error()}
@@ -140,6 +140,8 @@ func (r *summary) gaps() (all []string) {
 			all = append(all, r.rowName(run)+": no figures: "+x.Invalid)
 		case x.Offered == 0:
 			all = append(all, r.rowName(run)+": no figures: no transaction was due")
+		case run.spike != nil && run.spike.tooShort:
+			all = append(all, r.rowName(run)+": "+run.spike.diagnosis)
 		}
 	}
 	return append(all, r.plan.unevaluatedChecks()...)
