@@ -24,7 +24,7 @@ const (
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or
 // another node, and saves it at most once a second. It stops the node if that was removed or
-// superseded.
+// superseded. After a removal it first saves the view.
 func (n *Node) followMetaGroup() {
 	var saved time.Time
 	var savedIndex uint64 // index of the last stored view

@@ -51,7 +51,7 @@ func (o *Options) checkCluster(ctx context.Context, id identity) error {
 }
 
 // startUp acquires an identity if the node has none, starts the Host, creates the meta group of a
-// new cluster, and starts the services and background tasks.
+// new cluster, and starts the services and background tasks. It fails if the node was removed or its folder is a stale copy.
 func (n *Node) startUp(ctx context.Context) error {
 	if n.id.Request == 0 {
 		n.id.Request = rand.Uint64() | 1 // identifies the node until it has an id

@@ -148,7 +148,7 @@ func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 	}
 }
 
-// staleFolder returns the error for a folder that must not be used.
+// staleFolder returns a *staleFolderError for this node's data folder. format and args give the evidence that it is outdated.
 func (n *Node) staleFolder(format string, args ...any) error {
 	return &staleFolderError{dir: n.o.Dir, node: n.id.Node, evidence: fmt.Sprintf(format, args...)}
 }

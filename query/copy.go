@@ -100,8 +100,8 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 	return &Result{Command: "COPY", Copy: c}, nil
 }
 
-// copyOut executes COPY TO: it runs the query, or a SELECT of the table, and returns the rows for the client
-// to read in COPY's format.
+// copyOut executes COPY TO: it runs the query, or a SELECT of the table, and returns the rows for the client to read in COPY's
+// format. The query can be an INSERT, UPDATE or DELETE with RETURNING.
 func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) (*Result, error) {
 	if st.node = s.Query; s.Relation != nil {
 		columns, err := st.copiedColumns(ctx, s.Relation)

@@ -27,7 +27,8 @@ func (c *cursor) position() int64 {
 	return c.at
 }
 
-// move begins a FETCH or MOVE.
+// move begins a FETCH or MOVE, and returns a function that reads its rows in batches. The cursor reaches its new position only
+// when all are read. Without SCROLL, a move backward is an error.
 func (c *cursor) move(f *pgquery.FetchStmt) (cursorBatches, error) {
 	n := min(max(f.HowMany, -allRows), allRows)
 	if f.Direction == pgquery.FetchDirection_FETCH_BACKWARD {

@@ -126,7 +126,7 @@ func (s *Session) conflictRows() [][]value.Value {
 	return system.CounterRows("pg_stat_database_conflicts", list)
 }
 
-// tableStatisticRows returns the rows of pg_stat_user_tables. What is not counted, such as scans, is null.
+// tableStatisticRows returns the rows of pg_stat_user_tables, which has no views. What is not counted, such as scans, is null.
 func (s *Session) tableStatisticRows() [][]value.Value {
 	census, c := s.db.latestStatistics.Load(), &s.db.counters
 	c.mu.Lock()

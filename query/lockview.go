@@ -25,7 +25,7 @@ type storedLock struct {
 	advisory.Lock
 }
 
-// readAdvisoryLocks returns the advisory locks of the session's database, on all nodes.
+// readAdvisoryLocks returns the advisory locks of the session's database, on all nodes. It skips records that it cannot decode.
 func (s *Session) readAdvisoryLocks(ctx context.Context) (list []storedLock, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lockRowsTimeout)
 	defer cancel()
@@ -57,7 +57,8 @@ func (e *Engine) backendLookup() func(advisory.Owner) int32 {
 	}
 }
 
-// lockRows returns the rows of pg_locks: the advisory locks of the session's database, on all nodes.
+// lockRows returns the rows of pg_locks: the advisory locks of the session's database, on all nodes. If it cannot read them, it
+// sends a warning instead of failing.
 func (s *Session) lockRows() [][]value.Value {
 	locks, err := s.readAdvisoryLocks(context.Background())
 	if err != nil {

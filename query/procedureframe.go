@@ -55,7 +55,8 @@ type frame struct {
 	returned     typedValue // the value of result, if returnsValue
 }
 
-// newFrame declares the variables of a procedure. args are the values of its parameters, which are the first variables.
+// newFrame declares the variables of a procedure, and evaluates their defaults. args are the values of its parameters, which
+// are the first variables. It refuses a name that is declared twice, and a variable with a default in an inner block.
 func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, args []typedValue, constant map[string]typedValue) (*frame, error) {
 	n := len(of.Datums)
 	f := &frame{
@@ -105,7 +106,8 @@ func isDeclared(d *plpgsql.Wrapped[plpgsql.Datum]) bool {
 	return d.Of.Line != 0 && !strings.Contains(d.Of.Type.Of.Name, `pg_catalog."`)
 }
 
-// declare gives a variable its type and its first value.
+// declare gives a variable its type and its first value. It does nothing for records, and for variables that do not come from
+// DECLARE.
 func (f *frame) declare(ctx context.Context, i int) error {
 	d := &f.of.Datums[i].Of
 	if f.of.Datums[i].Kind == plpgsql.Record || !isDeclared(&f.of.Datums[i]) {

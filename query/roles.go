@@ -110,8 +110,7 @@ func (c *roleChange) put(role *catalog.Role) (err error) {
 	return err
 }
 
-// find returns the role that a statement names. It looks up a name in c.roles, and then in the session's authority.
-// CURRENT_USER, CURRENT_ROLE and SESSION_USER come from the authority alone, which may be older than c.roles. It never returns a version from the
+// find returns the role that a statement names, which must be built in or in c.roles. It never returns a version from the
 // node's cache of roles: that may be stale, and writing it back would undo a concurrent change.
 func (c *roleChange) find(r *pgquery.RoleSpec) (*catalog.Role, error) {
 	role, err := c.resolve(r)

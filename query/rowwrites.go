@@ -46,8 +46,8 @@ func (e *Engine) applyChange(ctx context.Context, tx *txn.Tx, c *plan.Change, ro
 	})
 }
 
-// deleteOldRows deletes the old versions of changed rows, except for the keys that the new versions have too. For each
-// row it returns the large values that the new version keeps.
+// deleteOldRows deletes the old versions of changed rows and their index entries, except for the keys that the new versions
+// have too. For each row it returns the large values that the new version keeps.
 func (e *Engine) deleteOldRows(ctx context.Context, tx *txn.Tx, c *plan.Change, rows [][]value.Value) ([]map[int]row.Large, error) {
 	t, kept := c.Table, make([]map[int]row.Large, len(rows))
 	if !c.Old {

@@ -322,7 +322,8 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	return nil
 }
 
-// comment requires the ownership of the schema or relation that COMMENT ON names.
+// comment requires the ownership of the schema or relation that COMMENT ON names. For a function it checks nothing:
+// findOwnedFunction does.
 func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	items := s.Object.GetList().GetItems()
 	if s.Objtype == pgquery.ObjectType_OBJECT_FUNCTION {
@@ -365,7 +366,7 @@ const (
 	rowExclusiveLock = 3
 )
 
-// permitDatabase checks whether the session may run CREATE, DROP and ALTER DATABASE, and ALTER SYSTEM.
+// permitDatabase checks whether the session may run CREATE, DROP, ALTER and COMMENT ON DATABASE, and ALTER SYSTEM.
 func (st *statement) permitDatabase(ctx context.Context) error {
 	a, err := st.authority(ctx)
 	if err != nil || a.super {

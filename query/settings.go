@@ -313,8 +313,8 @@ func setValueText(n *pgquery.Node) string {
 }
 
 // setTransaction runs SET TRANSACTION, which replaces the block's unused transaction by one with the new options, and SET
-// SESSION CHARACTERISTICS, which changes the default_transaction_* settings. Outside of a block SET TRANSACTION does
-// nothing.
+// SESSION CHARACTERISTICS, which changes the default_transaction_* settings. After a query or a savepoint SET TRANSACTION can
+// only make the block read-only. Outside of a block it does nothing.
 func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetStmt) error {
 	if set.Name == "TRANSACTION" {
 		switch {

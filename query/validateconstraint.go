@@ -48,9 +48,8 @@ func (st *statement) prepareValidation(ctx context.Context, tx *txn.Tx, old *cat
 	return some, nil
 }
 
-// validateLater checks the existing rows against the constraints a.Validate, and marks these as valid. If the check fails
-// for any reason, it drops those that the statement has added, even if ctx has ended. If the table was renamed
-// meanwhile, they remain and are not marked as valid.
+// validateLater checks the existing rows against the constraints a.Validate, and marks these as valid. If the check fails for
+// any reason, it drops those that the statement has added, even if ctx has ended.
 func (st *statement) validateLater(ctx context.Context, a *plan.Alteration) error {
 	if len(a.Validate) == 0 {
 		return nil
@@ -91,8 +90,8 @@ func (st *statement) tableWithConstraints(ctx context.Context, tx *txn.Tx, a *pl
 	return schema, t, nil
 }
 
-// changeConstraints changes the constraints of a table in a transaction of its own. It does nothing if the table was
-// dropped, renamed or rewritten since a.
+// changeConstraints changes the constraints of a table in a transaction of its own, also if the table was renamed since a. It
+// does nothing if the table was dropped or rewritten.
 func (st *statement) changeConstraints(ctx context.Context, a *plan.Alteration, change func(t *catalog.Table)) error {
 	return st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		for _, t := range schema.Tables {

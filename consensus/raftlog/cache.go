@@ -39,7 +39,8 @@ func (c *cache) push(b cachedBatch) {
 	c.bytes += b.bytes
 }
 
-// rotate begins a new generation at written if the present one is at least age old. The previous one expires.
+// rotate begins a new generation of cached entries at written, if the present one is at least age old. The generation before
+// the present one then expires: evictCache may drop its entries.
 func (c *cache) rotate(age time.Duration, written position) {
 	if now := time.Now(); now.Sub(c.markedAt) >= age {
 		c.expired, c.marked, c.markedAt = c.marked, written, now

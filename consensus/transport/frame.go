@@ -159,7 +159,7 @@ func (f *frameReader) readBody(n int, retained bool) ([]byte, error) {
 	return body, err
 }
 
-// readLongBody reads a body that exceeds maxBodyStep. Its buffer grows with the received data. It reports any read error as
+// readLongBody reads a body that exceeds maxBodyStep. Its buffer grows with the received data. It reports io.EOF as
 // io.ErrUnexpectedEOF.
 func (f *frameReader) readLongBody(n int) ([]byte, error) {
 	body := make([]byte, 0, maxBodyStep)

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// Prune removes all backups of a folder except the latest keep ones, and the blocks that no remaining
-// backup uses, including those that an interrupted Prune has left.
+// Prune removes all backups of a folder except the latest keep ones, and the blocks that no remaining backup uses, including
+// those that an interrupted Prune has left. It keeps the blocks of interrupted backups.
 func Prune(dir string, keep int) error {
 	if keep < 1 {
 		return fmt.Errorf("backup: keep %d backups, expected 1 or more", keep)
@@ -21,7 +21,7 @@ func Prune(dir string, keep int) error {
 	return errors.Join(f.prune(keep), unlock())
 }
 
-// prune is Prune for a locked folder. It keeps the blocks of interrupted backups too.
+// prune is Prune for a locked folder.
 func (f *Folder) prune(keep int) error {
 	names, err := f.Names()
 	if err != nil {

@@ -37,7 +37,8 @@ func (f *excludingFunction) fill(out *batch.Vector, at, from, to int) error {
 	return nil
 }
 
-// eachRow calls visit for the rows in the frame of the current row, until it returns false or an error.
+// eachRow calls visit for the rows in the frame of the current row, without the excluded ones, until it returns false or an
+// error. It also accounts for the memory of the texts.
 func (f *excludingFunction) eachRow(current int, visit func(row int) (more bool, err error)) error {
 	own, err := f.row.peerGroup(current)
 	for i, more := f.frameStart, true; err == nil && more && i < f.frameEnd; i++ {
@@ -52,6 +53,7 @@ func (f *excludingFunction) eachRow(current int, visit func(row int) (more bool,
 	return err
 }
 
+// aggregateFrame computes the aggregate anew from the rows in the frame of the current row, without the excluded ones.
 func (f *excludingFunction) aggregateFrame(current int) (value.Value, error) {
 	state := f.Agg.Begin()
 	f.texts = 0

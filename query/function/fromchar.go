@@ -75,7 +75,7 @@ func readTime(text, format string) (value.Value, error) {
 	return value.Cast(v, value.Precise(timestamp, int32(r.precision)))
 }
 
-// skipBlanks skips the blanks at the beginning or after a field.
+// skipBlanks skips the blanks at the beginning or after a field, and sets r.skipped to their number.
 func (r *timeReader) skipBlanks() {
 	rest := strings.TrimLeft(r.rest, " \t\n")
 	r.rest, r.skipped = rest, len(r.rest)-len(rest)
@@ -90,7 +90,7 @@ func (r *timeReader) skipCharacter() {
 	}
 }
 
-// set stores a field. name is its pattern, for the error if the field has another value already.
+// set stores a field. If that has another value already, other than 0, it sets r.conflict to an error about the pattern name.
 func (r *timeReader) set(field, name string, x int) {
 	if old := r.fields[field]; old != 0 && old != x {
 		r.conflict = sqlstate.New(sqlstate.InvalidDatetime, "conflicting values for %q field in formatting string", name)
@@ -198,7 +198,8 @@ func (r *timeReader) readNumber(name string, greedy bool) error {
 	return nil
 }
 
-// setField stores the number x, read from digits, in the field that the pattern name belongs to.
+// setField stores the number x, read from digits, in the field that the pattern name belongs to. Fractions of a second add up,
+// and FF1 to FF6 also set r.precision.
 func (r *timeReader) setField(name string, x int, digits string) {
 	switch name {
 	case "HH12", "HH":

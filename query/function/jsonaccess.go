@@ -128,7 +128,8 @@ func jsonArrayLength(a args) (value.Value, error) {
 	return value.NewInt(int4, int64(len(list))), err
 }
 
-// requireJSONObject implements JSONRecord.
+// requireJSONObject returns a document unchanged if it is an object. Otherwise it returns an error that names the SQL function
+// in a[1].
 func requireJSONObject(a args) (value.Value, error) {
 	t, err := rootType(a[0])
 	switch name := a[1].Text(); {

@@ -15,11 +15,13 @@ var lexemeFunctions = []Scalar{
 	{Name: "array_to_tsvector", Args: kind{value.Array}, Result: tsvector, call: vectorOfWords},
 }
 
+// withoutWords implements ts_delete: it returns a tsvector without the lexemes of the given words.
 func withoutWords(vector value.Value, words []value.Value) (value.Value, error) {
 	named := func(l textsearch.Lexeme) bool { return slices.Contains(words, value.NewText(l.Word)) }
 	return vectorValue(textsearch.NewVector(slices.DeleteFunc(tsvectorOf(vector).Lexemes(), named)))
 }
 
+// vectorOfWords implements array_to_tsvector. It refuses null and empty words.
 func vectorOfWords(a args) (value.Value, error) {
 	var list []textsearch.Lexeme
 	for _, word := range a[0].Elements() {

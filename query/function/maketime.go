@@ -55,6 +55,8 @@ func ParameterNames(name string) []string { return parameterNames[name] }
 // POSIXZone converts the zone of make_timestamptz for timezone(), in which an offset such as +2 has the opposite sign.
 const POSIXZone = "posix zone"
 
+// posixZone converts a numeric time zone from the sign of ISO 8601 to that of POSIX, where west is positive. It returns the
+// name of a zone unchanged.
 func posixZone(a args) (value.Value, error) {
 	zone := a[0].Text()
 	if zone == "" || !strings.Contains("+-0123456789", zone[:1]) {

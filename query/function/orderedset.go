@@ -64,6 +64,7 @@ func percentiles(pick func(sorted []value.Value, fraction float64) (value.Value,
 	}
 }
 
+// discretePercentile implements percentile_disc: it returns the first value whose position reaches the fraction.
 func discretePercentile(sorted []value.Value, fraction float64) (value.Value, error) {
 	return sorted[max(int(math.Ceil(fraction*float64(len(sorted))))-1, 0)], nil
 }
@@ -85,6 +86,7 @@ func continuousPercentile(sorted []value.Value, fraction float64) (value.Value, 
 	return value.Calculate(value.Add, low, step)
 }
 
+// bucketOfThresholds implements width_bucket of a sorted array: it returns the number of thresholds up to the operand.
 func bucketOfThresholds(a args) (value.Value, error) {
 	bounds := a[1].Elements()
 	switch {

@@ -20,7 +20,8 @@ func substringSimilar(a args) (value.Value, error) {
 	return substringRegexp(args{a[0], value.NewText(pattern)})
 }
 
-// Similar translates a SIMILAR TO pattern to a regular expression. escape is a character or empty.
+// Similar translates a SIMILAR TO pattern to a regular expression. escape is a character or empty. Up to two escaped double
+// quotes mark the part that substring returns.
 func Similar(pattern, escape string) (string, error) {
 	pattern, err := convertEscape(pattern, escape)
 	if err != nil {

@@ -99,6 +99,7 @@ const (
 	Overlaps = "periods overlap"
 )
 
+// truncateInZone implements date_trunc(field, time, zone): it truncates the local time in that zone.
 func truncateInZone(a args) (value.Value, error) {
 	offset, err := zoneOffset(a[2], a[1])
 	if err != nil {

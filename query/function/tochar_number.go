@@ -67,7 +67,8 @@ func parseNumberFormat(format string) (*numberFormat, error) {
 	return p, nil
 }
 
-// addLiteral adds the character or the quoted text with which the format f begins, and returns the rest of f.
+// addLiteral adds the character or the quoted text with which the format f begins, and returns the rest of f. It returns an
+// error if f begins with an unsupported pattern, such as RN.
 func (p *numberFormat) addLiteral(f string) (rest string, err error) {
 	for _, w := range []string{"B", "C", "EEEE", "RN", "SP", "TH", "V"} {
 		if strings.HasPrefix(f, w) || strings.HasPrefix(f, strings.ToLower(w)) {

@@ -58,7 +58,7 @@ func (r *numberReader) skip() {
 	r.rest = r.rest[n:]
 }
 
-// readSign consumes the next character if it is one of signs, and reports whether it did.
+// readSign consumes the next character if it is one of signs, records it as the number's sign, and reports whether it did.
 func (r *numberReader) readSign(signs string) bool {
 	if r.rest == "" || !strings.Contains(signs, r.rest[:1]) {
 		return false
@@ -67,7 +67,8 @@ func (r *numberReader) readSign(signs string) bool {
 	return true
 }
 
-// readDigit consumes the character for a digit or the point of the format, with a blank and a sign before it, or a sign after it.
+// readDigit consumes the character for a digit or the point of the format, with a blank and a sign before it, or a sign after
+// it. It appends a digit or the point to r.digits, and skips other characters and surplus digits of the fraction.
 func (r *numberReader) readDigit(item string) {
 	r.rest = strings.TrimPrefix(r.rest, " ")
 	if !r.signed && item != "." && r.before+r.behind == 0 {

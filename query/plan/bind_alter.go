@@ -339,9 +339,9 @@ func refuseWhileMoving(t *catalog.Table) error {
 		With("", "If the session that began it has ended, run the same ALTER TABLE again.")
 }
 
-// dropColumn drops column i with the indexes, constraints and primary key that use it. With cascade it also drops the
-// generated columns and foreign keys that depend on it. The column's position remains, hidden, so that the stored rows
-// stay valid.
+// dropColumn drops column i with the indexes, constraints and primary key that use it. With cascade it also drops the generated
+// columns, foreign keys and triggers that depend on it. The column's position remains, hidden, so that the stored rows stay
+// valid.
 func (b *binder) dropColumn(a *Alteration, i int, r *pgquery.RangeVar, cascade bool) error {
 	t := a.Table
 	if err := b.dropGeneratedReaders(a, i, r, cascade); err != nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// limit binds LIMIT and OFFSET.
+// limit binds LIMIT and OFFSET. Without OFFSET and locking, it puts the limit below a projection of sorted rows that calls
+// functions with an effect.
 func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
 	if q.LimitCount == nil && q.LimitOffset == nil {
 		return rel, nil

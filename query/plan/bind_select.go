@@ -117,6 +117,7 @@ func (b *binder) bindGroupByAndHaving(c *selectClauses, s *pgquery.SelectStmt) (
 }
 
 // refuseEarlySeries returns an error if grouping or a window needs a value of a set-returning function, which runs after both.
+// It also refuses these functions with DISTINCT ON, unless a sort key refers to one.
 func (c *selectClauses) refuseEarlySeries() error {
 	if c.series.series == nil {
 		return nil

@@ -162,7 +162,8 @@ var searchOperators = map[string][2]string{
 	"jsonb_contains": {"@>", ""}, "jsonb_contained": {"", "@>"}, "jsonb_exists": {"?", ""}, "jsonb_exists_any": {"?|", ""}, "jsonb_exists_all": {"?&", ""},
 }
 
-// searchOperator returns the search for a call with two arguments, nil if no index answers it.
+// searchOperator returns the search for a call with two arguments, nil if no index answers it. It sets m.computes if the index
+// is of an expression.
 func (m *tokenMatcher) searchOperator(c *Expr) *TokenSearch {
 	for i, operator := range searchOperators[c.Func.Name] {
 		of, operand := withoutWidening(c.Args[i]), c.Args[1-i]

@@ -31,8 +31,7 @@ func equalExprs(a, b *Expr) bool {
 		(a.Sub == nil) == (b.Sub == nil) && (a.Sub == nil || equalRels(a.Sub, b.Sub)) && slices.EqualFunc(a.Args, b.Args, equalExprs)
 }
 
-// equalRels reports whether two operator trees are equal, including their column IDs. It compares operators by their
-// expressions and their EXPLAIN lines, so it misses a difference that neither shows.
+// equalRels reports whether two operator trees are equal, including their column IDs.
 func equalRels(a, b Rel) bool {
 	var left, right []*Expr
 	eachExpr(a, func(e *Expr) { left = append(left, e) })

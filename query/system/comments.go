@@ -104,7 +104,7 @@ func (v *View) fillSharedDescription(add func(row)) {
 	}
 }
 
-// sharedComment implements sharedDescription.
+// sharedComment implements shobj_description: the comment on a role or a database, null if there is none.
 func sharedComment(w *pgCatalog, a values) (value.Value, error) {
 	for _, c := range w.decodeRoles(a[2]).sharedComments() {
 		if c.on == (address{a[1].Text(), uint32(a[0].Int()), 0}) {

@@ -67,7 +67,8 @@ func expressionDefinition(t *catalog.Table, sql string, pretty bool) (text strin
 	return (&expressionWriter{of: t, pretty: pretty}).writeSQL(sql)
 }
 
-// writeSQL parses a list of expressions and writes it. It also returns the columns that they refer to.
+// writeSQL returns a list of expressions in PostgreSQL's form, and the columns that they refer to. If sql cannot be parsed, it
+// returns it unchanged.
 func (w *expressionWriter) writeSQL(sql string) (text string, columns []int) {
 	list, err := parse.Parse("select " + sql)
 	if err != nil {

@@ -31,7 +31,8 @@ const rolePattern = `(\w+|"(?:[^"]|"")+")`
 // accessItem matches an aclitem: the grantee, which is empty for PUBLIC, the letters of privileges, and the grantor.
 var accessItem = regexp.MustCompile(`^` + rolePattern + `?=((?:[arwdDxtXUCTc]\*?)*)/` + rolePattern + `$`)
 
-// privilegeRecords implements PrivilegeRecords. Its arguments are an aclitem[] and the fact Roles.
+// privilegeRecords implements PrivilegeRecords: it returns an array with a record (grantor, grantee, privilege, grant option)
+// for each privilege. Its arguments are an aclitem[] and the fact Roles.
 func privilegeRecords(w *pgCatalog, a values) (value.Value, error) {
 	v := w.decodeRoles(a[1])
 	var list values

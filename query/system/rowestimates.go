@@ -29,7 +29,8 @@ func EncodeRowEstimates(all *catalog.AllStatistics) value.Value {
 	return value.NewText(string(b))
 }
 
-// rowEstimate implements RowEstimate. The result is -1, which means unknown, for a table without statistics and a partial index.
+// rowEstimate returns pg_class.reltuples for the OID of a relation, from the fact RowEstimates. The result is -1, which means
+// unknown, for a table without statistics and a partial index.
 func rowEstimate(w *pgCatalog, a values) (value.Value, error) {
 	rows := -1.0
 	o, fact := w.byOID[uint32(a[0].Int())], a[1].Text()

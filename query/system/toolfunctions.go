@@ -98,7 +98,7 @@ func parseWALPosition(text string) (*big.Int, error) {
 // WALDistance is the function that subtracts two values of type pg_lsn.
 const WALDistance = "pg_wal_lsn_diff"
 
-// walDistance implements WALDistance.
+// walDistance implements pg_lsn - pg_lsn: the number of bytes between two positions.
 func walDistance(_ *pgCatalog, a values) (value.Value, error) {
 	to, err := parseWALPosition(a[0].Text())
 	if err != nil {

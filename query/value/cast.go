@@ -228,8 +228,8 @@ func firstByte(s string) string {
 	return string(rune(c))
 }
 
-// applyModifier applies the length, precision and scale of a type to a value of its kind. It returns an error if the value
-// does not fit. It removes the trailing blanks of a char(n).
+// applyModifier applies the length, precision and scale of a type to a value of its kind. It returns an error if the value does
+// not fit. It removes the trailing blanks of a char(n), and cuts a name or a "char" to its size.
 func (v Value) applyModifier(t Type) (Value, error) {
 	switch t.Kind {
 	case Text:

@@ -24,8 +24,8 @@ type IntervalFields struct {
 	Size int32
 }
 
-// ParseInterval parses an interval in one of PostgreSQL's formats or in ISO 8601. It truncates the result to the field
-// of.Last, unless that is second.
+// ParseInterval parses an interval in one of PostgreSQL's formats or in ISO 8601. It truncates the result to the field of.Last,
+// unless that is second: then it rounds to the precision in of.Size, if there is one.
 func ParseInterval(text string, of IntervalFields) (Period, error) {
 	p, err := parsePostgresInterval(text, of)
 	if errors.Is(err, errSyntax) {
@@ -65,7 +65,8 @@ type accumulator struct {
 	overflow                    bool // a field was out of range
 }
 
-// add adds n*scale to the field to. It sets a.overflow if the result does not fit in 64 bits.
+// add adds n*scale to the field to. It sets a.overflow if the result does not fit: in 64 bits for a.micros, in 32 for the
+// others.
 func (a *accumulator) add(to *int64, n, scale int64) {
 	p, ok := mulInts(n, scale)
 	sum, fits := addInts(*to, p)
@@ -327,7 +328,8 @@ func parseISOInterval(text string) (Period, error) {
 	return a.period()
 }
 
-// addISONumber adds an isoNumber of a unit, or nothing for an empty text. PostgreSQL reads it as a float.
+// addISONumber adds an isoNumber of a unit, or nothing for an empty text. PostgreSQL reads it as a float, so one beyond 1e15
+// sets a.overflow.
 func (a *accumulator) addISONumber(number, unit string) {
 	const maxExact = 1e15
 	f, _ := strconv.ParseFloat(number, 64)

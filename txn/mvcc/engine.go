@@ -209,8 +209,8 @@ func (l logger) Errorf(format string, a ...any) { l.l.Error("mvcc: " + fmt.Sprin
 // lead here: see failStopFS.
 func (l logger) Fatalf(format string, a ...any) { panic("mvcc: " + fmt.Sprintf(format, a...)) }
 
-// failStop records that writes no longer become durable. Applied rows stay readable, and the stores refuse
-// further commands.
+// failStop records and logs the first failed write or corrupt file. The engine is then read-only: applied rows stay readable,
+// and the stores refuse further commands.
 func (e *Engine) failStop(err error) {
 	if !e.failure.CompareAndSwap(nil, &err) {
 		return
@@ -223,7 +223,7 @@ func (e *Engine) failStop(err error) {
 	}
 }
 
-// Err implements shard.Stores: it returns an error if writes no longer become durable.
+// Err implements shard.Stores: it returns an error if the engine is read-only after a failed write or a corrupt file.
 func (e *Engine) Err() error {
 	switch ended := e.failure.Load(); {
 	case ended == nil:

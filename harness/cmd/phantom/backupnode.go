@@ -145,7 +145,8 @@ func (n *backupNode) close(ctx context.Context) {
 	n.idle = nil
 }
 
-// complainOfBackup prints an error of package backup without that package's prefix, which would repeat the command's.
+// complainOfBackup prints each line of an error on standard error, under the command's name. It drops the prefix of package
+// backup, which would repeat the command's.
 func complainOfBackup(c *cli.Console, command string, err error) {
 	for line := range strings.SplitSeq(err.Error(), "\n") {
 		c.Remark(command, "%s", strings.TrimPrefix(line, "backup: "))

@@ -251,7 +251,7 @@ func queryInt(ctx context.Context, conn *pgconn.PgConn, statement string, args .
 
 // deleteRows deletes the probe's rows. At the node where a row was written, the deletion also checks its last
 // write. At other nodes it does not, because an earlier attempt that returned an error may have deleted the row.
-// Rows that cannot be deleted are removed by a later probe after 30 days. At the end deleteRows closes all connections.
+// Rows that cannot be deleted are left to a later probe. At the end deleteRows calls deleteOldRows and closes all connections.
 func (p *prober) deleteRows(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.timeout)
 	defer cancel()

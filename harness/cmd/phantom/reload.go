@@ -26,7 +26,8 @@ func (n *server) reloadOn(ctx context.Context, signals <-chan os.Signal) {
 }
 
 // reload reads flags, variables and files again, and applies the settings that can change at run time: users,
-// certificates, drain time and log level. It logs the changed settings that need a restart.
+// certificates, drain time and log level. It logs the changed settings that need a restart. It fails, and changes nothing, if
+// --users is gone while SQL still listens at an address other than loopback.
 func (n *server) reload() error {
 	s, err := n.config.reread()
 	if err != nil {

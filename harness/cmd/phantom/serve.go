@@ -272,8 +272,7 @@ func isAddress(text string) bool {
 	return err == nil
 }
 
-// checkAddress returns an error with an example unless the value of a flag is a host and a port.
-// checkAddress returns an error that names the flag unless text is an address such as 127.0.0.1:5432.
+// checkAddress returns an error that names the flag and shows example, unless text is a host and a port.
 func checkAddress(flag, text, example string) error {
 	if !isAddress(text) {
 		return fmt.Errorf("--%s is %q, expected an address such as %s", flag, text, example)

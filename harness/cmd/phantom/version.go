@@ -31,6 +31,7 @@ Exit status: 0; 2 for invalid arguments.
 	}
 }
 
+// runVersion runs phantom version: it prints the program's version, commit, Go version and formats. It returns the exit status.
 func runVersion(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	rest, err := self.Parse(c, flag.NewFlagSet("version", flag.ContinueOnError), args)
 	if err != nil {
@@ -59,7 +60,8 @@ func version() string {
 	return b.Main.Version
 }
 
-// describeCommit returns the commit that the go command recorded in a build, and whether the working tree differed.
+// describeCommit returns the commit that the go command recorded in a build, or "unknown". It appends " (modified)" if the
+// working tree differed.
 func describeCommit(settings []debug.BuildSetting) string {
 	var commit, note string
 	for _, s := range settings {

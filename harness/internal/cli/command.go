@@ -37,7 +37,8 @@ type CommandLine struct {
 	Commands []*Command
 }
 
-// Dispatch runs the subcommand in args and returns the exit status.
+// Dispatch runs the subcommand in args and returns the exit status. --version runs the subcommand version. Without a
+// subcommand, or with -h, it prints the overview.
 func (l *CommandLine) Dispatch(ctx context.Context, c *Console, args []string) int {
 	if len(args) == 0 {
 		fmt.Fprint(c.Err, l.overview())
@@ -117,7 +118,6 @@ func (cmd *Command) Parse(c *Console, fs *flag.FlagSet, args []string) (rest []s
 	return rest, nil
 }
 
-// printHelp prints the usage, the help text and the flags, if there are any.
 // printHelp prints the command's usage line, its help text, and the flags of fs with their defaults.
 func (cmd *Command) printHelp(c *Console, fs *flag.FlagSet) {
 	fmt.Fprintf(c.Out, "Usage: %s %s\n%s\n%s", program.Call(), strings.TrimSpace(cmd.Name+" "+cmd.Usage), programNameNote(), expandHelp(cmd.Help))

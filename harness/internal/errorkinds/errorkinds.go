@@ -35,7 +35,7 @@ type Kind struct {
 	Example string
 }
 
-// Add counts a failed operation.
+// Add counts a failed operation under the kind of err. It keeps the first message of a SQLSTATE as its example.
 func (k *Counts) Add(err error) {
 	var space [2 * maxKindText]byte
 	key := appendKind(space[:0], err)
@@ -50,7 +50,7 @@ func (k *Counts) Add(err error) {
 	}
 }
 
-// Merge adds the counts of others.
+// Merge adds the counts of others, and their examples for kinds that have none.
 func (k *Counts) Merge(others Counts) {
 	for key, other := range others {
 		kind := k.entry(key)

@@ -46,7 +46,7 @@ func writeTextTrailer(w io.Writer, passed bool) {
 }
 
 // writeBenchmarkText writes the summary in Go's benchmark format: the server's settings, the lines of each run with its
-// faults and spike, and the results of the checks.
+// faults and spike, and the results of the checks. A run that stopped early is marked as incomplete, and gets no PASS.
 func (r *summary) writeBenchmarkText(w io.Writer) {
 	writeTextHeader(w)
 	fmt.Fprintf(w, "server: %s\n", r.server.version)
@@ -75,7 +75,8 @@ func (r *summary) writeBenchmarkText(w io.Writer) {
 	}
 }
 
-// writeLinesOfWholeRun writes the checked history and the leaks, under the name of a measurement.
+// writeLinesOfWholeRun writes a benchmark line with the number of transactions that passed the isolation check, if any, and a
+// comment for each leak. name is the benchmark name of a measurement.
 func (r *summary) writeLinesOfWholeRun(w io.Writer, name string) {
 	if h := r.history; h.err == nil && h.transactions > 0 {
 		fmt.Fprintf(w, "%s/check=history\t1\t%d verified-ops\n", name, h.transactions)
@@ -123,8 +124,8 @@ func writeComments(w io.Writer, texts []string) {
 	}
 }
 
-// writeResultLines writes a line for all transactions of a result, and one for each kind if there are several. For an invalid
-// or overloaded result it adds a comment with the reason.
+// writeResultLines writes a line for all transactions of a result, and one for each kind if there are several. For an invalid,
+// overloaded or interrupted result it adds a comment with the reason.
 func writeResultLines(w io.Writer, name string, x *loadtest.Result) {
 	writeBenchmarkLine(w, name, x, x.Latency, x.Unsuccessful())
 	if len(x.Kinds) > 1 {

@@ -205,7 +205,8 @@ func (p *plan) printResults(c *cli.Console, r *summary) {
 	p.writeChecks(c)
 }
 
-// writeFiles writes the benchmark text, the artifacts and the HTML page, each if the user asked for it.
+// writeFiles writes the benchmark text, the artifacts and the HTML page, each if the user asked for it. It writes no
+// artifacts if nothing was measured.
 func (p *plan) writeFiles(c *cli.Console, r *summary) error {
 	var errs []error
 	if p.out != "" {

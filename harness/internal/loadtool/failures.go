@@ -55,7 +55,8 @@ type startProbe struct {
 	errors errorkinds.Counts // of the probed transactions; guarded by mu
 }
 
-// arm returns a context that ends, with an errNoSuccess as its cause, if the first transactions all fail. No transaction may be running.
+// arm returns a context that ends, with an errNoSuccess as its cause, if the first transactions all fail. It does not reset the
+// counts: only the first transactions of the pool are probed. No transaction may be running.
 func (p *startProbe) arm(ctx context.Context) (_ context.Context, release func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	p.abort = cancel

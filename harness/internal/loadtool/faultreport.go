@@ -43,8 +43,8 @@ func (f faultEffects) medianOf(kind fault.Kind, figure func(faultEffect) float64
 	return measure.Median(all)
 }
 
-// writeFaults prints r.faultErrors, and then a table of the faults, with the throughput and the latency before, during and
-// after each.
+// writeFaults prints r.faultErrors, the faults that were not injected, and then a table of the others, with the throughput and
+// the latency before, during and after each.
 func (r *summary) writeFaults(c *cli.Console) {
 	for _, err := range r.faultErrors {
 		fmt.Fprintf(c.Out, "\n%s %v\n", c.Paint(cli.Red, "wrong:"), err)

@@ -86,7 +86,8 @@ func (r *faultRecorder) isQuiet() bool {
 }
 
 // inject injects the faults of a plan one at a time, at nodes chosen by the seed. Before each it waits for its time and for the
-// nodes to recover. It sets the quiet periods in between, and returns after the last fault or when ctx ends.
+// nodes to recover. It counts them in plan.begun, sets the quiet periods in between, and returns after the last fault or when
+// ctx ends.
 func (r *faultRecorder) inject(ctx context.Context, plan *faultPlan, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	healed, earliest := -attributionWindow, firstFaultAt

@@ -13,7 +13,8 @@ import (
 )
 
 // measureWithChecks runs measure. Meanwhile it evaluates the checks, and samples the servers' metrics and sizes. It
-// evaluates the checks again at the end. It stops early if the first transactions all fail.
+// evaluates the checks again at the end. If it is interrupted, or the first transactions all fail, it stops early, sets
+// r.stopped and returns nil.
 func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) error {
 	checks, err := clients.newChecker(ctx)
 	if err != nil {
@@ -68,8 +69,7 @@ func (p *plan) newWorkload(clients *clientPool) *loadtest.Workload {
 }
 
 // measure runs the load and adds the results to r: the given rate or phases with their warm-up and faults, or the recording.
-// Without these it measures the capacity in a closed loop, and then a latency curve at curveShares of that. The curve omits
-// rates below minCurveRate.
+// Without these it calls measureCurve. If ctx ends during the first warm-up, it adds nothing.
 func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool, r *summary) {
 	w := p.newWorkload(clients)
 	progress := cli.StartProgress(c, "load")
@@ -92,7 +92,8 @@ func (p *plan) measure(ctx context.Context, c *cli.Console, clients *clientPool,
 	p.measureCurve(ctx, progress, w, r)
 }
 
-// measureCurve measures the capacity, and then the latency at shares of it.
+// measureCurve measures the capacity in a closed loop, and then the latency at curveShares of it, each after a warm-up. It adds
+// the results to r, omits rates below minCurveRate, and stops when ctx ends.
 func (p *plan) measureCurve(ctx context.Context, progress *cli.Progress, w *loadtest.Workload, r *summary) {
 	if p.runWarmUp(ctx, w, nil); ctx.Err() != nil {
 		return

@@ -187,7 +187,8 @@ func (s *replayedSession) runStatement(ctx context.Context, st *jsonlog.Statemen
 // maxRetriedStatements bounds the statements that are kept to retry a transaction.
 const maxRetriedStatements = 10_000
 
-// runWithRetries runs a statement, and retries its transaction after a conflict, unless the client did so itself in the log.
+// runWithRetries runs a statement, and retries its transaction after a transient error, unless the client did so itself in the
+// log or s.isPartial is set. Instead of retrying a transaction that may have been committed, it returns errUnknown.
 func (s *replayedSession) runWithRetries(ctx context.Context, st *jsonlog.Statement, failedBefore bool) error {
 	all := []*jsonlog.Statement{st}
 	for try := 1; ; try++ {

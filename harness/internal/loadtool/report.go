@@ -65,7 +65,8 @@ func (r *summary) addMeasurement(run measurement) {
 // isCurve reports whether the plan measures a latency curve instead of a given load.
 func (p *plan) isCurve() bool { return p.rate == nil && len(p.phases) == 0 && p.recording == nil }
 
-// writeTable prints a heading and the table of measurements, then the skipped phases and the errors.
+// writeTable prints a heading and the table of measurements, if there are any. Then it prints why the run stopped early, the
+// skipped phases, the dropped transactions, and the errors with examples.
 func (r *summary) writeTable(c *cli.Console) {
 	what := fmt.Sprintf("%d clients, %s", r.plan.clients, r.scriptNames())
 	if r.plan.recording != nil {
@@ -113,6 +114,7 @@ func droppedText(n int64) string {
 	return fmt.Sprintf("dropped: %s still waited for a client when the run ended", plural.Of(int(n), "transaction"))
 }
 
+// cutShortText says after what time a measurement was interrupted.
 func cutShortText(x *loadtest.Result) string {
 	return fmt.Sprintf("cut short after %v", x.Elapsed.Round(100*time.Millisecond))
 }

@@ -148,7 +148,8 @@ func (r *summary) writeSpikes(c *cli.Console) {
 	}
 }
 
-// writeSpikeLine writes the effect of a spike as benchmark text.
+// writeSpikeLine writes the effect of a spike as benchmark text, and nothing if e is nil. It omits the recovery time if the run
+// was too short to measure it.
 func writeSpikeLine(w io.Writer, name string, e *spikeEffect) {
 	if e == nil {
 		return

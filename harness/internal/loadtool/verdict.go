@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/loadtest"
 )
 
-// status returns the exit status. Wrong results fail a run even if it has no figures.
+// status returns the exit status. An interrupt takes precedence. Otherwise wrong results fail a run even if it has no figures.
 func (r *summary) status() int {
 	switch {
 	case errors.Is(r.stopped, errInterrupted):

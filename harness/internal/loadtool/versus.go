@@ -364,7 +364,8 @@ func (x *comparedServer) prepare(ctx context.Context, c *cli.Console, isolation 
 	return err
 }
 
-// measureCapacity runs one round in a closed loop, and adds its throughput to x.capacities. It fails if no transaction succeeds.
+// measureCapacity runs one round in a closed loop, and adds its throughput to x.capacities. It fails if ctx ends, if no
+// transaction succeeds, or if the server's first probedTransactions all fail.
 func (x *comparedServer) measureCapacity(ctx context.Context) error {
 	ctx, release := x.clients.probe.arm(ctx)
 	defer release()

@@ -136,8 +136,8 @@ func (w *watcher) beginMeasurement(ph phase, ago time.Duration) {
 	}
 }
 
-// endMeasurement ends the page's phase and the alerts of service levels. It shows the results of all measurements, and the
-// latency curve of the last one unless that is invalid.
+// endMeasurement ends the page's phase and the alerts of service levels. It shows the results of all measurements, the
+// chart of latency over load, and the percentile curve of the last measurement unless that is invalid.
 func (w *watcher) endMeasurement(r *summary) {
 	if w == nil {
 		return

@@ -357,7 +357,8 @@ func (c *Client) storeResult(s *statement, r result, last bool, err error) error
 // errNoPipeline is found only at run time: the parser pairs the commands in the order of the text, and \if can skip one.
 var errNoPipeline = errors.New(`no pipeline is open: \startpipeline was skipped`)
 
-// startPipeline prepares the statements of a pipeline, and enters pipeline mode.
+// startPipeline prepares the statements of a pipeline, and enters pipeline mode. It fails if a pipeline is open, or with the
+// simple protocol.
 func (c *Client) startPipeline(ctx context.Context, steps []step) error {
 	if c.pipeline != nil {
 		return errors.New(`a pipeline is still open: \endpipeline was skipped`)
@@ -380,7 +381,7 @@ func (c *Client) startPipeline(ctx context.Context, steps []step) error {
 }
 
 // endPipeline sends a sync, reads all results of the pipeline, and leaves pipeline mode. Its error includes that of the
-// first statement that failed.
+// first statement that failed. Without an open pipeline it returns errNoPipeline.
 func (c *Client) endPipeline() error {
 	p := c.pipeline
 	if p == nil {

@@ -22,7 +22,7 @@ type sqlLexer struct {
 // traits are the properties of a statement that decide whether it can be retried.
 type traits struct {
 	firstWord  string // in lower case
-	isCompound bool   // it has several statements, joined by \;
+	isCompound bool   // it has several statements, joined by \; or, in traitsOf, by ;
 	mayWrite   bool   // even if it is a SELECT: it has INTO, or calls a function that is not in readOnlyCalls
 }
 

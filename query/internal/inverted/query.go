@@ -18,7 +18,8 @@ type Query struct {
 	operands []*Query
 }
 
-// And returns the intersection of queries.
+// And returns the intersection of queries. A nil query selects all rows: And ignores those, and returns nil if no other
+// remains.
 func And(list ...*Query) *Query {
 	if list = slices.DeleteFunc(slices.Clone(list), func(q *Query) bool { return q == nil }); len(list) == 0 {
 		return nil
@@ -26,7 +27,7 @@ func And(list ...*Query) *Query {
 	return &Query{operands: list}
 }
 
-// Or returns the union of queries. That of none selects no row.
+// Or returns the union of queries. That of none selects no row. It is nil, which selects all rows, if one of them is nil.
 func Or(list ...*Query) *Query {
 	if slices.Contains(list, nil) {
 		return nil

@@ -65,7 +65,8 @@ func (r *run) compareItems(e *expr, at jsonb.Doc) truth {
 	return result
 }
 
-// compareItem applies the comparison, like_regex or starts with of e to one pair of values.
+// compareItem applies the comparison, like_regex or starts with of e to one pair of values. A search that fails, as by a
+// timeout, is unknown.
 func compareItem(e *expr, x, y jsonb.Doc) truth {
 	switch e.op {
 	case "like_regex":

@@ -6,9 +6,9 @@
 //
 // # Limits
 //
-// A search by regexp2 ends after MaxSearch with an error, and takes the first match in backtracking order. Regex.All also uses
-// it for several matches of a pattern that can match an empty text. Equivalence classes and collating elements are single
-// characters.
+// A search by regexp2 ends after MaxSearch with an error, and takes the first match in backtracking order. A pattern that prefers the
+// shortest match uses it too: for several matches if it can match an empty text, and in Regex.AllFrom if it has a constraint
+// such as ^. Equivalence classes and collating elements are single characters.
 //
 // # Concurrency
 //

@@ -61,7 +61,8 @@ func (c *client) close() {
 	}
 }
 
-// ask runs a statement. After a timeout it cancels the statement and ends the session. It fails only if it cannot connect.
+// ask runs a statement, and connects first if needed. After a timeout or a broken connection it cancels the statement, ends the
+// session and returns an answer with the code lost. It fails only if it cannot connect.
 func (c *client) ask(s statement) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 	defer cancel()

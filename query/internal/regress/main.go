@@ -89,7 +89,8 @@ func record(source, path string, urls []string) error {
 	return errors.Join(gob.NewEncoder(f).Encode(all), f.Close())
 }
 
-// compare runs the recorded files in the database of url, and writes a summary and each difference.
+// compare runs the recorded files in the database of url, and writes a summary and each difference. After each file it drops
+// the relations that PostgreSQL did not have.
 func compare(path, url string, summary, differences io.Writer) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -122,7 +123,8 @@ func compare(path, url string, summary, differences io.Writer) error {
 	return nil
 }
 
-// listRelations returns the tables, views and sequences of the schema public, each as DROP names it.
+// listRelations returns the tables, views and sequences of the schema public, each as DROP names it. It returns nil after an
+// error.
 func listRelations(url string) (list []string) {
 	c := client{url: url, timeout: nodeTimeout}
 	defer c.close()

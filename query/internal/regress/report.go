@@ -22,6 +22,7 @@ type tally struct {
 	causes  map[string]int
 }
 
+// add counts a verdict for its file and in the total, and its cause unless the answers agree.
 func (t *tally) add(file string, v verdict) {
 	if t.classes == nil {
 		t.classes, t.causes = map[string]map[class]int{"": {}}, map[string]int{}

@@ -124,7 +124,8 @@ func (s *splitter) substitute(t string) string {
 	return text
 }
 
-// endStatement adds the statement so far to the list, with the data of a COPY, and begins the next one.
+// endStatement adds the statement so far to the list, with the data of a COPY, and begins the next one. It leaves out a
+// statement that is empty or needs an unknown variable.
 func (s *splitter) endStatement() error {
 	st := statement{SQL: strings.TrimSpace(s.text.String()), Line: 1 + strings.Count(s.script[:s.start], "\n")}
 	skip := s.unbound || st.SQL == ""
