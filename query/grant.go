@@ -203,8 +203,8 @@ func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sc
 		}
 		return nil
 	}
-	if k, ok := builtInKinds[s.Objtype]; ok {
-		return g.applyToBuiltIns(schema, k)
+	if k, ok := fixedPrivilegeKinds[s.Objtype]; ok {
+		return g.checkFixedPrivileges(schema, k)
 	}
 	tables, sequences, err := g.relations(schema)
 	if err != nil {

@@ -96,7 +96,8 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 	s.WriteByte('\n')
 }
 
-// markdownSubsystems writes the tables until the size limit is reached, and returns how many were omitted.
+// markdownSubsystems writes the tables of the first MaxCases cases. It skips each table that would exceed maxMarkdown,
+// and returns how many it skipped.
 func (m *Model) markdownSubsystems(s *strings.Builder) (left int) {
 	subsystems, _ := limitCases(m.subsystemTables(), MaxCases)
 	for _, f := range subsystems {

@@ -136,7 +136,7 @@ func (s *reservation) releaseAtEnd(next cursor) cursor {
 // emptyCursor is a cursor without rows.
 func emptyCursor() (*batch.Batch, error) { return nil, nil }
 
-// root returns the topmost parent of the run, or the run itself if it has none. This run uses the temporary file of that one.
+// root returns the topmost parent of the run, or the run itself if it has none. All runs share their root's temporary file.
 func (r *run) root() *run {
 	for r.parent != nil {
 		r = r.parent

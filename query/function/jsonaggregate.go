@@ -16,11 +16,12 @@ var jsonAggregates = []Aggregate{
 	{Name: "json_agg", Args: kind{value.JSON}, Result: value.JSON, begin: func() State { return &jsonAgg{ends: "[]", separator: ", "} }},
 	{Name: RowsAsJSON, Args: kind{value.JSON}, Result: value.JSON, begin: func() State { return &jsonAgg{ends: "[]", separator: ", \n "} }},
 	{Name: "json_object_agg", Args: kind{text, value.JSON}, Result: value.JSON, begin: func() State { return &jsonAgg{ends: "{}", separator: ", "} }},
-	{Name: "jsonb_agg", Args: kind{value.JSONB}, Result: value.JSONB, begin: func() State { return new(documentAgg) }},
-	{Name: "jsonb_object_agg", Args: kind{text, value.JSONB}, Result: value.JSONB, begin: func() State { return new(documentAgg) }},
+	{Name: "jsonb_agg", Args: kind{value.JSONB}, Result: value.JSONB, begin: func() State { return new(jsonbAgg) }},
+	{Name: "jsonb_object_agg", Args: kind{text, value.JSONB}, Result: value.JSONB, begin: func() State { return new(jsonbAgg) }},
 }
 
-// Gathers reports whether the aggregate returns all input values in their order.
+// Gathers reports whether the aggregate collects its input values into its result, as array_agg and string_agg do. Its
+// state grows with the input, and its result depends on the order of the rows.
 func (a *Aggregate) Gathers() bool {
 	switch a.Name {
 	case "string_agg", "array_agg", "json_agg", RowsAsJSON, "json_object_agg", "jsonb_agg", "jsonb_object_agg":
@@ -61,15 +62,15 @@ func (g *jsonAgg) Result() (value.Value, error) {
 	return value.NewJSON("[" + string(g.b) + "]"), nil
 }
 
-// A documentAgg is jsonb_agg, or jsonb_object_agg if there are keys.
-type documentAgg struct {
+// A jsonbAgg is jsonb_agg, or jsonb_object_agg if there are keys.
+type jsonbAgg struct {
 	list   []jsonb.Member
 	object bool
 	size   int
 }
 
 // Add collects a jsonb array element or, with two arguments, a key and its value. It fails beyond jsonb.MaxBytes.
-func (g *documentAgg) Add(a []value.Value) error {
+func (g *jsonbAgg) Add(a []value.Value) error {
 	m := jsonb.Member{Value: jsonb.Doc(strings.Clone(a[len(a)-1].Text())).Node()} // the batch is not kept
 	if len(a) > 1 {
 		m.Key, g.object = strings.Clone(a[0].Text()), true
@@ -82,7 +83,7 @@ func (g *documentAgg) Add(a []value.Value) error {
 }
 
 // Result returns the jsonb array or object, NULL without rows.
-func (g *documentAgg) Result() (value.Value, error) {
+func (g *jsonbAgg) Result() (value.Value, error) {
 	if g.list == nil {
 		return value.Value{}, nil
 	}

@@ -2,7 +2,6 @@ package function
 
 import (
 	"math"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -26,43 +25,6 @@ func finiteOnly(f func(float64) float64) func(args) (value.Value, error) {
 
 func errInputOutOfRange() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range")
-}
-
-// decimalGCD returns the greatest common divisor of two numerics, with the larger of their scales.
-func decimalGCD(a args) (value.Value, error) {
-	x, y := a[0].Decimal().Abs(), a[1].Decimal().Abs()
-	scale := max(x.Scale(), y.Scale())
-	for y.Sign() != 0 {
-		rest, err := x.Mod(y)
-		if err != nil {
-			return value.Value{}, err
-		}
-		x, y = y, rest
-	}
-	return round(args{value.NewDecimal(x), value.NewInt(int4, int64(scale))})
-}
-
-// decimalLCM returns the least common multiple of two numerics, with the larger of their scales.
-func decimalLCM(a args) (value.Value, error) {
-	v, err := decimalGCD(a)
-	if err != nil || v.Decimal().Sign() == 0 {
-		return v, err
-	}
-	times, err := integerQuotient(args{a[0], v})
-	if err != nil {
-		return times, err
-	}
-	d, err := times.Decimal().Mul(a[1].Decimal())
-	if err != nil {
-		return value.Value{}, err
-	}
-	return round(args{value.NewDecimal(d.Abs()), value.NewInt(int4, int64(v.Decimal().Scale()))})
-}
-
-// minScale returns the scale of a number without its trailing zeros.
-func minScale(d value.Decimal) int {
-	_, fraction, _ := strings.Cut(d.String(), ".")
-	return len(strings.TrimRight(fraction, "0"))
 }
 
 // FloatRoot is the operator |/, which unlike sqrt has no form for numeric.

@@ -33,7 +33,7 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*Expr, e
 	case g.inAggregate:
 		return nil, errNestedAggregate(at)
 	}
-	g.used = true
+	g.grouped = true
 	for i := range g.aggs {
 		if o := &g.aggs[i]; o.Func == a.Func && o.Distinct == a.Distinct && slices.EqualFunc(o.Args, a.Args, (*Expr).Same) && o.Filter == nil && a.Filter == nil && o.Order == nil && a.Order == nil && !slices.ContainsFunc(a.Args, isVolatile) {
 			return &Expr{Op: Column, Type: typ, ID: o.ID, At: at}, nil

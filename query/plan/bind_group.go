@@ -12,7 +12,7 @@ import (
 // groups collects the GROUP BY expressions, aggregates and window functions of a query while it is bound.
 type groups struct {
 	binder      *binder
-	used        bool
+	grouped     bool // the query has GROUP BY, HAVING or an aggregate
 	by          []*Expr
 	absent      []*Expr // grouping expressions that are null: see expandGroupingSets
 	aggs        []Aggregation
@@ -30,7 +30,7 @@ func (b *binder) groupBy(s *scope, g *groups, of *pgquery.SelectStmt, targets []
 	if len(list) == 0 && !isSet {
 		return nil
 	}
-	g.used, g.place = true, "GROUP BY"
+	g.grouped, g.place = true, "GROUP BY"
 	defer func() { g.place = "" }()
 	out := make([]namedColumn, len(targets))
 	exprs := make([]*Expr, len(targets))

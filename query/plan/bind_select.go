@@ -110,7 +110,7 @@ func (b *binder) bindGroupByAndHaving(c *selectClauses, s *pgquery.SelectStmt) (
 	if err := b.groupBy(c.in, g, s, c.targets); err != nil || s.HavingClause == nil {
 		return err
 	}
-	g.used, g.place = true, "HAVING"
+	g.grouped, g.place = true, "HAVING"
 	c.having, err = b.condition(c.in, s.HavingClause, "HAVING")
 	g.place = ""
 	return err
@@ -176,7 +176,7 @@ func (b *binder) bindResultAndOrder(c *selectClauses, s *pgquery.SelectStmt) err
 // the arguments of window functions and set-returning functions, which are computed after grouping.
 func (c *selectClauses) addAggregate() (err error) {
 	g := c.groups
-	if !g.used {
+	if !g.grouped {
 		return nil
 	}
 	all := slices.Clip(c.exprs)
@@ -203,7 +203,7 @@ func (c *selectClauses) addAggregate() (err error) {
 // bindLockingClause binds FOR UPDATE and FOR SHARE. The outermost query returns the keys to lock as hidden columns; a subquery is
 // marked to run before its statement.
 func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, outermost bool) error {
-	if err := refuseLocking(s, c.groups.used, c.series.series != nil, len(c.groups.windows.all) > 0); err != nil || len(s.LockingClause) == 0 {
+	if err := refuseLocking(s, c.groups.grouped, c.series.series != nil, len(c.groups.windows.all) > 0); err != nil || len(s.LockingClause) == 0 {
 		return err
 	}
 	locks, out, exprs, err := b.locking(c.in, s)

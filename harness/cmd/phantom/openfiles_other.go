@@ -4,5 +4,5 @@ package main
 
 import "math"
 
-// openFileLimit returns the highest number: this platform has no such limit to ask for.
+// openFileLimit returns math.MaxUint64, because this platform has no RLIMIT_NOFILE.
 func openFileLimit() uint64 { return math.MaxUint64 }

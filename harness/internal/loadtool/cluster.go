@@ -37,12 +37,13 @@ const (
 	AddNode        fault.Kind = "add-node"        // until it has its part of the data
 	RemoveNode     fault.Kind = "remove-node"     // the last one that was added
 	Backup         fault.Kind = "backup"          // of everything
-	indexBuild     fault.Kind = "index-build"     // on the largest table; by this package, at any server, as is the next
+	indexBuild     fault.Kind = "index-build"     // on the largest table
 	analyze        fault.Kind = "analyze"         // of all tables
 )
 
 var (
-	// nodeKinds are the faults of package fault that a Cluster supports, clusterKinds its others, and statementKinds those of any server.
+	// nodeKinds are the faults of package fault that a Cluster supports, and clusterKinds are its other faults.
+	// statementKinds are SQL statements that this package runs, so they work on any server.
 	nodeKinds    = []fault.Kind{fault.Crash, fault.Restart, fault.Pause, fault.Partition, fault.OneWay, fault.SlowDisk}
 	clusterKinds = []fault.Kind{Clock, FullDisk, RollingRestart, AddNode, RemoveNode, Backup}
 

@@ -63,7 +63,7 @@ func (p *plan) checkFaults() error {
 
 // checkTimeForFaults returns an error if the run has no time for each of its faults. The error names a --for that is long enough.
 func (p *plan) checkTimeForFaults() error {
-	total := p.totalDuration()
+	total := p.measurementDuration()
 	if n := len(p.faults); n > 0 {
 		if len(p.requestedPhases()) == 0 {
 			return errors.New("--faults needs --rate or --phase")
@@ -159,7 +159,7 @@ type faultPlan struct {
 
 // faultPlan returns the schedule of faults, nil if the run has none.
 func (p *plan) faultPlan() *faultPlan {
-	f := &faultPlan{rotation: p.faults, length: p.totalDuration()}
+	f := &faultPlan{rotation: p.faults, length: p.measurementDuration()}
 	begin := time.Duration(0)
 	for _, ph := range p.phases {
 		for i, kind := range ph.faults { // evenly spaced

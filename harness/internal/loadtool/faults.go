@@ -174,7 +174,7 @@ func (p *plan) measureWithFaults(ctx context.Context, progress *cli.Progress, w 
 	var work sync.WaitGroup
 	work.Go(func() { recorder.inject(injecting, faults, p.options.Seed) })
 	p.measurePhases(ctx, progress, w, p.requestedPhases(), r)
-	lasted := min(p.totalDuration(), recorder.clock.Now()) // an overload ends a run before its time
+	lasted := min(p.measurementDuration(), recorder.clock.Now()) // an overload ends a run before its time
 	stop()
 	work.Wait()
 	if err := recorder.awaitRecovery(ctx); err != nil {

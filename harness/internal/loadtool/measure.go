@@ -26,7 +26,7 @@ func (p *plan) measureWithChecks(ctx context.Context, c *cli.Console, clients *c
 	var following sync.WaitGroup
 	following.Go(func() { checks.evaluateUntilDone(measuring) })
 	following.Go(func() { p.watcher.scrapeUntilDone(measuring) })
-	following.Go(func() { p.growth.sampleUntilDone(measuring, p.totalDuration()) })
+	following.Go(func() { p.growth.sampleUntilDone(measuring, p.measurementDuration()) })
 	probed, release := clients.probe.arm(ctx)
 	defer release()
 	p.measure(probed, c, clients, r)
@@ -48,8 +48,9 @@ func (p *plan) requestedPhases() []phase {
 	return []phase{{length: p.length, rate: p.rateText, schedule: p.rate}}
 }
 
-// totalDuration returns about how long the run takes.
-func (p *plan) totalDuration() time.Duration {
+// measurementDuration returns the planned length of one measurement: the sum of the phases, or p.length without phases. It
+// excludes warm-ups. A curve takes this long for its capacity and again for each of its rates.
+func (p *plan) measurementDuration() time.Duration {
 	if len(p.phases) == 0 {
 		return p.length
 	}

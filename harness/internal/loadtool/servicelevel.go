@@ -69,7 +69,8 @@ func (p *plan) levelsOf(phase string) (all []serviceLevel) {
 	return all
 }
 
-// levelApplies reports whether a service level applies to a phase. A level for the phase replaces the one for all phases.
+// levelApplies reports whether a service level applies to a phase. A level for the phase replaces the one for all phases
+// that has the same script and statistic.
 func (p *plan) levelApplies(l serviceLevel, phase string) bool {
 	return l.phase == phase || l.phase == "" && !slices.ContainsFunc(p.levels, func(own serviceLevel) bool {
 		return own.phase == phase && own.script == l.script && own.statistic == l.statistic

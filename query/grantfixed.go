@@ -13,19 +13,19 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// All roles may use all functions, types and languages. So GRANT on them has nothing to do, as in PostgreSQL, and
-// only a REVOKE from PUBLIC would have an effect, which is refused.
+// All roles may use all functions, types and languages, both built-in and user-defined. So GRANT on them has nothing
+// to do, as in PostgreSQL, and only a REVOKE from PUBLIC would have an effect, which is refused.
 
-// builtInKinds are the kinds of objects whose privileges are fixed.
-var builtInKinds = map[pgquery.ObjectType]catalog.ObjectKind{
+// fixedPrivilegeKinds are the kinds of objects whose privileges are fixed.
+var fixedPrivilegeKinds = map[pgquery.ObjectType]catalog.ObjectKind{
 	pgquery.ObjectType_OBJECT_FUNCTION: catalog.FunctionObject, pgquery.ObjectType_OBJECT_PROCEDURE: catalog.FunctionObject,
 	pgquery.ObjectType_OBJECT_ROUTINE: catalog.FunctionObject, pgquery.ObjectType_OBJECT_TYPE: catalog.TypeObject,
 	pgquery.ObjectType_OBJECT_DOMAIN: catalog.TypeObject, pgquery.ObjectType_OBJECT_LANGUAGE: catalog.TypeObject,
 }
 
-// applyToBuiltIns runs GRANT and REVOKE on functions, types and languages. It checks that they exist, stores nothing,
+// checkFixedPrivileges runs GRANT and REVOKE on functions, types and languages. It checks that they exist, stores nothing,
 // and refuses a REVOKE from PUBLIC.
-func (g *grant) applyToBuiltIns(schema *catalog.Schema, k catalog.ObjectKind) error {
+func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKind) error {
 	for _, n := range g.stmt.Objects {
 		name := ""
 		var err error
@@ -36,7 +36,7 @@ func (g *grant) applyToBuiltIns(schema *catalog.Schema, k catalog.ObjectKind) er
 				continue // which has none
 			}
 		} else {
-			name, err = g.resolveBuiltInName(schema, n)
+			name, err = g.resolveFixedPrivilegeObject(schema, n)
 		}
 		if err != nil {
 			return err
@@ -52,9 +52,9 @@ func (g *grant) applyToBuiltIns(schema *catalog.Schema, k catalog.ObjectKind) er
 	return nil
 }
 
-// resolveBuiltInName returns the name of a function, a type or a language that the statement names, or an error if it
+// resolveFixedPrivilegeObject returns the name of a function, a type or a language that the statement names, or an error if it
 // does not exist.
-func (g *grant) resolveBuiltInName(schema *catalog.Schema, n *pgquery.Node) (string, error) {
+func (g *grant) resolveFixedPrivilegeObject(schema *catalog.Schema, n *pgquery.Node) (string, error) {
 	items := n.GetList().GetItems()
 	switch g.stmt.Objtype {
 	case pgquery.ObjectType_OBJECT_LANGUAGE:
