@@ -179,7 +179,7 @@ func (g *grant) warnPartly(o object, none bool) {
 }
 
 // grantIn runs GRANT and REVOKE of privileges on tables, sequences and schemas. It passes those on functions, types and
-// languages to applyToBuiltIns.
+// languages to checkFixedPrivileges.
 func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetGrantStmt()
 	st.notices = nil

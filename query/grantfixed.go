@@ -32,8 +32,8 @@ func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKin
 		if g.stmt.Targtype == pgquery.GrantTargetType_ACL_TARGET_ALL_IN_SCHEMA {
 			if name = n.GetString_().GetSval(); !system.Exists(schema, name) {
 				err = sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name)
-			} else if name != system.Catalog {
-				continue // which has none
+			} else if name != system.Catalog && !hasFunctionsIn(schema, name) {
+				continue
 			}
 		} else {
 			name, err = g.resolveFixedPrivilegeObject(schema, n)
@@ -50,6 +50,16 @@ func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKin
 		}
 	}
 	return nil
+}
+
+// hasFunctionsIn reports whether a namespace has a user-defined function.
+func hasFunctionsIn(schema *catalog.Schema, namespace string) bool {
+	for _, f := range schema.Functions {
+		if f.SchemaName() == namespace {
+			return true
+		}
+	}
+	return false
 }
 
 // resolveFixedPrivilegeObject returns the name of a function, a type or a language that the statement names, or an error if it

@@ -12,3 +12,14 @@ func TestShadowedVariablesAreRefused(t *testing.T) {
 		{"do $$ declare i int := 7;\nbegin\nfor i in 1..2 loop if i > 2 then raise 'outer'; end if; end loop;\nif i <> 7 then raise 'inner'; end if; end $$", nil},
 	})
 }
+
+// All roles may call all functions, so a REVOKE that would forbid one must not succeed.
+func TestRevokeOfAllFunctionsIsRefused(t *testing.T) {
+	play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		{"create schema empty", nil},
+		{"create function f() returns int language sql as 'select 1'", nil},
+		{"grant execute on all functions in schema public to public", nil},
+		{"revoke execute on all functions in schema empty from public", nil},
+		{"revoke execute on all functions in schema public from public", []string{"!0A000"}},
+	})
+}

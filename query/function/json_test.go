@@ -1,6 +1,7 @@
 package function_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,4 +34,15 @@ func TestObjects(t *testing.T) {
 		_, err = of.Call(wrong)
 		require.Equal(t, sqlstate.InvalidParameterValue, sqlstate.Of(err))
 	}
+}
+
+// The limit of jsonb_agg is that of one document.
+func TestJSONBAggregateLimit(t *testing.T) {
+	v, err := value.Parse(`"`+strings.Repeat("a", 1<<20)+`"`, value.Type{Kind: value.JSONB})
+	require.NoError(t, err)
+	state := function.Aggregates("jsonb_agg")[0].Begin()
+	for range 63 {
+		require.NoError(t, state.Add([]value.Value{v}))
+	}
+	require.Error(t, state.Add([]value.Value{v}))
 }

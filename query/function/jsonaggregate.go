@@ -76,7 +76,7 @@ func (g *jsonbAgg) Add(a []value.Value) error {
 		m.Key, g.object = strings.Clone(a[0].Text()), true
 	}
 	g.list = append(g.list, m)
-	if g.size += len(a[0].Text()) + len(a[len(a)-1].Text()); g.size > jsonb.MaxBytes {
+	if g.size += len(m.Key) + len(a[len(a)-1].Text()); g.size > jsonb.MaxBytes {
 		return errTooLong()
 	}
 	return nil
