@@ -265,7 +265,7 @@ func TestContradictions(t *testing.T) {
 		"Little's law: 5 operations were in flight by their count, 1 by their latencies":        func(k *passStats) { k.latencySum = 1e9 },
 		"Little's law: 5 operations were in flight by their count, 9 by their latencies":        func(k *passStats) { k.latencySum = 9e9 },
 		"the generator was late by 1ms on average, of a mean latency of 5ms":                    func(k *passStats) { k.lagMean = 1e6 },
-		"the generator was late by 6ms in the 99th percentile, of one of 10ms":                  func(k *passStats) { k.lagP99 = 6 * time.Millisecond },
+		"the generator was late by 6ms in the 99th percentile, of a p99 latency of 10ms":        func(k *passStats) { k.lagP99 = 6 * time.Millisecond },
 		"saturated: 101 of 1000 operations were still pending when the last was due, at 1000/s": func(k *passStats) { k.backlog = 101 },
 		"saturated: after twice the length 1000 operations had been begun, of 1000/s":           func(k *passStats) { k.truncated = true },
 		"saturated: the last of 1000 operations was offered 101ms after it was due": func(k *passStats) {

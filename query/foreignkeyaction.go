@@ -15,8 +15,8 @@ import (
 // Rows that refer to keys are found and changed by SQL statements in the same transaction, as in PostgreSQL: by an index
 // of the referencing columns if there is one, and otherwise by a scan of the table.
 
-// keysPerStatement are the numbers of keys for which there is a statement, so that few plans are needed. If there
-// are fewer, the rest is null, which matches nothing.
+// keysPerStatement are the allowed sizes of a statement's list of keys, so that few plans are needed. A shorter list is
+// padded with nulls, which match nothing.
 var keysPerStatement = []int{1, 8, 64, 512, 4096}
 
 // A keyStatement is a statement about rows that refer to some keys.
@@ -29,7 +29,8 @@ type keyStatement struct {
 }
 
 // eachKeyStatement splits the keys into chunks, and calls run for each with a statement that has them as parameters.
-// With next, the new keys are parameters too.
+// With next, the new keys are parameters too. Meanwhile f.scans says whether the planner should scan the table: see
+// statisticsForChecks.
 func (f *foreignKeys) eachKeyStatement(ctx context.Context, c *foreignKeyCheck, keys []foreignKeyValue, next bool, run func(s *keyStatement, some []foreignKeyValue) error) error {
 	f.scans = f.prefersScan(ctx, c)
 	defer func() { f.scans = false }()
@@ -245,7 +246,7 @@ func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
 
 // statisticsForChecks returns made-up statistics for the statements of foreign keys. They describe tables as large and
 // columns as selective, so that the planner uses an index if there is one: a scan of the table would conflict with all
-// its writers. If a scan is better, they are empty.
+// its writers. If f.scans says that a scan is better, they are empty. Of the real statistics, now, only Alone is kept.
 func (f *foreignKeys) statisticsForChecks(now *catalog.AllStatistics) *catalog.AllStatistics {
 	alone := now != nil && now.Alone
 	scans := f.scans

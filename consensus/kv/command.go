@@ -79,8 +79,8 @@ type command struct {
 	old, value []byte
 }
 
-// parseCommand decodes a command. It is deterministic, and returns false for anything that the
-// Encode functions do not produce within the limits.
+// parseCommand decodes a command. It is deterministic, and returns false if the command is malformed, or its key or
+// new value exceeds the limits.
 func parseCommand(data []byte) (c command, ok bool) {
 	if len(data) == 0 {
 		return c, false

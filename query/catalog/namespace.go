@@ -228,8 +228,8 @@ func (r *Root) tableKey(qualified string) string {
 	return r.tablesPrefix() + qualified
 }
 
-// sequenceKey returns the key of a sequence's definition by its qualified name. SequenceKey is that of its state.
-func (r *Root) sequenceKey(qualified string) string {
+// sequenceDefinitionKey returns the key of a sequence's definition by its qualified name. SequenceKey is that of its state.
+func (r *Root) sequenceDefinitionKey(qualified string) string {
 	namespace, name := SplitName(qualified)
 	return r.prefix + sequenceObjects + namespace + "\x00" + name
 }

@@ -147,7 +147,7 @@ func (r *Renumbering) restoreRow(tx *txn.Tx, to *Root, rest string, row *txn.Row
 		}
 	case "sequence":
 		var id uint32
-		if _, e := fmt.Sscanf(rest, sequenceStates+"%08x", &id); e != nil || r.IDs[id] == 0 {
+		if _, e := fmt.Sscanf(rest, sequenceStatePrefix+"%08x", &id); e != nil || r.IDs[id] == 0 {
 			return nil
 		}
 		return tx.Put(to.SequenceKey(&Sequence{ID: r.IDs[id]}), data)

@@ -47,14 +47,14 @@ type SequenceState struct {
 
 // SequenceKey returns the key of a sequence's state.
 func (r *Root) SequenceKey(q *Sequence) string {
-	return fmt.Sprintf("%s%s%08x", r.prefix, sequenceStates, q.ID)
+	return fmt.Sprintf("%s%s%08x", r.prefix, sequenceStatePrefix, q.ID)
 }
 
-const sequenceStates = "sequence/"
+const sequenceStatePrefix = "sequence/"
 
 // IsSequenceKey reports whether a key is that of a sequence's state.
 func IsSequenceKey(key string) bool {
-	return len(key) > len(sequenceStates)+8 && strings.HasSuffix(key[:len(key)-8], sequenceStates)
+	return len(key) > len(sequenceStatePrefix)+8 && strings.HasSuffix(key[:len(key)-8], sequenceStatePrefix)
 }
 
 // parseSequence decodes a sequence's definition from the JSON in its catalog row.
@@ -149,8 +149,9 @@ func (s *Schema) OwnerOf(q *Sequence) (t *Table, column int) {
 	return nil, 0
 }
 
-// dropOwned drops the sequences of columns that t no longer has. t is nil if the table was dropped.
-func (s *Schema) dropOwned(tx *txn.Tx, old, t *Table) error {
+// dropOwnedSequences drops the sequences that columns of old own, if t, the table's new version, no longer has those columns. t is
+// nil if the table was dropped. It changes s and t in place.
+func (s *Schema) dropOwnedSequences(tx *txn.Tx, old, t *Table) error {
 	for _, o := range old.Sequences {
 		q := s.SequenceByID(o.Sequence)
 		if q == nil || t != nil && !t.Columns[o.Column].Dropped() {
@@ -160,7 +161,7 @@ func (s *Schema) dropOwned(tx *txn.Tx, old, t *Table) error {
 			t.Disown(q.ID)
 		}
 		delete(s.Sequences, q.QualifiedName())
-		if err := errors.Join(tx.Delete(s.root.sequenceKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
+		if err := errors.Join(tx.Delete(s.root.sequenceDefinitionKey(q.QualifiedName())), tx.Delete(s.root.SequenceKey(q))); err != nil {
 			return err
 		}
 	}
@@ -172,7 +173,7 @@ func (s *Schema) dropOwned(tx *txn.Tx, old, t *Table) error {
 func (s *Schema) withoutSequence(tx *txn.Tx, q *Sequence) (*Schema, error) {
 	next := s.nextVersion()
 	delete(next.Sequences, q.QualifiedName())
-	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), tx.Delete(next.root.sequenceKey(q.QualifiedName())))
+	return next, errors.Join(next.invalidateLoadedSchemas(tx, q.Namespace), tx.Delete(next.root.sequenceDefinitionKey(q.QualifiedName())))
 }
 
 // putSequence stores a sequence's definition and the schema's version, and adds the sequence to s, which must be a new
@@ -183,7 +184,7 @@ func (s *Schema) putSequence(tx *txn.Tx, q *Sequence) error {
 		return err
 	}
 	s.addSequence(q)
-	return errors.Join(tx.Put(s.root.sequenceKey(q.QualifiedName()), b), s.saveVersion(tx))
+	return errors.Join(tx.Put(s.root.sequenceDefinitionKey(q.QualifiedName()), b), s.saveVersion(tx))
 }
 
 // SequenceState reads the state of a sequence. With update it reads for update, as the transaction will change the

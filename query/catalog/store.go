@@ -250,7 +250,7 @@ func (s *Schema) assignID(t *Table, by Method, buckets int, shard []int) (err er
 // and makes concurrent transactions that have loaded the schema fail.
 func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
 	if next, err = s.withoutTable(tx, old); err == nil {
-		err = next.dropOwned(tx, old, t)
+		err = next.dropOwnedSequences(tx, old, t)
 	}
 	if was := old.QualifiedName(); err == nil && was != t.QualifiedName() {
 		err = tx.Delete(s.rootOrFirst().tableKey(was))
@@ -285,7 +285,7 @@ func (s *Schema) Drop(tx *txn.Tx, t *Table) (next *Schema, err error) {
 		err = errors.Join(err, recordRemnant(tx, t, 0), abandonMove(tx, t), tx.Delete(s.rootOrFirst().statisticsKey(t)))
 	}
 	if err == nil {
-		err = errors.Join(next.dropOwned(tx, t, nil), tx.Delete(s.rootOrFirst().tableKey(t.QualifiedName())))
+		err = errors.Join(next.dropOwnedSequences(tx, t, nil), tx.Delete(s.rootOrFirst().tableKey(t.QualifiedName())))
 	}
 	if err == nil {
 		err = next.saveVersion(tx)

@@ -127,7 +127,8 @@ func randomDistribution(r *rand.Rand, t *table) string {
 	return ""
 }
 
-// insertRandomRows generates random rows, without those that violate a constraint.
+// insertRandomRows appends up to rows random rows to t: it drops those that violate a constraint. With more than 10 rows,
+// the last column must be the integer key of a large table, and gets the row number.
 func (t *table) insertRandomRows(r *rand.Rand, rows int, edge bool) {
 	seen := map[string]bool{}
 	for n := range rows {

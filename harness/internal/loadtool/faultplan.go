@@ -47,8 +47,9 @@ func (p *plan) phaseFaults() (all []fault.Kind) {
 	return all
 }
 
-// checkFaults returns an error if the database does not support a fault, or if the run is too short for it. If no
-// faults are named, it first sets p.faults to the kinds that have hooks.
+// checkFaults returns an error if both --faults and the phases name faults, the database does not support a fault, the run
+// is too short for it, or added nodes are not removed again. If no faults are named, it first sets p.faults to the kinds
+// that have hooks.
 func (p *plan) checkFaults() error {
 	ofPhases := p.phaseFaults()
 	switch {
@@ -61,7 +62,8 @@ func (p *plan) checkFaults() error {
 	return errors.Join(p.checkTimeForFaults(), p.checkKinds(kinds), p.checkAddRemovePairs(kinds))
 }
 
-// checkTimeForFaults returns an error if the run has no time for each of its faults. The error names a --for that is long enough.
+// checkTimeForFaults returns an error if the run or a phase is too short for its faults. The error names a --for that is long
+// enough. It also rejects --faults without --rate or --phase.
 func (p *plan) checkTimeForFaults() error {
 	total := p.measurementDuration()
 	if n := len(p.faults); n > 0 {
@@ -143,7 +145,7 @@ func (p *plan) checkAddRemovePairs(kinds []fault.Kind) error {
 	return nil
 }
 
-// A scheduledFault is a scheduled fault that has not begun.
+// A scheduledFault is a kind of fault and the time into the load at which it is to begin.
 type scheduledFault struct {
 	kind fault.Kind
 	at   time.Duration

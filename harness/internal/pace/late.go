@@ -33,7 +33,7 @@ func Late(lag, latency Times, share float64) string {
 			threeDigits(time.Duration(lag.Mean)), threeDigits(time.Duration(latency.Mean)))
 	}
 	if lag.Count >= minTailCount && float64(lag.P99) > max(max(tailLagShare, share)*float64(latency.P99), float64(harmlessTailLag)) {
-		return fmt.Sprintf("the generator was late by %v in the 99th percentile, of one of %v of the latency", threeDigits(lag.P99), threeDigits(latency.P99))
+		return fmt.Sprintf("the generator was late by %v in the 99th percentile, of a p99 latency of %v", threeDigits(lag.P99), threeDigits(latency.P99))
 	}
 	return ""
 }

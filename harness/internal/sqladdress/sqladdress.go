@@ -47,7 +47,8 @@ func ParseNode(address, program string) (*pgconn.Config, error) {
 	return node, nil
 }
 
-// NodeName returns the host and port of a node, without secrets of its address.
+// NodeName returns a node's name for messages: host:port, or the directory of its Unix socket. Unlike the address, it
+// contains no password.
 func NodeName(host string, port uint16) string {
 	if strings.HasPrefix(host, "/") {
 		return host // a Unix socket
