@@ -40,7 +40,10 @@ func zoneOffset(zone, at value.Value) (int64, error) {
 		if p.Months != 0 || p.Days != 0 {
 			return 0, sqlstate.New(sqlstate.InvalidParameterValue, "interval time zone %q must not include months or days", zone.String())
 		}
-		return p.Micros / 1_000_000 * 1_000_000, nil // whole seconds
+		if at.Infinite() {
+			return 0, nil
+		}
+		return p.Micros / microsPerSecond * microsPerSecond, nil
 	}
 	z := timezone.Find(zone.Text())
 	if z == nil {

@@ -15,3 +15,4 @@ select '2024-07-15 12:00' at time zone 'Europe/Berlin';
 select date '2024-07-15' at time zone 'Europe/Berlin';
 select date_trunc('day', b at time zone 'Asia/Tokyo') at time zone 'Asia/Tokyo' from t where id = 1;
 select count(*) from t where (b at time zone 'Asia/Tokyo')::date = '2024-07-15';
+select 'infinity'::timestamp at time zone interval '1 hour', '-infinity'::timestamptz at time zone interval '-1 hour';
