@@ -151,3 +151,16 @@ func TestForeignKeysWithinStatement(t *testing.T) {
 		{"select count(*) from c join p on p = p.id", []string{"10000"}},
 	})
 }
+
+// ON UPDATE CASCADE runs one statement for 4,096 keys. Rows must not move twice where a cycle of keys meets that boundary.
+func TestCascadeOfKeysInCycles(t *testing.T) {
+	play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		{"create table p (id int primary key)", nil},
+		{"create table c (was int primary key, p int references p on update cascade)", nil},
+		{"insert into p select generate_series(0, 4097)", nil},
+		{"insert into c select id, id from p", nil},
+		{"update p set id = (id + 1) % 4098", []string{"!0A000"}},
+		{"update p set id = id / 3 * 3 + (id + 1) % 3", nil},
+		{"select count(*) from c where p <> was / 3 * 3 + (was + 1) % 3", []string{"0"}},
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -213,35 +214,56 @@ func (f *foreignKeys) runAction(ctx context.Context, c *foreignKeyCheck, action 
 // cascadeUpdate gives the new keys to the rows that refer to the old ones. If a new key is the old one of another row, the
 // rows that refer to that one must be changed before, or by the same statement.
 func (f *foreignKeys) cascadeUpdate(ctx context.Context, c *foreignKeyCheck) error {
-	return f.eachKeyStatement(ctx, c, c.inCascadeOrder(), true, func(s *keyStatement, _ []foreignKeyValue) error {
-		sets := make([]string, len(c.Columns))
-		for i, column := range c.Columns {
-			sets[i] = quoteName(c.From.Columns[column].Name) + " = " + keyColumn(len(c.Columns)+i)
-		}
-		_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
+	batches, err := c.cascadeBatches()
+	if err != nil {
 		return err
-	})
+	}
+	sets := make([]string, len(c.Columns))
+	for i, column := range c.Columns {
+		sets[i] = quoteName(c.From.Columns[column].Name) + " = " + keyColumn(len(c.Columns)+i)
+	}
+	for _, keys := range batches {
+		err := f.eachKeyStatement(ctx, c, keys, true, func(s *keyStatement, _ []foreignKeyValue) error {
+			_, err := s.run(ctx, "update "+s.tableSQL()+" set "+strings.Join(sets, ", ")+" from "+s.valuesSQL()+" where "+s.matchSQL())
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// inCascadeOrder orders the keys so that each follows the one whose old value is its new value.
-func (c *foreignKeyCheck) inCascadeOrder() (list []foreignKeyValue) {
+// cascadeBatches orders the keys so that each follows the one whose old value is its new value. Keys that take each other's
+// values in a cycle have no such order, and must change in one statement. So a new batch, and with it a new statement, begins
+// before a cycle that would span two statements. A cycle that is too long for one is an error.
+func (c *foreignKeyCheck) cascadeBatches() (batches [][]foreignKeyValue, err error) {
+	most := slices.Max(keysPerStatement)
 	place := make(map[string]int, len(c.keys))
 	for i, v := range c.keys {
 		place[v.row] = i
 	}
 	done := make([]bool, len(c.keys))
+	var batch []foreignKeyValue
 	for i := range c.keys {
 		var chain []int
-		for next, there := i, true; there && !done[next]; {
+		next, there := i, true
+		for there && !done[next] {
 			done[next] = true
 			chain = append(chain, next)
 			next, there = place[storageKey(c.to, c.Index, spreadColumns(c.to, c.Referenced, c.keys[next].next))]
 		}
+		if isCycle := there && next == i; isCycle && len(chain) > most {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ON UPDATE CASCADE of %d keys that take each other's values in a cycle: at most %d are supported",
+				len(chain), most).With("", "Change one of the keys to an unused value first.")
+		} else if isCycle && len(batch)%most+len(chain) > most {
+			batches, batch = append(batches, batch), nil
+		}
 		for _, i := range slices.Backward(chain) {
-			list = append(list, c.keys[i])
+			batch = append(batch, c.keys[i])
 		}
 	}
-	return list
+	return append(batches, batch), nil
 }
 
 // statisticsForChecks returns made-up statistics for the statements of foreign keys. They describe tables as large and
