@@ -78,3 +78,4 @@ select covar_pop(x, x) from (values (1e200::float8), (-1e200)) v (x);
 select var_pop(x) from (values (1e308::float8), (1e308)) v (x);
 -- A correlated subquery tells equal values apart.
 select x, (select x::text || g from generate_series(1, 2) g order by g limit 1) from (values (1.0), (1.00)) v(x);
+select power(1e10, -0.5), power(1e10, 0.5), power(1e4, -0.25), power(1e6, -1.5);

@@ -135,7 +135,7 @@ func (d Decimal) Pow(e Decimal) (Decimal, error) {
 	}
 	// PostgreSQL estimates the size of the result from a logarithm with about 8 digits.
 	digits := math.Pow10(max(8-d.Abs().lnMagnitude(), 0))
-	magnitude := math.Round(math.Round(math.Log(d.Abs().Float())*digits)/digits*e.Float()*digits) / digits * math.Log10E
+	magnitude := math.Round(math.Round(math.Log(d.Abs().Float())*digits)*e.Float()) / digits * math.Log10E
 	switch {
 	case magnitude > MaxDigits+1:
 		return d, errNumericOverflow()
