@@ -58,14 +58,14 @@ func TestReachabilityLog(t *testing.T) {
 			})
 			_, err := l.Node(1).CallNode(t.Context(), 2, "any", nil) // node 1 shares no group with node 2, and now monitors it
 			require.ErrorIs(t, err, transport.ErrNoService)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // until node 1 has heard node 2's heartbeats
 			isolate(l, l.Node(2))
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) // until node 1 finds it unreachable
 			require.Contains(t, log.String(), "peer is unreachable")
 			if returns {
 				l.Network().Heal()
 			}
-			time.Sleep(20 * time.Second)
+			time.Sleep(20 * time.Second) // long enough for node 1 to log a recovery, if it sees one
 			require.Equal(t, returns, strings.Contains(log.String(), `peer is reachable again" node=1`), log.String())
 		})
 	}

@@ -72,7 +72,7 @@ func TestRemovedNodeDoesNotStart(t *testing.T) {
 			}
 			require.NoError(t, l.Node(1).Decommission(t.Context(), 2))
 			require.NoError(t, l.Node(1).Remove(t.Context(), 2))
-			time.Sleep(3 * time.Second)
+			time.Sleep(3 * time.Second) // until the removal has spread
 			if !wasDown {
 				require.ErrorIs(t, second.Err(), meta.ErrRemoved)
 				l.Crash(2)

@@ -229,7 +229,7 @@ func TestCachedEntriesExpire(t *testing.T) {
 		g := create(t, logOf(t, d, 1), 1, 1)
 		var each int64
 		for i := uint64(1); i <= seconds; i++ {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // in virtual time: one entry a second
 			g.Append(nil, []*pb.Entry{entry(i, 1, "data")}, nil)
 			require.NoError(t, d.Flush())
 			each = cmp.Or(each, d.Stats().CacheBytes)
