@@ -38,10 +38,10 @@ func main() {
 	switch args := os.Args[1:]; {
 	case len(args) >= 4 && args[0] == "record":
 		err = record(args[1], args[2], args[3:])
-	case len(args) == 3 && args[0] == "compare":
-		err = compare(args[1], args[2], os.Stdout, os.Stderr)
+	case len(args) >= 3 && args[0] == "compare":
+		err = compare(args[1], args[2], args[3:], os.Stdout, os.Stderr)
 	default:
-		err = errors.New("expected record SOURCE ANSWERS URL... or compare ANSWERS URL")
+		err = errors.New("expected record SOURCE ANSWERS URL... or compare ANSWERS URL [FILE...]")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "regress:", err)
@@ -90,8 +90,8 @@ func record(source, path string, urls []string) error {
 }
 
 // compare runs the recorded files in the database of url, and writes a summary and each difference. After each file it drops
-// the relations that PostgreSQL did not have.
-func compare(path, url string, summary, differences io.Writer) error {
+// the relations that PostgreSQL did not have. If only names files, it runs these and the first, which creates the common tables.
+func compare(path, url string, only []string, summary, differences io.Writer) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -100,6 +100,14 @@ func compare(path, url string, summary, differences io.Writer) error {
 	var all []recording
 	if err := gob.NewDecoder(f).Decode(&all); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
+	}
+	for _, name := range only {
+		if !slices.Contains(files, name) {
+			return fmt.Errorf("%s: expected one of %s", name, strings.Join(files, " "))
+		}
+	}
+	if len(only) > 0 {
+		all = slices.DeleteFunc(all, func(r recording) bool { return r.Name != files[0] && !slices.Contains(only, r.Name) })
 	}
 	var counts tally
 	state := newDivergence()
