@@ -20,7 +20,7 @@ import (
 //
 // It reads parameters and flags, declares the units of its results, bounds a
 // benchmark that hangs, and looks for leaked goroutines afterwards. That search
-// ignores only the clock of regexp2 and the goroutines that an option names.
+// ignores only the goroutines that an option names.
 //
 // go test prints standard output and standard error as one text, so a library that
 // logs while a benchmark runs can break its line. Give such a library a logger that
@@ -72,8 +72,6 @@ func run(m *testing.M, ignore []goleak.Option) int {
 		code = 1
 	}
 	if code == 0 {
-		// The clock for the time limits of regexp2 stops by itself some seconds after the last search.
-		ignore = append(ignore, goleak.IgnoreAnyFunction("github.com/dlclark/regexp2/v2.runClock"))
 		if err := goleak.Find(ignore...); err != nil {
 			fmt.Fprintf(os.Stderr, "# harness: goroutines outlived the tests: %v\n", err)
 			code = 1

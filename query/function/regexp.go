@@ -56,7 +56,7 @@ func (s *search) matches(n int) ([][]int, error) {
 	if s.from > len(s.text) {
 		return nil, nil
 	}
-	return s.re.AllFrom(s.text, s.from, n)
+	return s.re.All(s.text, s.from, n)
 }
 
 // nth returns the n-th match, from 1, and nil if there are fewer.

@@ -1,14 +1,14 @@
-// Package regex matches PostgreSQL's regular expressions.
+// Package regex matches PostgreSQL's advanced regular expressions.
 //
-// A pattern is translated to Go's syntax, and to that of regexp2 if it needs what automata cannot do: back references, lookahead and
-// lookbehind, and the beginnings and ends of words. Matches are those of PostgreSQL: the longest, or the shortest if the first
-// quantifier of the pattern is not greedy, instead of the first in the order of a backtracking search (manual, 9.7.3.5).
+// A match is chosen as in PostgreSQL (manual, 9.7.3.5), not in the order of a backtracking search. Lazily built deterministic
+// automata find the leftmost match, and the longest or shortest one there, as the pattern prefers. The match is then dissected
+// from the top down: earlier subexpressions take their preferred length first. This is Henry Spencer's method.
 //
 // # Limits
 //
-// A search by regexp2 ends after MaxSearch with an error, and takes the first match in backtracking order. A pattern that prefers the
-// shortest match uses it too: for several matches if it can match an empty text, and in Regex.AllFrom if it has a constraint
-// such as ^. Equivalence classes and collating elements are single characters.
+// An automaton only approximates a back reference, so the dissection can fail and has to backtrack. Such a search ends after
+// MaxSearch with an error. Equivalence classes and collating elements are single characters. Basic and extended regular
+// expressions (the options b and e) are refused.
 //
 // # Concurrency
 //

@@ -1,265 +1,93 @@
 package regex
 
 import (
-	"regexp"
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
-
-	"github.com/dlclark/regexp2/v2"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// MaxSearch is the maximum time of one search for a pattern that automata cannot match.
+// MaxSearch is the maximum time for which the search for one match backtracks.
 const MaxSearch = 5 * time.Second
 
 // A Regex is a compiled pattern.
 type Regex struct {
-	// Groups is the number of groups in parentheses.
+	// Groups is the number of capturing groups.
 	Groups int
 
-	// fast is the pattern as an automaton, nil if it needs backtracking. slow compiles it for regexp2 on first use.
-	fast *regexp.Regexp
-	slow func() (*regexp2.Regexp, error)
-	// afterOne is fast with one more character before it, which constraints such as ^ see. It compiles on first use.
-	afterOne func() (*regexp.Regexp, error)
-	// exact is the pattern anchored at both ends. It is nil if all quantifiers are greedy: fast then finds the right
-	// end of a match.
-	exact *regexp.Regexp
-	// inner is exact with one more character after it, which keeps $ from matching before the end of the text.
-	inner  *regexp.Regexp
-	prefer preference
-	empty  bool // it can match an empty text
-	begins bool // it has a constraint on what is before it
+	root        *node
+	nodes       int
+	lookarounds []lookaround
+	insensitive bool
+	anchored    bool   // a match begins where the text does
+	prefix      string // each match begins with it
+	maxSearch   time.Duration
+	matchers    sync.Pool
 }
 
-// Compile translates a pattern.
+// Compile parses a pattern.
 func Compile(pattern string, flags Flags) (*Regex, error) {
-	t := translator{flags: flags}
-	prefer, err := t.translate(pattern)
+	p := parser{rest: pattern, flags: flags}
+	e, err := p.parse()
 	if err != nil {
 		return nil, err
 	}
-	text := t.out.String()
-	if t.flags.Insensitive {
-		text = "(?i)" + text
+	root := p.tree.alternatives(e)
+	prefix, _ := e.appendPrefix(nil)
+	return &Regex{
+		Groups: len(p.groups), root: root, nodes: p.tree.nodes, lookarounds: p.lookarounds, insensitive: p.flags.Insensitive,
+		anchored: e.anchored(), prefix: string(prefix), maxSearch: MaxSearch,
+	}, nil
+}
+
+// acquire returns a matcher for a text. The caller passes it to release afterwards.
+func (r *Regex) acquire(text string) *matcher {
+	m, _ := r.matchers.Get().(*matcher)
+	if m == nil {
+		m = &matcher{regex: r, automata: make([][directions]*dfa, r.nodes), looked: make([]offsets, len(r.lookarounds))}
 	}
-	r := &Regex{Groups: t.closed, prefer: prefer, begins: t.begins}
-	r.slow = sync.OnceValues(func() (*regexp2.Regexp, error) {
-		re, err := regexp2.Compile(strings.ReplaceAll(text, `\x85`, `\u0085`))
-		if err != nil {
-			return nil, sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %w", err)
-		}
-		re.MatchTimeout = MaxSearch
-		return re, nil
-	})
-	if t.backtracks {
-		_, err := r.slow()
-		return r, err
-	}
-	if r.fast, err = regexp.Compile(text); err != nil {
-		return nil, sqlstate.New(sqlstate.InvalidPattern, "invalid regular expression: %w", err)
-	}
-	r.afterOne = sync.OnceValues(func() (*regexp.Regexp, error) {
-		re, err := regexp.Compile(`(?s:.)(?:` + text + `)`)
-		if err == nil {
-			re.Longest()
-		}
-		return re, err
-	})
-	r.empty = r.fast.MatchString("")
-	if t.lazy {
-		if r.exact, err = regexp.Compile(`\A(?:` + text + `)\z`); err == nil {
-			r.inner, err = regexp.Compile(`\A(?:` + text + `)(?s:.)\z`)
-		}
-	}
-	if prefer != shortest {
-		r.fast.Longest()
-	}
-	return r, err
+	m.text = text
+	return m
+}
+
+// release keeps a matcher for reuse, and returns the error of its search.
+func (r *Regex) release(m *matcher) error {
+	err := m.err
+	m.searchState = searchState{}
+	clear(m.looked)
+	r.matchers.Put(m)
+	return err
 }
 
 // Match reports whether the pattern matches a part of a text.
 func (r *Regex) Match(s string) (bool, error) {
-	if r.fast != nil {
-		return r.fast.MatchString(s), nil
+	m := r.acquire(s)
+	if r.root.traits&references != 0 {
+		m.resetGroups()
 	}
-	re, err := r.slow()
-	if err != nil {
-		return false, err
-	}
-	found, err := re.MatchString(s)
-	return found, wrapSearchError(err)
+	_, end := m.find(0, m.groups == nil)
+	return end >= 0, r.release(m)
 }
 
-// wrapSearchError converts an error of regexp2, such as a timeout, to an SQL error. It returns nil for nil.
-func wrapSearchError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return sqlstate.New(sqlstate.InvalidPattern, "regular expression failed: %w", err)
-}
-
-// All returns up to n matches from left to right, all for a negative n. Each has the offsets of its beginning and end, and of those
-// of its groups, -1 for a group that took no part. After an empty match the search continues after the next character.
-func (r *Regex) All(s string, n int) ([][]int, error) {
-	if r.fast == nil || r.empty && n != 1 { // package regexp leaves out an empty match right after another one
-		return r.allOneByOne(s, 0, n)
-	}
-	if r.exact != nil && r.prefer == shortest && !r.begins {
-		return r.allShortest(s, n), nil
-	}
-	all := r.fast.FindAllStringSubmatchIndex(s, n)
-	if r.exact != nil {
-		for i, m := range all {
-			all[i] = r.preferred(s, m)
-		}
-	}
-	return all, nil
-}
-
-// AllFrom is All for the matches that begin at the offset from or later. Constraints such as ^ see the text before it.
-func (r *Regex) AllFrom(s string, from, n int) ([][]int, error) {
-	if from > 0 && (r.begins || r.fast == nil) {
-		return r.allOneByOne(s, from, n)
-	}
-	all, err := r.All(s[from:], n)
-	for _, m := range all {
-		for i := range m {
-			if m[i] >= 0 {
-				m[i] += from
-			}
-		}
-	}
-	return all, err
-}
-
-// maxShortened is the length up to which preferred looks for a shorter match, by trying all.
-const maxShortened = 1000
-
-// preferred returns the match that PostgreSQL chooses at the start offset of m: of the preferred length, with its
-// groups as a backtracking search finds them.
-func (r *Regex) preferred(s string, m []int) []int {
-	at, end := m[0], m[1]
-	first := end
-	if r.prefer == shortest && end-at <= maxShortened {
-		first = at
-	}
-	for e := first; e <= end; e = nextRune(s, e) {
-		re, seen := r.exact, e
-		if e < len(s) {
-			re, seen = r.inner, nextRune(s, e)
-		}
-		if groups := re.FindStringSubmatchIndex(s[at:seen]); groups != nil {
-			groups[1] = e - at
-			for i := range groups {
-				if groups[i] >= 0 {
-					groups[i] += at
-				}
-			}
-			return groups
-		}
-	}
-	return m
-}
-
-// allShortest is All for a pattern whose matches end earlier than package regexp finds.
-func (r *Regex) allShortest(s string, n int) (all [][]int) {
-	for at := 0; n != 0; n-- {
-		m := r.fast.FindStringSubmatchIndex(s[at:])
-		if m == nil {
+// All returns up to n matches that begin at the offset from or later, all for a negative n. Each has the offsets of its beginning
+// and end, and of those of its groups, -1 for a group that took no part. After an empty match the search continues after the
+// next character. Constraints such as ^ see the text before from.
+func (r *Regex) All(s string, from, n int) (all [][]int, err error) {
+	m := r.acquire(s)
+	for ; n != 0; n-- {
+		m.resetGroups()
+		begin, end := m.find(from, false)
+		if end < 0 {
 			break
 		}
-		m = r.preferred(s[at:], m)
-		for i := range m {
-			if m[i] >= 0 {
-				m[i] += at
-			}
-		}
-		all = append(all, m)
-		at = m[1]
-	}
-	return all
-}
-
-// allOneByOne is AllFrom by one search for each match.
-func (r *Regex) allOneByOne(s string, from, n int) (all [][]int, err error) {
-	for at := from; n != 0 && at <= len(s); n-- {
-		var m []int
-		if r.fast != nil && r.prefer != shortest {
-			m, err = r.nextLongest(s, at)
-		} else {
-			m, err = r.nextByBacktracking(s, at)
-		}
-		if m == nil {
-			return all, err
-		}
-		all = append(all, m)
-		if at = m[1]; m[0] == m[1] {
-			at = nextRune(s, at)
+		m.groups[0], m.groups[1] = begin, end
+		all = append(all, m.groups)
+		if from = end; begin == end {
+			from = nextRune(s, end)
 		}
 	}
-	return all, nil
-}
-
-// nextLongest returns the leftmost longest match that begins at an offset or later, nil if there is none.
-func (r *Regex) nextLongest(s string, at int) ([]int, error) {
-	re, err := r.fast, error(nil)
-	if at > 0 && r.begins {
-		if re, err = r.afterOne(); err != nil {
-			return nil, wrapSearchError(err)
-		}
-		_, size := utf8.DecodeLastRuneInString(s[:at])
-		at -= size
-	}
-	m := re.FindStringSubmatchIndex(s[at:])
-	if m == nil {
-		return nil, nil
-	}
-	for i := range m {
-		if m[i] >= 0 {
-			m[i] += at
-		}
-	}
-	if re != r.fast {
-		m[0] = nextRune(s, m[0])
-	}
-	if r.exact != nil {
-		m = r.preferred(s, m)
-	}
-	return m, nil
-}
-
-// nextByBacktracking returns the first match that a backtracking search finds from an offset on, nil if there is none.
-func (r *Regex) nextByBacktracking(s string, at int) ([]int, error) {
-	re, err := r.slow()
-	if err != nil {
-		return nil, err
-	}
-	m, err := re.FindStringMatchStartingAt(s, at)
-	if err != nil || m == nil {
-		return nil, wrapSearchError(err)
-	}
-	places := make([]int, 0, 2*(r.Groups+1))
-	for _, g := range m.Groups() {
-		if len(g.Captures) == 0 {
-			places = append(places, -1, -1)
-			continue
-		}
-		from, size := g.ByteRange()
-		places = append(places, from, from+size)
-	}
-	return places, nil
-}
-
-// nextRune returns the offset after the character at an offset.
-func nextRune(s string, at int) int {
-	for at++; at < len(s) && s[at]&0xc0 == 0x80; {
-		at++
-	}
-	return at
+	return all, r.release(m)
 }
 
 // maxCached is the number of patterns that Cached keeps.
@@ -282,9 +110,6 @@ func Cached(pattern, letters string) (*Regex, error) {
 	}
 	var f Flags
 	for _, c := range letters {
-		if c == 'b' {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "basic regular expressions (option b) are not supported")
-		}
 		if !f.add(string(c)) {
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid regular expression option: %q", string(c))
 		}

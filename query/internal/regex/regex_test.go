@@ -1,6 +1,7 @@
 package regex
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -36,13 +37,20 @@ func TestMatchesOfPostgreSQL(t *testing.T) {
 		{"AB", "(?i)ab", "", "(AB)"},
 		{"a]b", "[]]", "", "(])"},
 		{"a-z", "[a-]+", "", "(a-)"},
+		{"abcd", "(a|ab)(c|bcd)(d*)", "", "(abcd,ab,c,d)"},
+		{"aabaab", `(a|aab)\1`, "", "(aabaab,aab)"},
+		{"abcd", "(?=a)(?:a|abc)", "", "(abc)"},
+		{"a", "(a*)+", "", "(a,) (,)"},
+		{"a", "a*?", "", "() ()"},
+		{"a\nb", "^b", "np", ""},
+		{"ÉéK", `(.)\1`, "i", "(Éé,É)"},
 		{"{a}", "{a}", "", "({a})"},
 	} {
 		var f Flags
 		require.True(t, f.add(c.flags))
 		r, err := Compile(c.pattern, f)
 		require.NoError(t, err, c.pattern)
-		all, err := r.All(c.text, -1)
+		all, err := r.All(c.text, 0, -1)
 		require.NoError(t, err)
 		var got []string
 		for _, m := range all {
@@ -68,9 +76,43 @@ func TestInvalidPatterns(t *testing.T) {
 		"(": "parentheses () not balanced", ")": "parentheses () not balanced", "[a": "brackets [] not balanced", "a{1": "braces {} not balanced",
 		"*a": "quantifier operand invalid", "a**": "quantifier operand invalid", "a{2,1}": "invalid repetition count(s)", "a{256}": "invalid repetition count(s)",
 		`a\`: `invalid escape \ sequence`, `\q`: `invalid escape \ sequence`, `(a)\2`: "invalid backreference number", "[z-a]": "invalid character range",
-		"[[:nope:]]": "invalid character class",
+		"[[:nope:]]": "invalid character class", `[\d-z]`: "invalid character range", `(a\1)`: "invalid backreference number", `\u12`: `invalid escape \ sequence`,
+		"((a{255}){255}){255}": "too complex", strings.Repeat("(", 2000): "too complex", "(?e)a": "not supported", strings.Repeat("(?=a)", 57): "not supported",
 	} {
 		_, err := Compile(pattern, Flags{})
 		require.ErrorContains(t, err, reason, pattern)
 	}
+}
+
+func TestBacktrackingEndsAtItsDeadline(t *testing.T) {
+	r, err := Compile(`^(a*)(a*)(a*)(a*)\1\1\2\2\2\2\2\3\3\3\4\4\4\4\4$`, Flags{})
+	require.NoError(t, err)
+	r.maxSearch = 0
+	_, err = r.Match(strings.Repeat("a", 1001))
+	require.ErrorContains(t, err, "backtracked for more than")
+}
+
+// A failing search reads the text a few times, not once for each offset.
+func TestSearchIsLinear(t *testing.T) {
+	r, err := Compile(`a*b|c`, Flags{})
+	require.NoError(t, err)
+	m := r.acquire(strings.Repeat("a", 5000) + "c")
+	begin, _ := m.find(0, false)
+	require.Equal(t, 5000, begin)
+	require.Less(t, m.wasted, 3*len(m.text))
+}
+
+// The automaton of this pattern has 2^17 states.
+func TestAutomataStayWithinTheirMemory(t *testing.T) {
+	r, err := Compile(`^[ab]*a[ab]{16}c`, Flags{})
+	require.NoError(t, err)
+	random := rand.New(rand.NewPCG(1, 1))
+	text := make([]byte, 10_000)
+	for i := range text {
+		text[i] = "ab"[random.IntN(2)]
+	}
+	m := r.acquire(string(text) + "a" + strings.Repeat("b", 16) + "c")
+	_, end := m.find(0, false)
+	require.Equal(t, len(m.text), end)
+	require.LessOrEqual(t, len(m.automaton(r.root, forward).states), maxAutomatonBytes/stateBytes+1)
 }
