@@ -40,7 +40,12 @@ type leaseholder struct {
 	reads   *tscache.Cache // timestamp cache of reads; the next leaseholder of the same term inherits it
 	writes  *tscache.Cache // upper bounds of the timestamps of versions
 
-	ctx            context.Context // ends with the lease
+	// leadership ends when the node no longer leads the shard in this term, or is stalled. Proposals wait for their results
+	// until then, also after the lease: a change of the span must not leave their outcome unknown.
+	leadership    context.Context
+	endLeadership context.CancelCauseFunc
+
+	ctx            context.Context // ends with the lease, and with the leadership
 	cancel         context.CancelCauseFunc
 	closed         atomic.Uint64 // highest closed timestamp sent with a command
 	recording      chan struct{} // has a token while recordRead proposes a command
@@ -136,9 +141,15 @@ func (p *Participant) newLeaseholder(r *cluster.Replica, term uint64, h *shard.H
 		old.shutDown(errLeaseEnded)
 		if old.term == term {
 			s.lease = old.lease + 1
+			s.leadership, s.endLeadership = old.leadership, old.endLeadership
+		} else {
+			old.endLeadership(errLeaseEnded)
 		}
 	}
-	s.ctx, s.cancel = context.WithCancelCause(p.ctx)
+	if s.leadership == nil || s.leadership.Err() != nil {
+		s.leadership, s.endLeadership = context.WithCancelCause(p.ctx)
+	}
+	s.ctx, s.cancel = context.WithCancelCause(s.leadership)
 	s.oracle = sync.OnceValues(s.newOracle)
 	if s.latches, s.failure = latch.New(latch.Options{}); s.failure != nil {
 		return s
@@ -282,13 +293,13 @@ func (s *leaseholder) header() mvcc.Header {
 // latches must be held until the command is applied. If the outcome is unknown, the lease ends, so
 // that the command cannot be applied later.
 func (s *leaseholder) propose(b []byte) (mvcc.Answer, error) {
-	return s.decodeProposalResult(s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b}))
+	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b}))
 }
 
 // proposeFor is propose for a request that waits at most until ctx ends. Its locks and latches are
 // then held in the background until the outcome is known or the lease ends.
 func (s *leaseholder) proposeFor(ctx context.Context, c consensus.Command, h *requestLocks) (mvcc.Answer, error) {
-	c.Quit = s.ctx.Done()
+	c.Quit = s.leadership.Done()
 	data, err := s.r.Propose(ctx, s.generation, c)
 	var pending *consensus.PendingError
 	if !errors.As(err, &pending) || s.ctx.Err() != nil {

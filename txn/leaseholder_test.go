@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus"
@@ -403,6 +407,38 @@ func TestRequestFollowsKeyToNewShard(t *testing.T) {
 			require.Equal(t, answer{value: "value"}, <-done)
 		})
 	}
+}
+
+// A commit whose command is in the log while the shard's span changes gets that command's result, and is sent again if it
+// came too late. It is not aborted.
+func TestCommitsSurviveSplits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := worldOptions{nodes: 3, shards: 1}
+		o.local.Network.Default.Delay = 2 * time.Millisecond
+		w := boot(t, o)
+		ctx, c := contextWithin(t, time.Minute), w.client(1, txn.ClientOptions{})
+		w.awaitLeader(1, "00") // so that a request for the new span arrives before the old commands have their results
+		var stop atomic.Bool
+		var writers sync.WaitGroup
+		writers.Go(func() {
+			for i := 0; !stop.Load(); i++ {
+				time.Sleep(700 * time.Microsecond) // several commits in each round trip
+				writers.Go(func() {
+					tx, err := c.Begin(ctx, txn.TxOptions{})
+					if assert.NoError(t, err) {
+						assert.NoError(t, errors.Join(tx.Put(fmt.Sprint("00/", i), nil), tx.Commit(ctx)))
+					}
+				})
+			}
+		})
+		for _, key := range []string{"90", "80", "70", "60"} {
+			time.Sleep(20 * time.Millisecond)
+			_, err := w.Node(1).Split(ctx, key)
+			assert.NoError(t, err)
+		}
+		stop.Store(true)
+		writers.Wait()
+	})
 }
 
 // A new leaseholder assumes that keys may have been written under earlier leases, and knows the

@@ -274,10 +274,15 @@ func (p *Participant) shutDownStaleLeaseholders() {
 	defer p.mu.Unlock()
 	for id, s := range p.leaseholders {
 		l, ok := s.r.Holds()
-		if !ok && (!s.r.Leads() || isStalled(s.r)) || l.Term != 0 && l.Term != s.term || s.r.Header().Generation != s.generation {
+		_, err := p.node.Load().Replica(id)
+		deposed := err != nil || !ok && (!s.r.Leads() || isStalled(s.r)) || l.Term != 0 && l.Term != s.term
+		if deposed || s.r.Header().Generation != s.generation {
 			s.shutDown(errLeaseEnded)
 		}
-		if _, err := p.node.Load().Replica(id); err != nil {
+		if deposed {
+			s.endLeadership(errLeaseEnded)
+		}
+		if err != nil {
 			delete(p.leaseholders, id)
 		}
 	}
