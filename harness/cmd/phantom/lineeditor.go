@@ -59,9 +59,6 @@ func (k *lineEditor) readRaw(ctx context.Context, read func() (string, error)) (
 	return line, errors.Join(err, term.Restore(int(k.file.Fd()), before))
 }
 
-// plainCommands are commands that people type without a backslash. None is the beginning of a statement.
-var plainCommands = map[string]string{"help": `\?`, "quit": `\q`, "exit": `\q`}
-
 // interact runs the statements and backslash commands that the user types, until \q or the end of the input or of
 // ctx. It returns the exit status.
 func (s *shell) interact(ctx context.Context, k *lineEditor) int {
@@ -75,9 +72,6 @@ func (s *shell) interact(ctx context.Context, k *lineEditor) int {
 		line, err := k.readLine(ctx, prompt)
 		if err != nil {
 			return cli.StatusOK // the end of the input, or of ctx
-		}
-		if word := strings.ToLower(strings.Trim(line, " \t;")); text == "" && plainCommands[word] != "" {
-			line = plainCommands[word]
 		}
 		if text == "" && isCommand(line) {
 			end, err := s.runCommand(ctx, strings.TrimSpace(line))

@@ -138,6 +138,9 @@ func TestServe(t *testing.T) {
 	_, errs, _ = sqlWith(t, "", at["sql"], "-c", "select\n  w\nfrom t")
 	require.Equal(t, "ERROR: column \"w\" does not exist (42703)\n    w\n    ^\nHINT: Perhaps you meant \"t.k\" or \"t.v\".\n", errs)
 	copyFiles(t, at["sql"])
+	out, errs, ended = sqlWith(t, "help\r\ndo $$ begin loop null;\nexit;\nend loop; end $$;\nselect 41 + 1 as\nexit\n;\nQuit;\nnonsense", at["sql"])
+	require.Zero(t, ended, errs)
+	require.Regexp(t, `(?s)list tables.*exit.*42`, out, "within a statement, exit is a name")
 	_, errs, _ = sqlWith(t, `\x`, at["sql"])
 	require.Equal(t, "invalid command \\x: expected \\c, \\copy, \\d, \\dt, \\l, \\timing, \\? or \\q\n", errs)
 

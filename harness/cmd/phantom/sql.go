@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -52,7 +53,7 @@ Examples:
 Commands:
 
 ` + shellCommands + `
-In a terminal, help, quit and exit do the same as \? and \q.
+On a line of their own, help, quit and exit do the same as \? and \q.
 
 ADDRESS can include a database, such as 127.0.0.1:5432/shop. The default is the database
 with the user's name. Other defaults come from PostgreSQL's environment variables, such as
@@ -178,7 +179,7 @@ func (s *shell) runScript(ctx context.Context, text string) error {
 			text = text[end:]
 			continue
 		}
-		// Read up to the next command, which is a line with a backslash outside a statement.
+		// Read up to the next command, which is a line outside a statement.
 		for end < len(text) && !(isCommand(text[end:]) && endsWithStatement(text[:end])) {
 			if next := strings.IndexByte(text[end:], '\n') + 1; next > 0 {
 				end += next
@@ -207,8 +208,19 @@ func (s *shell) runScript(ctx context.Context, text string) error {
 	return nil
 }
 
-// isCommand reports whether a text begins with a command of the shell, such as \d.
-func isCommand(text string) bool { return strings.HasPrefix(strings.TrimLeft(text, " \t"), `\`) }
+// plainCommands are commands that people type without a backslash. None is the beginning of a statement.
+var plainCommands = map[string]string{"help": `\?`, "quit": `\q`, "exit": `\q`}
+
+// withBackslash returns the command for which a line such as "quit" stands, and any other line without its indentation.
+func withBackslash(line string) string {
+	return cmp.Or(plainCommands[strings.ToLower(strings.Trim(line, " \t\r;"))], strings.TrimLeft(line, " \t"))
+}
+
+// isCommand reports whether the first line of a text is a command of the shell, such as \d.
+func isCommand(text string) bool {
+	line, _, _ := strings.Cut(text, "\n")
+	return strings.HasPrefix(withBackslash(line), `\`)
+}
 
 // endsWithStatement reports whether a text ends with a complete statement.
 func endsWithStatement(text string) bool {
@@ -217,7 +229,7 @@ func endsWithStatement(text string) bool {
 
 // runCommand runs a command of the shell. It returns true for \q.
 func (s *shell) runCommand(ctx context.Context, line string) (end bool, err error) {
-	name, arg, _ := strings.Cut(line, " ")
+	name, arg, _ := strings.Cut(withBackslash(line), " ")
 	arg = strings.Trim(arg, " ;")
 	switch {
 	case name == `\q`:
