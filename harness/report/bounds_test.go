@@ -50,6 +50,7 @@ func TestSizesAreBounded(t *testing.T) {
 	require.Less(t, len(page), 10<<20)
 	require.Less(t, len(summary), 1<<20)
 	require.Contains(t, page, fmt.Sprintf("This page shows %d cases; %d more are only in the JSON report.", MaxCases, cases-MaxCases))
+	require.Contains(t, summary, fmt.Sprintf("%d more are only in the JSON report.", cases-MaxCases))
 	require.Equal(t, MaxCharts, strings.Count(page, "data-kind=\"heat\""))
 	require.Contains(t, page, fmt.Sprintf("At most %d cases get charts", MaxCharts))
 	require.Contains(t, written(t, m.WriteJSON), fmt.Sprintf("B%d/a=%d", (cases-1)/10, cases-1), "the JSON form holds all")

@@ -42,6 +42,9 @@ func (m *Model) WriteMarkdown(w io.Writer) error {
 	if left > 0 {
 		fmt.Fprintf(&s, "\n%s left out here: the size of a job summary is limited.\n", plural.Of(left, "table"))
 	}
+	if m.Cases > MaxCases {
+		fmt.Fprintf(&s, "\nThe tables stop after %d cases; %d more are only in the JSON report.\n", MaxCases, m.Cases-MaxCases)
+	}
 	m.markdownMachines(&s)
 	if _, err := io.WriteString(w, s.String()); err != nil {
 		return fmt.Errorf("report: markdown: %w", err)
