@@ -85,6 +85,12 @@ func errUnavailable(m *cluster.UnavailableError) error {
 			"Start the missing nodes, or repair the network between them and this node.")
 }
 
+// errSavepointLost is the error of a rollback to a savepoint in a transaction that has ended.
+func errSavepointLost(cause error) error {
+	return sqlstate.Wrap(sqlstate.SerializationFailure, cause, "could not serialize access because the transaction was aborted").
+		With("A conflict or deadlock aborts the whole transaction, with its savepoints.", retryHint)
+}
+
 // abortMessages are the messages for transactions that others have aborted, by reason.
 var abortMessages = map[txn.Reason]string{
 	txn.Conflict:  "could not serialize access due to concurrent update",

@@ -60,17 +60,20 @@ func TestDeadlockNamesTableAndKey(t *testing.T) {
 	w := bootWaiting(t, 3, 4)
 	a, b := w.engines[0].Session(), w.engines[1].Session()
 	play(t, a, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 0), (2, 0)", nil}})
-	play(t, a, []step{{"begin", nil}, {"select v from t where id = 1 for update", nil}})
-	play(t, b, []step{{"begin", nil}, {"select v from t where id = 2 for update", nil}})
+	play(t, a, []step{{"begin", nil}, {"savepoint s", nil}, {"select v from t where id = 1 for update", nil}})
+	play(t, b, []step{{"begin", nil}, {"savepoint s", nil}, {"select v from t where id = 2 for update", nil}})
 	other := make(chan error, 1)
 	go func() { _, err := b.Run(t.Context(), "select v from t where id = 1 for update"); other <- err }()
 	_, err := a.Run(t.Context(), "select v from t where id = 2 for update")
+	victim := a
 	if err == nil {
-		err = <-other
+		victim, err = b, <-other
 	} else {
-		play(t, a, []step{{"rollback", nil}})
-		require.NoError(t, <-other)
+		defer func() { require.NoError(t, <-other) }()
 	}
+	lost := fails(t, func() error { _, err := victim.Run(t.Context(), "rollback to s"); return err })
+	play(t, victim, []step{{"rollback", nil}})
+	require.Equal(t, "could not serialize access because the transaction was aborted", lost.Message)
 	known := fails(t, func() error { return err })
 	require.Equal(t, sqlstate.DeadlockDetected, known.Code)
 	require.Equal(t, "deadlock detected", known.Message)

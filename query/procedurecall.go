@@ -243,7 +243,7 @@ func (c callHost) guard(_ context.Context, fn func() error) (caught, err error) 
 	at, sent, deferred := c.tx.Savepoint(), s.outbox.mark(), slices.Clip(s.deferred)
 	if caught = fn(); caught != nil {
 		if err = c.tx.RollbackTo(at); err != nil {
-			return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access: %w", err)
+			return nil, errSavepointLost(err)
 		}
 		s.outbox.rollbackTo(sent)
 		s.deferred = deferred

@@ -182,7 +182,7 @@ func (s *Session) savepointStatement(t *pgquery.TransactionStmt) (*Result, error
 			return &Result{Command: "RELEASE"}, nil
 		}
 		if err := s.tx.RollbackTo(s.saved[i].at); err != nil { // the transaction was aborted meanwhile
-			return nil, s.fail(sqlstate.New(sqlstate.SerializationFailure, "could not serialize access: %w", err))
+			return nil, s.fail(errSavepointLost(err))
 		}
 		if s.ownSchema != nil {
 			s.ownSchema.schema = nil
