@@ -3,6 +3,7 @@ package function
 import (
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 	"github.com/phantomdb/phantomdb/query/internal/jsonpath"
@@ -17,17 +18,38 @@ const JSONPathValues = "path values"
 // NormalPath checks a jsonpath, and returns it as PostgreSQL writes it.
 const NormalPath = "jsonpath in"
 
+// WithZone is the suffix of the path functions that use the session's time zone.
+const WithZone = "_tz"
+
+// pathFunctions take a target, a path, and optionally vars and silent.
+var pathFunctions = map[string]struct {
+	result value.Kind
+	call   func(pathCall) (value.Value, error)
+}{
+	"jsonb_path_exists": {value.Bool, pathCall.exists}, "jsonb_path_match": {value.Bool, pathCall.match},
+	"jsonb_path_query_first": {value.JSONB, pathCall.first}, "jsonb_path_query_array": {value.JSONB, pathCall.array},
+	JSONPathValues: {value.JSONB, pathCall.array},
+}
+
+// IsZonedPath reports whether f is a path function that uses the session's time zone, such as jsonb_path_match_tz.
+func (f *Scalar) IsZonedPath() bool {
+	name, zoned := strings.CutSuffix(f.Name, WithZone)
+	return zoned && pathFunctions[name].call != nil
+}
+
+// PathInZone returns the Local form of f for a time zone other than UTC. f.IsZonedPath must be true.
+func (f *Scalar) PathInZone(zone *time.Location) *Scalar {
+	call := pathFunctions[strings.TrimSuffix(f.Name, WithZone)].call
+	return Local(*f, func(a args) (value.Value, error) { return callPath(a, zone, call) })
+}
+
 var jsonPathFunctions = func() (list []Scalar) {
-	for name, f := range map[string]struct {
-		result value.Kind
-		call   func(pathCall) (value.Value, error)
-	}{
-		"jsonb_path_exists": {value.Bool, pathCall.exists}, "jsonb_path_match": {value.Bool, pathCall.match},
-		"jsonb_path_query_first": {value.JSONB, pathCall.first}, "jsonb_path_query_array": {value.JSONB, pathCall.array},
-		JSONPathValues: {value.JSONB, pathCall.array},
-	} {
+	for name, f := range pathFunctions {
 		for _, takes := range []kind{{value.JSONB, text}, {value.JSONB, text, value.JSONB}, {value.JSONB, text, value.JSONB, value.Bool}} {
-			list = append(list, Scalar{Name: name, Args: takes, Result: f.result, call: func(a args) (value.Value, error) { return callPath(a, f.call) }})
+			list = append(list,
+				Scalar{Name: name, Args: takes, Result: f.result, call: func(a args) (value.Value, error) { return callPath(a, nil, f.call) }},
+				Scalar{Name: name + WithZone, Args: takes, Result: f.result, call: func(a args) (value.Value, error) { return callPath(a, time.UTC, f.call) }},
+			)
 		}
 	}
 	silent := func(f func(pathCall) (value.Value, error)) func(args) (value.Value, error) {
@@ -36,7 +58,7 @@ var jsonPathFunctions = func() (list []Scalar) {
 			if err != nil {
 				return value.Value{}, err
 			}
-			return f(pathCall{path: p, document: a[0].Document(), silent: true})
+			return f(pathCall{p, a[0].Document(), jsonpath.Environment{Silent: true, Template: datetimeTemplate}})
 		}
 	}
 	return append(list,
@@ -54,9 +76,9 @@ var jsonPathFunctions = func() (list []Scalar) {
 
 // A pathCall is a call of a function with a path.
 type pathCall struct {
-	path           *jsonpath.Path
-	document, vars jsonb.Doc
-	silent         bool // errors of the evaluation count as no result
+	path     *jsonpath.Path
+	document jsonb.Doc
+	env      jsonpath.Environment
 }
 
 type parsedPath struct {
@@ -79,92 +101,65 @@ func parsePath(text string) (*jsonpath.Path, error) {
 	return p, err
 }
 
-// callPath calls f with the arguments of a jsonb_path function: target, path, and optionally vars and silent.
-func callPath(a args, f func(pathCall) (value.Value, error)) (value.Value, error) {
+// noVariables is the default of the argument vars.
+var noVariables = jsonb.Doc([]byte{byte(jsonb.Object), 0})
+
+// callPath calls f with the arguments of one of pathFunctions. zone is nil unless its name ends in WithZone.
+func callPath(a args, zone *time.Location, f func(pathCall) (value.Value, error)) (value.Value, error) {
 	p, err := parsePath(a[1].Text())
 	if err != nil {
 		return value.Value{}, err
 	}
-	c := pathCall{path: p, document: a[0].Document()}
+	env := jsonpath.Environment{Vars: noVariables, Silent: len(a) > 3 && a[3].Bool(), Zone: zone, Template: datetimeTemplate}
 	if len(a) > 2 {
-		if c.vars = a[2].Document(); c.vars.Type() != jsonb.Object {
+		if env.Vars = a[2].Document(); env.Vars.Type() != jsonb.Object {
 			return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, `"vars" argument is not an object`).With("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.", "")
 		}
 	}
-	c.silent = len(a) > 3 && a[3].Bool()
-	return f(c)
+	return f(pathCall{p, a[0].Document(), env})
 }
 
-// values returns the first n values that the path finds, all if n is negative.
-func (c pathCall) values(n int) (list []jsonb.Member, err error) {
-	err = c.path.Values(c.document, c.vars, func(d jsonb.Doc) bool {
-		list = append(list, jsonb.Member{Value: d.Node()})
-		return len(list) != n
-	})
-	return list, err
-}
-
-// ignores reports whether an error counts as no result: a data exception (SQLSTATE class 22) in a silent call.
-func (c pathCall) ignores(err error) bool {
-	return c.silent && strings.HasPrefix(string(sqlstate.Of(err)), "22")
-}
-
-// exists implements jsonb_path_exists and @?: whether the path finds a value. It is null after an ignored error.
+// exists implements jsonb_path_exists and @?: whether the path finds a value. It is null after a silent error.
 func (c pathCall) exists() (value.Value, error) {
-	n := 1
-	if c.path.Strict() { // all values are looked at for errors
-		n = -1
-	}
-	list, err := c.values(n)
-	switch {
-	case c.ignores(err):
-		return value.Value{}, nil
-	case err != nil:
+	found, known, err := c.path.Exists(c.document, c.env)
+	if !known {
 		return value.Value{}, err
 	}
-	return value.NewBool(len(list) > 0), nil
+	return value.NewBool(found), err
 }
 
 // match implements jsonb_path_match and @@: it returns the path's result, which must be one boolean or null. Another result
 // is an error, or null in a silent call.
 func (c pathCall) match() (value.Value, error) {
-	list, err := c.values(-1)
-	if err != nil && !c.ignores(err) {
+	list, err := c.path.Values(c.document, c.env)
+	switch single := len(list) == 1; {
+	case single && (list[0].Type() == jsonb.True || list[0].Type() == jsonb.False):
+		return value.NewBool(list[0].Type() == jsonb.True), nil
+	case err != nil || c.env.Silent || single && list[0].Type() == jsonb.Null:
 		return value.Value{}, err
-	}
-	if err == nil && len(list) == 1 {
-		d, err := list[0].Value.Encode()
-		switch d.Type() {
-		case jsonb.True, jsonb.False:
-			return value.NewBool(d.Type() == jsonb.True), err
-		case jsonb.Null:
-			return value.Value{}, err
-		}
-	}
-	if c.silent {
-		return value.Value{}, nil
 	}
 	return value.Value{}, sqlstate.New("22038", "single boolean result is expected")
 }
 
 // first implements jsonb_path_query_first: the first value that the path finds, null if there is none.
 func (c pathCall) first() (value.Value, error) {
-	list, err := c.values(-1)
-	if err != nil && !c.ignores(err) {
+	list, err := c.path.Values(c.document, c.env)
+	if len(list) == 0 {
 		return value.Value{}, err
 	}
-	if len(list) == 0 {
-		return value.Value{}, nil
-	}
-	return jsonbOrError(list[0].Value.Encode())
+	return jsonbOrError(list[0], nil)
 }
 
-// array implements jsonb_path_query_array: all values that the path finds, or those before an ignored error.
+// array implements jsonb_path_query_array: all values that the path finds, or those before a silent error.
 func (c pathCall) array() (value.Value, error) {
-	list, err := c.values(-1)
-	if err != nil && !c.ignores(err) {
+	list, err := c.path.Values(c.document, c.env)
+	if err != nil {
 		return value.Value{}, err
 	}
-	n := jsonb.ArrayOf(list)
+	members := make([]jsonb.Member, len(list))
+	for i, d := range list {
+		members[i].Value = d.Node()
+	}
+	n := jsonb.ArrayOf(members)
 	return jsonbOrError(n.Encode())
 }

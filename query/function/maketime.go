@@ -50,7 +50,7 @@ var parameterNames = map[string][]string{
 var pathParameters = []string{"target", "path", "vars", "silent"}
 
 // ParameterNames returns the names of a function's parameters, nil if it has none.
-func ParameterNames(name string) []string { return parameterNames[name] }
+func ParameterNames(name string) []string { return parameterNames[strings.TrimSuffix(name, WithZone)] }
 
 // POSIXZone converts the zone of make_timestamptz for timezone(), in which an offset such as +2 has the opposite sign.
 const POSIXZone = "posix zone"

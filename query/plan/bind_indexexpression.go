@@ -142,7 +142,7 @@ func isImmutable(e *Expr) bool {
 			fixed = fixed && isImmutableCast(e.Args[0].Kind(), e.Kind())
 		case Call:
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
-			fixed = fixed && !withZone && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", "age"}, e.Func.Name)
+			fixed = fixed && !withZone && !e.Func.IsZonedPath() && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", "age"}, e.Func.Name)
 		}
 		return fixed
 	})

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -74,7 +75,7 @@ func (b *binder) castToPath(e *Expr, at int) (*Expr, error) {
 func (b *binder) documentArguments(name string, args []*Expr) (bool, error) {
 	want, _ := system.ListOf(value.Type{Kind: value.Text})
 	places := documentLists[name]
-	if slices.Contains(documentPaths, name) {
+	if slices.Contains(documentPaths, strings.TrimSuffix(name, function.WithZone)) {
 		want, places = jsonPathType, []int{1}
 	}
 	for _, i := range places {

@@ -28,6 +28,7 @@ var documentSeries = func() map[string]jsonSetFunction {
 		all[prefix+"each_text"] = jsonSetFunction{listFunction: function.JSONValues, asText: true, keyValue: true}
 	}
 	all["jsonb_path_query"] = jsonSetFunction{listFunction: function.JSONPathValues}
+	all["jsonb_path_query_tz"] = jsonSetFunction{listFunction: function.JSONPathValues + function.WithZone}
 	return all
 }()
 
@@ -59,7 +60,7 @@ func (b *binder) bindSoleDocument(s *scope, f *pgquery.FuncCall) (*Expr, error) 
 // to its current value. jsonb_path_query takes a document, a path and optional arguments; the others take only a document.
 func (b *binder) documentSeriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCall, of jsonSetFunction) (*Expr, error) {
 	at := b.positionOf(f.Location)
-	if of.listFunction == function.JSONPathValues {
+	if strings.HasPrefix(of.listFunction, function.JSONPathValues) {
 		args, err := b.arguments(s, functionName(f), f.Args)
 		if err != nil {
 			return nil, err

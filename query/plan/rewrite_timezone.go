@@ -191,6 +191,8 @@ func (z *zoneRewriter) calculate(e *Expr) *Expr {
 func (z *zoneRewriter) call(e *Expr) *Expr {
 	takes := slices.IndexFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
 	switch name := e.Func.Name; {
+	case e.Func.IsZonedPath():
+		e.Func = e.Func.PathInZone(z.zone)
 	case takes < 0 || name == "timezone":
 	case name == "age":
 		return callOf(scalarFunction(name, value.Timestamp, value.Timestamp), z.toLocalTime(e.Args[0]), z.toLocalTime(e.Args[1]))

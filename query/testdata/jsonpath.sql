@@ -32,3 +32,27 @@ select jsonb_path_query('{"\ud83d\ude00a": 1}', '$."\ud83d\ude00a"');
 select jsonb_path_query('1', '$."\ud83d"');
 select jsonb_path_query('{"a": 1}', '$ /*/ .a');
 select jsonb_path_query('{"a": 1}', '$ /*/ x */ .a /**/');
+-- @ in a subscript is the item of the filter. exists and @? stop at the first value in lax mode.
+select jsonb_path_query_array('[{"i": 1, "b": [5, 7]}, {"i": 0, "b": [5, 7]}]', '$[*] ? (@.b[@.i] == 7).i');
+select '["1", 2]'::jsonb @? '-$[*]', '["1"]'::jsonb @? '-$[*]', '[1, "a"]'::jsonb @@ 'exists($[*].abs())', '[true, 1]'::jsonb @@ 'strict $[0, 5]';
+select jsonb_path_query_array('[1, [2]]', 'strict $.**.size()'), jsonb_path_query_array('1', '$.**{last}'), jsonb_path_query_array('"0.12345678901234567"', '$.double()');
+select 'STRICT $[LAST].Type()'::jsonpath, '$.datetime("HH24 \"h\"").keyvalue().datetime()'::jsonpath;
+select jsonb_path_match('1', '$ && $');
+select '(1 == 1) == true'::jsonpath;
+-- keyvalue and datetime.
+select jsonb_path_query('[1.5, "abc", 100000000, 0.00001, {"a": {"x": null}, "bc": [{"y": 0}]}, {"a": {"x": null}}]', 'strict $.** ? (@.type() == "object").keyvalue()');
+select jsonb_path_query_array('{"a": {"b": 1}, "c": {"d": 2}}', '$.keyvalue().value.keyvalue()'), jsonb_path_query_array('1', '$v.keyvalue()', '{"v": {"a": 1}}');
+select jsonb_path_query('[1]', '$.keyvalue()');
+select d, jsonb_path_query_array(to_jsonb(d), '$.datetime()', silent => true), jsonb_path_query_first(to_jsonb(d), '$.datetime().type()', silent => true)
+from unnest(array['2024-02-29', '2023-02-29', '01:02:03', '01:02:03.25-0:30', '2024-02-29 01:02:03', '2024-02-29T01:02:03.5+11', '01:02', '01:02:03+16', '2024-02-29 x']) d;
+select jsonb_path_query('"29/Feb/24 at 1:05 PM"', '$.datetime("DD/Mon/YY \"at\" HH:MI AM")'), jsonb_path_query('"0105+0130"', '$.datetime("HH24MITZHTZM")');
+select jsonb_path_query('"2024/02"', '$.datetime("YYYY-MM")');
+select jsonb_path_query('"2024"', '$.datetime("YYYY-MM")');
+select jsonb_path_query('"2024 +1"', '$.datetime("YYYY TZH")');
+select jsonb_path_query('"1"', '$.datetime("HH24#")', silent => true);
+select jsonb_path_query('1', '$.datetime()');
+select jsonb_path_query_array('["2024-01-01", "2024-01-02 00:00:00", "2024-01-03", "10:00:00"]', '$[*].datetime() ? (@ >= "2024-01-02".datetime())');
+select jsonb_path_query_array('["10:00:00+01", "09:00:00+00", "08:00:00-01"]', '$[*].datetime() ? (@ <= "09:00:00+00".datetime())');
+select '"2024-01-01"'::jsonb @? '$ ? (@.datetime() < "2024-01-01 00:00:00+01".datetime())';
+select jsonb_path_match_tz('"2024-01-01"', '$.datetime() > "2024-01-01 00:00:00+01".datetime()'), jsonb_path_exists_tz('1', '$.a.b', silent => true);
+select '$.a\u{62}\x63\"d'::jsonpath;

@@ -6,53 +6,53 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
 )
 
-// test evaluates a condition for the current item at, which is @ in the path. An error in an operand makes it unknown.
-func (r *run) test(e *expr, at jsonb.Doc) truth {
+// test evaluates a condition. An error in an operand makes it unknown.
+func (r *run) test(e *expr) truth {
 	switch e.op {
 	case "&&", "||":
 		decides := truthOf(e.op == "||")
-		left := r.test(e.left, at)
+		left := r.test(e.left)
 		if left == decides {
 			return left
 		}
-		if right := r.test(e.right, at); right == decides || left != unknown {
+		if right := r.test(e.right); right == decides || left != unknown {
 			return right
 		}
 		return unknown
 	case "!":
-		if t := r.test(e.left, at); t != unknown {
+		if t := r.test(e.left); t != unknown {
 			return 1 - t
 		}
 		return unknown
 	case "is unknown":
-		return truthOf(r.test(e.left, at) == unknown)
+		return truthOf(r.test(e.left) == unknown)
 	case "exists":
-		list, err := r.items(e.left, at, false)
+		found, err := r.exists(e.left)
 		if err != nil {
 			return unknown
 		}
-		return truthOf(len(list) > 0)
+		return truthOf(found)
 	}
-	return r.compareItems(e, at)
+	return r.compareItems(e)
 }
 
 // compareItems applies the comparison e to all pairs of its operands' values. In lax mode a true pair makes the result
 // true; in strict mode an unknown pair makes it unknown.
-func (r *run) compareItems(e *expr, at jsonb.Doc) truth {
-	left, err := r.items(e.left, at, true)
+func (r *run) compareItems(e *expr) truth {
+	left, err := r.items(e.left, true)
 	if err != nil {
 		return unknown
 	}
 	right := []jsonb.Doc{""}
 	if e.right != nil {
-		if right, err = r.items(e.right, at, e.op != "starts with"); err != nil {
+		if right, err = r.items(e.right, e.op != "starts with"); err != nil {
 			return unknown
 		}
 	}
 	result := no
 	for _, x := range left {
 		for _, y := range right {
-			switch t := compareItem(e, x, y); {
+			switch t := r.compareItem(e, x, y); {
 			case t == unknown && r.strict:
 				return unknown
 			case t == yes && !r.strict:
@@ -66,8 +66,8 @@ func (r *run) compareItems(e *expr, at jsonb.Doc) truth {
 }
 
 // compareItem applies the comparison, like_regex or starts with of e to one pair of values. A search that fails, as by a
-// timeout, is unknown.
-func compareItem(e *expr, x, y jsonb.Doc) truth {
+// timeout, sets r.failure.
+func (r *run) compareItem(e *expr, x, y jsonb.Doc) truth {
 	switch e.op {
 	case "like_regex":
 		if x.Type() != jsonb.String {
@@ -75,7 +75,7 @@ func compareItem(e *expr, x, y jsonb.Doc) truth {
 		}
 		found, err := e.match.Match(x.Text())
 		if err != nil {
-			return unknown
+			r.failure = err
 		}
 		return truthOf(found)
 	case "starts with":
@@ -94,8 +94,18 @@ func compareItem(e *expr, x, y jsonb.Doc) truth {
 	case x.IsContainer():
 		return unknown
 	}
-	c := jsonb.Compare(x, y)
-	switch e.op {
+	if x.Type() != datetimeItem {
+		return satisfies(e.op, jsonb.Compare(x, y))
+	}
+	if c, ok := r.compareDatetimes(datetimeOf(x), datetimeOf(y)); ok {
+		return satisfies(e.op, c)
+	}
+	return unknown
+}
+
+// satisfies reports whether a comparison operator holds for operands whose order is c.
+func satisfies(op string, c int) truth {
+	switch op {
 	case "==":
 		return truthOf(c == 0)
 	case "!=":

@@ -116,7 +116,10 @@ func (s *step) appendText(b []byte) []byte {
 		}
 		return append(b, ']')
 	}
-	return append(b, "."+s.op+"()"...)
+	if b = append(b, "."+s.op+"("...); s.hasTemplate {
+		b = jsonb.AppendQuoted(b, s.key)
+	}
+	return append(b, ')')
 }
 
 // levelsText returns what follows **.

@@ -65,7 +65,9 @@ func tokenize(text string) (list []token, err error) {
 			}
 		case isWordByte(c):
 			t.kind, size = word, wordSize(rest)
-			t.text = rest[:size]
+			if t.text = rest[:size]; strings.Contains(t.text, `\`) {
+				t.text, _, err = unquote(`"` + t.text + `"`)
+			}
 		default:
 			for _, o := range operators {
 				if strings.HasPrefix(rest, o) {
@@ -101,10 +103,16 @@ func isWordByte(c byte) bool {
 	return c|0x20 >= 'a' && c|0x20 <= 'z' || isDigit(c) || c == '_' || c >= utf8.RuneSelf || c == '\\'
 }
 
-// wordSize returns the length in bytes of the word with which s begins.
+// wordSize returns the length in bytes of the word with which s begins, with its escapes.
 func wordSize(s string) int {
 	n := 0
 	for n < len(s) && isWordByte(s[n]) {
+		switch {
+		case strings.HasPrefix(s[n:], `\u{`):
+			n += max(strings.IndexByte(s[n:], '}'), 0)
+		case s[n] == '\\' && n+1 < len(s):
+			n++
+		}
 		n++
 	}
 	return n

@@ -11,12 +11,9 @@ import (
 
 // A Path is a parsed path expression.
 type Path struct {
-	strict bool
+	strict bool // missing members and elements are errors
 	root   *expr
 }
-
-// Strict reports whether missing members and elements are errors.
-func (p *Path) Strict() bool { return p.strict }
 
 // An expr is an expression with the accessors after it.
 type expr struct {
@@ -40,12 +37,13 @@ func (e *expr) isPredicate() bool {
 
 // A step is an accessor, a filter or a method.
 type step struct {
-	op      string // ".", ".*", "**", "[]", "[*]", "?" or the name of a method
-	key     string
-	from    int // levels of **; -1 is the last one
-	to      int
-	indexes [][2]*expr // the second one is nil without "to"
-	filter  *expr
+	op          string // ".", ".*", "**", "[]", "[*]", "?" or the name of a method
+	key         string // of a member, or the template of datetime
+	from        int    // levels of **; -1 is the last one
+	to          int
+	indexes     [][2]*expr // the second one is nil without "to"
+	filter      *expr
+	hasTemplate bool
 }
 
 // maxDepth is how deep an expression can be nested.
@@ -100,7 +98,7 @@ func (p *parser) accept(o string) bool {
 
 // acceptWord consumes the next token if it is the keyword w, and reports whether it was.
 func (p *parser) acceptWord(w string) bool {
-	if t := p.peek(); t.kind != word || t.text != w {
+	if t := p.peek(); t.kind != word || !strings.EqualFold(t.text, w) {
 		return false
 	}
 	p.rest = p.rest[1:]
@@ -130,10 +128,21 @@ func (p *parser) binary(operand func() (*expr, error), operators ...string) (*ex
 			break
 		}
 		e := &expr{op: o, left: left}
-		e.right, err = operand()
+		if e.right, err = operand(); err == nil {
+			err = p.checkOperands(e)
+		}
 		left = e
 	}
 	return left, err
+}
+
+// checkOperands returns a syntax error unless the operands of && and || are conditions, and those of other operators are not.
+func (p *parser) checkOperands(e *expr) error {
+	logical := e.op == "&&" || e.op == "||"
+	if e.left.isPredicate() != logical || e.right != nil && e.right.isPredicate() != logical {
+		return p.unexpected()
+	}
+	return nil
 }
 
 func (p *parser) parseOr() (*expr, error) { return p.binary(p.parseAnd, "||") }
@@ -170,21 +179,23 @@ func (p *parser) parseComparison() (*expr, error) {
 		if e.op == "<>" {
 			e.op = "!="
 		}
-		e.right, err = p.parseSum()
+		if e.right, err = p.parseSum(); err == nil {
+			err = p.checkOperands(e)
+		}
 		return e, err
 	case left.isPredicate() && p.acceptWord("is"):
 		if !p.acceptWord("unknown") {
 			return nil, p.unexpected()
 		}
 		return &expr{op: "is unknown", left: left}, nil
-	case p.acceptWord("starts"):
+	case !left.isPredicate() && p.acceptWord("starts"):
 		if !p.acceptWord("with") || p.peek().kind != quoted && p.peek().kind != variable {
 			return nil, p.unexpected()
 		}
 		e := &expr{op: "starts with", left: left}
 		e.right, err = p.parsePrimary()
 		return e, err
-	case p.acceptWord("like_regex"):
+	case !left.isPredicate() && p.acceptWord("like_regex"):
 		return p.likeRegex(left)
 	}
 	return left, nil
@@ -309,11 +320,11 @@ func (p *parser) parsePrimary() (*expr, error) {
 		return literalExpr(jsonb.Bool(t.text == "true"))
 	case t.text == "null":
 		return literalExpr(jsonb.Scalar(jsonb.Null))
-	case t.text == "last" && p.inIndex > 0:
+	case strings.EqualFold(t.text, "last") && p.inIndex > 0:
 		return &expr{op: "last"}, nil
-	case t.text == "last":
+	case strings.EqualFold(t.text, "last"):
 		return nil, sqlstate.New(sqlstate.SyntaxError, "LAST is allowed only in array subscripts")
-	case t.text == "exists" && p.accept("("):
+	case strings.EqualFold(t.text, "exists") && p.accept("("):
 		e, err := p.parseSum()
 		if err == nil {
 			err = p.expect(")")
@@ -365,11 +376,14 @@ func (p *parser) step() (*step, error) {
 
 // parseMethod parses the rest of a call of the item method t, after the opening parenthesis.
 func (p *parser) parseMethod(t token) (*step, error) {
-	switch t.text {
-	case "type", "size", "abs", "floor", "ceiling", "double":
-		return &step{op: t.text}, p.expect(")")
-	case "datetime", "keyvalue":
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the jsonpath item method .%s() is not supported", t.text)
+	switch s := (&step{op: strings.ToLower(t.text)}); s.op {
+	case "datetime":
+		if template := p.peek(); template.kind == quoted {
+			s.key, s.hasTemplate, p.rest = template.text, true, p.rest[1:]
+		}
+		return s, p.expect(")")
+	case "type", "size", "abs", "floor", "ceiling", "double", "keyvalue":
+		return s, p.expect(")")
 	}
 	return nil, syntaxError(p.text, t)
 }

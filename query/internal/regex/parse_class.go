@@ -1,6 +1,7 @@
 package regex
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"unicode"
@@ -207,7 +208,7 @@ func (p *parser) codePoint(base, least, most int) (rune, error) {
 	}
 	n := min(len(p.rest)-len(strings.TrimLeft(p.rest, digits)), most)
 	u, err := strconv.ParseUint(p.rest[:n], base, 31)
-	if p.rest = p.rest[n:]; err != nil || n < least {
+	if p.rest = p.rest[n:]; err != nil || n < least || u == math.MaxInt32 {
 		return 0, errEscape()
 	}
 	return rune(u), nil

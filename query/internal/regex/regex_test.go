@@ -76,7 +76,7 @@ func TestInvalidPatterns(t *testing.T) {
 		"(": "parentheses () not balanced", ")": "parentheses () not balanced", "[a": "brackets [] not balanced", "a{1": "braces {} not balanced",
 		"*a": "quantifier operand invalid", "a**": "quantifier operand invalid", "a{2,1}": "invalid repetition count(s)", "a{256}": "invalid repetition count(s)",
 		`a\`: `invalid escape \ sequence`, `\q`: `invalid escape \ sequence`, `(a)\2`: "invalid backreference number", "[z-a]": "invalid character range",
-		"[[:nope:]]": "invalid character class", `[\d-z]`: "invalid character range", `(a\1)`: "invalid backreference number", `\u12`: `invalid escape \ sequence`,
+		"[[:nope:]]": "invalid character class", `[\d-z]`: "invalid character range", `(a\1)`: "invalid backreference number", `\x7fffffff`: `invalid escape \ sequence`, `\u12`: `invalid escape \ sequence`,
 		"((a{255}){255}){255}": "too complex", strings.Repeat("(", 2000): "too complex", "(?e)a": "not supported", strings.Repeat("(?=a)", 57): "not supported",
 	} {
 		_, err := Compile(pattern, Flags{})

@@ -37,6 +37,8 @@ show timezone;
 select timestamptz '2024-07-15 12:00'::text;
 set timezone = 'Australia/Adelaide';
 select to_json(timestamptz '2014-05-28 12:22:35.614298-04'), jsonb_build_object('a', timestamptz '2014-01-28 12:22:35Z'), json_agg(timestamptz '2014-01-28 12:22:35Z'), row_to_json(row(timestamptz '2014-01-28 12:22:35Z'));
+select jsonb_path_query_tz('["2024-01-01 10:30:00", "2024-01-01 00:00:00"]', '$[*] ? (@.datetime() == "2024-01-01 00:00:00+00".datetime())');
+create table stamped (doc jsonb, late bool generated always as (jsonb_path_match_tz(doc, '$.datetime() > "2024-01-01".datetime()')) stored);
 reset timezone;
 show timezone;
 drop table t;
