@@ -12,6 +12,7 @@ import (
 var lexemeFunctions = []Scalar{
 	{Name: "ts_delete", Args: kind{tsvector, text}, Result: tsvector, call: func(a args) (value.Value, error) { return withoutWords(a[0], a[1:]) }},
 	{Name: "ts_delete", Args: kind{tsvector, value.Array}, Result: tsvector, call: func(a args) (value.Value, error) { return withoutWords(a[0], a[1].Elements()) }},
+	{Name: "ts_filter", Args: kind{tsvector, value.Array}, Result: tsvector, call: withWeights},
 	{Name: "array_to_tsvector", Args: kind{value.Array}, Result: tsvector, call: vectorOfWords},
 }
 
@@ -19,6 +20,18 @@ var lexemeFunctions = []Scalar{
 func withoutWords(vector value.Value, words []value.Value) (value.Value, error) {
 	named := func(l textsearch.Lexeme) bool { return slices.Contains(words, value.NewText(l.Word)) }
 	return vectorValue(textsearch.NewVector(slices.DeleteFunc(tsvectorOf(vector).Lexemes(), named)))
+}
+
+// withWeights implements ts_filter.
+func withWeights(a args) (value.Value, error) {
+	var letters []string
+	for _, letter := range a[1].Elements() {
+		if letter.IsNull() {
+			return value.Value{}, sqlstate.New(sqlstate.NullNotAllowed, "weight array may not contain nulls")
+		}
+		letters = append(letters, letter.String())
+	}
+	return vectorValue(tsvectorOf(a[0]).Filter(letters))
 }
 
 // vectorOfWords implements array_to_tsvector. It refuses null and empty words.

@@ -12,6 +12,9 @@ import (
 // SearchConfiguration checks the name of a text search configuration, and returns it as a regconfig shows it.
 const SearchConfiguration = "regconfig in"
 
+// CompareQueries orders two values of tsquery, and returns -1, 0 or 1.
+const CompareQueries = "tsquery_cmp"
+
 const tsvector, tsquery = value.TSVector, value.TSQuery
 
 // configuredFunctions take a text, and a configuration before it that can be left out.
@@ -33,21 +36,19 @@ var configuredFunctions = map[string]struct {
 // UsesDefaultConfiguration reports whether PostgreSQL's result of the function depends on default_text_search_config.
 func (f *Scalar) UsesDefaultConfiguration() bool {
 	_, configured := configuredFunctions[f.Name]
+	switch f.Name {
+	case "ts_headline":
+		return f.Args[1] == tsquery
+	case "json_to_tsvector", "jsonb_to_tsvector":
+		return f.Args[0] != text
+	}
 	return configured && len(f.Args) == 1 || f.Name == "@@" && f.Args[0] == text
 }
 
 var textSearchFunctions = func() (list []Scalar) {
 	for name, f := range configuredFunctions {
-		list = append(list,
-			Scalar{Name: name, Args: kind{text}, Result: f.result, call: func(a args) (value.Value, error) { return f.call(textsearch.English, a[0].Text()) }},
-			Scalar{Name: name, Args: kind{text, text}, Result: f.result, call: func(a args) (value.Value, error) {
-				c, err := textsearch.FindConfiguration(a[0].Text())
-				if err != nil {
-					return value.Value{}, err
-				}
-				return f.call(c, a[1].Text())
-			}},
-		)
+		call := func(c *textsearch.Configuration, a args) (value.Value, error) { return f.call(c, a[0].Text()) }
+		list = append(list, withConfiguration(name, kind{text}, f.result, call)...)
 	}
 	for _, of := range []kind{{tsvector, tsquery}, {tsvector, tsquery, int4}, {value.Array, tsvector, tsquery}, {value.Array, tsvector, tsquery, int4}} {
 		list = append(list,
@@ -55,7 +56,7 @@ var textSearchFunctions = func() (list []Scalar) {
 			Scalar{Name: "ts_rank_cd", Args: of, Result: value.Float4, call: func(a args) (value.Value, error) { return rankMatch(a, (*textsearch.Query).CoverDensity) }},
 		)
 	}
-	return slices.Concat(list, vectorFunctions, queryFunctions)
+	return slices.Concat(list, vectorFunctions, queryFunctions, documentSearchFunctions)
 }()
 
 var vectorFunctions = []Scalar{
@@ -113,10 +114,34 @@ var queryFunctions = []Scalar{
 		q, err := queryOf(a[0])
 		return queryValue(q.Negated(), err)
 	}},
+	{Name: "@>", Args: kind{tsquery, tsquery}, Result: value.Bool, call: onQueries(func(q, o *textsearch.Query) value.Value { return value.NewBool(q.Contains(o)) })},
+	{Name: "<@", Args: kind{tsquery, tsquery}, Result: value.Bool, call: onQueries(func(q, o *textsearch.Query) value.Value { return value.NewBool(o.Contains(q)) })},
+	{Name: CompareQueries, Args: kind{tsquery, tsquery}, Result: int4, call: onQueries(func(q, o *textsearch.Query) value.Value {
+		return value.NewInt(int4, int64(q.Compare(o)))
+	})},
+	{Name: "querytree", Args: kind{tsquery}, Result: text, call: func(a args) (value.Value, error) {
+		q, err := queryOf(a[0])
+		if q != nil && q.Indexable() == nil {
+			return value.NewText("T"), nil
+		}
+		return value.NewText(q.Indexable().String()), err
+	}},
 	{Name: "numnode", Args: kind{tsquery}, Result: int4, call: func(a args) (value.Value, error) {
 		q, err := queryOf(a[0])
 		return value.NewInt(int4, int64(q.Nodes())), err
 	}},
+}
+
+// onQueries adapts a function of two parsed queries.
+func onQueries(f func(q, o *textsearch.Query) value.Value) func(args) (value.Value, error) {
+	return func(a args) (value.Value, error) {
+		q, err := queryOf(a[0])
+		if err != nil {
+			return value.Value{}, err
+		}
+		o, err := queryOf(a[1])
+		return f(q, o), err
+	}
 }
 
 func tsvectorOf(v value.Value) textsearch.Vector { return textsearch.Vector(v.Text()) }

@@ -99,6 +99,9 @@ func (b *binder) nullIf(left, right *Expr, at int) (*Expr, error) {
 // compare binds a comparison.
 func (b *binder) compare(t Test, left, right *Expr, at int) (*Expr, error) {
 	l, r, err := b.convertOperands(left, right, t.String(), at)
+	if err == nil && l.Kind() == value.TSQuery && t != Equal && t != NotEqual {
+		l, r, err = b.compareQueries(l, r, at)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
 	switch {
 	case (name == "ts_rank" || name == "ts_rank_cd") && len(args) > 2 && isUntyped(args[0]) && (len(args) == 4 || args[1].Kind() == value.TSVector || args[2].Kind() == value.TSQuery):
 		args[0], err = b.setType(args[0], value.ArrayOf(value.Type{Kind: value.Float4}))
-	case len(args) == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery")) && args[0].Op == Constant:
+	case hasConfigurationArgument(name, args) && args[0].Op == Constant:
 		if args[0], err = b.castToConfiguration(args[0], args[0].At); err == nil {
 			args[0] = convert(args[0], value.Type{Kind: value.Text})
 		}
@@ -38,6 +38,23 @@ func (b *binder) textSearchArguments(name string, args []*Expr) (err error) {
 		args[1] = convert(args[1], value.Type{Kind: value.Text})
 	}
 	return err
+}
+
+// hasConfigurationArgument reports whether the first argument of a call is a text search configuration.
+func hasConfigurationArgument(name string, args []*Expr) bool {
+	switch name {
+	case "ts_headline":
+		return len(args) == 4 || len(args) == 3 && args[2].Kind() == value.TSQuery
+	case "json_to_tsvector", "jsonb_to_tsvector":
+		return len(args) == 3
+	}
+	return len(args) == 2 && (name == "to_tsvector" || strings.HasSuffix(name, "to_tsquery"))
+}
+
+// compareQueries returns operands that compare as two values of tsquery do. Those are stored as text, which has another order.
+func (b *binder) compareQueries(left, right *Expr, at int) (order, zero *Expr, err error) {
+	order, err = b.callFunction(function.CompareQueries, []*Expr{left, right}, at)
+	return order, &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, 0), At: at}, err
 }
 
 // hasOperatorFunctions reports whether the operators of a kind are implemented as functions named like the operator.

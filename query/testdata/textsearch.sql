@@ -23,3 +23,25 @@ select q, 'a:1 b:2A c:3 ab:5'::tsvector @@ q, q @@ 'a b c'::tsvector, ts_rank('a
 select n, ts_rank('a:1,2B b:3 c:9', 'a | b', n), ts_rank('{0.5,0.5,1,1}', 'a:1,2B b:3', 'a & b', n) from unnest('{0,1,2,8,16,32,35}'::int[]) n;
 select ts_rank('{1,1}', 'a'::tsvector, 'a');
 select 'fat cats' @@ 'cat', 'fat cats'::text @@ to_tsquery('rat');
+-- Headlines.
+create table tales (id int primary key, body text);
+insert into tales values (1, 'The <i>old</i> ship sailed at 12.5 knots &amp; the well-known crew of 40 watched http://example.com/sea for storms. A storm came, and ships that sail in a storm need a steady crew, a dry hold and a lot of luck to see the harbour again.'), (2, ''), (3, 'nothing of note');
+select id, q, o, ts_headline(body, to_tsquery(q), o) from tales, unnest(array['ship', 'storm & crew', 'ship <-> sail | sai:*', 'known & !luck', 'harbour & old', 'whale']) q,
+  unnest(array['', 'MaxWords=6, MinWords=3', 'MaxFragments=2 MaxWords=5 MinWords=1 FragmentDelimiter=" | "', 'HighlightAll=true,StartSel=''[, StopSel = ]']) o order by 1, 2, 3;
+select ts_headline('simple', 'The ships', 'the'::tsquery), ts_headline('The ships', ''::tsquery);
+select ts_headline('a', 'a'::tsquery, 'MaxWords=2');
+select ts_headline('a', 'a'::tsquery, 'Colour=red');
+select ts_headline('a', 'a'::tsquery, 'StartSel');
+create index on tales (ts_headline(body, 'a'::tsquery));
+-- JSON documents.
+select to_tsvector(d::json), to_tsvector('simple', d::jsonb), json_to_tsvector(d::json, '"all"'), jsonb_to_tsvector('english', d::jsonb, '["key", "Numeric"]'),
+  ts_headline(d::json, 'ship'::tsquery), ts_headline('english', d::jsonb, 'ship'::tsquery, 'StartSel=<')
+from (values ('{"title": "The ships", "at": "the", "n" : [1e2, true, null, {"k": "a \"ship\" sails"}]}'), ('"ship"'), ('[]')) v(d);
+select jsonb_to_tsvector('{}', '["words"]');
+select jsonb_to_tsvector('{}', '[1]');
+select jsonb_to_tsvector('{}', '{}');
+-- Order and parts of queries and vectors.
+select a, b, a < b, a >= b, a @> b, a <@ b from unnest(array['a', 'b', 'zz', 'b & a', 'a | b', 'a <2> b', 'a <-> b', '!a', '!!b', 'a & ccc']) x, unnest(array['c', 'a & b', 'a <-> b']) y,
+  lateral (select x::tsquery a, y::tsquery b) q order by x, y;
+select querytree('a & !b'), querytree('a | !b'), querytree(''), querytree('(a <2> b) & (!c | d)'), 'a:1dc'::tsvector, ts_filter('a:1A,2 b:3B c', '{a,d}');
+select ts_filter('a:1', '{x}');

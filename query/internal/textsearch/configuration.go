@@ -59,37 +59,49 @@ func FindConfiguration(name string) (*Configuration, error) {
 // maxStemmedBytes is the length of the longest word that PostgreSQL gives to a stemmer.
 const maxStemmedBytes = 1000
 
-// lexemes returns the lexemes of a text with their positions, from 1. Stop words have a position and no lexeme. It skips
-// tokens longer than maxLexemeBytes.
-func (c *Configuration) lexemes(text string) iter.Seq2[int, string] {
+// lexeme returns the lexeme of a token, or "" for a stop word. env is scratch space.
+func (c *Configuration) lexeme(kind tokenKind, token string, env *snowballstem.Env) string {
+	token = strings.ToLower(token)
+	switch {
+	case kind != word || c.stem == nil || len(token) > maxStemmedBytes:
+		return token
+	case c.stopWords[token]:
+		return ""
+	}
+	env.SetCurrent(token)
+	c.stem(env)
+	return env.Current()
+}
+
+// lexemes returns the lexemes of some texts with their positions, from 1. Stop words have a position and no lexeme. A position
+// stays free after each text with lexemes, so that no phrase spans two. It skips tokens longer than maxLexemeBytes.
+func (c *Configuration) lexemes(texts ...string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		position, env := 0, snowballstem.NewEnv("")
-		for kind, token := range tokens(text) {
-			if len(token) > maxLexemeBytes {
-				continue
-			}
-			position++
-			token = strings.ToLower(token)
-			if kind == word && c.stem != nil && len(token) <= maxStemmedBytes {
-				if c.stopWords[token] {
+		for _, text := range texts {
+			gap := 0
+			for kind, token := range tokens(text) {
+				if len(token) > maxLexemeBytes {
 					continue
 				}
-				env.SetCurrent(token)
-				c.stem(env)
-				token = env.Current()
+				position++
+				if token = c.lexeme(kind, token, env); token == "" {
+					continue
+				}
+				if gap = 1; !yield(min(position, maxPosition), token) {
+					return
+				}
 			}
-			if !yield(min(position, maxPosition), token) {
-				return
-			}
+			position += gap
 		}
 	}
 }
 
-// Vector implements to_tsvector.
-func (c *Configuration) Vector(text string) (Vector, error) {
+// Vector implements to_tsvector, of a text or of the strings of a JSON document.
+func (c *Configuration) Vector(texts ...string) (Vector, error) {
 	var list []Lexeme
 	places := map[string]int{}
-	for position, w := range c.lexemes(text) {
+	for position, w := range c.lexemes(texts...) {
 		i, seen := places[w]
 		if !seen {
 			i, places[w] = len(list), len(list)

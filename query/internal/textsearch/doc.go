@@ -1,5 +1,5 @@
 // Package textsearch implements PostgreSQL's full-text search: its default parser, the configurations simple and english,
-// tsvector and tsquery, matching and ranking.
+// tsvector and tsquery, matching, ranking and headlines.
 //
 // Tokens, lexemes and ranks are those of PostgreSQL 15 in a database whose locale knows the letters of all languages.
 //

@@ -19,7 +19,7 @@ func (q *Query) Matches(v Vector) bool {
 	case Not:
 		return !q.right.Matches(v)
 	case Phrase:
-		o := q.occurrences(v)
+		o := q.occurrencesIn(v)
 		return !o.unknown && o.mayMatch()
 	}
 	for positions := range q.lexemesIn(v) {
@@ -58,10 +58,9 @@ type occurrences struct {
 // mayMatch reports whether the part matches at some position, or lacks the positions to rule that out.
 func (o *occurrences) mayMatch() bool { return o.unknown || o.negated || len(o.ends) > 0 }
 
-// occurrences returns where in a vector the query matches, as a part of a phrase.
-func (q *Query) occurrences(v Vector) (o occurrences) {
-	switch q.op {
-	case operand:
+// occurrencesIn returns where in a vector the query matches, as a part of a phrase.
+func (q *Query) occurrencesIn(v Vector) occurrences {
+	return q.occurrences(func(q *Query) (o occurrences) {
 		for positions := range q.lexemesIn(v) {
 			o.unknown = o.unknown || positions == ""
 			for _, p := range positions.decode() {
@@ -73,12 +72,20 @@ func (q *Query) occurrences(v Vector) (o occurrences) {
 		slices.Sort(o.ends)
 		o.ends = slices.Compact(o.ends)
 		return o
+	})
+}
+
+// occurrences returns where the query matches as a part of a phrase, given where its operands do.
+func (q *Query) occurrences(ofOperand func(*Query) occurrences) (o occurrences) {
+	switch q.op {
+	case operand:
+		return ofOperand(q)
 	case Not:
-		o = q.right.occurrences(v)
+		o = q.right.occurrences(ofOperand)
 		o.negated = !o.negated
 		return o
 	}
-	left, right := q.left.occurrences(v), q.right.occurrences(v)
+	left, right := q.left.occurrences(ofOperand), q.right.occurrences(ofOperand)
 	switch {
 	case !left.mayMatch() && !right.mayMatch(), q.op != Or && !(left.mayMatch() && right.mayMatch()):
 		return o

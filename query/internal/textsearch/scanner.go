@@ -72,10 +72,11 @@ func (s *scanner) positions() (list []Position, err error) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "wrong position info in tsvector: %q", s.text)
 		}
 		weight := 0
-		if s.skip("*") {
-			weight = weightOf('a')
-		} else if s.rest != "" && weightOf(s.rest[0]) >= 0 {
-			weight, s.rest = weightOf(s.rest[0]), s.rest[1:]
+		for weight == 0 && s.rest != "" && (s.rest[0] == '*' || weightOf(s.rest[0]) >= 0) { // another one can follow a D
+			if weight = weightOf(s.rest[0]); weight < 0 {
+				weight = weightOf('a')
+			}
+			s.rest = s.rest[1:]
 		}
 		list = append(list, newPosition(n, weight))
 	}

@@ -22,6 +22,7 @@ type tokenizer struct {
 	text     string
 	at       int
 	resume   stateID // in which the next token begins
+	accepted stateID // in which the last token ended
 	inScript bool    // between <script> or <style> and their end tags
 	wantHost bool    // a host ends before a slash
 	nesting  int     // of tokenizers that look ahead
@@ -76,10 +77,10 @@ func (t *tokenizer) next() (tokenKind, string) {
 			c = choice{state: x.to, at: start}
 			continue
 		case accept:
-			t.at, t.resume = c.at, x.to
+			t.at, t.resume, t.accepted = c.at, x.to, c.state
 			return x.kind, t.text[start:c.at]
 		case acceptCompound:
-			t.at, t.resume, t.wantHost = start, x.to, x.lookahead == aURLPath
+			t.at, t.resume, t.accepted, t.wantHost = start, x.to, c.state, x.lookahead == aURLPath
 			return x.kind, t.text[start:c.at]
 		}
 		c = choice{state: x.to, at: c.at + size}

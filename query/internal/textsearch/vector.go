@@ -163,6 +163,25 @@ func (v Vector) WithWeight(letter string, chosen func(word string) bool) (Vector
 	return NewVector(list)
 }
 
+// Filter implements ts_filter: it keeps the positions that have one of some weights, and the lexemes with such positions.
+func (v Vector) Filter(letters []string) (Vector, error) {
+	wanted := 0
+	for _, letter := range letters {
+		if letter == "" || weightOf(letter[0]) < 0 {
+			return "", sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized weight: %q", letter)
+		}
+		wanted |= 1 << weightOf(letter[0])
+	}
+	var list []Lexeme
+	for _, l := range v.Lexemes() {
+		l.Positions = slices.DeleteFunc(l.Positions, func(p Position) bool { return wanted>>p.weight()&1 == 0 })
+		if len(l.Positions) > 0 {
+			list = append(list, l)
+		}
+	}
+	return NewVector(list)
+}
+
 // Append appends the vector in text format.
 func (v Vector) Append(b []byte) []byte {
 	start := len(b)

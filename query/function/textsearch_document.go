@@ -1,0 +1,111 @@
+package function
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/textsearch"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// documentSearchFunctions are ts_headline, and the functions that make a tsvector of a json or a jsonb.
+var documentSearchFunctions = func() (list []Scalar) {
+	for _, k := range (kind{text, value.JSON, value.JSONB}) {
+		list = append(list, withConfiguration("ts_headline", kind{k, tsquery}, k, headline)...)
+		list = append(list, withConfiguration("ts_headline", kind{k, tsquery, text}, k, headline)...)
+	}
+	for _, k := range (kind{value.JSON, value.JSONB}) {
+		list = append(list, withConfiguration("to_tsvector", kind{k}, tsvector, documentVector)...)
+		list = append(list, withConfiguration(k.String()+"_to_tsvector", kind{k, value.JSONB}, tsvector, documentVector)...)
+	}
+	return list
+}()
+
+// withConfiguration returns two overloads of a function: for the default configuration, and with one as its first argument.
+func withConfiguration(name string, takes kind, result value.Kind, call func(*textsearch.Configuration, args) (value.Value, error)) []Scalar {
+	return []Scalar{
+		{Name: name, Args: takes, Result: result, call: func(a args) (value.Value, error) { return call(textsearch.English, a) }},
+		{Name: name, Args: slices.Concat(kind{text}, takes), Result: result, call: func(a args) (value.Value, error) {
+			c, err := textsearch.FindConfiguration(a[0].Text())
+			if err != nil {
+				return value.Value{}, err
+			}
+			return call(c, a[1:])
+		}},
+	}
+}
+
+// headline implements ts_headline(document, query [, options]). Of a json or a jsonb it replaces each string.
+func headline(c *textsearch.Configuration, a args) (value.Value, error) {
+	q, err := queryOf(a[1])
+	if err != nil {
+		return value.Value{}, err
+	}
+	options, err := textsearch.ParseHeadlineOptions(optionalText(a, 2))
+	if err != nil {
+		return value.Value{}, err
+	}
+	excerpt := func(s string) string { return c.Headline(s, q, options) }
+	if a[0].Kind() == text {
+		return value.NewText(excerpt(a[0].Text())), nil
+	}
+	t, err := jsonb.Text(a[0].String()).MapStrings(excerpt)
+	if err != nil || a[0].Kind() == value.JSON {
+		return value.NewJSON(string(t)), err
+	}
+	return jsonbOrError(jsonb.Parse(string(t)))
+}
+
+// documentVector returns the tsvector of the strings in a json or a jsonb, or of the parts that the filter a[1] names.
+func documentVector(c *textsearch.Configuration, a args) (_ value.Value, err error) {
+	wanted := []jsonb.Type{jsonb.String}
+	if len(a) > 1 {
+		if wanted, err = filteredTypes(a[1].Document()); err != nil {
+			return value.Value{}, err
+		}
+	}
+	var parts []string
+	err = jsonb.Text(a[0].String()).EachScalar(func(of jsonb.Type, s string) {
+		if slices.Contains(wanted, of) {
+			parts = append(parts, s)
+		}
+	})
+	if err != nil {
+		return value.Value{}, err
+	}
+	return vectorValue(c.Vector(parts...))
+}
+
+// filterWords are the words of the filter of jsonb_to_tsvector.
+var filterWords = map[string][]jsonb.Type{
+	"string": {jsonb.String}, "numeric": {jsonb.Number}, "boolean": {jsonb.True, jsonb.False}, "key": {jsonb.Key},
+	"all": {jsonb.String, jsonb.Number, jsonb.True, jsonb.False, jsonb.Key},
+}
+
+// filteredTypes returns the types that a filter selects. A filter is one of filterWords, or an array of them.
+func filteredTypes(filter jsonb.Doc) (types []jsonb.Type, _ error) {
+	const hint = `Possible values are: "string", "numeric", "boolean", "key", and "all".`
+	if filter.Type() == jsonb.Object {
+		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "wrong flag type, only arrays and scalars are allowed")
+	}
+	var words []jsonb.Doc
+	if filter.Type() != jsonb.Array {
+		words = append(words, filter)
+	}
+	for i := range filter.Len() {
+		words = append(words, filter.Value(i))
+	}
+	for _, word := range words {
+		more := filterWords[strings.ToLower(word.Text())]
+		switch {
+		case word.Type() != jsonb.String:
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "flag array element is not a string").With("", hint)
+		case more == nil:
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "wrong flag in flag array: %q", word.Text()).With("", hint)
+		}
+		types = append(types, more...)
+	}
+	return types, nil
+}

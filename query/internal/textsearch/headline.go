@@ -1,0 +1,181 @@
+package textsearch
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/blevesearch/snowballstem"
+)
+
+// A role is what a token means for a headline.
+type role byte
+
+const (
+	plainWord role = iota
+	weakWord       // a number, an entity or a protocol, which counts as a word but should not end a headline
+	separator      // blanks and punctuation
+	markup         // a tag, which a headline replaces by a blank
+	compound       // a URL or a hyphenated word, which its parts follow
+)
+
+// roleOf returns the role of the token that t has just returned.
+func (t *tokenizer) roleOf(kind tokenKind, token string) role {
+	switch t.accepted {
+	case url, asciiHyphenated, wordHyphenated, numberHyphenated:
+		return compound
+	case unsigned, signed, decimal, signedDecimal, version, exponent:
+		return weakWord
+	}
+	switch {
+	case kind != blank:
+		return plainWord
+	case t.accepted != blankEnd || token == "-" || token == "+":
+		return separator
+	case token[0] == '<':
+		return markup
+	}
+	return weakWord
+}
+
+// A headlineToken is a token of a document. As in PostgreSQL, one that matches several operands occurs once for each.
+type headlineToken struct {
+	text     string
+	role     role
+	position int
+	operand  *Query // that it matches, or nil
+	repeated bool   // it is the token before it, for another operand
+	shown    bool
+}
+
+// A headline selects the parts of a document that show its matches.
+type headline struct {
+	HeadlineOptions
+	query  *Query
+	tokens []headlineToken
+}
+
+// Headline implements ts_headline: it returns an excerpt of a text in which the words of a query are marked.
+func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) string {
+	h := headline{o, q, c.headlineTokens(text, q.appendOperands(nil))}
+	switch {
+	case o.maxFragments != 0:
+		h.showFragments()
+	case o.highlightAll:
+		h.show(0, len(h.tokens)-1)
+	default:
+		h.showBestExcerpt()
+	}
+	return h.String()
+}
+
+// headlineTokens returns all tokens of a text, with the operands that they match.
+func (c *Configuration) headlineTokens(text string, operands []*Query) (list []headlineToken) {
+	position, env := 0, snowballstem.NewEnv("")
+	for t := (tokenizer{text: text}); t.at < len(text); {
+		kind, token := t.next()
+		if len(token) > maxLexemeBytes {
+			continue
+		}
+		next := headlineToken{text: token, role: t.roleOf(kind, token)}
+		if kind != blank {
+			position++
+			lexeme := c.lexeme(kind, token, env)
+			for _, q := range operands {
+				if lexeme == q.word || q.prefix && strings.HasPrefix(lexeme, q.word) {
+					next.operand, next.position = q, min(position, maxPosition)
+					list, next.repeated = append(list, next), true
+				}
+			}
+		}
+		if !next.repeated {
+			list = append(list, next)
+		}
+	}
+	return list
+}
+
+// covers returns, for each matching token, the shortest range of tokens that begins there and satisfies the query. Ranges are
+// inclusive, and much longer ones than a headline are left out.
+func (h *headline) covers() iter.Seq2[int, int] {
+	var matching []int
+	for i := range h.tokens {
+		if h.tokens[i].operand != nil {
+			matching = append(matching, i)
+		}
+	}
+	longest := max(10*h.maxWords, 100) * max(h.maxFragments, 1)
+	return func(yield func(int, int) bool) {
+		for i, first := range matching {
+			positions := map[*Query][]int{}
+			for _, last := range matching[i:] {
+				if last-first >= longest {
+					break
+				}
+				t := &h.tokens[last]
+				if !slices.Contains(positions[t.operand], t.position) {
+					positions[t.operand] = append(positions[t.operand], t.position)
+				}
+				if h.query.matchesAt(positions) {
+					if !yield(first, last) {
+						return
+					}
+					break
+				}
+			}
+		}
+	}
+}
+
+// matchesAt is Matches for a text in which each operand occurs at the given positions.
+func (q *Query) matchesAt(positions map[*Query][]int) bool {
+	switch q.op {
+	case Or:
+		return q.left.matchesAt(positions) || q.right.matchesAt(positions)
+	case And:
+		return q.left.matchesAt(positions) && q.right.matchesAt(positions)
+	case Not:
+		return !q.right.matchesAt(positions)
+	}
+	o := q.occurrences(func(q *Query) occurrences { return occurrences{ends: positions[q]} })
+	return o.mayMatch()
+}
+
+// isMatch reports whether token i is a word of the query, and not its repetition.
+func (h *headline) isMatch(i int) bool { return h.tokens[i].operand != nil && !h.tokens[i].repeated }
+
+// isBadEnd reports whether a headline should not begin or end with token i.
+func (h *headline) isBadEnd(i int) bool {
+	return (h.tokens[i].role != plainWord || len(h.tokens[i].text) <= h.shortWord) && !h.isMatch(i)
+}
+
+// show adds an inclusive range of tokens to the headline.
+func (h *headline) show(first, last int) {
+	for i := first; i <= last; i++ {
+		h.tokens[i].shown = !h.tokens[i].repeated
+	}
+}
+
+// String returns the shown tokens, with the marks around matches and the delimiter between fragments.
+func (h *headline) String() string {
+	var b strings.Builder
+	began, within := false, false
+	for _, t := range h.tokens {
+		if t.repeated {
+			continue
+		}
+		if t.shown && !within && began {
+			b.WriteString(h.delimiter)
+		}
+		switch began, within = began || t.shown, t.shown; {
+		case !t.shown || t.role == compound:
+		case t.role == markup && !h.highlightAll:
+			b.WriteByte(' ')
+		case t.operand != nil:
+			b.WriteString(h.startMark + t.text + h.stopMark)
+		default:
+			b.WriteString(t.text)
+		}
+	}
+	return b.String()
+}
