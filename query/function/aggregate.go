@@ -75,7 +75,8 @@ var aggregates = func() map[string][]*Aggregate {
 	}
 	add("bool_and", kind{value.Bool}, value.Bool, func() State { return &minMax{sign: -1} })
 	add("bool_or", kind{value.Bool}, value.Bool, func() State { return &minMax{sign: 1} })
-	add("string_agg", kind{text, text}, text, func() State { return new(stringAgg) })
+	add("string_agg", kind{text, text}, text, func() State { return &stringAgg{kind: text} })
+	add("string_agg", kind{value.Bytea, value.Bytea}, value.Bytea, func() State { return &stringAgg{kind: value.Bytea} })
 	add("array_agg", kind{value.Array}, value.Array, func() State { return new(arrayAgg) })
 	add("array_agg", kind{value.Null}, text, func() State { return new(legacyArrayAgg) })
 	all["array_agg"][1].legacy = true
@@ -93,6 +94,7 @@ var aggregates = func() map[string][]*Aggregate {
 		for _, k := range (kind{value.Int2, value.Int4, value.Int8}) {
 			add(name, kind{k}, k, func() State { return &bitwise{combine: f} })
 		}
+		add(name, kind{value.Bit}, value.Bit, func() State { return &bitwise{combine: f, name: strings.ToUpper(name[len("bit_"):])} })
 	}
 	for i := range jsonAggregates {
 		a := &jsonAggregates[i]
@@ -259,21 +261,26 @@ var bitAggregates = map[string]func(a, b int64) int64{
 type bitwise struct {
 	all     value.Value
 	combine func(a, b int64) int64
+	name    string // of the operator, for errors about bit strings
 }
 
-func (s *bitwise) Add(a []value.Value) error {
-	if s.all.IsNull() {
+func (s *bitwise) Add(a []value.Value) (err error) {
+	switch {
+	case s.all.IsNull():
 		s.all = a[0]
-	} else {
+	case a[0].Kind().BitString():
+		s.all, err = combineBits(s.name, func(x, y byte) byte { return byte(s.combine(int64(x), int64(y))) })(args{s.all, a[0]})
+	default:
 		s.all = value.NewInt(a[0].Kind(), s.combine(s.all.Int(), a[0].Int()))
 	}
-	return nil
+	return err
 }
 
 func (s *bitwise) Result() (value.Value, error) { return s.all, nil }
 
 // A stringAgg is string_agg: it joins texts with separators.
 type stringAgg struct {
+	kind value.Kind // text or bytea
 	b    strings.Builder
 	rows int64
 }
@@ -295,5 +302,5 @@ func (j *stringAgg) Result() (value.Value, error) {
 	if j.rows == 0 {
 		return value.Value{}, nil
 	}
-	return value.NewText(j.b.String()), nil
+	return value.NewString(j.kind, j.b.String()), nil
 }

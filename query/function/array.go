@@ -492,7 +492,7 @@ func (g *arrayAgg) Add(a []value.Value) error {
 	dimensions := a[0].Dimensions()
 	switch {
 	case len(dimensions) == 0:
-		return sqlstate.New(sqlstate.ArraySubscriptError, "cannot accumulate empty arrays")
+		return sqlstate.New(sqlstate.ArraySubscriptError, "cannot accumulate empty arrays or null arrays")
 	case g.dimensions == nil:
 		g.dimensions = dimensions
 	case !slices.Equal(dimensions[1:], g.dimensions[1:]):

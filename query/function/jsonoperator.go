@@ -139,10 +139,25 @@ func hasKeys(a args, all bool) (value.Value, error) {
 func editPath(d jsonb.Doc, path value.Value, edit jsonb.Edit, v jsonb.Node) (value.Value, error) {
 	steps, ok, err := elementTexts(path)
 	if err == nil && !ok {
-		err = sqlstate.New(sqlstate.NullNotAllowed, "path element at position %d is null", len(steps)+1)
+		return jsonbOrError(d, checkPathToNull(d, steps, edit, v))
 	}
 	if err != nil {
 		return value.Value{}, err
 	}
 	return jsonbOrError(d.Edit(steps, edit, v))
+}
+
+// checkPathToNull returns the error of an edit whose path has a null after some steps. There is none if the edit does not get there.
+func checkPathToNull(d jsonb.Doc, steps []string, edit jsonb.Edit, v jsonb.Node) error {
+	creates := edit != jsonb.Replace && edit != jsonb.Delete
+	if creates {
+		edit = jsonb.Set // which an existing key does not fail
+	}
+	if _, err := d.Edit(steps, edit, v); err != nil {
+		return err
+	}
+	if _, reached := d.Path(steps); !reached || d.Len() == 0 && !creates {
+		return nil
+	}
+	return sqlstate.New(sqlstate.NullNotAllowed, "path element at position %d is null", len(steps)+1)
 }

@@ -30,7 +30,8 @@ func parseTemplate(f string) (parts []templatePart, err error) {
 		case word != "":
 			p := templatePart{pattern: strings.ToUpper(word)}
 			f, p.ordinal = cutModifier(rest[len(word):], "TH")
-			p.greedy = fill || p.ordinal || !beginsWithDigit(f) || strings.HasPrefix(strings.ToUpper(f), "TZH")
+			next := strings.ToUpper(patternAt(f))
+			p.greedy = fill || p.ordinal || next == "TZH" || next != "TZM" && !beginsWithDigit(f)
 			parts = append(parts, p)
 		case f[0] == '"':
 			var b strings.Builder

@@ -180,6 +180,19 @@ func like(fold bool) func(args) (value.Value, error) {
 	}
 }
 
+// likeBytes implements LIKE for bytea, in which each byte is a character.
+func likeBytes(a args) (value.Value, error) {
+	texts := make(args, len(a))
+	for i, v := range a {
+		var b []byte
+		for _, c := range []byte(v.Text()) {
+			b = utf8.AppendRune(b, rune(c))
+		}
+		texts[i] = value.NewText(string(b))
+	}
+	return like(false)(texts)
+}
+
 // convertEscape returns the pattern with backslash as the escape character.
 func convertEscape(pattern, escape string) (string, error) {
 	e, n := utf8.DecodeRuneInString(escape)

@@ -16,12 +16,12 @@ const (
 	BucketOfThresholds = "bucket of thresholds"
 )
 
-var orderedSetFunctions = []Scalar{
+var orderedSetFunctions = append([]Scalar{
 	{Name: OfSorted + "mode", Args: kind{value.Array}, call: mostFrequent},
 	{Name: OfSorted + "percentile_disc", Args: kind{value.Null, value.Array}, call: percentiles(discretePercentile)},
 	{Name: OfSorted + "percentile_cont", Args: kind{value.Null, value.Array}, call: percentiles(continuousPercentile)},
 	{Name: BucketOfThresholds, Args: kind{value.Null, value.Array}, Result: int4, call: bucketOfThresholds},
-}
+}, hypotheticalFunctions...)
 
 // mostFrequent returns the first of the most frequent elements of a sorted array, without its nulls.
 func mostFrequent(a args) (best value.Value, _ error) {

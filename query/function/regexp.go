@@ -1,6 +1,7 @@
 package function
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -61,9 +62,6 @@ func (s *search) matches(n int) ([][]int, error) {
 
 // nth returns the n-th match, from 1, and nil if there are fewer.
 func (s *search) nth(n int64) ([]int, error) {
-	if n < 1 {
-		return nil, errParameter("n", n)
-	}
 	all, err := s.matches(int(min(n, int64(len(s.text))+2)))
 	if int64(len(all)) < n {
 		return nil, err
@@ -85,6 +83,14 @@ func optionalInt(a args, i int, standard int64) int64 {
 		return a[i].Int()
 	}
 	return standard
+}
+
+// checkAtLeast returns an error if there is an argument i, called name, that is less than least.
+func checkAtLeast(a args, i int, name string, least int64) error {
+	if n := optionalInt(a, i, least); n < least {
+		return errParameter(name, n)
+	}
+	return nil
 }
 
 // optionalText returns argument i as a text, empty if there is no such argument.
@@ -139,12 +145,12 @@ func regexpCount(a args) (value.Value, error) {
 // regexpSubstring implements regexp_substr(text, pattern [, start [, n [, flags [, group]]]]): match n or a group of it, or
 // null.
 func regexpSubstring(a args) (value.Value, error) {
+	if err := cmp.Or(checkAtLeast(a, 3, "n", 1), checkAtLeast(a, 5, "subexpr", 0)); err != nil {
+		return value.Value{}, err
+	}
 	s, err := searchOf("regexp_substr", "", a, 2, 4)
 	if err != nil {
 		return value.Value{}, err
-	}
-	if optionalInt(a, 5, 0) < 0 {
-		return value.Value{}, errParameter("subexpr", a[5].Int())
 	}
 	m, err := s.nth(optionalInt(a, 3, 1))
 	return s.group(m, optionalInt(a, 5, 0)), err
@@ -153,16 +159,16 @@ func regexpSubstring(a args) (value.Value, error) {
 // regexpPosition implements regexp_instr(text, pattern [, start [, n [, end [, flags [, group]]]]]): the position from 1 at
 // which match n or a group of it begins, or with end the position after it. It is 0 without a match.
 func regexpPosition(a args) (value.Value, error) {
+	end, group := optionalInt(a, 4, 0), optionalInt(a, 6, 0)
+	if end != 0 && end != 1 {
+		return value.Value{}, errParameter("endoption", end)
+	}
+	if err := cmp.Or(checkAtLeast(a, 3, "n", 1), checkAtLeast(a, 6, "subexpr", 0)); err != nil {
+		return value.Value{}, err
+	}
 	s, err := searchOf("regexp_instr", "", a, 2, 5)
 	if err != nil {
 		return value.Value{}, err
-	}
-	end, group := optionalInt(a, 4, 0), optionalInt(a, 6, 0)
-	switch {
-	case end != 0 && end != 1:
-		return value.Value{}, errParameter("endoption", end)
-	case group < 0:
-		return value.Value{}, errParameter("subexpr", group)
 	}
 	m, err := s.nth(optionalInt(a, 3, 1))
 	if err != nil || s.group(m, group).IsNull() {
@@ -200,14 +206,14 @@ func regexpReplace(a args) (value.Value, error) {
 
 // regexpReplaceFrom implements regexp_replace(text, pattern, replacement, start [, n [, flags]]). n is 0 for all matches.
 func regexpReplaceFrom(a args) (value.Value, error) {
+	if err := checkAtLeast(a, 4, "n", 0); err != nil {
+		return value.Value{}, err
+	}
 	s, err := newSearch(a[0].Text(), a[1].Text(), a[3].Int(), optionalText(a, 5))
 	if err != nil {
 		return value.Value{}, err
 	}
 	n := optionalInt(a, 4, 1)
-	if n < 0 {
-		return value.Value{}, errParameter("n", n)
-	}
 	if n == 0 || len(a) == 4 && s.all {
 		found, err := s.matches(-1)
 		if err != nil {

@@ -243,6 +243,9 @@ var textFunctions = []Scalar{
 	{Name: "like", Args: kind{text, text, text}, Result: value.Bool, call: like(false)},
 	{Name: "ilike", Args: kind{text, text, text}, Result: value.Bool, call: like(true)},
 	{Name: "like_escape", Args: kind{text, text}, Result: text, call: func(a args) (value.Value, error) { return a[0], nil }}, // never called: the binder replaces it
+	{Name: "like", Args: kind{value.Bytea, value.Bytea}, Result: value.Bool, call: likeBytes},
+	{Name: "like", Args: kind{value.Bytea, value.Bytea, value.Bytea}, Result: value.Bool, call: likeBytes},
+	{Name: "like_escape", Args: kind{value.Bytea, value.Bytea}, Result: value.Bytea, call: func(a args) (value.Value, error) { return a[0], nil }}, // likewise
 }
 
 // countNulls returns how many arguments are null, or if null is false how many are not.

@@ -76,14 +76,14 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 	if a.Order, err = b.orderBy(s, f.AggOrder, nil, nil); err != nil {
 		return a, typ, err
 	}
-	if a.Distinct && len(a.Order) == 0 && a.collectsRows() { // PostgreSQL sorts to remove duplicates, and the result shows that order
-		for _, e := range args {
-			a.Order = append(a.Order, Key{Expr: b.unknownAsText(e)})
-		}
-	}
 	for _, key := range a.Order {
 		if f.AggDistinct && !slices.ContainsFunc(slices.Concat(args, a.Args), key.Expr.Same) {
 			return a, typ, sqlstate.New(sqlstate.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list").At(key.Expr.At)
+		}
+	}
+	if a.Distinct && len(a.Order) == 0 && a.collectsRows() { // PostgreSQL sorts to remove duplicates, and the result shows that order
+		for _, e := range args {
+			a.Order = append(a.Order, Key{Expr: b.unknownAsText(e)})
 		}
 	}
 	return a, typ, nil
@@ -143,7 +143,7 @@ func (b *binder) resolveAggregate(f *pgquery.FuncCall, name string, args []*Expr
 	switch name {
 	case "string_agg":
 		if !(with[1].Op == Constant && !with[1].Value.IsNull()) { // a null separator is an empty one
-			none := &Expr{Op: Constant, Type: with[1].Type, Value: value.NewText("")}
+			none := &Expr{Op: Constant, Type: with[1].Type, Value: value.NewString(with[1].Kind(), "")}
 			with[1] = &Expr{Op: Coalesce, Type: with[1].Type, Args: []*Expr{with[1], none}, At: with[1].At}
 		}
 	}

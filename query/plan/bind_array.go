@@ -80,7 +80,15 @@ func (b *binder) castArrayItems(s *scope, x *pgquery.A_ArrayExpr, t value.Type) 
 			return nil, err
 		}
 	}
-	return b.callTyped(function.ArrayOf, items, t, b.positionOf(x.Location))
+	return b.callTyped(function.ArrayOf, mapExprs(items, emptyIfNullArray), t, b.positionOf(x.Location))
+}
+
+// emptyIfNullArray makes a null array empty, as it counts in ARRAY[...]. At run time it could not be told from a null element.
+func emptyIfNullArray(e *Expr) *Expr {
+	if !isArray(e) || e.Op == Call && e.Func.Name == function.ArrayOf {
+		return e
+	}
+	return &Expr{Op: Coalesce, Type: e.Type, Args: []*Expr{e, {Op: Constant, Type: e.Type, Value: value.NewArray(nil)}}, At: e.At}
 }
 
 // arrayOf returns ARRAY[items...], with the items converted to their common type.
@@ -89,7 +97,7 @@ func (b *binder) arrayOf(items []*Expr, at int) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := b.callFunction(function.ArrayOf, items, at)
+	e, err := b.callFunction(function.ArrayOf, mapExprs(items, emptyIfNullArray), at)
 	if err == nil {
 		e.Type, err = b.arrayType(of, at)
 	}
@@ -327,6 +335,6 @@ func (b *binder) arrayOfOne(e *Expr, at int) (*Expr, value.Type, error) {
 	if err != nil {
 		return nil, typ, err
 	}
-	one, err := b.callTyped(function.ArrayOf, []*Expr{b.padChar(e)}, typ, at)
+	one, err := b.callTyped(function.ArrayOf, []*Expr{emptyIfNullArray(b.padChar(e))}, typ, at)
 	return one, typ, err
 }

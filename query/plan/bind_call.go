@@ -114,6 +114,9 @@ func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error
 			return nil, err
 		}
 	}
+	if function.TakesClass(name) && len(args) > 0 && args[0].Type == (value.Type{Kind: value.Int8}) { // which can be too large for an OID
+		args[0] = &Expr{Op: Call, Type: args[0].Type, Func: function.OID, Args: []*Expr{args[0]}, At: at}
+	}
 	if name == "age" && len(args) == 1 { // the age at midnight of today
 		today := &Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: at}
 		args = []*Expr{convert(convert(today, value.Type{Kind: value.Date}), value.Type{Kind: value.Timestamp}), args[0]}

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -84,7 +86,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 			}
 		}
 	}
-	if t.Kind == value.Bytea {
+	if slices.Contains(kindsThatSeePadding, t.Kind) {
 		e = b.padChar(e)
 	}
 	if e.Type == t {

@@ -20,6 +20,9 @@ var paddedArguments = map[string]struct{ from, count int }{
 	"json_build_object": {0, math.MaxInt}, "jsonb_build_object": {0, math.MaxInt},
 }
 
+// kindsThatSeePadding are the targets of a cast from char(n) that keep its trailing blanks, or reject them.
+var kindsThatSeePadding = kinds{value.Bytea, value.JSON, value.UUID, value.Inet, value.CIDR, value.Enum}
+
 // padChar pads a char(n) expression to its length. It returns other expressions unchanged.
 func (b *binder) padChar(e *Expr) *Expr {
 	if !isChar(e.Type) || e.Type.Size == 0 {

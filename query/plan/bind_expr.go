@@ -69,6 +69,8 @@ func (b *binder) expr(s *scope, n *pgquery.Node) (*Expr, error) {
 			return b.coalesce(s, Greatest, n.MinMaxExpr.Args, "GREATEST", n.MinMaxExpr.Location)
 		}
 		return b.coalesce(s, Least, n.MinMaxExpr.Args, "LEAST", n.MinMaxExpr.Location)
+	case *pgquery.Node_GroupingFunc:
+		return b.groupingCall(s, n.GroupingFunc)
 	case *pgquery.Node_SubLink:
 		return b.subquery(s, n.SubLink)
 	case *pgquery.Node_SqlvalueFunction:

@@ -16,6 +16,7 @@ type groups struct {
 	by          []*Expr
 	absent      []*Expr // grouping expressions that are null: see expandGroupingSets
 	aggs        []Aggregation
+	calls       []groupingCall
 	inAggregate bool // the arguments of an aggregate are being bound
 	// windows collects the window functions. place is the clause that is being bound if window functions are not
 	// allowed in it.
@@ -54,7 +55,9 @@ func (b *binder) groupBy(s *scope, g *groups, of *pgquery.SelectStmt, targets []
 		}
 		g.by = append(g.by, b.unknownAsText(e))
 	}
-	return b.bindAbsent(s, g, of, out, exprs)
+	err := b.bindAbsent(s, g, of, out, exprs)
+	g.nullAbsentTargets(targets, exprs)
+	return err
 }
 
 // containsAggregate reports whether an expression contains an aggregate.
@@ -63,18 +66,26 @@ func (g *groups) containsAggregate(e *Expr) (found bool) {
 	return found
 }
 
-// isAggregate reports whether a column is the result of an aggregate.
+// isAggregate reports whether a column is the result of an aggregate or of GROUPING.
 func (g *groups) isAggregate(id ID) bool {
-	return slices.ContainsFunc(g.aggs, func(a Aggregation) bool { return a.ID == id })
+	return slices.ContainsFunc(g.aggs, func(a Aggregation) bool { return a.ID == id }) ||
+		slices.ContainsFunc(g.calls, func(c groupingCall) bool { return c.id == id })
 }
 
 // aggregate returns the Aggregate operator with the HAVING filter. It rewrites exprs and keys, which are
 // computed after grouping, to refer to its output. It fails if they use a column that is neither grouped nor aggregated.
 func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys []Key) (Rel, error) {
+	bits, err := g.groupingResults()
+	if err != nil {
+		return nil, err
+	}
 	agg, ids := g.newAggregate(rel, s)
 	var ungrouped *Expr
 	afterGrouping := func(e *Expr) *Expr {
 		return rewriteDeep(e, func(e *Expr) *Expr {
+			if v, ok := bits[e.ID]; ok && e.Op == Column {
+				return &Expr{Op: Constant, Type: e.Type, Value: v, At: e.At}
+			}
 			for i, by := range g.by {
 				if equalUpToIDs(e, by) {
 					return &Expr{Op: Column, Type: e.Type, ID: ids[i], At: e.At}

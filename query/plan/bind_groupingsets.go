@@ -125,7 +125,7 @@ func overColumns(of *pgquery.Node, column func(part *pgquery.Node) *pgquery.Node
 		constant := true
 		parse.Walk(n.ProtoReflect(), func(m any) bool {
 			switch m.(type) {
-			case *pgquery.ColumnRef, *pgquery.FuncCall:
+			case *pgquery.ColumnRef, *pgquery.FuncCall, *pgquery.GroupingFunc:
 				constant = false
 			}
 			return constant
@@ -146,9 +146,6 @@ func (b *binder) unionOfSets(of *pgquery.SelectStmt, all []*pgquery.Node, sets [
 		next.GroupClause, next.GroupDistinct = set, false
 		in := func(n *pgquery.Node) bool {
 			return slices.ContainsFunc(set, func(m *pgquery.Node) bool { return sameNode(n, m) })
-		}
-		for _, t := range append(next.TargetList, next.HavingClause) {
-			replaceGrouping(t, in)
 		}
 		if b.absentGroups == nil {
 			b.absentGroups = map[*pgquery.SelectStmt][]*pgquery.Node{}
@@ -284,26 +281,6 @@ func withoutLocations(n *pgquery.Node) *pgquery.Node {
 	return c
 }
 
-// replaceGrouping replaces GROUPING(a, b) by its number for a set: a bit for each argument, 1 if it is not in the set.
-func replaceGrouping(in *pgquery.Node, grouped func(n *pgquery.Node) bool) {
-	if in == nil {
-		return
-	}
-	parse.Walk(in.ProtoReflect(), func(m any) bool {
-		n, ok := m.(*pgquery.Node)
-		if f := n.GetGroupingFunc(); ok && f != nil {
-			bits := int64(0)
-			for _, a := range f.Args {
-				if bits <<= 1; !grouped(a) {
-					bits |= 1
-				}
-			}
-			n.Node = pgquery.MakeAConstIntNode(bits, f.Location).Node
-		}
-		return true
-	})
-}
-
 // bindAbsent binds the grouping expressions that are not in the grouping set of the query of, and adds them to
 // g.absent. out and exprs are the query's result columns, to which GROUP BY can refer.
 func (b *binder) bindAbsent(s *scope, g *groups, of *pgquery.SelectStmt, out []namedColumn, exprs []*Expr) error {
@@ -317,9 +294,27 @@ func (b *binder) bindAbsent(s *scope, g *groups, of *pgquery.SelectStmt, out []n
 	return nil
 }
 
+// nullAbsentTargets makes a result column null if the grouping set lacks it, but has another result column with the same
+// expression, as in SELECT x AS a, x AS b ... GROUP BY a, ROLLUP (b). An item of GROUP BY that names no result column stands
+// for the first one with its expression.
+func (g *groups) nullAbsentTargets(targets []target, exprs []*Expr) {
+	column := func(e *Expr) int {
+		if i := slices.Index(exprs, e); i >= 0 {
+			return i
+		}
+		return slices.IndexFunc(exprs, func(o *Expr) bool { return equalUpToIDs(e, o) })
+	}
+	for _, e := range g.absent {
+		i := column(e)
+		if i >= 0 && containsEqual(g.by, e) && !slices.ContainsFunc(g.by, func(by *Expr) bool { return column(by) == i }) {
+			targets[i].expr = g.nullIfAbsent(e)
+		}
+	}
+}
+
 // nullIfAbsent returns a null for a grouping expression that is not in the set, and nil for others.
 func (g *groups) nullIfAbsent(e *Expr) *Expr {
-	if !slices.ContainsFunc(g.absent, func(a *Expr) bool { return equalUpToIDs(e, a) }) {
+	if !containsEqual(g.absent, e) {
 		return nil
 	}
 	return &Expr{Op: Constant, Type: e.Type, Value: value.Value{}, At: e.At}

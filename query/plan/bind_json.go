@@ -13,6 +13,14 @@ import (
 // isDocument reports whether an expression is a json or a jsonb.
 func isDocument(e *Expr) bool { return e.Kind() == value.JSON || e.Kind() == value.JSONB }
 
+// isDocumentOperator reports whether an operator is one of json or jsonb. || is that of texts or arrays unless it joins two jsonb.
+func isDocumentOperator(name string, left, right *Expr) bool {
+	if name == "||" {
+		return left.Kind() == value.JSONB && (right.Kind() == value.JSONB || isUntyped(right)) || isUntyped(left) && right.Kind() == value.JSONB
+	}
+	return isDocument(left) || isDocument(right)
+}
+
 // documentOperator binds an operator with an operand of type json or jsonb, other than a comparison.
 func (b *binder) documentOperator(name string, left, right *Expr, at int) (*Expr, error) {
 	var err error

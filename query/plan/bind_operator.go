@@ -123,7 +123,7 @@ func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (
 	if name == "-" && left.Type == walPositionType {
 		return b.callFunction(system.WALDistance, []*Expr{left, right}, at)
 	}
-	if isDocument(left) || isDocument(right) && name != "||" || name == "||" && right.Kind() == value.JSONB && left.Kind() != value.Text {
+	if isDocumentOperator(name, left, right) {
 		return b.documentOperator(name, left, right, at)
 	}
 	if of := addressOperators[name]; of != "" && (categoryOf(left.Kind()) == networks || categoryOf(right.Kind()) == networks) {

@@ -94,6 +94,9 @@ func (b *binder) variadicCall(s *scope, f *pgquery.FuncCall, name string) (*Expr
 // orderedSetAggregate binds mode, percentile_cont and percentile_disc, as functions of the sorted array of a group's values.
 func (b *binder) orderedSetAggregate(s *scope, f *pgquery.FuncCall, name string) (*Expr, error) {
 	at, direct := b.positionOf(f.Location), map[string]int{"mode": 1, "percentile_cont": 2, "percentile_disc": 2}[name]
+	if function.Scalars(function.Hypothetical+name) != nil {
+		return b.hypotheticalAggregate(s, f, name)
+	}
 	if direct == 0 {
 		return nil, b.unsupported(f, name+" WITHIN GROUP")
 	}

@@ -365,6 +365,8 @@ func inferredName(n *pgquery.Node) (name string, weak bool) {
 		return inner(n.TypeCast.Arg, last(n.TypeCast.TypeName.Names))
 	case *pgquery.Node_CaseExpr:
 		return inner(n.CaseExpr.Defresult, "case")
+	case *pgquery.Node_GroupingFunc:
+		return "grouping", false
 	case *pgquery.Node_CoalesceExpr:
 		return "coalesce", false
 	case *pgquery.Node_MinMaxExpr:

@@ -64,3 +64,13 @@ select json_object('{{a}, {b}}');
 select json_object('{{a}}', '{{b}}');
 select jsonb_path_query_array('["a b", "ab", "a\nb"]', '$[*] ? (@ like_regex "^a\\M.b")');
 select abs(-1.1::real), float4send('1.00000005960464477539062500000000001'::real);
+select string_agg(v, null order by v), string_agg(v, '\x00' order by v), count(*) filter (where v like '\x5f5f'), count(*) filter (where v like 'a!_' escape '!')
+from (values ('\xc3a9'::bytea), ('a_'), (null), ('abc')) t(v);
+select bit_and(v), bit_or(v), bit_xor(v) from (values (B'0110'), (B'0101'), (null)) t(v);
+select bit_or(v) from (values (B'0110'), (B'01')) t(v);
+select array[null::int[], null], array[v]::text[], array[v] from (values (null::int[]), ('{1}')) t(v) order by v;
+select regexp_substr('a', '(', 1, 0);
+select regexp_instr('a', '(', 1, 1, 2);
+select regexp_replace('a', '(', '', 1, -1);
+select setval(a, b) from (values (-4294967296, null::int)) v(a, b);
+select '::1'::char(4)::inet;

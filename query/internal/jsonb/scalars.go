@@ -41,12 +41,15 @@ func (t Text) MapStrings(with func(string) string) (Text, error) {
 	}
 }
 
-// CheckEscapes returns an error if a string of the document is no valid text: it has \u0000 or half a surrogate pair.
-func (t Text) CheckEscapes() error {
-	if !strings.Contains(string(t), `\u`) {
-		return nil
+// checkEscapes returns an error if a string of the document is no valid text: it has \u0000 or half a surrogate pair.
+func (t Text) checkEscapes() error {
+	for rest, found := string(t), true; found; {
+		_, rest, found = strings.Cut(rest, `\u`)
+		if rest != "" && rest[0]|0x20 == 'd' || strings.HasPrefix(rest, "0000") {
+			return t.EachScalar(func(Type, string) {})
+		}
 	}
-	return t.EachScalar(func(Type, string) {})
+	return nil
 }
 
 func (l *lexer) atKey() bool {

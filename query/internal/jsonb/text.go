@@ -55,6 +55,9 @@ func unquote(s string) (string, error) {
 
 // Member returns the value of a key, the last one if there are several.
 func (t Text) Member(key string) (found Text, ok bool, err error) {
+	if err := t.checkEscapes(); err != nil {
+		return "", false, err
+	}
 	of, err := t.Parts(func(k string, v Text) error {
 		if k == key {
 			found, ok = v, true
@@ -66,6 +69,9 @@ func (t Text) Member(key string) (found Text, ok bool, err error) {
 
 // Element returns an element of an array. A negative index counts from the end.
 func (t Text) Element(i int) (found Text, ok bool, err error) {
+	if err := t.checkEscapes(); err != nil {
+		return "", false, err
+	}
 	var all []Text
 	of, err := t.Parts(func(_ string, v Text) error {
 		all = append(all, v)
