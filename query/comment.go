@@ -14,7 +14,7 @@ import (
 // commentIn runs COMMENT ON in tx: it stores the comment of a function, a relation or a part of one in the catalog.
 func (st *statement) commentIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCommentStmt()
-	if s.Objtype == pgquery.ObjectType_OBJECT_FUNCTION {
+	if isRoutine(s.Objtype) {
 		return st.commentOnFunction(tx, schema, s)
 	}
 	items := s.Object.GetList().GetItems()
@@ -72,7 +72,7 @@ func isPartOfTable(kind pgquery.ObjectType) bool {
 
 // commentOnFunction runs COMMENT ON FUNCTION in tx.
 func (st *statement) commentOnFunction(tx *txn.Tx, schema *catalog.Schema, s *pgquery.CommentStmt) error {
-	f, err := st.findOwnedFunction(schema, s.Object.GetObjectWithArgs())
+	f, err := st.findOwnedFunction(schema, s.Objtype, s.Object.GetObjectWithArgs())
 	if err != nil {
 		return err
 	}

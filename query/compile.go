@@ -52,6 +52,9 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 	if err != nil {
 		return nil, err
 	}
+	if st.embedded {
+		q.KeepStoredForm()
+	}
 	if style := st.now.textStyle(); style != (textStyle{}) {
 		q.Rel = style.apply(q.Rel)
 	}
@@ -65,13 +68,16 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 	return q, nil
 }
 
-// bindStatement binds a SELECT, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
+// bindStatement binds a SELECT, CALL, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
 // result rows, or for the rows to change.
 func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
 	switch {
 	case n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		return plan.Bind(c.schema, sql, n.GetSelectStmt(), params, returned...)
+	case n.GetCallStmt() != nil:
+		c.command = "CALL"
+		return plan.BindCall(c.schema, sql, n.GetCallStmt(), params)
 	case n.GetInsertStmt() != nil:
 		c.command = "INSERT"
 		c.change, err = plan.BindInsert(c.schema, sql, n.GetInsertStmt(), params, returned...)

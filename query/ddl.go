@@ -31,10 +31,12 @@ func (st *statement) schemaCommand() string {
 	switch n := st.node; {
 	case n.GetCreateStmt() != nil:
 		return "CREATE TABLE"
+	case n.GetCreateFunctionStmt().GetIsProcedure():
+		return "CREATE PROCEDURE"
 	case n.GetCreateFunctionStmt() != nil:
 		return "CREATE FUNCTION"
-	case n.GetAlterOwnerStmt().GetObjectType() == pgquery.ObjectType_OBJECT_FUNCTION:
-		return "ALTER FUNCTION"
+	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()):
+		return "ALTER " + strings.TrimPrefix(n.GetAlterOwnerStmt().ObjectType.String(), "OBJECT_")
 	case n.GetCreateTrigStmt() != nil:
 		return "CREATE TRIGGER"
 	case n.GetViewStmt() != nil:

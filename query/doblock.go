@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -27,7 +28,7 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 	if language != "plpgsql" {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "language %q does not support inline code execution", language)
 	}
-	of, err := plpgsql.ParseBlock(code)
+	of, err := plpgsql.Parse(plpgsql.Header{Void: true}, code)
 	if err == nil {
 		err = s.beginShared(ctx)
 	}
@@ -56,10 +57,7 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 
 // runDo interprets the body of a DO block in the open transaction.
 func (s *Session) runDo(ctx context.Context, of *plpgsql.Function) error {
-	f, err := newFrame(ctx, doHost{s}, of, nil, nil)
-	if err == nil {
-		_, err = f.runOne(ctx, &of.Action)
-	}
+	_, err := newFrame(doHost{s}, of, map[*plpgsql.Expr]*embeddedSQL{}).runBlock(ctx, of.Body)
 	return err
 }
 
@@ -68,12 +66,20 @@ type doHost struct{ s *Session }
 
 func (h doHost) notice(n *sqlstate.Error) { h.s.notice(n) }
 
-func (h doHost) session() *Session { return h.s }
+func (h doHost) visibleSchema(ctx context.Context) (*catalog.Schema, error) {
+	schema, err := h.s.schemaFor(ctx, h.s.tx)
+	return h.s.underSearchPath(schema), err
+}
 
 // run runs one SQL statement of the DO block in the session's transaction, and reads all its rows. It refuses
-// transaction commands and COPY. n is sql parsed, or nil.
-func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
-	s := h.s
+// transaction commands and COPY.
+func (h doHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r *Result, err error) {
+	s, sql, n := h.s, q.text, q.node
+	if n == nil {
+		if n, err = parseOne(sql); err != nil {
+			return nil, err
+		}
+	}
 	if n.GetTransactionStmt() != nil || n.GetCopyStmt() != nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unsupported transaction command or COPY in PL/pgSQL")
 	}
@@ -81,10 +87,10 @@ func (h doHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typ
 	for _, a := range args {
 		one.args, one.types = append(one.args, a.v), append(one.types, a.t)
 	}
-	if len(args) == 0 || n == nil {
+	if !isQueryOrDML(n) {
 		r, err = s.run(ctx, one)
 	} else if err = one.scanText(); err == nil {
-		one.node, one.bare, one.reads = n, sql, onlySelects(n)
+		one.node, one.bare, one.reads, one.embedded = n, sql, onlySelects(n), true
 		if err = s.tx.NextSnapshot(ctx); err == nil {
 			r, err = s.runInTransaction(ctx, one)
 		}

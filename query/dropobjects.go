@@ -69,7 +69,7 @@ func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalo
 		return st.dropSchemas(ctx, tx, schema, d)
 	case d.RemoveType == pgquery.ObjectType_OBJECT_TYPE, d.RemoveType == pgquery.ObjectType_OBJECT_DOMAIN:
 		return st.dropTypes(ctx, tx, schema, d)
-	case d.RemoveType == pgquery.ObjectType_OBJECT_FUNCTION, d.RemoveType == pgquery.ObjectType_OBJECT_ROUTINE:
+	case isRoutine(d.RemoveType):
 		return st.dropFunctions(tx, schema, d)
 	case d.RemoveType == pgquery.ObjectType_OBJECT_TRIGGER:
 		return st.dropTriggers(tx, schema, d)

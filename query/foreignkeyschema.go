@@ -65,7 +65,10 @@ func (st *statement) dropTableDependents(tx *txn.Tx, schema *catalog.Schema, t *
 	if err != nil {
 		return nil, err
 	}
-	return st.dropDependentViews(tx, schema, t, -1, t.Kind()+" "+t.Name, r)
+	if schema, err = st.dropDependentViews(tx, schema, t, -1, t.Kind()+" "+t.Name, r); err != nil {
+		return nil, err
+	}
+	return st.dropFunctionsReturning(tx, schema, t, r)
 }
 
 // dropIndexDependents drops the foreign keys that need an index, before the index is dropped. Without CASCADE it fails

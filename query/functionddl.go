@@ -2,7 +2,9 @@ package query
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -12,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
-	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -31,9 +32,11 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	switch {
 	case old != nil && !s.Replace:
 		return sqlstate.New(sqlstate.DuplicateFunction, "function %q already exists with same argument types", f.Name)
-	case old != nil && (old.Result != f.Result || old.Returns != f.Returns):
-		return sqlstate.New(sqlstate.InvalidFunction, "cannot change return type of existing function").
-			With("", "Use DROP FUNCTION "+f.Name+"("+f.Signature()+") first.")
+	case old != nil && old.Procedure != f.Procedure:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot change routine kind").With(strconv.Quote(f.Name)+" is a "+old.Kind()+".", "")
+	case old != nil && forbiddenChange(old, f) != "":
+		return sqlstate.New(sqlstate.InvalidFunction, "cannot %s", forbiddenChange(old, f)).
+			With("", "Use DROP "+strings.ToUpper(f.Kind())+" "+f.Name+"("+f.Signature()+") first.")
 	case old != nil && !old.ComputesAs(f) && describeStoredCaller(schema, old) != "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
 			With(describeStoredCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
@@ -42,22 +45,39 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	default:
 		f.Access = st.newAccess(schema, catalog.FunctionObject, f.SchemaName())
 	}
-	if _, err := parseProcedure(f); err != nil {
+	if schema, err = schema.PutFunction(tx, *f); err != nil {
 		return err
 	}
-	if f.Language == "sql" {
-		if _, err := parse.Parse(f.Body); err != nil {
-			return err
+	return st.checkBody(schema, f)
+}
+
+// forbiddenChange describes a difference between a function and its replacement that would break its callers, "" if there is none.
+func forbiddenChange(old, f *catalog.Function) string {
+	sameColumn := func(a, b catalog.Argument) bool { return a.SQL == b.SQL && a.Name == b.Name }
+	if system.TypeOID(old.Result) != system.TypeOID(f.Result) || old.Returns != f.Returns || old.Set != f.Set || old.RowOf != f.RowOf ||
+		f.Returns == catalog.ReturnsRecord && !slices.EqualFunc(old.Outputs, f.Outputs, sameColumn) {
+		return "change return type of existing function"
+	}
+	for i, a := range old.Args {
+		if a.Name != "" && a.Name != f.Args[i].Name {
+			return "change name of input parameter " + strconv.Quote(a.Name)
 		}
 	}
-	_, err = schema.PutFunction(tx, *f)
-	return err
+	if f.Defaults() < old.Defaults() {
+		return "remove parameter defaults from existing function"
+	}
+	return ""
+}
+
+// isRoutine reports whether a statement about an object names a function or a procedure.
+func isRoutine(t pgquery.ObjectType) bool {
+	return t == pgquery.ObjectType_OBJECT_FUNCTION || t == pgquery.ObjectType_OBJECT_PROCEDURE || t == pgquery.ObjectType_OBJECT_ROUTINE
 }
 
 // dropFunctions runs DROP FUNCTION.
 func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
 	for _, n := range d.Objects {
-		f, err := st.findOwnedFunction(schema, n.GetObjectWithArgs())
+		f, err := st.findOwnedFunction(schema, d.RemoveType, n.GetObjectWithArgs())
 		if d.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedFunction {
 			_, name := parse.QualifiedName(n.GetObjectWithArgs().Objname)
 			st.noticeSkipped("function %s() does not exist", name)
@@ -73,24 +93,34 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 	return nil
 }
 
-// findOwnedFunction finds a function that a statement names, which must belong to the session's role.
-func (st *statement) findOwnedFunction(schema *catalog.Schema, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
+// findOwnedFunction finds a function or a procedure that a statement names as an object of some kind,
+// which must belong to the session's role.
+func (st *statement) findOwnedFunction(schema *catalog.Schema, kind pgquery.ObjectType, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
 	namespace, name := parse.QualifiedName(of.Objname)
 	list := schema.VisibleFunctions(namespace, name)
 	if !of.ArgsUnspecified {
-		types, err := plan.BindTypesIn(schema, st.sql, of.Objargs)
-		if err != nil {
-			return nil, err
+		types := make([]string, len(of.Objargs))
+		for i, n := range of.Objargs {
+			var err error
+			if types[i], err = plan.BindParameterSQL(schema, st.sql, n.GetTypeName()); err != nil {
+				return nil, err
+			}
 		}
-		list = slices.DeleteFunc(list, func(f *catalog.Function) bool {
-			return !slices.EqualFunc(f.Args, types, func(a catalog.Argument, t value.Type) bool { return a.SQL == system.QualifiedNameOf(t) })
-		})
+		list = slices.DeleteFunc(list, func(f *catalog.Function) bool { return f.Signature() != strings.Join(types, ", ") })
+	}
+	isOtherKind := func(f *catalog.Function) bool {
+		return kind != pgquery.ObjectType_OBJECT_ROUTINE && f.Procedure != (kind == pgquery.ObjectType_OBJECT_PROCEDURE)
+	}
+	if of.ArgsUnspecified {
+		list = slices.DeleteFunc(list, isOtherKind)
 	}
 	switch {
 	case len(list) == 0:
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", name)
 	case len(list) > 1:
 		return nil, sqlstate.New(sqlstate.AmbiguousFunction, "function name %q is not unique", name).With("", "Specify the argument list to select the function unambiguously.")
+	case isOtherKind(list[0]):
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s(%s) is a %s", name, list[0].Signature(), list[0].Kind())
 	}
 	if a := st.cachedAuthority; a != nil && !a.owns(list[0].Access.OwnerID()) {
 		return nil, denied("must be owner of function %s", name)
@@ -102,7 +132,7 @@ func (st *statement) findOwnedFunction(schema *catalog.Schema, of *pgquery.Objec
 func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetAlterOwnerStmt()
 	st.notices = nil
-	f, err := st.findOwnedFunction(schema, s.Object.GetObjectWithArgs())
+	f, err := st.findOwnedFunction(schema, s.ObjectType, s.Object.GetObjectWithArgs())
 	if err != nil {
 		return err
 	}
@@ -153,6 +183,27 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 	}
 	st.noticeCascade(lines)
 	return schema.DropFunction(tx, f)
+}
+
+// dropFunctionsReturning drops the functions that return the rows of a table, which is being dropped. Without CASCADE it fails if there
+// are any.
+func (st *statement) dropFunctionsReturning(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
+	functions := schema.Functions
+	for _, key := range slices.Sorted(maps.Keys(functions)) {
+		f := functions[key]
+		if f.RowOf != t.StableID() {
+			continue
+		}
+		if !r.cascade {
+			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", describeRelation(schema, t)).
+				With(describeFunction(f)+" depends on type "+t.Name, "Use DROP ... CASCADE to drop the dependent objects too.")
+		}
+		r.cascaded = append(r.cascaded, describeFunction(f))
+		if schema, err = st.dropFunction(tx, schema, f, true); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
 }
 
 // describeStoredCaller names, for an error, a table or a domain whose constraints, indexes or generated columns
@@ -252,7 +303,7 @@ func (st *statement) dropTriggers(tx *txn.Tx, schema *catalog.Schema, d *pgquery
 
 // describeFunction names a function for an error or a notice, as in "function f(integer)".
 func describeFunction(f *catalog.Function) string {
-	return "function " + f.Name + "(" + f.Signature() + ")"
+	return f.Kind() + " " + f.Name + "(" + f.Signature() + ")"
 }
 
 // functionsOf returns the functions of some schemas, in the order in which they were made.

@@ -258,6 +258,8 @@ func (st *statement) liftConstants(c *compiled, n *pgquery.Node, params []value.
 // columns returns the columns of the result, nil if the statement returns no rows.
 func (c *compiled) columns(q *plan.Query) []plan.Output {
 	switch {
+	case c.command == "CALL":
+		return q.Columns // nil without output parameters
 	case c.change == nil:
 		return q.Columns[: len(q.Columns)-q.Hidden : len(q.Columns)-q.Hidden]
 	case c.change.Returns:

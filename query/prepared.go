@@ -170,7 +170,8 @@ func parseCached(sql string) (*pgquery.Node, error) {
 
 // hasPlan reports whether a statement needs a plan: it is a SELECT, INSERT, UPDATE, DELETE or MERGE.
 func hasPlan(n *pgquery.Node) bool {
-	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil
+	return n.GetSelectStmt() != nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetMergeStmt() != nil ||
+		n.GetCallStmt() != nil
 }
 
 // inBlockOrReadOnly runs fn in the current block, or in a read-only transaction of its own.

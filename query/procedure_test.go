@@ -1,15 +1,39 @@
 package query_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
 
-// Variables are found by name, so a second declaration of a name is refused. The variable of a loop may hide another one.
-func TestShadowedVariablesAreRefused(t *testing.T) {
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query"
+)
+
+// What functions cannot do is refused by name.
+func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 	refused := []string{"!0A000"}
 	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"do $$ declare x int := 1;\nbegin\ndeclare x int; begin x := 2; end; end $$", refused},
-		{"do $$ begin\ndeclare x int; begin x := 1; end;\ndeclare x text; begin x := 'a'; end; end $$", refused},
-		{"do $$ declare r record;\nbegin\ndeclare r record; begin select 1 as a into r; end; end $$", refused},
-		{"do $$ declare i int := 7;\nbegin\nfor i in 1..2 loop if i > 2 then raise 'outer'; end if; end loop;\nif i <> 7 then raise 'inner'; end if; end $$", nil},
+		{"do $$ declare c cursor for select 1; begin for r in c loop null; end loop; end $$", refused},
+		{"do $$ begin commit; end $$", refused},
+		{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
+		{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
+		{"create table t (a int)", nil},
+		{"create function rows_of_t() returns setof t language sql as 'table t'", nil},
+		{"create view v as select * from rows_of_t() with ordinality as r(a, n)", nil},
+		{"alter table t add column b int", refused}, // n would be b
+		{"do $$ " + strings.Repeat("begin ", 600) + strings.Repeat("end; ", 600) + "$$", []string{"!54001"}},
+	})
+}
+
+// The rows that a function returns count against the statement's memory, until those of the next call replace them.
+func TestRowsOfFunctionsAreWithinMemoryLimit(t *testing.T) {
+	w := boot(t, 1, 1)
+	e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 4 << 20})
+	require.NoError(t, err)
+	play(t, e.Session(), []step{
+		{"create function kilobytes(n int) returns setof text language sql as $$select repeat('x', 1000) from generate_series(1, n)$$", nil},
+		{"select count(*) from kilobytes(5000)", []string{"!53200"}},
+		{"select count(*) from generate_series(1, 5) i, kilobytes(1000 + i)", []string{"5015"}},
 	})
 }
 

@@ -2,12 +2,10 @@ package query
 
 import (
 	"context"
+	"encoding/binary"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-
-	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -35,6 +33,7 @@ type procedureCalls struct {
 	rows   map[int64][]value.Value // that triggers have returned, by number, until their last column is read
 	last   int64
 	simple map[string]*compiled // plans of queries without tables, by text and types
+	parsed map[*plpgsql.Expr]*embeddedSQL
 }
 
 // newProcedureCalls returns the state for running the procedures of a statement.
@@ -43,20 +42,18 @@ func (st *statement) newProcedureCalls(ctx context.Context, tx *txn.Tx, began ti
 	if err != nil {
 		return nil, err
 	}
-	return &procedureCalls{st: st, tx: tx, began: began, schema: schema, rows: map[int64][]value.Value{}, simple: map[string]*compiled{}}, nil
+	return &procedureCalls{
+		st: st, tx: tx, began: began, schema: schema,
+		rows: map[int64][]value.Value{}, simple: map[string]*compiled{}, parsed: map[*plpgsql.Expr]*embeddedSQL{},
+	}, nil
 }
 
 // call evaluates a user-defined function, a trigger or a session function, once for each row of args.
 func (c *procedureCalls) call(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
 	var one func(args []value.Value) (value.Value, error)
-	key, created := f.CreatedKey()
 	switch {
-	case created:
-		of := c.schema.Functions[key]
-		if of == nil {
-			return nil, sqlstate.New(sqlstate.UndefinedFunction, "the function has been dropped")
-		}
-		one = func(args []value.Value) (value.Value, error) { return c.callFunction(ctx, of, args) }
+	case f.User != nil:
+		one = func(args []value.Value) (value.Value, error) { return c.callForValue(ctx, f.User, args) }
 	case f.Name == function.FireTriggers:
 		one = func(args []value.Value) (value.Value, error) { return c.fireBefore(ctx, args) }
 	case f.Name == function.FiredColumn:
@@ -76,103 +73,59 @@ func (c *procedureCalls) call(ctx context.Context, f *function.Scalar, args [][]
 	return list, nil
 }
 
-// callFunction calls a user-defined function.
-func (c *procedureCalls) callFunction(ctx context.Context, of *catalog.Function, args []value.Value) (value.Value, error) {
-	values := make([]typedValue, len(args))
-	for i, v := range args {
-		values[i] = typedValue{v, of.Args[i].Type}
+// callForValue calls a user-defined function that returns one value.
+func (c *procedureCalls) callForValue(ctx context.Context, call *function.UserCall, args []value.Value) (v value.Value, err error) {
+	err = c.callForRows(ctx, call, args, func(row []value.Value) error {
+		v = row[0]
+		return nil
+	})
+	return v, err
+}
+
+// callForRows calls a user-defined function or procedure, and passes the rows of its result to emit. A function that returns no set
+// has exactly one row, and a procedure without output parameters has none.
+func (c *procedureCalls) callForRows(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
+	of := c.schema.Functions[call.Key]
+	if of == nil {
+		return sqlstate.New(sqlstate.UndefinedFunction, "the function has been dropped")
 	}
+	rows := 0
+	emitOrNulls := func(row []value.Value) error {
+		if rows++; row == nil {
+			row = make([]value.Value, len(call.Columns))
+		}
+		return emit(row)
+	}
+	isCalled := !of.Strict || !slices.ContainsFunc(args, value.Value.IsNull)
+	if isCalled {
+		if err := c.runFunction(ctx, of, call, args, emitOrNulls); err != nil {
+			return err
+		}
+	}
+	switch {
+	case rows > 0 || of.Set || of.Procedure && of.Returns == catalog.ReturnsVoid:
+		return nil
+	case isCalled && of.Returns == catalog.ReturnsVoid:
+		return emit([]value.Value{value.NewText("")})
+	}
+	return emitOrNulls(nil)
+}
+
+// runFunction runs the body of a function. emit receives nil for a row that is null.
+func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
 	body, err := c.parsedBody(of)
 	if err != nil {
-		return value.Value{}, err
+		return err
 	}
-	f, err := newFrame(ctx, callHost{c}, body, values, nil)
-	if err != nil {
-		return value.Value{}, err
+	f := newCallFrame(callHost{c}, of, body, call.Parameters, args)
+	f.result.columns, f.result.emit = call.Columns, emit
+	if !slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) { // whose types decide which names are fields
+		f.parsed = c.parsed
 	}
-	var v typedValue
 	if of.Language == "sql" {
-		v, err = f.runSQLFunction(ctx, of)
-	} else {
-		v, err = f.runPLpgSQL(ctx, of)
+		return f.runSQLFunction(ctx, of, body.statements)
 	}
-	if err == nil && of.Returns == catalog.ReturnsVoid {
-		return value.NewText(""), nil
-	}
-	if err == nil {
-		v, err = f.convert(ctx, v, of.Result)
-	}
-	return v.v, err
-}
-
-// runPLpgSQL runs a function in PL/pgSQL, and returns its result.
-func (f *frame) runPLpgSQL(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
-	f.returnsValue = of.Returns != catalog.ReturnsVoid
-	j, err := f.runOne(ctx, &f.of.Action)
-	switch {
-	case err != nil || of.Returns == catalog.ReturnsVoid:
-		return v, err
-	case j.kind != jumpReturn || f.result == nil:
-		return v, sqlstate.New(sqlstate.NoReturn, "control reached end of function without RETURN").In("PL/pgSQL function " + of.Name)
-	}
-	return f.returned, nil
-}
-
-// runSQLFunction runs a function in SQL, whose result is the first row of its last statement.
-func (f *frame) runSQLFunction(ctx context.Context, of *catalog.Function) (v typedValue, err error) {
-	list, err := parse.Parse(of.Body)
-	if err != nil {
-		return v, err
-	}
-	for _, s := range list {
-		end := len(of.Body)
-		if s.StmtLen > 0 {
-			end = int(s.StmtLocation + s.StmtLen)
-		}
-		r, err := f.query(ctx, of.Body[s.StmtLocation:end])
-		if err != nil {
-			return v, err
-		}
-		if v = (typedValue{}); len(r.Rows) > 0 && len(r.Columns) > 0 {
-			v = typedValue{r.Rows[0][0], r.Columns[0].Type}
-		}
-	}
-	return v, nil
-}
-
-// parsedBody returns the syntax tree of a function, which the schema caches.
-func (c *procedureCalls) parsedBody(of *catalog.Function) (*plpgsql.Function, error) {
-	type result struct {
-		of  *plpgsql.Function
-		err error
-	}
-	r, _ := c.schema.Derive("procedure\x00"+of.Key(), func() any {
-		body, err := parseProcedure(of)
-		return result{body, err}
-	}).(result)
-	return r.of, r.err
-}
-
-// parseProcedure parses the body of a function in PL/pgSQL. For one in SQL it returns a tree with the parameters only.
-func parseProcedure(of *catalog.Function) (*plpgsql.Function, error) {
-	if of.Language == "sql" {
-		f := new(plpgsql.Function)
-		for _, a := range of.Args {
-			f.Datums = append(f.Datums, plpgsql.Wrapped[plpgsql.Datum]{Kind: plpgsql.Variable, Of: plpgsql.Datum{Name: a.Name}})
-		}
-		return f, nil
-	}
-	args := make([]string, len(of.Args))
-	for i, a := range of.Args {
-		if args[i] = system.NameOf(a.Type); a.Name != "" { // the parser takes a type with a schema for a record
-			args[i] = quoteName(a.Name) + " " + args[i]
-		}
-	}
-	returns := of.Returns
-	if returns == "" {
-		returns = "text" // only the executor needs the type
-	}
-	return plpgsql.ParseFunction(args, returns, of.Body)
+	return f.runPLpgSQL(ctx, of)
 }
 
 // A callHost runs the statements of functions and triggers within a statement.
@@ -180,18 +133,21 @@ type callHost struct{ *procedureCalls }
 
 func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
 
-func (c callHost) session() *Session { return c.st.Session }
+func (c callHost) visibleSchema(context.Context) (*catalog.Schema, error) {
+	return c.st.underSearchPath(c.schema), nil
+}
 
-// run runs a query or a data change in the transaction of the calling statement, with a copy of its session, and reads
-// all its rows. n is the syntax tree of sql, or nil to parse it.
-func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (r *Result, err error) {
+// run runs a query or a data change in the transaction of the calling statement, with a copy of its session. The rows of a
+// long result are in a temporary file.
+func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r *Result, err error) {
+	sql, n := q.text, q.node
 	if n == nil {
 		if n, err = parseOne(sql); err != nil {
 			return nil, err
 		}
 	}
 	if !isQueryOrDML(n) {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE, DELETE and MERGE").
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE, DELETE, MERGE and CALL").
 			In("SQL statement \"" + strings.TrimSpace(sql) + "\"")
 	}
 	outer := c.st.Session
@@ -199,28 +155,44 @@ func (c callHost) run(ctx context.Context, sql string, n *pgquery.Node, args []t
 		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("Functions and triggers call each other more than 64 times.", "")
 	}
 	inner := *outer
-	inner.scan, inner.text, inner.unread, inner.changed, inner.of, inner.lockedKeys, inner.Streams = parse.Scanner{}, nil, nil, nil, nil, nil, false
+	inner.scan, inner.text, inner.unread, inner.changed, inner.of, inner.lockedKeys, inner.Streams = parse.Scanner{}, nil, nil, nil, nil, nil, true
 	inner.calls++
 	if inner.now["verify"] == "on" {
 		inner.now = inner.now.with("verify", "", false)
 	}
-	one := &statement{Session: &inner, sql: sql, node: n, scan: &inner.scan, reads: onlySelects(n)}
-	key := sql
+	one := &statement{Session: &inner, sql: sql, node: n, scan: &inner.scan, reads: onlySelects(n), embedded: true}
 	for _, a := range args {
-		one.args, one.types, key = append(one.args, a.v), append(one.types, a.t), key+"\x00"+string(rune(a.t.Kind))+string(rune(a.t.Element))+strconv.Itoa(int(a.t.OID))
+		one.args, one.types = append(one.args, a.v), append(one.types, a.t)
 	}
+	key := q.planKey(one.types)
 	if p := c.simple[key]; p != nil {
 		r, err = one.runPlan(ctx, c.tx, p, c.began)
 	} else if err = one.scanText(); err == nil {
 		r, err = c.runAndCachePlan(ctx, one, key)
 	}
-	if err == nil {
-		err = r.ReadAll()
+	if err != nil {
+		inner.closeUnread()
 	}
 	outer.outbox, outer.deferred, outer.lastSequence, outer.numbers = inner.outbox, inner.deferred, inner.lastSequence, inner.numbers
 	outer.readsTables = outer.readsTables || inner.readsTables
 	return r, withProcedureContext(err, sql)
 }
+
+// planKey returns the key of the statement's plan for parameters of the given types.
+func (q *embeddedSQL) planKey(types []value.Type) string {
+	key := append(append([]byte(q.text), 0), q.variant...)
+	for _, t := range types {
+		key = append(key, 0, byte(t.Kind), byte(t.Element))
+		for _, n := range []uint32{system.TypeOID(t), uint32(t.Size), uint32(t.Scale)} {
+			key = binary.LittleEndian.AppendUint32(key, n)
+		}
+		key = append(key, t.Enum...)
+	}
+	return string(key)
+}
+
+// maxSimplePlans bounds the plans in procedureCalls.simple, to which each new text of EXECUTE would add one.
+const maxSimplePlans = 256
 
 // runAndCachePlan runs a statement, and caches its plan if that reads no table. Most expressions are like that, and run
 // for each row.
@@ -231,6 +203,9 @@ func (c callHost) runAndCachePlan(ctx context.Context, one *statement, key strin
 	}
 	if p.change != nil || len(p.tables) > 0 || p.query.bound.Procedures || p.query.bound.Changes || p.query.bound.Within {
 		return one.planAndRun(ctx, c.tx, c.began)
+	}
+	if len(c.simple) == maxSimplePlans {
+		clear(c.simple)
 	}
 	c.simple[key] = p
 	return one.runPlan(ctx, c.tx, p, c.began)

@@ -3,13 +3,11 @@ package query
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
-	pgquery "github.com/pganalyze/pg_query_go/v6"
-
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
-	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -17,230 +15,184 @@ import (
 
 // A procedureHost runs the SQL of procedures: a doHost or a callHost.
 type procedureHost interface {
-	// run runs a statement. args are the values of its parameters. The node is that of the text, with marked variables.
-	run(ctx context.Context, sql string, n *pgquery.Node, args []typedValue) (*Result, error)
+	// run runs a statement with the values of its parameters. The caller reads the result with readRows.
+	run(ctx context.Context, q *embeddedSQL, args []typedValue) (*Result, error)
 	// guard runs fn, and undoes its changes if it fails. caught is the error of fn; err reports that the undo has failed.
 	guard(ctx context.Context, fn func() error) (caught, err error)
 	notice(n *sqlstate.Error)
-	session() *Session
+	// visibleSchema returns the schema under the session's search path.
+	visibleSchema(ctx context.Context) (*catalog.Schema, error)
 }
 
-// A typedValue is a value with its type, which null lacks.
+// A typedValue is a value with its type, which null may lack.
 type typedValue struct {
 	v value.Value
 	t value.Type
 }
 
-// A record is a row in a variable of a procedure.
+// A record is a row in a procedure.
 type record struct {
 	names []string
 	cells []typedValue
+	null  bool // the row itself is null, and so are its cells
 }
 
-// A frame is one run of PL/pgSQL code. It holds the variables, by their index in plpgsql.Function.Datums.
+// newRecord returns a record with some columns and their values. A nil row gives nulls.
+func newRecord(columns []plan.Output, row []value.Value) *record {
+	r := &record{names: make([]string, len(columns)), cells: make([]typedValue, len(columns))}
+	for i, c := range columns {
+		if r.names[i], r.cells[i].t = c.Name, c.Type; row != nil {
+			r.cells[i].v = row[i]
+		}
+		if v := r.cells[i].v; c.Type.Fixed && v.Kind() == value.Text { // RETURNING pads a char(n)
+			r.cells[i].v = value.NewText(strings.TrimRight(v.Text(), " "))
+		}
+	}
+	return r
+}
+
+// A variable is the state of a plpgsql.Variable.
+type variable struct {
+	typedValue
+	declared value.Type // the zero Type if it follows from the value
+	// isRow says that the value is in row, which is nil until it is assigned. If fixed is set, the declaration has determined its
+	// fields, and otherwise each assignment does.
+	isRow, fixed bool
+	row          *record
+}
+
+// nullOf returns a variable of a type.
+func nullOf(t value.Type) variable { return variable{typedValue: typedValue{t: t}, declared: t} }
+
+// nullRowOf returns a variable with the given fields.
+func nullRowOf(fields []plan.Output) variable {
+	v := variable{isRow: true, fixed: true, row: newRecord(fields, nil)}
+	v.row.null = true
+	return v
+}
+
+// A frame is one run of a function, a trigger or a DO block.
 type frame struct {
 	host      procedureHost
 	of        *plpgsql.Function
-	values    []typedValue
-	types     []value.Type // of declared variables; the zero Type if it follows from the value
-	rows      []*record    // nil: not assigned
-	names     map[string]int
-	constants map[string]typedValue // such as tg_op, and sqlerrm in a handler
-	args      []typedValue          // $1 and so on
-	rowCount  int                   // ROW_COUNT
-	result    *plpgsql.Expr         // of RETURN
-	caught    error                 // in a handler, for RAISE
+	variables []variable // by plpgsql.Variable.Index
+	// numbered are the variables that $1 and so on mean.
+	numbered int
+	parsed   map[*plpgsql.Expr]*embeddedSQL // nil: each statement is parsed each time
+	readOnly bool                           // the function is not VOLATILE
+	rowCount int                            // ROW_COUNT
+	caught   error                          // in a handler, for RAISE
 
-	returnsValue bool       // false in DO blocks, triggers and functions that return void
-	returned     typedValue // the value of result, if returnsValue
+	result functionResult
 }
 
-// newFrame declares the variables of a procedure, and evaluates their defaults. args are the values of its parameters, which
-// are the first variables. It refuses a name that is declared twice, and a variable with a default in an inner block.
-func newFrame(ctx context.Context, host procedureHost, of *plpgsql.Function, args []typedValue, constant map[string]typedValue) (*frame, error) {
-	n := len(of.Datums)
-	f := &frame{
-		host: host, of: of, values: make([]typedValue, n), types: make([]value.Type, n), rows: make([]*record, n), names: map[string]int{},
-		constants: constant, args: args,
-	}
-	if f.constants == nil {
-		f.constants = map[string]typedValue{}
-	}
-	begins := of.Action.Of.Line
-	for i := range of.Datums {
-		d := &of.Datums[i].Of
-		if kind := of.Datums[i].Kind; kind != plpgsql.Variable && kind != plpgsql.Record {
-			continue
-		}
-		if _, there := f.names[d.Name]; !there {
-			f.names[d.Name] = i
-		} else if isDeclared(&of.Datums[i]) || d.Default != nil || d.Line <= begins {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable %q is declared twice, which is not supported", d.Name)
-		}
-		if d.Default != nil && d.Line > outermostBlock(of).Line {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE in an inner block is not supported").In("line " + strconv.Itoa(d.Line))
-		}
-		if err := f.declare(ctx, i); err != nil {
-			return nil, err
-		}
-		if i < len(args) {
-			f.values[i] = args[i]
-		}
-	}
+// newFrame returns a frame in which all variables are null, and FOUND is false.
+func newFrame(host procedureHost, of *plpgsql.Function, parsed map[*plpgsql.Expr]*embeddedSQL) *frame {
+	f := &frame{host: host, of: of, variables: make([]variable, len(of.Variables)), parsed: parsed}
 	f.setFound(false)
-	return f, nil
+	return f
 }
 
-// outermostBlock returns the outermost block in the text of a procedure. If that has handlers or a label, the parser wraps
-// it in another one without a line.
-func outermostBlock(of *plpgsql.Function) *plpgsql.Statement {
-	block := &of.Action.Of
-	if block.Line == 0 && len(block.Body) > 0 && block.Body[0].Kind == plpgsql.Block {
-		return &block.Body[0].Of
+// setFound sets the variable FOUND, which functions in SQL lack.
+func (f *frame) setFound(found bool) {
+	if v := f.of.Found; v != nil {
+		f.variables[v.Index].typedValue = typedValue{value.NewBool(found), value.Type{Kind: value.Bool}}
 	}
-	return block
 }
 
-// isDeclared reports whether a variable comes from DECLARE, unlike a parameter, FOUND or the variable of a loop.
-func isDeclared(d *plpgsql.Wrapped[plpgsql.Datum]) bool {
-	return d.Of.Line != 0 && !strings.Contains(d.Of.Type.Of.Name, `pg_catalog."`)
-}
-
-// declare gives a variable its type and its first value. It does nothing for records, and for variables that do not come from
-// DECLARE.
-func (f *frame) declare(ctx context.Context, i int) error {
-	d := &f.of.Datums[i].Of
-	if f.of.Datums[i].Kind == plpgsql.Record || !isDeclared(&f.of.Datums[i]) {
-		return nil
-	}
-	if strings.Contains(d.Type.Of.Name, "%") {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "%%TYPE and %%ROWTYPE of variable %q are not supported", d.Name)
-	}
-	t, err := f.variableType(ctx, d.Type.Of.Name)
-	if err != nil {
+// declare gives a variable its type and its first value.
+func (f *frame) declare(ctx context.Context, d *plpgsql.Variable) (err error) {
+	if f.variables[d.Index], err = f.nullOfDeclaration(ctx, d); err != nil || d.Default == nil {
 		return err
 	}
-	if f.types[i], f.values[i].t = t, t; d.Default == nil {
-		return nil
-	}
-	v, err := f.eval(ctx, d.Default.Text)
-	if err == nil {
-		err = f.assign(ctx, i, v)
-	}
-	return err
+	return f.assignExpr(ctx, plpgsql.Target{Variable: d}, d.Default)
 }
 
-// variableType resolves the declared type of a variable. Unlike that of a parameter, it keeps its length or precision.
-func (f *frame) variableType(ctx context.Context, text string) (value.Type, error) {
-	n, err := parseOne("select null::" + text)
-	if err != nil {
-		return value.Type{}, err
-	}
-	name := n.GetSelectStmt().TargetList[0].GetResTarget().Val.GetTypeCast().TypeName
-	if len(name.Typmods) > 0 {
-		null, err := f.eval(ctx, "null::"+text)
-		return null.t, err
-	}
-	types, err := f.host.session().bindTypes(ctx, "", []*pgquery.Node{{Node: &pgquery.Node_TypeName{TypeName: name}}})
-	if err != nil {
-		return value.Type{}, err
-	}
-	return types[0], nil
-}
-
-// setFound sets the variable FOUND.
-func (f *frame) setFound(found bool) {
-	if i, ok := f.names["found"]; ok {
-		f.values[i] = typedValue{value.NewBool(found), value.Type{Kind: value.Bool}}
-	}
-}
-
-// lookup returns the value of a variable or of a record's field, and false if no variable has the name.
-func (f *frame) lookup(names []string) (v typedValue, ok bool, err error) {
-	if v, ok := f.constants[names[0]]; ok && len(names) == 1 {
-		return v, true, nil
-	}
-	i, ok := f.names[names[0]]
-	if !ok || len(names) > 2 || (len(names) == 2) != (f.of.Datums[i].Kind == plpgsql.Record) {
-		return v, false, nil
-	}
-	if len(names) == 1 {
-		return f.values[i], true, nil
-	}
-	r := f.rows[i]
-	if r == nil {
-		return v, true, sqlstate.New(sqlstate.NotInPrerequisiteState, "record %q is not assigned yet", names[0]).
-			With("The tuple structure of a not-yet-assigned record is indeterminate.", "")
-	}
-	at := slices.Index(r.names, names[1])
-	if at < 0 {
-		return v, true, sqlstate.New(sqlstate.UndefinedColumn, "record %q has no field %q", names[0], names[1])
-	}
-	return r.cells[at], true, nil
-}
-
-// query runs a statement of the procedure. References to variables become its parameters.
-func (f *frame) query(ctx context.Context, sql string) (*Result, error) {
-	n, err := parseOne(sql)
-	if err != nil || n == nil {
-		return &Result{}, err
-	}
-	var args []typedValue
-	if strings.Contains(sql, "$") {
-		args = slices.Clone(f.args)
-	}
-	if isQueryOrDML(n) {
-		var bad error
-		parse.MarkVariables(n, func(names []string) int {
-			v, ok, err := f.lookup(names)
-			if bad == nil {
-				bad = err
-			}
-			if !ok {
-				return 0
-			}
-			args = append(args, v)
-			return len(args)
-		})
-		if bad != nil {
-			return nil, bad
-		}
-	}
-	return f.host.run(ctx, sql, n, args)
-}
-
-// isQueryOrDML reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE or MERGE.
-func isQueryOrDML(n *pgquery.Node) bool {
-	return n.GetSelectStmt() != nil && n.GetSelectStmt().IntoClause == nil || n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil ||
-		n.GetMergeStmt() != nil
-}
-
-// eval runs an expression as a SELECT with the procedure's variables, and returns its one value, null without a row.
-func (f *frame) eval(ctx context.Context, text string) (typedValue, error) {
-	r, err := f.query(ctx, "select "+text)
+// nullOfDeclaration resolves the type of a variable, and returns its state without a value.
+func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (variable, error) {
 	switch {
-	case err != nil:
-		return typedValue{}, err
-	case len(r.Columns) != 1:
-		return typedValue{}, sqlstate.New(sqlstate.SyntaxError, "query returned %d columns, expected 1: %s", len(r.Columns), text)
-	case len(r.Rows) > 1:
-		return typedValue{}, sqlstate.New(sqlstate.CardinalityViolation, "query returned more than one row: %s", text)
-	case len(r.Rows) == 0:
-		return typedValue{t: r.Columns[0].Type}, nil
+	case d.Like != nil && d.LikeField != "":
+		cell, err := f.field(d.Like, d.LikeField)
+		if err != nil {
+			return variable{}, err
+		}
+		return nullOf(cell.t), nil
+	case d.Like != nil && f.variables[d.Like.Index].fixed:
+		return nullRowOf(f.variables[d.Like.Index].row.columns()), nil
+	case d.Like != nil && !f.hasFields(d.Like):
+		return nullOf(f.variables[d.Like.Index].t), nil
+	case d.Like != nil || strings.EqualFold(d.Type, catalog.ReturnsRecord):
+		return variable{isRow: true}, nil
+	case strings.EqualFold(d.Type, plpgsql.CursorType):
+		return variable{}, sqlstate.New(sqlstate.FeatureNotSupported, "cursors in PL/pgSQL are not supported")
 	}
-	return typedValue{r.Rows[0][0], r.Columns[0].Type}, nil
+	schema, err := f.host.visibleSchema(ctx)
+	if err != nil {
+		return variable{}, err
+	}
+	t, fields, err := plan.BindVariableType(schema, d.Type)
+	if fields != nil {
+		return nullRowOf(fields), err
+	}
+	return nullOf(t), withProcedureContext(err, "declare "+d.Name+" "+d.Type)
 }
 
-// evalCondition evaluates a condition. Null counts as false.
-func (f *frame) evalCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
-	v, err := f.eval(ctx, e.Text)
-	if err != nil || v.v.IsNull() {
-		return false, err
+// columns returns the names and types of the fields.
+func (r *record) columns() []plan.Output {
+	list := make([]plan.Output, len(r.cells))
+	for i, cell := range r.cells {
+		list[i] = plan.Output{Name: r.names[i], Type: cell.t}
 	}
-	if v.v.Kind() != value.Bool {
-		v, err = f.convert(ctx, v, value.Type{Kind: value.Bool})
+	return list
+}
+
+func (f *frame) hasFields(v *plpgsql.Variable) bool { return f.variables[v.Index].isRow }
+
+// assignedRow returns the record in a variable. It fails if there is none yet.
+func (f *frame) assignedRow(of *plpgsql.Variable) (*record, error) {
+	switch v := &f.variables[of.Index]; {
+	case !v.isRow:
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "variable %q has no fields: its type is not a composite type", of.Name)
+	case v.row == nil:
+		return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "record %q is not assigned yet", of.Name).
+			With("The tuple structure of a not-yet-assigned record is indeterminate.", "")
+	default:
+		return v.row, nil
 	}
-	return err == nil && v.v.Bool(), err
+}
+
+// field returns a field of the record in a variable.
+func (f *frame) field(of *plpgsql.Variable, name string) (*typedValue, error) {
+	r, err := f.assignedRow(of)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.Index(r.names, name)
+	if at < 0 {
+		return nil, sqlstate.New(sqlstate.UndefinedColumn, "record %q has no field %q", of.Name, name)
+	}
+	return &r.cells[at], nil
+}
+
+// valueOf returns the value of a variable or of a field.
+func (f *frame) valueOf(t plpgsql.Target) (typedValue, error) {
+	switch v := &f.variables[t.Variable.Index]; {
+	case t.Field != "":
+		cell, err := f.field(t.Variable, t.Field)
+		if err != nil {
+			return typedValue{}, err
+		}
+		return *cell, nil
+	case v.isRow:
+		return v.row.asValue()
+	default:
+		return v.typedValue, nil
+	}
+}
+
+// asValue returns the record, which may be nil, as one value.
+func (r *record) asValue() (typedValue, error) {
+	return typedValue{}, sqlstate.New(sqlstate.FeatureNotSupported, "a record variable as a value is not supported")
 }
 
 // convert converts a value as an assignment does.
@@ -250,11 +202,15 @@ func (f *frame) convert(ctx context.Context, v typedValue, to value.Type) (typed
 		return v, nil
 	case v.v.IsNull():
 		return typedValue{t: to}, nil
-	case v.t.Kind == to.Kind && v.t.OID == to.OID:
+	case v.t.Kind == to.Kind && v.t.OID == to.OID && v.t.Element == to.Element:
 		c, err := value.Assign(v.v, to)
 		return typedValue{c, to}, err
 	}
-	r, err := f.host.run(ctx, "select cast($1 as "+unboundedTypeName(to)+")", nil, []typedValue{v})
+	from := "$1"
+	if !value.Castable(v.t.Kind, to.Kind) { // PL/pgSQL then converts by way of the text
+		from = "$1::text"
+	}
+	r, err := f.host.run(ctx, &embeddedSQL{text: "select cast(" + from + " as " + unboundedTypeName(to) + ")"}, []typedValue{v})
 	if err != nil {
 		return v, err
 	}
@@ -274,65 +230,106 @@ func unboundedTypeName(t value.Type) string {
 	return name
 }
 
+// isWholeRow reports whether a target is a record variable, and not a field of one.
+func (f *frame) isWholeRow(to plpgsql.Target) bool { return to.Field == "" && f.hasFields(to.Variable) }
+
+// assignExpr evaluates an expression, and assigns its value.
+func (f *frame) assignExpr(ctx context.Context, to plpgsql.Target, e *plpgsql.Expr) error {
+	if f.isWholeRow(to) {
+		r, err := f.evalRow(ctx, e)
+		if err != nil {
+			return err
+		}
+		return f.assignRow(ctx, to.Variable, r)
+	}
+	v, err := f.eval(ctx, e)
+	if err != nil {
+		return err
+	}
+	return f.assign(ctx, to, v)
+}
+
+func errNullAssigned(v *plpgsql.Variable) error {
+	return sqlstate.New(sqlstate.NullNotAllowed, "null value cannot be assigned to variable %q declared NOT NULL", v.Name)
+}
+
 // assign sets a variable, or a field of a record. After an error it keeps its value, which a handler can read.
-func (f *frame) assign(ctx context.Context, i int, v typedValue) (err error) {
-	d := &f.of.Datums[i]
-	switch d.Kind {
-	case plpgsql.Variable:
-		if d.Of.NotNull && v.v.IsNull() {
-			return sqlstate.New(sqlstate.NullNotAllowed, "null value cannot be assigned to variable %q declared NOT NULL", d.Of.Name)
+func (f *frame) assign(ctx context.Context, to plpgsql.Target, v typedValue) (err error) {
+	state := &f.variables[to.Variable.Index]
+	cell, declared := &state.typedValue, state.declared
+	switch {
+	case to.Field != "":
+		if cell, err = f.field(to.Variable, to.Field); err != nil {
+			return err
 		}
-		if v, err = f.convert(ctx, v, f.types[i]); err == nil {
-			f.values[i] = v
+		declared = cell.t
+	case state.isRow:
+		r, err := recordOf(v)
+		if err != nil {
+			return err
 		}
-		return err
-	case plpgsql.RecordField:
-		r := f.rows[d.Of.Parent]
-		if r == nil {
-			return sqlstate.New(sqlstate.NotInPrerequisiteState, "record %q is not assigned yet", f.of.Datums[d.Of.Parent].Of.Name)
-		}
-		at := slices.Index(r.names, d.Of.Field)
-		if at < 0 {
-			return sqlstate.New(sqlstate.UndefinedColumn, "record %q has no field %q", f.of.Datums[d.Of.Parent].Of.Name, d.Of.Field)
-		}
-		if v, err = f.convert(ctx, v, r.cells[at].t); err == nil {
-			r.cells[at] = v
-		}
+		return f.assignRow(ctx, to.Variable, r)
+	case to.Variable.NotNull && v.v.IsNull():
+		return errNullAssigned(to.Variable)
+	}
+	if v, err = f.convert(ctx, v, declared); err != nil {
 		return err
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "an assignment to a whole record is not supported")
+	if *cell = v; to.Field != "" {
+		state.row.null = false
+	}
+	return nil
 }
 
-// store sets the target of INTO or of a loop to a row, nil for none.
-func (f *frame) store(ctx context.Context, to *plpgsql.Wrapped[plpgsql.Datum], r *Result, row []value.Value) error {
-	cell := func(i int) typedValue {
-		if row == nil || i >= len(row) {
-			return typedValue{}
-		}
-		return typedValue{row[i], r.Columns[i].Type}
+// recordOf returns the fields of a value, nil for null.
+func recordOf(v typedValue) (*record, error) {
+	if v.v.IsNull() {
+		return nil, nil
 	}
-	switch to.Kind {
-	case plpgsql.Record:
-		rec := &record{}
-		for i, c := range r.Columns {
-			v := cell(i)
-			v.t = c.Type
-			rec.names, rec.cells = append(rec.names, c.Name), append(rec.cells, v)
-		}
-		f.rows[to.Of.Number] = rec
-		return nil
-	case plpgsql.Row:
-		for i, field := range to.Of.Fields {
-			if err := f.assign(ctx, field.Number, cell(i)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return f.assign(ctx, f.datumIndex(&to.Of), cell(0))
+	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot use a non-composite value as a row")
 }
 
-// datumIndex finds a variable in Datums by its name and line, for statements that embed it without its index.
-func (f *frame) datumIndex(d *plpgsql.Datum) int {
-	return slices.IndexFunc(f.of.Datums, func(o plpgsql.Wrapped[plpgsql.Datum]) bool { return o.Of.Name == d.Name && o.Of.Line == d.Line })
+// assignRow sets a record variable to a copy of a record, or to null for nil. Declared fields are assigned by position: further
+// values are ignored, and missing ones are null.
+func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *record) (err error) {
+	state := &f.variables[to.Index]
+	switch {
+	case to.NotNull && (from == nil || from.null):
+		return errNullAssigned(to)
+	case !state.fixed && from == nil:
+		state.row = nil
+		return nil
+	case !state.fixed:
+		state.row = &record{from.names, slices.Clone(from.cells), from.null}
+		return nil
+	}
+	next := &record{state.row.names, make([]typedValue, len(state.row.cells)), from == nil || from.null}
+	for i := range next.cells {
+		if next.cells[i], err = f.convert(ctx, from.cell(i), state.row.cells[i].t); err != nil {
+			return err
+		}
+	}
+	state.row = next
+	return nil
+}
+
+// cell returns a field by its position. It is null if the record is nil or has fewer.
+func (r *record) cell(i int) typedValue {
+	if r == nil || i >= len(r.cells) {
+		return typedValue{}
+	}
+	return r.cells[i]
+}
+
+// store sets the targets of INTO or of a loop to a row: one record variable to all of it, or each target to a column.
+func (f *frame) store(ctx context.Context, to []plpgsql.Target, row *record) error {
+	if len(to) == 1 && f.isWholeRow(to[0]) {
+		return f.assignRow(ctx, to[0].Variable, row)
+	}
+	for i, t := range to {
+		if err := f.assign(ctx, t, row.cell(i)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // catches reports whether a condition of an EXCEPTION clause matches an error code. A condition whose code ends in 000
@@ -26,93 +28,150 @@ func catches(condition string, code sqlstate.Code) bool {
 	})
 }
 
-// The levels of RAISE, as PostgreSQL numbers them.
-const (
-	raiseInfo      = 17
-	raiseWarning   = 19
-	raiseException = 21
-)
+// noActiveHandler is the error of a statement that needs a caught error.
+const noActiveHandler sqlstate.Code = "0Z002"
 
 // raise runs RAISE. At level EXCEPTION it returns the error; at INFO, NOTICE and WARNING it sends a notice. Without
 // parameters it returns the error that the handler has caught.
-func (f *frame) raise(ctx context.Context, s *plpgsql.Statement) error {
-	if s.Message == "" && s.Condition == "" && len(s.Options) == 0 {
-		if f.caught == nil {
-			return sqlstate.New(sqlstate.NotInPrerequisiteState, "RAISE without parameters cannot be used outside an exception handler")
-		}
-		return f.caught
+func (f *frame) raise(ctx context.Context, s *plpgsql.Raise) error {
+	if s.Level == "" {
+		return cmp.Or(f.caught, error(sqlstate.New(noActiveHandler, "RAISE without parameters cannot be used outside an exception handler")))
 	}
-	message, err := f.raisedMessage(ctx, s)
+	options, err := f.raisedOptions(ctx, s)
 	if err != nil {
 		return err
 	}
-	e := sqlstate.New(sqlstate.RaiseException, "%s", message)
-	if s.Condition != "" {
-		if e.Code, err = conditionCode(s.Condition); err != nil {
+	code := map[string]sqlstate.Code{"exception": sqlstate.RaiseException, "warning": sqlstate.Warning, "notice": sqlstate.Success, "info": sqlstate.Success}[s.Level]
+	condition, given := options["errcode"]
+	if given {
+		if code, err = conditionCode(condition); err != nil {
 			return err
 		}
 	}
-	for _, o := range s.Options {
-		v, err := f.eval(ctx, o.Of.Expr.Text)
-		if err != nil {
-			return err
-		}
-		switch text := v.v.String(); o.Of.Kind {
-		case 0:
-			if e.Code, err = conditionCode(text); err != nil {
-				return err
-			}
-		case 1:
-			e.Message = text
-		case 2:
-			e.Detail = text
-		case 3:
-			e.Hint = text
-		default:
-			return sqlstate.New(sqlstate.FeatureNotSupported, "this option of RAISE is not supported")
-		}
+	message, given := options["message"]
+	if !given {
+		message = cmp.Or(condition, string(code))
 	}
-	if e.Message == "" {
-		e.Message = s.Condition
-	}
-	switch {
-	case s.Level >= raiseException:
+	e := sqlstate.New(code, "%s", message).With(options["detail"], options["hint"])
+	e.Schema, e.Table, e.Column, e.Constraint = options["schema"], options["table"], options["column"], options["constraint"]
+	switch s.Level {
+	case "exception":
 		return e
-	case s.Level >= raiseWarning:
-		e.Code = sqlstate.Warning
-	case s.Level < raiseInfo: // DEBUG and LOG, which clients do not get by default
-		return nil
+	case "debug", "log": // which clients do not get by default
 	default:
-		e.Code = sqlstate.Success
+		f.host.notice(e)
 	}
-	f.host.notice(e)
 	return nil
 }
 
-// raisedMessage puts the parameters of RAISE into its message.
-func (f *frame) raisedMessage(ctx context.Context, s *plpgsql.Statement) (string, error) {
+// raisedOptions evaluates the options of RAISE, to which its condition and its format count as errcode and message.
+func (f *frame) raisedOptions(ctx context.Context, s *plpgsql.Raise) (options map[string]string, err error) {
+	options = map[string]string{}
+	if s.Condition != "" {
+		options["errcode"] = s.Condition
+	}
+	if s.Format != nil {
+		if options["message"], err = f.raisedMessage(ctx, *s.Format, s.Arguments); err != nil {
+			return nil, err
+		}
+	}
+	for _, o := range s.Options {
+		text, isNull, err := f.evalText(ctx, o.Value)
+		switch _, given := options[o.Name]; {
+		case err != nil:
+			return nil, err
+		case isNull:
+			return nil, sqlstate.New(sqlstate.NullNotAllowed, "RAISE statement option cannot be null")
+		case given:
+			return nil, sqlstate.New(sqlstate.SyntaxError, "RAISE option already specified: %s", strings.ToUpper(o.Name))
+		case o.Name == "datatype":
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "DATATYPE of RAISE is not supported")
+		}
+		options[o.Name] = text
+	}
+	return options, nil
+}
+
+// evalText evaluates an expression, and returns the text of its value.
+func (f *frame) evalText(ctx context.Context, e *plpgsql.Expr) (text string, isNull bool, err error) {
+	v, err := f.eval(ctx, e)
+	switch {
+	case err != nil:
+	case v.t.Kind.Day() || v.t.Kind == value.Interval || v.t.Kind == value.Array || v.t.OID != 0: // whose texts depend on the session or the catalog
+		v, err = f.convert(ctx, v, value.Type{Kind: value.Text})
+	case v.t.Fixed:
+		return fmt.Sprintf("%-*s", v.t.Size, v.v.Text()), v.v.IsNull(), nil
+	}
+	return v.v.String(), v.v.IsNull(), err
+}
+
+// raisedMessage puts the arguments of RAISE into its format. The parser has counted them.
+func (f *frame) raisedMessage(ctx context.Context, format string, args []*plpgsql.Expr) (string, error) {
 	var b strings.Builder
-	n := 0
-	for i := 0; i < len(s.Message); i++ {
+	for i := 0; i < len(format); i++ {
 		switch {
-		case s.Message[i] != '%':
-			b.WriteByte(s.Message[i])
-		case strings.HasPrefix(s.Message[i:], "%%"):
+		case format[i] != '%':
+			b.WriteByte(format[i])
+		case strings.HasPrefix(format[i:], "%%"):
 			b.WriteByte('%')
 			i++
 		default:
-			v, err := f.eval(ctx, s.Params[n].Text) // the parser has counted them
+			text, isNull, err := f.evalText(ctx, args[0])
 			if err != nil {
 				return "", err
 			}
-			if n++; v.v.IsNull() {
-				b.WriteString("<NULL>")
-			} else {
-				b.WriteString(v.v.String())
+			if args = args[1:]; isNull {
+				text = "<NULL>"
 			}
+			b.WriteString(text)
 		}
 	}
 	return b.String(), nil
+}
+
+// assert runs ASSERT.
+func (f *frame) assert(ctx context.Context, s *plpgsql.Assert) error {
+	holds, err := f.evalCondition(ctx, s.Condition)
+	if holds || err != nil {
+		return err
+	}
+	message, isNull := "", true
+	if s.Message != nil {
+		if message, isNull, err = f.evalText(ctx, s.Message); err != nil {
+			return err
+		}
+	}
+	if isNull {
+		message = "assertion failed"
+	}
+	return sqlstate.New(sqlstate.AssertFailure, "%s", message)
+}
+
+// getDiagnostics runs GET DIAGNOSTICS.
+func (f *frame) getDiagnostics(ctx context.Context, s *plpgsql.Diagnostics) error {
+	if s.Stacked && f.caught == nil {
+		return sqlstate.New(noActiveHandler, "GET STACKED DIAGNOSTICS cannot be used outside an exception handler")
+	}
+	items := map[string]typedValue{"row_count": {value.NewInt(value.Int8, int64(f.rowCount)), value.Type{Kind: value.Int8}}}
+	if s.Stacked {
+		e := new(sqlstate.Error)
+		errors.As(f.caught, &e)
+		items = map[string]typedValue{
+			"returned_sqlstate": textValue(string(sqlstate.Of(f.caught))), "message_text": textValue(sqlstate.MessageOf(f.caught)),
+			"pg_exception_detail": textValue(e.Detail), "pg_exception_hint": textValue(e.Hint), "pg_exception_context": textValue(e.Context),
+			"schema_name": textValue(e.Schema), "table_name": textValue(e.Table), "column_name": textValue(e.Column), "constraint_name": textValue(e.Constraint),
+		}
+	}
+	for _, item := range s.Items {
+		v, ok := items[item.Name]
+		if !ok {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "GET DIAGNOSTICS of %s is not supported", strings.ToUpper(item.Name))
+		}
+		if err := f.assign(ctx, item.Target, v); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // conditionCode returns the code of a condition or an ERRCODE.

@@ -137,6 +137,8 @@ type txnSource struct {
 	inMemory int64
 	// calls computes functions of the session. It is nil if there is none.
 	calls sessionCalls
+	// procedures runs the user-defined functions that return rows. It is nil if the plan calls no user-defined function.
+	procedures *procedureCalls
 	// alone runs all fragments on this node, because others lack something that the query needs.
 	alone bool
 }
@@ -257,6 +259,9 @@ func (s txnSource) runQuery(ctx context.Context, q *plannedQuery, params []value
 	in := exec.Input{
 		Params: params, Now: now, Source: from, Remote: from, Format: s.e.format(), Bucket: -1, Local: s.e.isSingleNode(),
 		Memory: s.e.memory, MemoryBytes: s.e.o.StatementBytes, Disk: s.e.disk, Report: report, Calls: s.calls,
+	}
+	if s.procedures != nil {
+		in.CallRows = s.procedures.callForRows
 	}
 	if s.spool != nil {
 		s.spool.Close() // from an earlier try

@@ -38,7 +38,7 @@ func (st *statement) permitByKind(p schemaPermit) error {
 		return p.createTable(n.GetCreateStmt())
 	case n.GetCreateFunctionStmt() != nil:
 		return p.createFunction(n.GetCreateFunctionStmt())
-	case n.GetAlterOwnerStmt().GetObjectType() == pgquery.ObjectType_OBJECT_FUNCTION:
+	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()):
 		return nil // the statement checks the function
 	case n.GetCreateTrigStmt() != nil:
 		return p.requireRelationOwner(n.GetCreateTrigStmt().Relation)
@@ -289,7 +289,7 @@ func (p schemaPermit) alterTable(s *pgquery.AlterTableStmt) error {
 // drop checks the ownership of the dropped object, or of its schema.
 func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 	switch s.RemoveType {
-	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
+	case pgquery.ObjectType_OBJECT_FUNCTION, pgquery.ObjectType_OBJECT_PROCEDURE, pgquery.ObjectType_OBJECT_ROUTINE, pgquery.ObjectType_OBJECT_TYPE, pgquery.ObjectType_OBJECT_DOMAIN:
 		return nil // which checks each
 	case pgquery.ObjectType_OBJECT_TRIGGER:
 		for _, n := range s.Objects {
@@ -326,7 +326,7 @@ func (p schemaPermit) drop(s *pgquery.DropStmt) error {
 // findOwnedFunction does.
 func (p schemaPermit) comment(s *pgquery.CommentStmt) error {
 	items := s.Object.GetList().GetItems()
-	if s.Objtype == pgquery.ObjectType_OBJECT_FUNCTION {
+	if isRoutine(s.Objtype) {
 		return nil // findOwnedFunction checks
 	}
 	if s.Objtype == pgquery.ObjectType_OBJECT_SCHEMA {

@@ -23,7 +23,7 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 	if f.Name == function.BlockingBackends {
 		return s.blockingBackends(ctx, args)
 	}
-	if _, created := f.CreatedKey(); created {
+	if f.User != nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a function that is not built in cannot be called here")
 	}
 	list := make([]value.Value, 0, len(args))

@@ -60,7 +60,8 @@ type statement struct {
 
 	fired []changedRow // rows of ON CONFLICT for the triggers after it
 
-	trusted bool // it is a part of another statement, whose privileges were checked
+	trusted  bool // it is a part of another statement, whose privileges were checked
+	embedded bool // a procedure runs it, and reads its rows
 
 	notices []*sqlstate.Error // notices of the last try of a schema change
 }
@@ -228,7 +229,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 		if err != nil {
 			return nil, err
 		}
-		from.calls = c.call
+		from.calls, from.procedures = c.call, c
 	}
 	if !st.verify && q.Hidden == 0 {
 		from.spool = st.cursorRows

@@ -86,84 +86,108 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 	if err != nil {
 		return nil, err
 	}
-	f, err := newFrame(ctx, callHost{c}, body, nil, triggerConstants(t, g, e))
-	if err != nil {
-		return nil, err
-	}
-	f.setRow("old", t, row.before)
-	f.setRow("new", t, row.after)
+	f := newTriggerFrame(c, body, t, g, e, row)
+	f.readOnly = of.Volatility != "volatile"
 	same := row.after
 	if e == catalog.Delete {
 		same = row.before
 	}
 	if g.Condition != "" {
-		if is, err := f.evalCondition(ctx, &plpgsql.Expr{Text: g.Condition}); err != nil || !is {
+		if is, err := f.evalCondition(ctx, c.triggerCondition(g, body)); err != nil || !is {
 			return same, err
 		}
 	}
-	j, err := f.runOne(ctx, &body.Action)
+	var next []value.Value
+	f.result.emit = func(returned []value.Value) error {
+		next = withVisibleColumns(t, same, returned)
+		return nil
+	}
+	j, err := f.runBlock(ctx, body.Body)
 	switch {
 	case err != nil:
 		return nil, err
-	case j.kind != jumpReturn || f.result == nil:
+	case j.kind != jumpReturn:
 		return nil, sqlstate.New(sqlstate.NoReturn, "control reached end of trigger procedure without RETURN").In("PL/pgSQL function " + of.Name)
 	case !g.Before || !g.EachRow:
 		return same, nil
 	}
-	switch name := strings.ToLower(strings.TrimSpace(f.result.Text)); name {
-	case "null":
-		return nil, nil
-	case "new", "old":
-		r := f.rows[f.names[name]]
-		if name == "new" && row.after == nil || name == "old" && row.before == nil {
-			return nil, nil
-		}
-		next := make([]value.Value, len(r.cells))
-		for i, cell := range r.cells {
-			next[i] = cell.v
-		}
-		return next, nil
-	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a trigger that returns anything but NEW, OLD or NULL is not supported").In("PL/pgSQL function " + of.Name)
+	return next, nil
 }
 
-// triggerConstants are the variables that describe to a function what has fired it.
-func triggerConstants(t *catalog.Table, g *catalog.Trigger, e catalog.Event) map[string]typedValue {
-	when, level, text := "AFTER", "STATEMENT", value.Type{Kind: value.Text}
+// triggerCondition returns the WHEN clause of a trigger as an expression of its function.
+func (c *procedureCalls) triggerCondition(g *catalog.Trigger, body *functionBody) *plpgsql.Expr {
+	e, _ := c.schema.Derive("condition\x00"+g.Function+"\x00"+g.Condition, func() any {
+		return &plpgsql.Expr{SQL: "select " + g.Condition, Scope: body.Scope}
+	}).(*plpgsql.Expr)
+	return e
+}
+
+// withVisibleColumns returns a copy of a table's row in which the columns that are not hidden have the given values. It returns nil
+// if either is nil.
+func withVisibleColumns(t *catalog.Table, row, values []value.Value) []value.Value {
+	if row == nil || values == nil {
+		return nil
+	}
+	row = slices.Clone(row)
+	for i := range t.Columns {
+		if !t.Columns[i].Hidden {
+			row[i], values = values[0], values[1:]
+		}
+	}
+	return row
+}
+
+// triggerVariables are the variables that describe to a function what has fired it, in the order of newTriggerFrame.
+var triggerVariables = []string{
+	"old", "new", "tg_op", "tg_name", "tg_when", "tg_level", "tg_table_name", "tg_relname", "tg_table_schema", "tg_relid", "tg_nargs", "tg_argv",
+}
+
+// newTriggerFrame returns the frame for a run of a trigger's function, with triggerVariables set.
+func newTriggerFrame(c *procedureCalls, body *functionBody, t *catalog.Table, g *catalog.Trigger, e catalog.Event, row changedRow) *frame {
+	when, level := "AFTER", "STATEMENT"
 	if g.Before {
 		when = "BEFORE"
 	}
 	if g.EachRow {
 		level = "ROW"
 	}
-	name := value.NewText(t.Name)
-	return map[string]typedValue{
-		"tg_op": {value.NewText(string(e)), text}, "tg_name": {value.NewText(g.Name), text}, "tg_when": {value.NewText(when), text},
-		"tg_level": {value.NewText(level), text}, "tg_table_name": {name, text}, "tg_relname": {name, text},
-		"tg_table_schema": {value.NewText(t.SchemaName()), text}, "tg_nargs": {value.NewInt(value.Int4, 0), value.Type{Kind: value.Int4}},
-		"tg_relid": {value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), value.Type{Kind: value.Int8}},
+	args := typedValue{t: value.ArrayOf(value.Type{Kind: value.Text})}
+	if n := len(g.Arguments); n > 0 {
+		items := make([]value.Value, n)
+		for i, a := range g.Arguments {
+			items[i] = value.NewText(a)
+		}
+		args.v = value.NewArray(items, value.Dimension{Lower: 0, Length: n})
 	}
+	oid, _ := system.Type("oid")
+	f := newFrame(callHost{c}, body.Function, c.parsed)
+	f.variables[0], f.variables[1] = rowVariable(t, row.before), rowVariable(t, row.after)
+	for i, v := range []typedValue{
+		textValue(string(e)), textValue(g.Name), textValue(when), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
+		{value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), oid}, {value.NewInt(value.Int4, int64(len(g.Arguments))), value.Type{Kind: value.Int4}}, args,
+	} {
+		f.variables[2+i] = variable{typedValue: v, declared: v.t}
+	}
+	f.result.isRow = true
+	for _, cell := range f.variables[0].row.cells {
+		f.result.columns = append(f.result.columns, cell.t)
+	}
+	return f
 }
 
-// setRow sets OLD or NEW. Without a row all fields are null.
-func (f *frame) setRow(name string, t *catalog.Table, row []value.Value) {
-	i, ok := f.names[name]
-	if !ok {
-		return
-	}
-	r := &record{}
-	for j := range t.Columns {
-		cell := typedValue{t: t.Columns[j].Type}
-		if row != nil {
-			cell.v = row[j]
+// rowVariable returns OLD or NEW for a row of a table, which is nil if the event has none.
+func rowVariable(t *catalog.Table, row []value.Value) variable {
+	r := &record{null: row == nil}
+	for i := range t.Columns {
+		if c := &t.Columns[i]; !c.Hidden {
+			cell := typedValue{t: c.Type}
+			if row != nil {
+				cell.v = row[i]
+			}
+			r.names, r.cells = append(r.names, c.Name), append(r.cells, cell)
 		}
-		label := t.Columns[j].Name
-		if t.Columns[j].Hidden {
-			label = ""
-		}
-		r.names, r.cells = append(r.names, label), append(r.cells, cell)
 	}
-	f.rows[i] = r
+	return variable{isRow: true, fixed: true, row: r}
 }
 
 // fireForStatement runs the statement-level BEFORE or AFTER triggers of an event. sets are the columns that an UPDATE

@@ -163,6 +163,12 @@ func (st *statement) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old,
 				With("rule _RETURN on "+describeRelation(schema, list[0])+" depends on column \""+old.Columns[i].Name+"\"", "")
 		}
 	}
+	if len(next.Columns) > len(old.Columns) {
+		if list := viewsOf(schema, old, len(old.Columns), nil); len(list) > 0 {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "adding a column is not supported while a view names the columns of a function by position").
+				With(describeRelation(schema, list[0])+" calls a function that returns rows of table "+old.Name, "Drop the view, and create it again.")
+		}
+	}
 	st.noticeCascade(r.cascaded)
 	return schema, nil
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,12 +18,20 @@ type Function struct {
 	Number uint32
 	Name   string
 	// Namespace is the namespace of the function, empty for PublicNamespace.
-	Namespace string     `json:",omitempty"`
-	Args      []Argument `json:",omitempty"`
-	// Result is the type of the result. Returns is ReturnsTrigger or ReturnsVoid for a function without a value, and
-	// otherwise empty.
+	Namespace string `json:",omitempty"`
+	// Args are the parameters for input, and Outputs those for output. One that is INOUT is in both. Modes has the ParameterMode
+	// of each parameter, in order. It is empty if all are IN.
+	Args    []Argument `json:",omitempty"`
+	Outputs []Argument `json:",omitempty"`
+	Modes   string     `json:",omitempty"`
+	// Result is the type of the result, unless Returns names a pseudo-type: one of the constants below, or a polymorphic type.
 	Result  value.Type
 	Returns string `json:",omitempty"`
+	// RowOf is the StableID of the table whose rows the function returns, or 0. Returns is then ReturnsRecord.
+	RowOf uint32 `json:",omitempty"`
+	// Set says that it returns any number of rows, and Procedure that only CALL runs it.
+	Set       bool `json:",omitempty"`
+	Procedure bool `json:",omitempty"`
 	// Language is the language of Body: sql or plpgsql.
 	Language, Body string
 	// Strict says that the function is not called if an argument is null, and returns null.
@@ -33,18 +42,12 @@ type Function struct {
 	Comment    string  `json:",omitempty"`
 }
 
-// The results of a Function other than a value.
+// The pseudo-types of results, besides the polymorphic ones.
 const (
 	ReturnsTrigger = "trigger"
 	ReturnsVoid    = "void"
+	ReturnsRecord  = "record"
 )
-
-// An Argument is a parameter of a function. The name can be empty.
-type Argument struct {
-	Name string `json:",omitempty"`
-	Type value.Type
-	SQL  string // the type as SQL, without modifiers
-}
 
 // SchemaName returns the namespace of the function.
 func (f *Function) SchemaName() string {
@@ -52,6 +55,14 @@ func (f *Function) SchemaName() string {
 		return PublicNamespace
 	}
 	return f.Namespace
+}
+
+// Kind returns "function" or "procedure".
+func (f *Function) Kind() string {
+	if f.Procedure {
+		return "procedure"
+	}
+	return "function"
 }
 
 // Signature returns the types of the arguments as SQL.
@@ -68,13 +79,13 @@ func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x0
 
 // HasType reports whether an argument or the result has the given enum type, or is an array of it.
 func (f *Function) HasType(enum *Type) bool {
-	return enum.IsTypeOf(f.Result) || slices.ContainsFunc(f.Args, func(a Argument) bool { return enum.IsTypeOf(a.Type) })
+	return enum.IsTypeOf(f.Result) || slices.ContainsFunc(f.Parameters(), func(a Parameter) bool { return enum.IsTypeOf(a.Type) })
 }
 
 // ComputesAs reports whether a function has the same definition as another one with its key.
 func (f *Function) ComputesAs(o *Function) bool {
 	return f.Language == o.Language && f.Body == o.Body && f.Strict == o.Strict && f.Volatility == o.Volatility &&
-		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool { return a.Name == b.Name })
+		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool { return a.Name == b.Name && a.Default == b.Default })
 }
 
 // InlinePath returns the search path of the function's body where a constraint, an index or a generated column calls it. Their results
@@ -164,4 +175,17 @@ func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error)
 	next = s.nextVersion()
 	delete(next.Functions, f.Key())
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), tx.Delete(next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
+}
+
+// StableID identifies a table within its database. Unlike the ID, it does not change when the table is rewritten.
+func (t *Table) StableID() uint32 { return cmp.Or(t.Number, t.ID) }
+
+// TableByStableID returns the table or the view with a StableID, nil if there is none.
+func (s *Schema) TableByStableID(id uint32) *Table {
+	for _, t := range s.Tables {
+		if t.StableID() == id {
+			return t
+		}
+	}
+	return nil
 }

@@ -10,6 +10,8 @@ type Trigger struct {
 	Name string
 	// Function is the Key of the function.
 	Function string
+	// Arguments are those of EXECUTE FUNCTION, for TG_ARGV.
+	Arguments []string `json:",omitempty"`
 	// Before says that it runs before the change and not after it, and EachRow that it runs for each row and not once.
 	Before  bool `json:",omitempty"`
 	EachRow bool `json:",omitempty"`

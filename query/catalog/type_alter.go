@@ -64,17 +64,24 @@ func (c typeChange) domain(d *Type) *Type {
 // function returns a copy of a function whose arguments and result use the new type.
 func (c typeChange) function(old *Function) *Function {
 	f := *old
-	f.Args, f.Result = slices.Clone(f.Args), c.valueType(f.Result)
-	for i := range f.Args {
-		a := &f.Args[i]
+	f.Args, f.Outputs, f.Result = c.parameters(f.Args), c.parameters(f.Outputs), c.valueType(f.Result)
+	return &f
+}
+
+// parameters returns a copy of a function's parameters that use the new type.
+func (c typeChange) parameters(old []Argument) []Argument {
+	list := slices.Clone(old)
+	for i := range list {
+		a := &list[i]
 		if !c.old.IsTypeOf(a.Type) {
 			continue
 		}
+		a.Default = c.sql(Part{}, c.defaultOf(a.Type, a.Default))
 		if a.Type, a.SQL = c.valueType(a.Type), c.next.SQL(); a.Type.Kind == value.Array {
 			a.SQL += "[]"
 		}
 	}
-	return &f
+	return list
 }
 
 // table returns a copy of a table whose columns, defaults and stored SQL use the new type.

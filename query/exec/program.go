@@ -56,6 +56,8 @@ type Input struct {
 	// Calls computes functions of the session (see function.Scalar.Session) for several rows at once, each with its
 	// arguments. It is nil in fragments on other nodes, which do not call such functions.
 	Calls func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
+	// CallRows calls a user-defined function, and passes each row of its result to emit. It is nil if the plan has no such calls.
+	CallRows func(ctx context.Context, f *function.UserCall, args []value.Value, emit func(row []value.Value) error) error
 	// Report receives what the operators do, unless it is nil.
 	Report *Report
 

@@ -15,7 +15,9 @@ func (c *compiler) projectSet(s *plan.ProjectSet, need needs) (operator, layout,
 	exprs := make([][]*plan.Expr, len(s.Runs))
 	below := need
 	for i := range s.Runs {
-		exprs[i] = s.Runs[i].Exprs()
+		if exprs[i] = s.Runs[i].Exprs(); s.Runs[i].CallsForRows() {
+			exprs[i] = s.Runs[i].List.Args
+		}
 		below = below.with(exprs[i]...)
 	}
 	in, from, err := c.rel(s.Input, below)
@@ -76,6 +78,7 @@ type seriesIter struct {
 	number     int64             // WITH ORDINALITY of the last row; 0: not started
 	out        batch.Batch
 	rowsOf     []int32 // by output row: its input row
+	rowBytes   int64   // reserved for the rows of user-defined functions
 }
 
 // next returns the next rows of the input, each repeated for the rows that its set-returning functions
@@ -126,7 +129,13 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 	row := s.remaining[0]
 	if s.number == 0 {
 		for i := range s.generators {
-			if err := s.generators[i].begin(s.calls[i].SetFunction, rowValues(s.args[i], row)); err != nil {
+			var err error
+			if of := s.calls[i].SetFunction; of.CallsForRows() {
+				err = s.callForRows(i, rowValues(s.args[i], row))
+			} else if of.Field == 0 {
+				err = s.generators[i].begin(of, rowValues(s.args[i], row))
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -138,6 +147,7 @@ func (s *seriesIter) expandRow(made []*batch.Vector) error {
 		}
 		if !more {
 			s.remaining, s.number = s.remaining[1:], 0
+			s.releaseRows()
 			return nil
 		}
 		s.number++

@@ -29,6 +29,8 @@ type Scalar struct {
 	Former bool
 	// Session says that the session computes the function, on its own node: see exec.Input. It must be Volatile too.
 	Session bool
+	// User is set for a user-defined function.
+	User *UserCall
 
 	call func(args []value.Value) (value.Value, error)
 }

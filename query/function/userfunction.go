@@ -1,10 +1,6 @@
 package function
 
-import (
-	"strings"
-
-	"github.com/phantomdb/phantomdb/query/value"
-)
+import "github.com/phantomdb/phantomdb/query/value"
 
 // User-defined functions and triggers are computed by the session like nextval. Their names contain a blank, so no
 // statement can call them by these.
@@ -17,14 +13,20 @@ const (
 	FiredColumn = "fired column"
 )
 
-// Created returns the Scalar by which plans call a user-defined function, given its key in the catalog.
-func Created(key string, args []value.Kind, result value.Type, strict bool) *Scalar {
-	return &Scalar{Name: userFunctionPrefix + key, Args: args, Result: result.Kind, OID: result.OID, Nulls: !strict, Volatile: true, Session: true}
+// A UserCall is the call of a user-defined function in a plan.
+type UserCall struct {
+	// Key is the function's key in the catalog.
+	Key string
+	// Parameters are the types of all its parameters in this call, and Columns those of its result.
+	Parameters, Columns []value.Type
+	// Rows says that the plan reads the result as rows, and not as one value.
+	Rows bool
 }
 
-// CreatedKey returns the catalog key of a user-defined function, and false for other functions.
-func (f *Scalar) CreatedKey() (key string, ok bool) {
-	return strings.CutPrefix(f.Name, userFunctionPrefix)
+// Scalar returns the function by which the plan makes the call with arguments of the given kinds.
+func (c *UserCall) Scalar(args []value.Kind) *Scalar {
+	result := c.Columns[0]
+	return &Scalar{Name: userFunctionPrefix + c.Key, Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: true, Session: true, User: c}
 }
 
 // The functions by which plans run triggers.

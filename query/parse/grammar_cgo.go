@@ -25,9 +25,6 @@ func grammar(sql string) (*pgquery.ParseResult, error) {
 // deparse returns a syntax tree as SQL.
 func deparse(t *pgquery.ParseResult) (string, error) { return pgquery.Deparse(t) }
 
-// procedures returns the functions in PL/pgSQL that a text creates, as JSON.
-func procedures(sql string) (string, error) { return pgquery.ParsePlPgSqlToJSON(sql) }
-
 // syntaxError returns the message of the parser's error, and its position in characters from 1.
 func syntaxError(err error) (message string, position int) {
 	var e *parser.Error

@@ -5,7 +5,6 @@ package parse
 import (
 	"errors"
 
-	tree "github.com/pganalyze/pg_query_go/v6"
 	pgquery "github.com/wasilibs/go-pgquery"
 	"github.com/wasilibs/go-pgquery/parser"
 )
@@ -25,9 +24,6 @@ func grammar(sql string) (*tree.ParseResult, error) {
 
 // deparse returns a syntax tree as SQL.
 func deparse(t *tree.ParseResult) (string, error) { return pgquery.Deparse(t) }
-
-// procedures returns the functions in PL/pgSQL that a text creates, as JSON.
-func procedures(sql string) (string, error) { return pgquery.ParsePlPgSqlToJSON(sql) }
 
 // syntaxError returns the message of the parser's error, and its position in characters from 1.
 func syntaxError(err error) (message string, position int) {

@@ -73,13 +73,3 @@ func Statement(n *pgquery.Node) (string, error) {
 	}
 	return "", fmt.Errorf("parse: write a statement: %w", err)
 }
-
-// Procedures parses the PL/pgSQL functions that sql creates, and returns their parse trees as libpg_query's JSON.
-func Procedures(sql string) (string, error) {
-	text, err := procedures(sql)
-	if err != nil {
-		message, _ := syntaxError(err)
-		return "", sqlstate.New(sqlstate.SyntaxError, "%s", message)
-	}
-	return text, nil
-}

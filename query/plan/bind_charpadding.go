@@ -45,6 +45,7 @@ func (b *binder) withPadding(q *Query) *Query {
 	}) {
 		return q
 	}
+	q.unpadded = &Query{Rel: q.Rel, Columns: slices.Clone(q.Columns)}
 	p := &Project{Input: q.Rel}
 	for i, c := range q.Columns {
 		e := b.padChar(b.objectName(&Expr{Op: Column, Type: c.Type, ID: c.ID}))
@@ -118,4 +119,12 @@ func (b *binder) literalsAsChar(list []*Expr, compared bool) (err error) {
 		}
 	}
 	return err
+}
+
+// KeepStoredForm makes a bound query return its values as they are stored, and not as clients get them: a char(n) without trailing
+// blanks, and a regclass as its OID. Procedures compute with them.
+func (q *Query) KeepStoredForm() {
+	if q.unpadded != nil {
+		q.Rel, q.Columns = q.unpadded.Rel, q.unpadded.Columns
+	}
 }

@@ -158,22 +158,6 @@ func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*Expr, error) {
 	return nil, sqlstate.New(sqlstate.UndefinedTable, "missing FROM-clause entry for table %q", names[len(names)-2]).At(at)
 }
 
-// variable binds a reference that can mean a variable of a procedure, whose value is a parameter: see parse.MarkVariables. As in
-// PostgreSQL, it is an error if it can mean a column too.
-func (b *binder) variable(s *scope, r *pgquery.ColumnRef, p *pgquery.ParamRef) (*Expr, error) {
-	column := &pgquery.ColumnRef{Fields: r.Fields[:len(r.Fields)-1], Location: r.Location}
-	_, err := b.reference(s, column)
-	switch sqlstate.Of(err) {
-	case sqlstate.UndefinedColumn, sqlstate.UndefinedTable:
-		return b.param(p)
-	case "":
-		name := column.Fields[len(column.Fields)-1].GetString_().GetSval()
-		return nil, sqlstate.New(sqlstate.AmbiguousColumn, "column reference %q is ambiguous", name).
-			With("It could refer to either a PL/pgSQL variable or a table column.", "").At(b.positionOf(r.Location))
-	}
-	return nil, err
-}
-
 // param binds a parameter, $1 and so on. Its type is unknown until the context determines it.
 func (b *binder) param(p *pgquery.ParamRef) (*Expr, error) {
 	n := int(p.Number)

@@ -5,7 +5,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -23,20 +26,21 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 	if of := jsonRecordFunctions[defaultName(first)]; of != "" && len(r.Coldeflist) > 0 && len(r.Functions) == 1 && !r.Ordinality {
 		return b.bindJSONToRecord(s, r, of)
 	}
-	if len(r.Coldeflist) > 0 {
-		return nil, nil, b.unsupported(first, "a function with a column definition list")
+	if err := checkColumnDefinitions(r); err != nil {
+		return nil, nil, err
 	}
 	defer func(place string) { s.place = place }(s.place)
 	s.place = "functions in FROM"
-	c := functionColumns{binder: b, scope: s}
+	c := functionColumns{binder: b, scope: s, positional: len(r.Alias.GetColnames()) > 0 && (r.Ordinality || len(r.Functions) > 1)}
 	for _, item := range r.Functions {
-		if err := c.addFunction(item.GetList().GetItems()[0]); err != nil {
+		parts := item.GetList().GetItems()
+		if err := c.addFunction(parts[0], slices.Concat(r.Coldeflist, parts[1].GetList().GetItems())); err != nil {
 			return nil, nil, err
 		}
 	}
 	name := defaultName(first)
-	single := len(c.out) == 1
-	if r.Alias != nil && single && c.out[0].name != elementName {
+	single := len(c.out) == 1 && !c.hasRows
+	if r.Alias != nil && single && !c.named && c.out[0].name != elementName {
 		c.out[0].name = r.Alias.Aliasname // the alias also names the column
 	}
 	p := c.project(r.Ordinality)
@@ -56,16 +60,54 @@ type functionColumns struct {
 	exprs []*Expr
 	// scalars are the columns of functions that return one value. They are null after the first row.
 	scalars []int
+	// hasRows says that a user-defined function returns rows and not values, and named that an output parameter names a column.
+	hasRows, named bool
+	// positional says that an alias renames columns after those of the first function.
+	positional bool
 }
 
-// addFunction binds one function of FROM, and adds its columns.
-func (c *functionColumns) addFunction(n *pgquery.Node) error {
+// addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list. It chooses
+// between built-in and user-defined functions as functionCall does.
+func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.Node) error {
+	f := n.GetFuncCall()
+	var list []*catalog.Function
+	if f != nil {
+		list = c.schema.VisibleFunctions(parse.QualifiedName(f.Funcname))
+	}
+	if len(list) > 0 && !mayBeBuiltIn(f) {
+		return c.addUserFunction(f, list, definitions)
+	}
+	if len(definitions) > 0 && jsonRecordFunctions[defaultName(n)] != "" {
+		return c.unsupported(n, defaultName(n)+" in ROWS FROM or WITH ORDINALITY")
+	}
+	err := c.addBuiltIn(n)
+	switch {
+	case len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction:
+		return c.addUserFunction(f, list, definitions)
+	case err == nil && len(definitions) > 0:
+		return errNeedlessDefinitions()
+	}
+	return err
+}
+
+// addScalar adds the column of a function that returns one value.
+func (c *functionColumns) addScalar(name string, e *Expr) {
+	c.scalars = append(c.scalars, len(c.out))
+	c.addColumn(name, c.unknownAsText(e))
+}
+
+// addBuiltIn binds a built-in function of FROM, or an expression that looks like one, and adds its columns.
+func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 	f := n.GetFuncCall()
 	if f == nil || !slices.Contains(seriesNames, functionName(f)) {
-		e, err := c.expr(c.scope, n)
+		var e *Expr
+		if f == nil {
+			e, err = c.expr(c.scope, n)
+		} else {
+			e, err = c.builtInCall(c.scope, f)
+		}
 		if err == nil {
-			c.scalars = append(c.scalars, len(c.out))
-			c.addColumn(defaultName(n), c.unknownAsText(e))
+			c.addScalar(defaultName(n), e)
 		}
 		return err
 	}

@@ -61,7 +61,7 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 
 // inlineBody returns the expression that an immutable SQL function selects, nil if it is another function or does more.
 func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
-	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" {
+	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" || slices.ContainsFunc(f.Args, catalog.Argument.IsPolymorphic) {
 		return nil
 	}
 	list, err := parse.Parse(f.Body)

@@ -96,7 +96,7 @@ func (b *binder) insertSource(around *scope, t *catalog.Table, into []int, s *pg
 	rel = &Values{Rows: [][]*Expr{{}}} // DEFAULT VALUES
 	if q := s.SelectStmt.GetSelectStmt(); q != nil {
 		b.expandDefaults(t, into, q)
-		if len(q.ValuesLists) == 1 && callsSeries(q.ValuesLists[0]) {
+		if len(q.ValuesLists) == 1 && b.callsSeries(q.ValuesLists[0]) {
 			q = selectOfValues(q)
 		}
 		b.keepUnknown = true
@@ -142,10 +142,10 @@ func (b *binder) insertedRow(t *catalog.Table, into []int, out []namedColumn, s 
 }
 
 // callsSeries reports whether an expression calls a set-returning function outside of its subqueries.
-func callsSeries(n *pgquery.Node) (calls bool) {
+func (b *binder) callsSeries(n *pgquery.Node) (calls bool) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		if f, ok := n.(*pgquery.FuncCall); ok {
-			calls = calls || slices.Contains(seriesNames, functionName(f))
+			calls = calls || b.returnsSet(f)
 		}
 		_, subquery := n.(*pgquery.SubLink)
 		return !subquery

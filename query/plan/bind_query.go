@@ -57,6 +57,8 @@ type Query struct {
 	//
 	// Deprecated: set_config is a function of the session like others.
 	Sets []int
+
+	unpadded *Query // the plan and the columns before withPadding; nil: the same
 }
 
 // Outputs returns the IDs of the result's columns, in order.

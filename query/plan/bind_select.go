@@ -6,6 +6,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -349,7 +350,7 @@ func inferredName(n *pgquery.Node) (name string, weak bool) {
 	}
 	switch n := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
-		return last(n.ColumnRef.Fields), false
+		return last(parse.Unmarked(n.ColumnRef)), false
 	case *pgquery.Node_FuncCall:
 		return last(n.FuncCall.Funcname), false
 	case *pgquery.Node_AIndirection:
@@ -474,7 +475,7 @@ func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, expr
 		return result(number - 1), nil
 	}
 	ref := n.GetColumnRef()
-	if ref == nil || len(ref.Fields) != 1 || ref.Fields[0].GetString_() == nil {
+	if len(parse.Unmarked(ref)) != 1 || ref.Fields[0].GetString_() == nil {
 		return b.expr(s, n)
 	}
 	name := ref.Fields[0].GetString_().Sval

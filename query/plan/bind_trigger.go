@@ -94,7 +94,7 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 		there bool
 	}{
 		{"CREATE CONSTRAINT TRIGGER", s.Isconstraint}, {"INSTEAD OF", s.Timing&triggerInstead != 0}, {"REFERENCING", len(s.TransitionRels) > 0},
-		{"a trigger on TRUNCATE", s.Events&triggerTruncate != 0}, {"a trigger with arguments", len(s.Args) > 0},
+		{"a trigger on TRUNCATE", s.Events&triggerTruncate != 0},
 	} {
 		if part.there {
 			return nil, g, b.unsupported(s.Relation, part.name)
@@ -111,6 +111,9 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 			return nil, g, err
 		}
 		g.Columns = append(g.Columns, i)
+	}
+	for _, n := range s.Args {
+		g.Arguments = append(g.Arguments, n.GetString_().GetSval())
 	}
 	if g.Function, err = b.triggerFunction(s.Funcname); err != nil {
 		return nil, g, err

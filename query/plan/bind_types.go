@@ -399,11 +399,17 @@ func BindTypesIn(schema *catalog.Schema, sql string, names []*pgquery.Node) ([]v
 		if err != nil {
 			return nil, err
 		}
-		if list[i] = (value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed, Enum: t.Enum}); t.Varying() {
-			list[i] = value.Varchar
-		}
+		list[i] = withoutModifiers(t)
 	}
 	return list, nil
+}
+
+// withoutModifiers returns a type without its length or precision.
+func withoutModifiers(t value.Type) value.Type {
+	if t.Varying() {
+		return value.Varchar
+	}
+	return value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed, Enum: t.Enum}
 }
 
 // userDefinedType returns the enum or domain that a name refers to, nil if there is none. Built-in types come first.

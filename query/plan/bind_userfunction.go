@@ -2,11 +2,13 @@ package plan
 
 import (
 	"slices"
+	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -14,87 +16,199 @@ import (
 // functionCall binds a function call. A user-defined function is called if its schema is named, or if no built-in one
 // takes the arguments.
 func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
-	namespace, name := "", f.Funcname[len(f.Funcname)-1].GetString_().GetSval()
-	if len(f.Funcname) > 1 {
-		namespace = f.Funcname[len(f.Funcname)-2].GetString_().GetSval()
-	}
-	list := b.schema.VisibleFunctions(namespace, name)
-	if len(list) > 0 && namespace != "" {
-		return b.bindUserFunctionCall(s, f, list)
-	}
-	e, err := b.builtInCall(s, f)
-	if len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction {
-		return b.bindUserFunctionCall(s, f, list)
-	}
-	return e, err
-}
-
-// bindUserFunctionCall binds the call of a user-defined function. list has its overloads.
-func (b *binder) bindUserFunctionCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function) (*Expr, error) {
-	at, name := b.positionOf(f.Location), list[0].Name
-	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
-	}
-	args := make([]*Expr, len(f.Args))
-	for i, n := range f.Args {
-		if n.GetNamedArgExpr() != nil {
-			return nil, b.unsupported(n, "an argument by its name")
-		}
-		var err error
-		if args[i], err = b.expr(s, n); err != nil {
+	namespace, name := parse.QualifiedName(f.Funcname)
+	if name == subscriptAssignment {
+		target := f.Args[0].GetAIndirection()
+		old, err := b.expr(s, target.Arg)
+		if err != nil {
 			return nil, err
 		}
+		return b.assignSubscripts(s, old, &pgquery.ResTarget{Name: defaultName(target.Arg), Indirection: target.Indirection}, f.Args[1])
 	}
-	var fit []*catalog.Function
-	var signatures []signature
-	for _, of := range list {
-		if slices.EqualFunc(of.Args, args, func(a catalog.Argument, e *Expr) bool { return !differentEnums(a.Type, e.Type) }) {
-			fit, signatures = append(fit, of), append(signatures, func(i int) value.Kind { return of.Args[i].Type.Kind })
+	list := b.schema.VisibleFunctions(namespace, name)
+	if len(list) == 0 || mayBeBuiltIn(f) {
+		if e, err := b.builtInCall(s, f); len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
+			return e, err
 		}
 	}
-	i, unique := resolveOverload(args, signatures)
-	switch {
-	case i < 0:
-		return nil, errNoFunction(name, args, at)
-	case !unique:
-		return nil, errAmbiguousFunction(name, args, at)
-	case fit[i].Returns == catalog.ReturnsTrigger:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers").At(at)
+	c, err := b.resolveUserCall(s, f, list, false)
+	if err != nil {
+		return nil, err
 	}
-	b.names.addFunction(f, fit[i])
+	return b.userCallValue(s, c)
+}
+
+// mayBeBuiltIn reports whether a call that names a user-defined function can also mean a built-in one.
+func mayBeBuiltIn(f *pgquery.FuncCall) bool {
+	isNamed := func(n *pgquery.Node) bool { return n.GetNamedArgExpr() != nil }
+	return len(f.Funcname) == 1 && (!slices.ContainsFunc(f.Args, isNamed) || function.ParameterNames(functionName(f)) != nil)
+}
+
+// A userCall is a call of a user-defined function or procedure whose overload and types are known.
+type userCall struct {
+	*candidate
+	args []*Expr // for the input parameters
+	at   int
+	// columns are those of the result, without IDs. They are nil for a record that needs a column definition list.
+	columns []namedColumn
+	// parameters are the types of all parameters.
+	parameters []value.Type
+}
+
+// resolveUserCall picks the overload for a call from list, and binds its arguments. isCall says that the statement is CALL.
+func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.Function, isCall bool) (*userCall, error) {
+	c, name := &userCall{at: b.positionOf(f.Location)}, functionName(f)
+	if f.Over != nil || f.AggDistinct || f.AggFilter != nil || len(f.AggOrder) > 0 || f.AggStar {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(c.at)
+	}
+	args, err := b.userArguments(s, f)
+	if err == nil {
+		c.candidate, err = chooseOverload(list, f, args, c.at)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case c.of.Returns == catalog.ReturnsTrigger:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers").At(c.at)
+	case c.of.Procedure && !isCall:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s(%s) is a procedure", name, c.of.Signature()).With("", "To call a procedure, use CALL.").At(c.at)
+	case isCall && !c.of.Procedure:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s(%s) is not a procedure", name, c.of.Signature()).With("", "To call a function, use SELECT.").At(c.at)
+	}
+	b.names.addFunction(f, c.of)
 	if b.called == nil {
 		b.called = map[string]*catalog.Function{}
 	}
 	if len(f.Funcname) == 1 {
-		b.called[name] = fit[i]
+		b.called[name] = c.of
 	}
-	return b.callUserFunction(s, fit[i], args, at)
+	if c.args, err = b.inputArguments(c.candidate, args, c.at); err != nil {
+		return nil, err
+	}
+	return c, b.resolveCallTypes(c)
+}
+
+// resolveCallTypes sets the types of the parameters and of the result of a call.
+func (b *binder) resolveCallTypes(c *userCall) (err error) {
+	for _, p := range c.of.Parameters() {
+		t, err := c.elements.typeOf(p.Argument)
+		if err != nil {
+			return err
+		}
+		c.parameters = append(c.parameters, t)
+	}
+	c.columns, err = resultColumns(b.schema, c.of, c.elements)
+	return err
+}
+
+// resultColumns returns the columns of a function's result, nil if only the call can define them. The column of a function that
+// returns one value has the name of its output parameter, or none.
+func resultColumns(schema *catalog.Schema, f *catalog.Function, of elementTypes) (columns []namedColumn, err error) {
+	if f.RowOf != 0 {
+		t := schema.TableByStableID(f.RowOf)
+		if t == nil {
+			return nil, sqlstate.New(sqlstate.UndefinedObject, "the table whose rows function %s returns has been dropped", f.Name)
+		}
+		for _, c := range t.Columns {
+			if !c.Hidden {
+				columns = append(columns, namedColumn{name: c.Name, typ: c.Type})
+			}
+		}
+		return columns, nil
+	}
+	outputs := f.Outputs
+	if _, polymorphic := polymorphicTypes[f.Returns]; outputs == nil && polymorphic {
+		outputs = []catalog.Argument{{SQL: f.Returns}}
+	} else if outputs == nil && f.Returns != catalog.ReturnsRecord {
+		outputs = []catalog.Argument{{Type: f.Result}}
+	}
+	for i, a := range outputs {
+		c := namedColumn{name: a.Name}
+		if c.name == "" && f.Returns == catalog.ReturnsRecord {
+			c.name = "column" + strconv.Itoa(i+1)
+		}
+		if c.typ, err = of.typeOf(a); err != nil {
+			return nil, err
+		}
+		columns = append(columns, c)
+	}
+	return columns, nil
+}
+
+// callExpr returns the call as the session evaluates it. With rows, it is the List of a SetFunction.
+func (b *binder) callExpr(c *userCall, rows bool) *Expr {
+	b.procedures = true
+	of := &function.UserCall{Key: c.of.Key(), Parameters: c.parameters, Rows: rows}
+	for _, column := range c.columns {
+		of.Columns = append(of.Columns, column.typ)
+	}
+	kinds := make([]value.Kind, len(c.args))
+	for i, e := range c.args {
+		kinds[i] = e.Kind()
+	}
+	return &Expr{Op: Call, Type: of.Columns[0], Func: of.Scalar(kinds), Args: c.args, At: c.at}
 }
 
 // storedPlaces are the parts of a table's definition, which nodes evaluate without a session.
 var storedPlaces = []string{constraintPlace, indexExpressionPlace, indexConditionPlace, generatedPlace}
 
-// callUserFunction converts the arguments of a user-defined function, and returns its inlined body or its call.
-func (b *binder) callUserFunction(s *scope, of *catalog.Function, args []*Expr, at int) (_ *Expr, err error) {
-	kinds := make([]value.Kind, len(args))
-	for i, a := range of.Args {
-		if isUntyped(args[i]) {
-			if args[i], err = b.setType(args[i], a.Type); err != nil {
-				return nil, err
-			}
-		}
-		if kinds[i] = a.Type.Kind; args[i].Type != a.Type {
-			args[i] = convert(args[i], a.Type)
-		}
+// userCallValue returns the value of a call in an expression: the function's inlined body, its call, or for a function that
+// returns a set the current value.
+func (b *binder) userCallValue(s *scope, c *userCall) (*Expr, error) {
+	switch {
+	case c.of.Set && s.series == nil:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed here").At(c.at)
+	case c.of.Returns == catalog.ReturnsRecord:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s returns rows of several columns, which is only supported in FROM", c.of.Name).At(c.at)
+	case c.of.Set:
+		return b.addUserSeries(s.series, c)[0], nil
 	}
 	stored := slices.Contains(storedPlaces, s.place)
-	if e := b.inline(of, args, stored); e != nil {
+	if e := b.inline(c.of, c.args, stored); e != nil {
 		return e, nil
 	}
-	if stored && (s.place == constraintPlace || of.Volatility == "immutable") { // the others are refused as not immutable
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint, an index or a generated column is not supported", of.Name).
-			With("", "These can call built-in functions, and IMMUTABLE functions in SQL that select one immutable expression.").At(at)
+	if stored && (s.place == constraintPlace || c.of.Volatility == "immutable") { // the others are refused as not immutable
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s in a constraint, an index or a generated column is not supported", c.of.Name).
+			With("", "These can call built-in functions, and IMMUTABLE functions in SQL that select one immutable expression.").At(c.at)
 	}
-	b.procedures = true
-	return &Expr{Op: Call, Type: of.Result, Func: function.Created(of.Key(), kinds, of.Result, of.Strict), Args: args, At: at}, nil
+	return b.callExpr(c, false), nil
+}
+
+// addUserSeries adds the rows of a call to a collector, and returns references to their columns.
+func (b *binder) addUserSeries(rows *seriesCollector, c *userCall) (columns []*Expr) {
+	if rows.series == nil {
+		rows.series = &ProjectSet{Number: b.newID()}
+	}
+	for i, column := range c.columns {
+		run := SetFunction{ID: b.newID(), Type: column.typ, Field: i}
+		if i == 0 {
+			run.List = b.callExpr(c, true)
+		}
+		rows.series.Runs, columns = append(rows.series.Runs, run), append(columns, columnRef(run.ID, run.Type))
+	}
+	return columns
+}
+
+// returnsSet reports whether a call can mean a set-returning function, built-in or user-defined.
+func (b *binder) returnsSet(f *pgquery.FuncCall) bool {
+	return slices.Contains(seriesNames, functionName(f)) ||
+		slices.ContainsFunc(b.schema.VisibleFunctions(parse.QualifiedName(f.Funcname)), func(of *catalog.Function) bool { return of.Set })
+}
+
+// variable binds a reference that can mean a variable of a procedure, whose value is a parameter: see parse.MarkVariables. The
+// mark says what happens if it can mean a column too.
+func (b *binder) variable(s *scope, r *pgquery.ColumnRef, mark *pgquery.ParamRef) (*Expr, error) {
+	rule, column := parse.Conflict(mark.Location), &pgquery.ColumnRef{Fields: parse.Unmarked(r), Location: r.Location}
+	if rule != parse.UseVariable {
+		switch e, err := b.reference(s, column); {
+		case sqlstate.Of(err) == sqlstate.UndefinedColumn, sqlstate.Of(err) == sqlstate.UndefinedTable:
+		case err != nil || rule == parse.UseColumn:
+			return e, err
+		default:
+			_, name := parse.QualifiedName(column.Fields)
+			return nil, sqlstate.New(sqlstate.AmbiguousColumn, "column reference %q is ambiguous", name).
+				With("It could refer to either a PL/pgSQL variable or a table column.", "").At(b.positionOf(r.Location))
+		}
+	}
+	return b.param(mark)
 }

@@ -27,8 +27,12 @@ type SetFunction struct {
 	Type value.Type
 	// From, To and By are the arguments of generate_series. A nil By is 1.
 	From, To, By *Expr
-	// List is the array, or JSON array, whose elements are returned. It is nil for generate_series.
+	// List is the array, or JSON array, whose elements are returned. It is nil for generate_series. It can also be the call
+	// of a user-defined function, for the first column of its rows: see CallsForRows.
 	List *Expr
+	// Field is the number of a further column of these rows, from 1. They follow the first one in ProjectSet.Runs, and have no
+	// arguments.
+	Field int
 	// Zone is the time zone whose days generate_series counts. nil is UTC.
 	Zone *time.Location
 }
@@ -50,6 +54,10 @@ func (r *ProjectSet) explainLine() string {
 	for i := range r.Runs {
 		of := &r.Runs[i]
 		text += fmt.Sprintf(" @%d=", of.ID)
+		if of.Field > 0 {
+			text += fmt.Sprintf("column %d", of.Field+1)
+			continue
+		}
 		if of.List != nil {
 			text += fmt.Sprintf("elements of %v", of.List)
 			continue
@@ -60,6 +68,11 @@ func (r *ProjectSet) explainLine() string {
 		}
 	}
 	return text
+}
+
+// CallsForRows reports whether List is the call of a user-defined function that returns rows.
+func (r *SetFunction) CallsForRows() bool {
+	return r.List != nil && r.List.Op == Call && r.List.Func.User != nil && r.List.Func.User.Rows
 }
 
 // Exprs returns the function's arguments.
@@ -130,7 +143,7 @@ func (e *Estimator) projectSetFanout(r *ProjectSet) float64 {
 	most := 1.0
 	for i := range r.Runs {
 		n, of := float64(defaultSeries), &r.Runs[i]
-		if of.List == nil && of.Type.Kind.Integer() {
+		if of.From != nil && of.Type.Kind.Integer() {
 			n = e.seriesLength(of)
 		}
 		e.setStats(of.ID, columnStats{distinct: n})

@@ -48,28 +48,6 @@ func (w *pgCatalog) functionName(f *catalog.Function) string {
 	return function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name)
 }
 
-// resultOID returns the OID of a function's result type.
-func resultOID(f *catalog.Function) uint32 {
-	if f.Returns != "" {
-		return typesByName[f.Returns].oid
-	}
-	return TypeOID(f.Result)
-}
-
-// resultTypeSQL returns the type of a function's result as SQL.
-func (w *pgCatalog) resultTypeSQL(f *catalog.Function) string { return w.formatType(resultOID(f), -1) }
-
-// parametersSQL returns the parameters of a function as SQL.
-func (w *pgCatalog) parametersSQL(f *catalog.Function) string {
-	list := make([]string, len(f.Args))
-	for i, a := range f.Args {
-		if list[i] = w.formatType(TypeOID(a.Type), -1); a.Name != "" {
-			list[i] = function.QuoteName(a.Name) + " " + list[i]
-		}
-	}
-	return strings.Join(list, ", ")
-}
-
 // fillCreatedFunctions adds the rows of pg_proc for user-defined functions.
 func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 	for _, f := range w.createdFunctions() {
@@ -79,25 +57,26 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		}
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
-			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "pronargs": len(f.Args), "prorettype": resultOID(f),
-			"proargtypes": joinInts(len(f.Args), func(i int) int { return int(TypeOID(f.Args[i].Type)) }), "prosrc": f.Body,
+			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": resultOID(f), "prosrc": f.Body,
 		}
-		names := make([]value.Value, len(f.Args))
-		named := false
-		for i, a := range f.Args {
-			names[i], named = value.NewText(a.Name), named || a.Name != ""
+		if f.Set {
+			r["proretset"], r["prorows"] = true, 1000
 		}
-		if named {
-			r["proargnames"] = value.NewArray(names)
+		if f.Procedure {
+			r["prokind"] = "p"
 		}
+		w.describeParameters(r, f)
 		add(r)
 	}
 }
 
 // functionDefinition returns a function as CREATE OR REPLACE FUNCTION.
 func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
-	text := "CREATE OR REPLACE FUNCTION " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parametersSQL(f) + ")\n RETURNS " + w.resultTypeSQL(f) +
-		"\n LANGUAGE " + f.Language + "\n"
+	text := "CREATE OR REPLACE " + strings.ToUpper(f.Kind()) + " " + function.QuoteName(f.SchemaName()) + "." + function.QuoteName(f.Name) + "(" + w.parametersSQL(f) + ")\n"
+	if !f.Procedure {
+		text += " RETURNS " + w.resultTypeSQL(f) + "\n"
+	}
+	text += " LANGUAGE " + f.Language + "\n"
 	options := ""
 	if f.Volatility != "volatile" {
 		options += " " + strings.ToUpper(f.Volatility)
@@ -108,7 +87,7 @@ func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 	if options != "" {
 		text += options + "\n"
 	}
-	tag := "$function$"
+	tag := "$" + f.Kind() + "$"
 	for strings.Contains(f.Body, tag) {
 		tag = tag[:len(tag)-1] + "x$"
 	}
@@ -134,6 +113,7 @@ func fillTriggers(w *pgCatalog, add func(row)) {
 			add(row{
 				"oid": t.triggerOID(i), "tgrelid": t.oid, "tgname": g.Name, "tgfoid": oid, "tgtype": triggerType(g), "tgenabled": enabled,
 				"tgattr": joinInts(len(g.Columns), func(i int) int { return g.Columns[i] + 1 }), "tgqual": orNull(g.Condition),
+				"tgnargs": len(g.Arguments), "tgargs": value.NewBytes(strings.Join(append(slices.Clip(g.Arguments), ""), "\x00")),
 			})
 		}
 	}
@@ -190,7 +170,11 @@ func (w *pgCatalog) triggerCondition(t *table, g *catalog.Trigger, pretty bool) 
 // triggerAction returns the EXECUTE clause of a trigger.
 func (w *pgCatalog) triggerAction(g *catalog.Trigger) string {
 	if f := w.schema.Functions[g.Function]; f != nil {
-		return "EXECUTE FUNCTION " + w.functionName(f) + "()"
+		list := make([]string, len(g.Arguments))
+		for i, a := range g.Arguments {
+			list[i] = "'" + strings.ReplaceAll(a, "'", "''") + "'"
+		}
+		return "EXECUTE FUNCTION " + w.functionName(f) + "(" + strings.Join(list, ", ") + ")"
 	}
 	return ""
 }
@@ -251,4 +235,12 @@ func fillTriggerDepend(w *pgCatalog, add func(row)) {
 			}
 		}
 	}
+}
+
+// functionResult implements pg_get_function_result, which is null for a procedure.
+func functionResult(w *pgCatalog, a values) (value.Value, error) {
+	if f := w.createdFunction(uint32(a[0].Int())); f != nil && f.Procedure {
+		return value.Value{}, nil
+	}
+	return describeFunction((*pgCatalog).resultTypeSQL, (*procedure).resultType)(w, a)
 }

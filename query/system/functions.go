@@ -200,10 +200,10 @@ var functions = map[string][]catalogFunction{
 		{kindList{value.Int8}, text, constraintText},
 		{kindList{value.Int8, value.Bool}, text, constraintText},
 	},
-	"pg_get_function_result":             {{kindList{value.Int8}, text, describeFunction((*pgCatalog).resultTypeSQL, (*procedure).resultType)}},
+	"pg_get_function_result":             {{kindList{value.Int8}, text, functionResult}},
 	"pg_get_function_arguments":          {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parametersSQL, (*procedure).argumentTypes)}},
 	"pg_get_functiondef":                 {{kindList{value.Int8}, text, describeFunction((*pgCatalog).functionDefinition, nil)}},
-	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction((*pgCatalog).parametersSQL, (*procedure).argumentTypes)}},
+	"pg_get_function_identity_arguments": {{kindList{value.Int8}, text, describeFunction((*pgCatalog).identitySQL, (*procedure).argumentTypes)}},
 	"format_type": {{kindList{value.Int8, value.Int4}, text, func(w *pgCatalog, a values) (value.Value, error) {
 		if a[0].IsNull() {
 			return value.Value{}, nil

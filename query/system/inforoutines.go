@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -34,13 +35,18 @@ func fillInfoRoutines(w *pgCatalog, add func(row)) {
 			body = "SQL"
 		}
 		r := row{
-			"routine_catalog": Database, "routine_schema": f.SchemaName(), "routine_name": f.Name, "routine_type": "FUNCTION", "dtd_identifier": "0",
+			"routine_catalog": Database, "routine_schema": f.SchemaName(), "routine_name": f.Name, "routine_type": strings.ToUpper(f.Kind()), "dtd_identifier": "0",
 			"routine_body": body, "routine_definition": f.Body, "external_language": strings.ToUpper(f.Language), "parameter_style": "GENERAL",
 			"is_deterministic": yesOrNo(f.Volatility == "immutable"), "sql_data_access": "MODIFIES", "is_null_call": yesOrNo(f.Strict), "schema_level_routine": "YES",
 			"max_dynamic_result_sets": 0, "security_type": "INVOKER", "as_locator": "NO", "is_udt_dependent": "NO",
 		}
 		maps.Copy(r, routineRow(f))
-		maps.Copy(r, routineType(result, "type_"))
+		if f.Procedure {
+			delete(r, "is_null_call")
+			delete(r, "dtd_identifier")
+		} else {
+			maps.Copy(r, routineType(result, "type_"))
+		}
 		add(r)
 	}
 }
@@ -48,10 +54,14 @@ func fillInfoRoutines(w *pgCatalog, add func(row)) {
 // fillInfoParameters adds the rows of information_schema.parameters for user-defined functions.
 func fillInfoParameters(w *pgCatalog, add func(row)) {
 	for _, f := range w.createdFunctions() {
-		for i, a := range f.Args {
+		for i, a := range f.Parameters() {
+			mode := map[catalog.ParameterMode]string{catalog.Variadic: "IN", catalog.TableColumn: "OUT"}[a.Mode]
+			if a.IsPolymorphic() {
+				a.Type = typesByName[a.SQL].valueType()
+			}
 			r := row{
-				"ordinal_position": i + 1, "parameter_mode": "IN", "is_result": "NO", "as_locator": "NO", "parameter_name": orNull(a.Name),
-				"dtd_identifier": strconv.Itoa(i + 1),
+				"ordinal_position": i + 1, "parameter_mode": cmp.Or(mode, modeKeywords[a.Mode]), "is_result": "NO", "as_locator": "NO", "parameter_name": orNull(a.Name),
+				"dtd_identifier": strconv.Itoa(i + 1), "parameter_default": orNull(w.parameterDefault(a.Argument)),
 			}
 			maps.Copy(r, routineRow(f))
 			maps.Copy(r, routineType(a.Type, ""))

@@ -42,7 +42,7 @@ func (w *pgCatalog) signature(oid uint32) string {
 	if f := w.createdFunction(oid); f != nil {
 		list := make([]string, len(f.Args))
 		for i, a := range f.Args {
-			list[i] = w.formatType(TypeOID(a.Type), -1)
+			list[i] = w.formatType(parameterOID(a), -1)
 		}
 		return w.functionName(f) + "(" + strings.Join(list, ",") + ")"
 	}
@@ -110,7 +110,7 @@ func (w *pgCatalog) findProcedure(text string) (uint32, error) {
 		}
 	}
 	for _, f := range w.schema.VisibleFunctions(schema, bare) {
-		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return TypeOID(a.Type) == oid }) {
+		if slices.EqualFunc(f.Args, args, func(a catalog.Argument, oid uint32) bool { return parameterOID(a) == oid }) {
 			return functionOID(f), nil
 		}
 	}

@@ -1,200 +1,154 @@
 package plpgsql
 
-import (
-	"encoding/json"
-	"fmt"
-	"strings"
-
-	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
-)
+import "github.com/phantomdb/phantomdb/query/parse"
 
 // A Function is a parsed function or DO block.
 type Function struct {
-	Datums []Wrapped[Datum] `json:"datums"`
-	Action Node             `json:"action"`
+	// Variables are those of all blocks, by Variable.Index. The parameters come first.
+	Variables []*Variable
+	// Scope has the parameters, FOUND and the variables of a trigger.
+	Scope    *Scope
+	Found    *Variable
+	Body     *Block
+	Conflict parse.Conflict // of #variable_conflict
 }
 
-// A Datum is a variable, a record, a field of a record, or a list of variables.
-type Datum struct {
-	Name     string        `json:"refname"`
-	Line     int           `json:"lineno"`
-	Type     Wrapped[Type] `json:"datatype"`
-	Default  *Expr         `json:"default_val"`
-	Constant bool          `json:"isconst"`
-	NotNull  bool          `json:"notnull"`
-	Number   int           `json:"dno"` // of a record: its index in Function.Datums
-	Field    string        `json:"fieldname"`
-	Parent   int           `json:"recparentno"`
-	Fields   []struct {
-		Number int `json:"varno"`
-	} `json:"fields"`
+// An Expr is an expression or a statement.
+type Expr struct {
+	// SQL is a whole statement. For an expression it is a SELECT.
+	SQL   string
+	Scope *Scope
 }
 
-// A Type is the type of a variable, as SQL.
-type Type struct {
-	Name string `json:"typname"`
+// A Target is what a statement assigns to: a variable, or a field of it.
+type Target struct {
+	Variable *Variable
+	Field    string
 }
 
-// A Node is a statement with its kind, such as If.
-type Node = Wrapped[Statement]
+// A Statement is a pointer to one of the types below.
+type Statement any
 
-// The kinds of statements and datums.
-const (
-	Block       = "PLpgSQL_stmt_block"
-	Assign      = "PLpgSQL_stmt_assign"
-	If          = "PLpgSQL_stmt_if"
-	Case        = "PLpgSQL_stmt_case"
-	Loop        = "PLpgSQL_stmt_loop"
-	While       = "PLpgSQL_stmt_while"
-	ForNumbers  = "PLpgSQL_stmt_fori"
-	ForRows     = "PLpgSQL_stmt_fors"
-	ForDynamic  = "PLpgSQL_stmt_dynfors"
-	Exit        = "PLpgSQL_stmt_exit"
-	Return      = "PLpgSQL_stmt_return"
-	Raise       = "PLpgSQL_stmt_raise"
-	Assert      = "PLpgSQL_stmt_assert"
-	SQL         = "PLpgSQL_stmt_execsql"
-	Dynamic     = "PLpgSQL_stmt_dynexecute"
-	Perform     = "PLpgSQL_stmt_perform"
-	Diagnostics = "PLpgSQL_stmt_getdiag"
-
-	Variable    = "PLpgSQL_var"
-	Record      = "PLpgSQL_rec"
-	RecordField = "PLpgSQL_recfield"
-	Row         = "PLpgSQL_row"
+// The statements that hold others.
+type (
+	// A Block is BEGIN ... END. Its variables are initialized each time that it is entered.
+	Block struct {
+		Label     string
+		Variables []*Variable
+		Body      []Statement
+		Handlers  []Handler
+		// State and Message are SQLSTATE and SQLERRM, if there are handlers.
+		State, Message *Variable
+	}
+	// A Handler is a WHEN of an EXCEPTION clause. Conditions are names or SQLSTATEs.
+	Handler struct {
+		Conditions []string
+		Body       []Statement
+	}
+	// A Choice is IF or CASE. It runs the first branch whose condition is true. A CASE with an operand first assigns it to
+	// Subject, to which the conditions refer.
+	Choice struct {
+		Operand   *Expr
+		Subject   *Variable
+		Branches  []Branch
+		MustMatch bool // it is CASE
+	}
+	// A Branch is a part of a Choice. ELSE has no condition.
+	Branch struct {
+		Condition *Expr
+		Body      []Statement
+	}
+	// A Loop is LOOP or WHILE, and a part of the other loops.
+	Loop struct {
+		Label string
+		While *Expr
+		Body  []Statement
+	}
+	// A ForRange is FOR over integers. Step may be nil.
+	ForRange struct {
+		Loop
+		Variable       *Variable
+		From, To, Step *Expr
+		Reverse        bool
+	}
+	// A ForRows is FOR over the rows of a query.
+	ForRows struct {
+		Loop
+		Targets []Target
+		Query   Query
+	}
+	// A ForEach is FOREACH over the elements of an array, or over its slices of Slice dimensions.
+	ForEach struct {
+		Loop
+		Targets []Target
+		Slice   int
+		Array   *Expr
+	}
 )
 
-// A Statement has the fields of all kinds.
-type Statement struct {
-	Line  int    `json:"lineno"`
-	Label string `json:"label"`
-	Body  []Node `json:"body"`
-
-	Cond      *Expr  `json:"cond"`
-	Then      []Node `json:"then_body"`
-	ElseIfs   []Node `json:"elsif_list"`
-	Else      []Node `json:"else_body"`
-	Stmts     []Node `json:"stmts"` // of an ELSIF or a WHEN
-	Test      *Expr  `json:"t_expr"`
-	TestVar   int    `json:"t_varno"`
-	Whens     []Node `json:"case_when_list"`
-	HasElse   bool   `json:"have_else"`
-	ElseStmts []Node `json:"else_stmts"`
-
-	Expr    *Expr           `json:"expr"`
-	Number  int             `json:"varno"` // of the variable that gets Expr
-	Var     *Wrapped[Datum] `json:"var"`
-	Lower   *Expr           `json:"lower"`
-	Upper   *Expr           `json:"upper"`
-	Step    *Expr           `json:"step"`
-	Reverse bool            `json:"reverse"`
-	IsExit  bool            `json:"is_exit"` // and not CONTINUE
-
-	Query  *Expr           `json:"query"`
-	SQL    *Expr           `json:"sqlstmt"`
-	Into   bool            `json:"into"`
-	Strict bool            `json:"strict"`
-	Target *Wrapped[Datum] `json:"target"`
-	Params []*Expr         `json:"params"`
-
-	Level     int               `json:"elog_level"`
-	Condition string            `json:"condname"`
-	Message   string            `json:"message"`
-	Text      *Expr             `json:"-"`
-	Options   []Wrapped[Option] `json:"options"`
-	Items     []Wrapped[Item]   `json:"diag_items"`
-	Stacked   bool              `json:"is_stacked"`
-
-	Exceptions *Wrapped[struct {
-		List []Wrapped[Handler] `json:"exc_list"`
-	}] `json:"exceptions"`
+// A Query is a statement, or with Dynamic an expression for the text of one, as in EXECUTE.
+type Query struct {
+	*Expr
+	Dynamic bool
+	Using   []*Expr
 }
 
-// An Option is a part of USING in RAISE.
-type Option struct {
-	Kind int   `json:"opt_type"` // 0 is ERRCODE, then MESSAGE, DETAIL and HINT
-	Expr *Expr `json:"expr"`
-}
-
-// An Item is a part of GET DIAGNOSTICS.
-type Item struct {
-	Kind   string `json:"kind"`
-	Target int    `json:"target"`
-}
-
-// A Handler is a WHEN of an EXCEPTION clause.
-type Handler struct {
-	Conditions []Wrapped[struct {
-		Name string `json:"condname"`
-	}] `json:"conditions"`
-	Action []Node `json:"action"`
-}
-
-// An Expr is an expression or a statement, as SQL.
-type Expr struct{ Text string }
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (e *Expr) UnmarshalJSON(b []byte) error {
-	var w Wrapped[struct {
-		Query string `json:"query"`
-	}]
-	err := json.Unmarshal(b, &w)
-	e.Text = w.Of.Query
-	return err
-}
-
-// A Wrapped is an object with its kind.
-type Wrapped[T any] struct {
-	Kind string
-	Of   T
-}
-
-// UnmarshalJSON decodes an object with one member: its name into Kind, its value into Of.
-func (w *Wrapped[T]) UnmarshalJSON(b []byte) error {
-	var m map[string]json.RawMessage
-	if err := json.Unmarshal(b, &m); err != nil {
-		return err
+// The simple statements.
+type (
+	// An Assign is an assignment. If the target has subscripts, Value selects the subscripted target and then the value.
+	Assign struct {
+		Target      Target
+		Value       *Expr
+		Subscripted bool
 	}
-	for kind, of := range m {
-		w.Kind = kind
-		return json.Unmarshal(of, &w.Of)
+	// An Exit is EXIT or CONTINUE. When may be nil.
+	Exit struct {
+		Continue bool
+		Label    string
+		When     *Expr
 	}
-	return nil
-}
-
-// ParseBlock parses the code of a DO statement.
-func ParseBlock(code string) (*Function, error) { return parseOne("do " + dollarQuoted(code)) }
-
-// dollarQuoted returns a text as a dollar-quoted literal, with a tag that neither the text contains nor its end begins.
-func dollarQuoted(text string) string {
-	tag := "$body$"
-	for i := 0; strings.Contains(text+"$", tag); i++ {
-		tag = fmt.Sprintf("$body%d$", i)
+	// A Return is RETURN or RETURN NEXT. Value may be nil.
+	Return struct {
+		Next  bool
+		Value *Expr
 	}
-	return tag + text + tag
-}
-
-// parseOne parses a DO or CREATE FUNCTION statement, and returns the tree of its body.
-func parseOne(sql string) (*Function, error) {
-	text, err := parse.Procedures(sql)
-	if err != nil {
-		if message := sqlstate.MessageOf(err); strings.HasPrefix(message, "unrecognized exception condition") { // the parser reports no codes
-			err = sqlstate.New(sqlstate.UndefinedObject, "%s", message)
-		}
-		return nil, err
+	// A ReturnQuery is RETURN QUERY.
+	ReturnQuery struct{ Query Query }
+	// A Raise is RAISE. Without a level it raises the caught error again. Options are by their names in lower case.
+	Raise struct {
+		Level     string
+		Condition string
+		Format    *string
+		Arguments []*Expr
+		Options   []Option
 	}
-	var list []Wrapped[Function]
-	if err := json.Unmarshal([]byte(text), &list); err != nil {
-		return nil, fmt.Errorf("plpgsql: the parser's answer: %w", err)
+	// An Option is a part of USING in RAISE.
+	Option struct {
+		Name  string
+		Value *Expr
 	}
-	if len(list) != 1 {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "the code must be a single PL/pgSQL block")
+	// An Assert is ASSERT. Message may be nil.
+	Assert struct{ Condition, Message *Expr }
+	// An SQL is an SQL statement, EXECUTE or PERFORM.
+	SQL struct {
+		Query   Query
+		Perform bool
+		Into    []Target
+		Strict  bool
 	}
-	return &list[0].Of, nil
-}
-
-// ParseFunction parses a function. args are its parameters as SQL, such as "a integer".
-func ParseFunction(args []string, returns, body string) (*Function, error) {
-	return parseOne("create function f(" + strings.Join(args, ", ") + ") returns " + returns + " language plpgsql as " + dollarQuoted(body))
-}
+	// A Diagnostics is GET DIAGNOSTICS.
+	Diagnostics struct {
+		Stacked bool
+		Items   []Item
+	}
+	// An Item is a part of GET DIAGNOSTICS, with its name in lower case.
+	Item struct {
+		Target Target
+		Name   string
+	}
+	// An Unsupported is a statement that fails when it is reached.
+	Unsupported struct {
+		Name string
+		Line int
+	}
+)

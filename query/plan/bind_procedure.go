@@ -1,0 +1,129 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// BindCall binds a CALL. The query returns the output parameters as one row, or no row and no column if there are none. BindCall
+// sets s.Outargs to the arguments of these parameters, with nil for an omitted one.
+func BindCall(schema *catalog.Schema, sql string, s *pgquery.CallStmt, params []value.Type) (*Query, error) {
+	b := &binder{schema: schema, sql: sql, params: slices.Clone(params)}
+	f := s.Funccall
+	list := schema.VisibleFunctions(parse.QualifiedName(f.Funcname))
+	if name := functionName(f); len(list) == 0 && (function.Scalars(name) != nil || function.Aggregates(name) != nil) {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a procedure", name).With("", "To call a function, use SELECT.").At(b.positionOf(f.Location))
+	}
+	c, err := b.resolveUserCall(&scope{place: "CALL arguments"}, f, list, true)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(c.args, containsSubquery) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in CALL argument").At(c.at)
+	}
+	s.Outargs = nil
+	for place, p := range c.listed {
+		if i := slices.Index(c.places, place); p.Mode.IsOutput() && i < 0 {
+			s.Outargs = append(s.Outargs, new(pgquery.Node))
+		} else if p.Mode.IsOutput() {
+			s.Outargs = append(s.Outargs, cmp.Or(f.Args[i].GetNamedArgExpr().GetArg(), f.Args[i]))
+		}
+	}
+	var rows seriesCollector
+	q := &Query{Procedures: true}
+	for i, e := range b.addUserSeries(&rows, c)[:len(c.of.Outputs)] {
+		q.Columns = append(q.Columns, Output{Name: c.columns[i].name, ID: e.ID, Type: e.Type})
+	}
+	q.Rel = rows.addSeries(nil)
+	b.withPadding(q)
+	q.Params, err = b.parameterTypes()
+	q.Last, q.Facts, q.Tells, q.Needs = b.last, b.facts, b.readsSystemTables || b.functions != nil, b.requiredPrivileges()
+	return q, err
+}
+
+// subscriptAssignment names the call that SubscriptAssignment makes. No name of SQL has a zero byte.
+const subscriptAssignment = "\x00subscript assignment"
+
+// SubscriptAssignment returns an expression for the value of a variable after target := val. target is the variable with subscripts.
+func SubscriptAssignment(target *pgquery.A_Indirection, val *pgquery.Node) *pgquery.Node {
+	args := []*pgquery.Node{{Node: &pgquery.Node_AIndirection{AIndirection: target}}, val}
+	return pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode(subscriptAssignment)}, args, -1)
+}
+
+// BindVariableType resolves the type of a variable of PL/pgSQL, with its modifiers. text can end in %type or %rowtype. For the row
+// of a table it returns the columns instead of a type.
+func BindVariableType(schema *catalog.Schema, text string) (t value.Type, fields []Output, err error) {
+	text, isRow := strings.CutSuffix(text, "%rowtype")
+	text, isColumn := strings.CutSuffix(text, "%type")
+	if !isRow && !isColumn {
+		text = "null::" + text
+	}
+	n, err := parseExpr(text)
+	if err != nil {
+		return t, nil, err
+	}
+	b, names, name := &binder{schema: schema}, n.GetColumnRef().GetFields(), n.GetTypeCast().GetTypeName()
+	var table *catalog.Table
+	switch {
+	case names == nil && name == nil:
+		err = sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", strings.TrimPrefix(text, "null::"))
+	case isColumn:
+		if t, err = b.typeOfColumn(names); err != nil && sqlstate.Of(err) != sqlstate.FeatureNotSupported {
+			err = sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", text+"%type").With(sqlstate.MessageOf(err), "")
+		}
+	case isRow:
+		namespace, name := parse.QualifiedName(names)
+		table, err = b.relation(&pgquery.RangeVar{Schemaname: namespace, Relname: name, Location: -1})
+	default:
+		if table = b.tableOfRowType(name); table == nil {
+			t, _, err = b.typeName(name)
+		}
+	}
+	for i := 0; table != nil && i < len(table.Columns); i++ {
+		if c := &table.Columns[i]; !c.Hidden {
+			fields = append(fields, Output{Name: c.Name, Type: c.Type})
+		}
+	}
+	return t, fields, err
+}
+
+// ResultTypes returns the types of the columns of a function's result. It returns nil if they depend on the call.
+func ResultTypes(schema *catalog.Schema, f *catalog.Function) (types []value.Type) {
+	columns, _ := resultColumns(schema, f, elementTypes{}) // which fails for polymorphic types
+	for _, c := range columns {
+		types = append(types, c.typ)
+	}
+	return types
+}
+
+// CheckSQLResult returns an error unless the columns of the last statement of a function in SQL can be assigned to those of its
+// result, which have the given types.
+func CheckSQLResult(f *catalog.Function, columns []Output, types []value.Type) error {
+	detail := ""
+	for i := range min(len(columns), len(types)) {
+		t := columns[i].Type
+		if t.OID != types[i].OID && !isAssignable(t, types[i]) || t.OID == 0 && t != types[i] && !isAssignable(t, types[i]) {
+			detail = fmt.Sprintf("Final statement returns %s instead of %s at column %d.", typeText(t), typeText(types[i]), i+1)
+		}
+	}
+	switch {
+	case columns == nil:
+		detail = "Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING."
+	case len(columns) != len(types):
+		detail = fmt.Sprintf("Final statement returns %d columns instead of %d.", len(columns), len(types))
+	case detail == "":
+		return nil
+	}
+	return sqlstate.New(sqlstate.InvalidFunction, "return type mismatch in function declared to return %s", cmp.Or(f.Returns, typeText(f.Result))).
+		With(detail, "").In(fmt.Sprintf("SQL function %q", f.Name))
+}

@@ -1,0 +1,147 @@
+package query
+
+import (
+	"context"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// A functionBody is the parsed body of a user-defined function. It is immutable.
+type functionBody struct {
+	*plpgsql.Function // of a function in SQL only the parameters
+	// parameters are those that are variables: all in PL/pgSQL, and those for input in SQL.
+	parameters []catalog.Parameter
+	statements []*plpgsql.Expr // of a function in SQL
+}
+
+// parsedBody returns the body of a function, which the schema caches.
+func (c *procedureCalls) parsedBody(of *catalog.Function) (*functionBody, error) {
+	type result struct {
+		of  *functionBody
+		err error
+	}
+	r, _ := c.schema.Derive("procedure\x00"+of.Key(), func() any {
+		body, err := parseBody(of)
+		return result{body, err}
+	}).(result)
+	return r.of, r.err
+}
+
+// parseBody parses the body of a function.
+func parseBody(of *catalog.Function) (body *functionBody, err error) {
+	body = &functionBody{parameters: of.Parameters()}
+	if of.Language == "sql" {
+		body.parameters = slices.DeleteFunc(body.parameters, func(p catalog.Parameter) bool { return !p.Mode.IsInput() })
+	}
+	h := plpgsql.Header{Name: of.Name, Set: of.Set, Outputs: len(of.Outputs) > 0, Void: of.Returns == catalog.ReturnsVoid}
+	for _, p := range body.parameters {
+		if p.Name != "" && slices.Contains(h.Parameters, p.Name) {
+			return nil, sqlstate.New(sqlstate.InvalidFunction, "parameter name %q used more than once", p.Name)
+		}
+		h.Parameters = append(h.Parameters, p.Name)
+	}
+	if of.Returns == catalog.ReturnsTrigger {
+		h.Predeclared = triggerVariables
+	}
+	if of.Language != "sql" {
+		body.Function, err = plpgsql.Parse(h, of.Body)
+		return body, err
+	}
+	body.Function = plpgsql.Declare(h)
+	body.Conflict = parse.UseColumn
+	list, err := parse.Parse(of.Body)
+	for _, s := range list {
+		end := len(of.Body)
+		if s.StmtLen > 0 {
+			end = int(s.StmtLocation + s.StmtLen)
+		}
+		body.statements = append(body.statements, &plpgsql.Expr{SQL: of.Body[s.StmtLocation:end], Scope: body.Scope})
+	}
+	return body, withProcedureContext(err, of.Body)
+}
+
+// newCallFrame returns the frame for a call of a function. types are those of all its parameters, and args the values of those
+// for input, or nil for nulls.
+func newCallFrame(host procedureHost, of *catalog.Function, body *functionBody, types []value.Type, args []value.Value) *frame {
+	f := newFrame(host, body.Function, nil)
+	f.readOnly, f.result.isRow = of.Volatility != "volatile", of.Returns == catalog.ReturnsRecord
+	for i, p := range of.Parameters() {
+		if of.Language == "sql" && !p.Mode.IsInput() {
+			continue
+		}
+		v := &f.variables[f.numbered]
+		if *v = nullOf(types[i]); p.Mode.IsInput() && args != nil {
+			v.v, args = args[0], args[1:]
+		}
+		if p.Mode.IsOutput() {
+			f.result.outputs = append(f.result.outputs, body.Variables[f.numbered])
+		}
+		f.numbered++
+	}
+	return f
+}
+
+// checkBody checks the body of a new function, which schema has, unless check_function_bodies is off. It checks the syntax, and
+// for a function in SQL without polymorphic parameters also the names and the types of the result.
+func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) error {
+	if st.now["check_function_bodies"] == "off" {
+		return nil
+	}
+	body, err := parseBody(of)
+	if err != nil || of.Language != "sql" || slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) {
+		return err
+	}
+	var types []value.Type
+	for _, p := range of.Parameters() {
+		types = append(types, p.Type)
+	}
+	schema = st.underSearchPath(schema)
+	check := &bindingHost{schema: schema}
+	f := newCallFrame(check, of, body, types, nil)
+	f.readOnly = false // PostgreSQL only notices when it runs
+	r := new(Result)
+	for _, e := range body.statements {
+		if r, _, err = f.query(context.Background(), plpgsql.Query{Expr: e}); err != nil || check.unknown {
+			return withProcedureContext(err, e.SQL)
+		}
+	}
+	if want := plan.ResultTypes(schema, of); want != nil && of.Returns != catalog.ReturnsVoid {
+		return plan.CheckSQLResult(of, r.Columns, want)
+	}
+	return nil
+}
+
+// A bindingHost binds statements instead of running them. Their results have columns, but no rows.
+type bindingHost struct {
+	procedureHost // nil: a function in SQL needs only run
+	schema        *catalog.Schema
+	// unknown says that a statement may be right although it could not be bound, because it uses a feature that is missing. Its function
+	// can be created, and fails when it is called.
+	unknown bool
+}
+
+// run binds a statement. It only returns the errors that PostgreSQL would have too.
+func (h *bindingHost) run(_ context.Context, q *embeddedSQL, args []typedValue) (*Result, error) {
+	types := make([]value.Type, len(args))
+	for i, a := range args {
+		types[i] = a.t
+	}
+	c := &compiled{schema: h.schema}
+	bound, err := c.bindStatement(q.text, q.node, types)
+	switch {
+	case err == nil && len(bound.Params)-len(bound.Facts) > len(args):
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(bound.Params)-len(bound.Facts))
+	case err == nil:
+		return &Result{Columns: c.columns(bound)}, nil
+	case slices.Contains([]sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.AmbiguousColumn, sqlstate.GroupingError}, sqlstate.Of(err)):
+		return nil, err
+	}
+	h.unknown = true
+	return nil, nil
+}

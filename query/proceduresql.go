@@ -1,0 +1,323 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// An embeddedSQL is a statement of a procedure. Its parameters are the values of the numbered variables, if it has a $, and then
+// those of its references.
+type embeddedSQL struct {
+	text string
+	node *pgquery.Node // with marked variables; nil: the host parses text
+	// references are the variables and fields that it names.
+	references []plpgsql.Target
+	// variant distinguishes the trees that one text can have.
+	variant string
+	// plain is set if the statement selects nothing but its one reference, and isRowConstructor if nothing but ROW(...).
+	plain, isRowConstructor bool
+}
+
+// A sqlForm is a way in which a procedure changes the tree of a statement.
+type sqlForm byte
+
+const (
+	asWritten          sqlForm = iota
+	asRow                      // select ROW(a, b) becomes select a, b
+	asSubscriptedValue         // select a[i], v becomes the value of a after a[i] := v
+)
+
+// prepare parses a statement of the procedure, and marks its variables. An Expr must always be prepared in the same form.
+func (f *frame) prepare(e *plpgsql.Expr, form sqlForm) (*embeddedSQL, error) {
+	if q := f.parsed[e]; q != nil {
+		return q, nil
+	}
+	n, err := parseOne(e.SQL)
+	q := &embeddedSQL{text: e.SQL, node: n}
+	if err != nil || !isQueryOrDML(n) {
+		return q, withProcedureContext(err, e.SQL)
+	}
+	q.applyForm(form)
+	expanded, err := f.expandStars(e.Scope, n)
+	if err != nil {
+		return nil, err
+	}
+	variant := []byte{byte(form), byte(f.of.Conflict)}
+	first := f.numberedIn(q)
+	parse.MarkVariables(n, f.of.Conflict, func(names []string) int {
+		v, fields := e.Scope.Lookup(names, f.hasFields)
+		if v == nil || len(fields) > 1 {
+			return 0
+		}
+		q.references = append(q.references, plpgsql.Target{Variable: v, Field: strings.Join(fields, "")})
+		variant = fmt.Appendf(variant, "%q", names)
+		return first + len(q.references)
+	})
+	q.variant, q.plain = string(variant), !q.isRowConstructor && len(q.references) == 1 && soleExpression(n).GetColumnRef() != nil
+	if f.parsed != nil && !expanded { // the fields of a record can change
+		f.parsed[e] = q
+	}
+	return q, nil
+}
+
+// soleExpression returns the expression of a SELECT that has nothing else, nil for other statements.
+func soleExpression(n *pgquery.Node) *pgquery.Node {
+	s := n.GetSelectStmt()
+	if len(s.GetTargetList()) != 1 || !proto.Equal(s, &pgquery.SelectStmt{TargetList: s.TargetList, LimitOption: s.LimitOption, Op: s.Op}) {
+		return nil
+	}
+	return s.TargetList[0].GetResTarget().Val
+}
+
+// applyForm changes the statement's tree.
+func (q *embeddedSQL) applyForm(form sqlForm) {
+	s := q.node.GetSelectStmt()
+	switch {
+	case form == asRow && soleExpression(q.node).GetRowExpr() != nil:
+		fields := soleExpression(q.node).GetRowExpr().Args
+		s.TargetList, q.isRowConstructor = nil, true
+		for i, n := range fields {
+			s.TargetList = append(s.TargetList, pgquery.MakeResTargetNodeWithNameAndVal("f"+strconv.Itoa(i+1), n, -1))
+		}
+	case form == asSubscriptedValue && len(s.GetTargetList()) == 2 && s.TargetList[0].GetResTarget().Val.GetAIndirection() != nil:
+		target, val := s.TargetList[0].GetResTarget(), s.TargetList[1].GetResTarget().Val
+		target.Val, s.TargetList = plan.SubscriptAssignment(target.Val.GetAIndirection(), val), s.TargetList[:1]
+	}
+}
+
+// expandStars replaces r.* by the fields of the record variable r, in the lists in which SQL expands a star. It reports whether
+// there was one.
+func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded bool, err error) {
+	expand := func(list *[]*pgquery.Node) {
+		for i := 0; i < len(*list) && err == nil; i++ {
+			target := (*list)[i].GetResTarget()
+			var fields []*pgquery.Node
+			if fields, err = f.fieldsOfStar(scope, cmp.Or(target.GetVal(), (*list)[i]).GetColumnRef()); fields == nil {
+				continue
+			}
+			for j := 0; target != nil && j < len(fields); j++ {
+				fields[j] = pgquery.MakeResTargetNodeWithVal(fields[j], target.Location)
+			}
+			*list, expanded = slices.Replace(*list, i, i+1, fields...), true
+		}
+	}
+	parse.Walk(n.ProtoReflect(), func(n any) bool {
+		switch n := n.(type) {
+		case *pgquery.SelectStmt:
+			expand(&n.TargetList)
+			for _, row := range n.ValuesLists {
+				expand(&row.GetList().Items)
+			}
+		case *pgquery.RowExpr:
+			expand(&n.Args)
+		}
+		return true
+	})
+	return expanded, err
+}
+
+// fieldsOfStar returns references to all fields of a record variable r, if a reference is r.*. Otherwise it returns nil.
+func (f *frame) fieldsOfStar(scope *plpgsql.Scope, star *pgquery.ColumnRef) (fields []*pgquery.Node, err error) {
+	if len(star.GetFields()) != 2 || star.Fields[1].GetAStar() == nil {
+		return nil, nil
+	}
+	v := scope.Variable(star.Fields[0].GetString_().GetSval())
+	if v == nil || !f.hasFields(v) {
+		return nil, nil
+	}
+	r, err := f.assignedRow(v)
+	for i := 0; err == nil && i < len(r.names); i++ {
+		fields = append(fields, pgquery.MakeColumnRefNode([]*pgquery.Node{star.Fields[0], pgquery.MakeStrNode(r.names[i])}, star.Location))
+	}
+	return fields, err
+}
+
+// numberedIn returns how many parameters of a statement are those of the function.
+func (f *frame) numberedIn(q *embeddedSQL) int {
+	if strings.Contains(q.text, "$") {
+		return f.numbered
+	}
+	return 0
+}
+
+// isQueryOrDML reports whether a statement is one that can have variables: SELECT, INSERT, UPDATE, DELETE, MERGE or CALL.
+func isQueryOrDML(n *pgquery.Node) bool {
+	return hasPlan(n) && n.GetSelectStmt().GetIntoClause() == nil
+}
+
+// run runs a prepared statement with the current values of the variables.
+func (f *frame) run(ctx context.Context, q *embeddedSQL) (_ *Result, err error) {
+	if !isQueryOrDML(q.node) {
+		return f.runWith(ctx, q, nil)
+	}
+	first := f.numberedIn(q)
+	args := make([]typedValue, first+len(q.references))
+	for i := range args {
+		var of plpgsql.Target
+		if i < first {
+			of.Variable = f.of.Variables[i]
+		} else {
+			of = q.references[i-first]
+		}
+		if args[i], err = f.valueOf(of); err != nil {
+			return nil, err
+		}
+	}
+	return f.runWith(ctx, q, args)
+}
+
+// runWith runs a statement with the given parameters. A function that is not VOLATILE cannot change rows.
+func (f *frame) runWith(ctx context.Context, q *embeddedSQL, args []typedValue) (*Result, error) {
+	switch {
+	case q.node == nil:
+		return new(Result), nil
+	case f.readOnly && isQueryOrDML(q.node) && !onlySelects(q.node):
+		return nil, withProcedureContext(sqlstate.New(sqlstate.FeatureNotSupported, "changing rows is not allowed in a non-volatile function"), q.text)
+	}
+	return f.host.run(ctx, q, args)
+}
+
+// query runs a statement of the procedure. For EXECUTE it first evaluates the text and the arguments.
+func (f *frame) query(ctx context.Context, of plpgsql.Query) (*Result, *embeddedSQL, error) {
+	if !of.Dynamic {
+		q, err := f.prepare(of.Expr, asWritten)
+		if err != nil {
+			return nil, nil, err
+		}
+		r, err := f.run(ctx, q)
+		return r, q, err
+	}
+	text, err := f.evalAs(ctx, of.Expr, value.Text)
+	if err != nil {
+		return nil, nil, err
+	}
+	if text.IsNull() {
+		return nil, nil, sqlstate.New(sqlstate.NullNotAllowed, "query string argument of EXECUTE is null")
+	}
+	q, args := &embeddedSQL{text: text.Text()}, make([]typedValue, len(of.Using))
+	for i, e := range of.Using {
+		if args[i], err = f.eval(ctx, e); err != nil {
+			return nil, nil, err
+		}
+	}
+	if q.node, err = parseOne(q.text); err != nil {
+		return nil, nil, withProcedureContext(err, q.text)
+	}
+	r, err := f.runWith(ctx, q, args)
+	return r, q, err
+}
+
+// rowReader returns a function that returns the next row of a result, nil after the last one. The caller closes the result.
+func rowReader(r *Result) func() ([]value.Value, error) {
+	rows, more := r.Rows, r.More
+	return func() (row []value.Value, err error) {
+		if len(rows) == 0 && more != nil {
+			if rows, err = more(); len(rows) == 0 {
+				more = nil
+			}
+		}
+		if len(rows) == 0 || err != nil {
+			return nil, err
+		}
+		if row, rows = rows[0], rows[1:]; row == nil { // it has no columns
+			row = []value.Value{}
+		}
+		return row, nil
+	}
+}
+
+// readRows passes the rows of a result to visit, and closes it. It returns their number.
+func readRows(r *Result, visit func(row []value.Value) error) (n int, err error) {
+	defer r.Close()
+	for next := rowReader(r); ; n++ {
+		row, err := next()
+		if row != nil {
+			err = visit(row)
+		}
+		if row == nil || err != nil {
+			return n, err
+		}
+	}
+}
+
+// soleRow runs an expression, and returns its row, which has nulls if there is none.
+func (f *frame) soleRow(ctx context.Context, q *embeddedSQL) (*record, error) {
+	r, err := f.run(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	var first []value.Value
+	_, err = readRows(r, func(row []value.Value) error {
+		if first != nil {
+			return sqlstate.New(sqlstate.CardinalityViolation, "query returned more than one row: %s", q.text)
+		}
+		first = row
+		return nil
+	})
+	if len(r.Columns) != 1 && !q.isRowConstructor {
+		err = sqlstate.New(sqlstate.SyntaxError, "query returned %d columns, expected 1: %s", len(r.Columns), q.text)
+	}
+	return newRecord(r.Columns, first), err
+}
+
+// evalForm evaluates an expression in some form.
+func (f *frame) evalForm(ctx context.Context, e *plpgsql.Expr, form sqlForm) (typedValue, error) {
+	q, err := f.prepare(e, form)
+	if err != nil {
+		return typedValue{}, err
+	}
+	r, err := f.soleRow(ctx, q)
+	return r.cell(0), err
+}
+
+// eval evaluates an expression.
+func (f *frame) eval(ctx context.Context, e *plpgsql.Expr) (typedValue, error) {
+	return f.evalForm(ctx, e, asWritten)
+}
+
+// evalAs evaluates an expression, and converts its value as an assignment does.
+func (f *frame) evalAs(ctx context.Context, e *plpgsql.Expr, k value.Kind) (value.Value, error) {
+	v, err := f.eval(ctx, e)
+	if err == nil && v.v.Kind() != k {
+		v, err = f.convert(ctx, v, value.Type{Kind: k})
+	}
+	return v.v, err
+}
+
+// evalCondition evaluates a condition. Null counts as false, and a nil condition as true.
+func (f *frame) evalCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
+	if e == nil {
+		return true, nil
+	}
+	v, err := f.evalAs(ctx, e, value.Bool)
+	return err == nil && !v.IsNull() && v.Bool(), err
+}
+
+// evalRow evaluates an expression whose value is a row. The result may be nil for null. The caller must not change it.
+func (f *frame) evalRow(ctx context.Context, e *plpgsql.Expr) (*record, error) {
+	q, err := f.prepare(e, asRow)
+	if err != nil {
+		return nil, err
+	}
+	if q.plain && f.isWholeRow(q.references[0]) {
+		return f.variables[q.references[0].Variable.Index].row, nil
+	}
+	r, err := f.soleRow(ctx, q)
+	if err != nil || q.isRowConstructor {
+		return r, err
+	}
+	return recordOf(r.cells[0])
+}

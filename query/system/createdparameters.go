@@ -1,0 +1,133 @@
+package system
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// parameterOID returns the OID of a parameter's type.
+func parameterOID(a catalog.Argument) uint32 {
+	if a.IsPolymorphic() {
+		return typesByName[a.SQL].oid
+	}
+	return TypeOID(a.Type)
+}
+
+// resultOID returns the OID of a function's result type.
+func resultOID(f *catalog.Function) uint32 {
+	if f.Returns != "" {
+		return typesByName[f.Returns].oid
+	}
+	return TypeOID(f.Result)
+}
+
+// resultTypeSQL returns what follows RETURNS in the definition of a function.
+func (w *pgCatalog) resultTypeSQL(f *catalog.Function) string {
+	columns := slices.DeleteFunc(f.Parameters(), func(p catalog.Parameter) bool { return p.Mode != catalog.TableColumn })
+	text := w.formatType(resultOID(f), -1)
+	if t := w.schema.TableByStableID(f.RowOf); t != nil {
+		text = w.quotedName(w.byOID[tableOID(t)])
+	}
+	switch {
+	case len(columns) > 0:
+		return "TABLE(" + w.parameterList(f, columns, false) + ")"
+	case f.Set:
+		return "SETOF " + text
+	}
+	return text
+}
+
+// declaredParameters returns the parameters in the parentheses after a function's name.
+func declaredParameters(f *catalog.Function) []catalog.Parameter {
+	return slices.DeleteFunc(f.Parameters(), func(p catalog.Parameter) bool { return p.Mode == catalog.TableColumn })
+}
+
+// parametersSQL implements pg_get_function_arguments.
+func (w *pgCatalog) parametersSQL(f *catalog.Function) string {
+	return w.parameterList(f, declaredParameters(f), true)
+}
+
+// identitySQL implements pg_get_function_identity_arguments.
+func (w *pgCatalog) identitySQL(f *catalog.Function) string {
+	return w.parameterList(f, declaredParameters(f), false)
+}
+
+// modeKeywords are the modes of parameters in SQL.
+var modeKeywords = map[catalog.ParameterMode]string{catalog.In: "IN", catalog.Out: "OUT", catalog.InOut: "INOUT", catalog.Variadic: "VARIADIC"}
+
+// parameterList returns some parameters of f as SQL.
+func (w *pgCatalog) parameterList(f *catalog.Function, params []catalog.Parameter, withDefaults bool) string {
+	list := make([]string, len(params))
+	for i, p := range params {
+		if keyword := modeKeywords[p.Mode]; keyword != "" && (p.Mode != catalog.In || f.Procedure) {
+			list[i] = keyword + " "
+		}
+		if p.Name != "" {
+			list[i] += function.QuoteName(p.Name) + " "
+		}
+		if list[i] += w.formatType(parameterOID(p.Argument), -1); withDefaults && p.Default != "" {
+			list[i] += " DEFAULT " + w.parameterDefault(p.Argument)
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// parameterDefault returns the default of a parameter as PostgreSQL shows it, "" if there is none.
+func (w *pgCatalog) parameterDefault(a catalog.Argument) string {
+	if strings.EqualFold(a.Default, "null") {
+		return "NULL::" + w.formatType(TypeOID(a.Type), -1)
+	}
+	return w.defaultExpression(&catalog.Column{Type: a.Type, Default: a.Default})
+}
+
+// describeParameters adds the columns about the parameters of f to its row of pg_proc.
+func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
+	r["pronargs"], r["pronargdefaults"] = len(f.Args), f.Defaults()
+	r["proargtypes"] = joinInts(len(f.Args), func(i int) int { return int(parameterOID(f.Args[i])) })
+	var names, modes, oids []value.Value
+	var defaults []string
+	for _, p := range f.Parameters() {
+		names, modes = append(names, value.NewText(p.Name)), append(modes, value.NewText(string(p.Mode)))
+		oids = append(oids, value.NewInt(value.Int8, int64(parameterOID(p.Argument))))
+		if p.Default != "" {
+			defaults = append(defaults, w.parameterDefault(p.Argument))
+		}
+		if p.Mode == catalog.Variadic && p.IsPolymorphic() {
+			r["provariadic"] = typesByName[cmp.Or(map[string]string{"anyarray": "anyelement"}[p.SQL], "anycompatible")].oid
+		} else if p.Mode == catalog.Variadic {
+			r["provariadic"] = TypeOID(p.Type.ElementType())
+		}
+	}
+	if slices.ContainsFunc(names, func(name value.Value) bool { return name.Text() != "" }) {
+		r["proargnames"] = value.NewArray(names)
+	}
+	if f.Modes != "" {
+		r["proargmodes"], r["proallargtypes"] = value.NewArray(modes), value.NewArray(oids)
+	}
+	r["proargdefaults"] = orNull(strings.Join(defaults, ", "))
+}
+
+// fillSignatureDepend adds the rows of pg_depend from functions to the user-defined types of their parameters and results, and
+// to the tables whose rows they return. pg_dump then creates these first.
+func fillSignatureDepend(w *pgCatalog, add func(row)) {
+	for _, f := range w.createdFunctions() {
+		self, oids := address{"pg_proc", functionOID(f), 0}, []uint32{resultOID(f)}
+		for _, p := range f.Parameters() {
+			oids = append(oids, parameterOID(p.Argument))
+		}
+		slices.Sort(oids)
+		for _, oid := range slices.Compact(oids) {
+			if IsCreatedOID(oid) {
+				add(dependency(self, address{"pg_type", oid, 0}, dependsNormally))
+			}
+		}
+		if t := w.schema.TableByStableID(f.RowOf); t != nil {
+			add(dependency(self, address{"pg_class", tableOID(t), 0}, dependsNormally))
+		}
+	}
+}
