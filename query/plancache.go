@@ -81,7 +81,7 @@ func (c *compiled) fitsText(sql string, list []parse.Constant) bool {
 		if isClockWord(sql, k) {
 			return false // a plan with this constant reads the clock
 		}
-		if l.negative && k.Class != parse.Integer || k.Class == parse.Decimal && !value.IsExact(sql[k.Start:k.End]) {
+		if l.negative && k.Class != parse.Integer || k.Class == parse.Decimal && strings.ContainsAny(sql[k.Start:k.End], "eE") {
 			if _, err := l.value(sql, list); err != nil { // out of range, for example
 				return false
 			}

@@ -79,7 +79,7 @@ func (s *Session) runPreparedCommand(ctx context.Context, st *statement, n *pgqu
 		if err != nil {
 			return nil, err
 		}
-		args, err := s.evalExecuteArgs(ctx, st, x, p.Params)
+		args, err := s.evalExecuteArgs(ctx, st, x)
 		if err != nil {
 			return nil, err
 		}
@@ -135,17 +135,13 @@ func (s *Session) runPrepare(ctx context.Context, sql string, x *pgquery.Prepare
 	return s.StorePrepared(x.Name, p)
 }
 
-// evalExecuteArgs evaluates the arguments of EXECUTE. It does not convert them to types, those of the parameters: it
-// only reads a decimal literal as float8 if its parameter is a float.
-func (s *Session) evalExecuteArgs(ctx context.Context, st *statement, x *pgquery.ExecuteStmt, types []value.Type) ([]value.Value, error) {
+// evalExecuteArgs evaluates the arguments of EXECUTE. It does not convert them to the types of the parameters.
+func (s *Session) evalExecuteArgs(ctx context.Context, st *statement, x *pgquery.ExecuteStmt) ([]value.Value, error) {
 	if len(x.Params) == 0 {
 		return nil, nil
 	}
 	list := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE}
-	for i, p := range x.Params {
-		if i < len(types) && types[i].Kind.Layout() == value.LayoutFloats && p.GetAConst().GetFval() != nil {
-			p = castToFloat8(p) // otherwise the literal would be rounded as numeric first
-		}
+	for _, p := range x.Params {
 		list.TargetList = append(list.TargetList, &pgquery.Node{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: p}}})
 	}
 	q, err := plan.Bind(s.latestSchema(), st.sql, list, st.knownTypes())
@@ -162,12 +158,6 @@ func (s *Session) evalExecuteArgs(ctx context.Context, st *statement, x *pgquery
 		return nil, err
 	}
 	return rows[0], nil
-}
-
-// castToFloat8 casts to double precision.
-func castToFloat8(n *pgquery.Node) *pgquery.Node {
-	name := &pgquery.Node{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: "float8"}}}
-	return &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: n, TypeName: &pgquery.TypeName{Names: []*pgquery.Node{name}, Typemod: -1}}}}
 }
 
 // preparedStatementRows returns the rows of pg_prepared_statements.

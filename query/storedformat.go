@@ -10,8 +10,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// formatWideScale is the cluster format from which on numerics can have more than legacyMaxScale decimal
-// places. In older formats such numerics are neither stored nor sent to other nodes.
+// formatWideScale is the cluster format from which on numerics can be wide or have more than legacyMaxScale
+// decimal places. In older formats such numerics are neither stored nor sent to other nodes.
 const (
 	formatWideScale = 2
 	legacyMaxScale  = 38
@@ -27,7 +27,7 @@ func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || excee
 // cluster's format is raised.
 func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 	for _, c := range columns {
-		if (c.Type.Kind >= value.UUID || c.Type.OID != 0) && !e.supportsFormat(formatUUID) {
+		if (c.Type.Kind >= value.UUID || c.Type.OID != 0 || c.Type.Wide()) && !e.supportsFormat(formatUUID) {
 			return errBeforeUpgrade(fmt.Sprintf("column %q of type %v is", c.Name, system.TypeText(c.Type)), "Nodes of the old version cannot read it.")
 		}
 		if c.Generated != "" && !e.supportsFormat(catalog.FormatTypes) {
@@ -37,7 +37,7 @@ func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 	return nil
 }
 
-// exceedsLegacyScale reports whether v is a numeric with more than legacyMaxScale decimal places.
+// exceedsLegacyScale reports whether v is a numeric that is wide or has more than legacyMaxScale decimal places.
 func exceedsLegacyScale(v value.Value) bool {
 	return v.Kind() == value.Numeric && v.Decimal().Scale() > legacyMaxScale
 }
@@ -46,8 +46,10 @@ func exceedsLegacyScale(v value.Value) bool {
 // verb, such as "sequences are".
 func errBeforeUpgrade(what, detail string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s not supported before the cluster's upgrade is finished", what).
-		With(detail, "When all nodes run the new version, finish the upgrade with phantom upgrade --raise.")
+		With(detail, finishUpgradeHint)
 }
+
+const finishUpgradeHint = "When all nodes run the new version, finish the upgrade with phantom upgrade --raise."
 
 // supportsFormat reports whether all nodes of the cluster support a format.
 func (e *Engine) supportsFormat(format uint64) bool {
@@ -55,8 +57,8 @@ func (e *Engine) supportsFormat(format uint64) bool {
 	return s != nil && s.Format >= format
 }
 
-// toStoredForm converts rows to the cluster's format. In a legacy format it rounds numerics to legacyMaxScale decimal
-// places, or returns an error if that would lose most of their digits.
+// toStoredForm converts rows to the cluster's format. In a legacy format it rounds numerics to 38 digits and
+// legacyMaxScale decimal places, or returns an error if that is impossible or would lose most of their digits.
 func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
 	if e.supportsFormat(formatWideScale) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, exceedsLegacyScale) }) {
 		return rows, nil
@@ -66,9 +68,10 @@ func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
 		next[i] = slices.Clone(r)
 		for j, v := range r {
 			if exceedsLegacyScale(v) {
-				d, err := v.Decimal().Within(legacyMaxScale)
+				d, err := v.RoundToDecimal(legacyMaxScale)
 				if err != nil {
-					return nil, err
+					return nil, sqlstate.New(sqlstate.NumericOutOfRange, "numeric %.50s is out of range before the cluster's upgrade is finished", v).
+						With("Nodes of the old version can read only finite numbers of up to 38 digits.", finishUpgradeHint)
 				}
 				next[i][j] = value.NewDecimal(d)
 			}

@@ -3,6 +3,7 @@ package batch_test
 import (
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,11 +27,10 @@ func draw(rng *rand.Rand, k value.Kind, n int) (*batch.Vector, []value.Value) {
 		case k == value.Null || some && rng.IntN(4) == 0:
 		case k == value.Float8:
 			list[i] = value.NewFloat(float64(x) / 3)
+		case k == value.Numeric && rng.IntN(8) == 0:
+			list[i] = value.NewWide([]string{"NaN", "-Infinity", strings.Repeat("7", 39+i%5)}[i%3])
 		case k == value.Numeric:
-			d, err := value.DecimalOf(x, 2).Mul(value.DecimalOf(1+int64(rng.IntN(2)*rng.IntN(1e9)), rng.IntN(2)*rng.IntN(5)))
-			if err != nil {
-				panic(err)
-			}
+			d, _ := value.DecimalOf(x, 2).TryMul(value.DecimalOf(1+int64(rng.IntN(2)*rng.IntN(1e9)), rng.IntN(2)*rng.IntN(5))) // it fits
 			list[i] = value.NewDecimal(d)
 		case k == value.Text:
 			list[i] = value.NewText("text"[:rng.IntN(5)])

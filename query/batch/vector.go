@@ -19,14 +19,17 @@ type Vector struct {
 
 	Ints     []int64 // integers, booleans, dates and timestamps, as value.Value.Int returns them
 	Floats   []float64
-	Decimals []value.Decimal
-	Texts    []string // of kinds with value.LayoutTexts
+	Decimals []value.Decimal // see HasWide
+	Texts    []string        // of kinds with value.LayoutTexts
 	Periods  []value.Period
+
+	// wide has the texts of the wide numerics, by row. It ends with the last one, so it is usually empty.
+	wide []string
 }
 
 // Reset makes the vector hold n undefined values of a kind, without nulls. With the kind Null, all are null.
 func (v *Vector) Reset(k value.Kind, n int) {
-	v.Kind, v.Nulls = k, v.Nulls[:0]
+	v.Kind, v.Nulls, v.wide = k, v.Nulls[:0], v.wide[:0]
 	switch k.Layout() {
 	case value.LayoutFloats:
 		v.Floats = setLength(v.Floats, n)
@@ -96,6 +99,9 @@ func (v *Vector) Value(i int) value.Value {
 	case value.LayoutFloats:
 		return value.NewFloatOf(v.Kind, v.Floats[i])
 	case value.LayoutDecimals:
+		if v.Decimals[i].Wide() {
+			return value.NewWide(v.wideText(i))
+		}
 		return value.NewDecimal(v.Decimals[i])
 	case value.LayoutTexts:
 		return value.NewString(v.Kind, v.Texts[i])
@@ -115,7 +121,9 @@ func (v *Vector) Set(i int, x value.Value) {
 	case value.LayoutFloats:
 		v.Floats[i] = x.Float()
 	case value.LayoutDecimals:
-		v.Decimals[i] = x.Decimal()
+		if v.Decimals[i] = x.Decimal(); x.Decimal().Wide() {
+			v.setWideText(i, x.Text())
+		}
 	case value.LayoutTexts:
 		v.Texts[i] = x.Text()
 	case value.LayoutPeriods:
@@ -138,6 +146,9 @@ func (v *Vector) Append(from *Vector, rows []int32) {
 		v.Floats = gather(v.Floats, from.Floats, rows)
 	case value.LayoutDecimals:
 		v.Decimals = gather(v.Decimals, from.Decimals, rows)
+		for i := 0; from.HasWide() && i < len(rows); i++ {
+			v.copyWide(at+i, from, rows[i])
+		}
 	case value.LayoutTexts:
 		v.Texts = gather(v.Texts, from.Texts, rows)
 	case value.LayoutPeriods:
@@ -224,6 +235,9 @@ func (v *Vector) Scatter(from *Vector, rows, places []int32, n int) {
 		scatter(v.Floats, from.Floats, rows, places)
 	case value.LayoutDecimals:
 		scatter(v.Decimals, from.Decimals, rows, places)
+		for i := 0; from.HasWide() && i < len(rows); i++ {
+			v.copyWide(int(places[i]), from, rows[i])
+		}
 	case value.LayoutTexts:
 		scatter(v.Texts, from.Texts, rows, places)
 	case value.LayoutPeriods:
@@ -255,6 +269,7 @@ func (v *Vector) Truncate(n int) {
 	v.Ints = v.Ints[:min(n, len(v.Ints))]
 	v.Floats = v.Floats[:min(n, len(v.Floats))]
 	v.Decimals = v.Decimals[:min(n, len(v.Decimals))]
+	v.wide = v.wide[:min(n, len(v.wide))]
 	v.Texts = v.Texts[:min(n, len(v.Texts))]
 	v.Periods = v.Periods[:min(n, len(v.Periods))]
 }
@@ -265,6 +280,9 @@ func Compare(a *Vector, i int, b *Vector, j int) int {
 	case value.LayoutFloats:
 		return value.CompareFloats(a.Floats[i], b.Floats[j])
 	case value.LayoutDecimals:
+		if a.HasWide() || b.HasWide() {
+			return value.Compare(a.Value(i), b.Value(j))
+		}
 		return a.Decimals[i].Compare(b.Decimals[j])
 	case value.LayoutTexts:
 		if !a.Kind.Exact() {
@@ -313,6 +331,9 @@ func (v *Vector) Bytes() int64 {
 	for _, s := range v.Texts {
 		n += len(s)
 	}
+	for _, s := range v.wide {
+		n += 16 + len(s)
+	}
 	return int64(n)
 }
 
@@ -324,6 +345,7 @@ func (v *Vector) AppendValue(from *Vector, i int) {
 		v.Floats = append(v.Floats, from.Floats[i])
 	case value.LayoutDecimals:
 		v.Decimals = append(v.Decimals, from.Decimals[i])
+		v.copyWide(at, from, int32(i))
 	case value.LayoutTexts:
 		v.Texts = append(v.Texts, from.Texts[i])
 	case value.LayoutPeriods:
@@ -350,6 +372,9 @@ func (v *Vector) Slice(from, to int) Vector {
 		s.Floats = v.Floats[from:to]
 	case value.LayoutDecimals:
 		s.Decimals = v.Decimals[from:to]
+		if from < len(v.wide) {
+			s.wide = slices.Clip(v.wide[from:min(to, len(v.wide))])
+		}
 	case value.LayoutTexts:
 		s.Texts = v.Texts[from:to]
 	case value.LayoutPeriods:

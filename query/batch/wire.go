@@ -124,7 +124,7 @@ func appendIntsFunc(b []byte, rows []int32, of func(int32) int64) []byte {
 }
 
 // appendDecimals encodes the decimals of some rows: as integers if all have the same scale and few digits, as in most columns,
-// and otherwise each as 16 bytes and its scale.
+// and otherwise each as 16 bytes and its scale. The texts of wide numerics follow.
 func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 	scale, small := -1, true
 	for _, r := range rows {
@@ -155,6 +155,9 @@ func (v *Vector) appendDecimals(b []byte, rows []int32) []byte {
 		hi, lo := d.Bits()
 		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(hi)), lo)
 		b = append(b, byte(d.Scale()))
+	}
+	if v.HasWide() {
+		return v.appendWideTexts(b, rows)
 	}
 	return b
 }
@@ -329,7 +332,11 @@ func (r *batchReader) readDecimals(v *Vector) {
 		d := b[17*i:]
 		var ok bool
 		v.Decimals[i], ok = value.DecimalOfBits(int64(binary.LittleEndian.Uint64(d)), binary.LittleEndian.Uint64(d[8:]), int(d[16]))
-		r.bad = r.bad || !ok
+		if v.Decimals[i].Wide() {
+			r.readWide(v, i)
+		} else if !ok {
+			r.bad = true
+		}
 	}
 }
 

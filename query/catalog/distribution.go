@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/row"
@@ -164,7 +165,7 @@ func fractionBetween(low, v, high value.Value) float64 {
 	at := func(v value.Value) float64 {
 		switch {
 		case v.Kind() == value.Numeric:
-			return v.Decimal().Float()
+			return v.Decimal().Float() // NaN if it is wide
 		case v.Kind().Layout() == value.LayoutFloats:
 			return v.Float()
 		case v.Kind() == value.UUID: // usually random
@@ -174,8 +175,9 @@ func fractionBetween(low, v, high value.Value) float64 {
 		}
 		return float64(v.Int())
 	}
-	if l, h := at(low), at(high); h > l {
-		return min(max((at(v)-l)/(h-l), 0), 1)
+	l, h := at(low), at(high)
+	if part := (at(v) - l) / (h - l); h > l && !math.IsNaN(part) {
+		return min(max(part, 0), 1)
 	}
 	return 0.5
 }

@@ -170,7 +170,7 @@ func (c *StatisticsCollector) addToSample(tag uint64, b *batch.Batch, at int) {
 func (c *StatisticsCollector) hashColumn(v *batch.Vector, rows []int32) {
 	c.hashes = slices.Grow(c.hashes[:0], len(rows))[:len(rows)]
 	switch {
-	case v.Kind == value.Numeric:
+	case v.Kind == value.Numeric && !v.HasWide():
 		for n, i := range rows {
 			c.hashes[n] = 0
 			if !v.Null(int(i)) {

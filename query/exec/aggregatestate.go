@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -177,7 +178,7 @@ type sum struct {
 	n     int64
 	hi    int64
 	lo    uint64
-	large *big.Int // replaces the 128 bits after an overflow
+	large *numeric.Number // replaces the 128 bits and the scale if they do not suffice
 	scale int
 }
 
@@ -195,6 +196,10 @@ func (s *sumState) add(r *run, b *batch.Batch, rows, groups []int32) error {
 		return err
 	}
 	switch v := args[0]; {
+	case v.HasWide():
+		for _, i := range rows {
+			s.sums[groups[i]].addValue(v.Value(int(i)))
+		}
 	case v.Kind == value.Numeric:
 		for _, i := range rows {
 			s.sums[groups[i]].add(v.Decimals[i])
@@ -239,7 +244,7 @@ func (x *sum) add(d value.Decimal) {
 	}
 	hi, lo := d.Bits()
 	if x.large != nil || d.Scale() != x.scale || hi != int64(lo)>>63 {
-		x.addLarge(d)
+		x.addLarge(value.NewDecimal(d))
 		return
 	}
 	sum := x.lo + lo
@@ -250,50 +255,52 @@ func (x *sum) add(d value.Decimal) {
 	x.lo = sum
 }
 
-// addLarge adds a decimal of any size and scale with a big.Int.
-func (x *sum) addLarge(d value.Decimal) {
-	if x.large == nil {
-		x.large = x.big()
+// addValue is add for a numeric that may be wide.
+func (x *sum) addValue(v value.Value) {
+	if !v.Decimal().Wide() {
+		x.add(v.Decimal())
+		return
 	}
-	n, scale := d.Big(), d.Scale()
-	if scale < x.scale {
-		n.Mul(n, pow10(x.scale-scale))
-	} else if scale > x.scale {
-		x.large.Mul(x.large, pow10(scale-x.scale))
-		x.scale = scale
-	}
-	x.large.Add(x.large, n)
+	x.n++
+	x.addLarge(v)
 }
 
-func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+// addLarge adds a numeric of any size and scale with arbitrary precision. It does not count the row.
+func (x *sum) addLarge(v value.Value) {
+	total := x.number().Add(v.Number())
+	if x.large == nil {
+		x.large = new(numeric.Number)
+	}
+	*x.large = total
+}
 
-// big returns the coefficient.
-func (x *sum) big() *big.Int {
+// number returns the sum with arbitrary precision.
+func (x *sum) number() numeric.Number {
 	if x.large != nil {
-		return x.large
+		return *x.large
 	}
 	n := big.NewInt(x.hi)
-	return n.Lsh(n, 64).Add(n, new(big.Int).SetUint64(x.lo))
+	return numeric.New(n.Lsh(n, 64).Add(n, new(big.Int).SetUint64(x.lo)), x.scale)
 }
 
-// decimal returns the sum as a decimal, or an error if it is out of range.
-func (x *sum) decimal() (value.Decimal, error) {
+// value returns the sum as a numeric, or an error if it is out of range.
+func (x *sum) value() (value.Value, error) {
 	if x.large == nil {
 		if d, ok := value.DecimalOfBits(x.hi, x.lo, x.scale); ok {
-			return d, nil
+			return value.NewDecimal(d), nil
 		}
 	}
-	return value.DecimalOfBig(x.big(), x.scale)
+	return value.NewNumber(x.number())
 }
 
 // writePartial writes each group's sum as a decimal to v[0], and its count as writePartialCounts does.
 func (s *sumState) writePartial(v []*batch.Vector) error {
 	for g := range s.sums {
-		d, err := s.sums[g].decimal()
+		d, err := s.sums[g].value()
 		if err != nil {
 			return err
 		}
-		v[0].Decimals[g] = d
+		v[0].Set(g, d)
 	}
 	return writePartialCounts(v, len(s.sums), func(g int) int64 { return s.sums[g].n })
 }
@@ -301,7 +308,11 @@ func (s *sumState) writePartial(v []*batch.Vector) error {
 func (s *sumState) merge(v []*batch.Vector, rows, groups []int32) error {
 	for _, i := range rows {
 		x := &s.sums[groups[i]]
-		x.add(v[0].Decimals[i])
+		if v[0].HasWide() {
+			x.addValue(v[0].Value(int(i)))
+		} else {
+			x.add(v[0].Decimals[i])
+		}
 		x.n += partialCount(v, i) - 1
 	}
 	return nil
@@ -316,17 +327,17 @@ func (s *sumState) result(v *batch.Vector) error {
 			continue
 		}
 		if v.Kind != value.Numeric { // a sum of int4 or int2: it would take 2^32 rows to overflow
-			v.Ints[g] = x.big().Int64()
+			v.Ints[g] = int64(x.lo)
 			continue
 		}
-		d, err := x.decimal()
+		d, err := x.value()
 		if err == nil && s.mean {
-			d, err = d.Div(value.DecimalOf(x.n, 0))
+			d, err = value.Calculate(value.Div, d, value.NewDecimal(value.DecimalOf(x.n, 0)))
 		}
 		if err != nil {
 			return err
 		}
-		v.Decimals[g] = d
+		v.Set(g, d)
 	}
 	return nil
 }

@@ -128,26 +128,24 @@ func floatLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
 	}
 }
 
-// decimalLoop returns a loop for an operator on numerics, nil if there is none. The loop stops at an error, and
-// returns the index of that row in rows, or -1 at the end.
+// decimalLoop returns a loop for an operator on numerics, nil if there is none. The loop stops at a wide operand or
+// result, and returns the index of that row in rows, or -1 at the end.
 func decimalLoop(o value.Op) func(out, x, y *batch.Vector, rows []int32) int32 {
-	var f func(a, b value.Decimal) (value.Decimal, error)
+	var f func(a, b value.Decimal) (value.Decimal, bool)
 	switch o {
 	case value.Add:
-		f = value.Decimal.Add
+		f = value.Decimal.TryAdd
 	case value.Sub:
-		f = value.Decimal.Sub
+		f = value.Decimal.TrySub
 	case value.Mul:
-		f = value.Decimal.Mul
-	case value.Div:
-		f = value.Decimal.Div
+		f = value.Decimal.TryMul
 	default:
 		return nil
 	}
 	return func(out, x, y *batch.Vector, rows []int32) int32 {
 		for n, i := range rows {
-			d, err := f(x.Decimals[i], y.Decimals[i])
-			if err != nil {
+			d, ok := f(x.Decimals[i], y.Decimals[i])
+			if !ok {
 				return int32(n)
 			}
 			out.Decimals[i] = d

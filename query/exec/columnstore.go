@@ -34,6 +34,9 @@ func (s *columnStore) append(from []*batch.Vector, rows []int32) {
 		s.bytes += int64(len(rows)) * valueBytes(v.Kind)
 		if v.Kind.Bytes() {
 			s.bytes += cloneTexts(v.Texts[s.rows:])
+		} else if from[i].HasWide() {
+			added := v.Slice(s.rows, s.rows+len(rows))
+			s.bytes += added.Bytes()
 		}
 	}
 	s.rows += len(rows)

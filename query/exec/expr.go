@@ -277,7 +277,9 @@ func copyRows(to, from *batch.Vector, rows []int32) {
 		case value.LayoutFloats:
 			to.Floats[i] = from.Floats[i]
 		case value.LayoutDecimals:
-			to.Decimals[i] = from.Decimals[i]
+			if to.Decimals[i] = from.Decimals[i]; from.HasWide() {
+				to.Set(int(i), from.Value(int(i)))
+			}
 		case value.LayoutTexts:
 			to.Texts[i] = from.Texts[i]
 		case value.LayoutPeriods:

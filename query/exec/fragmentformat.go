@@ -46,7 +46,13 @@ func visitSent(v reflect.Value, note func(line string)) {
 	case reflect.Struct:
 		if x, ok := v.Interface().(value.Value); ok {
 			note(enumeratorLine(reflect.ValueOf(x.Kind())))
+			if x.Decimal().Wide() {
+				note("wide numeric")
+			}
 			return
+		}
+		if t, ok := v.Interface().(value.Type); ok && t.Wide() {
+			note("wide numeric")
 		}
 		note("type " + wireType(v.Type()))
 		if w, ok := v.Interface().(plan.Windowed); ok && w.Agg == nil {

@@ -3,8 +3,9 @@ package exec
 import (
 	"hash/maphash"
 	"math"
-	"math/big"
 	"math/bits"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/row"
@@ -258,12 +259,23 @@ func hashOf(v *batch.Vector, i int) uint64 {
 			return math.Float64bits(f)
 		}
 	case value.LayoutDecimals:
+		if v.Decimals[i].Wide() {
+			return hashWide(v.Value(int(i)))
+		}
 		return hashDecimal(v.Decimals[i])
 	case value.LayoutPeriods:
 		days, micros := v.Periods[i].Span()
 		return uint64(days)<<40 ^ uint64(micros)
 	}
 	return uint64(v.Ints[i])
+}
+
+// hashWide is hashDecimal for a wide numeric, which equals a Decimal if only trailing zeros make it wide.
+func hashWide(v value.Value) uint64 {
+	if v = v.TrimScale(); v.Decimal().Wide() {
+		return xxhash.Sum64String(v.Text())
+	}
+	return hashDecimal(v.Decimal())
 }
 
 // hashDecimal returns a hash of d that ignores trailing zeros after the decimal point: 1.50 equals 1.5.
@@ -277,16 +289,9 @@ func hashDecimal(d value.Decimal) uint64 {
 		}
 		hi, lo = n>>63, uint64(n)
 	} else {
-		x, ten, r := d.Big(), big.NewInt(10), new(big.Int)
-		for q := new(big.Int); scale > 0; scale-- {
-			if q.QuoRem(x, ten, r); r.Sign() != 0 {
-				break
-			}
-			x, q = q, x
-		}
-		if short, err := value.DecimalOfBig(x, scale); err == nil { // always, as it has no more digits than d
-			hi, lo = short.Bits()
-		}
+		short := value.NewDecimal(d).TrimScale().Decimal()
+		hi, lo = short.Bits()
+		scale = short.Scale()
 	}
 	return uint64(hi)<<32 ^ lo<<6 ^ uint64(scale)
 }

@@ -200,6 +200,9 @@ func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err e
 		s.descending, s.more = s.add < 0, s.add > 0 && s.x <= s.last || s.add < 0 && s.x >= s.last
 		return checkStep(s.add == 0)
 	}
+	if err := function.CheckSeries(args); err != nil {
+		return err
+	}
 	zero := value.NewInterval(value.Period{})
 	if s.step = value.NewInt(value.Int4, 1); of.By != nil {
 		s.step = args[2]

@@ -1,9 +1,9 @@
 package function
 
 import (
-	"math/big"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -143,72 +143,55 @@ func (s *intSum) Result() (value.Value, error) {
 
 // A decimalSum computes sum and avg exactly, so that the result does not depend on the order of the rows.
 type decimalSum struct {
-	sum   big.Int
-	scale int // the largest scale of a row
-	rows  int64
-	mean  bool
+	sum  numeric.Number // has the largest scale of a row
+	rows int64
+	mean bool
 
 	rowsAtScale int64 // rows with that scale
 }
 
 func (s *decimalSum) Add(a []value.Value) error {
-	d := toDecimal(a[0])
-	s.add(d.Big(), d.Scale())
+	s.add(a[0].Number())
 	return nil
 }
 
-func (s *decimalSum) Remove(a []value.Value) bool {
-	d := toDecimal(a[0])
-	return s.remove(d.Big(), d.Scale())
-}
+func (s *decimalSum) Remove(a []value.Value) bool { return s.remove(a[0].Number()) }
 
-// toDecimal converts an exact number to a Decimal.
-func toDecimal(v value.Value) value.Decimal {
-	if v.Kind() != value.Numeric {
-		return value.DecimalOf(v.Int(), 0)
+// add adds a row.
+func (s *decimalSum) add(n numeric.Number) {
+	if n.Scale() > s.sum.Scale() {
+		s.rowsAtScale = 0
 	}
-	return v.Decimal()
-}
-
-// add adds x / 10^scale. It may modify x.
-func (s *decimalSum) add(x *big.Int, scale int) {
-	if scale < s.scale {
-		x.Mul(x, pow10(s.scale-scale))
-	} else if scale > s.scale {
-		s.sum.Mul(&s.sum, pow10(scale-s.scale))
-		s.scale, s.rowsAtScale = scale, 0
-	}
-	if scale == s.scale {
+	if s.sum = s.sum.Add(n); n.Scale() == s.sum.Scale() {
 		s.rowsAtScale++
 	}
-	s.sum.Add(&s.sum, x)
 	s.rows++
 }
 
-// remove subtracts x / 10^scale. It returns false if the scale of the remaining sum is unknown.
-func (s *decimalSum) remove(x *big.Int, scale int) bool {
-	if scale < s.scale {
-		x.Mul(x, pow10(s.scale-scale))
-	} else if s.rowsAtScale--; s.rowsAtScale == 0 && scale > 0 {
+// remove subtracts a row. It returns false if the remaining sum or its scale is unknown.
+func (s *decimalSum) remove(n numeric.Number) bool {
+	if !n.IsFinite() {
 		return false
 	}
-	s.sum.Sub(&s.sum, x)
+	if n.Scale() == s.sum.Scale() {
+		if s.rowsAtScale--; s.rowsAtScale == 0 && n.Scale() > 0 {
+			return false
+		}
+	}
+	s.sum = s.sum.Sub(n)
 	s.rows--
 	return true
 }
 
-func pow10(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
-
 // Result returns the sum or the mean, NULL without rows.
 func (s *decimalSum) Result() (value.Value, error) {
-	if s.rows == 0 {
+	switch {
+	case s.rows == 0:
 		return value.Value{}, nil
+	case s.mean:
+		return numericResult(s.sum.Div(numeric.FromInt(s.rows)))
 	}
-	d, err := value.DecimalOfBig(&s.sum, s.scale)
-	if err == nil && s.mean {
-		d, err = d.Div(value.DecimalOf(s.rows, 0))
-	}
-	return value.NewDecimal(d), err
+	return value.NewNumber(s.sum)
 }
 
 // A sequentialSum computes sum and avg of floats and intervals, in the order of the rows.

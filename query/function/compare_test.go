@@ -70,7 +70,6 @@ func TestNumericsAgainstPostgreSQL(t *testing.T) {
 				assert.EqualValues(t, want.Error, sqlstate.Of(err), statements[i])
 			case want.Error != "":
 				assert.Fail(t, "expected an error", "%s: %s, not %v", statements[i], want.Error, got)
-			case len(strings.Trim(strings.Replace(want.Rows[0], ".", "", 1), "-0")) > value.MaxDigits || len(want.Rows[0]) > value.MaxDigits+2: // it is out of range here
 			default:
 				assert.NoError(t, err, statements[i])
 				assert.Equal(t, want.Rows[0], got.String(), statements[i])
@@ -91,9 +90,9 @@ func TestNumberFormatsAgainstPostgreSQL(t *testing.T) {
 		if rng.IntN(2) == 0 {
 			whole += pick(".", "D") + pick("9", "99", "990", "00", "0", "09", "9999", "90")
 		}
-		sign := pick("%s", "%s", "%s", "S%s", "%sS", "%sMI", "MI%s", "%sPR", "SG%s", "%sSG", "PL%s")
+		sign := pick("%s", "%s", "%s", "S%s", "%sS", "%sMI", "MI%s", "%sPR", "SG%s", "%sSG", "PL%s", "%sPL", "%sth", "%sV99", "%sEEEE", "L%s", "RN%.0s")
 		formats = append(formats, pick("", "FM")+fmt.Sprintf(sign, whole))
-		numbers = append(numbers, pick("", "-")+pick("0", "1", "12", "123", "1234", "12345", "0.1", "0.5", "0.05", "1.5", "12.34", "123.456", "1234.5", "0.999", "99.95", "10", "100", "1000.10"))
+		numbers = append(numbers, pick("", "-")+pick("0", "1", "12", "123", "1234", "12345", "0.1", "0.5", "0.05", "1.5", "12.34", "123.456", "1234.5", "0.999", "99.95", "10", "100", "1000.10", "1e45"))
 		statements = append(statements, fmt.Sprintf("select to_char(%s::numeric, '%s')", numbers[len(numbers)-1], formats[len(formats)-1]))
 	}
 	for i, want := range postgres.Need(t).Ask(t)(statements) {

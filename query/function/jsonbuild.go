@@ -1,7 +1,6 @@
 package function
 
 import (
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -258,10 +257,10 @@ func appendJSON(b []byte, v value.Value) []byte {
 			return append(b, "true"...)
 		}
 		return append(b, "false"...)
-	case value.Int2, value.Int4, value.Int8, value.Numeric, value.JSON, value.JSONB:
+	case value.Int2, value.Int4, value.Int8, value.JSON, value.JSONB:
 		return v.Append(b)
-	case value.Float8, value.Float4:
-		if !math.IsNaN(v.Float()) && !math.IsInf(v.Float(), 0) {
+	case value.Float8, value.Float4, value.Numeric:
+		if v.Finite() {
 			return v.Append(b)
 		}
 	case value.Array:
@@ -308,7 +307,9 @@ func nodeOf(v value.Value) (jsonb.Node, error) {
 	case value.Bool:
 		return jsonb.Bool(v.Bool()), nil
 	case value.Int2, value.Int4, value.Int8, value.Numeric:
-		return jsonb.NumberOf(v.String()), nil
+		if v.Finite() {
+			return jsonb.NumberOf(v.String()), nil
+		}
 	case value.JSONB:
 		return v.Document().Node(), nil
 	case value.JSON, value.Array, value.Float8, value.Float4:

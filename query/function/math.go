@@ -3,9 +3,9 @@ package function
 import (
 	"math"
 	"math/big"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -44,13 +44,46 @@ func errOverflow() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value out of range: overflow")
 }
 
-// decimalFunction converts a function on decimals to one on values.
-func decimalFunction(f func(d value.Decimal) (value.Decimal, error)) func(args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
-		d, err := f(a[0].Decimal())
-		return value.NewDecimal(d), err
-	}
+// numericFunction converts a function on numerics that cannot fail to one on values.
+func numericFunction(f func(numeric.Number) numeric.Number) func(args) (value.Value, error) {
+	return func(a args) (value.Value, error) { return value.NewNumber(f(a[0].Number())) }
 }
+
+// fallibleNumericFunction converts a function on numerics to one on values.
+func fallibleNumericFunction(f func(numeric.Number) (numeric.Number, error)) func(args) (value.Value, error) {
+	return func(a args) (value.Value, error) { return numericResult(f(a[0].Number())) }
+}
+
+// numericResult returns the result of a function on numerics as a value.
+func numericResult(n numeric.Number, err error) (value.Value, error) {
+	if err != nil {
+		return value.Value{}, err
+	}
+	return value.NewNumber(n)
+}
+
+// numericAbs implements abs for numerics.
+func numericAbs(a args) (value.Value, error) {
+	if d := a[0].Decimal(); !d.Wide() {
+		return value.NewDecimal(d.Abs()), nil
+	}
+	return value.NewNumber(a[0].Number().Abs())
+}
+
+// numericSign implements sign for numerics. That of NaN is NaN.
+func numericSign(a args) (value.Value, error) {
+	sign := a[0].Decimal().Sign()
+	if a[0].Decimal().Wide() {
+		n := a[0].Number()
+		if sign = n.Sign(); n.IsNaN() {
+			return a[0], nil
+		}
+	}
+	return value.NewDecimal(value.DecimalOf(int64(sign), 0)), nil
+}
+
+// numericLog10 returns the logarithm to the base 10.
+func numericLog10(n numeric.Number) (numeric.Number, error) { return n.Log(numeric.FromInt(10)) }
 
 // abs implements abs for integers. The least value of a type is an out-of-range error.
 func abs(a args) (value.Value, error) {
@@ -80,29 +113,22 @@ func squareRoot(x float64) (float64, error) {
 	return math.Sqrt(x), nil
 }
 
-// digitsAfterPoint returns the number of digits that round and trunc keep. It leaves out trailing zeros that
-// exceed the maximum precision.
+// digitsAfterPoint returns the number of digits that round and trunc keep.
 func digitsAfterPoint(a args) int {
 	if len(a) == 1 {
 		return 0
 	}
-	n, d := int(min(max(a[1].Int(), -value.MaxDigits-1), value.MaxScale)), a[0].Decimal()
-	return min(n, max(d.MaxScale(), d.Scale()))
+	return int(a[1].Int())
 }
 
 // round implements round for numerics: it rounds a[0] half away from zero, to a[1] digits after the point, by default 0.
 func round(a args) (value.Value, error) {
-	d, err := a[0].Decimal().Round(digitsAfterPoint(a))
-	return value.NewDecimal(d), err
+	return a[0].Round(digitsAfterPoint(a))
 }
 
 // trunc implements trunc for numerics: it cuts a[0] toward zero, to the given number of digits after the point.
 func trunc(a args) (value.Value, error) {
-	n, d := digitsAfterPoint(a), a[0].Decimal()
-	if n > d.Scale() {
-		return round(a) // adds trailing zeros
-	}
-	return value.NewDecimal(d.Trunc(n)), nil
+	return value.NewNumber(a[0].Number().Trunc(digitsAfterPoint(a)))
 }
 
 // arithmetic returns the function that applies an operator to two arguments.
@@ -130,15 +156,15 @@ var mathFunctions = []Scalar{
 	{Name: "abs", Args: kind{value.Int2}, Result: value.Int2, call: abs},
 	{Name: "abs", Args: kind{value.Int4}, Result: value.Int4, call: abs},
 	{Name: "abs", Args: kind{value.Int8}, Result: value.Int8, call: abs},
-	{Name: "abs", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Abs(), nil })},
+	{Name: "abs", Args: kind{value.Numeric}, Result: value.Numeric, call: numericAbs},
 	{Name: "abs", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.Abs)},
 	{Name: "abs", Args: kind{value.Float4}, Result: value.Float4, call: func(a args) (value.Value, error) { return value.NewFloatOf(value.Float4, math.Abs(a[0].Float())), nil }},
 	{Name: "sign", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(sign)},
-	{Name: "sign", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return value.DecimalOf(int64(d.Sign()), 0), nil })},
+	{Name: "sign", Args: kind{value.Numeric}, Result: value.Numeric, call: numericSign},
 	{Name: "ceil", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.Ceil)},
-	{Name: "ceil", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Ceil(), nil })},
+	{Name: "ceil", Args: kind{value.Numeric}, Result: value.Numeric, call: numericFunction(numeric.Number.Ceil)},
 	{Name: "floor", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.Floor)},
-	{Name: "floor", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Floor(), nil })},
+	{Name: "floor", Args: kind{value.Numeric}, Result: value.Numeric, call: numericFunction(numeric.Number.Floor)},
 	{Name: "round", Args: kind{value.Float8}, Result: value.Float8, call: floatFunction(math.RoundToEven)},
 	{Name: "round", Args: kind{value.Numeric}, Result: value.Numeric, call: round},
 	{Name: "round", Args: kind{value.Numeric, value.Int4}, Result: value.Numeric, call: round},
@@ -146,18 +172,17 @@ var mathFunctions = []Scalar{
 	{Name: "trunc", Args: kind{value.Numeric}, Result: value.Numeric, call: trunc},
 	{Name: "trunc", Args: kind{value.Numeric, value.Int4}, Result: value.Numeric, call: trunc},
 	{Name: "sqrt", Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(squareRoot)},
-	{Name: "sqrt", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(value.Decimal.Sqrt)},
-	{Name: "ln", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(value.Decimal.Ln)},
-	{Name: "log", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(func(d value.Decimal) (value.Decimal, error) { return d.Log(value.DecimalOf(10, 0)) })},
+	{Name: "sqrt", Args: kind{value.Numeric}, Result: value.Numeric, call: fallibleNumericFunction(numeric.Number.Sqrt)},
+	{Name: "ln", Args: kind{value.Numeric}, Result: value.Numeric, call: fallibleNumericFunction(numeric.Number.Ln)},
+	{Name: "log", Args: kind{value.Numeric}, Result: value.Numeric, call: fallibleNumericFunction(numericLog10)},
 	{Name: "log", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: func(a args) (value.Value, error) {
-		d, err := a[1].Decimal().Log(a[0].Decimal())
-		return value.NewDecimal(d), err
+		return numericResult(a[1].Number().Log(a[0].Number()))
 	}},
 	{Name: "exp", Args: kind{value.Float8}, Result: value.Float8, call: nonzeroFloatFunction(libm.Exp)},
 	{Name: "ln", Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(checkLogarithm(libm.Log))},
 	{Name: "log", Args: kind{value.Float8}, Result: value.Float8, call: fallibleFloatFunction(checkLogarithm(libm.Log10))},
 	{Name: "power", Args: kind{value.Float8, value.Float8}, Result: value.Float8, call: arithmetic(value.Pow)},
-	{Name: "exp", Args: kind{value.Numeric}, Result: value.Numeric, call: decimalFunction(value.Decimal.Exp)},
+	{Name: "exp", Args: kind{value.Numeric}, Result: value.Numeric, call: fallibleNumericFunction(numeric.Number.Exp)},
 	{Name: "power", Args: kind{value.Numeric, value.Numeric}, Result: value.Numeric, call: arithmetic(value.Pow)},
 	{Name: "mod", Args: kind{value.Int4, value.Int4}, Result: value.Int4, call: arithmetic(value.Mod)},
 	{Name: "mod", Args: kind{value.Int8, value.Int8}, Result: value.Int8, call: arithmetic(value.Mod)},
@@ -166,14 +191,7 @@ var mathFunctions = []Scalar{
 
 // integerQuotient implements div: the quotient of two numerics, truncated toward zero.
 func integerQuotient(a args) (value.Value, error) {
-	x, y := a[0].Decimal(), a[1].Decimal()
-	rest, err := x.Mod(y)
-	if err == nil {
-		if x, err = x.Sub(rest); err == nil {
-			x, err = x.Div(y)
-		}
-	}
-	return value.NewDecimal(x.Trunc(0)), err
+	return numericResult(a[0].Number().DivTrunc(a[1].Number()))
 }
 
 // gcdOrLCM implements gcd, or lcm if multiple is set.
@@ -198,46 +216,40 @@ func factorial(a args) (value.Value, error) {
 	if n < 0 {
 		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "factorial of a negative number is undefined")
 	}
-	if n > value.MaxDigits {
-		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format")
+	const maxFactorial = 32_177 // the next has more digits than a numeric
+	if n > maxFactorial {
+		return value.Value{}, numeric.ErrOverflow()
 	}
-	d, err := value.DecimalOfBig(new(big.Int).MulRange(1, n), 0)
-	return value.NewDecimal(d), err
+	return value.NewNumber(numeric.New(new(big.Int).MulRange(1, n), 0))
 }
 
-// decimalGCD returns the greatest common divisor of two numerics, with the larger of their scales.
 func decimalGCD(a args) (value.Value, error) {
-	x, y := a[0].Decimal().Abs(), a[1].Decimal().Abs()
-	scale := max(x.Scale(), y.Scale())
-	for y.Sign() != 0 {
-		rest, err := x.Mod(y)
-		if err != nil {
-			return value.Value{}, err
-		}
-		x, y = y, rest
-	}
-	return round(args{value.NewDecimal(x), value.NewInt(int4, int64(scale))})
+	return value.NewNumber(a[0].Number().GCD(a[1].Number()))
 }
 
-// decimalLCM returns the least common multiple of two numerics, with the larger of their scales.
 func decimalLCM(a args) (value.Value, error) {
-	v, err := decimalGCD(a)
-	if err != nil || v.Decimal().Sign() == 0 {
-		return v, err
-	}
-	times, err := integerQuotient(args{a[0], v})
-	if err != nil {
-		return times, err
-	}
-	d, err := times.Decimal().Mul(a[1].Decimal())
-	if err != nil {
-		return value.Value{}, err
-	}
-	return round(args{value.NewDecimal(d.Abs()), value.NewInt(int4, int64(v.Decimal().Scale()))})
+	return value.NewNumber(a[0].Number().LCM(a[1].Number()))
 }
 
-// minScale returns the scale of a number without its trailing zeros.
-func minScale(d value.Decimal) int {
-	_, fraction, _ := strings.Cut(d.String(), ".")
-	return len(strings.TrimRight(fraction, "0"))
+// scaleOf returns the scale of a numeric, and null if it is not finite.
+func scaleOf(v value.Value) value.Value {
+	if !v.Finite() {
+		return value.Value{}
+	}
+	return value.NewInt(int4, int64(v.Number().Scale()))
+}
+
+// CheckSeries returns an error if the start, the stop or the step of generate_series is a numeric that is not finite.
+func CheckSeries(a []value.Value) error {
+	for i, v := range a {
+		if v.Kind() != value.Numeric || v.Finite() {
+			continue
+		}
+		what := "infinity"
+		if isNaN(v) {
+			what = "NaN"
+		}
+		return sqlstate.New(sqlstate.InvalidParameterValue, "%s cannot be %s", [...]string{"start value", "stop value", "step size"}[i], what)
+	}
+	return nil
 }

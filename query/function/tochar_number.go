@@ -1,279 +1,257 @@
 package function
 
 import (
-	"slices"
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A numberFormat is a parsed format of to_char for numbers.
-type numberFormat struct {
-	items                 []string // "9", "0", ",", ".", signs, or a quote followed by literal text
-	fillMode, hasPoint    bool     // FM: no padding; there is a decimal point
-	intDigits, fracDigits int      // digits before and after the point
-	zero                  int      // the first digit before the point that is never blank, intDigits if there is none
-	lastZero              int      // the last digit after the point that is always written, from 1
-	sign                  string   // "S", "MI", "PL", "SG" or "PR"; empty: a minus before the first digit
-}
-
-// numberPatterns are the patterns of number formats, longer ones first.
-var numberPatterns = []string{"FM", "MI", "PL", "SG", "PR", "9", "0", ",", "G", ".", "D", "S", "L"}
-
-// parseNumberFormat parses a template of to_char for numbers, such as FM999.00. Unsupported patterns are errors.
-func parseNumberFormat(format string) (*numberFormat, error) {
-	p := &numberFormat{zero: -1}
-	for f := format; f != ""; {
-		word := ""
-		for _, w := range numberPatterns {
-			if strings.HasPrefix(f, w) || strings.HasPrefix(f, strings.ToLower(w)) {
-				word = w
-				break
-			}
-		}
-		f = f[len(word):]
-		switch word {
-		case "":
-			var err error
-			if f, err = p.addLiteral(f); err != nil {
-				return nil, err
-			}
-			continue
-		case "FM":
-			p.fillMode = true
-			continue
-		case "G":
-			word = ","
-		case "D", ".":
-			if p.hasPoint {
-				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple decimal points")
-			}
-			word, p.hasPoint = ".", true
-		case "9", "0":
-			p.addDigit(word, p.hasPoint)
-		case "S", "MI", "PL", "SG", "PR":
-			if p.sign != "" {
-				return nil, sqlstate.New(sqlstate.SyntaxError, "cannot use %q and %q together", p.sign, word)
-			}
-			p.sign = word
-		}
-		p.items = append(p.items, word)
-	}
-	if p.zero < 0 {
-		p.zero = p.intDigits
-	}
-	return p, nil
-}
-
-// addLiteral adds the character or the quoted text with which the format f begins, and returns the rest of f. It returns an
-// error if f begins with an unsupported pattern, such as RN.
-func (p *numberFormat) addLiteral(f string) (rest string, err error) {
-	for _, w := range []string{"B", "C", "EEEE", "RN", "SP", "TH", "V"} {
-		if strings.HasPrefix(f, w) || strings.HasPrefix(f, strings.ToLower(w)) {
-			return "", sqlstate.New(sqlstate.FeatureNotSupported, "the pattern %q is not supported in to_char of a number", w).
-				With("", "Supported are 9, 0, point and comma, D, G, L, FM, S, MI, PL, SG and PR.")
-		}
-	}
-	var b strings.Builder
-	if f[0] == '"' {
-		rest = copyQuoted(&b, f[1:])
-	} else {
-		if strings.HasPrefix(f, `\"`) {
-			f = f[1:]
-		}
-		_, n := utf8.DecodeRuneInString(f)
-		b.WriteString(f[:n])
-		rest = f[n:]
-	}
-	for _, r := range b.String() {
-		p.items = append(p.items, "'"+string(r))
-	}
-	return rest, nil
-}
-
-// limitFraction removes the digit positions after the point beyond n, and for 0 the point too.
-func (p *numberFormat) limitFraction(n int) {
-	for i := len(p.items) - 1; i >= 0; i-- {
-		if item := p.items[i]; p.fracDigits > n && (item == "9" || item == "0") {
-			p.items, p.fracDigits = slices.Delete(p.items, i, i+1), p.fracDigits-1
-		} else if item == "." && n == 0 {
-			p.items = slices.Delete(p.items, i, i+1)
-		}
-	}
-	p.lastZero = min(p.lastZero, n)
-}
-
-// anchorSign moves the pattern S to where its sign is written. That is before the number if a digit of the integer part
-// follows S, and otherwise right after the number.
-func (p *numberFormat) anchorSign() {
-	at := slices.Index(p.items, "S")
-	if at < 0 {
-		return
-	}
-	p.items = slices.Delete(p.items, at, at+1)
-	point, end := slices.Index(p.items, "."), at
-	for i, item := range p.items {
-		digit := item == "9" || item == "0"
-		if digit && i >= at && (point < 0 || i < point) {
-			end = 0
-			break
-		}
-		if digit || item == "." {
-			end = i + 1
-		}
-	}
-	p.items = slices.Insert(p.items, end, "S")
-}
-
-// addDigit counts a digit position, "9" or "0". behind says that it follows the decimal point.
-func (p *numberFormat) addDigit(word string, behind bool) {
-	switch {
-	case behind:
-		if p.fracDigits++; word == "0" {
-			p.lastZero = p.fracDigits
-		}
-	default:
-		if word == "0" && p.zero < 0 {
-			p.zero = p.intDigits
-		}
-		p.intDigits++
-	}
-}
-
 // numberToChar implements to_char for numbers. A number that does not fit the format is written with # for each digit.
 func numberToChar(a args) (value.Value, error) {
 	p, err := parseNumberFormat(a[1].Text())
-	if err != nil {
+	switch {
+	case err != nil:
 		return value.Value{}, err
+	case p.has["EEEE"]:
+		return value.NewText(p.scientific(a[0])), nil
 	}
-	n, err := value.Cast(a[0], value.Type{Kind: value.Numeric})
-	if err != nil {
-		return value.Value{}, err
-	}
-	p.anchorSign()
-	const floatDigits = 15
-	if room := max(floatDigits-len(n.Decimal().Abs().Trunc(0).String()), 0); a[0].Kind() == value.Float8 && p.fracDigits > room {
-		p.limitFraction(room)
-	} else if p.fillMode && p.fracDigits == 0 {
-		p.limitFraction(0)
-	}
-	d, err := n.Decimal().Round(p.fracDigits)
-	if err != nil {
-		return value.Value{}, err
-	}
-	whole, behind, _ := strings.Cut(d.Abs().String(), ".")
-	if len(whole) > p.intDigits { // the number does not fit
-		whole, behind = strings.Repeat("#", p.intDigits), strings.Repeat("#", p.fracDigits)
-	}
-	if whole == "0" && p.fracDigits > 0 && p.intDigits > 0 { // the zero before the point is only written if the format demands it
-		whole = ""
-	}
-	if p.fillMode {
-		behind = behind[:max(len(strings.TrimRight(behind, "0")), p.lastZero)]
-	}
-	return value.NewText(p.format(d.Sign() < 0, whole, behind)), nil
-}
-
-// format returns the formatted number. whole and behind are its digits before and after the point.
-func (p *numberFormat) format(negative bool, whole, behind string) string {
-	var b strings.Builder
-	begun, place := false, 0 // whether a digit or the point was written; digit positions so far
-	begin := func() {
-		if !begun {
-			b.WriteString(p.leadingSign(negative))
+	w := numberWriter{numberFormat: p, lastRelevant: -1}
+	if p.has["RN"] {
+		w.numberFormat = &numberFormat{items: p.items, has: map[string]bool{"RN": true, "FM": p.has["FM"]}}
+		n, err := value.Cast(a[0], value.Type{Kind: int4})
+		if err != nil && a[0].Kind().Layout() != value.LayoutFloats {
+			return value.Value{}, err
 		}
-		begun = true
+		w.digits = romanNumeral(int(n.Int()))
+	} else {
+		w.setNumber(a[0])
 	}
-	blank := func() {
-		if !p.fillMode {
-			b.WriteByte(' ')
-		}
-	}
-	point := false
 	for _, item := range p.items {
-		switch item {
-		case "9", "0":
-			at := place - (p.intDigits - len(whole))
-			place++
-			switch {
-			case point && place-p.intDigits <= len(behind):
-				b.WriteByte(behind[place-p.intDigits-1])
-			case point:
-			case at >= 0:
-				begin()
-				b.WriteByte(whole[at])
-			case place > p.zero:
-				begin()
-				b.WriteByte('0')
-			default:
-				blank()
-			}
-		case ",":
-			if begun {
-				b.WriteByte(',')
-			} else {
-				blank()
-			}
-		case ".":
-			if whole == "" && p.fillMode && behind == "" && !begun {
-				begin()
-				b.WriteByte('0')
-			}
-			begin()
-			b.WriteByte('.')
-			point = true
-		case "MI", "PL", "SG", "S", "PR":
-			b.WriteString(p.signAt(item, negative, begun))
-		case "L": // the currency, which the locale C does not have
-			b.WriteByte(' ')
-		default:
-			b.WriteString(item[1:])
+		if err := w.write(item); err != nil {
+			return value.Value{}, err
 		}
 	}
-	return b.String()
+	text, _, _ := strings.Cut(string(w.out), "\x00")
+	return value.NewText(text), nil
 }
 
-// leadingSign returns the sign before the first digit.
-func (p *numberFormat) leadingSign(negative bool) string {
+// scientific returns a number with one digit before the point and an exponent, for the pattern EEEE.
+func (p *numberFormat) scientific(v value.Value) string {
 	switch {
-	case p.sign == "PR" && negative:
-		return "<"
-	case p.sign == "S" && p.items[0] != "S", p.sign == "MI", p.sign == "SG":
-		return ""
-	case negative:
-		return "-"
-	case p.sign == "S":
-		return "+"
-	case p.fillMode:
-		return ""
+	case !v.Finite():
+		return " " + strings.Repeat("#", p.whole) + "." + strings.Repeat("#", p.fraction+4)
+	case v.Kind().Layout() == value.LayoutFloats:
+		return fmt.Sprintf("% .*e", p.fraction, v.Float())
 	}
-	return " "
+	n, exponent := v.Number(), 0
+	if n.Sign() != 0 {
+		exponent = n.WholeDigits() - 1
+	}
+	if n = numeric.New(n.Coefficient(), n.Scale()+exponent).Round(p.fraction); n.Sign() < 0 {
+		return fmt.Sprintf("%ve%+03d", n, exponent)
+	}
+	return fmt.Sprintf(" %ve%+03d", n, exponent)
 }
 
-// signAt returns the text of the sign pattern item at its own position: a sign, a blank or nothing. begun says that a digit or
-// the point precedes it.
-func (p *numberFormat) signAt(item string, negative, begun bool) string {
-	plus := item == "SG" || item == "S" && begun || item == "PL"
-	switch {
-	case item == "S" && !begun: // written before the first digit instead
-		return ""
-	case item == "PR" && negative:
-		return ">"
-	case item == "PL" && negative, !negative && !plus:
-		if p.fillMode {
-			return ""
+// romanNumeral returns a number from 1 to 3999 in Roman numerals, and #s for any other.
+func romanNumeral(n int) string {
+	if n < 1 || n > 3999 {
+		return strings.Repeat("#", romanWidth)
+	}
+	text := ""
+	numerals := strings.Fields("M CM D CD C XC L XL X IX V IV I")
+	for i, worth := range []int{1000, 900, 500, 400, 100, 90, 50, 40, 10, 9, 5, 4, 1} {
+		text += strings.Repeat(numerals[i], n/worth)
+		n %= worth
+	}
+	return text
+}
+
+// romanWidth is the length of the longest Roman numeral.
+const romanWidth = 15
+
+// A numberWriter writes a number pattern by pattern. Its rules, with all their oddities, are PostgreSQL's.
+type numberWriter struct {
+	*numberFormat
+	out          []byte // ends at the first zero byte, which stands for a digit position after the last digit
+	digits       string // the number without its sign
+	next         int    // index in digits
+	lastRelevant int    // index of the last digit or point that FM writes; -1: all
+	sign         byte   // + or -
+	signWritten  bool
+	signAfter    bool // S follows the number
+	padding      int  // digit positions before the first digit
+	position     int  // digit positions and points so far
+	end          int  // the position after which a trailing sign stands
+	inNumber     bool // the last position had a digit
+}
+
+// rounded returns v, times 10^shift, with as many digits after the point as the format has. For a float it reduces
+// p.fraction to the digits that its type guarantees.
+func (p *numberFormat) rounded(v value.Value) string {
+	if v.Kind().Layout() != value.LayoutFloats {
+		return v.Number().Mul(numeric.New(big.NewInt(1), -p.shift)).Round(p.fraction).String()
+	}
+	v = value.NewFloatOf(v.Kind(), v.Float()*math.Pow10(p.shift))
+	format := func(digits int) string {
+		if !v.Finite() {
+			return v.String()
 		}
-		return " "
-	case negative:
-		return "-"
+		return strconv.FormatFloat(v.Float(), 'f', digits, 64)
 	}
-	return "+"
+	p.fraction = min(p.fraction, max(v.Kind().Digits(15)-len(strings.TrimPrefix(format(0), "-")), 0))
+	return format(p.fraction)
+}
+
+// setNumber prepares the writer for a number.
+func (w *numberWriter) setNumber(v value.Value) {
+	digits, negative := strings.CutPrefix(w.rounded(v), "-")
+	if w.digits, w.sign = digits, '+'; negative {
+		w.sign = '-'
+	}
+	w.whole += w.shift
+	whole, _, _ := strings.Cut(digits, ".")
+	if w.padding = w.whole - len(whole); w.padding < 0 {
+		w.digits, w.padding = strings.Repeat("#", w.whole)+"."+strings.Repeat("#", w.fraction), 0
+	}
+	if w.has["PL"] || w.has["MI"] {
+		w.signWritten = w.has["MI"]
+	} else if !negative && w.has["FM"] {
+		w.has["PR"], w.signWritten = false, !w.has["S"]
+	}
+	w.signAfter = w.has["S"] && (w.signBefore < 0 || w.signBefore == w.whole)
+	if w.has["FM"] && w.has["."] && strings.Contains(w.digits, ".") {
+		w.lastRelevant = max(len(strings.TrimRight(w.digits, "0"))-1, min(w.lastZero-w.padding, len(w.digits)-1))
+	}
+	if w.end = w.whole + w.fraction - 1; w.padding > 0 || !w.signWritten {
+		w.end++
+	}
+	if w.has["."] {
+		w.end++
+	}
+}
+
+// write writes one item of the format.
+func (w *numberWriter) write(item string) error {
+	switch item {
+	case "9", "0", ".":
+		if !w.has["RN"] {
+			w.writePosition(item == "0")
+		}
+	case ",":
+		w.writeIf(w.inNumber, ',')
+	case "MI":
+		w.writeIf(w.sign == '-', '-')
+	case "PL":
+		w.writeIf(w.sign == '+', '+')
+	case "SG":
+		w.out = append(w.out, w.sign)
+	case "L": // the currency, which the locale C does not have
+		w.out = append(w.out, ' ')
+	case "RN", "rn":
+		for range romanWidth - len(w.digits) {
+			w.writeIf(false, 0)
+		}
+		if item == "rn" {
+			w.digits = strings.ToLower(w.digits)
+		}
+		w.out = append(w.out, w.digits...)
+	case "TH", "th":
+		return w.writeOrdinal(item)
+	default:
+		if literal, ok := strings.CutPrefix(item, "'"); ok {
+			w.out = append(w.out, literal...)
+		}
+	}
+	return nil
+}
+
+// writeIf writes c if the condition holds, and otherwise a blank unless the format has FM.
+func (w *numberWriter) writeIf(condition bool, c byte) {
+	if condition {
+		w.out = append(w.out, c)
+	} else if !w.has["FM"] {
+		w.out = append(w.out, ' ')
+	}
+}
+
+// writeOrdinal writes the ordinal suffix of a positive integer, and nothing for other numbers.
+func (w *numberWriter) writeOrdinal(pattern string) error {
+	if w.has["RN"] || w.has["."] || w.sign == '-' || w.digits[0] == '#' {
+		return nil
+	}
+	if c := w.digits[len(w.digits)-1]; c < '0' || c > '9' {
+		return sqlstate.New(sqlstate.InvalidText, "%q is not a number", w.digits)
+	}
+	w.out = append(w.out, ordinalSuffix(w.digits, pattern == "TH")...)
+	return nil
+}
+
+// writePosition writes a digit position or the point, with a sign before or after it. zero says that the pattern is 0.
+func (w *numberWriter) writePosition(zero bool) {
+	c := byte(0)
+	if w.next < len(w.digits) {
+		c = w.digits[w.next]
+	}
+	loneZero := w.firstZero < 0 && w.next == 0 && c == '0' && w.fraction > 0 // before the point, where it is left out
+	endsWithPoint := w.lastRelevant >= 0 && w.digits[w.lastRelevant] == '.'
+	if !w.signWritten && (w.position >= w.padding || w.position == w.firstZero) && (!loneZero || endsWithPoint) {
+		w.writeLeadingSign()
+	}
+	w.inNumber = false
+	switch {
+	case w.position < w.padding:
+		w.inNumber = w.firstZero >= 0 && w.firstZero <= w.position
+		w.writeIf(w.inNumber, '0')
+	case c == '.':
+		w.out = append(w.out, c)
+	case w.lastRelevant >= 0 && w.next > w.lastRelevant && !zero:
+	case loneZero:
+		w.writeIf(endsWithPoint, '0')
+	default:
+		w.out, w.inNumber = append(w.out, c), true
+	}
+	if w.position >= w.padding && c != 0 {
+		w.next++
+	}
+	if w.position++; w.position == w.end && w.next != w.lastRelevant {
+		w.writeTrailingSign()
+	}
+}
+
+// writeLeadingSign writes the sign before the first digit, unless it follows the number.
+func (w *numberWriter) writeLeadingSign() {
+	switch {
+	case w.signAfter:
+		return
+	case w.has["S"]:
+		w.out = append(w.out, w.sign)
+	case w.has["PR"] && w.sign == '-':
+		w.out = append(w.out, '<')
+	default:
+		w.writeIf(w.sign == '-', '-')
+	}
+	w.signWritten = true
+}
+
+// writeTrailingSign writes the sign after the last digit, if the format has one there.
+func (w *numberWriter) writeTrailingSign() {
+	if w.signWritten && w.has["PR"] {
+		w.writeIf(w.sign == '-', '>')
+	} else if w.signAfter {
+		w.out = append(w.out, w.sign)
+	}
 }
 
 var numberFormatFunctions = []Scalar{
 	{Name: "to_char", Args: kind{value.Numeric, text}, Result: text, call: numberToChar},
 	{Name: "to_char", Args: kind{value.Float8, text}, Result: text, call: numberToChar},
 	{Name: "to_char", Args: kind{value.Int8, text}, Result: text, call: numberToChar},
+	{Name: "to_char", Args: kind{value.Float4, text}, Result: text, call: numberToChar},
 }

@@ -3,8 +3,8 @@ package function
 import (
 	"cmp"
 	"math"
-	"math/big"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -27,43 +27,37 @@ type exactVariance struct {
 }
 
 func (s *exactVariance) Add(a []value.Value) error {
-	if err := s.sum.Add(a); err != nil {
-		return err
-	}
-	d := toDecimal(a[0])
-	x := d.Big()
-	s.squares.add(x.Mul(x, x), 2*d.Scale())
+	x := a[0].Number()
+	s.sum.add(x)
+	s.squares.add(x.Mul(x))
 	return nil
 }
 
 // Remove undoes Add for a row that leaves a window frame, and reports whether it could.
 func (s *exactVariance) Remove(a []value.Value) bool {
-	d := toDecimal(a[0])
-	x := d.Big()
-	return s.sum.Remove(a) && s.squares.remove(x.Mul(x, x), 2*d.Scale())
+	x := a[0].Number()
+	return s.sum.remove(x) && s.squares.remove(x.Mul(x))
 }
 
 // Result returns the variance or, with root, the standard deviation. It is NULL without rows, and for a sample of one.
 func (s *exactVariance) Result() (value.Value, error) {
-	n := big.NewInt(s.sum.rows)
+	n := numeric.FromInt(s.sum.rows)
 	if s.sum.rows == 0 || s.sample && s.sum.rows == 1 {
 		return value.Value{}, nil
 	}
 	// n * squares - sum^2, divided by n^2 or n * (n-1)
-	above := new(big.Int).Mul(&s.sum.sum, &s.sum.sum)
-	above.Sub(new(big.Int).Mul(n, &s.squares.sum), above)
-	if above.Sign() == 0 {
+	above, below := n.Mul(s.squares.sum).Sub(s.sum.sum.Mul(s.sum.sum)), n.Mul(n)
+	if above.IsFinite() && above.Sign() == 0 {
 		return value.NewDecimal(value.Decimal{}), nil
 	}
-	below := new(big.Int).Mul(n, n)
 	if s.sample {
-		below.Sub(below, n)
+		below = below.Sub(n)
 	}
-	d, err := value.Quotient(above, 2*s.sum.scale, below)
-	if err == nil && s.root {
-		d, err = d.SqrtTo(d.Scale())
+	variance, err := above.Div(below)
+	if s.root {
+		variance = variance.SqrtTo(variance.Scale())
 	}
-	return value.NewDecimal(d), err
+	return numericResult(variance, err)
 }
 
 // A floatVariance updates the sum of squared deviations with each value (Youngs and Cramer, 1971).

@@ -3,6 +3,7 @@ package function
 import (
 	"math"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -17,13 +18,11 @@ func widthBucket(a args) (value.Value, error) {
 	if n <= 0 {
 		return bad("count must be greater than zero")
 	}
-	if x.Kind() == value.Float8 {
-		switch {
-		case math.IsNaN(x.Float()) || math.IsNaN(low.Float()) || math.IsNaN(high.Float()):
-			return bad("operand, lower bound, and upper bound cannot be NaN")
-		case math.IsInf(low.Float(), 0) || math.IsInf(high.Float(), 0):
-			return bad("lower and upper bounds must be finite")
-		}
+	switch {
+	case isNaN(x) || isNaN(low) || isNaN(high):
+		return bad("operand, lower bound, and upper bound cannot be NaN")
+	case !low.Finite() || !high.Finite():
+		return bad("lower and upper bounds must be finite")
 	}
 	down := value.Compare(low, high)
 	if down == 0 {
@@ -56,25 +55,10 @@ func bucketAt(x, low, high value.Value, n int64) (int64, error) {
 		}
 		return min(int64(part/whole*float64(n)), n-1), nil // the quotient can be rounded up to 1
 	}
-	steps := []struct {
-		op   value.Op
-		a, b *value.Value
-	}{{value.Sub, &x, &low}, {value.Sub, &high, &low}}
-	for _, s := range steps {
-		v, err := value.Calculate(s.op, *s.a, *s.b)
-		if err != nil {
-			return 0, err
-		}
-		*s.a = v
-	}
-	v, err := value.Calculate(value.Mul, x, value.NewDecimal(value.DecimalOf(n, 0)))
-	if err != nil {
-		return 0, err
-	}
-	quotient, err := integerQuotient(args{v, high})
-	if err != nil {
-		return 0, err
-	}
-	whole, _ := quotient.Decimal().Int()
-	return whole, nil
+	part, whole := x.Number().Sub(low.Number()), high.Number().Sub(low.Number())
+	quotient, err := part.Mul(numeric.FromInt(n)).DivTrunc(whole)
+	return quotient.Coefficient().Int64(), err
 }
+
+// isNaN reports whether a float or a numeric is NaN.
+func isNaN(v value.Value) bool { return !v.Finite() && v.String() == "NaN" }

@@ -58,6 +58,9 @@ func (e *evaluator) setFunction(r *plan.SetFunction) (list []value.Value, err er
 	if r.List != nil {
 		return function.ElementsOf(args[0])
 	}
+	if err := function.CheckSeries(args); err != nil {
+		return nil, err
+	}
 	by := value.NewInt(value.Int4, 1)
 	if r.By != nil {
 		by = args[2]

@@ -348,7 +348,7 @@ func (s *Scanner) addConstant(class Class, start, end int) int {
 }
 
 // Value returns the value of a constant. That of a String is a text. It returns an error for a bit string, for a malformed
-// constant, and for a Decimal that a numeric cannot represent exactly.
+// constant, and for a Decimal beyond the range of a numeric.
 func (c Constant) Value(sql string) (value.Value, error) {
 	text := sql[c.Start:c.End]
 	switch c.Class {
@@ -362,11 +362,7 @@ func (c Constant) Value(sql string) (value.Value, error) {
 		}
 		return value.NewInt(value.Int8, n), nil
 	case Decimal:
-		text = strings.ReplaceAll(text, "_", "")
-		if !value.IsExact(text) {
-			return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "a constant has more digits than a numeric can hold").At(c.Start + 1)
-		}
-		return value.Parse(text, value.Type{Kind: value.Numeric})
+		return value.Parse(strings.ReplaceAll(text, "_", ""), value.Type{Kind: value.Numeric})
 	case String:
 		if text, ok := unquote(text); ok {
 			return value.Parse(text, value.Type{Kind: value.Text})

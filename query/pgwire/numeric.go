@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -16,16 +17,34 @@ const (
 	numericDigits   = 4 // decimal digits per digit of base 10,000
 )
 
+// nonFiniteNumerics has the binary form of each numeric without digits. The scale of the infinities means nothing; PostgreSQL
+// sends this one.
+var nonFiniteNumerics = map[string]struct{ sign, scale uint16 }{
+	"NaN": {0xc000, 0}, "Infinity": {0xd000, 32}, "-Infinity": {0xf000, 32},
+}
+
 // appendNumeric appends a numeric in binary.
-func appendNumeric(b []byte, d value.Decimal) []byte {
+func appendNumeric(b []byte, v value.Value) []byte {
 	var buffer [64]byte
-	text := d.Append(buffer[:0])
+	switch {
+	case !v.Decimal().Wide():
+		return appendNumericDigits(b, v.Decimal().Append(buffer[:0]), v.Decimal().Scale())
+	case v.Finite():
+		_, fraction, _ := strings.Cut(v.Text(), ".")
+		return appendNumericDigits(b, []byte(v.Text()), len(fraction))
+	}
+	form := nonFiniteNumerics[v.Text()]
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(append(b, 0, 0, 0, 0), form.sign), form.scale)
+}
+
+// appendNumericDigits appends in binary the finite numeric with a text, which has scale digits after the point.
+func appendNumericDigits(b, text []byte, scale int) []byte {
 	sign := uint16(0)
 	if text[0] == '-' {
 		sign, text = numericNegative, text[1:]
 	}
-	point := len(text) - d.Scale()
-	if d.Scale() > 0 {
+	point := len(text) - scale
+	if scale > 0 {
 		point-- // the point is a character of text
 	}
 	// digit returns the decimal digit with the weight 10^place.
@@ -41,8 +60,8 @@ func appendNumeric(b []byte, d value.Decimal) []byte {
 	}
 	begin := len(b)
 	b = append(b, 0, 0, 0, 0, byte(sign>>8), byte(sign))
-	b = binary.BigEndian.AppendUint16(b, uint16(d.Scale()))
-	first, last := (point-1)/numericDigits, -(d.Scale()+numericDigits-1)/numericDigits
+	b = binary.BigEndian.AppendUint16(b, uint16(scale))
+	first, last := (point-1)/numericDigits, -(scale+numericDigits-1)/numericDigits
 	n, end := 0, len(b) // leading and trailing zeros are omitted
 	for w := first; w >= last; w-- {
 		at := w * numericDigits
@@ -65,9 +84,6 @@ func appendNumeric(b []byte, d value.Decimal) []byte {
 	return b
 }
 
-// maxWeight bounds the digits of base 10,000 on each side of the point. No valid numeric has as many.
-const maxWeight = 100
-
 // parseNumeric parses a numeric in binary.
 func parseNumeric(b []byte) (value.Value, error) {
 	bad := func() (value.Value, error) {
@@ -78,11 +94,16 @@ func parseNumeric(b []byte) (value.Value, error) {
 	}
 	n, weight := int(binary.BigEndian.Uint16(b)), int(int16(binary.BigEndian.Uint16(b[2:])))
 	sign, scale := binary.BigEndian.Uint16(b[4:]), int(binary.BigEndian.Uint16(b[6:]))
-	if len(b) != 8+2*n || sign != 0 && sign != numericNegative {
-		return bad() // including NaN and infinity, which are not supported
+	if len(b) != 8+2*n || scale > numeric.MaxScale {
+		return bad()
 	}
-	if weight > maxWeight || scale > numericDigits*maxWeight || n > 2*maxWeight || weight < -maxWeight {
-		return value.Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format")
+	if sign != 0 && sign != numericNegative {
+		for text, form := range nonFiniteNumerics {
+			if sign == form.sign {
+				return value.NewWide(text), nil
+			}
+		}
+		return bad()
 	}
 	var text strings.Builder
 	if sign != 0 {

@@ -211,7 +211,7 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 		b = binary.BigEndian.AppendUint32(b, uint32(p.Days))
 		return binary.BigEndian.AppendUint32(b, uint32(p.Months)), nil
 	case value.Numeric:
-		return appendNumeric(b, v.Decimal()), nil
+		return appendNumeric(b, v), nil
 	case value.JSONB:
 		return v.Append(append(b, jsonbVersion)), nil
 	case value.Inet, value.CIDR:

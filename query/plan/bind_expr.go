@@ -108,9 +108,6 @@ func (b *binder) constant(c *pgquery.A_Const) (*Expr, error) {
 	case *pgquery.A_Const_Fval:
 		// The grammar returns an integer that exceeds 32 bits as text, like a decimal.
 		text := strings.ReplaceAll(v.Fval.Fval, "_", "")
-		if !value.IsExact(text) {
-			return numericLiteral(text, e.At), nil
-		}
 		for _, k := range []value.Kind{value.Int8, value.Numeric} {
 			if e.Value, err = value.Parse(text, value.Type{Kind: k}); err == nil {
 				break

@@ -85,27 +85,9 @@ func atPosition(err error, at int) error {
 	return err
 }
 
-// numericLiteral returns an unquoted number with more digits than a numeric holds. It stays text until its type
-// is known, so that a double precision is parsed from all digits.
-func numericLiteral(text string, at int) *Expr {
-	written := &Expr{Op: Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(text), At: at}
-	return &Expr{Op: Cast, Type: value.Type{Kind: value.Numeric}, Args: []*Expr{written}, At: at}
-}
-
-// literalText returns the text constant inside a numericLiteral, and other expressions unchanged.
-func literalText(e *Expr) *Expr {
-	if e.Op == Cast && e.Type == (value.Type{Kind: value.Numeric}) && e.Args[0].Op == Constant && e.Args[0].Kind() == value.Text {
-		return e.Args[0]
-	}
-	return e
-}
-
 // convert casts an expression. It folds constants, except where the result depends on settings of the session: extra_float_digits
 // and the time zone.
 func convert(e *Expr, t value.Type) *Expr {
-	if t.Kind.Layout() == value.LayoutFloats {
-		e = literalText(e)
-	}
 	inZone := isTimestampTZ(e.Type) != isTimestampTZ(t)
 	float := e.Kind().Layout() == value.LayoutFloats || e.Type.Element.Layout() == value.LayoutFloats
 	if e.Op == Constant && e.N != localTime && !inZone && (!float || t.Kind != value.Text) {

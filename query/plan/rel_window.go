@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -245,6 +246,9 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 	switch by.Kind() {
 	case value.Numeric:
 		less = by.Decimal().Sign() < 0
+		if by.Decimal().Wide() {
+			less = by.Number().Sign() < 0 || by.Number().IsNaN()
+		}
 	case value.Float8:
 		less = !(by.Float() >= 0)
 	case value.Interval:
@@ -270,6 +274,10 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 			k = math.Inf(int(end>>63 | 1))
 		}
 		return value.NewFloat(k), nil
+	case value.Numeric:
+		if !by.Finite() && !key.Number().IsNaN() { // also for infinity minus infinity
+			return value.NewNumber(numeric.Inf(int(end>>63 | 1)))
+		}
 	case value.Int8:
 		if v, err := value.Calculate(o, key, by); err == nil {
 			return v, nil

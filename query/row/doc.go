@@ -9,6 +9,8 @@
 //	  below zero                      0x7f - n | n bytes of the two's complement
 //	numeric                           0x80: zero; 0x81 | exponent | digits in pairs, from 1 | 0
 //	  below zero                      0x7f | the same, complemented
+//	  exponent                        0x80 + e; beyond one byte 0 or 0xff | 4 bytes of 2^31 + e
+//	  -Infinity, Infinity, NaN        0x7e, 0x82, 0x83
 //	double precision                  1 | 8 bytes, complemented below zero
 //	text, bytea and others            1 | bytes, with 0 escaped as 0 0xff | 0 1
 //	uuid                              1 | 16 bytes
@@ -24,4 +26,8 @@
 // << 40 in place of the length, and then
 //
 //	16 bytes of ID | 8 bytes of length | 4 bytes of CRC-32C, little endian
+//
+// A numeric is twice its scale | varint of the coefficient, or twice its scale + 1 | 16 bytes. A wide one is
+//
+//	1 | 8 bytes of length | 8 bytes of -2^63, little endian | its text
 package row

@@ -41,7 +41,7 @@ func AppendKey(b []byte, v value.Value) []byte {
 	case value.LayoutFloats:
 		return appendFloat(append(b, present), v.Float())
 	case value.LayoutDecimals:
-		return appendDecimal(b, v.Decimal())
+		return appendNumeric(b, v.String())
 	case value.LayoutTexts:
 		return appendEscaped(append(b, present), v.Text())
 	case value.LayoutPeriods:
@@ -72,7 +72,7 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	case value.LayoutFloats:
 		return decodeFloat(b, k)
 	case value.LayoutDecimals:
-		return decodeDecimal(b)
+		return decodeNumeric(b)
 	case value.LayoutTexts:
 		return decodeEscaped(b, k)
 	}
@@ -183,86 +183,4 @@ func decodeEscaped(b string, k value.Kind) (value.Value, string, error) {
 		s = append(append(s, b[:i]...), 0)
 		b = b[i+2:]
 	}
-}
-
-// appendDecimal encodes the significant digits in pairs, after the decimal exponent.
-func appendDecimal(b []byte, d value.Decimal) []byte {
-	if d.Sign() == 0 {
-		return append(b, middle)
-	}
-	start, mask := len(b), byte(0)
-	if d.Sign() < 0 {
-		mask = 0xff
-		d = d.Neg()
-	}
-	text := d.String()
-	before := strings.IndexByte(text, '.')
-	if before < 0 {
-		before = len(text)
-	}
-	digits := strings.Replace(text, ".", "", 1)
-	significant := strings.TrimLeft(digits, "0")
-	exponent := before - (len(digits) - len(significant))
-	significant = strings.TrimRight(significant, "0")
-	b = append(b, middle+1, byte(exponent+middle))
-	for i := 0; i < len(significant); i += 2 {
-		pair := 10 * (significant[i] - '0')
-		if i+1 < len(significant) {
-			pair += significant[i+1] - '0'
-		}
-		b = append(b, pair+1)
-	}
-	b = append(b, 0)
-	if mask != 0 {
-		for i := start; i < len(b); i++ {
-			b[i] ^= mask
-		}
-		b[start] = middle - 1
-	}
-	return b
-}
-
-// decodeDecimal decodes the numeric at the start of the key b, from its sign, exponent and pairs of digits. It returns the
-// rest.
-func decodeDecimal(b string) (value.Value, string, error) {
-	mask := byte(0)
-	switch {
-	case b[0] == middle:
-		return value.NewDecimal(value.Decimal{}), b[1:], nil
-	case b[0] == middle-1:
-		mask = 0xff
-	case b[0] != middle+1:
-		return value.Value{}, "", ErrMalformed
-	}
-	end := strings.IndexByte(b[min(2, len(b)):], mask)
-	if end < 1 || end > value.MaxDigits/2+1 {
-		return value.Value{}, "", ErrMalformed
-	}
-	text := make([]byte, 0, 2*end+8)
-	if mask != 0 {
-		text = append(text, '-')
-	}
-	text = append(text, "0."...)
-	for i := 2; i < 2+end; i++ {
-		pair := (b[i] ^ mask) - 1
-		if pair > 99 {
-			return value.Value{}, "", ErrMalformed
-		}
-		text = append(text, '0'+pair/10, '0'+pair%10)
-	}
-	if text[len(text)-1] == '0' {
-		text = text[:len(text)-1]
-	}
-	text = append(text, 'e')
-	exponent := int(b[1]^mask) - middle
-	v, err := value.Parse(string(appendExponent(text, exponent)), value.Type{Kind: value.Numeric})
-	if err != nil {
-		return v, "", ErrMalformed
-	}
-	return v, b[2+end+1:], nil
-}
-
-// appendExponent appends n in decimal digits.
-func appendExponent(b []byte, n int) []byte {
-	return append(b, value.NewInt(value.Int4, int64(n)).String()...)
 }

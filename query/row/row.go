@@ -29,7 +29,11 @@ func appendValue(b []byte, v *value.Value) []byte {
 		if hi == int64(lo)>>63 {
 			return binary.AppendVarint(append(b, scale), int64(lo))
 		}
-		return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(b, scale|1), lo), uint64(hi))
+		if v.Decimal().Wide() {
+			scale, hi, lo = 0, wideMark, uint64(len(v.Text()))
+		}
+		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(b, scale|1), lo), uint64(hi))
+		return append(b, v.Text()...) // which only a wide numeric has
 	case value.LayoutTexts:
 		return append(binary.AppendUvarint(b, uint64(len(v.Text()))), v.Text()...)
 	case value.LayoutPeriods:
@@ -115,7 +119,9 @@ func (r *Reader) Next(k value.Kind) value.Value {
 			hi = int64(r.fixed64())
 		}
 		d, ok := value.DecimalOfBits(hi, lo, int(tag[0]>>1))
-		r.bad = r.bad || !ok
+		if !ok {
+			return r.wideNumeric(hi, lo)
+		}
 		return value.NewDecimal(d)
 	case value.LayoutTexts:
 		return value.NewString(k, r.bytes(k))
@@ -126,6 +132,20 @@ func (r *Reader) Next(k value.Kind) value.Value {
 		return value.NewInterval(p)
 	}
 	return value.NewInt(k, r.varint())
+}
+
+// wideMark replaces the high half of the coefficient of a wide numeric. No Decimal has it.
+const wideMark = math.MinInt64
+
+// wideNumeric decodes the text of a wide numeric, given the two halves that replace its coefficient. If there is no such
+// numeric, it marks the row as malformed and returns 0.
+func (r *Reader) wideNumeric(mark int64, length uint64) value.Value {
+	v, ok := value.ParseWide(r.readBytes(int(length)))
+	if !ok || mark != wideMark {
+		r.bad = true
+		return value.NewDecimal(value.Decimal{})
+	}
+	return v
 }
 
 // End returns ErrMalformed if the row was malformed or has further bytes.

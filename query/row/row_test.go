@@ -1,6 +1,7 @@
 package row_test
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -35,11 +36,12 @@ func draw(rng *rand.Rand, k value.Kind) value.Value {
 	case value.Int4:
 		return value.NewInt(k, int64(int32(n)))
 	case value.Numeric:
-		d, err := value.DecimalOf(n, rng.IntN(20)).Mul(value.DecimalOf(int64(rng.IntN(1000)), rng.IntN(3)))
+		forms := []string{"NaN", "Infinity", "-Infinity", fmt.Sprintf("%de%d", n, rng.IntN(400)-200), fmt.Sprintf("%d%de-%d", n, rng.IntN(1000), rng.IntN(22))}
+		v, err := value.Parse(forms[min(rng.IntN(8), 4)], value.Type{Kind: k})
 		if err != nil {
 			panic(err)
 		}
-		return value.NewDecimal(d)
+		return v
 	case value.Float8:
 		return value.NewFloat([]float64{0, math.Copysign(0, -1), math.Inf(1), math.Inf(-1), math.NaN(), float64(n), 1 / float64(n|1), -math.Pi}[rng.IntN(8)])
 	case value.Text:

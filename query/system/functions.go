@@ -297,7 +297,10 @@ func sizePretty(_ *pgCatalog, a values) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	n := size.Decimal().Trunc(0).Big()
+	if !size.Finite() {
+		return value.NewText(size.String() + " PB"), nil
+	}
+	n := new(big.Int).Set(size.Number().Trunc(0).Coefficient())
 	if n.CmpAbs(big.NewInt(limit)) < 0 {
 		return value.NewText(size.String() + " bytes"), nil
 	}

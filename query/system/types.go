@@ -101,7 +101,7 @@ func TypeModifier(t value.Type) int32 {
 	case t.Kind.BitString():
 		return t.Size
 	case t.Kind == value.Numeric:
-		return t.Size<<16 | t.Scale + 4
+		return t.Size<<16 | t.Scale&0x7ff + 4 // the scale has 11 bits with a sign
 	}
 	return t.Size + 4
 }
@@ -225,7 +225,7 @@ func formatType(oid uint32, modifier int64) string {
 	case modifier < 4:
 		return d.sqlName
 	case oid == typeNumeric:
-		return fmt.Sprintf("numeric(%d,%d)", (modifier-4)>>16, (modifier-4)&0xffff)
+		return fmt.Sprintf("numeric(%d,%d)", (modifier-4)>>16, (modifier-4)&0x7ff^0x400-0x400)
 	case oid == typeBpchar || oid == typeVarchar:
 		return fmt.Sprintf("%s(%d)", d.sqlName, modifier-4)
 	}

@@ -115,8 +115,7 @@ func Calculate(o Op, a, b Value) (Value, error) {
 		}
 		return toReal(v.Float())
 	case Numeric:
-		d, err := calculateDecimals(o, a.d, b.d)
-		return NewDecimal(d), err
+		return calculateNumerics(o, a, b)
 	case Date, Timestamp, TimestampTZ:
 		if isInfinite(a.n) || b.Infinite() {
 			return calculateInfinite(a, b)
@@ -234,22 +233,6 @@ func errFloatRange(what string) error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value out of range: %s", what)
 }
 
-func calculateDecimals(o Op, a, b Decimal) (Decimal, error) {
-	switch o {
-	case Add:
-		return a.Add(b)
-	case Sub:
-		return a.Sub(b)
-	case Mul:
-		return a.Mul(b)
-	case Div:
-		return a.Div(b)
-	case Mod:
-		return a.Mod(b)
-	}
-	return a.Pow(b)
-}
-
 // calculatePeriods adds or subtracts the interval b, or multiplies or divides the interval a by the float b.
 func calculatePeriods(o Op, a Period, b Value) (Period, error) {
 	switch o {
@@ -274,6 +257,9 @@ func Negate(v Value) (Value, error) {
 	case Float8, Float4:
 		return NewFloatOf(v.kind, -v.Float()), nil
 	case Numeric:
+		if v.d.Wide() {
+			return NewNumber(v.Number().Neg())
+		}
 		return NewDecimal(v.d.Neg()), nil
 	case Interval:
 		p, err := v.Period().Neg()
@@ -281,3 +267,5 @@ func Negate(v Value) (Value, error) {
 	}
 	return Value{}, sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: - %v", v.kind)
 }
+
+func errDivisionByZero() error { return sqlstate.New(sqlstate.DivisionByZero, "division by zero") }

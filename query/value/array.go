@@ -74,7 +74,7 @@ func appendElement(b []byte, v Value) []byte {
 	case LayoutFloats:
 		return binary.LittleEndian.AppendUint64(b, uint64(v.n))
 	case LayoutDecimals:
-		text := v.d.Append(nil)
+		text := v.String()
 		return append(binary.AppendUvarint(b, uint64(len(text))), text...)
 	case LayoutTexts:
 		return append(binary.AppendUvarint(b, uint64(len(v.s))), v.s...)
@@ -160,8 +160,9 @@ func (r *arrayReader) element(k Kind) Value {
 		}
 		return NewFloatOf(k, math.Float64frombits(binary.LittleEndian.Uint64([]byte(b))))
 	case LayoutDecimals:
-		d, _ := parseDecimal(r.readBytes(int(r.uvarint()))) // which NewArray has written
-		return NewDecimal(d)
+		v, _ := parseNumeric(r.readBytes(int(r.uvarint()))) // which NewArray has written
+		v.kind = Numeric
+		return v
 	case LayoutTexts:
 		return NewString(k, r.readBytes(int(r.uvarint())))
 	case LayoutPeriods:

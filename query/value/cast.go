@@ -110,6 +110,9 @@ func (v Value) convert(k Kind) (Value, error) {
 // convertNumber converts a number to another kind. To integers it rounds: floats half to even, numerics half away from
 // zero. A result out of range is an error.
 func (v Value) convertNumber(k Kind) (Value, error) {
+	if v.d.Wide() && k.Layout() == LayoutFloats {
+		return parse(v.s, k)
+	}
 	switch k {
 	case Float8:
 		return NewFloat(v.toFloat()), nil
@@ -117,8 +120,7 @@ func (v Value) convertNumber(k Kind) (Value, error) {
 		return toReal(v.toFloat())
 	case Numeric:
 		if v.kind.Layout() == LayoutFloats {
-			d, err := decimalOfFloat(v.Float(), map[Kind]int{Float4: 6, Float8: 15}[v.kind])
-			return NewDecimal(d), err
+			return parseNumeric(strconv.FormatFloat(v.Float(), 'g', v.kind.Digits(15), 64)) // the digits that a float guarantees
 		}
 		return NewDecimal(DecimalOf(v.n, 0)), nil
 	}
@@ -131,7 +133,7 @@ func (v Value) convertNumber(k Kind) (Value, error) {
 			n = int64(f)
 		}
 	case Numeric:
-		n, ok = v.d.Int()
+		return v.numericToInteger(k)
 	}
 	if !ok || n != wrapTo(k, n) {
 		return Value{}, errIntegerRange(k)
@@ -250,12 +252,7 @@ func (v Value) applyModifier(t Type) (Value, error) {
 		}
 		return NewText(cut), nil
 	case Numeric:
-		d, err := v.d.Round(int(t.Scale))
-		if err != nil || len(d.Abs().String())-min(int(t.Scale), 1) > int(t.Size) && !d.Abs().hasAtMostDigits(int(t.Size)) {
-			return Value{}, sqlstate.New(sqlstate.NumericOutOfRange, "numeric field overflow").
-				With("A field with precision "+NewInt(Int4, int64(t.Size)).String()+", scale "+NewInt(Int4, int64(t.Scale)).String()+" must round to an absolute value less than 10^"+NewInt(Int4, int64(t.Size-t.Scale)).String()+".", "")
-		}
-		return NewDecimal(d), nil
+		return v.applyPrecision(t)
 	case Bit, VarBit:
 		return v, v.checkBits(t)
 	case Timestamp, TimestampTZ:
@@ -289,12 +286,6 @@ func roundFraction(us int64, digits int32) int64 {
 		half = -half
 	}
 	return (us + half) / unit * unit
-}
-
-// hasAtMostDigits reports whether the coefficient has at most that many digits.
-func (d Decimal) hasAtMostDigits(digits int) bool {
-	_, m := d.signAndMagnitude()
-	return m.less(powersOfTen[digits])
 }
 
 // firstRunes returns the first n characters of a text.

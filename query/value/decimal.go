@@ -2,24 +2,24 @@ package value
 
 import (
 	"cmp"
+	"encoding/binary"
 	"math"
 	"math/big"
 	"math/bits"
 	"strconv"
-
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// MaxDigits is the largest number of digits of a numeric, without leading zeros.
+// MaxDigits is the largest number of digits of a Decimal, without leading zeros. A numeric with more is wide.
 const MaxDigits = 38
 
-// MaxScale is the largest number of digits of a numeric after the decimal point. Stored rows have seven bits for it.
+// MaxScale is the largest number of digits of a Decimal after the decimal point. Stored rows have seven bits for it.
 const MaxScale = 127
 
 // A Decimal is a decimal number: a coefficient of 128 bits, divided by ten to the power of scale. Columns are
 // arrays of it, so it is as small as possible and has no pointers, unlike the types of libraries.
 //
-// Invariant: the coefficient has at most MaxDigits digits, and 0 <= scale <= MaxScale.
+// Invariant: the coefficient has at most MaxDigits digits, and 0 <= scale <= MaxScale. The exception is
+// [Decimal.Wide].
 type Decimal struct {
 	hi    int64 // two's complement, together with lo
 	lo    uint64
@@ -141,24 +141,20 @@ func (d Decimal) Compare(e Decimal) int {
 	return order
 }
 
-// Add returns d+e.
-func (d Decimal) Add(e Decimal) (Decimal, error) {
+// TryAdd returns d+e, and false if that or an operand is wide.
+func (d Decimal) TryAdd(e Decimal) (Decimal, bool) {
 	scale := max(d.scale, e.scale)
 	a, fits := d.withScale(scale)
 	b, more := e.withScale(scale)
-	if fits && more {
-		lo, carry := bits.Add64(a.lo, b.lo, 0)
-		hi, _ := bits.Add64(uint64(a.hi), uint64(b.hi), carry)
-		sum := Decimal{int64(hi), lo, scale}
-		// Two magnitudes below 10^38 do not sum up to 2^128, but may to 2^127.
-		if a.hi < 0 != (b.hi < 0) || sum.hi < 0 == (a.hi < 0) {
-			if _, m := sum.signAndMagnitude(); m.less(powersOfTen[MaxDigits]) {
-				return sum, nil
-			}
-		}
+	lo, carry := bits.Add64(a.lo, b.lo, 0)
+	hi, _ := bits.Add64(uint64(a.hi), uint64(b.hi), carry)
+	sum := Decimal{int64(hi), lo, scale}
+	// Two magnitudes below 10^38 do not sum up to 2^128, but may to 2^127.
+	if !fits || !more || sum.Wide() || a.hi < 0 == (b.hi < 0) && sum.hi < 0 != (a.hi < 0) {
+		return sum, false
 	}
-	x, y := d.coefficientAt(scale), e.coefficientAt(scale)
-	return decimalOfCoefficient(x.Add(x, y), int(scale))
+	_, m := sum.signAndMagnitude()
+	return sum, m.less(powersOfTen[MaxDigits])
 }
 
 // withScale pads d with zeros to scale, which must be at least d's. It returns false if the digits do not fit.
@@ -171,201 +167,47 @@ func (d Decimal) withScale(scale uint8) (Decimal, bool) {
 	return signedDecimal(negative, m, int(scale)), ok
 }
 
-// Sub returns d-e.
-func (d Decimal) Sub(e Decimal) (Decimal, error) { return d.Add(e.Neg()) }
+// TrySub returns d-e, and false if that or an operand is wide.
+func (d Decimal) TrySub(e Decimal) (Decimal, bool) { return d.TryAdd(e.Neg()) }
 
-// Mul returns d*e.
-func (d Decimal) Mul(e Decimal) (Decimal, error) {
+// TryMul returns d*e, and false if that or an operand is wide.
+func (d Decimal) TryMul(e Decimal) (Decimal, bool) {
 	dn, dm := d.signAndMagnitude()
 	en, em := e.signAndMagnitude()
 	scale := int(d.scale) + int(e.scale)
-	if scale <= MaxScale {
-		if m, ok := dm.times(em); ok {
-			return signedDecimal(dn != en, m, scale), nil
-		}
-	}
-	x := d.Big()
-	return decimalOfCoefficient(x.Mul(x, e.Big()), scale)
+	m, ok := dm.times(em)
+	return signedDecimal(dn != en, m, scale), ok && scale <= MaxScale
 }
 
-// Div returns d/e with the scale that PostgreSQL gives it: at least 16 significant digits, and at least the
-// scales of d and e.
-func (d Decimal) Div(e Decimal) (Decimal, error) {
-	if e.Sign() == 0 {
-		return Decimal{}, errDivisionByZero()
-	}
-	return d.divTo(e, quotientScale(d, e))
-}
-
-// divTo returns d/e with a scale, or with a smaller one if the digits do not fit.
-func (d Decimal) divTo(e Decimal, scale int) (Decimal, error) {
-	for {
-		x, y := d.Big(), e.Big()
-		if up := scale + int(e.scale) - int(d.scale); up >= 0 {
-			x.Mul(x, powerOfTen(up))
-		} else {
-			y.Mul(y, powerOfTen(-up))
-		}
-		q := divRounded(x, y)
-		digits := digitsOf(q)
-		over := max(digits-MaxDigits, min(scale-MaxScale, digits-significantDigits))
-		if over <= 0 || over > scale {
-			return decimalOfCoefficient(q, scale)
-		}
-		scale -= over // divide again, so that the result is rounded only once
-	}
-}
-
-// quotientScale returns the scale that PostgreSQL gives a quotient.
-func quotientScale(d, e Decimal) int {
-	dw, df := d.leadingGroup()
-	ew, ef := e.leadingGroup()
-	return quotientScaleOf(dw, df, ew, ef, int(d.scale), int(e.scale))
-}
-
-// quotientScaleOf is quotientScale for numbers with these leading groups, given as weight and value.
-// PostgreSQL counts digits in groups of four, and estimates the size of the quotient from the first groups.
-func quotientScaleOf(dw, df, ew, ef, dscale, escale int) int {
-	const group = 4
-	weight := dw - ew
-	if df <= ef {
-		weight--
-	}
-	return min(max(significantDigits-weight*group, dscale, escale, 0), 1000)
-}
-
-// Quotient returns x/10^scale/y, rounded as Div does. x and y may have more digits than a Decimal.
-func Quotient(x *big.Int, scale int, y *big.Int) (Decimal, error) {
-	xw, xf := leadingGroupOf(new(big.Int).Abs(x), digitsOf(x), scale)
-	yw, yf := leadingGroupOf(new(big.Int).Abs(y), digitsOf(y), 0)
-	to := quotientScaleOf(xw, xf, yw, yf, scale, 0)
-	x, y = new(big.Int).Set(x), new(big.Int).Set(y)
-	if more := to - scale; more > 0 {
-		x.Mul(x, powerOfTen(more))
-	}
-	return decimalOfCoefficient(divRounded(x, y), to)
-}
-
-// leadingGroup returns the first nonzero group of four digits and its weight. Groups are counted from the
-// decimal point; that with weight 0 is the last one before it.
-func (d Decimal) leadingGroup() (weight, first int) {
-	_, m := d.signAndMagnitude()
-	if m == (uint128{}) {
-		return 0, 0
-	}
-	return leadingGroupOf(d.Abs().Big(), m.digits(), int(d.scale))
-}
-
-// leadingGroupOf is leadingGroup for a positive number with that many digits. It may change x.
-func leadingGroupOf(x *big.Int, digits, scale int) (weight, first int) {
-	before := digits - scale // digits before the point, negative for zeros after it
-	weight = floorDiv(before-1, 4)
-	// Groups begin at multiples of four digits from the decimal point.
-	top := before - weight*4 // 1 to 4 digits are in the first group
-	if cut := digits - top; cut >= 0 {
-		x.Quo(x, powerOfTen(cut))
-	} else {
-		x.Mul(x, powerOfTen(-cut))
-	}
-	return weight, int(x.Int64())
-}
-
-func floorDiv(a, b int) int {
-	if a < 0 {
-		return -((-a + b - 1) / b)
-	}
-	return a / b
-}
-
-// digits returns the number of digits, 1 for zero.
-func (a uint128) digits() int {
-	n := 1
-	for n < len(powersOfTen) && !a.less(powersOfTen[n]) {
-		n++
-	}
-	return n
-}
-
-// Mod returns the remainder of d/e, with the sign of d.
-func (d Decimal) Mod(e Decimal) (Decimal, error) {
-	if e.Sign() == 0 {
-		return Decimal{}, errDivisionByZero()
-	}
-	scale := max(d.scale, e.scale)
-	x := d.coefficientAt(scale)
-	return decimalOfCoefficient(x.Rem(x, e.coefficientAt(scale)), int(scale))
-}
-
-// Round rounds half away from zero to scale digits after the point, or pads with zeros. A negative scale rounds to tens,
-// hundreds and so on. It returns an error if the digits do not fit.
-func (d Decimal) Round(scale int) (Decimal, error) {
+// tryRound rounds half away from zero to a scale, or pads with zeros. It returns false if the result does not fit, and
+// in the cases that take more than a division by 64 bits.
+func (d Decimal) tryRound(scale int) (Decimal, bool) {
+	const maxCut = 19 // 10^19 has 64 bits
+	cut := int(d.scale) - scale
 	switch {
-	case scale == int(d.scale):
-		return d, nil
-	case scale > int(d.scale):
-		if r, ok := d.withScale(uint8(min(scale, MaxScale))); ok && scale <= MaxScale {
-			return r, nil
-		}
-		return Decimal{}, errNumericOverflow()
-	case scale < 0:
-		// Round to a multiple of 10^-scale.
-		r, err := decimalOfCoefficient(divRounded(d.Big(), powerOfTen(int(d.scale)-scale)), 0)
-		if err != nil {
-			return r, err
-		}
-		return decimalOfCoefficient(r.Big().Mul(r.Big(), powerOfTen(-scale)), 0)
+	case d.Wide() || scale < 0 || scale > MaxScale || cut > maxCut:
+		return d, false
+	case cut <= 0:
+		return d.withScale(uint8(scale))
 	}
-	return decimalOfCoefficient(divRounded(d.Big(), powerOfTen(int(d.scale)-scale)), scale)
+	negative, m := d.signAndMagnitude()
+	unit := powersOfTen[cut].lo
+	lo, carry := bits.Add64(m.lo, unit/2, 0)
+	hi := m.hi + carry
+	lo, _ = bits.Div64(hi%unit, lo, unit)
+	return signedDecimal(negative, uint128{hi / unit, lo}, scale), true
 }
 
-// MaxScale returns the largest scale to which the number can be padded with zeros.
-func (d Decimal) MaxScale() int {
+// hasAtMostDigits reports whether the coefficient has at most that many digits.
+func (d Decimal) hasAtMostDigits(digits int) bool {
 	_, m := d.signAndMagnitude()
-	if m == (uint128{}) {
-		return MaxScale
-	}
-	return min(int(d.scale)+MaxDigits-m.digits(), MaxScale)
-}
-
-// Trunc rounds towards zero to scale digits after the point, and never pads. A negative scale truncates to tens,
-// hundreds and so on.
-func (d Decimal) Trunc(scale int) Decimal {
-	if scale >= int(d.scale) {
-		return d
-	}
-	x := d.Big()
-	x.Quo(x, powerOfTen(int(d.scale)-max(scale, 0)))
-	if scale < 0 {
-		x.Quo(x, powerOfTen(-scale))
-		x.Mul(x, powerOfTen(-scale))
-	}
-	r, _ := decimalOfCoefficient(x, max(scale, 0)) // it has no more digits than before
-	return r
-}
-
-// Floor returns the largest integer that is not above d.
-func (d Decimal) Floor() Decimal { return d.roundTowards(-1) }
-
-// Ceil returns the smallest integer that is not below d.
-func (d Decimal) Ceil() Decimal { return d.roundTowards(1) }
-
-// roundTowards rounds to an integer: up if sign is 1, down if it is -1.
-func (d Decimal) roundTowards(sign int) Decimal {
-	t := d.Trunc(0)
-	if d.Sign() != sign || t.Compare(d) == 0 {
-		return t
-	}
-	r, _ := t.Add(DecimalOf(int64(sign), 0)) // d had a fraction, so another digit fits
-	return r
+	return m.less(powersOfTen[min(max(digits, 0), MaxDigits)])
 }
 
 // Int returns the nearest integer, and false if that has more than 64 bits.
 func (d Decimal) Int() (int64, bool) {
 	if d.scale != 0 {
-		var err error
-		if d, err = d.Round(0); err != nil {
-			return 0, false
-		}
+		d, _ = decimalOfNumber(d.number().Round(0))
 	}
 	return int64(d.lo), d.hi == int64(d.lo)>>63
 }
@@ -398,92 +240,18 @@ func DecimalOfBits(hi int64, lo uint64, scale int) (Decimal, bool) {
 
 // Big returns the coefficient: the number times ten to the power of Scale.
 func (d Decimal) Big() *big.Int {
+	if d.hi == int64(d.lo)>>63 {
+		return big.NewInt(int64(d.lo))
+	}
 	negative, m := d.signAndMagnitude()
-	x := new(big.Int).SetUint64(m.hi)
-	x.Lsh(x, 64).Or(x, new(big.Int).SetUint64(m.lo))
+	var b [16]byte
+	binary.BigEndian.PutUint64(b[:], m.hi)
+	binary.BigEndian.PutUint64(b[8:], m.lo)
+	x := new(big.Int).SetBytes(b[:])
 	if negative {
 		x.Neg(x)
 	}
 	return x
-}
-
-// coefficientAt returns the coefficient for a scale of at least the number's own.
-func (d Decimal) coefficientAt(scale uint8) *big.Int {
-	x := d.Big()
-	if scale == d.scale {
-		return x
-	}
-	return x.Mul(x, powerOfTen(int(scale-d.scale)))
-}
-
-var ten = big.NewInt(10)
-
-func powerOfTen(n int) *big.Int { return new(big.Int).Exp(ten, big.NewInt(int64(n)), nil) }
-
-// divRounded returns x/y, rounded half away from zero. It changes x and y.
-func divRounded(x, y *big.Int) *big.Int {
-	negative := x.Sign()*y.Sign() < 0
-	x.Abs(x)
-	y.Abs(y)
-	q, r := x.QuoRem(x, y, new(big.Int))
-	if r.Lsh(r, 1).Cmp(y) >= 0 {
-		q.Add(q, big.NewInt(1))
-	}
-	if negative {
-		q.Neg(q)
-	}
-	return q
-}
-
-// DecimalOfBig returns x divided by ten to the power of scale. It rounds if the digits do not fit in a Decimal. It returns
-// an error if there are too many before the point, or if rounding would leave fewer than 16 significant ones.
-func DecimalOfBig(x *big.Int, scale int) (Decimal, error) {
-	return decimalOfCoefficient(new(big.Int).Set(x), scale)
-}
-
-// decimalOfCoefficient is DecimalOfBig, but may change x.
-func decimalOfCoefficient(x *big.Int, scale int) (Decimal, error) {
-	m, ok := magnitudeOf(x)
-	for !ok || scale > MaxScale { // runs twice if rounding adds a digit
-		digits := digitsOf(x)
-		over := max(scale-MaxScale, digits-MaxDigits)
-		if over > scale {
-			return Decimal{}, errNumericOverflow()
-		}
-		if digits-over < significantDigits && new(big.Int).Rem(x, powerOfTen(over)).Sign() != 0 {
-			return Decimal{}, errUnderflow()
-		}
-		x, scale = divRounded(x, powerOfTen(over)), scale-over
-		m, ok = magnitudeOf(x)
-	}
-	return signedDecimal(x.Sign() < 0, m, scale), nil
-}
-
-// Within rounds the number to at most that many digits after the decimal point. It returns an error if fewer
-// than 16 significant digits would remain of a longer number.
-func (d Decimal) Within(scale int) (Decimal, error) {
-	if int(d.scale) <= scale {
-		return d, nil
-	}
-	x, cut := d.Big(), powerOfTen(int(d.scale)-scale)
-	if digitsOf(x)-int(d.scale)+scale < significantDigits && new(big.Int).Rem(x, cut).Sign() != 0 {
-		return Decimal{}, errUnderflow()
-	}
-	return d.Round(scale)
-}
-
-// digitsOf returns the number of decimal digits of x, without the sign.
-func digitsOf(x *big.Int) int { return len(new(big.Int).Abs(x).String()) }
-
-// magnitudeOf returns the absolute value, and false if it has more than MaxDigits digits.
-func magnitudeOf(x *big.Int) (uint128, bool) {
-	if x.BitLen() > 127 {
-		return uint128{}, false
-	}
-	y := new(big.Int).Abs(x)
-	m := uint128{lo: new(big.Int).And(y, new(big.Int).SetUint64(math.MaxUint64)).Uint64()}
-	m.hi = y.Rsh(y, 64).Uint64()
-	return m, m.less(powersOfTen[MaxDigits])
 }
 
 // String returns the number with all digits of its scale.
@@ -491,6 +259,9 @@ func (d Decimal) String() string { return string(d.Append(nil)) }
 
 // Append appends what String returns.
 func (d Decimal) Append(b []byte) []byte {
+	if d.Wide() {
+		return append(b, "NaN"...)
+	}
 	negative, m := d.signAndMagnitude()
 	if negative {
 		b = append(b, '-')
@@ -516,30 +287,3 @@ func (d Decimal) Append(b []byte) []byte {
 	}
 	return b
 }
-
-// DecimalOfFloat converts a double precision to a numeric with 15 significant digits, as PostgreSQL does.
-func DecimalOfFloat(f float64) (Decimal, error) { return decimalOfFloat(f, 15) }
-
-// decimalOfFloat converts a float to a decimal with that many significant digits.
-func decimalOfFloat(f float64, digits int) (Decimal, error) {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return Decimal{}, errFloatNotFinite(f)
-	}
-	return parseDecimal(strconv.FormatFloat(f, 'g', digits, 64))
-}
-
-func errFloatNotFinite(f float64) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot convert %s to numeric", formatFloat(f))
-}
-
-func errNumericOverflow() error {
-	return sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format").With("A numeric has at most 38 digits.", "")
-}
-
-// errUnderflow is the error for a result that would be rounded to zero or lose most of its digits.
-func errUnderflow() error {
-	return sqlstate.New(sqlstate.NumericOutOfRange, "value underflows numeric format").
-		With("A numeric has at most "+strconv.Itoa(MaxScale)+" digits after the decimal point.", "Cast to double precision if it may be approximate.")
-}
-
-func errDivisionByZero() error { return sqlstate.New(sqlstate.DivisionByZero, "division by zero") }

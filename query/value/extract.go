@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -56,11 +57,8 @@ func Extract(name string, v Value) (Value, error) {
 		if v.kind == Date {
 			return NewDecimal(d), nil
 		}
-		part, err := DecimalOf(rest, 0).Div(DecimalOf(microsPerDay, 0))
-		if err == nil {
-			d, err = d.Add(part)
-		}
-		return NewDecimal(d), err
+		part, _ := numeric.FromInt(rest).Div(numeric.FromInt(microsPerDay)) // which is not 0
+		return NewNumber(d.number().Add(part))
 	case "timezone", "timezone_hour", "timezone_minute":
 		if v.kind == TimestampTZ {
 			return NewDecimal(Decimal{}), nil
@@ -145,8 +143,7 @@ func extractFromPeriod(name string, p Period) (Value, error) {
 		n = p.Micros % (60 * microsPerSecond)
 	case "epoch": // a year counts as 365.25 days, a month as 30
 		whole := DecimalOf((years*8766+months*720+int64(p.Days)*24)*3600, 0)
-		d, err := whole.Add(DecimalOf(p.Micros, 6))
-		return NewDecimal(d), err
+		return calculateNumerics(Add, NewDecimal(whole), secondsAsNumeric(p.Micros))
 	default:
 		return Value{}, errUnit(name, Interval)
 	}

@@ -20,6 +20,10 @@ func (v Value) String() string {
 		return "NULL"
 	case Text:
 		return v.s
+	case Numeric:
+		if v.d.Wide() {
+			return v.s
+		}
 	}
 	return string(v.Append(nil))
 }
@@ -41,6 +45,9 @@ func (v Value) Append(b []byte) []byte {
 	case Time:
 		return appendClock(b, uint64(v.n))
 	case Numeric:
+		if v.d.Wide() {
+			return append(b, v.s...)
+		}
 		return v.d.Append(b)
 	case Text, Bit, VarBit, TSQuery:
 		return append(b, v.s...)
@@ -177,14 +184,7 @@ func parse(text string, k Kind) (Value, error) {
 	case Time:
 		return parseTimeOfDay(text)
 	case Numeric:
-		d, err := parseDecimal(strings.TrimSpace(text))
-		if errors.Is(err, errSyntax) {
-			if f, err := parseFloat(text); err == nil { // NaN or infinity
-				return Value{}, errFloatNotFinite(f.Float())
-			}
-			return Value{}, errInvalidText(text, k)
-		}
-		return NewDecimal(d), err
+		return parseNumeric(text)
 	case Bytea:
 		return parseBytes(text)
 	case UUID:
@@ -284,82 +284,6 @@ func toReal(f float64) (Value, error) {
 	default:
 		return v, nil
 	}
-}
-
-// parseDecimal parses a number with an optional fraction and exponent. It returns errSyntax if the text is
-// not a number.
-func parseDecimal(text string) (Decimal, error) {
-	digits, scale, negative, err := decimalParts(text)
-	if err != nil {
-		return Decimal{}, err
-	}
-	if scale < 0 {
-		digits, scale = digits+strings.Repeat("0", -scale), 0
-	}
-	if len(digits) <= 18 && scale <= MaxScale {
-		n, _ := strconv.ParseInt(digits, 10, 64)
-		if negative {
-			n = -n
-		}
-		return DecimalOf(n, scale), nil
-	}
-	x, ok := new(big.Int).SetString(digits, 10)
-	if !ok {
-		return Decimal{}, errSyntax
-	}
-	if negative {
-		x.Neg(x)
-	}
-	return decimalOfCoefficient(x, scale)
-}
-
-// maxExponent bounds the exponent in the text of a numeric. All larger ones are out of range.
-const maxExponent = 1000
-
-// decimalParts returns the digits of a number without leading zeros, but at least one, and its scale. The
-// scale is negative if zeros follow the digits.
-func decimalParts(text string) (digits string, scale int, negative bool, err error) {
-	number, exponent, scientific := strings.Cut(text, "e")
-	if !scientific {
-		number, exponent, scientific = strings.Cut(text, "E")
-	}
-	shift := 0
-	if scientific {
-		if shift, err = strconv.Atoi(exponent); err != nil && !errors.Is(err, strconv.ErrRange) {
-			return "", 0, false, errSyntax
-		}
-	}
-	negative = strings.HasPrefix(number, "-")
-	if negative || strings.HasPrefix(number, "+") {
-		number = number[1:]
-	}
-	whole, fraction, _ := strings.Cut(number, ".")
-	digits = whole + fraction
-	if digits == "" || !allDigits(digits) {
-		return "", 0, false, errSyntax
-	}
-	if digits = strings.TrimLeft(digits, "0"); digits == "" {
-		return "0", min(max(len(fraction)-max(shift, -maxExponent), 0), MaxScale), negative, nil
-	}
-	switch {
-	case shift > maxExponent:
-		return "", 0, false, errNumericOverflow()
-	case shift < -maxExponent:
-		return "", 0, false, errUnderflow()
-	}
-	return digits, len(fraction) - shift, negative, nil
-}
-
-// IsExact reports whether a numeric can represent all digits of a number literal. A literal such as 1e300
-// cannot be a numeric, but can be a double precision.
-func IsExact(number string) bool {
-	if len(number) <= MaxDigits && strings.IndexByte(number, 'e') < 0 && strings.IndexByte(number, 'E') < 0 {
-		return true
-	}
-	digits, scale, _, err := decimalParts(number)
-	zeros := len(digits) - len(strings.TrimRight(digits, "0"))
-	scale -= zeros // which a fraction can lose, and an integer cannot
-	return err == nil && scale <= MaxScale && len(digits)-zeros-min(scale, 0) <= MaxDigits
 }
 
 // parseBytes parses a bytea in the hex or escape format.

@@ -22,7 +22,7 @@ func TestText(t *testing.T) {
 		{value.Float8, "0.00001", "1e-05"}, {value.Float8, "123458023580235808", "1.2345802358023581e+17"}, {value.Float8, "-inf", "-Infinity"}, {value.Float8, "1e400", "!22003"}, {value.Float8, "0x10", "!22P02"},
 		{value.Float8, "1e-400", "!22003"}, {value.Float8, "-0", "-0"}, {value.Float8, "0.1", "0.1"}, {value.Float8, "nan", "NaN"},
 		{value.Numeric, "1e3", "1000"}, {value.Numeric, "-1.50e-3", "-0.00150"}, {value.Numeric, "007.10", "7.10"}, {value.Numeric, ".", "!22P02"},
-		{value.Numeric, "1e40", "!22003"}, {value.Numeric, ".5", "0.5"},
+		{value.Numeric, "1e131072", "!22003"}, {value.Numeric, ".5", "0.5"},
 		{value.Text, "a\x00", "!22021"}, {value.Text, "ä", "ä"},
 		{value.Bytea, `\xDEad`, `\xdead`}, {value.Bytea, `a\\\001`, `\x615c01`}, {value.Bytea, `\xg`, "!22023"}, {value.Bytea, `\9`, "!22P02"},
 		{value.Date, "1998-12-01", "1998-12-01"}, {value.Date, "1998-02-29", "!22008"}, {value.Date, "98-1-1", "!22008"}, {value.Date, "20000229", "2000-02-29"}, {value.Date, "epoch", "1970-01-01"},

@@ -93,8 +93,8 @@ type Type struct {
 	// Fixed says that the type is char. Trailing blanks are neither compared nor stored, and the text is padded to Size
 	// characters for output.
 	Fixed bool
-	// Scale is the number of digits after the decimal point of a numeric with a Size. For a text without a Size, 1
-	// means varchar: see Varchar.
+	// Scale is the number of digits after the decimal point of a numeric with a Size; a negative one rounds before the
+	// point. For a text without a Size, 1 means varchar: see Varchar.
 	Scale int32
 	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums. 0: the OID of
 	// Kind. Stored columns of other types than enums and name have 0.
@@ -170,16 +170,25 @@ func (t Type) String() string {
 	return fmt.Sprintf("%v(%d,%d)", t.Kind, t.Size, t.Scale)
 }
 
+// Wide reports whether the type is a numeric(p, s) beyond those of the first release, whose values are all Decimals: p up
+// to MaxDigits, and s from 0 to p.
+func (t Type) Wide() bool {
+	return t.Kind == Numeric && (t.Size > MaxDigits || t.Scale < 0 || t.Scale > t.Size)
+}
+
+// maxDeclaredDigits bounds the precision and the scale of the type numeric(p, s).
+const maxDeclaredDigits = 1000
+
 // Check returns an error if no column can have the type.
 func (t Type) Check() error {
 	if t.Kind == Array {
 		t = t.ElementType()
 	}
 	switch {
-	case t.Kind == Numeric && (t.Size < 0 || t.Size > MaxDigits):
-		return sqlstate.New(sqlstate.InvalidParameterValue, "NUMERIC precision %d must be between 1 and %d", t.Size, MaxDigits)
-	case t.Kind == Numeric && (t.Scale < 0 || t.Scale > t.Size):
-		return sqlstate.New(sqlstate.InvalidParameterValue, "NUMERIC scale %d must be between 0 and precision %d", t.Scale, t.Size)
+	case t.Kind == Numeric && (t.Size < 0 || t.Size > maxDeclaredDigits):
+		return sqlstate.New(sqlstate.InvalidParameterValue, "NUMERIC precision %d must be between 1 and %d", t.Size, maxDeclaredDigits)
+	case t.Kind == Numeric && (t.Scale < -maxDeclaredDigits || t.Scale > maxDeclaredDigits):
+		return sqlstate.New(sqlstate.InvalidParameterValue, "NUMERIC scale %d must be between %d and %d", t.Scale, -maxDeclaredDigits, maxDeclaredDigits)
 	case t.Kind == Text && t.Size < 0:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "length for type varchar must be at least 1")
 	case t.Kind.BitString() && (t.Size < 0 || t.Size > MaxBits):

@@ -16,7 +16,7 @@ type Value struct {
 	n int64
 	// d is a numeric, or the months and days of an interval.
 	d Decimal
-	// s is a text, or the bytes of a kind with LayoutTexts.
+	// s is a text, the bytes of a kind with LayoutTexts, or the text of a wide numeric.
 	s string
 }
 
@@ -78,7 +78,7 @@ func (v Value) Int() int64 { return v.n }
 // Float returns a double precision.
 func (v Value) Float() float64 { return math.Float64frombits(uint64(v.n)) }
 
-// Decimal returns a numeric.
+// Decimal returns a numeric, unless that is wide: see [Decimal.Wide].
 func (v Value) Decimal() Decimal { return v.d }
 
 // Text returns a text, or the bytes of another kind with LayoutTexts, such as a bytea or a uuid.
@@ -95,7 +95,7 @@ func Compare(a, b Value) int {
 	case LayoutFloats:
 		return CompareFloats(a.Float(), b.Float())
 	case LayoutDecimals:
-		return a.d.Compare(b.d)
+		return compareNumerics(a, b)
 	case LayoutTexts:
 		switch a.kind {
 		case Array:

@@ -26,8 +26,15 @@ func (v *Value) UnmarshalBinary(b []byte) error {
 	b = b[max(j, 0):]
 	lo, k := binary.Uvarint(b)
 	b = b[max(k, 0):]
-	if i <= 0 || j <= 0 || k <= 0 || len(b) == 0 || b[0] > MaxScale {
+	if i <= 0 || j <= 0 || k <= 0 || len(b) == 0 {
 		return errMalformed
+	}
+	if b[0] > MaxScale {
+		var ok bool
+		if *v, ok = ParseWide(string(b[1:])); !ok || kind != Numeric {
+			return errMalformed
+		}
+		return nil
 	}
 	if kind == UUID && len(b) != 1+UUIDBytes {
 		return errMalformed

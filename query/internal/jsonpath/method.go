@@ -39,7 +39,8 @@ func (r *run) evalMethod(s *step, d jsonb.Doc) (jsonb.Doc, error) {
 	}
 	negative := strings.HasPrefix(d.Text(), "-")
 	if name == "abs" {
-		return decimalToDoc(n.Abs()), nil
+		n, err = value.NewNumber(n.Number().Abs())
+		return decimalToDoc(n), err
 	}
 	whole, fraction, _ := strings.Cut(d.Text(), ".")
 	v, err := value.Parse(whole, value.Type{Kind: value.Numeric})
@@ -47,7 +48,7 @@ func (r *run) evalMethod(s *step, d jsonb.Doc) (jsonb.Doc, error) {
 		by := value.NewDecimal(value.DecimalOf(map[bool]int64{true: 1, false: -1}[up], 0))
 		v, err = value.Calculate(value.Add, v, by)
 	}
-	return decimalToDoc(v.Decimal()), err
+	return decimalToDoc(v), err
 }
 
 // evalDouble implements the item method double.

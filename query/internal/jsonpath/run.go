@@ -162,9 +162,9 @@ func stringToDoc(s string) jsonb.Doc {
 	return doc
 }
 
-func intToDoc(n int64) jsonb.Doc { return decimalToDoc(value.DecimalOf(n, 0)) }
+func intToDoc(n int64) jsonb.Doc { return decimalToDoc(value.NewInt(value.Int8, n)) }
 
-func decimalToDoc(d value.Decimal) jsonb.Doc {
+func decimalToDoc(d value.Value) jsonb.Doc {
 	n := jsonb.NumberOf(d.String())
 	doc, _ := n.Encode() // a number is not too large
 	return doc
@@ -200,11 +200,9 @@ func (r *run) sign(e *expr, next emit) error {
 			return sqlstate.New(jsonNumberNotFound, "operand of unary jsonpath operator %s is not a numeric value", strings.TrimPrefix(e.op, "unary "))
 		}
 		if e.op == "unary -" {
-			v, err := value.Negate(value.NewDecimal(n))
-			if err != nil {
+			if n, err = value.Negate(n); err != nil {
 				return err
 			}
-			n = v.Decimal()
 		}
 		if err := next(decimalToDoc(n)); err != nil {
 			return err
@@ -214,12 +212,11 @@ func (r *run) sign(e *expr, next emit) error {
 }
 
 // docToDecimal returns the value of a number, and zero for any other document.
-func docToDecimal(d jsonb.Doc) (value.Decimal, error) {
+func docToDecimal(d jsonb.Doc) (value.Value, error) {
 	if d.Type() != jsonb.Number {
-		return value.Decimal{}, nil
+		return value.NewDecimal(value.Decimal{}), nil
 	}
-	v, err := value.Parse(d.Text(), value.Type{Kind: value.Numeric})
-	return v.Decimal(), err
+	return value.Parse(d.Text(), value.Type{Kind: value.Numeric})
 }
 
 // calculate evaluates an arithmetic operator, whose operands must be single numbers.
@@ -238,11 +235,11 @@ func (r *run) calculate(e *expr, next emit) error {
 		if err != nil {
 			return err
 		}
-		operands[i] = value.NewDecimal(n)
+		operands[i] = n
 	}
 	v, err := value.Calculate(value.Op(e.op[0]), operands[0], operands[1])
 	if err != nil {
 		return err
 	}
-	return next(decimalToDoc(v.Decimal()))
+	return next(decimalToDoc(v))
 }
