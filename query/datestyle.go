@@ -1,13 +1,14 @@
 package query
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// dateStyleSetting is the setting with the order of day, month and year in dates, in lower case. Dates are always written as
-// ISO 8601 has them.
+// dateStyleSetting is the setting with the output format of dates and the order of day, month and year, in lower case.
 const dateStyleSetting = "datestyle"
 
 // dateOrders has the orders by the words of the setting.
@@ -15,41 +16,54 @@ var dateOrders = map[string]string{
 	"mdy": "MDY", "us": "MDY", "noneuropean": "MDY", "noneuro": "MDY", "dmy": "DMY", "european": "DMY", "euro": "DMY", "ymd": "YMD",
 }
 
-// parseDateStyle validates and normalizes a value of DateStyle: ISO, an order, or both. Without an order, the session
-// keeps its own: see Session.changeSetting.
+// dateStyles has the names of the output formats.
+var dateStyles = [...]string{value.ISODates: "ISO", value.SQLDates: "SQL", value.PostgresDates: "Postgres", value.GermanDates: "German"}
+
+// parseDateStyle validates and normalizes a value of DateStyle: a format, an order, or both. German implies DMY. The session
+// keeps a part that is missing: see completeDateStyle.
 func parseDateStyle(text string) (string, bool) {
-	order := ""
+	style, order := "", ""
 	for word := range strings.SplitSeq(strings.ToLower(text), ",") {
 		word = strings.Trim(word, " '\"")
-		if o := dateOrders[word]; o != "" && (order == "" || order == o) {
+		i := slices.IndexFunc(dateStyles[:], func(name string) bool { return strings.EqualFold(name, word) })
+		switch o := dateOrders[word]; {
+		case o != "" && cmp.Or(order, o) == o:
 			order = o
-		} else if word != "iso" {
+		case i >= 0 && cmp.Or(style, dateStyles[i]) == dateStyles[i]:
+			style = dateStyles[i]
+		default:
 			return "", false
 		}
 	}
-	if order == "" {
-		return isoStyle, true
+	if style == dateStyles[value.GermanDates] {
+		order = cmp.Or(order, "DMY")
 	}
-	return isoStyle + ", " + order, true
+	return strings.Trim(style+", "+order, ", "), true
 }
 
-const isoStyle = "ISO"
-
-// withOrder returns text, a new value of DateStyle. If that is only "ISO", it appends the date order of current.
-func withOrder(text, current string) string {
-	if _, order, found := strings.Cut(current, ","); found && text == isoStyle {
-		return text + "," + order
+// completeDateStyle returns text, a new value of DateStyle, with the format or the order of current if it has none.
+func completeDateStyle(text, current string) string {
+	style, order, _ := strings.Cut(current, ", ")
+	switch {
+	case slices.Contains(dateStyles[:], text):
+		return text + ", " + cmp.Or(order, "MDY")
+	case !strings.Contains(text, ","):
+		return style + ", " + text
 	}
 	return text
 }
 
-// dateOrder returns the order of day, month and year that the DateStyle setting selects, by default MDY.
-func (s settings) dateOrder() value.DateOrder {
-	switch text := s[dateStyleSetting]; {
+// dateStyle returns the output format and the order of day, month and year that the setting selects, by default ISO and MDY.
+func (s settings) dateStyle() (style value.DateStyle, order value.DateOrder) {
+	text := s[dateStyleSetting]
+	switch {
+	case text == "": // the usual case, which must be fast: it precedes the plan cache
+		return style, order
 	case strings.HasSuffix(text, "DMY"):
-		return value.DayMonthYear
+		order = value.DayMonthYear
 	case strings.HasSuffix(text, "YMD"):
-		return value.YearMonthDay
+		order = value.YearMonthDay
 	}
-	return value.MonthDayYear
+	name, _, _ := strings.Cut(text, ",")
+	return value.DateStyle(max(slices.Index(dateStyles[:], name), 0)), order
 }

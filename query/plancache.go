@@ -321,7 +321,7 @@ func (s *Session) planCacheKey(st *statement) []byte {
 		key = append(key, 0xfe, byte(j.Strategy), map[bool]byte{true: 1}[j.Unsifted])
 	}
 	if style := s.now.textStyle(); style != (textStyle{}) {
-		key = append(append(append(key, 0xfc, byte(style.digits), byte(style.order)), style.intervals...), 0)
+		key = append(append(append(key, 0xfc, byte(style.digits), byte(style.order), byte(style.dates)), style.intervals...), 0)
 		key = append(append(key, style.zone...), 0)
 	}
 	if path, set := s.now[searchPathSetting]; set { // or the plans of many paths would displace each other

@@ -224,7 +224,7 @@ func (s *Session) changeSetting(name, text string, set, local bool) {
 		return
 	}
 	if name == dateStyleSetting && set {
-		text = withOrder(text, s.Setting(name))
+		text = completeDateStyle(text, s.Setting(name))
 	}
 	s.now = s.now.with(name, text, set)
 	if !local {

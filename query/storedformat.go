@@ -21,7 +21,10 @@ const (
 const formatUUID = 2
 
 // needsNewFormat reports whether nodes whose format is 1 cannot read a value.
-func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || exceedsLegacyScale(v) }
+func needsNewFormat(v value.Value) bool { return v.Kind() >= value.UUID || exceedsLegacyRange(v) }
+
+// exceedsLegacyRange reports whether v is a numeric, date or timestamp that format 1 does not have.
+func exceedsLegacyRange(v value.Value) bool { return exceedsLegacyScale(v) || v.ExtendedYear() }
 
 // requireColumnFormat refuses column types and generated columns that nodes of older releases do not know, until the
 // cluster's format is raised.
@@ -58,15 +61,19 @@ func (e *Engine) supportsFormat(format uint64) bool {
 }
 
 // toStoredForm converts rows to the cluster's format. In a legacy format it rounds numerics to 38 digits and
-// legacyMaxScale decimal places, or returns an error if that is impossible or would lose most of their digits.
+// legacyMaxScale decimal places, or returns an error if that is impossible or would lose most of their digits. It
+// refuses years outside 1 to 9999.
 func (e *Engine) toStoredForm(rows [][]value.Value) ([][]value.Value, error) {
-	if e.supportsFormat(formatWideScale) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, exceedsLegacyScale) }) {
+	if e.supportsFormat(formatWideScale) || !slices.ContainsFunc(rows, func(r []value.Value) bool { return slices.ContainsFunc(r, exceedsLegacyRange) }) {
 		return rows, nil
 	}
 	next := make([][]value.Value, len(rows))
 	for i, r := range rows {
 		next[i] = slices.Clone(r)
 		for j, v := range r {
+			if v.ExtendedYear() {
+				return nil, errBeforeUpgrade("years outside 1 to 9999 are", "Nodes of the old version cannot read them.")
+			}
 			if exceedsLegacyScale(v) {
 				d, err := v.RoundToDecimal(legacyMaxScale)
 				if err != nil {

@@ -14,16 +14,23 @@ type textStyle struct {
 	digits    int                 // of floats; 0: the fewest that read back exactly
 	intervals value.IntervalStyle // empty: that of value.Period.String
 	zone      string              // of timestamps with time zone; empty: UTC
-	order     value.DateOrder     // of dates that are read
+	order     value.DateOrder     // of day, month and year
+	dates     value.DateStyle
 }
 
 // textStyle returns the settings that affect the text form of values. The default interval style, postgres, becomes "".
 func (s settings) textStyle() textStyle {
-	style := textStyle{s.floatDigits(), value.IntervalStyle(s["intervalstyle"]), s.zoneName(), s.dateOrder()}
+	style := textStyle{digits: s.floatDigits(), intervals: value.IntervalStyle(s["intervalstyle"]), zone: s.zoneName()}
+	style.dates, style.order = s.dateStyle()
 	if style.intervals == "postgres" {
 		style.intervals = ""
 	}
 	return style
+}
+
+// locale returns the part of the style that concerns dates and intervals.
+func (t textStyle) locale() value.Locale {
+	return value.Locale{Zone: zoneNamed(t.zone), Order: t.order, Style: t.dates, Intervals: t.intervals}
 }
 
 // floatDigits returns the digits of floats in texts, as extra_float_digits sets them. 0 means as many as a
@@ -77,6 +84,11 @@ func (t textStyle) formatter(of value.Type) *function.Scalar {
 		return floatsAsTexts[t.digits]
 	case of.Kind == value.Float4 && t.digits > 0:
 		return realsAsTexts[of.Kind.Digits(t.digits)]
+	case of.Kind.Day() && t.dates != value.ISODates:
+		in := t.locale()
+		return function.Local(function.Scalar{Name: "text of date", Args: []value.Kind{of.Kind}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
+			return value.NewText(string(in.AppendDateTime(nil, args[0]))), nil
+		})
 	case of.Kind == value.Interval:
 		return intervalsAsTexts[t.intervals]
 	}
@@ -97,17 +109,22 @@ func (t textStyle) arrayFormatter(of value.Type) *function.Scalar {
 	})
 }
 
-// apply rewrites a query for the style: its conversions to text, its time zone, and the order in which dates are read.
+// apply rewrites a query for the style: its conversions to text, how dates and intervals are read, and its time zone.
 func (t textStyle) apply(r plan.Rel) plan.Rel {
-	if t.order != value.MonthDayYear {
-		r = plan.InDateOrder(r, value.Locale{Zone: zoneNamed(t.zone), Order: t.order})
+	if t.digits != 0 || t.intervals != "" || t.dates != value.ISODates {
+		r = t.applyFormatters(r)
+	}
+	if t.order != value.MonthDayYear || t.intervals == value.StandardInterval {
+		r = plan.InDateOrder(r, t.locale())
 	}
 	if zone := zoneNamed(t.zone); zone != nil {
 		r = plan.InTimeZone(r, zone)
 	}
-	if t.digits == 0 && t.intervals == "" {
-		return r
-	}
+	return r
+}
+
+// applyFormatters replaces the conversions to text in a query by calls of the style's formatters.
+func (t textStyle) applyFormatters(r plan.Rel) plan.Rel {
 	var within func(e *plan.Expr) *plan.Expr
 	within = func(e *plan.Expr) *plan.Expr {
 		c := *e
@@ -120,7 +137,7 @@ func (t textStyle) apply(r plan.Rel) plan.Rel {
 			}
 		}
 		if e.Sub != nil {
-			c.Sub = t.apply(e.Sub)
+			c.Sub = t.applyFormatters(e.Sub)
 		}
 		return &c
 	}

@@ -58,16 +58,28 @@ func zoneOfInterval(text string) string {
 // zoneName returns the name of the session's time zone, empty if that is UTC by any name.
 func (s settings) zoneName() string {
 	switch name := s[timeZoneSetting]; name {
-	case utc, "Etc/UTC", "Etc/UCT", "UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu", "Z", "GMT", "Etc/GMT", "GMT0", "Etc/GMT0", "Greenwich", "Etc/Greenwich":
+	case utc, "Etc/UTC", "Etc/UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu":
 		return ""
+	case "UCT", "Z", "ZULU", "GMT", "Etc/GMT", "GMT0", "Etc/GMT0", "Greenwich", "Etc/Greenwich":
+		if style, _ := s.dateStyle(); style != value.ISODates { // the others show the zone's abbreviation
+			return name
+		}
+		return ""
+	// As a session's zone these have daylight saving time. Anywhere else they are abbreviations, which have none.
+	case "CET", "MET":
+		return "Europe/Brussels"
+	case "EET":
+		return "Europe/Athens"
+	case "WET":
+		return "Europe/Lisbon"
 	default:
 		return name
 	}
 }
 
-// Locale returns the settings on which the text of a date depends.
+// Locale returns the settings on which the text of a date or an interval depends.
 func (s *Session) Locale() value.Locale {
-	return value.Locale{Zone: s.TimeZone(), Order: s.now.dateOrder()}
+	return s.now.textStyle().locale()
 }
 
 // TimeZone returns the time zone of the session, nil for UTC.

@@ -46,6 +46,9 @@ func visitSent(v reflect.Value, note func(line string)) {
 	case reflect.Struct:
 		if x, ok := v.Interface().(value.Value); ok {
 			note(enumeratorLine(reflect.ValueOf(x.Kind())))
+			if x.ExtendedYear() {
+				note("extended year")
+			}
 			if x.Decimal().Wide() {
 				note("wide numeric")
 			}

@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A timeReader reads a date or time in a format of to_char.
@@ -25,17 +24,21 @@ type timeReader struct {
 	conflict error
 	// yearInCentury says that the year was read by YY or Y. CC is ignored beside a longer pattern.
 	yearInCentury bool
+	// zoneSign is the sign of the offset that TZH and TZM have read, 0 without these patterns.
+	zoneSign int
+	// isoWeeks and gregorian say that a pattern of that calendar was read.
+	isoWeeks, gregorian bool
 }
 
 // fieldWidths are the patterns of numbers that a text can have, with their digits.
 var fieldWidths = map[string]int{
 	"HH24": 2, "HH12": 2, "HH": 2, "MI": 2, "SS": 2, "MS": 3, "US": 6, "FF1": 1, "FF2": 2, "FF3": 3, "FF4": 4, "FF5": 5, "FF6": 6, "SSSS": 5, "SSSSS": 5,
 	"YYYY": 4, "YYY": 3, "YY": 2, "Y": 1, "Y,YYY": 5, "IYYY": 4, "IYY": 3, "IY": 2, "I": 1, "MM": 2, "DDD": 3, "DD": 2, "D": 1, "ID": 1, "IDDD": 3,
-	"W": 1, "WW": 2, "IW": 2, "CC": 2, "Q": 1, "J": 7,
+	"W": 1, "WW": 2, "IW": 2, "CC": 2, "Q": 1, "J": 7, "TZH": 2, "TZM": 2,
 }
 
-// readTime parses a text by a format of to_timestamp, and returns the local time as a timestamp without time zone.
-func readTime(text, format string) (value.Value, error) {
+// readTime parses a text by a format of to_timestamp.
+func readTime(text, format string) (*timeReader, error) {
 	r := &timeReader{text: text, rest: text, format: format, fields: map[string]int{}}
 	r.skipBlanks()
 	for f := format; f != "" && r.rest != ""; { // fields that are missing at the end have their defaults
@@ -58,21 +61,14 @@ func readTime(text, format string) (value.Value, error) {
 			f = after
 		}
 		if err := r.readField(strings.ToUpper(word), fill || !beginsWithDigit(f)); err != nil {
-			return value.Value{}, err
+			return nil, err
 		}
 		if th && len(r.rest) >= 2 {
 			r.rest = r.rest[2:]
 		}
 		r.skipBlanks()
 	}
-	if r.conflict != nil {
-		return value.Value{}, r.conflict
-	}
-	v, err := r.timestamp()
-	if err != nil || r.precision == 0 {
-		return v, err
-	}
-	return value.Cast(v, value.Precise(timestamp, int32(r.precision)))
+	return r, r.conflict
 }
 
 // skipBlanks skips the blanks at the beginning or after a field, and sets r.skipped to their number.
@@ -143,7 +139,15 @@ func (r *timeReader) skipLiteral(f string) string {
 // readField reads the value of a pattern. A greedy one takes all digits.
 func (r *timeReader) readField(name string, greedy bool) error {
 	r.rest = strings.TrimLeft(r.rest, " \t\n")
+	r.isoWeeks = r.isoWeeks || name[0] == 'I'
+	r.gregorian = r.gregorian || strings.IndexByte("DWYR", name[0]) >= 0 && name != "DAY" && name != "DY" || name == "MM" || strings.HasPrefix(name, "MON")
+	if r.isoWeeks && r.gregorian {
+		return sqlstate.New(sqlstate.InvalidDatetime, "invalid combination of date conventions").
+			With("", "Do not mix Gregorian and ISO week date conventions in a formatting template.")
+	}
 	switch name {
+	case "TZH", "TZM":
+		r.readZoneSign(name)
 	case "AM", "PM", "A.M.", "P.M.":
 		return r.readWord(name, []string{"AM", "PM", "A.M.", "P.M."}, func(i int) { r.pm, r.clock12 = i%2 == 1, true })
 	case "BC", "AD", "B.C.", "A.D.":
@@ -164,10 +168,25 @@ func (r *timeReader) readField(name string, greedy bool) error {
 		roman := strings.Fields("VIII VII III IV VI IX XII XI II I X V")
 		months := []int{8, 7, 3, 4, 6, 9, 12, 11, 2, 1, 10, 5}
 		return r.readWord(name, roman, func(i int) { r.set("MM", name, months[i]) })
-	case "TZ", "TZH", "TZM", "OF":
+	case "TZ", "OF":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "formatting field %q is only supported in to_char", name)
 	}
 	return r.readNumber(name, greedy)
+}
+
+// readZoneSign sets the sign of the offset for the pattern TZH or TZM. A minus before TZH also counts if it was skipped as a
+// surplus separator.
+func (r *timeReader) readZoneSign(name string) {
+	switch {
+	case name == "TZM":
+		r.zoneSign = cmp.Or(r.zoneSign, 1)
+	case strings.HasPrefix(r.rest, "-"):
+		r.zoneSign, r.rest = -1, r.rest[1:]
+	case !strings.HasPrefix(r.rest, "+") && r.skipped > 0 && strings.HasSuffix(r.text, "-"+r.rest):
+		r.zoneSign = -1
+	default:
+		r.zoneSign = 1
+	}
 }
 
 // readNumber reads the digits of a numeric pattern into its field: at most the pattern's width, unless greedy.
@@ -269,96 +288,4 @@ func (r *timeReader) readName(pattern string, names []string, set func(i int)) e
 		short[i] = n[:3]
 	}
 	return r.readWord(pattern, short, set)
-}
-
-// timestamp returns the timestamp that the fields describe, or an error if they are out of range.
-func (r *timeReader) timestamp() (value.Value, error) {
-	f := r.fields
-	hour := f["HH24"]
-	if r.clock12 {
-		if hour < 1 || hour > 12 {
-			if _, given := f["HH24"]; given {
-				return value.Value{}, sqlstate.New(sqlstate.InvalidDatetime, "hour %q is invalid for the 12-hour clock", strconv.Itoa(hour)).
-					With("", "Use the 24-hour clock, or give an hour between 1 and 12.")
-			}
-		}
-		hour %= 12
-		if r.pm {
-			hour += 12
-		}
-	}
-	minute, second := f["MI"], f["SS"]
-	if all, ok := f["SSSS"]; ok {
-		hour, minute, second = all/3600, all/60%60, all%60
-	}
-	outOfRange := func() (value.Value, error) {
-		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range: %q", r.text)
-	}
-	if _, julian := f["J"]; !julian && (r.bc || f["YYYY"] == 0 && f["IYYY"] == 0 && f["CC"] == 0) {
-		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "date out of range: %q", r.text)
-	}
-	day, ok := r.daysSinceEpoch()
-	if !ok || hour > 23 || minute > 59 || second > 59 || f["US"] > microsPerSecond || hour < 0 || minute < 0 || second < 0 {
-		return outOfRange()
-	}
-	v := value.NewTimestamp((day*86_400+int64(hour*3600+minute*60+second))*microsPerSecond + int64(f["US"]))
-	return v, value.Check(v)
-}
-
-// daysSinceEpoch returns the date of the fields as days since 1970, and false if it is invalid.
-func (r *timeReader) daysSinceEpoch() (int64, bool) {
-	f := r.fields
-	const julian1970 = 2_440_588
-	if j, ok := f["J"]; ok {
-		return int64(j) - julian1970, true
-	}
-	if f["IW"] != 0 || f["IDDD"] != 0 {
-		january4, _ := value.DateOf(int64(f["IYYY"]), 1, 4) // which is in the first week
-		monday := january4.Int() - ((january4.Int()+3)%7+7)%7
-		return monday + int64(cmp.Or(f["IDDD"], (f["IW"]-1)*7+max(f["ID"], 1))) - 1, f["IYYY"] > 0
-	}
-	year, givenYear := f["YYYY"]
-	switch century, ok := f["CC"]; {
-	case ok && !givenYear:
-		year, givenYear = (century-1)*100+1, true
-	case ok && r.yearInCentury: // a century ends with its year 00
-		year = (century-1)*100 + cmp.Or(year%100, 100)
-	}
-	if !givenYear {
-		year = f["IYYY"]
-	}
-	month, day := 1, 1
-	if m, ok := f["MM"]; ok {
-		month = m
-	}
-	if d, ok := f["DD"]; ok {
-		day = d
-	} else if w, ok := f["W"]; ok {
-		day = (w-1)*7 + 1
-	}
-	date, ok := value.DateOf(int64(year), int64(month), int64(day))
-	if ww, is := f["WW"]; is && ok {
-		f["DDD"] = (ww-1)*7 + 1
-	}
-	if n, is := f["DDD"]; is && ok {
-		first, _ := value.DateOf(int64(year), 1, 1)
-		_, leap := value.DateOf(int64(year), 2, 29)
-		return first.Int() + int64(n) - 1, n >= 1 && (n <= 365 || n == 366 && leap)
-	}
-	return date.Int(), ok
-}
-
-// TimestampOfText names the internal function behind to_timestamp(text, text). The spaces keep SQL from calling it by name.
-const TimestampOfText = "timestamp of text"
-
-var fromCharFunctions = []Scalar{
-	{Name: TimestampOfText, Args: kind{text, text}, Result: timestamp, call: func(a args) (value.Value, error) { return readTime(a[0].Text(), a[1].Text()) }},
-	{Name: "to_date", Args: kind{text, text}, Result: value.Date, call: func(a args) (value.Value, error) {
-		v, err := readTime(a[0].Text(), a[1].Text())
-		if err != nil {
-			return v, err
-		}
-		return value.Cast(v, value.Type{Kind: value.Date})
-	}},
-	{Name: "to_number", Args: kind{text, text}, Result: value.Numeric, call: toNumber},
 }

@@ -75,6 +75,13 @@ var timeFunctions = []Scalar{
 	{Name: "age", Args: kind{timestamp, timestamp}, Result: interval, call: age},
 	{Name: "to_char", Args: kind{timestampTZ, text}, Result: text, call: timeToChar},
 	{Name: "to_char", Args: kind{timestamp, text}, Result: text, call: timeToChar},
+	{Name: "to_char", Args: kind{interval, text}, Result: text, call: intervalToChar},
+	{Name: "isfinite", Args: kind{value.Date}, Result: value.Bool, call: isFiniteTime},
+	{Name: "isfinite", Args: kind{timestampTZ}, Result: value.Bool, call: isFiniteTime},
+	{Name: "isfinite", Args: kind{timestamp}, Result: value.Bool, call: isFiniteTime},
+	{Name: "isfinite", Args: kind{interval}, Result: value.Bool, call: isFiniteTime},
+	{Name: IntervalWithFields, Args: kind{text, text, value.Bool, int4, text}, Result: interval, call: intervalWithFields},
+	{Name: IntervalWithFields, Args: kind{interval, text, value.Bool, int4, text}, Result: interval, call: intervalWithFields},
 	{Name: "justify_hours", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.JustifyHours)},
 	{Name: "justify_days", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.JustifyDays)},
 	{Name: "justify_interval", Args: kind{interval}, Result: interval, call: intervalFunction(value.Period.Justify)},
@@ -97,7 +104,22 @@ const (
 	TruncateInZone = "date_trunc in zone"
 	// Overlaps is OVERLAPS for two pairs of times of one kind.
 	Overlaps = "periods overlap"
+	// IntervalWithFields casts a text or an interval to a type such as INTERVAL DAY TO MINUTE. Its other arguments are the
+	// fields of a value.IntervalFields, in their order.
+	IntervalWithFields = "interval with fields"
 )
+
+func intervalWithFields(a args) (value.Value, error) {
+	of := value.IntervalFields{Last: a[1].Text(), MinuteToSecond: a[2].Bool(), Size: int32(a[3].Int()), Style: value.IntervalStyle(a[4].Text())}
+	if a[0].Kind() == interval {
+		return intervalFunction(of.Restrict)(a)
+	}
+	p, err := value.ParseInterval(a[0].Text(), of)
+	return value.NewInterval(p), err
+}
+
+// isFiniteTime implements isfinite.
+func isFiniteTime(a args) (value.Value, error) { return value.NewBool(!a[0].Infinite()), nil }
 
 // truncateInZone implements date_trunc(field, time, zone): it truncates the local time in that zone.
 func truncateInZone(a args) (value.Value, error) {

@@ -8,28 +8,24 @@ import (
 
 // timezone(zone, t) is t AT TIME ZONE zone. Overloads with a time zone come first, because they are preferred.
 var zoneFunctions = []Scalar{
-	{Name: "timezone", Args: kind{text, timestampTZ}, Result: timestamp, call: shiftByZone(func(at, offset int64) int64 { return at + offset })},
-	{Name: "timezone", Args: kind{text, timestamp}, Result: timestampTZ, call: shiftByZone(func(at, offset int64) int64 { return at - offset })},
-	{Name: "timezone", Args: kind{interval, timestampTZ}, Result: timestamp, call: shiftByZone(func(at, offset int64) int64 { return at + offset })},
-	{Name: "timezone", Args: kind{interval, timestamp}, Result: timestampTZ, call: shiftByZone(func(at, offset int64) int64 { return at - offset })},
+	{Name: "timezone", Args: kind{text, timestampTZ}, Result: timestamp, call: shiftByZone},
+	{Name: "timezone", Args: kind{text, timestamp}, Result: timestampTZ, call: shiftByZone},
+	{Name: "timezone", Args: kind{interval, timestampTZ}, Result: timestamp, call: shiftByZone},
+	{Name: "timezone", Args: kind{interval, timestamp}, Result: timestampTZ, call: shiftByZone},
 }
 
 const microsPerSecond = 1_000_000
 
-// shiftByZone returns a function that implements AT TIME ZONE. move applies the zone's offset to the time, both in
-// microseconds.
-func shiftByZone(move func(at, offset int64) int64) func(a args) (value.Value, error) {
-	return func(a args) (value.Value, error) {
-		offset, err := zoneOffset(a[0], a[1])
-		if err != nil {
-			return value.Value{}, err
-		}
-		v := value.NewTimestampTZ(move(a[1].Int(), offset))
-		if a[1].Kind() == timestampTZ {
-			v = value.NewTimestamp(v.Int())
-		}
-		return v, value.Check(v)
+// shiftByZone implements AT TIME ZONE.
+func shiftByZone(a args) (value.Value, error) {
+	offset, err := zoneOffset(a[0], a[1])
+	if err != nil {
+		return value.Value{}, err
 	}
+	if a[1].Kind() == timestampTZ {
+		return value.AddIn(value.NewTimestamp(a[1].Int()), value.Period{Micros: offset}, nil)
+	}
+	return value.AddIn(value.NewTimestampTZ(a[1].Int()), value.Period{Micros: -offset}, nil)
 }
 
 // zoneOffset returns how far a zone is ahead of UTC at a time, in microseconds. A timestamp without a zone is a local

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/internal/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -32,22 +33,24 @@ var timePatterns = map[string]timePattern{
 	"FF1": {text: fractionOfSecond(1)}, "FF2": {text: fractionOfSecond(2)}, "FF3": {text: fractionOfSecond(3)}, "FF4": {text: fractionOfSecond(4)}, "FF5": {text: fractionOfSecond(5)}, "FF6": {text: fractionOfSecond(6)},
 	"SSSS": {number: secondOfDay}, "SSSSS": {number: secondOfDay},
 	"AM": {text: meridiem("AM", "PM")}, "PM": {text: meridiem("AM", "PM")}, "A.M.": {text: meridiem("A.M.", "P.M.")}, "P.M.": {text: meridiem("A.M.", "P.M.")},
-	"Y,YYY": {text: func(c clock) string { return fmt.Sprintf("%d,%03d", c.Year()/1000, c.Year()%1000) }},
-	"YYYY":  {number: func(c clock) int { return c.Year() }, digits: 4}, "YYY": {number: func(c clock) int { return c.Year() % 1000 }, digits: 3},
-	"YY": {number: func(c clock) int { return c.Year() % 100 }, digits: 2}, "Y": {number: func(c clock) int { return c.Year() % 10 }, digits: 1},
+	"Y,YYY": {text: func(c clock) string {
+		return fmt.Sprintf("%d,%03d", yearOfEra(c.Year())/1000, yearOfEra(c.Year())%1000)
+	}},
+	"YYYY": {number: func(c clock) int { return yearOfEra(c.Year()) }, digits: 4}, "YYY": {number: func(c clock) int { return yearOfEra(c.Year()) % 1000 }, digits: 3},
+	"YY": {number: func(c clock) int { return yearOfEra(c.Year()) % 100 }, digits: 2}, "Y": {number: func(c clock) int { return yearOfEra(c.Year()) % 10 }, digits: 1},
 	"IYYY": {number: isoYear, digits: 4}, "IYY": {number: func(c clock) int { return isoYear(c) % 1000 }, digits: 3},
 	"IY": {number: func(c clock) int { return isoYear(c) % 100 }, digits: 2}, "I": {number: func(c clock) int { return isoYear(c) % 10 }, digits: 1},
-	"BC": {text: constantText("AD")}, "AD": {text: constantText("AD")}, "B.C.": {text: constantText("A.D.")}, "A.D.": {text: constantText("A.D.")},
+	"BC": {text: era("AD", "BC")}, "AD": {text: era("AD", "BC")}, "B.C.": {text: era("A.D.", "B.C.")}, "A.D.": {text: era("A.D.", "B.C.")},
 	"MONTH": {text: func(c clock) string { return c.Month().String() }, width: 9}, "MON": {text: func(c clock) string { return c.Month().String()[:3] }},
 	"MM":  {number: func(c clock) int { return int(c.Month()) }, digits: 2},
 	"DAY": {text: func(c clock) string { return c.Weekday().String() }, width: 9}, "DY": {text: func(c clock) string { return c.Weekday().String()[:3] }},
 	"DDD": {number: func(c clock) int { return c.YearDay() }, digits: 3}, "DD": {number: func(c clock) int { return c.Day() }, digits: 2},
 	"D": {number: func(c clock) int { return int(c.Weekday()) + 1 }}, "ID": {number: isoDay}, "IDDD": {number: func(c clock) int { return (isoWeek(c)-1)*7 + isoDay(c) }, digits: 3},
 	"W": {number: func(c clock) int { return (c.Day()-1)/7 + 1 }}, "WW": {number: func(c clock) int { return (c.YearDay()-1)/7 + 1 }, digits: 2}, "IW": {number: isoWeek, digits: 2},
-	"CC": {number: func(c clock) int { return (c.Year() + 99) / 100 }, digits: 2}, "Q": {number: func(c clock) int { return (int(c.Month()) + 2) / 3 }},
+	"CC": {number: century, digits: 2}, "Q": {number: func(c clock) int { return (int(c.Month()) + 2) / 3 }},
 	"J":  {number: func(c clock) int { return int((c.Unix() + 2_440_588*86_400) / 86_400) }},
 	"RM": {text: func(c clock) string { return strings.Fields("I II III IV V VI VII VIII IX X XI XII")[c.Month()-1] }, width: 4},
-	"TZ": {text: func(c clock) string { return zoneAbbreviation(c.zone) }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offsetText},
+	"TZ": {text: func(c clock) string { return c.zone }}, "TZH": {text: offsetHours}, "TZM": {text: offsetMinutes}, "OF": {text: offsetText},
 }
 
 // patternsByLength are the names of the patterns, the longest first.
@@ -59,19 +62,32 @@ var patternsByLength = func() (list []string) {
 	return list
 }()
 
-// zoneAbbreviation returns the name in a POSIX time zone such as <+03>-3, and other names as they are.
-func zoneAbbreviation(zone string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(zone, "<"), ">")
-	return name
-}
-
 func hour12(c clock) int      { return (c.Hour()+11)%12 + 1 }
 func secondOfDay(c clock) int { return c.Hour()*3600 + c.Minute()*60 + c.Second() }
-func isoYear(c clock) int     { y, _ := c.ISOWeek(); return y }
+func isoYear(c clock) int     { y, _ := c.ISOWeek(); return yearOfEra(y) }
 func isoWeek(c clock) int     { _, w := c.ISOWeek(); return w }
 func isoDay(c clock) int      { return int(c.Weekday()+6)%7 + 1 }
 
-func constantText(s string) func(clock) string { return func(clock) string { return s } }
+// yearOfEra returns the number of a year within AD or BC. The year 0 is 1 BC.
+func yearOfEra(year int) int { return max(year, 1-year) }
+
+// century returns the century, which is negative for BC.
+func century(c clock) int {
+	if c.Year() <= 0 {
+		return c.Year()/100 - 1
+	}
+	return (c.Year() + 99) / 100
+}
+
+// era returns a pattern that prints ad or bc.
+func era(ad, bc string) func(clock) string {
+	return func(c clock) string {
+		if c.Year() <= 0 {
+			return bc
+		}
+		return ad
+	}
+}
 
 // fractionOfSecond returns a pattern that prints the first digits of the microseconds, without rounding.
 func fractionOfSecond(digits int) func(clock) string {
@@ -109,9 +125,18 @@ func TimeToChar(v value.Value, format string, zone *time.Location) (value.Value,
 	c := clock{Time: time.UnixMicro(v.Int()).UTC()}
 	if v.Kind() == value.TimestampTZ {
 		c.Time = c.In(zone)
-		c.zone, _ = c.Zone()
+		c.zone = timezone.Abbreviation(zone, c.Unix())
 	}
-	if format == "" || v.Infinite() {
+	if v.Infinite() {
+		return value.Value{}, nil
+	}
+	return formatByPatterns(format, func(word string, short bool) (string, error) { return c.format(word, short), nil })
+}
+
+// formatByPatterns replaces each pattern of a format for times by its expansion. short says that FM precedes it. The result is
+// null for an empty format.
+func formatByPatterns(format string, expand func(word string, short bool) (string, error)) (value.Value, error) {
+	if format == "" {
 		return value.Value{}, nil
 	}
 	var b strings.Builder
@@ -121,10 +146,14 @@ func TimeToChar(v value.Value, format string, zone *time.Location) (value.Value,
 			continue
 		}
 		rest, short := cutModifier(f, "FM", "TM")
-		if word, text := c.matchPattern(rest, short); word != "" {
+		if word := matchPattern(rest); word != "" {
+			text, err := expand(word, short)
+			if err != nil {
+				return value.Value{}, err
+			}
 			b.WriteString(text)
 			f = rest[len(word):]
-			if after, th := cutModifier(f, "TH"); th && timePatterns[strings.ToUpper(word)].number != nil {
+			if after, th := cutModifier(f, "TH"); th && text != "" && timePatterns[strings.ToUpper(word)].number != nil {
 				b.WriteString(ordinalSuffix(text, f[0] == 'T'))
 				f = after
 			}
@@ -170,37 +199,37 @@ func copyQuoted(b *strings.Builder, f string) string {
 	return ""
 }
 
-// matchPattern returns the pattern at the beginning of a format, and its value. short suppresses padding. Both are empty if
-// there is none.
-func (c clock) matchPattern(f string, short bool) (word, text string) {
+// matchPattern returns the pattern at the beginning of a format, or "" if there is none.
+func matchPattern(f string) string {
 	for _, upper := range patternsByLength {
-		if len(f) < len(upper) {
-			continue
+		word := f[:min(len(upper), len(f))]
+		if word == upper || word == strings.ToLower(upper) || slices.Contains([]string{"Month", "Mon", "Day", "Dy"}, word) && strings.EqualFold(word, upper) {
+			return word
 		}
-		word = f[:len(upper)]
-		p := timePatterns[upper]
-		lower := word == strings.ToLower(upper)
-		if word != upper && !lower && !(len(upper) > 1 && p.text != nil && word == upper[:1]+strings.ToLower(upper[1:]) && slices.Contains([]string{"MONTH", "MON", "DAY", "DY"}, upper)) {
-			continue
-		}
-		switch {
-		case p.number != nil && short:
-			return word, strconv.Itoa(p.number(c))
-		case p.number != nil:
-			return word, fmt.Sprintf("%0*d", p.digits, p.number(c))
-		}
-		text = p.text(c)
-		if lower {
-			text = strings.ToLower(text)
-		} else if word == upper {
-			text = strings.ToUpper(text)
-		}
-		if !short {
-			text = fmt.Sprintf("%-*s", p.width, text)
-		}
-		return word, text
 	}
-	return "", ""
+	return ""
+}
+
+// format returns the value of a pattern, in the case in which that is written. short suppresses padding.
+func (c clock) format(word string, short bool) string {
+	upper := strings.ToUpper(word)
+	p := timePatterns[upper]
+	switch {
+	case p.number != nil && short:
+		return strconv.Itoa(p.number(c))
+	case p.number != nil:
+		return fmt.Sprintf("%.*d", max(p.digits, 1), p.number(c))
+	}
+	text := p.text(c)
+	if word == upper {
+		text = strings.ToUpper(text)
+	} else if word == strings.ToLower(word) {
+		text = strings.ToLower(text)
+	}
+	if short {
+		return text
+	}
+	return fmt.Sprintf("%-*s", p.width, text)
 }
 
 // ordinalSuffix returns the suffix of an ordinal number, such as th.

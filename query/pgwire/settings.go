@@ -6,8 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/phantomdb/phantomdb/query/value"
-
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -73,7 +71,7 @@ func (c *conn) reportSettings(all bool) {
 			c.out.send(&pgproto3.ParameterStatus{Name: name, Value: text})
 		}
 	}
-	c.style = textStyle{intervals: value.IntervalStyle(c.session.Setting("intervalstyle")), zone: c.session.TimeZone()}
+	c.style = textStyle{Locale: c.session.Locale()}
 	if extra, err := strconv.Atoi(c.session.Setting("extra_float_digits")); err == nil && extra <= 0 {
 		c.style.digits = max(15+extra, 1)
 	}

@@ -120,9 +120,8 @@ func appendDescription(b []byte, columns []plan.Output, formats []int16) []byte 
 
 // A textStyle has the session's settings for the text format of values.
 type textStyle struct {
-	digits    int // significant digits of floats; 0: the fewest that identify the value
-	intervals value.IntervalStyle
-	zone      *time.Location // nil for UTC
+	digits int // significant digits of floats; 0: the fewest that identify the value
+	value.Locale
 }
 
 // appendRow appends a DataRow message.
@@ -154,13 +153,16 @@ func appendText(b []byte, v value.Value, style textStyle) []byte {
 	if f := v.Float(); style.digits > 0 && v.Kind().Layout() == value.LayoutFloats && !math.IsNaN(f) && !math.IsInf(f, 0) {
 		return strconv.AppendFloat(b, f, 'g', v.Kind().Digits(style.digits), 64)
 	}
-	if v.Kind() == value.Interval && style.intervals != "" {
-		return append(b, v.Period().Format(style.intervals)...)
+	if v.Kind() == value.Interval && style.Intervals != "" {
+		return append(b, v.Period().Format(style.Intervals)...)
 	}
 	if v.Kind() == value.Array {
 		return v.AppendArray(b, func(b []byte, e value.Value) []byte { return appendText(b, e, style) })
 	}
-	return v.AppendIn(b, style.zone)
+	if v.Kind().Day() {
+		return style.AppendDateTime(b, v)
+	}
+	return v.AppendIn(b, style.Zone)
 }
 
 // The epoch of PostgreSQL's binary dates and timestamps, 2000-01-01, in days and microseconds since 1970.
@@ -231,10 +233,9 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 // jsonbVersion is the first byte of a jsonb in binary. The text follows it.
 const jsonbVersion = 1
 
-// decodeParameter decodes a parameter. It reads dates and times in text format by the session's time zone and date
-// order.
+// decodeParameter decodes a parameter. It reads dates and intervals in text format by the session's settings.
 func (c *conn) decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
-	if k.Day() && format == formatText {
+	if (k.Day() || k == value.Interval) && format == formatText {
 		return value.ParseIn(string(data), value.Type{Kind: k}, c.session.Locale())
 	}
 	return decodeParameter(data, oid, k, format)

@@ -138,7 +138,7 @@ func (b *binder) arrayLiteral(e *Expr, t value.Type) (*Expr, error) {
 			list.Type = t
 		}
 		return list, err
-	case of.Kind.Day(): // which depend on settings of the session
+	case of.Kind.Day(), of.Kind == value.Interval: // which depend on settings of the session
 		text := &Expr{Op: Constant, Type: value.Type{Kind: value.Text}, Value: e.Value, At: e.At}
 		if _, err := value.Parse(e.Value.Text(), t); err != nil {
 			return nil, atPosition(err, e.At)

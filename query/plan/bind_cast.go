@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -40,13 +41,29 @@ func (b *binder) castAs(s *scope, c *pgquery.TypeCast, t value.Type, fields valu
 		return nil, err
 	}
 	if fields.Last != "" && !isNull(e) {
-		if !isUntyped(e) || e.Op != Constant {
-			return nil, b.unsupported(c, "a cast to some fields of an interval, except of a string literal,")
+		if t.Kind == value.Array {
+			return nil, b.unsupported(c, "a cast to an array of some fields of an interval")
 		}
-		p, err := value.ParseInterval(e.Value.Text(), fields)
-		return &Expr{Op: Constant, Type: t, Value: value.NewInterval(p), At: e.At}, atPosition(err, e.At)
+		return b.castToIntervalFields(e, t, fields)
 	}
 	return b.castTo(e, t, b.positionOf(c.Location))
+}
+
+// castToIntervalFields converts an expression to the interval type t with some fields, such as DAY TO MINUTE.
+func (b *binder) castToIntervalFields(e *Expr, t value.Type, fields value.IntervalFields) (_ *Expr, err error) {
+	if literal := isUntyped(e) && e.Op == Constant; literal && !value.DependsOnIntervalStyle(e.Value.Text()) {
+		p, err := value.ParseInterval(e.Value.Text(), fields)
+		return &Expr{Op: Constant, Type: t, Value: value.NewInterval(p), At: e.At}, atPosition(err, e.At)
+	} else if literal {
+		e = textConstant(e.Value.Text())
+	} else if e, err = b.castTo(e, t, e.At); err != nil { // the fields give units only to the numbers of a literal
+		return nil, err
+	}
+	args := []*Expr{e}
+	for _, v := range []value.Value{value.NewText(fields.Last), value.NewBool(fields.MinuteToSecond), value.NewInt(value.Int4, int64(fields.Size)), value.NewText("")} {
+		args = append(args, &Expr{Op: Constant, Type: value.Type{Kind: v.Kind()}, Value: v})
+	}
+	return b.callFunction(function.IntervalWithFields, args, e.At)
 }
 
 // castTo converts a bound expression to t by the rules of explicit casts, or returns an error if there is no such

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -142,7 +143,7 @@ func isImmutable(e *Expr) bool {
 			fixed = fixed && isImmutableCast(e.Args[0].Kind(), e.Kind())
 		case Call:
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
-			fixed = fixed && !withZone && !e.Func.IsZonedPath() && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", "age"}, e.Func.Name)
+			fixed = fixed && !withZone && !e.Func.IsZonedPath() && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", function.TimestampOfText, "age"}, e.Func.Name)
 		}
 		return fixed
 	})

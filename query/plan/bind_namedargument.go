@@ -72,7 +72,7 @@ func (b *binder) typedFunction(name string, args []*Expr, at int) (*Expr, error)
 		regtype, _ := system.Type("regtype")
 		return b.castRegType(&Expr{Op: Constant, Value: value.NewText(of), At: at}, regtype, at)
 	case name == "to_timestamp" && len(args) == 2:
-		e, err = b.callFunction(function.TimestampOfText, args, at)
+		return b.callFunction(function.TimestampOfText, append(args, textConstant("UTC")), at) // see InTimeZone
 	case name == "make_timestamptz" && len(args) == 6:
 		e, err = b.callFunction("make_timestamp", args, at)
 	case name == "make_timestamptz" && len(args) == 7:

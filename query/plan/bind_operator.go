@@ -117,6 +117,9 @@ func (b *binder) nonComparisonOperator(name string, left, right *Expr, at int) (
 	if left == nil && prefixFunctions[name] != "" {
 		return b.callFunction(prefixFunctions[name], []*Expr{right}, at)
 	}
+	if left == nil && name == "~" && right.Kind().Integer() {
+		return b.bitwiseOperator("#", right, &Expr{Op: Constant, Type: right.Type.Bare(), Value: value.NewInt(right.Kind(), -1), At: at}, at)
+	}
 	if left == nil {
 		return unaryOperator(name, right, at)
 	}
@@ -174,7 +177,7 @@ func (b *binder) arithmetic(name string, left, right *Expr, at int) (*Expr, erro
 		if left, err = b.setType(left, value.Type{Kind: value.Float8}); err == nil {
 			right, err = b.setType(right, value.Type{Kind: value.Float8})
 		}
-	case isUntyped(left) && isUntyped(right):
+	case isUntyped(left) && isUntyped(right), name == "+" && left.Kind() == value.Time && right.Kind() == value.Time:
 		err = errAmbiguousOperator(name, left, right, at)
 	case isUntyped(left):
 		left, err = b.inferOperandType(left, right, name, errAmbiguousOperator(name, left, right, at))

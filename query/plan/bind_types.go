@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,7 +50,7 @@ func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 		if now := clockLiteral(e, t); now != nil {
 			return now, nil
 		}
-		if t.Kind.Day() && value.DependsOnOrder(e.Value.Text()) {
+		if t.Kind.Day() && value.DependsOnOrder(e.Value.Text()) || t.Kind == value.Interval && value.DependsOnIntervalStyle(e.Value.Text()) {
 			text := &Expr{Op: Constant, Type: value.Type{Kind: value.Text}, Value: e.Value, At: e.At}
 			return &Expr{Op: Cast, Type: t, Args: []*Expr{text}, At: e.At}, nil
 		}
@@ -85,12 +86,13 @@ func atPosition(err error, at int) error {
 	return err
 }
 
-// convert casts an expression. It folds constants, except where the result depends on settings of the session: extra_float_digits
-// and the time zone.
+// convert casts an expression. It folds constants, except where the result depends on settings of the session: extra_float_digits,
+// DateStyle, IntervalStyle and the time zone.
 func convert(e *Expr, t value.Type) *Expr {
 	inZone := isTimestampTZ(e.Type) != isTimestampTZ(t)
-	float := e.Kind().Layout() == value.LayoutFloats || e.Type.Element.Layout() == value.LayoutFloats
-	if e.Op == Constant && e.N != localTime && !inZone && (!float || t.Kind != value.Text) {
+	of := cmp.Or(e.Type.Element, e.Kind())
+	styled := of.Layout() == value.LayoutFloats || of.Day() || of == value.Interval
+	if e.Op == Constant && e.N != localTime && !inZone && (!styled || t.Kind != value.Text) {
 		if v, err := value.Cast(e.Value, t); err == nil {
 			return &Expr{Op: Constant, Type: t, Value: v, At: e.At}
 		}

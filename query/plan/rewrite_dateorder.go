@@ -6,11 +6,11 @@ import (
 )
 
 // InDateOrder adapts a bound query to a session whose DateStyle has another order of day, month and year than the
-// default. It replaces the casts of text to dates and timestamps, which the binder has not folded, by calls that parse
-// in the locale in. It must run before InTimeZone.
+// default, or whose IntervalStyle is that of the SQL standard. It replaces the casts of text to dates, timestamps and intervals,
+// which the binder has not folded, by calls that parse in the locale in. It must run before InTimeZone.
 func InDateOrder(r Rel, in value.Locale) Rel {
 	reads := map[value.Kind]*function.Scalar{}
-	for _, k := range []value.Kind{value.Date, value.Timestamp, value.TimestampTZ} {
+	for _, k := range []value.Kind{value.Date, value.Timestamp, value.TimestampTZ, value.Interval} {
 		reads[k] = function.Local(function.Scalar{Name: k.String() + " of text", Args: kinds{value.Text}, Result: k}, func(a []value.Value) (value.Value, error) {
 			return value.ParseIn(a[0].Text(), value.Type{Kind: k}, in)
 		})
@@ -23,8 +23,11 @@ func InDateOrder(r Rel, in value.Locale) Rel {
 		if e.Sub != nil {
 			c.Sub = rel(e.Sub)
 		}
+		if e.Op == Call && e.Func.Name == function.IntervalWithFields {
+			c.Args[len(c.Args)-1] = textConstant(string(in.Intervals))
+		}
 		f := reads[e.Kind()]
-		if t := e.Type; t.Element.Day() {
+		if t := e.Type; reads[t.Element] != nil {
 			f = function.Local(function.Scalar{Name: "array of text", Args: kinds{value.Text}, Result: value.Array}, func(a []value.Value) (value.Value, error) {
 				return value.ParseIn(a[0].Text(), t, in)
 			})

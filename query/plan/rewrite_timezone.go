@@ -193,6 +193,8 @@ func (z *zoneRewriter) call(e *Expr) *Expr {
 	switch name := e.Func.Name; {
 	case e.Func.IsZonedPath():
 		e.Func = e.Func.PathInZone(z.zone)
+	case name == function.TimestampOfText:
+		e.Args[2] = textConstant(z.zone.String())
 	case takes < 0 || name == "timezone":
 	case name == "age":
 		return callOf(scalarFunction(name, value.Timestamp, value.Timestamp), z.toLocalTime(e.Args[0]), z.toLocalTime(e.Args[1]))
@@ -268,6 +270,9 @@ func difference(a, b *Expr, k value.Kind) *Expr {
 
 // evalField evaluates the function name, one of fieldFunctions, for any field of the timestamp with time zone at.
 func (z *zoneRewriter) evalField(name string, field, at value.Value) (value.Value, error) {
+	if at.Infinite() {
+		return fieldFunction(name, value.TimestampTZ).Call([]value.Value{field, at})
+	}
 	clock, err := scalarFunction("timezone", value.Text, value.TimestampTZ).Call([]value.Value{value.NewText(z.zone.String()), at})
 	if err != nil {
 		return clock, err

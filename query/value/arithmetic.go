@@ -132,8 +132,8 @@ func Calculate(o Op, a, b Value) (Value, error) {
 		return checkedDate(a.n + b.n)
 	case Timestamp, TimestampTZ:
 		if b.kind == a.kind {
-			us := a.n - b.n
-			return NewInterval(Period{Days: int32(us / microsPerDay), Micros: us % microsPerDay}), nil
+			us, err := subtractTimestamps(a.n, b.n)
+			return NewInterval(Period{Days: int32(us / microsPerDay), Micros: us % microsPerDay}), err
 		}
 		p := b.Period()
 		if o == Sub {

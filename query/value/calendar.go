@@ -17,7 +17,7 @@ func TimestampOf(year, month, day, hour, minute int64, second float64) (Value, e
 	if hour < 0 || hour > 24 || minute < 0 || minute > 59 || !(us >= 0 && us <= 60*microsPerSecond) || all > microsPerDay {
 		return Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "time field value out of range: %d:%02d:%v", hour, minute, formatFloat(second))
 	}
-	return checkedTimestamp(date.n*microsPerDay+all, Timestamp)
+	return timestampAt(date.n, all, Timestamp)
 }
 
 // Moment returns the timestamp with time zone that is a number of seconds after 1970-01-01 UTC.
@@ -26,7 +26,7 @@ func Moment(seconds float64) (Value, error) {
 		return parse(formatFloat(seconds), TimestampTZ)
 	}
 	us := math.RoundToEven(seconds * microsPerSecond)
-	if !(math.Abs(us) < 1<<62) { // also true for NaN
+	if !(math.Abs(us) < 1<<63) { // also true for NaN
 		return Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "timestamp out of range: %q", formatFloat(seconds))
 	}
 	return checkedTimestamp(int64(us), TimestampTZ)
@@ -111,7 +111,15 @@ func Bin(stride Period, v, origin Value) (Value, error) {
 	}
 	long, ok := mulInts(int64(stride.Days), microsPerDay)
 	if long, ok2 := addInts(long, stride.Micros); ok && ok2 && long > 0 {
-		return checkedTimestamp(origin.n+floorMultiple(v.n-origin.n, long), v.kind)
+		since, err := subtractTimestamps(v.n, origin.n)
+		if err != nil {
+			return Value{}, err
+		}
+		back := since % long
+		if back < 0 {
+			back += long
+		}
+		return addPeriod(v.n, Period{Micros: -back}, v.kind)
 	}
 	return Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "stride must be greater than zero")
 }

@@ -97,7 +97,7 @@ func (v Value) convert(k Kind) (Value, error) {
 	case v.kind == Time || k == Time:
 		return convertTime(v, k)
 	case v.kind == Date && k.Day():
-		return checkedTimestamp(v.n*microsPerDay, k)
+		return timestampAt(v.n, 0, k)
 	case v.kind.Day() && k == Date:
 		day, _ := splitTimestamp(v.n)
 		return NewDate(day), nil

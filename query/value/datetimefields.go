@@ -1,7 +1,9 @@
 package value
 
 import (
-	"slices"
+	"cmp"
+	"errors"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -10,302 +12,393 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A DateOrder is the order of day, month and year in an ambiguous date: one that has no month name and does not begin
-// with four digits.
-type DateOrder byte
-
-// The orders. The setting DateStyle chooses one.
-const (
-	MonthDayYear DateOrder = iota
-	DayMonthYear
-	YearMonthDay
-)
-
-// monthNames are the months by the names that PostgreSQL reads.
-var monthNames = map[string]int{
-	"jan": 1, "january": 1, "feb": 2, "february": 2, "mar": 3, "march": 3, "apr": 4, "april": 4, "may": 5, "jun": 6, "june": 6,
-	"jul": 7, "july": 7, "aug": 8, "august": 8, "sep": 9, "sept": 9, "september": 9, "oct": 10, "october": 10, "nov": 11, "november": 11,
-	"dec": 12, "december": 12,
-}
-
-func isMonth(word string) bool { return monthNames[word] > 0 }
-
-// ignoredWords are words in a date that are ignored: days of the week, "at" and "on".
-var ignoredWords = strings.Fields("at on sun sunday mon monday tue tues tuesday wed weds wednesday thu thur thurs thursday fri friday sat saturday")
-
-// A dateField is a set of fields of a date.
-type dateField byte
+// A dateField is a set of fields of a date and time.
+type dateField uint16
 
 const (
 	yearField dateField = 1 << iota
 	monthField
 	dayField
+	hourField
+	minuteField
+	secondField
+	zoneField
+	dayOfYearField
+	weekdayField
+	meridiemField
+	eraField
+	daylightField // the word DST after a zone
+	epochField
+
 	wholeDate = yearField | monthField | dayField
+	wholeTime = hourField | minuteField | secondField
 )
 
+// errDateRange reports numbers that are not a valid date or time, and errOffsetRange an offset of more than 15 hours.
+var errDateRange, errOffsetRange = errors.New("date"), errors.New("offset")
+
 // A dateTimeFields collects the fields of a date and time from the tokens of a text. Which field a number is depends on
-// the fields before it, as in PostgreSQL.
+// the fields before it, as in PostgreSQL (DecodeDateTime, DecodeTimeOnly).
 type dateTimeFields struct {
-	order            DateOrder
-	has              dateField
-	year, month, day int
-	namedMonth       bool
-	shortYear        bool // of two digits
-	bc               bool
-	dayOfYear        int
-	julian           int // day number, 0 if there is none
-	us               int64
-	timed            bool
-	noon             meridiem
-	zone             *time.Location
-	zoned            bool
+	order    DateOrder
+	timeOnly bool // the text is a time of day, so a number is never a date
+	err      error
+	has      dateField
+	label    dateField // of the next number
+
+	year, month, day, dayOfYear int
+	hour, minute                int
+	micros                      int64 // since the start of the minute
+	namedMonth, shortYear       bool  // the month is a word; the year has at most two digits
+	julian, bc, pm              bool
+	zone                        *time.Location // nil: the zone is east
+	east                        int64          // in microseconds
+	abbreviated                 bool           // the zone is a word such as EST
 }
 
-// readDateTime reads a date in any spelling that PostgreSQL accepts, perhaps with a time and a time zone.
-func readDateTime(text string, order DateOrder) (*dateTimeFields, error) {
-	m := &dateTimeFields{order: order}
+// fail records the first error.
+func (m *dateTimeFields) fail(err error) { m.err = cmp.Or(m.err, err) }
+
+// set records that some fields were read. A field that was read before is an error.
+func (m *dateTimeFields) set(fields dateField) {
+	if m.has&fields != 0 {
+		m.fail(errSyntax)
+	}
+	m.has |= fields
+}
+
+// integer returns the value of some digits, which must fit in 32 bits. It is 0 for an empty text.
+func (m *dateTimeFields) integer(digits string) int {
+	n, err := strconv.ParseInt("0"+digits, 10, 32)
+	if !allDigits(digits) {
+		m.fail(errSyntax)
+	} else if err != nil {
+		m.fail(errDateRange)
+	}
+	return int(n)
+}
+
+// fraction returns the value of the digits after a decimal point.
+func (m *dateTimeFields) fraction(digits string) float64 {
+	if !allDigits(digits) {
+		m.fail(errSyntax)
+	}
+	f, _ := strconv.ParseFloat("0."+digits+"0", 64)
+	return f
+}
+
+// setSeconds sets the seconds from their digits before and after the point.
+func (m *dateTimeFields) setSeconds(whole, fraction string) {
+	m.micros = int64(m.integer(whole))*microsPerSecond + int64(math.RoundToEven(m.fraction(fraction)*microsPerSecond))
+}
+
+// read reads a date or time in any spelling that PostgreSQL accepts.
+func (m *dateTimeFields) read(text string) {
 	tokens, ok := tokenizeDateTime(text)
-	if !ok || len(tokens) == 0 {
-		return nil, errSyntax
+	if !ok {
+		m.fail(errSyntax)
 	}
-	for _, t := range tokens {
-		var err error
-		switch t.kind {
-		case numberToken:
-			err = m.readNumber(t.text)
-		case dateToken:
-			err = m.readDate(t.text)
-		case clockToken:
-			err = m.readClock(t.text)
-		case offsetToken:
-			err = m.readOffset(t.text)
-		case wordToken:
-			err = m.readWord(t.text)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
-}
-
-// readClock reads a time of day, such as 04:05:06.789.
-func (m *dateTimeFields) readClock(text string) error {
-	if m.timed {
-		return errSyntax
-	}
-	us, err := parseTime(" " + text)
-	m.us, m.timed = us, true
-	return err
-}
-
-// readOffset reads a numeric time zone, such as +05:30.
-func (m *dateTimeFields) readOffset(text string) error {
-	_, east, err := cutZone(text)
-	if m.zoned || !m.timed && m.has == 0 {
-		return errSyntax
-	}
-	m.zone, m.zoned = time.FixedZone("", int(east/microsPerSecond)), true
-	return err
-}
-
-// readWord reads a month name, an era, AM or PM, a Julian day, a time after T, an ignored word or a zone name.
-func (m *dateTimeFields) readWord(text string) error {
-	switch {
-	case monthNames[text] > 0:
-		return m.setMonthName(monthNames[text])
-	case slices.Contains(ignoredWords, text) || text == "t" && m.has == wholeDate:
-	case text == "ad" || text == "bc":
-		m.bc = text == "bc"
-	case text == "am" || text == "pm":
-		m.noon = meridiem(strings.ToUpper(text))
-	case text[0] == 'j' && allDigits(text[1:]) && len(text) > 1:
-		m.julian, _ = strconv.Atoi(text[1:])
-		m.has = wholeDate
-	case text[0] == 't' && m.has == wholeDate && len(text) > 1 && isDigit(text[1]): // T040506
-		return m.readConcatenatedTime(text[1:])
-	default:
-		return m.setZone(text)
-	}
-	return nil
-}
-
-// setZone looks up a time zone by its name and sets it. It returns errSyntax for an unknown name, or for a second zone.
-func (m *dateTimeFields) setZone(name string) error {
-	if m.zone = timezone.Find(name); m.zone == nil || m.zoned {
-		return errSyntax
-	}
-	m.zoned = true
-	return nil
-}
-
-// setMonthName sets the month from its name. A number that was taken for the month becomes the day.
-func (m *dateTimeFields) setMonthName(month int) error {
-	if m.namedMonth {
-		return errSyntax
-	}
-	if m.has&monthField != 0 { // the number that was read as the month is the day
-		if m.has&dayField != 0 {
-			return errSyntax
-		}
-		m.day, m.has = m.month, m.has|dayField
-	}
-	m.month, m.namedMonth, m.has = month, true, m.has|monthField
-	return nil
-}
-
-// readDate reads a token with separators: a date such as 2001-02-03, or a time zone such as Europe/Berlin. A date may end
-// with a time, as in 2001-02-03t040506.
-func (m *dateTimeFields) readDate(text string) error {
-	if m.has == wholeDate || isLetter(text[0]) && strings.Contains(text, "/") && !isMonth(text[:strings.IndexByte(text, '/')]) {
-		return m.setZone(text)
-	}
-	parts := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("-/._", r) })
-	var attachedTime string
-	if i := len(parts) - 1; i == 2 { // the time may follow the day or year: 2001-02-03t040506
-		if day, clock, found := strings.Cut(parts[i], "t"); found && allDigits(day) && allDigits(clock) && clock != "" {
-			parts[i], attachedTime = day, clock
-		}
-	}
-	for _, p := range parts { // names first, as they determine the meaning of the numbers
-		if isMonth(p) {
-			if err := m.setMonthName(monthNames[p]); err != nil {
-				return err
+	for i, t := range tokens {
+		dated := i == 0 && len(tokens) > 1 && (tokens[len(tokens)-1].kind == dateToken || tokens[1].kind == clockToken)
+		switch {
+		case m.timeOnly && dated && t.kind == dateToken:
+			m.readDate(t.text)
+		case t.kind == dateToken:
+			m.readSeparated(t.text)
+		case t.kind == clockToken:
+			m.takeTimeLabel()
+			m.readClock(t.text)
+		case t.kind == offsetToken:
+			m.readOffset(t.text)
+		case t.kind == wordToken:
+			m.readWord(t.text)
+			if t.text == "t" && (i+1 == len(tokens) || tokens[i+1].kind > clockToken || !m.timeOnly && m.has&wholeDate != wholeDate) {
+				m.fail(errSyntax)
 			}
+		case m.label != 0:
+			m.readLabeled(t.text)
+		default:
+			m.readNumber(t.text)
 		}
 	}
-	for _, p := range parts {
-		if isMonth(p) {
-			continue
-		}
-		if !allDigits(p) {
-			return errSyntax
-		}
-		if err := m.assignDateField(p); err != nil {
-			return err
-		}
-	}
-	if m.dayOfYear == 0 && m.has != wholeDate {
-		return errSyntax
-	}
-	if attachedTime != "" {
-		return m.readConcatenatedTime(attachedTime)
-	}
-	return nil
 }
 
-// readNumber reads a numeric token: one field of a date, a whole date such as 19990108 or 1999.008, or after the date
-// a time such as 040506.
-func (m *dateTimeFields) readNumber(text string) error {
+// takeTimeLabel consumes the T before a time of day. Any other label is an error.
+func (m *dateTimeFields) takeTimeLabel() {
+	if m.label != 0 && m.label != wholeTime {
+		m.fail(errSyntax)
+	}
+	m.label = 0
+}
+
+// readClock reads a time of day: 04:05, 04:05:06.789, or minutes and seconds as in 05:06.789.
+func (m *dateTimeFields) readClock(text string) {
 	whole, fraction, point := strings.Cut(text, ".")
+	parts := strings.Split(whole, ":")
 	switch {
-	case point && m.has == wholeDate && !m.timed:
-		return m.readConcatenatedTime(text)
-	case point && m.has == 0 && len(whole) >= 4 && len(fraction) == 3: // 1999.008
-		if err := m.assignDateField(whole); err != nil {
-			return err
-		}
-		return m.assignDateField(fraction)
-	case point:
-		return m.readDate(text)
-	case m.has == 0 && (len(whole) == 8 || len(whole) == 6):
-		n := len(whole) - 4
-		m.year, m.shortYear = atoi(whole[:n]), n == 2
-		m.month, m.day, m.has = atoi(whole[n:n+2]), atoi(whole[n+2:]), wholeDate
-		return nil
-	case m.has == wholeDate && !m.timed && (len(whole) == 4 || len(whole) == 6):
-		return m.readConcatenatedTime(whole)
+	case len(parts) == 2 && point:
+		parts = []string{"0", parts[0], parts[1]}
+	case len(parts) == 2:
+		parts = append(parts, "0")
+	case len(parts) != 3:
+		m.fail(errSyntax)
+		return
 	}
-	return m.assignDateField(whole)
-}
-
-func atoi(digits string) int {
-	n, _ := strconv.Atoi(digits) // callers have checked the digits, and a large number is out of range
-	return n
-}
-
-// readConcatenatedTime reads hhmm or hhmmss, perhaps with a fraction.
-func (m *dateTimeFields) readConcatenatedTime(text string) error {
-	whole, fraction, _ := strings.Cut(text, ".")
-	if len(whole) != 4 && len(whole) != 6 || m.timed {
-		return errSyntax
+	m.hour, m.minute = m.integer(parts[0]), m.integer(parts[1])
+	if m.setSeconds(parts[2], fraction); m.clockOverflows() {
+		m.fail(errDateRange)
 	}
-	return m.readClock(whole[:2] + ":" + whole[2:4] + ":0" + whole[4:] + "." + fraction + "0")
+	m.set(wholeTime)
 }
 
-// assignDateField stores a number as the year, month, day or day of the year, by the fields so far and the date order.
-func (m *dateTimeFields) assignDateField(digits string) error {
-	n := atoi(digits)
-	long := len(digits) > 2
-	setYear := func() { m.year, m.shortYear, m.has = n, !long, m.has|yearField }
-	setMonth := func() { m.month, m.has = n, m.has|monthField }
-	setDay := func() { m.day, m.has = n, m.has|dayField }
+// clock returns the microseconds since midnight.
+func (m *dateTimeFields) clock() int64 {
+	return (int64(m.hour)*60+int64(m.minute))*60*microsPerSecond + m.micros
+}
+
+// clockOverflows reports whether the time of day is invalid. 24:00 and a leap second are valid.
+func (m *dateTimeFields) clockOverflows() bool {
+	return m.hour > 24 || m.minute > 59 || m.micros >= 61*microsPerSecond || m.clock() > microsPerDay
+}
+
+// readOffset reads a numeric time zone: +5, +0530, +05:30 or +05:30:15.
+func (m *dateTimeFields) readOffset(text string) {
+	if text == "" || text[0] != '+' && text[0] != '-' {
+		m.fail(errSyntax)
+		return
+	}
+	numbers := text[:len(text)-len(strings.TrimLeft(text[1:], digitSet+":"))]
+	parts := strings.Split(numbers[1:], ":")
+	var n [3]int64
+	for i := range min(len(parts), len(n)) {
+		n[i], _ = strconv.ParseInt("0"+parts[i], 10, 32) // the largest integer if it is out of range
+	}
+	if len(parts) == 1 && numbers == text && len(text) > len("+hh") {
+		n[0], n[1] = n[0]/100, n[0]%100
+	}
+	if n[0] > 15 || n[1] > 59 || n[2] > 59 {
+		m.fail(errOffsetRange)
+	} else if numbers != text || len(parts) > len(n) {
+		m.fail(errSyntax)
+	}
+	if m.east = ((n[0]*60+n[1])*60 + n[2]) * microsPerSecond; text[0] == '-' {
+		m.east = -m.east
+	}
+	m.set(zoneField)
+}
+
+// readWord reads one of dateWords, or the name of a zone.
+func (m *dateTimeFields) readWord(text string) {
+	w, known := dateWords[text]
 	switch {
-	case m.has == yearField && len(digits) == 3:
-		if n < 1 || n > 366 {
-			return errDateRange
+	case !known:
+		if m.zone, m.abbreviated = timezone.Find(text), timezone.IsAbbreviation(text); m.zone == nil {
+			m.fail(errSyntax)
 		}
-		m.dayOfYear, m.has = n, wholeDate
-	case m.has == 0 && (long || m.order == YearMonthDay):
-		setYear()
-	case m.has == 0 && m.order == DayMonthYear:
-		setDay()
-	case m.has == 0, m.has == yearField, m.has == dayField:
-		setMonth()
-	case m.has == monthField && m.namedMonth && (long || m.order == YearMonthDay):
-		setYear()
-	case m.has == monthField:
-		setDay()
-	case m.has == yearField|monthField && m.namedMonth && long && m.shortYear: // the number that was read as the year is the day
-		m.day, m.has = m.year, wholeDate
-		setYear()
-	case m.has == yearField|monthField:
-		setDay()
-	case m.has == monthField|dayField:
-		setYear()
+		w.field = zoneField
+	case m.timeOnly && w.field&(monthField|weekdayField|epochField) != 0:
+		m.fail(errSyntax)
+	case w.label != 0:
+		m.label = w.label
+	case w.field == monthField:
+		if m.has&(monthField|dayField) == monthField && !m.namedMonth && m.month >= 1 && m.month <= 31 { // that number is the day
+			m.day, w.field = m.month, dayField
+		}
+		m.month, m.namedMonth = w.value, true
+	case w.field == meridiemField:
+		m.pm = w.value != 0
+	case w.field == eraField:
+		m.bc = w.value != 0
+	}
+	m.set(w.field)
+}
+
+// readSeparated reads a token with separators: a date, a zone such as Europe/Berlin, or a number that an offset such as -08
+// follows.
+func (m *dateTimeFields) readSeparated(text string) {
+	number, _, _ := strings.Cut(text, "-")
+	switch {
+	case m.label == wholeDate:
+		m.readLabeled(number)
+		m.readOffset(text[len(number):])
+	case m.label == 0 && !m.timeOnly && m.has&(monthField|dayField) != monthField|dayField:
+		m.readDate(text)
+	case m.label != 0 || isDigit(text[0]):
+		m.takeTimeLabel()
+		m.readOffset(text[len(number):])
+		m.readConcatenated(number, m.timeOnly)
 	default:
-		return errSyntax
+		if m.zone = timezone.Find(text); m.zone == nil {
+			m.fail(sqlstate.New(sqlstate.InvalidParameterValue, "time zone %q not recognized", text))
+		}
+		m.set(zoneField)
 	}
-	return nil
 }
 
-// errDateRange reports numbers that are not a valid date.
-var errDateRange = sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range")
-
-// dayNumber returns the date in days since 1970. A year of two digits is from 1970 to 2069. It returns errSyntax if a field
-// is missing, and errDateRange if the date does not exist or is BC.
-func (m *dateTimeFields) dayNumber() (int64, error) {
-	switch {
-	case m.julian > 0:
-		return int64(m.julian) - julian1970, nil
-	case m.has != wholeDate:
-		return 0, errSyntax
+// readDate reads a date with separators, such as 2001-02-03, 3/Feb/01 or 1999.008.
+func (m *dateTimeFields) readDate(text string) {
+	var numbers []string
+	named := false
+	for text != "" { // names first, as they determine the meaning of the numbers
+		text = strings.TrimLeft(text, "+-/_.:")
+		rest := strings.TrimLeft(text, digitSet)
+		if rest != text {
+			numbers = append(numbers, text[:len(text)-len(rest)])
+		} else {
+			rest = strings.TrimLeft(text, letterSet)
+			w := dateWords[text[:len(text)-len(rest)]]
+			if m.month, named = w.value, true; w.field != monthField {
+				m.fail(errSyntax)
+			}
+			m.set(monthField)
+		}
+		text = rest[min(1, len(rest)):]
 	}
+	for _, digits := range numbers {
+		m.readDateField(digits, named)
+	}
+	if m.has&^(dayOfYearField|zoneField) != wholeDate {
+		m.fail(errSyntax)
+	}
+}
+
+// readLabeled reads the number after a label, as in Y2001, J2451187.5 or T040506.
+func (m *dateTimeFields) readLabeled(text string) {
+	whole, fraction, point := strings.Cut(text, ".")
+	field, n := m.label, m.integer(whole)
+	if m.label = 0; field == monthField && m.has&(monthField|hourField) == monthField|hourField {
+		field = minuteField
+	}
+	switch field {
+	case wholeTime:
+		m.readConcatenated(text, true)
+		return
+	case wholeDate:
+		m.year, m.month, m.day = Civil(int64(n) - julian1970)
+		if m.julian = true; point {
+			m.micros, field = int64(m.fraction(fraction)*microsPerDay), wholeDate|wholeTime
+		}
+	case secondField:
+		m.setSeconds(whole, fraction)
+	default:
+		*map[dateField]*int{yearField: &m.year, monthField: &m.month, dayField: &m.day, hourField: &m.hour, minuteField: &m.minute}[field] = n
+		if point {
+			m.fail(errSyntax)
+		}
+	}
+	m.set(field)
+}
+
+// readNumber reads a number without a label: one field of a date, a whole date such as 19990108 or 1999.008, or a time
+// such as 040506.
+func (m *dateTimeFields) readNumber(text string) {
+	whole, _, point := strings.Cut(text, ".")
+	switch {
+	case m.timeOnly:
+		m.readConcatenated(text, true)
+	case point && m.has&wholeDate == 0:
+		m.readDate(text)
+	case point && len(whole) > 2, len(text) >= 6 && (m.has&wholeDate == 0 || m.has&wholeTime == 0):
+		m.readConcatenated(text, false)
+	default:
+		m.readDateField(whole, m.namedMonth)
+	}
+}
+
+// readConcatenated reads yymmdd with any number of digits for the year, or after the date hhmm or hhmmss, perhaps with a
+// fraction. isTime excludes the date.
+func (m *dateTimeFields) readConcatenated(text string, isTime bool) {
+	whole, fraction, point := strings.Cut(text, ".")
+	switch n := len(whole); {
+	case !isTime && !point && m.has&wholeDate != wholeDate && n >= 6:
+		m.year, m.month, m.day, m.shortYear = m.integer(whole[:n-4]), m.integer(whole[n-4:n-2]), m.integer(whole[n-2:]), n == 6
+		m.set(wholeDate)
+	case n == 4 || n == 6:
+		m.hour, m.minute = m.integer(whole[:2]), m.integer(whole[2:4])
+		m.setSeconds(whole[4:], fraction)
+		m.set(wholeTime)
+	default:
+		m.fail(errSyntax)
+	}
+}
+
+// readDateField reads a number as the year, month, day or day of the year, by the fields so far and the date order. named
+// says that the month is a word.
+func (m *dateTimeFields) readDateField(digits string, named bool) {
+	n, long := m.integer(digits), len(digits) > 2
+	switch has, yearFirst := m.has&wholeDate, long || m.order == YearMonthDay; {
+	case has == yearField && len(digits) == 3 && n >= 1 && n <= 366:
+		m.dayOfYear = n
+		m.set(dayOfYearField | monthField | dayField)
+	case has == 0 && yearFirst, has == monthField && named && yearFirst, has == monthField|dayField:
+		m.year, m.shortYear = n, !long
+		m.set(yearField)
+	case has == yearField|monthField && named && long && m.shortYear: // the number that was read as the year is the day
+		m.day, m.year, m.shortYear = m.year, n, false
+		m.set(dayField)
+	case has == 0 && m.order == DayMonthYear, has == monthField, has == yearField|monthField:
+		m.day = n
+		m.set(dayField)
+	case has == 0, has == yearField, has == dayField:
+		m.month = n
+		m.set(monthField)
+	case has == wholeDate:
+		m.readConcatenated(digits, true)
+	default:
+		m.fail(errSyntax)
+	}
+}
+
+// dayNumber returns the date in days since 1970, and checks those of its fields that were read. A year of two digits is from
+// 1970 to 2069.
+func (m *dateTimeFields) dayNumber() int64 {
 	year := m.year
 	switch {
-	case m.bc || year == 0 && !m.shortYear || year > 9999:
-		return 0, errDateRange
+	case m.julian || m.has&yearField == 0:
+	case year == 0 && (m.bc || !m.shortYear):
+		m.fail(errDateRange)
+	case m.bc:
+		year = 1 - year
 	case m.shortYear && year < 70:
 		year += 2000
 	case m.shortYear:
 		year += 1900
 	}
-	if m.dayOfYear > 0 {
-		return daysSinceEpoch(year, 1, 1) + int64(m.dayOfYear) - 1, nil
+	if m.has&dayOfYearField != 0 {
+		return daysSinceEpoch(year, 1, m.dayOfYear)
 	}
-	day := daysSinceEpoch(year, m.month, m.day)
-	if y, month, d := Civil(day); y != year || month != m.month || d != m.day || m.month == 0 {
-		return 0, errDateRange
+	day, exists := existingDay(year, m.month, m.day)
+	if m.has&wholeDate == wholeDate && !exists || m.has&monthField != 0 && (m.month < 1 || m.month > 12) || m.has&dayField != 0 && (m.day < 1 || m.day > 31) {
+		m.fail(errDateRange)
 	}
-	return day, nil
+	return day
 }
 
-// timeOfDay returns the time in microseconds since midnight.
-func (m *dateTimeFields) timeOfDay() (int64, error) {
-	if m.noon == "" {
-		return m.us, nil
+// result returns the date and time of the fields, or the first error.
+func (m *dateTimeFields) result() (parsedDateTime, error) {
+	day := m.dayNumber()
+	if m.has&meridiemField != 0 {
+		if m.hour > 12 {
+			m.fail(errDateRange)
+		}
+		if m.hour %= 12; m.pm {
+			m.hour += 12
+		}
 	}
-	const hour = 3600 * microsPerSecond
-	h, err := m.noon.to24Hours(uint64(m.us/hour), "")
-	return int64(h)*hour + m.us%hour, err
+	switch {
+	case m.has&epochField != 0:
+		return parsedDateTime{zoned: true}, m.err
+	case m.timeOnly && m.clockOverflows():
+		m.fail(errDateRange)
+	case m.timeOnly && m.has&wholeTime != wholeTime, !m.timeOnly && m.has&wholeDate != wholeDate:
+		m.fail(errSyntax)
+	case m.timeOnly && m.zone != nil && !m.abbreviated && m.has&wholeDate != wholeDate && !timezone.IsFixed(m.zone): // its offset is unknown
+		m.fail(errSyntax)
+	}
+	if m.has&daylightField != 0 {
+		if m.east += 3600 * microsPerSecond; m.has&zoneField == 0 || m.zone != nil && !(m.abbreviated && timezone.IsFixed(m.zone)) {
+			m.fail(errSyntax)
+		}
+	}
+	return parsedDateTime{day: day, us: m.clock(), zoned: m.has&zoneField != 0, zone: m.zone, east: m.east}, m.err
 }

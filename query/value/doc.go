@@ -3,8 +3,8 @@
 // Results are the same as in PostgreSQL, down to the digits of a quotient, so that tests can compare the two. The
 // differences are:
 //
-//   - Dates and timestamps have the years 1 to 9999, or are infinite. They are written in ISO 8601,
-//     those with a time zone in UTC except by AppendIn.
+//   - Timestamps end with the year 294246, not 294276. Dates and timestamps are written in ISO 8601, those with a time
+//     zone in UTC, except by AppendIn and a [Locale].
 //   - Trailing blanks of a char(n) are not stored. Package plan restores them where the length is known.
 //   - Text is compared by its bytes, as with the collation "C".
 //

@@ -37,7 +37,7 @@ func Extract(name string, v Value) (Value, error) {
 		return extractFromTime(name, v.n)
 	}
 	if v.Infinite() {
-		return extractFromInfinity(name, v.kind)
+		return extractFromInfinity(name, v)
 	}
 	day, rest := v.n, int64(0)
 	if v.kind != Date {
@@ -83,15 +83,15 @@ func extractFromDay(f string, day int64) (n int, ok bool) {
 	isoYear, week := t.ISOWeek()
 	switch f {
 	case "millennium":
-		n = (y + 999) / 1000
+		n = ordinalPeriod(y, 1000)
 	case "century":
-		n = (y + 99) / 100
+		n = ordinalPeriod(y, 100)
 	case "decade":
-		n = y / 10
+		n = int(floorMultiple(int64(y), 10)) / 10
 	case "year":
-		n = y
+		n = ordinalPeriod(y, 1)
 	case "isoyear":
-		n = isoYear
+		n = ordinalPeriod(isoYear, 1)
 	case "quarter":
 		n = (m + 2) / 3
 	case "month":
@@ -110,6 +110,15 @@ func extractFromDay(f string, day int64) (n int, ok bool) {
 		return 0, false
 	}
 	return n, true
+}
+
+// ordinalPeriod returns the number of the period of some years that a year is in, where the year 0 is 1 BC. The first period AD
+// is 1, and the last one BC is -1.
+func ordinalPeriod(year, years int) int {
+	if year <= 0 {
+		return -ordinalPeriod(1-year, years)
+	}
+	return (year + years - 1) / years
 }
 
 // extractFromPeriod is Extract for an interval.
@@ -162,11 +171,11 @@ func TruncateTime(name string, v Value) (Value, error) {
 	y, m, d := Civil(day)
 	switch fieldName(name) {
 	case "millennium":
-		y, m, d, rest = (y-1)/1000*1000+1, 1, 1, 0
+		y, m, d, rest = int(floorMultiple(int64(y-1), 1000))+1, 1, 1, 0
 	case "century":
-		y, m, d, rest = (y-1)/100*100+1, 1, 1, 0
+		y, m, d, rest = int(floorMultiple(int64(y-1), 100))+1, 1, 1, 0
 	case "decade":
-		y, m, d, rest = y/10*10, 1, 1, 0
+		y, m, d, rest = int(floorMultiple(int64(y), 10)), 1, 1, 0
 	case "year":
 		m, d, rest = 1, 1, 0
 	case "quarter":

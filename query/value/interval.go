@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,10 +23,11 @@ type IntervalFields struct {
 	MinuteToSecond bool
 	// Size is one more than the digits of the seconds, as in a Type. 0: all.
 	Size int32
+	// Style is the session's IntervalStyle. With StandardInterval, a leading minus applies to all fields if no other has a sign.
+	Style IntervalStyle
 }
 
-// ParseInterval parses an interval in one of PostgreSQL's formats or in ISO 8601. It truncates the result to the field of.Last,
-// unless that is second: then it rounds to the precision in of.Size, if there is one.
+// ParseInterval parses an interval in one of PostgreSQL's formats or in ISO 8601. It applies of.Restrict to the result.
 func ParseInterval(text string, of IntervalFields) (Period, error) {
 	p, err := parsePostgresInterval(text, of)
 	if errors.Is(err, errSyntax) {
@@ -39,6 +41,12 @@ func ParseInterval(text string, of IntervalFields) (Period, error) {
 	if err != nil {
 		return p, err
 	}
+	return of.Restrict(p)
+}
+
+// Restrict truncates an interval to the field Last, unless that is second: then it rounds to the precision in Size, if there is
+// one.
+func (of IntervalFields) Restrict(p Period) (Period, error) {
 	switch unit := units[of.Last]; {
 	case unit.months > 0:
 		p = Period{Months: p.Months - p.Months%int32(unit.months)}
@@ -125,41 +133,73 @@ func (a *accumulator) period() (Period, error) {
 	return checkedPeriod(a.years*12+a.months, a.days, a.micros, true)
 }
 
-// intervalTokens matches the tokens of an interval: a number, a time of day, or a word. Other characters separate them.
-var intervalTokens = regexp.MustCompile(`[+-]?\s*[0-9][0-9:.\-]*|\.[0-9]+|[a-zA-Z]+`)
+// DependsOnIntervalStyle reports whether the text of an interval may mean another one with StandardInterval.
+func DependsOnIntervalStyle(text string) bool {
+	if !strings.Contains(text, "-") {
+		return false
+	}
+	tokens, _ := tokenizeDateTime(text)
+	return len(tokens) > 1 && hasOnlyLeadingMinus(tokens)
+}
+
+// hasOnlyLeadingMinus reports whether the first token is negative and no other has a sign.
+func hasOnlyLeadingMinus(tokens []token) bool {
+	return tokens[0].text[0] == '-' && !slices.ContainsFunc(tokens[1:], func(t token) bool { return t.kind == offsetToken })
+}
+
+// unitsGiven returns the units that a field f of the unit u gives, which no other field may repeat. u is zero for a time of
+// day.
+func unitsGiven(f string, u unit) []unit {
+	all := []unit{units["hour"], units["minute"], units["second"], units["ms"], units["us"]}
+	_, fraction, _ := strings.Cut(f, ".")
+	switch {
+	case u == unit{}:
+		return all
+	case u == units["second"] && strings.Trim(fraction, "0") != "":
+		return all[2:]
+	}
+	return []unit{u}
+}
 
 // parsePostgresInterval parses an interval in PostgreSQL's own formats.
 func parsePostgresInterval(text string, of IntervalFields) (Period, error) {
-	fields := intervalTokens.FindAllString(text, -1)
-	if rest := intervalTokens.ReplaceAllString(text, " "); strings.Trim(rest, " \t\n\r\v\f@,;!#$%&()*<=>?[]^_`{|}~\"'") != "" || len(fields) == 0 {
+	tokens, ok := tokenizeDateTime(text)
+	if !ok {
 		return Period{}, errSyntax
 	}
 	var a accumulator
 	seen := map[unit]bool{}
-	ago, some := false, false
+	ago, negative := false, of.Style == StandardInterval && hasOnlyLeadingMinus(tokens)
 	next := unit{} // unit of the next number
-	for i := len(fields) - 1; i >= 0; i-- {
-		f := strings.ToLower(strings.Join(strings.Fields(fields[i]), ""))
-		if f[0] >= 'a' && f[0] <= 'z' {
-			if f == "ago" {
+	for _, t := range slices.Backward(tokens) {
+		f := t.text
+		if t.kind == wordToken || isLetter(f[0]) {
+			if next = units[f]; f == "ago" {
 				ago, next = true, unit{micros: -1} // invalid for a number, since "ago" must be the last word
-				continue
-			}
-			if next = units[f]; next == (unit{}) {
+			} else if next == (unit{}) {
 				return Period{}, errSyntax
 			}
 			continue
 		}
+		if negative && f[0] != '-' {
+			f = "-" + f
+		}
 		u, before, err := a.addField(f, next, of)
+		if a.overflow {
+			err = errFieldRange
+		}
 		if err != nil {
 			return Period{}, err
 		}
-		if seen[u] || u == (unit{}) && (seen[units["hour"]] || seen[units["minute"]] || seen[units["second"]]) || u.micros >= microsPerSecond && seen[unit{}] {
-			return Period{}, errSyntax // the same unit twice
+		for _, given := range unitsGiven(f, u) {
+			if seen[given] {
+				return Period{}, errSyntax
+			}
+			seen[given] = true
 		}
-		seen[u], some, next = true, true, before
+		next = before
 	}
-	if !some {
+	if len(seen) == 0 {
 		return Period{}, errSyntax
 	}
 	if ago {

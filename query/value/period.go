@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -155,13 +154,13 @@ type unit struct{ months, days, micros int64 }
 
 // units has the units by name and abbreviation. fieldNames has the full names, also of fields that are not units.
 var units, fieldNames = func() (m map[string]unit, fields map[string]string) {
-	m, fields = map[string]unit{}, map[string]string{"qtr": "quarter"}
+	m, fields = map[string]unit{}, map[string]string{"qtr": "quarter", "timezone_h": "timezone_hour", "timezone_m": "timezone_minute"}
 	for _, name := range []string{"quarter", "dow", "isodow", "doy", "isoyear", "julian", "timezone", "timezone_hour", "timezone_minute"} {
 		fields[name] = name
 	}
 	for names, u := range map[string]unit{
-		"microsecond microseconds us usec usecs":    {micros: 1},
-		"millisecond milliseconds ms msec msecs":    {micros: 1000},
+		"microsecond microseconds us usec usecs usecond useconds microsecon": {micros: 1},
+		"millisecond milliseconds ms msec msecs msecond mseconds millisecon": {micros: 1000},
 		"second seconds s sec secs":                 {micros: microsPerSecond},
 		"minute minutes m min mins":                 {micros: 60 * microsPerSecond},
 		"hour hours h hr hrs":                       {micros: 3600 * microsPerSecond},
@@ -190,22 +189,6 @@ func ParsePeriod(text, last string) (Period, error) {
 
 // errSyntax reports a malformed text. The caller, which knows the type, replaces it by a complete message.
 var errSyntax = fmt.Errorf("syntax")
-
-// minutesAndSeconds parses the minutes and seconds of a time, and returns the seconds as microseconds. ok is false if they
-// are malformed, or above 59 and 60.
-func minutesAndSeconds(minute, second string) (minutes, micros int64, ok bool) {
-	second, fraction, _ := strings.Cut(second, ".")
-	m, err1 := strconv.ParseUint(minute, 10, 8)
-	s, err2 := strconv.ParseUint(second, 10, 8)
-	if err1 != nil || err2 != nil || m > 59 || s > 60 || !allDigits(minute+second+fraction) {
-		return 0, 0, false
-	}
-	part := 0.0
-	if fraction != "" {
-		part, _ = strconv.ParseFloat("0."+fraction, 64)
-	}
-	return int64(m), int64(s)*microsPerSecond + int64(math.RoundToEven(part*microsPerSecond)), true
-}
 
 // allDigits reports whether s has only ASCII digits. That is true of "".
 func allDigits(s string) bool {

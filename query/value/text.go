@@ -64,7 +64,7 @@ func (v Value) Append(b []byte) []byte {
 	case JSONB:
 		return v.Document().Append(b)
 	case Date, Timestamp, TimestampTZ:
-		return v.appendDateTime(b)
+		return Locale{}.AppendDateTime(b, v)
 	case Inet, CIDR:
 		return appendNetwork(b, v, v.kind == CIDR)
 	case Interval:
@@ -182,7 +182,7 @@ func parse(text string, k Kind) (Value, error) {
 	case Float4:
 		return parseReal(text)
 	case Time:
-		return parseTimeOfDay(text)
+		return parseTimeOfDay(text, MonthDayYear)
 	case Numeric:
 		return parseNumeric(text)
 	case Bytea:

@@ -26,7 +26,7 @@ func TestText(t *testing.T) {
 		{value.Text, "a\x00", "!22021"}, {value.Text, "ä", "ä"},
 		{value.Bytea, `\xDEad`, `\xdead`}, {value.Bytea, `a\\\001`, `\x615c01`}, {value.Bytea, `\xg`, "!22023"}, {value.Bytea, `\9`, "!22P02"},
 		{value.Date, "1998-12-01", "1998-12-01"}, {value.Date, "1998-02-29", "!22008"}, {value.Date, "98-1-1", "!22008"}, {value.Date, "20000229", "2000-02-29"}, {value.Date, "epoch", "1970-01-01"},
-		{value.Date, "infinity", "infinity"}, {value.Date, "0044-03-15 BC", "!22008"}, {value.Date, "10000-01-01", "!22008"}, {value.Date, "2000-02-29 10:00", "2000-02-29"},
+		{value.Date, "infinity", "infinity"}, {value.Date, "0044-03-15 BC", "0044-03-15 BC"}, {value.Date, "10000-01-01", "10000-01-01"}, {value.Date, "2000-02-29 10:00", "2000-02-29"},
 		{value.Date, "2000-02-29 +00", "2000-02-29"}, {value.Date, "2000-02-29 ", "2000-02-29"}, {value.Date, "2000-02-29T", "!22007"}, {value.TimestampTZ, "2000-02-29 +01", "2000-02-28 23:00:00+00"},
 		{value.Timestamp, "2000-01-01T01:02:03.5", "2000-01-01 01:02:03.5"}, {value.Timestamp, "1969-12-31 23:59:59.999999", "1969-12-31 23:59:59.999999"},
 		{value.Timestamp, "2000-01-01", "2000-01-01 00:00:00"}, {value.Timestamp, "2000-01-01 25:00", "!22008"}, {value.Timestamp, "2000-01-01 23:59:60", "2000-01-02 00:00:00"}, {value.Timestamp, "2000-01-01 24:00", "2000-01-02 00:00:00"},
@@ -78,7 +78,7 @@ func TestCalculate(t *testing.T) {
 		{value.Interval, "1 month 1 day", '*', value.Float8, "1.5", "1 mon 16 days 12:00:00"},
 		{value.Interval, "1 month", '/', value.Int4, "4", "7 days 12:00:00"},
 		{value.Interval, "1 month", '-', value.Interval, "1 month", "00:00:00"},
-		{value.Date, "9999-12-31", '+', value.Int4, "1", "!22008"},
+		{value.Date, "5874897-12-31", '+', value.Int4, "1", "!22008"},
 		{value.Float8, "1e308", '*', value.Float8, "10", "!22003"},
 	} {
 		l, r, _, ok := value.Result(c.op, c.left, c.right)

@@ -1,54 +1,28 @@
 package value
 
 import (
-	"errors"
-	"strings"
+	"cmp"
 
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// parseTimeOfDay parses a time without time zone. A date before it and a time zone after it are ignored. "now" is the
+// parseTimeOfDay parses a time without time zone. A date before it and a time zone after it are only checked. "now" is the
 // system clock's time in UTC.
-func parseTimeOfDay(text string) (Value, error) {
-	trimmed := strings.TrimSpace(text)
-	if strings.EqualFold(trimmed, "allballs") {
-		return NewTime(0), nil
+func parseTimeOfDay(text string, order DateOrder) (Value, error) {
+	if us, rest, ok := cutISOClock(text); ok && rest == "" {
+		return NewTime(us), nil
 	}
-	if word, _ := ClockWord(trimmed); word == "now" {
-		trimmed = resolveClockWord(trimmed, nil)
+	if word, _ := ClockWord(text); word == "now" {
+		text = resolveClockWord(text, nil)
 	}
-	us, err := parseZonedClock(" " + strings.TrimPrefix(trimmed, "T"))
-	if errors.Is(err, errSyntax) {
-		if m, dateErr := parseDateTime(trimmed, MonthDayYear); dateErr == nil {
-			us, err = m.us, nil
-		}
+	fields := dateTimeFields{order: order, timeOnly: true}
+	fields.read(text)
+	m, err := fields.result()
+	if err != nil {
+		return Value{}, dateTimeError(err, text, "time")
 	}
-	if errors.Is(err, errSyntax) {
-		return Value{}, errInvalidTime(text)
-	}
-	if err == nil && us > microsPerDay { // a leap second at the end of the day
-		err = sqlstate.New(sqlstate.DatetimeOutOfRange, "date/time field value out of range: %q", text)
-	}
-	return NewTime(us), err
-}
-
-func errInvalidTime(text string) error {
-	return sqlstate.New(sqlstate.InvalidDatetime, "invalid input syntax for type time: %q", text)
-}
-
-// parseZonedClock returns the microseconds since midnight of a time of day. It ignores a time zone after it.
-func parseZonedClock(text string) (int64, error) {
-	before, zone := cutNamedZone(text)
-	if zone == nil {
-		var err error
-		if before, _, err = cutZone(text); err != nil {
-			return 0, err
-		}
-	}
-	if before == "" {
-		return 0, errSyntax
-	}
-	return parseTime(before)
+	return NewTime(m.us), nil
 }
 
 // resultOfTimes returns the operand and result kinds of an arithmetic operator with a time of day as an operand, and
@@ -88,7 +62,7 @@ func calculateTimes(o Op, a, b Value) (Value, error) {
 		if isInfinite(b.n) {
 			return NewTimestamp(b.n), nil
 		}
-		return checkedTimestamp(b.n*microsPerDay+a.n, Timestamp)
+		return timestampAt(b.n, a.n, Timestamp)
 	}
 	by := b.Period().Micros % microsPerDay
 	if o == Sub {
@@ -123,15 +97,14 @@ func extractFromTime(name string, us int64) (Value, error) {
 	return Value{}, errUnit(name, Time)
 }
 
-// extractFromInfinity returns null for cyclic fields, such as the month. Others would be infinite, which a numeric
-// cannot be: they are an error.
-func extractFromInfinity(name string, k Kind) (Value, error) {
+// extractFromInfinity returns null for cyclic fields, such as the month. Others are infinite like v.
+func extractFromInfinity(name string, v Value) (Value, error) {
 	switch fieldName(name) {
 	case "microsecond", "millisecond", "second", "minute", "hour", "day", "month", "quarter", "week", "dow", "isodow", "doy",
 		"timezone", "timezone_hour", "timezone_minute":
 		return Value{}, nil
 	case "year", "decade", "century", "millennium", "julian", "isoyear", "epoch":
-		return Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "the %s of an infinite date is not supported", name)
+		return NewNumber(numeric.Inf(cmp.Compare(v.n, 0)))
 	}
-	return Value{}, errUnit(name, k)
+	return Value{}, errUnit(name, v.kind)
 }

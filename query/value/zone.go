@@ -1,8 +1,6 @@
 package value
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/timezone"
@@ -10,7 +8,7 @@ import (
 
 // The functions of this file are for sessions whose time zone is not UTC. A nil zone is UTC everywhere.
 
-// ParseIn is Parse with the time zone and date order of a session.
+// ParseIn is Parse with the settings of a session.
 func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 	switch t.Kind {
 	case Array:
@@ -19,6 +17,11 @@ func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 		v, err = parseDate(text, in)
 	case Timestamp, TimestampTZ:
 		v, err = parseTimestamp(text, t.Kind, in)
+	case Time:
+		v, err = parseTimeOfDay(text, in.Order)
+	case Interval:
+		p, err := ParseInterval(text, IntervalFields{Last: "second", Style: in.Intervals})
+		return NewInterval(p), err
 	default:
 		return Parse(text, t)
 	}
@@ -48,19 +51,7 @@ func (v Value) AppendIn(b []byte, zone *time.Location) []byte {
 	case v.kind != TimestampTZ || isInfinite(v.n):
 		return v.Append(b)
 	}
-	offset := offsetAt(zone, v.n)
-	b = appendTimestamp(b, v.n+offset)
-	sign, seconds := byte('+'), offset/microsPerSecond
-	if seconds < 0 {
-		sign, seconds = '-', -seconds
-	}
-	b = fmt.Appendf(append(b, sign), "%02d", seconds/3600)
-	for _, part := range []int64{seconds / 60 % 60, seconds % 60} {
-		if part != 0 || seconds%60 != 0 {
-			b = fmt.Appendf(b, ":%02d", part)
-		}
-	}
-	return b
+	return Locale{Zone: zone}.AppendDateTime(b, v)
 }
 
 // AddIn adds an interval to a timestamp with time zone. It adds months and days in the local time of a zone, so a day
@@ -103,20 +94,3 @@ func floorSeconds(us int64) int64 {
 	day, rest := splitTimestamp(us)
 	return day*86_400 + rest/microsPerSecond
 }
-
-// cutNamedZone removes a time zone from the end of a time if it is written as a name, such as Europe/Berlin or EST. The zone is
-// nil if there is none, if it is unknown, or if it is Z, UTC or GMT. The caller must then ignore rest.
-func cutNamedZone(text string) (rest string, zone *time.Location) {
-	i := strings.LastIndexByte(text, ' ')
-	if i <= 0 || i+1 == len(text) || !isLetter(text[i+1]) || !isLetter(text[len(text)-1]) {
-		return text, nil
-	}
-	switch name := text[i+1:]; strings.ToUpper(name) {
-	case "Z", "UTC", "GMT": // which cutZone removes faster
-		return text, nil
-	default:
-		return strings.TrimRight(text[:i], " "), timezone.Find(name)
-	}
-}
-
-func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }

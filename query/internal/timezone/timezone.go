@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -61,18 +62,14 @@ func abbreviatedZone(name string, meaning []string) *time.Location {
 			times, kinds = binary.BigEndian.AppendUint32(times, uint32(n)), append(kinds, byte(i/2+1))
 		}
 	}
-	header := append([]byte("TZif"), make([]byte, 28)...)
-	for _, n := range []int{len(kinds), len(kinds) + 1, len(name) + 1} {
-		header = binary.BigEndian.AppendUint32(header, uint32(n))
-	}
-	z, _ := time.LoadLocationFromTZData(name, slices.Concat(header, times, kinds, types, []byte(name+"\x00"))) // a test reads all
+	z, _ := time.LoadLocationFromTZData(name, tzif(0, name, times, kinds, types)) // a test reads all
 	return z
 }
 
 // loaded has the zones that were used, by name in lower case.
 var loaded sync.Map
 
-// Find returns a zone by its name, which is that of a place, an abbreviation or an offset such as UTC+3. Like PostgreSQL
+// Find returns a zone by its name, which is that of a place, an abbreviation or a POSIX zone such as UTC+3. Like PostgreSQL
 // it does not distinguish cases. As in POSIX, a positive offset is west of Greenwich. It returns nil if there is no
 // such zone.
 func Find(name string) *time.Location {
@@ -80,11 +77,19 @@ func Find(name string) *time.Location {
 	if z := offsets()[name]; z != nil {
 		return z()
 	}
-	if files()[name] == nil {
-		return parseFixedZone(name)
+	if files()[name] != nil {
+		return load(name)
 	}
-	return load(name)
+	if z := lastPOSIX.Load(); z != nil && strings.EqualFold(z.String(), name) {
+		return z
+	}
+	z := parsePOSIX(name)
+	lastPOSIX.Store(z)
+	return z
 }
+
+// lastPOSIX is the POSIX zone that was parsed last. A query asks for its zone once for each row.
+var lastPOSIX atomic.Pointer[time.Location]
 
 // All returns the zones of the IANA database, sorted by name.
 func All() (list []*time.Location) {
@@ -119,30 +124,26 @@ func load(name string) *time.Location {
 	return z
 }
 
-// parseFixedZone parses an offset after an optional name: +3, -03:30, UTC+3 or <+03>-3. It returns nil if the text is
-// malformed.
-func parseFixedZone(text string) *time.Location {
-	offset := strings.TrimLeft(text, "abcdefghijklmnopqrstuvwxyz")
-	if quoted, ok := strings.CutPrefix(text, "<"); ok {
-		_, offset, _ = strings.Cut(quoted, ">")
+// IsAbbreviation reports whether a name is an abbreviation such as EST.
+func IsAbbreviation(name string) bool { return offsets()[strings.ToLower(name)] != nil }
+
+// IsFixed reports whether a zone has always had the same offset.
+func IsFixed(z *time.Location) bool {
+	start, end := time.Unix(0, 0).In(z).ZoneBounds()
+	return start.IsZero() && end.IsZero()
+}
+
+// Abbreviation returns the short name of a zone at a time in Unix seconds, such as CEST or +03.
+func Abbreviation(z *time.Location, at int64) string {
+	name, _ := time.Unix(at, 0).In(z).Zone()
+	if name != z.String() {
+		return name
 	}
-	sign := -1
-	switch {
-	case strings.HasPrefix(offset, "-"):
-		sign, offset = 1, offset[1:]
-	case strings.HasPrefix(offset, "+"):
-		offset = offset[1:]
+	if quoted, ok := strings.CutPrefix(name, "<"); ok { // a POSIX zone, whose offset follows its short name
+		name, _, _ = strings.Cut(quoted, ">")
+		return name
 	}
-	seconds, unit := 0, 3600
-	for part := range strings.SplitSeq(offset, ":") {
-		n, err := strconv.ParseUint(part, 10, 8)
-		if err != nil || unit == 0 || unit < 3600 && n > 59 || n > 167 {
-			return nil
-		}
-		seconds += int(n) * unit
-		unit /= 60
-	}
-	return time.FixedZone(text, sign*seconds)
+	return strings.TrimRight(name, "+-:0123456789")
 }
 
 // Offset returns how many seconds a zone is ahead of UTC, at a time in Unix seconds.
@@ -153,6 +154,7 @@ func Offset(z *time.Location, at int64) int64 {
 
 // OffsetOfLocal is like Offset for a local time of the zone, in seconds since 1970-01-01 00:00 local time. For a time
 // that a transition skips, it returns the offset before the transition; for one that occurs twice, the offset after it.
+// An abbreviation whose meaning has changed, such as MSK, has its new meaning in both cases, as in PostgreSQL.
 func OffsetOfLocal(z *time.Location, local int64) int64 {
 	before := time.Unix(local-24*3600, 0).In(z)
 	_, first := before.Zone()
@@ -167,7 +169,7 @@ func OffsetOfLocal(z *time.Location, local int64) int64 {
 		return int64(first)
 	case early > at && late >= at:
 		return int64(second)
-	case early > late:
+	case early > late && !IsAbbreviation(z.String()):
 		return int64(first)
 	}
 	return int64(second)
