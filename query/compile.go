@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,7 +27,7 @@ func (st *statement) syntaxTree(private bool) (*pgquery.Node, error) {
 		n = list[0].Stmt
 	}
 	if x := n.GetExplainStmt(); x != nil {
-		n = x.Query
+		n = cmp.Or(x.Query.GetDeclareCursorStmt().GetQuery(), x.Query)
 	}
 	return n, nil
 }
@@ -47,9 +48,12 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 		c.command = "SELECT"
 		q, err = plan.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	} else {
-		q, err = c.bindStatement(st.sql, n, params, st.returned...)
+		q, err = c.bindStatement(st.sql, n, st.cursorKey, params, st.returned...)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := refuseUnfilled(q.Tables); err != nil {
 		return nil, err
 	}
 	if st.embedded {
@@ -69,9 +73,12 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 }
 
 // bindStatement binds a SELECT, CALL, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
-// result rows, or for the rows to change.
-func (c *compiled) bindStatement(sql string, n *pgquery.Node, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
+// result rows, or for the rows to change. key is for WHERE CURRENT OF; it is nil if the statement does not run.
+func (c *compiled) bindStatement(sql string, n *pgquery.Node, key plan.CursorKey, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
 	switch {
+	case plan.CurrentOf(n) != "":
+		c.command = map[bool]string{true: "UPDATE", false: "DELETE"}[n.GetUpdateStmt() != nil]
+		c.change, err = plan.BindCurrentOf(c.schema, sql, n, key, params, returned...)
 	case n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		return plan.Bind(c.schema, sql, n.GetSelectStmt(), params, returned...)

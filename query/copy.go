@@ -30,6 +30,8 @@ type Copy struct {
 	table    *catalog.Table
 	into     []int           // by column of the rows: its index in table
 	defaults []defaultColumn // the other columns
+	filter   *plannedQuery   // WHERE, with a row as its parameters; may be nil
+	skipped  int             // rows that it has left out
 	last     bool            // no other statement follows in its transaction
 	added    int             // rows added so far
 	// rows have not been written yet; bytes is their size.
@@ -67,8 +69,6 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 	case s.IsProgram || s.Filename != "":
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY of files of the server is not supported").
 			With("", "Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
-	case s.WhereClause != nil:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "COPY with WHERE is not supported")
 	}
 	c := &Copy{In: s.IsFrom, s: st.Session, id: rand.Int64()}
 	var err error
@@ -104,12 +104,9 @@ func (st *statement) copy(ctx context.Context, s *pgquery.CopyStmt) (*Result, er
 // format. The query can be an INSERT, UPDATE or DELETE with RETURNING.
 func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) (*Result, error) {
 	if st.node = s.Query; s.Relation != nil {
-		columns, err := st.copiedColumns(ctx, s.Relation)
+		columns, err := st.copiedColumns(ctx, s)
 		if err != nil {
 			return nil, err
-		}
-		for i, n := range s.Attlist {
-			columns = append(columns[:i], quoteName(n.GetString_().GetSval()))
 		}
 		name := quoteName(s.Relation.Relname)
 		if s.Relation.Schemaname != "" {
@@ -190,6 +187,27 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 		}
 		c.foreign = st.foreignKeyChecker(st.tx, schema, value.NewTimestamp(st.began.UTC().UnixMicro()))
 	}
+	if err := c.bindDefaults(ctx, st, schema); err != nil {
+		return err
+	}
+	if s.WhereClause != nil {
+		q, err := plan.BindCopyCondition(schema, st.sql, c.table, s.WhereClause)
+		if err == nil {
+			q.Rel = st.now.textStyle().apply(q.Rel)
+			c.filter, err = optimizeQuery(q, st.now.joinOptions(), nil, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, i := range c.into {
+		c.Columns = append(c.Columns, plan.Output{Name: c.table.Columns[i].Name, Type: c.table.Columns[i].Type})
+	}
+	return c.bindOptions()
+}
+
+// bindDefaults prepares the defaults of the columns that the rows do not have.
+func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.Schema) error {
 	for i := range c.table.Columns {
 		col := &c.table.Columns[i]
 		if slices.Contains(c.into, i) || schema.DefaultOf(col) == "" {
@@ -212,15 +230,13 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 		}
 		c.defaults = append(c.defaults, u)
 	}
-	for _, i := range c.into {
-		c.Columns = append(c.Columns, plan.Output{Name: c.table.Columns[i].Name, Type: c.table.Columns[i].Type})
-	}
-	return c.bindOptions()
+	return nil
 }
 
-// evalScalar returns the value of a query that reads no table.
-func (s *Session) evalScalar(ctx context.Context, q *plannedQuery) (value.Value, error) {
-	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, s.factValues(q.Facts), value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
+// evalScalar returns the value of a query that reads no table. args are its parameters.
+func (s *Session) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Value) (value.Value, error) {
+	args = append(slices.Clip(args), s.factValues(q.Facts)...)
+	rows, err := txnSource{e: s.e, tx: s.tx, calls: s.callSession}.runQuery(ctx, q, args, value.NewTimestamp(s.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}
@@ -242,6 +258,13 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 		}
 		var err error
 		if values[u.index], err = c.s.evalScalar(ctx, u.query); err != nil {
+			return err
+		}
+	}
+	if c.filter != nil {
+		if keep, err := c.s.evalScalar(ctx, c.filter, values...); err != nil || keep.IsNull() || !keep.Bool() {
+			c.skipped++
+			c.progress.rows.Add(-1)
 			return err
 		}
 	}
@@ -366,7 +389,7 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if len(c.rows) > 0 {
 		err = c.write(ctx)
 	}
-	if c.added == 0 && len(c.table.Triggers) > 0 { // otherwise the first write has fired them
+	if c.added == c.skipped && len(c.table.Triggers) > 0 { // otherwise the first write has fired them
 		err = c.fireForStatement(ctx, true)
 	}
 	if err == nil && c.frozenRows != nil {
@@ -388,9 +411,9 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.s.EndImplicitBlock(ctx)
 	}
 	if err == nil {
-		c.s.db.counters.addChange(c.table, "INSERT", c.added)
+		c.s.db.counters.addChange(c.table, "INSERT", c.added-c.skipped)
 	}
-	return c.added, err
+	return c.added - c.skipped, err
 }
 
 // publish makes the rows of a load visible: at once, or with the COMMIT of the block.

@@ -27,6 +27,7 @@ type cursor struct {
 	at        int64 // rows taken so far; the last one is the current row
 	beyond    bool  // it is after the last row
 	number    int   // sequence number in the session
+	locked    lockedRows
 }
 
 // The options of DECLARE, as the parser numbers them.
@@ -91,13 +92,15 @@ func (s *Session) declare(ctx context.Context, st *statement, d *pgquery.Declare
 		return sqlstate.New(sqlstate.FeatureNotSupported, "BINARY cursors are not supported")
 	case d.Options&cursorScroll != 0 && locks:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE SCROLL CURSOR ... FOR UPDATE is not supported")
+	case hold && locks:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE CURSOR WITH HOLD ... FOR UPDATE is not supported").With("Holdable cursors must be READ ONLY.", "")
 	case len(s.open) >= maxPrepared:
 		return sqlstate.New(sqlstate.ConfigurationLimit, "there are %d cursors, expected fewer", maxPrepared)
 	}
 	start := parse.AfterKeyword(st.sql, "for")
 	one := &statement{Session: s, sql: st.sql[start:], args: st.args, scan: new(parse.Scanner)}
 	c := &cursor{sql: st.sql, since: time.Now(), hold: hold, scrolls: d.Options&cursorNoScroll == 0 && !locks, rows: exec.NewRowSpool(s.e.disk)}
-	one.cursorRows = c.rows
+	one.cursorRows, one.cursorLocks = c.rows, &c.locked
 	r, err := s.run(ctx, one)
 	if err == nil {
 		c.columns = r.Columns

@@ -148,7 +148,8 @@ func (st *statement) dispatchSchemaChange(ctx context.Context, command string) (
 		}
 	case databaseCommand(n) != "":
 		err = st.runDatabaseCommand(ctx, command)
-	case typeStatementOf(n).command != "", n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
+	case len(n.GetCreateSchemaStmt().GetSchemaElts()) > 0,
+		typeStatementOf(n).command != "", n.GetCreateStmt() != nil && n.GetCreateStmt().Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP:
 		err = st.inOwnBlock(ctx, func() error { return st.changeSchemaInBlock(ctx) })
 	case n.GetCreateStmt() != nil:
 		err = st.createTable(ctx)

@@ -53,24 +53,29 @@ func (c *Copy) completeRows(ctx context.Context, rows [][]value.Value) error {
 	return nil
 }
 
-// copiedColumns returns the columns that COPY TO sends of a table without a list, as SQL: all but the generated ones, which
-// COPY FROM does not accept. The list may be just "*".
-func (st *statement) copiedColumns(ctx context.Context, r *pgquery.RangeVar) (list []string, err error) {
+// copiedColumns returns the columns that COPY TO sends of a table, as SQL. Without a list these are all but the generated ones, which
+// COPY FROM does not accept. For a system relation the result may be just "*".
+func (st *statement) copiedColumns(ctx context.Context, s *pgquery.CopyStmt) (list []string, err error) {
 	err = st.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
 		schema, err := st.schemaFor(ctx, tx)
 		if err != nil {
 			return err
 		}
-		list = []string{"*"}
-		if t := schema.Tables[relationName(st.underSearchPath(schema), r)]; t != nil && t.CompletesRows() {
-			list = nil
-			for _, c := range t.Columns {
-				if !c.Hidden && c.Generated == "" {
-					list = append(list, quoteName(c.Name))
-				}
+		schema, list = st.underSearchPath(schema), nil
+		if name := relationName(schema, s.Relation); schema.Tables[name] == nil && schema.Sequences[name] == nil { // a system relation, or none
+			for _, n := range s.Attlist {
+				list = append(list, quoteName(n.GetString_().GetSval()))
 			}
+			if list == nil {
+				list = []string{"*"}
+			}
+			return nil
 		}
-		return nil
+		t, columns, err := plan.BindCopy(schema, st.sql, s)
+		for _, i := range columns {
+			list = append(list, quoteName(t.Columns[i].Name))
+		}
+		return err
 	})
 	return list, err
 }

@@ -31,6 +31,9 @@ func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, q *plannedQuery,
 	if err != nil {
 		return nil, err
 	}
+	if st.cursorLocks != nil && !st.isSubquery {
+		st.cursorLocks.keepLockedRows(q, rows)
+	}
 	for i, r := range rows {
 		rows[i] = r[:len(r)-q.Hidden]
 	}

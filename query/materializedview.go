@@ -14,6 +14,17 @@ import (
 // A materialized view is a table whose rows come from its query alone. So while a statement fills it, it is an ordinary table in the
 // transaction, which others never see as such.
 
+// refuseUnfilled returns an error if one of the tables of a statement is a materialized view WITH NO DATA.
+func refuseUnfilled(tables []*catalog.Table) error {
+	for _, t := range tables {
+		if t.View != nil && t.View.Unfilled {
+			return sqlstate.New(sqlstate.NotInPrerequisiteState, "materialized view %q has not been populated", t.Name).
+				With("", "Use the REFRESH MATERIALIZED VIEW command.")
+		}
+	}
+	return nil
+}
+
 // setView makes a filled table of the transaction a materialized view.
 func (st *statement) setView(ctx context.Context, name string, v *catalog.View) error {
 	st.ownSchema.schema = nil

@@ -100,8 +100,11 @@ func isClockWord(sql string, k parse.Constant) bool {
 }
 
 // cacheable reports whether the plan can be cached: its fixed constants are short, and it has no data-modifying WITH
-// query.
+// query and no WHERE CURRENT OF.
 func (c *compiled) cacheable() bool {
+	if c.change != nil && c.change.Cursor != "" {
+		return false
+	}
 	n := 0
 	for _, f := range c.fixed {
 		n += len(f.text)

@@ -47,12 +47,12 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 }
 
 // requirePrivileges returns an error if the role lacks a privilege that a statement needs. That includes USAGE on the
-// object's schema. For an object that a view reads, it checks the view's owner instead.
+// object's schema. For an object that a view reads, it checks the view's owner instead, except with security_invoker.
 func (a *authority) requirePrivileges(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
 	for _, n := range needs {
 		var err error
 		by := a
-		if n.View != nil {
+		if n.View != nil && !n.View.View.Invoker {
 			by = a.forRole(n.View.Access.OwnerID())
 		}
 		if by.super {

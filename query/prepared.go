@@ -217,11 +217,11 @@ func (st *statement) describeIn(schema *catalog.Schema, p *Prepared) (err error)
 		}
 	}
 	x, d := node.GetExplainStmt(), node.GetDeclareCursorStmt()
-	if node = cmp.Or(x.GetQuery(), d.GetQuery(), node); node.GetSelectStmt() == nil && d != nil {
+	if node = cmp.Or(x.GetQuery().GetDeclareCursorStmt().GetQuery(), x.GetQuery(), d.GetQuery(), node); node.GetSelectStmt() == nil && d != nil {
 		return nil
 	}
 	c := compiled{schema: schema}
-	q, err := c.bindStatement(p.sql, node, st.knownTypes())
+	q, err := c.bindStatement(p.sql, node, nil, st.knownTypes())
 	if err != nil {
 		return err
 	}

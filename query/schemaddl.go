@@ -31,7 +31,7 @@ func alteredSchemaName(n *pgquery.Node) (name string, ok bool) {
 	return "", false
 }
 
-// createSchemaIn runs CREATE SCHEMA.
+// createSchemaIn runs CREATE SCHEMA. One with elements must run in a block.
 func (st *statement) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateSchemaStmt()
 	st.notices = nil
@@ -48,16 +48,16 @@ func (st *statement) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *cat
 	case system.Exists(schema, name) && s.IfNotExists:
 		st.noticeSkipped("schema %q already exists", name)
 		return nil
-	case len(s.SchemaElts) > 0:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "CREATE SCHEMA with its tables is not supported").With("", "Create them by statements of their own, with the schema before their names.")
 	case !st.e.supportsFormat(catalog.FormatNamespaces):
 		return errBeforeUpgrade("schemas other than public are", "")
 	}
 	if err := checkNewSchema(schema, name); err != nil {
 		return err
 	}
-	_, err := schema.CreateNamespace(tx, catalog.Namespace{Name: name, Access: access})
-	return err
+	if _, err := schema.CreateNamespace(tx, catalog.Namespace{Name: name, Access: access}); err != nil || len(s.SchemaElts) == 0 {
+		return err
+	}
+	return st.createSchemaElements(ctx, name, access.OwnerID(), s.SchemaElts)
 }
 
 // checkNewSchema returns an error if no schema can be created with a name.

@@ -176,6 +176,7 @@ type Session struct {
 	cachedAuthority *authority
 	ownRoles        *catalog.Roles
 
+	watched  *staleReads          // the running function reports its reads to this; may be nil
 	calls    int                  // how deep created functions and triggers have called each other
 	prepared map[string]*Prepared // by name
 	open     map[string]*cursor   // cursors, by name

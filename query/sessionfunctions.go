@@ -115,6 +115,16 @@ func (s *Session) setCurrval(oid, n int64) {
 	s.numbers[oid] = n
 }
 
+// lastval returns the last result of nextval in the session. It fails if the sequence has been dropped, or if the session may not call currval for it.
+func (s *Session) lastval(ctx context.Context) (value.Value, error) {
+	n, ok := s.numbers[s.lastSequence]
+	q := system.SequenceByOID(s.latestSchema(), s.lastSequence)
+	if !ok || q == nil {
+		return value.Value{}, sqlstate.New(sqlstate.NotInPrerequisiteState, "lastval is not yet defined in this session")
+	}
+	return value.NewInt(value.Int8, n), s.permitSequence(ctx, q, sequencePrivileges[function.Currval])
+}
+
 // discardSequences runs DISCARD SEQUENCES: it clears currval and lastval.
 func (s *Session) discardSequences() { s.numbers, s.lastSequence = nil, 0 }
 
@@ -160,11 +170,7 @@ func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one c
 func (s *Session) sequenceFunction(ctx context.Context, name string, args []value.Value) (value.Value, error) {
 	long := func(n int64) value.Value { return value.NewInt(value.Int8, n) }
 	if name == function.Lastval {
-		n, ok := s.numbers[s.lastSequence]
-		if !ok {
-			return value.Value{}, sqlstate.New(sqlstate.NotInPrerequisiteState, "lastval is not yet defined in this session")
-		}
-		return long(n), nil
+		return s.lastval(ctx)
 	}
 	oid := args[0].Int()
 	q, err := s.sequenceByOID(oid)

@@ -43,10 +43,11 @@ type statement struct {
 	report    *exec.Report    // what operators did; may be nil
 	verify    bool            // check results: see verifyResult
 
-	tries      int            // tries so far, outside of a block
-	changes    *catalog.Table // the table whose rows it locks while it reads them; may be nil
-	locks      []plan.Lock    // likewise for SELECT ... FOR UPDATE
-	cursorRows *exec.RowSpool // receives the rows for a cursor; may be nil
+	tries       int            // tries so far, outside of a block
+	changes     *catalog.Table // the table whose rows it locks while it reads them; may be nil
+	locks       []plan.Lock    // likewise for SELECT ... FOR UPDATE
+	cursorRows  *exec.RowSpool // receives the rows for a cursor; may be nil
+	cursorLocks *lockedRows    // receives their keys if it locks them; may be nil
 
 	spool      *changedRows          // receives the rows to change; nil: they must be in memory
 	streams    bool                  // the client reads the result in parts
@@ -57,6 +58,8 @@ type statement struct {
 	withChanges  *cteChanges // such changes of this statement
 
 	foreign *foreignKeys // the statement is an action of a foreign key; nil for others
+
+	staleReads *staleReads // nil unless it changes rows and calls functions
 
 	fired []changedRow // rows of ON CONFLICT for the triggers after it
 
@@ -128,6 +131,9 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 		return nil, err
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
+	if err == nil && st.staleReads != nil {
+		err = st.staleReads.check(len(rows) > 1 || st.spool != nil && st.spool.more != nil)
+	}
 	if err == nil {
 		err = st.writeCTEChanges(ctx, tx, c, rows)
 	}
@@ -149,6 +155,12 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 // they go, and fires the BEFORE STATEMENT triggers.
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
 	c := p.change
+	if st.watched != nil {
+		st.watched.noteReads(p.needs)
+	}
+	if c != nil && p.query.bound.Procedures {
+		st.staleReads = &staleReads{change: c, calls: map[*catalog.Function]int{}}
+	}
 	// Outside of a block a conflict is rare, and a retry costs less than locks.
 	if c != nil && c.Old && c.Merges == nil && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
 		st.changes = c.Table

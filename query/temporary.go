@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -10,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -230,6 +232,9 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 			}
 			drop.sql, drop.node = drop.sql+quotedTable(t), new(pgquery.Node)
 		case catalog.OnCommitDelete:
+			if err := refuseKeptReferrers(schema, t); err != nil {
+				return err
+			}
 			some, err := (&statement{Session: s}).tableHasRows(ctx, t)
 			if err == nil && some {
 				err = (&statement{Session: s, scan: &s.scan}).deleteAllRows(ctx, schema, t)
@@ -246,6 +251,17 @@ func (s *Session) applyOnCommit(ctx context.Context) error {
 		return err
 	}
 	return drop.changeSchemaInBlock(ctx)
+}
+
+// refuseKeptReferrers returns an error if a table that keeps its rows at COMMIT has a foreign key to t, which loses them.
+func refuseKeptReferrers(schema *catalog.Schema, t *catalog.Table) error {
+	for _, r := range schema.ReferencesTo(t.QualifiedName()) {
+		if r.From.OnCommit != catalog.OnCommitDelete {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
+				With(fmt.Sprintf("Table %q references %q, but they do not have the same ON COMMIT setting.", r.From.Name, t.Name), "")
+		}
+	}
+	return nil
 }
 
 // runInOwnBlock runs a statement in a transaction block of its own, and commits it if the statement succeeds. Functions,

@@ -26,7 +26,7 @@ func (st *statement) runUtility(ctx context.Context, n *pgquery.Node) (*Result, 
 			return nil, s.fail(err)
 		}
 	}
-	st.sql, st.node, st.reads = st.bare, n, onlySelects(cmp.Or(n.GetExplainStmt().GetQuery(), n))
+	st.sql, st.node, st.reads = st.bare, n, onlySelects(cmp.Or(n.GetExplainStmt().GetQuery().GetDeclareCursorStmt().GetQuery(), n.GetExplainStmt().GetQuery(), n))
 	switch {
 	case st.schemaCommand() != "":
 		if err := s.writeLoadsInBlock(ctx); err != nil {

@@ -1,12 +1,14 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/plan"
@@ -45,16 +47,14 @@ func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return nil, errBeforeUpgrade("views are", "")
 	}
-	n, err := parseOne(st.sql) // which binding changes
-	if err != nil {
-		return nil, err
-	}
-	t, err := plan.BindCreateView(schema, st.sql, n.GetViewStmt())
+	t, err := plan.BindCreateView(schema, st.sql, proto.CloneOf(s)) // binding changes the tree
 	if err != nil {
 		return nil, err
 	}
 	if old := schema.Tables[t.QualifiedName()]; old != nil {
-		_, err := schema.Alter(tx, old, t)
+		if schema, err = keepMeaningOfViews(tx, schema, old, t); err == nil {
+			_, err = schema.Alter(tx, schema.Tables[t.QualifiedName()], t)
+		}
 		return t, err
 	}
 	if catalog.IsTemporary(t.Namespace) && !plan.IsTemporary(schema, s.View) {
@@ -132,7 +132,7 @@ func errDependentViews(schema *catalog.Schema, t *catalog.Table, column int, wha
 }
 
 // dropViewsOfColumns drops the views that read a column which ALTER TABLE drops, or fails without CASCADE. It also
-// fails if a view reads a column whose type changes.
+// fails if a view reads a column whose type changes. It rewrites the other views if they need that to keep their meaning.
 func (st *statement) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
 	var dropped, retyped []int
 	for i := range min(len(old.Columns), len(next.Columns)) {
@@ -169,7 +169,50 @@ func (st *statement) dropViewsOfColumns(tx *txn.Tx, schema *catalog.Schema, old,
 				With(describeRelation(schema, list[0])+" calls a function that returns rows of table "+old.Name, "Drop the view, and create it again.")
 		}
 	}
+	schema, err := st.dropViewsOfKey(tx, schema, old, next, r)
+	if err != nil {
+		return nil, err
+	}
 	st.noticeCascade(r.cascaded)
+	return keepMeaningOfViews(tx, schema, old, next)
+}
+
+// dropViewsOfKey drops the views that rely on a primary key which ALTER TABLE drops, or fails without CASCADE.
+func (st *statement) dropViewsOfKey(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
+	if !old.HasPrimaryKey() || slices.Equal(old.Key, next.Key) {
+		return schema, nil
+	}
+	r.cascade = slices.ContainsFunc(st.node.GetAlterTableStmt().GetCmds(), func(n *pgquery.Node) bool {
+		return n.GetAlterTableCmd().Name == old.KeyName() && n.GetAlterTableCmd().Behavior == pgquery.DropBehavior_DROP_CASCADE
+	})
+	for _, v := range viewsOf(schema, old, -1, r.names) {
+		if v = schema.Tables[v.QualifiedName()]; v == nil || !plan.ViewNeedsKey(schema, v, schema.Tables[old.QualifiedName()]) {
+			continue
+		}
+		if what := "constraint " + old.KeyName() + " on " + describeRelation(schema, old); !r.cascade {
+			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).
+				With(describeRelation(schema, v)+" depends on "+what, "Use DROP ... CASCADE to drop the dependent objects too.")
+		}
+		r.cascaded = append(r.cascaded, describeRelation(schema, v))
+		if schema, err = st.dropRelation(tx, schema, v, r); err != nil {
+			return nil, err
+		}
+	}
+	return schema, nil
+}
+
+// keepMeaningOfViews rewrites the views that would read other columns after the columns of a table change from those of old to those of next.
+func keepMeaningOfViews(tx *txn.Tx, schema *catalog.Schema, old, next *catalog.Table) (*catalog.Schema, error) {
+	for _, v := range viewsOf(schema, old, -1, nil) {
+		v = schema.Tables[v.QualifiedName()]
+		kept, err := plan.KeepViewMeaning(schema, v, old, next)
+		if kept != nil {
+			schema, err = schema.Alter(tx, v, kept)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	return schema, nil
 }
 
@@ -190,9 +233,14 @@ func dropColumnCommand(cmds []*pgquery.Node, column string) int {
 }
 
 // renameInViews changes the queries of the views that read a table which was renamed, or whose columns were. before is the
-// schema in which it had the old ones. It fails if a view joins by the name of a renamed column.
+// schema in which it had the old ones. It fails if a view cannot be bound with the new ones.
 func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.Table) (*catalog.Schema, error) {
 	for _, v := range viewsOf(before, old, -1, nil) {
+		kept, err := plan.KeepViewMeaning(before, v, old, t)
+		if err != nil {
+			return nil, err
+		}
+		v = cmp.Or(kept, v)
 		text, err := plan.RenameInView(before, v, func(o *catalog.Table) *catalog.Table {
 			if o.QualifiedName() == old.QualifiedName() {
 				return t
@@ -204,13 +252,13 @@ func renameInViews(tx *txn.Tx, before, schema *catalog.Schema, old, t *catalog.T
 		}
 		was := schema.Tables[v.QualifiedName()]
 		next, view := was.Copy(), *was.View
-		view.Query = text
+		view.Query, view.Simple = text, v.View.Simple
 		next.View = &view
 		if schema, err = schema.Alter(tx, was, next); err != nil {
 			return nil, err
 		}
 		if len(plan.ViewReads(schema, next)) == 0 {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "view %q joins by the name of the column, so it cannot be renamed", v.Name).
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "this new name is not supported while view %q uses the old one", v.Name).
 				With("", "Drop the view, and create it again.")
 		}
 	}

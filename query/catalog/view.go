@@ -17,7 +17,20 @@ type View struct {
 	// WITH NO DATA.
 	Materialized bool `json:",omitempty"`
 	Unfilled     bool `json:",omitempty"`
+	// Simple says that each row of the view comes from one row of the only relation in FROM, and does not depend on the other rows.
+	// Rows can then be changed through the view.
+	Simple bool `json:",omitempty"`
+	// CheckOption is LocalCheck or CascadedCheck if the view must show the rows that are written through it.
+	CheckOption string `json:",omitempty"`
+	// Invoker says that the role which runs a statement needs the privileges on what the view reads, instead of its owner.
+	Invoker bool `json:",omitempty"`
 }
+
+// The kinds of WITH CHECK OPTION. A cascaded one also covers the conditions of the views below.
+const (
+	LocalCheck    = "local"
+	CascadedCheck = "cascaded"
+)
 
 // IsView reports whether a table is a view, which has no rows of its own and is in no Group.
 func (t *Table) IsView() bool { return t.View != nil && !t.View.Materialized }

@@ -58,9 +58,11 @@ func (o *recursiveOp) begin(r *run) cursor {
 // A recursion is a run of a recursiveOp.
 type recursion struct {
 	*recursiveOp
-	r      *run
-	last   *workingRows // the rows of the last step; nil before the first
-	unread cursor       // the rows of last that have not been returned
+	r     *run
+	last  *workingRows // the rows of the last step; nil in the first
+	added *workingRows // the rows that the running step has returned so far
+	step  cursor       // of the running step; nil between steps
+	term  nestedRun    // the run of the recursive term
 	// seen has all rows if duplicates are left out, and seenMemory is its memory. It cannot be partitioned, because the
 	// rows of each step depend on it.
 	seen       *hashTable
@@ -69,76 +71,83 @@ type recursion struct {
 	pick       []int32
 }
 
-// next returns the rows of each iteration of WITH RECURSIVE, until one adds no rows.
+// next returns the rows of each iteration of WITH RECURSIVE, until one adds no rows. It returns them while the iteration runs,
+// because that can be endless itself.
 func (s *recursion) next() (*batch.Batch, error) {
 	for {
 		if err := s.r.ctx.Err(); err != nil {
 			return nil, err
 		}
-		if s.last != nil {
-			if b, err := s.unread(); b != nil || err != nil {
-				return b, err
-			}
-			if s.last.rows == 0 {
+		if s.step == nil {
+			if s.last != nil && s.last.rows == 0 {
 				s.last.setReserved(0)
 				if s.seen != nil {
 					s.seenMemory.setReserved(0)
 				}
 				return nil, nil
 			}
+			if err := s.beginStep(); err != nil {
+				return nil, err
+			}
 		}
-		if err := s.step(); err != nil {
+		if b, err := s.stepRows(); b != nil || err != nil {
+			return b, err
+		}
+		if err := s.added.finish(); err != nil {
 			return nil, err
 		}
+		if s.last != nil {
+			s.last.setReserved(0)
+		}
+		s.last, s.step = s.added, nil
 	}
 }
 
-// step runs one iteration: the non-recursive term first, later the recursive term on the rows of the last one. It
-// stores the new rows in s.last.
-func (s *recursion) step() error {
-	to := &workingRows{spiller: spiller{reservation: reservation{r: s.r}, reportIndex: s.reportIndex}, layout: &s.layout, store: newColumnStore(&s.layout)}
-	add := func(b *batch.Batch) error {
-		if s.seen == nil {
-			return to.add(b)
-		}
-		some, err := s.unseen(b)
-		if err != nil {
-			return err
-		}
-		return to.add(some)
-	}
-	var err error
+// beginStep starts an iteration: the non-recursive term first, later the recursive term on the rows of the last one.
+func (s *recursion) beginStep() error {
+	s.added = &workingRows{spiller: spiller{reservation: reservation{r: s.r}, reportIndex: s.reportIndex}, layout: &s.layout, store: newColumnStore(&s.layout)}
 	if s.last == nil {
-		err = eachBatch(selectColumns(s.nonRecursive(s.r), s.nonRecursiveColumns), add)
-	} else {
-		home := s.r.outermostRun()
-		if home.workingTables == nil {
-			home.workingTables = map[plan.ID]*workingRows{}
-		}
-		home.workingTables[s.Table] = s.last
-		of, failed := s.recursiveTerm.outerValues(s.r, &oneRow, batch.All(1))
-		if failed != nil {
-			return failed
-		}
-		err = s.recursiveTerm.run(s.r, rowValues(of, 0), add)
-		s.last.setReserved(0)
+		s.step = selectColumns(s.nonRecursive(s.r), s.nonRecursiveColumns)
+		return nil
 	}
-	if err == nil {
-		err = to.finish()
+	of, err := s.recursiveTerm.outerValues(s.r, &oneRow, batch.All(1))
+	if err != nil {
+		return err
 	}
-	s.last, s.unread = to, to.cursor()
-	return err
+	s.publishWorkingTable()
+	p := s.recursiveTerm.Program
+	n := p.begin(s.r.ctx, s.r.input, rowValues(of, 0))
+	n.outermost, n.parent = s.r.outermostRun(), s.r // the parent releases its memory if a LIMIT ends the query
+	s.term = nestedRun{program: p, run: n, rows: p.root(n)}
+	s.step = s.term.next
+	return nil
 }
 
-// eachBatch calls visit for each batch of a cursor.
-func eachBatch(next cursor, visit func(*batch.Batch) error) error {
+// publishWorkingTable makes the rows of the last step those that the recursive term reads.
+func (s *recursion) publishWorkingTable() {
+	home := s.r.outermostRun()
+	if home.workingTables == nil {
+		home.workingTables = map[plan.ID]*workingRows{}
+	}
+	home.workingTables[s.Table] = s.last
+}
+
+// stepRows returns the next new rows of the running step, and adds them to s.added. It returns nil at the end of the step.
+func (s *recursion) stepRows() (*batch.Batch, error) {
 	for {
-		b, err := next()
-		if b == nil || err != nil {
-			return err
+		s.publishWorkingTable() // a copy of this operator may have run since the last call
+		b, err := s.step()
+		if b != nil && err == nil && s.seen != nil {
+			b, err = s.unseen(b)
 		}
-		if err := visit(b); err != nil {
-			return err
+		if b == nil || err != nil {
+			return nil, err
+		}
+		if b.Len() > 0 {
+			return b, s.added.add(b)
+		}
+		if err := s.r.ctx.Err(); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -30,6 +30,9 @@ func (e *evaluator) recursive(r *plan.Recursive) (out [][]value.Value, err error
 		case e.in.Limit > 0 && len(out) > e.in.Limit:
 			return nil, sqlstate.New(sqlstate.ProgramLimit, "a recursive query has more than %d rows", e.in.Limit)
 		}
+		if limited && !r.Distinct { // the step can be endless too
+			e.setRowLimit(r.Next, enough)
+		}
 		e.working[r.Table] = step
 		step, err = e.rows(r.Next)
 	}

@@ -213,3 +213,24 @@ func (s *slow) Read(b []byte) (int, error) {
 	s.rest = s.rest[n:]
 	return n, nil
 }
+
+// COPY FROM leaves out the rows that WHERE rejects. COPY TO takes neither a view nor a generated column.
+func TestCopyConditionAndSources(t *testing.T) {
+	c, ctx := serve(t, boot(t), pgwire.Options{}).connect(t, ""), t.Context()
+	_, err := c.Exec(ctx, "create table t (a int, b text default 'd', g int generated always as (a * 2) stored); create view v as select 1")
+	require.NoError(t, err)
+	tag, err := c.PgConn().CopyFrom(ctx, strings.NewReader("1\n2\n\\N\n"), "copy t (a) from stdin where a > 1 and b = 'd' and current_user is not null")
+	require.NoError(t, err)
+	require.Equal(t, "COPY 1", tag.String())
+	var out bytes.Buffer
+	_, err = c.PgConn().CopyTo(ctx, &out, "copy t to stdout")
+	require.NoError(t, err)
+	require.Equal(t, "2\td\n", out.String())
+	for sql, code := range map[string]string{
+		"copy v to stdout": "42809", "copy t (g) to stdout": "42P10", "copy t (a, a) to stdout": "42701", "copy t from stdin where g > 0": "42P10",
+		"copy t from stdin where a in (select 1)": "0A000", "copy t from stdin where a = $1": "42P02", "select 1; commit; vacuum": "25001",
+	} {
+		_, err = c.PgConn().Exec(ctx, sql).ReadAll()
+		require.ErrorContains(t, err, code, sql)
+	}
+}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -14,6 +15,31 @@ type arbiter struct {
 	columns     []int
 	expressions []*Expr
 	given       []*Expr // the conjuncts of its WHERE clause
+	classed     []classedPart
+}
+
+// A classedPart is a column or an expression of a conflict target with a collation or an operator class, which the index must have too.
+type classedPart struct {
+	column int // if expr is nil
+	expr   *Expr
+	suffix string // as in catalog.IndexForm
+}
+
+// hasClasses reports whether an index has the collations and operator classes of the conflict target. list are its expressions.
+func (a *arbiter) hasClasses(x *catalog.Index, list []*Expr) bool {
+	return !slices.ContainsFunc(a.classed, func(p classedPart) bool {
+		exprs := list
+		for i, column := range x.Columns {
+			same := p.expr == nil && column == p.column
+			if column < 0 {
+				same, exprs = p.expr != nil && p.expr.Same(exprs[0]), exprs[1:]
+			}
+			if same && x.Form != nil && x.Form.Suffixes != nil && strings.Contains(x.Form.Suffixes[i], p.suffix) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // inferredKeys returns the keys that have the columns and expressions of an ON CONFLICT clause, by their position in
@@ -25,7 +51,7 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 	if err != nil {
 		return nil, err
 	}
-	if len(a.expressions) == 0 && sameColumns(a.columns, t.Key) {
+	if len(a.expressions)+len(a.classed) == 0 && sameColumns(a.columns, t.Key) {
 		keys = append(keys, 0)
 	}
 	for i := range t.Indexes {
@@ -41,7 +67,8 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 			list[i] = withoutRelabels(o.expr(list[i]))
 		}
 		plain := slices.DeleteFunc(slices.Clone(x.Columns), func(c int) bool { return c < 0 })
-		if sameColumns(a.columns, plain) && sameExpressions(a.expressions, list) && (condition == nil || isImplied(withoutRelabels(o.expr(condition)), a.given)) {
+		if sameColumns(a.columns, plain) && sameExpressions(a.expressions, list) && a.hasClasses(x, list) &&
+			(condition == nil || isImplied(withoutRelabels(o.expr(condition)), a.given)) {
 			keys = append(keys, i+1)
 		}
 	}
@@ -55,26 +82,17 @@ func (b *binder) inferredKeys(t *catalog.Table, infer *pgquery.InferClause) (key
 func (b *binder) bindConflictTarget(t *catalog.Table, s *scope, infer *pgquery.InferClause) (a arbiter, err error) {
 	o := new(optimizer)
 	for _, n := range infer.IndexElems {
-		e := n.GetIndexElem()
-		if _, err := b.indexSuffix(e); err != nil {
+		p, err := b.conflictTargetPart(t, s, n.GetIndexElem(), b.positionOf(infer.Location))
+		switch {
+		case err != nil:
 			return a, err
+		case p.expr == nil:
+			a.columns = append(a.columns, p.column)
+		default:
+			a.expressions = append(a.expressions, p.expr)
 		}
-		if e.Expr == nil {
-			i := t.Column(e.Name)
-			if i < 0 || t.Columns[i].Hidden {
-				return a, sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name).At(b.positionOf(infer.Location))
-			}
-			a.columns = append(a.columns, i)
-			continue
-		}
-		x, err := b.indexExpression(s, e.Expr)
-		if err != nil {
-			return a, err
-		}
-		if x.Op == Column {
-			a.columns = append(a.columns, columnsOf(s.sources[0], x)...)
-		} else {
-			a.expressions = append(a.expressions, withoutRelabels(o.expr(withoutPositions(x))))
+		if p.suffix != "" {
+			a.classed = append(a.classed, p)
 		}
 	}
 	if infer.WhereClause == nil {
@@ -85,6 +103,32 @@ func (b *binder) bindConflictTarget(t *catalog.Table, s *scope, infer *pgquery.I
 		a.given = conjuncts(withoutRelabels(o.expr(withoutPositions(c))))
 	}
 	return a, err
+}
+
+// conflictTargetPart binds a column or an expression of a conflict target.
+func (b *binder) conflictTargetPart(t *catalog.Table, s *scope, e *pgquery.IndexElem, at int) (p classedPart, err error) {
+	if e.Ordering > pgquery.SortByDir_SORTBY_DEFAULT || e.NullsOrdering > pgquery.SortByNulls_SORTBY_NULLS_DEFAULT {
+		return p, sqlstate.New(sqlstate.InvalidColumnReference, "ASC/DESC and NULLS FIRST/LAST are not allowed in ON CONFLICT clause").At(at)
+	}
+	if p.suffix, err = b.indexSuffix(e); err != nil {
+		return p, err
+	}
+	if e.Expr == nil {
+		if p.column = t.Column(e.Name); p.column < 0 || t.Columns[p.column].Hidden {
+			return p, sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Name).At(at)
+		}
+		return p, nil
+	}
+	x, err := b.indexExpression(s, e.Expr)
+	if err != nil {
+		return p, err
+	}
+	if x.Op == Column {
+		p.column = columnsOf(s.sources[0], x)[0]
+	} else {
+		p.expr = withoutRelabels(new(optimizer).expr(withoutPositions(x)))
+	}
+	return p, nil
 }
 
 // sameExpressions reports whether two lists have the same expressions in any order.

@@ -24,12 +24,9 @@ type Conflict struct {
 func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.InsertStmt) (*Conflict, error) {
 	clause := stmt.OnConflictClause
 	if clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
-		b.requirePrivilege(t, catalog.MayUpdate)
+		b.requireOnTarget(t, catalog.MayUpdate)
 	}
-	keys, err := b.arbiters(t, clause)
-	if clause.Infer != nil {
-		b.requirePrivilege(t, catalog.MaySelect, columnsOfKeys(t, keys)...)
-	}
+	keys, err := b.conflictKeys(t, clause)
 	if err != nil || clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		return &Conflict{Keys: keys}, err
 	}
@@ -48,11 +45,16 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	there.table = t
 	there.setNamespace(t.SchemaName(), stmt.Relation.Alias)
 	in := &scope{ctes: s.ctes, sources: []*source{there, {name: "excluded", columns: columns(func(int) system.Place { return system.Place{} })}}}
+	rel := Rel(row)
+	if b.through != nil {
+		if rel, err = b.showConflictRows(rel, in, stmt.Relation); err != nil {
+			return nil, err
+		}
+	}
 	next, err := b.assignments(t, in, clause.TargetList)
 	if err != nil {
 		return nil, err
 	}
-	rel := Rel(row)
 	if clause.WhereClause != nil {
 		in.place = "WHERE"
 		cond, err := b.condition(in, clause.WhereClause, "WHERE")
@@ -66,8 +68,12 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if err != nil {
 		return nil, err
 	}
-	// The parameters of the statement are complete only now.
-	q := c.Update.Rows
+	b.rowsAsParameters(c.Update.Rows, row, t) // the parameters of the statement are complete only now
+	return c, nil
+}
+
+// rowsAsParameters makes the values of row, the existing and the excluded row of t, the last parameters of q.
+func (b *binder) rowsAsParameters(q *Query, row *Values, t *catalog.Table) {
 	q.Params = slices.Clone(b.params)
 	row.Rows = [][]*Expr{make([]*Expr, len(row.Columns))}
 	for i := range row.Columns {
@@ -75,7 +81,20 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 		q.Params = append(q.Params, typ)
 		row.Rows[0][i] = &Expr{Op: Param, Type: typ, N: len(q.Params)}
 	}
-	return c, nil
+}
+
+// conflictKeys returns the arbiters of an ON CONFLICT clause, and records that the statement reads their columns.
+func (b *binder) conflictKeys(t *catalog.Table, clause *pgquery.OnConflictClause) (keys []int, err error) {
+	if b.through != nil {
+		if clause, err = b.conflictOnTable(t, clause); err != nil {
+			return nil, err
+		}
+	}
+	keys, err = b.arbiters(t, clause)
+	if clause.Infer != nil && b.through == nil {
+		b.requirePrivilege(t, catalog.MaySelect, columnsOfKeys(t, keys)...)
+	}
+	return keys, err
 }
 
 // columnsOfKeys returns the columns of keys that are given by their position in Table.Entries.

@@ -22,7 +22,7 @@ func (b *binder) from(s *scope, n *pgquery.Node) (Rel, []*source, error) {
 	case *pgquery.Node_RangeFunction:
 		return b.fromFunction(s, n.RangeFunction)
 	case *pgquery.Node_RangeTableSample:
-		return nil, nil, b.unsupported(n.RangeTableSample, "TABLESAMPLE")
+		return b.fromSample(s, n.RangeTableSample)
 	}
 	return nil, nil, b.unsupported(n, "this kind of FROM item")
 }
@@ -56,6 +56,7 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error
 	}
 	if q := b.schema.Sequences[relationName(b.schema, r)]; q != nil {
 		b.needs = append(b.needs, RequiredPrivilege{Sequence: q, May: catalog.MaySelect})
+		b.names.addSequence(r, q)
 		return b.fromSequence(q, r)
 	}
 	t, err := b.relation(r)
@@ -64,11 +65,10 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar) (Rel, []*source, error
 	}
 	b.requirePrivilege(t, catalog.MaySelect)
 	bind := b.scan
-	if t.IsView() {
+	if t.IsView() && b.locksViews {
+		bind = b.fromLockedView
+	} else if t.IsView() {
 		bind = b.fromView
-	} else if t.IsMaterialized() && t.View.Unfilled {
-		return nil, nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "materialized view %q has not been populated", t.Name).
-			With("", "Use the REFRESH MATERIALIZED VIEW command.")
 	}
 	rel, sources, err := bind(t, r)
 	if err == nil {
@@ -87,7 +87,9 @@ func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source, er
 	}
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	if err == nil {
-		src.table = t
+		if t != b.keyless {
+			src.table = t
+		}
 		src.setNamespace(t.SchemaName(), r.Alias)
 	}
 	sources := []*source{src}
@@ -221,6 +223,7 @@ func refuseDuplicates(list []*source) error {
 // joinUsing binds JOIN USING and NATURAL JOIN. Each pair of equal columns becomes one merged column.
 func (b *binder) joinUsing(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (Rel, []*source, error) {
 	names := usingNames(j, ls, rs)
+	b.names.addJoin(j, names)
 	merged := source{name: j.GetJoinUsingAlias().GetAliasname()}
 	var on []*Expr
 	project := &Project{Input: join}
@@ -244,6 +247,7 @@ func (b *binder) joinUsing(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (R
 	all, projected := []*source{&merged}, columnSet(nil)
 	for _, src := range slices.Concat(ls, rs) {
 		c := *src
+		b.names.addCopy(&c, src)
 		c.columns = slices.Clone(src.columns)
 		for i := range c.columns {
 			col := &c.columns[i]

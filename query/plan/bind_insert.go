@@ -32,6 +32,8 @@ type Change struct {
 	// Merges are the actions of the WHEN clauses of a MERGE, nil for other statements. The last column of Rows is the place of
 	// a row's clause.
 	Merges []catalog.Event
+	// Cursor is the cursor of WHERE CURRENT OF, empty for other statements.
+	Cursor string
 	// Conflict is the ON CONFLICT clause, nil if a duplicate key is an error.
 	Conflict *Conflict
 }
@@ -45,36 +47,36 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 // bindInsert binds an INSERT with its WITH, ON CONFLICT and RETURNING clauses, and requires the INSERT privilege.
 func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	b.inserts = true
-	t, err := b.table(s.Relation)
+	t, err := b.changedTable(s.Relation, catalog.Insert)
 	if err != nil {
 		return nil, err
 	}
-	b.requirePrivilege(t, catalog.MayInsert)
+	b.requireOnTarget(t, catalog.MayInsert)
 	around := &scope{}
 	if s.WithClause != nil {
 		if err := b.bindWith(around, s.WithClause); err != nil {
 			return nil, err
 		}
 	}
-	into, err := b.insertColumns(t, s.Cols)
+	to, err := b.bindInsertTargets(t, s)
 	if err != nil {
 		return nil, err
 	}
 	// VALUES are checked before their DEFAULTs are replaced, a query when the number of its columns is known.
 	hasValues := len(s.SelectStmt.GetSelectStmt().GetValuesLists()) > 0
 	if hasValues {
-		if err := b.refuseGenerated(t, into, s); err != nil {
+		if err := b.refuseGenerated(to.shape, to.into, s); err != nil {
 			return nil, err
 		}
 	}
-	rel, out, err := b.insertSource(around, t, into, s)
+	rel, out, err := b.insertSource(around, to.shape, to.into, s)
 	if err == nil && !hasValues {
-		err = b.refuseGenerated(t, into[:len(out)], s)
+		err = b.refuseGenerated(to.shape, to.into[:len(out)], s)
 	}
 	if err != nil {
 		return nil, err
 	}
-	next, err := b.insertedRow(t, into, out, s)
+	next, err := b.insertedRow(around, t, &to, out, s)
 	if err != nil {
 		return nil, err
 	}
@@ -116,29 +118,6 @@ func (b *binder) insertSource(around *scope, t *catalog.Table, into []int, s *pg
 		return nil, nil, sqlstate.New(sqlstate.SyntaxError, "INSERT has more target columns than expressions")
 	}
 	return rel, out, nil
-}
-
-// insertedRow returns an expression for each column of t: the column of the source out that is assigned to it, or its default.
-func (b *binder) insertedRow(t *catalog.Table, into []int, out []namedColumn, s *pgquery.InsertStmt) (next []*Expr, err error) {
-	next = make([]*Expr, len(t.Columns))
-	for i, c := range out {
-		b.requirePrivilege(t, catalog.MayInsert, into[i])
-		if t.Columns[into[i]].Identity != "" && s.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE {
-			continue // the value is ignored
-		}
-		e := &Expr{Op: Column, Type: c.typ, ID: c.id}
-		if next[into[i]], err = b.assign(e, &t.Columns[into[i]]); err != nil {
-			return nil, err
-		}
-	}
-	for i := range t.Columns {
-		if next[i] == nil {
-			if next[i], err = b.defaultOrNull(&t.Columns[i]); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return next, nil
 }
 
 // callsSeries reports whether an expression calls a set-returning function outside of its subqueries.
@@ -192,6 +171,8 @@ func isSingleTable(rel Rel) bool {
 		return true
 	case *Filter:
 		return isSingleTable(r.Input)
+	case *Project:
+		return isSingleTable(r.Input)
 	}
 	return false
 }
@@ -222,11 +203,17 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 	next = completed
 	p, all, sets := b.projectOldAndNew(t, rel, old, next)
 	c.Rows, c.KeepsKeys = &Query{Rel: p}, old != nil && next != nil && !hasKeyColumn(t, sets)
-	if len(returning) > 0 {
-		row := old
-		if next != nil {
-			row = all[len(old):]
+	row := old
+	if next != nil {
+		row = all[len(old):]
+	}
+	if b.through != nil && (len(returning) > 0 || b.through.hasCheckOption()) {
+		if p, row, err = b.showChangedRow(c, p, all, row, s.sources); err != nil {
+			return nil, err
 		}
+		c.Rows.Rel = p
+	}
+	if len(returning) > 0 {
 		in, err := b.returningScope(c, p, row, s, r)
 		if err != nil {
 			return nil, err
@@ -235,14 +222,19 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 			return nil, err
 		}
 	}
+	return c, b.completeChange(c, all)
+}
+
+// completeChange sets the columns of c.Rows to all, and records there what the statement reads and needs.
+func (b *binder) completeChange(c *Change, all []namedColumn) (err error) {
 	for _, n := range all {
 		c.Rows.Columns = append(c.Rows.Columns, Output{n.name, n.id, n.typ, n.from})
 	}
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.last, b.facts, b.tables, b.within
 	c.Rows.SystemTables = b.systemTables
-	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.requiredPrivileges(), b.procedures || len(t.Triggers) > 0
-	return c, err
+	c.Rows.Changes, c.Rows.Needs, c.Rows.Procedures = b.changes, b.requiredPrivileges(), b.procedures || len(c.Table.Triggers) > 0
+	return err
 }
 
 // projectOldAndNew returns the projection that computes the existing row and then the new one, and its columns. sets are the
@@ -271,11 +263,13 @@ func (b *binder) returningScope(c *Change, p *Project, row []namedColumn, s *sco
 	if err != nil {
 		return nil, err
 	}
-	src.table = c.Table
-	if b.inserts {
+	if b.through == nil {
+		src.table = c.Table
+	}
+	if b.inserts && b.through == nil {
 		b.addXmax(p, src, c.Old)
 	}
-	src.setNamespace(c.Table.SchemaName(), r.Alias)
+	src.setNamespace(b.through.named(c.Table).SchemaName(), r.Alias)
 	return &scope{ctes: s.ctes, sources: append([]*source{src}, s.sources...), place: "RETURNING"}, nil
 }
 
@@ -340,33 +334,6 @@ func (b *binder) insertValues(s *scope, t *catalog.Table, into []int, named bool
 		v.Columns = append(v.Columns, out[j].id)
 	}
 	return v, out, nil
-}
-
-// insertColumns returns the columns that an INSERT names, or all visible ones.
-func (b *binder) insertColumns(t *catalog.Table, list []*pgquery.Node) (columns []int, err error) {
-	if len(list) == 0 {
-		for i, c := range t.Columns {
-			if !c.Hidden {
-				columns = append(columns, i)
-			}
-		}
-		return columns, nil
-	}
-	seen := map[int]bool{}
-	for _, n := range list {
-		r := n.GetResTarget()
-		at := b.positionOf(r.Location)
-		i, err := b.targetColumn(t, r)
-		if err != nil {
-			return nil, err
-		}
-		if seen[i] {
-			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", r.Name).At(at)
-		}
-		seen[i] = true
-		columns = append(columns, i)
-	}
-	return columns, nil
 }
 
 // expandDefaults replaces DEFAULT in VALUES lists by the default of the column. It modifies the syntax tree q.

@@ -5,16 +5,17 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// limit binds LIMIT and OFFSET. Without OFFSET and locking, it puts the limit below a projection of sorted rows that calls
+// limit binds LIMIT and OFFSET for rel, whose result is out. Without OFFSET and locking, it puts the limit below a projection of sorted rows that calls
 // functions with an effect.
-func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
+func (b *binder) limit(s *scope, rel Rel, out []namedColumn, q *pgquery.SelectStmt) (Rel, error) {
 	if q.LimitCount == nil && q.LimitOffset == nil {
 		return rel, nil
 	}
-	l := &Limit{Input: rel}
+	l := &Limit{}
 	for _, part := range []struct {
 		n    *pgquery.Node
 		name string
@@ -34,6 +35,16 @@ func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
 			*part.to = e
 		}
 	}
+	if q.LimitOption == pgquery.LimitOption_LIMIT_OPTION_WITH_TIES && q.LimitCount != nil {
+		var err error
+		if rel, err = b.withTies(rel, l, q); err != nil {
+			return nil, err
+		}
+	}
+	if b.repeated > 0 {
+		rel = b.makeDeterministic(rel, out, len(q.SortClause) > 0)
+	}
+	l.Input = rel
 	if p, ok := rel.(*Project); ok && l.Offset == nil && len(q.LockingClause) == 0 {
 		if _, sorted := p.Input.(*Sort); sorted && slices.ContainsFunc(p.Columns, func(c Computed) bool { return needsSessionNode(c.Expr) }) {
 			l.Input = p.Input // functions with an effect are not called for the rows beyond the limit
@@ -41,4 +52,47 @@ func (b *binder) limit(s *scope, rel Rel, q *pgquery.SelectStmt) (Rel, error) {
 		}
 	}
 	return l, nil
+}
+
+// withTies implements FETCH FIRST ... WITH TIES for the sorted rows rel: it keeps those whose rank is at most the sum of offset and
+// count. It changes l to apply the offset, and the count only if that is not positive.
+func (b *binder) withTies(rel Rel, l *Limit, q *pgquery.SelectStmt) (Rel, error) {
+	last, projected := rel.(*Project)
+	if projected {
+		rel = last.Input
+	}
+	sorted, ok := rel.(*Sort)
+	switch {
+	case q.LimitCount.GetAConst().GetIsnull():
+		return nil, sqlstate.New(sqlstate.InvalidRowsInLimit, "row count cannot be null in FETCH FIRST ... WITH TIES clause")
+	case !ok, l.Count == nil:
+		return nil, b.unsupported(q.LimitCount, "WITH TIES for this query")
+	case isVolatile(l.Count), l.Offset != nil && isVolatile(l.Offset):
+		return nil, b.unsupported(q.LimitCount, "WITH TIES with a volatile count or offset")
+	}
+	long := value.Type{Kind: value.Int8}
+	zero := &Expr{Op: Constant, Type: long, Value: value.NewInt(value.Int8, 0)}
+	compare := func(x *Expr, t Test, y *Expr) *Expr {
+		return &Expr{Op: Compare, Test: t, Type: boolean, Args: []*Expr{x, y}}
+	}
+	w := &Window{Input: sorted, Keys: sorted.Keys, Funcs: []Windowed{{ID: b.newID(), Type: long, Name: "rank", Frame: defaultFrame}}}
+	rank := columnRef(w.Funcs[0].ID, long)
+	if l.Offset != nil { // subtracted, as the sum can overflow
+		skipped := &Expr{Op: Greatest, Type: long, Args: []*Expr{l.Offset, zero}}
+		rank = &Expr{Op: Calculate, Type: long, N: int(value.Sub), Args: []*Expr{rank, skipped}}
+	}
+	within := compare(rank, LessEqual, l.Count)
+	if l.Count.Op != Constant { // a null is no limit
+		within = &Expr{Op: Or, Type: boolean, Args: []*Expr{within, {Op: IsNull, Type: boolean, Args: []*Expr{l.Count}}}}
+	}
+	l.Count = &Expr{Op: Case, Type: long, Args: []*Expr{compare(l.Count, LessEqual, zero), l.Count, {Op: Constant, Type: long}}}
+	kept := &Project{Input: &Sort{&Filter{w, within}, sorted.Keys}}
+	if projected {
+		kept.Columns = last.Columns
+		return kept, nil
+	}
+	for _, id := range sorted.Outputs() {
+		kept.Columns = append(kept.Columns, Computed{id, columnRef(id, columnType(sorted, id))})
+	}
+	return kept, nil
 }

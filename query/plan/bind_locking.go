@@ -19,6 +19,8 @@ type Lock struct {
 	// Shared allows other transactions to hold a shared lock on the row as well.
 	Shared bool
 	Wait   Wait
+
+	throughView bool // the statement needs the privilege on the view instead
 }
 
 // A Wait says what happens if another transaction holds the lock.
@@ -45,7 +47,10 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []na
 		for _, src := range tables {
 			l := locks[src]
 			if l == nil {
-				l = &Lock{Table: src.table, Shared: true}
+				l = &Lock{Shared: true, throughView: src.view != nil}
+				if l.Table, err = b.lockedTable(src); err != nil {
+					return nil, nil, nil, err
+				}
 				locks[src], order = l, append(order, src)
 			}
 			l.Shared = l.Shared && c.Strength <= pgquery.LockClauseStrength_LCS_FORSHARE
@@ -67,7 +72,47 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []na
 	return list, out, exprs, nil
 }
 
-// lockedSources returns the tables that a locking clause names, or all tables of the query.
+// A lockedView is a view whose rows a query may lock. through leads to its table; both are nil unless the view is simple.
+type lockedView struct {
+	view, table *catalog.Table
+	through     viewChain
+}
+
+// fromLockedView is fromView for a query with a locking clause. The source of a simple view begins with the columns of its table.
+func (b *binder) fromLockedView(v *catalog.Table, r *pgquery.RangeVar) (rel Rel, sources []*source, err error) {
+	defer func(changed viewChain) { b.through = changed }(b.through)
+	b.through = nil
+	locked := &lockedView{view: v}
+	if t, readOnly := b.changedTable(r, catalog.Delete); readOnly == nil {
+		locked.table, locked.through = t, b.through
+		rel, sources, err = b.scanThroughViews(t, r)
+	} else {
+		rel, sources, err = b.fromView(v, r)
+	}
+	if err == nil {
+		sources[0].view = locked
+	}
+	return rel, sources, err
+}
+
+// lockedTable returns the table whose rows are locked for a source. For a view it records the privileges that this needs.
+func (b *binder) lockedTable(src *source) (*catalog.Table, error) {
+	switch v := src.view; {
+	case v == nil && src.table.IsMaterialized():
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot lock rows in materialized view %q", src.table.Name)
+	case v == nil:
+		return src.table, nil
+	case v.table == nil:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "locking rows of view %q, which is not automatically updatable, is not supported", v.view.Name).
+			With("", "Name the tables that are to be locked, by OF.")
+	}
+	defer func(changed viewChain) { b.through = changed }(b.through)
+	b.through = src.view.through
+	b.requireOnTarget(src.view.table, catalog.MayUpdate)
+	return src.view.table, nil
+}
+
+// lockedSources returns the tables and views that a locking clause names, or all tables of the query.
 func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.LockingClause) (list []*source, err error) {
 	clause := lockName(c)
 	if len(c.LockedRels) == 0 {
@@ -76,7 +121,7 @@ func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.Locki
 				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of a query in FROM is not supported", clause).With("", "Name the tables that are to be locked, by OF.")
 			}
 		}
-		return slices.DeleteFunc(slices.Clone(s.sources), func(src *source) bool { return src.table == nil }), nil
+		return slices.DeleteFunc(slices.Clone(s.sources), func(src *source) bool { return src.table == nil && src.view == nil }), nil
 	}
 	for _, n := range c.LockedRels {
 		r := n.GetRangeVar()
@@ -88,7 +133,7 @@ func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.Locki
 		switch {
 		case i < 0:
 			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q in %s clause not found in FROM clause", r.Relname, clause).At(at)
-		case s.sources[i].table == nil:
+		case s.sources[i].table == nil && s.sources[i].view == nil:
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be applied to %q, which is not a table", clause, r.Relname).At(at)
 		}
 		list = append(list, s.sources[i])

@@ -101,7 +101,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 		return nil, err
 	}
 	on, err := b.condition(in, s.JoinCondition, "JOIN/ON")
-	return &changedRows{&Join{Kind: Left, Left: from, Right: target, On: on}, in.sources[0], in}, err
+	return &changedRows{t, &Join{Kind: Left, Left: from, Right: target, On: on}, in.sources[0], in}, err
 }
 
 // mergeClauses binds the WHEN clauses. Those for rows without a match cannot refer to the target.
@@ -173,6 +173,11 @@ func (b *binder) mergeInsert(t *catalog.Table, s *scope, when *pgquery.MergeWhen
 		c := &t.Columns[into[i]]
 		b.requirePrivilege(t, catalog.MayInsert, into[i])
 		switch {
+		case len(when.TargetList) > 0 && isPart(when.TargetList[i]) && c.Generated == "":
+			if next[into[i]], err = b.assignSubscripts(s, orNull(next[into[i]], c), when.TargetList[i].GetResTarget(), n); err != nil {
+				return nil, err
+			}
+			continue
 		case n.GetSetToDefault() != nil, c.Identity != "" && when.Override == pgquery.OverridingKind_OVERRIDING_USER_VALUE:
 			continue
 		case c.Generated != "", c.Identity == catalog.Always && when.Override != pgquery.OverridingKind_OVERRIDING_SYSTEM_VALUE:

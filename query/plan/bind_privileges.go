@@ -51,7 +51,9 @@ func (b *binder) requireSelect(c *namedColumn) {
 // requiredPrivileges adds UPDATE on each table whose rows the statement locks, and returns all required privileges.
 func (b *binder) requiredPrivileges() []RequiredPrivilege {
 	for _, l := range b.locks {
-		b.requirePrivilege(l.Table, catalog.MayUpdate)
+		if !l.throughView {
+			b.requirePrivilege(l.Table, catalog.MayUpdate)
+		}
 	}
 	return b.needs
 }

@@ -188,6 +188,14 @@ type binder struct {
 	procedures bool // see Query.Procedures
 	// views are the views whose queries are being bound, the innermost last.
 	views []*catalog.Table
+	// through are the views through which the statement changes its table.
+	through viewChain
+	// locksViews says that the query whose FROM is being bound has a locking clause.
+	locksViews bool
+	// keyless is a table that is bound as if it had no primary key; may be nil.
+	keyless *catalog.Table
+	// cursorKey is for WHERE CURRENT OF; may be nil.
+	cursorKey CursorKey
 	// names records how the names in the statement were resolved. It is nil if that is not needed.
 	names *resolvedNames
 }
@@ -294,6 +302,8 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (Rel, []namedColumn,
 		return nil, nil, err
 	}
 	defer b.leave()
+	defer func(outer bool) { b.locksViews = outer }(b.locksViews)
+	b.locksViews = len(s.LockingClause) > 0
 	loose, outermost := b.keepUnknown, b.outermost
 	b.keepUnknown, b.outermost = false, false
 	if err := b.refuseUnsupported(s); err != nil {
@@ -332,10 +342,7 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt) (Rel, []namedColumn,
 			return nil, nil, err
 		}
 	}
-	if b.repeated > 0 && (s.LimitCount != nil || s.LimitOffset != nil) {
-		rel = b.makeDeterministic(rel, out, len(s.SortClause) > 0)
-	}
-	rel, err = b.limit(around, rel, s)
+	rel, err = b.limit(around, rel, out, s)
 	if l, limited := rel.(*Limit); limited && outermost && HasSkipLocked(b.locks) {
 		rel, out = b.deferLimit(l, out)
 	}
@@ -387,11 +394,8 @@ func (b *binder) makeDeterministic(rel Rel, out []namedColumn, sorted bool) Rel 
 
 // refuseUnsupported returns an error for clauses that are not supported.
 func (b *binder) refuseUnsupported(s *pgquery.SelectStmt) error {
-	switch {
-	case s.IntoClause != nil:
+	if s.IntoClause != nil {
 		return b.unsupported(s.IntoClause.Rel, "SELECT INTO")
-	case s.LimitOption == pgquery.LimitOption_LIMIT_OPTION_WITH_TIES:
-		return b.unsupported(s.LimitCount, "WITH TIES")
 	}
 	return nil
 }

@@ -16,12 +16,14 @@ import (
 // resolvedNames records how the names in a query are resolved, so that it can be stored: with a namespace before each
 // relation, and the columns of each star. Its methods do nothing if it is nil, as in a statement that is only run.
 type resolvedNames struct {
-	current *pgquery.ColumnRef // the reference that is being resolved
-	columns map[*pgquery.ColumnRef][]resolvedColumn
-	tables  map[*pgquery.RangeVar]*catalog.Table
-	system  map[*pgquery.RangeVar]*system.Relation
-	sources map[*source]*pgquery.RangeVar
-	created map[*pgquery.FuncCall]*catalog.Function
+	current   *pgquery.ColumnRef // the reference that is being resolved
+	columns   map[*pgquery.ColumnRef][]resolvedColumn
+	tables    map[*pgquery.RangeVar]*catalog.Table
+	system    map[*pgquery.RangeVar]*system.Relation
+	sources   map[*source]*pgquery.RangeVar
+	created   map[*pgquery.FuncCall]*catalog.Function
+	sequences map[*pgquery.RangeVar]*catalog.Sequence
+	natural   map[*pgquery.JoinExpr][]string // the columns of each NATURAL JOIN
 }
 
 // A resolvedColumn is a column to which a reference refers. That of a star has several.
@@ -29,13 +31,15 @@ type resolvedColumn struct {
 	of        *source
 	name      string
 	qualified bool // its table can be named
+	namesake  bool // a table of another schema has the same name
 }
 
 func newResolvedNames() *resolvedNames {
 	return &resolvedNames{
 		columns: map[*pgquery.ColumnRef][]resolvedColumn{}, tables: map[*pgquery.RangeVar]*catalog.Table{},
 		system: map[*pgquery.RangeVar]*system.Relation{}, sources: map[*source]*pgquery.RangeVar{},
-		created: map[*pgquery.FuncCall]*catalog.Function{},
+		created: map[*pgquery.FuncCall]*catalog.Function{}, natural: map[*pgquery.JoinExpr][]string{},
+		sequences: map[*pgquery.RangeVar]*catalog.Sequence{},
 	}
 }
 
@@ -63,7 +67,8 @@ func (n *resolvedNames) addColumn(s, around *scope, of *source, c *namedColumn) 
 	for ; s != around; s = s.outer {
 		hidden = hidden || slices.ContainsFunc(s.sources, func(o *source) bool { return o.isNamed(of.name) })
 	}
-	n.columns[n.current] = append(n.columns[n.current], resolvedColumn{of, c.name, !hidden})
+	namesake := slices.ContainsFunc(around.sources, func(o *source) bool { return o.name == of.name && o.namespace != of.namespace })
+	n.columns[n.current] = append(n.columns[n.current], resolvedColumn{of, c.name, !hidden, namesake})
 }
 
 // addTable records that r names the table t, and is bound as src.
@@ -73,10 +78,44 @@ func (n *resolvedNames) addTable(r *pgquery.RangeVar, t *catalog.Table, src *sou
 	}
 }
 
+// addCopy records that a source stands for the same table as the original, if that is one.
+func (n *resolvedNames) addCopy(src, original *source) {
+	if n != nil && n.sources[original] != nil {
+		n.sources[src] = n.sources[original]
+	}
+}
+
 // addFunction records that the call f resolves to a user-defined function.
 func (n *resolvedNames) addFunction(f *pgquery.FuncCall, of *catalog.Function) {
 	if n != nil {
 		n.created[f] = of
+	}
+}
+
+// addJoin records the columns by which j joins, if it is NATURAL.
+func (n *resolvedNames) addJoin(j *pgquery.JoinExpr, names []string) {
+	if n != nil && j.IsNatural {
+		n.natural[j] = names
+	}
+}
+
+// spellOutNaturalJoins replaces NATURAL by USING, or by ON TRUE if the sides have no common column.
+func (n *resolvedNames) spellOutNaturalJoins() {
+	for j, names := range n.natural {
+		j.IsNatural, j.UsingClause = false, nil
+		for _, name := range names {
+			j.UsingClause = append(j.UsingClause, pgquery.MakeStrNode(name))
+		}
+		if len(names) == 0 {
+			j.Quals = &pgquery.Node{Node: &pgquery.Node_AConst{AConst: &pgquery.A_Const{Val: &pgquery.A_Const_Boolval{Boolval: &pgquery.Boolean{Boolval: true}}}}}
+		}
+	}
+}
+
+// addSequence records that r names a sequence.
+func (n *resolvedNames) addSequence(r *pgquery.RangeVar, q *catalog.Sequence) {
+	if n != nil {
+		n.sequences[r] = q
 	}
 }
 
@@ -95,6 +134,7 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, as func(*catalog.Table) *
 		before string
 	}
 	var unnamed []named
+	n.spellOutNaturalJoins()
 	parse.Walk(q.ProtoReflect(), func(m any) bool { // before anything changes: the names that columns of results have
 		if s, ok := m.(*pgquery.SelectStmt); ok {
 			s.TargetList = n.expandStars(s.TargetList)
@@ -121,6 +161,8 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, as func(*catalog.Table) *
 				r.Schemaname, r.Relname = as(t).SchemaName(), as(t).Name
 			} else if of := n.system[r]; of != nil {
 				r.Schemaname = of.Schema
+			} else if q := n.sequences[r]; q != nil {
+				r.Schemaname = q.SchemaName()
 			}
 		}
 		return true
@@ -166,7 +208,7 @@ func (n *resolvedNames) qualifyColumn(r *pgquery.ColumnRef, c resolvedColumn, as
 	fields := []*pgquery.Node{pgquery.MakeStrNode(name)}
 	if c.qualified || len(r.Fields) > 1 && table != "" {
 		fields = append([]*pgquery.Node{pgquery.MakeStrNode(table)}, fields...)
-		if len(r.Fields) > 2 && namespace != "" {
+		if (len(r.Fields) > 2 || c.namesake) && namespace != "" {
 			fields = append([]*pgquery.Node{pgquery.MakeStrNode(namespace)}, fields...)
 		}
 	}

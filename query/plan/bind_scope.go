@@ -35,6 +35,7 @@ type source struct {
 	namespace string // of a table without an alias, empty for other sources
 	columns   []namedColumn
 	table     *catalog.Table // nil for other sources
+	view      *lockedView    // a view in a query with a locking clause; nil for other sources
 	single    bool           // a function with one column, to which the source's name also refers
 }
 

@@ -13,31 +13,51 @@ import (
 
 // assignSubscripts binds SET column[subscripts] = val, and returns the column's new value. old is its value before.
 func (b *binder) assignSubscripts(s *scope, old *Expr, r *pgquery.ResTarget, val *pgquery.Node) (*Expr, error) {
-	at := b.positionOf(r.Location)
-	switch {
-	case slices.ContainsFunc(r.Indirection, func(n *pgquery.Node) bool { return n.GetAIndices() == nil }):
-		return nil, b.unsupported(r, "assignment to a field of a column")
-	case val.GetSetToDefault() != nil:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot set an array element to DEFAULT").At(at)
-	case !isArray(old) && old.Kind() != value.JSONB:
-		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", typeText(old.Type)).At(at)
-	}
-	name, partType, bind := function.WithElement, old.Type, b.assignedArraySubscripts
-	switch {
-	case old.Kind() == value.JSONB:
-		name, bind = function.WithMember, b.assignedDocumentSubscripts
-	case hasSlice(r.Indirection):
-		name = function.WithSlice
-	default:
-		partType = old.Type.ElementType()
-	}
-	args, err := bind(s, old, r.Indirection)
-	if err != nil {
-		return nil, atPosition(err, at)
+	if val.GetSetToDefault() != nil {
+		return nil, errDefaultOfPart(b.positionOf(r.Location))
 	}
 	part, err := b.expr(s, val)
 	if err != nil {
 		return nil, err
+	}
+	return b.assignPart(s, old, r, part)
+}
+
+func errDefaultOfPart(at int) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot set an array element to DEFAULT").At(at)
+}
+
+// assignedPartType returns the type of the part that the subscripts of r name in a column of type t.
+func (b *binder) assignedPartType(t value.Type, r *pgquery.ResTarget) (value.Type, error) {
+	switch {
+	case slices.ContainsFunc(r.Indirection, func(n *pgquery.Node) bool { return n.GetAIndices() == nil }):
+		return t, b.unsupported(r, "assignment to a field of a column")
+	case t.Kind == value.JSONB:
+		return t, nil
+	case !isArray(&Expr{Type: t}):
+		return t, sqlstate.New(sqlstate.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", typeText(t)).At(b.positionOf(r.Location))
+	case hasSlice(r.Indirection):
+		return t, nil
+	}
+	return t.ElementType(), nil
+}
+
+// assignPart returns the value old with part in the place that the subscripts of r name.
+func (b *binder) assignPart(s *scope, old *Expr, r *pgquery.ResTarget, part *Expr) (*Expr, error) {
+	at := b.positionOf(r.Location)
+	partType, err := b.assignedPartType(old.Type, r)
+	if err != nil {
+		return nil, err
+	}
+	name, bind := function.WithElement, b.assignedArraySubscripts
+	if old.Kind() == value.JSONB {
+		name, bind = function.WithMember, b.assignedDocumentSubscripts
+	} else if hasSlice(r.Indirection) {
+		name = function.WithSlice
+	}
+	args, err := bind(s, old, r.Indirection)
+	if err != nil {
+		return nil, atPosition(err, at)
 	}
 	if !isUntyped(part) && part.Type != partType && !isAssignable(part.Type, partType) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "subscripted assignment to %q requires type %s but expression is of type %s", r.Name, typeText(partType), typeText(part.Type)).

@@ -17,11 +17,11 @@ func BindUpdate(schema *catalog.Schema, sql string, s *pgquery.UpdateStmt, param
 }
 
 func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
-	w, err := b.bindChangedRows(catalog.MayUpdate, s.Relation, s.WithClause, s.FromClause, s.WhereClause)
+	w, err := b.bindChangedRows(catalog.Update, s.Relation, s.WithClause, s.FromClause, s.WhereClause)
 	if err != nil {
 		return nil, err
 	}
-	t := w.of.table
+	t := w.table
 	next, err := b.assignments(t, w.scope, s.TargetList)
 	if err != nil {
 		return nil, err
@@ -40,11 +40,15 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 	for _, n := range list {
 		r := n.GetResTarget()
 		at := b.positionOf(r.Location)
-		i, err := tableColumn(t, r.Name, at)
+		named, err := tableColumn(b.through.named(t), r.Name, at)
 		if err != nil {
 			return nil, err
 		}
-		b.requirePrivilege(t, catalog.MayUpdate, i)
+		i, err := b.through.storedColumn(named, catalog.Update)
+		if err != nil {
+			return nil, err
+		}
+		b.requireOnTarget(t, catalog.MayUpdate, named)
 		if all, assigned := whole[i]; assigned && (all || len(r.Indirection) == 0) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
 		}
@@ -59,19 +63,28 @@ func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (
 // assignment binds one item of a SET clause, and returns the new value of its column c. old is the value before.
 func (b *binder) assignment(s *scope, c *catalog.Column, old *Expr, r *pgquery.ResTarget) (*Expr, error) {
 	val := r.Val
-	if m := val.GetMultiAssignRef(); m != nil { // (a, b) = (1, 2)
+	if m := val.GetMultiAssignRef(); m != nil && m.Source.GetSubLink() == nil { // (a, b) = (1, 2)
 		row := m.Source.GetRowExpr()
 		if row == nil {
-			return nil, b.unsupported(r, "SET of several columns to a query")
+			return nil, errNoRowSource(b.positionOf(r.Location))
 		}
 		if int(m.Ncolumns) != len(row.Args) {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "number of columns does not match number of values").At(b.positionOf(r.Location))
+			return nil, errColumnCount(b.positionOf(r.Location))
 		}
 		val = row.Args[m.Colno-1]
 	}
 	switch {
 	case (c.Identity == catalog.Always || c.Generated != "") && val.GetSetToDefault() == nil:
 		return nil, errGenerated("column %q can only be updated to DEFAULT", c)
+	case val.GetMultiAssignRef() != nil:
+		e, err := b.subqueryColumn(s, val.GetMultiAssignRef())
+		if err != nil {
+			return nil, err
+		}
+		if len(r.Indirection) > 0 {
+			return b.assignPart(s, old, r, e)
+		}
+		return b.assign(e, c)
 	case len(r.Indirection) > 0:
 		return b.assignSubscripts(s, old, r, val)
 	case val.GetSetToDefault() != nil:
@@ -84,13 +97,35 @@ func (b *binder) assignment(s *scope, c *catalog.Column, old *Expr, r *pgquery.R
 	return b.assign(e, c)
 }
 
-// targetColumn returns the column that the column list of an INSERT names. It refuses a part of a column.
-func (b *binder) targetColumn(t *catalog.Table, r *pgquery.ResTarget) (int, error) {
-	i, err := tableColumn(t, r.Name, b.positionOf(r.Location))
-	if err == nil && len(r.Indirection) > 0 {
-		err = b.unsupported(r, "INSERT into a subscript or field of a column")
+func errNoRowSource(at int) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression").At(at)
+}
+
+func errColumnCount(at int) error {
+	return sqlstate.New(sqlstate.SyntaxError, "number of columns does not match number of values").At(at)
+}
+
+// subqueryColumn binds one column of SET (a, b) = (SELECT ...) as a scalar subquery. The query runs for each column, so it must
+// return the same row each time.
+func (b *binder) subqueryColumn(s *scope, m *pgquery.MultiAssignRef) (*Expr, error) {
+	l := m.Source.GetSubLink()
+	at := b.positionOf(l.Location)
+	if l.SubLinkType != pgquery.SubLinkType_EXPR_SUBLINK {
+		return nil, errNoRowSource(at)
 	}
-	return i, err
+	b.repeated++
+	defer func() { b.repeated-- }()
+	rel, out, err := b.query(s, l.Subselect.GetSelectStmt())
+	switch {
+	case err != nil:
+		return nil, err
+	case len(out) != int(m.Ncolumns):
+		return nil, errColumnCount(at)
+	case len(out) > 1 && Volatile(rel):
+		return nil, b.unsupported(l, "SET of several columns to a query that calls volatile functions")
+	}
+	e := b.unknownAsText(columnRef(out[m.Colno-1].id, out[m.Colno-1].typ))
+	return &Expr{Op: Scalar, Type: e.Type, Sub: &Project{Input: rel, Columns: []Computed{{b.newID(), e}}}, At: at}, nil
 }
 
 // BindDelete binds a DELETE. The parameters are those of Bind.
@@ -100,15 +135,16 @@ func BindDelete(schema *catalog.Schema, sql string, s *pgquery.DeleteStmt, param
 }
 
 func (b *binder) bindDelete(s *pgquery.DeleteStmt) (*Change, error) {
-	w, err := b.bindChangedRows(catalog.MayDelete, s.Relation, s.WithClause, s.UsingClause, s.WhereClause)
+	w, err := b.bindChangedRows(catalog.Delete, s.Relation, s.WithClause, s.UsingClause, s.WhereClause)
 	if err != nil {
 		return nil, err
 	}
-	return b.buildChange(w.of.table, w.rel, w.of.columns[:len(w.of.table.Columns)], nil, w.others(), s.Relation, s.ReturningList)
+	return b.buildChange(w.table, w.rel, w.of.columns[:len(w.table.Columns)], nil, w.others(), s.Relation, s.ReturningList)
 }
 
 // changedRows are the rows that an UPDATE or DELETE changes, joined with its other tables.
 type changedRows struct {
+	table *catalog.Table
 	rel   Rel
 	of    *source
 	scope *scope
@@ -119,16 +155,21 @@ func (w *changedRows) others() *scope {
 	return &scope{ctes: w.scope.ctes, sources: w.scope.sources[1:]}
 }
 
-// bindChangedRows binds the table, WITH, FROM or USING, and WHERE of an UPDATE or DELETE. may is the privilege that
-// the statement needs on the table.
-func (b *binder) bindChangedRows(may catalog.Privileges, r *pgquery.RangeVar, with *pgquery.WithClause, from []*pgquery.Node, cond *pgquery.Node) (*changedRows, error) {
-	t, err := b.table(r)
+// bindChangedRows binds the table, WITH, FROM or USING, and WHERE of an UPDATE or DELETE. It records
+// the privilege that the change e needs.
+func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgquery.WithClause, from []*pgquery.Node, cond *pgquery.Node) (*changedRows, error) {
+	t, err := b.changedTable(r, e)
 	if err != nil {
 		return nil, err // even if a CTE has the same name
 	}
-	b.requirePrivilege(t, may)
-	s := &scope{}
-	rel, sources, err := b.scan(t, r)
+	s, may, scan := &scope{}, catalog.MayUpdate, b.scan
+	if e == catalog.Delete {
+		may = catalog.MayDelete
+	}
+	if b.requireOnTarget(t, may); b.through != nil {
+		scan = b.scanThroughViews
+	}
+	rel, sources, err := scan(t, r)
 	if err != nil {
 		return nil, err
 	}
@@ -153,13 +194,21 @@ func (b *binder) bindChangedRows(may catalog.Privileges, r *pgquery.RangeVar, wi
 		}
 		s = in
 	}
-	if cond != nil {
-		s.place = "WHERE"
-		c, err := b.condition(s, cond, "WHERE")
-		if err != nil {
-			return nil, err
-		}
-		rel = &Filter{rel, c}
+	w := &changedRows{t, rel, sources[0], s}
+	return w, b.filterChangedRows(w, cond)
+}
+
+// filterChangedRows adds the WHERE clause of an UPDATE or DELETE to w. cond may be nil.
+func (b *binder) filterChangedRows(w *changedRows, cond *pgquery.Node) (err error) {
+	if cond == nil {
+		return nil
 	}
-	return &changedRows{rel, sources[0], s}, nil
+	filter := &Filter{Input: w.rel}
+	w.rel, w.scope.place = filter, "WHERE"
+	if current := cond.GetCurrentOfExpr(); current != nil {
+		filter.Cond, err = b.currentRowCondition(w.of, current)
+	} else {
+		filter.Cond, err = b.condition(w.scope, cond, "WHERE")
+	}
+	return err
 }

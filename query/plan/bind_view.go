@@ -2,6 +2,8 @@ package plan
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -15,7 +17,7 @@ import (
 // fromView binds a view in FROM, as a subquery.
 func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source, error) {
 	if slices.Contains(b.views, t) {
-		return nil, nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "infinite recursion detected in rules for relation %q", t.Name)
+		return nil, nil, errViewRecursion(t)
 	}
 	rel, out, err := b.viewQuery(t)
 	if err != nil {
@@ -29,30 +31,42 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source
 	return rel, []*source{src}, err
 }
 
-// viewQuery binds the query of a view. The privileges that it needs are recorded as those of the view's owner.
+func errViewRecursion(v *catalog.Table) error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, "infinite recursion detected in rules for relation %q", v.Name)
+}
+
+// viewQuery binds the query of a view.
 func (b *binder) viewQuery(t *catalog.Table) (Rel, []namedColumn, error) {
 	q, err := parseQuery(t.View.Query)
 	if err != nil {
 		return nil, nil, err
 	}
-	around := *b
-	b.sql, b.bytes, b.runes, b.systemColumns = t.View.Query, 0, 0, nil
-	b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = nil, nil, 0, false, false
-	b.views = append(slices.Clip(b.views), t)
+	defer b.enterView(t)()
 	rel, out, err := b.query(nil, q)
-	for _, n := range b.needs {
-		if n.View == nil {
-			n.View = t
-		}
-		around.needs = append(around.needs, n)
-	}
-	b.sql, b.bytes, b.runes, b.systemColumns = around.sql, around.bytes, around.runes, around.systemColumns
-	b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = around.needs, around.names, around.repeated, around.keepUnknown, around.outermost
-	b.views = around.views
 	if err == nil && len(out) < len(t.Columns) {
 		err = sqlstate.New(sqlstate.InternalError, "the query of view %q has %d columns, expected %d", t.Name, len(out), len(t.Columns))
 	}
 	return rel, out, err
+}
+
+// enterView makes b bind parts of a view's query until leave is called. The privileges that they need are recorded as those of the
+// view's owner.
+func (b *binder) enterView(t *catalog.Table) (leave func()) {
+	around := *b
+	b.sql, b.bytes, b.runes, b.systemColumns = t.View.Query, 0, 0, nil
+	b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = nil, nil, 0, false, false
+	b.views = append(slices.Clip(b.views), t)
+	return func() {
+		for _, n := range b.needs {
+			if n.View == nil {
+				n.View = t
+			}
+			around.needs = append(around.needs, n)
+		}
+		b.sql, b.bytes, b.runes, b.systemColumns = around.sql, around.bytes, around.runes, around.systemColumns
+		b.needs, b.names, b.repeated, b.keepUnknown, b.outermost = around.needs, around.names, around.repeated, around.keepUnknown, around.outermost
+		b.views = around.views
+	}
 }
 
 // parseQuery parses the stored query of a view.
@@ -67,7 +81,8 @@ func parseQuery(text string) (*pgquery.SelectStmt, error) {
 // BindCreateView binds a CREATE VIEW. It returns the view, which has no IDs yet, or the next definition of the one that it replaces.
 func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t *catalog.Table, err error) {
 	b := &binder{schema: schema, sql: sql}
-	if err := b.refuseViewOptions(s); err != nil {
+	view, err := viewOptions(s)
+	if err != nil {
 		return nil, err
 	}
 	query, columns, temporary, err := bindViewQuery(schema, sql, s.Query, s.Aliases)
@@ -89,24 +104,59 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 			return nil, err
 		}
 	}
-	if t.View = (&catalog.View{Query: query}); old == nil || !s.Replace {
+	t.View, view.Query, view.Simple = view, query, isSimpleQuery(schema, query)
+	if view.CheckOption != "" {
+		if why := whyReadOnly(system.SourceOf(schema, t), catalog.Update); why != "" {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").With("", why)
+		}
+	}
+	if old == nil || !s.Replace {
 		t.Columns = columns
 		return t, nil
 	}
 	return t, replaceColumns(t, columns)
 }
 
-// refuseViewOptions returns an error for WITH CHECK OPTION, and for any option but security_barrier.
-func (b *binder) refuseViewOptions(s *pgquery.ViewStmt) error {
-	if s.WithCheckOption > pgquery.ViewCheckOption_NO_CHECK_OPTION {
-		return b.unsupported(s.View, "WITH CHECK OPTION")
-	}
+// viewOptions returns a view with the options of CREATE VIEW, and no query yet. security_barrier has no effect.
+func viewOptions(s *pgquery.ViewStmt) (*catalog.View, error) {
+	v := &catalog.View{CheckOption: map[pgquery.ViewCheckOption]string{
+		pgquery.ViewCheckOption_LOCAL_CHECK_OPTION: catalog.LocalCheck, pgquery.ViewCheckOption_CASCADED_CHECK_OPTION: catalog.CascadedCheck,
+	}[s.WithCheckOption]}
 	for _, n := range s.Options {
-		if name := n.GetDefElem().GetDefname(); name != "security_barrier" {
-			return b.unsupported(s.View, "WITH "+name)
+		o := n.GetDefElem()
+		word := optionWord(o)
+		switch {
+		case o.Defname == "security_barrier", o.Defname == "security_invoker":
+			on, err := value.Parse(word, boolean)
+			if err != nil {
+				return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for boolean option %q: %s", o.Defname, word)
+			}
+			v.Invoker = v.Invoker || o.Defname == "security_invoker" && on.Bool()
+		case o.Defname != "check_option":
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Defname)
+		case v.CheckOption != "":
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "parameter %q specified more than once", o.Defname)
+		case word != catalog.LocalCheck && word != catalog.CascadedCheck:
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for enum option %q: %s", o.Defname, word).With(`Valid values are "local" and "cascaded".`, "")
+		default:
+			v.CheckOption = word
 		}
 	}
-	return nil
+	return v, nil
+}
+
+// optionWord returns the value of an option in lower case. An option without a value is true.
+func optionWord(o *pgquery.DefElem) string {
+	switch arg := o.Arg; {
+	case arg == nil:
+		return "true"
+	case arg.GetInteger() != nil:
+		return strconv.Itoa(int(arg.GetInteger().Ival))
+	case arg.GetTypeName() != nil: // a word that is no keyword
+		_, name := parse.QualifiedName(arg.GetTypeName().Names)
+		return strings.ToLower(name)
+	}
+	return strings.ToLower(o.Arg.GetString_().GetSval())
 }
 
 // bindViewQuery binds the query of a new view. It returns the text to store, the columns, and whether the query reads temporary tables.
@@ -131,7 +181,16 @@ func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases 
 	b.names.qualify(s, func(t *catalog.Table) *catalog.Table { return t })
 	b.qualifyTypes(n)
 	text, err = queryText(b.names.nameResults(s, visibleColumnNames(columns)))
-	return text, columns, slices.ContainsFunc(b.tables, func(t *catalog.Table) bool { return catalog.IsTemporary(t.Namespace) }), err
+	if err == nil && !returnsColumns(schema, text, columns) {
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "a view whose columns cannot be told apart by their names is not supported").
+			With("", "Give each column of its subqueries and joins a name of its own.")
+	}
+	return text, columns, slices.ContainsFunc(b.needs, isOnTemporary), err
+}
+
+// isOnTemporary reports whether a privilege is one on a temporary relation.
+func isOnTemporary(n RequiredPrivilege) bool {
+	return n.Table != nil && catalog.IsTemporary(n.Table.Namespace) || n.Sequence != nil && catalog.IsTemporary(n.Sequence.Namespace)
 }
 
 // columnsOfQuery returns the columns of a view for the output of its query. aliases rename the first ones. Duplicate
@@ -203,6 +262,16 @@ func bindStoredQuery(schema *catalog.Schema, v *catalog.Table) (*binder, *pgquer
 	return b, q, err
 }
 
+// ViewNeedsKey reports whether a view relies on the primary key of t: it groups by the key, and returns other columns.
+func ViewNeedsKey(schema *catalog.Schema, v, t *catalog.Table) bool {
+	b := &binder{schema: schema, sql: v.View.Query, outermost: true, keyless: t}
+	q, err := parseQuery(v.View.Query)
+	if err == nil {
+		_, _, err = b.query(nil, q)
+	}
+	return sqlstate.Of(err) == sqlstate.GroupingError
+}
+
 // RenameInView returns the query text of a view after tables or columns that it reads have been renamed. as maps each
 // table to its new definition.
 func RenameInView(schema *catalog.Schema, v *catalog.Table, as func(*catalog.Table) *catalog.Table) (string, error) {
@@ -210,6 +279,7 @@ func RenameInView(schema *catalog.Schema, v *catalog.Table, as func(*catalog.Tab
 	if err != nil {
 		return "", err
 	}
+	b.names.keepTableNames(q, as)
 	b.names.qualify(q, as)
 	return queryText(q)
 }

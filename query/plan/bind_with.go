@@ -1,24 +1,82 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // bindWith binds the CTEs of a WITH clause.
 func (b *binder) bindWith(s *scope, w *pgquery.WithClause) error {
 	inner := b.inner
-	for i := range w.Ctes {
-		var err error
+	order, err := b.dependencyOrder(w)
+	if err != nil {
+		return err
+	}
+	for _, i := range order {
 		b.inner = inner
 		if w, err = b.bindCTE(s, w, i); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// dependencyOrder returns the positions of the queries of a WITH clause in the order in which they are bound. With RECURSIVE, a query
+// can refer to later ones.
+func (b *binder) dependencyOrder(w *pgquery.WithClause) (order []int, err error) {
+	pending := make([]int, len(w.Ctes))
+	for i := range pending {
+		pending[i] = i
+	}
+	if !w.Recursive || len(pending) == 1 {
+		return pending, nil
+	}
+	names := make([]map[string]bool, len(w.Ctes))
+	for i, n := range w.Ctes {
+		names[i] = referencedCTEs(w, n.GetCommonTableExpr())
+	}
+	for len(pending) > 0 {
+		ready := slices.IndexFunc(pending, func(i int) bool { return len(names[i]) == 0 })
+		switch {
+		case ready < 0:
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "mutual recursion between WITH items is not implemented").At(b.positionOf(w.Location))
+		case ready > 0 && slices.ContainsFunc(w.Ctes, isModifyingCTE): // the session runs these in the order of the text
+			return nil, b.unsupported(w, "a reference to a later query of a WITH clause that changes rows")
+		}
+		for _, of := range names {
+			delete(of, w.Ctes[pending[ready]].GetCommonTableExpr().Ctename)
+		}
+		order = append(order, pending[ready])
+		pending = slices.Delete(pending, ready, ready+1)
+	}
+	return order, nil
+}
+
+func isModifyingCTE(n *pgquery.Node) bool {
+	return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil
+}
+
+// referencedCTEs returns the names of the other queries of w to which e refers.
+func referencedCTEs(w *pgquery.WithClause, e *pgquery.CommonTableExpr) map[string]bool {
+	names := map[string]bool{}
+	parse.Walk(e.Ctequery.ProtoReflect(), func(n any) bool {
+		if r, ok := n.(*pgquery.RangeVar); ok && r.Relname != e.Ctename && definesCTE(w, r.Relname) {
+			names[r.Relname] = true
+		}
+		return true
+	})
+	for name := range names { // an inner WITH or a schema can give the name another meaning
+		f := selfReferenceFinder{name: name}
+		if f.search(e.Ctequery.ProtoReflect(), ""); len(f.found) == 0 {
+			delete(names, name)
+		}
+	}
+	return names
 }
 
 // bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, with a placeholder

@@ -222,7 +222,7 @@ func TestNotSupported(t *testing.T) {
 		"select generate_series(1, 2), count(*) group by 1":                                                "set-returning functions are not supported in GROUP BY, aggregates and windows",
 		"select 1 where generate_series(1, 2) = 1":                                                         "set-returning functions are not allowed here",
 		"select '1'::point": `type "point" does not exist (SQLSTATE 42704, at character 13)`,
-		"select a from (values (1)) as x (a) order by a fetch first 1 row with ties": "WITH TIES is not supported",
+		"select a from (values (1)) as x (a) order by a fetch first (random()) row with ties": "WITH TIES with a volatile count or offset is not supported",
 	} {
 		list, err := parse.Parse(sql)
 		require.NoError(t, err, sql)

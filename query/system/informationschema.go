@@ -17,28 +17,28 @@ func yesOrNo(b bool) string {
 
 // fillInfoTables adds the rows of information_schema.tables.
 func fillInfoTables(w *pgCatalog, add func(row)) {
-	table := func(schema, name, kind string) {
+	table := func(schema, name, kind string, insertable bool) {
 		add(row{
-			"table_catalog": Database, "table_schema": schema, "table_name": name, "table_type": kind, "is_insertable_into": yesOrNo(Find(schema, name) == nil && kind != "VIEW"),
+			"table_catalog": Database, "table_schema": schema, "table_name": name, "table_type": kind, "is_insertable_into": yesOrNo(insertable),
 			"is_typed": "NO",
 		})
 	}
 	for _, r := range sortedRelations {
 		if r.view {
-			table(r.Schema, r.Name, "VIEW")
+			table(r.Schema, r.Name, "VIEW", false)
 		} else {
-			table(r.Schema, r.Name, "BASE TABLE")
+			table(r.Schema, r.Name, "BASE TABLE", false)
 		}
 	}
 	for _, t := range w.tables {
 		switch {
 		case t.IsView():
-			table(t.schema, t.Name, "VIEW")
+			table(t.schema, t.Name, "VIEW", w.isWritable(t.Table))
 		case t.IsMaterialized(): // which the standard does not know
 		case catalog.IsTemporary(t.schema):
-			table(t.schema, t.Name, "LOCAL TEMPORARY")
+			table(t.schema, t.Name, "LOCAL TEMPORARY", true)
 		default:
-			table(t.schema, t.Name, "BASE TABLE")
+			table(t.schema, t.Name, "BASE TABLE", true)
 		}
 	}
 }
@@ -62,6 +62,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 		}
 	}
 	for _, t := range w.tables {
+		assignable := assignableColumns(w.schema, t.Table)
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			if c.Hidden || t.IsMaterialized() {
@@ -81,7 +82,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 				more["domain_catalog"], more["domain_schema"], more["domain_name"], notNull = Database, d.SchemaName(), d.Name, notNull || d.Domain.NotNull
 			}
 			if t.IsView() {
-				more = row{"is_updatable": "NO"}
+				more = row{"is_updatable": yesOrNo(assignable != nil && assignable[i])}
 			}
 			column(t.schema, t.Name, c.Name, i+1, c.Type, notNull, standard, more)
 		}

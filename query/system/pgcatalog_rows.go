@@ -48,6 +48,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 			}
 			if t.IsView() {
 				r["relkind"], r["relam"], r["relfilenode"], r["relreplident"] = "v", 0, 0, "n"
+				r["reloptions"] = viewOptions(t.View)
 			}
 		} else {
 			r["relkind"], r["relam"], r["relnatts"], r["relreplident"] = "i", btreeOID, len(x.allColumns()), "n"

@@ -207,6 +207,7 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Catalog + ".pg_views":                        fillViews,
 	Catalog + ".pg_matviews":                     fillMaterializedViews,
 	Catalog + ".pg_rewrite":                      fillRewrite,
+	Information + ".column_column_usage":         fillColumnUsage,
 	Information + ".views":                       fillInfoViews,
 	Catalog + ".pg_indexes":                      fillIndexes,
 	Catalog + ".pg_sequence":                     fillSequence,

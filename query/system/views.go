@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -133,12 +134,29 @@ func fillMaterializedViews(w *pgCatalog, add func(row)) {
 func fillInfoViews(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		if t.IsView() {
+			writable := yesOrNo(w.isWritable(t.Table))
 			add(row{
-				"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "view_definition": w.viewDefinition(t.Table), "check_option": "NONE",
-				"is_updatable": "NO", "is_insertable_into": "NO", "is_trigger_updatable": "NO", "is_trigger_deletable": "NO", "is_trigger_insertable_into": "NO",
+				"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "view_definition": w.viewDefinition(t.Table),
+				"check_option": strings.ToUpper(cmp.Or(t.View.CheckOption, "none")),
+				"is_updatable": writable, "is_insertable_into": writable, "is_trigger_updatable": "NO", "is_trigger_deletable": "NO", "is_trigger_insertable_into": "NO",
 			})
 		}
 	}
+}
+
+// viewOptions returns the reloptions of a view, null if it has none.
+func viewOptions(v *catalog.View) value.Value {
+	var list []value.Value
+	if v.Invoker {
+		list = append(list, value.NewText("security_invoker=true"))
+	}
+	if v.CheckOption != "" {
+		list = append(list, value.NewText("check_option="+v.CheckOption))
+	}
+	if list == nil {
+		return value.Value{}
+	}
+	return value.NewArray(list)
 }
 
 // ruleOID returns the OID of the rule by which PostgreSQL replaces a view by its query.

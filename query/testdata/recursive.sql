@@ -45,3 +45,5 @@ with recursive n (i) as (select 1 union all select i + 1 from n where i < 3 orde
 with recursive n (i) as (select 1 union all select i + 1 from n limit 3) select i from n;
 with recursive n (i, j) as (select 1 union all select i + 1 from n) select i from n;
 with n (i) as (select 1 union all select i + 1 from n) select i from n;
+-- One step can be endless.
+with recursive a (n) as (select 1 union all (with recursive b (m) as (select n from a union all select m + 1 from b) select m from b)) select * from a limit 5;

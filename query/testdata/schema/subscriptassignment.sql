@@ -61,3 +61,13 @@ update short_lists set l[2] = 2 returning l;
 update short_lists set l[3] = 3;
 drop table short_lists;
 drop domain short_list;
+-- Subscripts in the column list of INSERT.
+create table parts (id int primary key, a int[] default '{7,7,7}', j jsonb, n int);
+insert into parts (id, a[2], a[3], j['k']) values (1, '5', 6.2, '1'), (2, null, 1, '"x"') returning *;
+insert into parts (id, a[1:2]) select 3, '{1,2}' returning *;
+merge into parts using (select 4 as x) s on id = x when not matched then insert (id, a[x], j[0]) values (x, x, 'true');
+select * from parts where id = 4;
+insert into parts (id, a[1]) values (5, default);
+insert into parts (id, a[1], a) values (5, 1, '{}');
+insert into parts (id, n[1]) values (5, 1);
+insert into parts (id, a[1]) values (5, true);

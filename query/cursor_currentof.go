@@ -1,0 +1,98 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/row"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// lockedRows identify the table rows of a cursor with FOR UPDATE or FOR SHARE, by their primary keys, for WHERE CURRENT OF.
+//
+// The locks keep other transactions from changing these rows. The cursor's own transaction can give a row another key, or a key to
+// another row. WHERE CURRENT OF is refused if that may have happened: see noteKeyChanges.
+type lockedRows struct {
+	locks []plan.Lock
+	keys  [][]value.Value // by row of the cursor: the hidden columns of its query
+	// rekeyed are the OIDs of the tables in which any row may have lost its key.
+	rekeyed map[uint32]bool
+	// lost are the single rows that may have, by rowKey. A join can return them again.
+	lost map[string]bool
+}
+
+// keepLockedRows copies the hidden columns of the rows of a locking query.
+func (l *lockedRows) keepLockedRows(q *plannedQuery, rows [][]value.Value) {
+	*l = lockedRows{locks: q.Locks, keys: make([][]value.Value, len(rows)), rekeyed: map[uint32]bool{}, lost: map[string]bool{}}
+	for i, r := range rows {
+		l.keys[i] = slices.Clone(r[len(r)-q.Hidden:])
+	}
+}
+
+func tableOID(t *catalog.Table) uint32 { return system.PlaceOf(t, 0).Table }
+
+// cursorKey is the plan.CursorKey of the session's cursors.
+func (s *Session) cursorKey(name string, t *catalog.Table) ([]value.Value, error) {
+	c, err := s.findCursor(name)
+	if err != nil {
+		return nil, err
+	}
+	oid := tableOID(t)
+	locks := slices.DeleteFunc(slices.Clone(c.locked.locks), func(l plan.Lock) bool { return tableOID(l.Table) != oid })
+	switch {
+	case c.committed:
+		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q is held from a previous transaction", name)
+	case c.locked.locks == nil:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF a cursor without FOR UPDATE or FOR SHARE is not supported").
+			With("", "Add FOR UPDATE to the query of the cursor.")
+	case len(locks) == 0:
+		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q does not have a FOR UPDATE/SHARE reference to table %q", name, t.Name)
+	case len(locks) > 1:
+		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q has multiple FOR UPDATE/SHARE references to table %q", name, t.Name)
+	case c.at == 0 || c.beyond:
+		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q is not positioned on a row", name)
+	case c.locked.rekeyed[oid], c.locked.lost[c.locked.rowKey(t, c.at)]:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF is not supported after rows of table %q were deleted or got another primary key", t.Name).
+			With("", "Name the row by its primary key.")
+	}
+	return c.locked.primaryKey(t, c.at), nil
+}
+
+// primaryKey returns the key in the locked table t of the cursor's row with a number from 1.
+func (l *lockedRows) primaryKey(t *catalog.Table, number int64) (key []value.Value) {
+	i := slices.IndexFunc(l.locks, func(lock plan.Lock) bool { return tableOID(lock.Table) == tableOID(t) })
+	for _, at := range l.locks[i].Key {
+		key = append(key, l.keys[number-1][at])
+	}
+	return key
+}
+
+// rowKey returns primaryKey with the table as a text.
+func (l *lockedRows) rowKey(t *catalog.Table, number int64) string {
+	return string(row.Append([]byte(t.QualifiedName()+"\x00"), l.primaryKey(t, number)))
+}
+
+// noteKeyChanges tells the session's cursors about a change that deletes rows or assigns their primary key. A hidden row ID is never
+// assigned or used again.
+func (s *Session) noteKeyChanges(change *plan.Change) {
+	if change.Conflict != nil && change.Conflict.Update != nil {
+		change = change.Conflict.Update
+	}
+	t := change.Table
+	deletes := !change.New || slices.Contains(change.Merges, catalog.Delete)
+	if !t.HasPrimaryKey() || !deletes && !slices.ContainsFunc(change.Sets, func(i int) bool { return slices.Contains(t.Key, i) }) {
+		return
+	}
+	for name, c := range s.open {
+		switch {
+		case c.locked.locks == nil:
+		case name == change.Cursor:
+			c.locked.lost[c.locked.rowKey(t, c.at)] = true
+		default:
+			c.locked.rekeyed[tableOID(t)] = true
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package query_test
+
+import "testing"
+
+// WHERE CURRENT OF finds its row by the primary key, so it is refused if another row may have that key.
+func TestCurrentOfChangesNoOtherRow(t *testing.T) {
+	s := boot(t, 1, 0).engines[0].Session()
+	play(t, s, []step{{"create table t (id int primary key, v text)", nil}, {"insert into t values (1, 'old')", nil}})
+	for _, free := range []string{"update t set id = 2", "delete from t", "update t set id = 2 where current of c"} {
+		play(t, s, []step{
+			{"begin", nil}, {"declare c cursor for select v from t for update", nil}, {"fetch c", []string{"old"}},
+			{free, nil}, {"insert into t values (1, 'new')", nil}, {"delete from t where current of c", []string{"!0A000"}}, {"rollback", nil},
+		})
+	}
+	play(t, s, []step{
+		{"begin", nil}, {"declare c cursor for select v from t", nil}, {"fetch c", []string{"old"}},
+		{"delete from t where current of c", []string{"!0A000"}}, {"rollback", nil},
+		{"create view v as select * from t where id > 0 with check option", nil},
+		{"insert into v values (1, 'new') on conflict do nothing", []string{"!0A000"}},
+	})
+}

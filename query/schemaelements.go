@@ -1,0 +1,68 @@
+package query
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// createSchemaElements runs the statements within a CREATE SCHEMA, in the block that has just created the schema. As in PostgreSQL,
+// they run as the schema's owner, with the schema first in the search path, and ordered by their kinds.
+func (st *statement) createSchemaElements(ctx context.Context, name string, owner uint32, elements []*pgquery.Node) error {
+	list := make([]*pgquery.Node, len(elements))
+	for i, n := range elements {
+		list[i] = proto.CloneOf(n)
+		switch _, r := schemaElement(list[i]); {
+		case r == nil:
+		case r.Schemaname != "" && r.Schemaname != name:
+			return sqlstate.New(sqlstate.InvalidSchemaDefinition, "CREATE specifies a schema (%s) different from the one being created (%s)", r.Schemaname, name)
+		default:
+			r.Schemaname = name
+		}
+	}
+	slices.SortStableFunc(list, func(a, b *pgquery.Node) int {
+		x, _ := schemaElement(a)
+		y, _ := schemaElement(b)
+		return x - y
+	})
+	a, err := st.authority(ctx)
+	if err != nil {
+		return err
+	}
+	defer func(before settings) { st.now = before }(st.now)
+	path := `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	if rest := strings.TrimSpace(st.Setting(searchPathSetting)); rest != "" {
+		path += ", " + rest
+	}
+	if st.now = st.now.with(searchPathSetting, path, true); owner != a.id() {
+		st.now = st.now.with(roleSetting, a.roles.NameOf(owner), true)
+	}
+	for _, n := range list {
+		st.ownSchema.schema = nil
+		one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, node: n}
+		if err := one.changeSchemaInBlock(ctx); err != nil {
+			return err
+		}
+		st.notices = append(st.notices, one.notices...)
+	}
+	return nil
+}
+
+// schemaElement returns the rank of a statement in the order in which CREATE SCHEMA runs its elements, and the relation that it
+// creates or adds to. That is nil for GRANT.
+func schemaElement(n *pgquery.Node) (rank int, r *pgquery.RangeVar) {
+	byRank := []*pgquery.RangeVar{
+		n.GetCreateSeqStmt().GetSequence(), n.GetCreateStmt().GetRelation(), n.GetViewStmt().GetView(), n.GetIndexStmt().GetRelation(), n.GetCreateTrigStmt().GetRelation(),
+	}
+	for rank, r := range byRank {
+		if r != nil {
+			return rank, r
+		}
+	}
+	return len(byRank), nil
+}

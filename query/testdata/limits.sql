@@ -1,0 +1,27 @@
+-- FETCH FIRST WITH TIES and TABLESAMPLE.
+create table scores (id int primary key, points int);
+insert into scores select i, nullif(i / 3, 4) from generate_series(1, 14) i;
+select points from scores order by points fetch first 3 rows with ties;
+select points from scores order by points desc fetch first row with ties;
+select id / 3 * 2 from scores order by points offset 3 fetch first 3 rows with ties;
+select distinct points / 2, points from scores order by 1 offset 20 fetch first 1 row with ties;
+select points from scores order by points offset 1 fetch first 0 rows with ties;
+select points from scores order by points fetch first (null + 1) rows with ties;
+select points from scores order by points fetch first null rows with ties;
+select points from scores order by points fetch first (-1) rows with ties;
+select points from scores order by points offset 13 fetch first 9223372036854775807 rows with ties;
+select points from scores union all select 0 order by 1 fetch first 1 row with ties;
+select count(*) from scores group by rollup (points) order by 1 fetch first 2 rows with ties;
+with best as (select * from scores order by points fetch first 3 rows with ties) select count(*) from best a, best b;
+select n, (select count(*) from (select from scores order by points fetch first (n) rows with ties) s) from generate_series(0, 3) n;
+select count(*) from scores tablesample bernoulli (100);
+select count(*) from scores s tablesample system (0) repeatable (1);
+select n, count(id) from (values (0), (100)) v (n) left join lateral (select * from scores tablesample system (n) repeatable (2.5)) s on true group by n;
+(select * from scores tablesample bernoulli (50) repeatable (3)) except (select * from scores tablesample bernoulli (50) repeatable (3));
+select count(*) between 1 and 13 from scores tablesample bernoulli (50) repeatable (3);
+select * from scores tablesample bernoulli (101);
+select * from scores tablesample bernoulli (null);
+select * from scores tablesample bernoulli (1) repeatable (null);
+select * from scores tablesample bernoulli (1, 2);
+select * from scores tablesample guess (1);
+with s as (select 1) select * from s tablesample system (1);

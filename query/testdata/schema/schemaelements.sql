@@ -1,0 +1,23 @@
+-- CREATE SCHEMA with statements in it.
+create table outside (id int primary key);
+create role e_owner;
+create schema shop create view names as select name from items create index on items (name) create table items (id int default nextval('ids') references outside, name text) create sequence ids grant select on items to e_owner;
+insert into outside values (1);
+insert into shop.items (name) values ('a') returning *;
+select * from shop.names;
+select relname, relkind from pg_class where relnamespace = 'shop'::regnamespace order by 1;
+select has_table_privilege('e_owner', 'shop.items', 'select'), current_setting('search_path');
+create schema authorization e_owner create table own (a serial);
+select tableowner, current_user = session_user from pg_tables where tablename = 'own';
+create schema denied authorization e_owner create table t (a int references outside);
+create schema broken create table t (a int) create view v as select nothing from t;
+create schema broken create table public.t (a int);
+create schema broken create temporary table t (a int);
+select count(*) from pg_namespace where nspname in ('broken', 'denied');
+begin;
+create schema undone create table t (a int);
+insert into undone.t values (1);
+rollback;
+select * from undone.t;
+drop schema shop, e_owner cascade;
+drop role e_owner;
