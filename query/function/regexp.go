@@ -77,6 +77,14 @@ func (s *search) group(m []int, i int64) value.Value {
 	return value.NewText(s.text[m[2*i]:m[2*i+1]])
 }
 
+// subexpression returns the group for the argument subexpr. The first of a pattern without groups is the match.
+func (s *search) subexpression(n int64) int64 {
+	if n == 1 && s.re.Groups == 0 {
+		return 0
+	}
+	return n
+}
+
 // optionalInt returns argument i as an integer, or standard if there is no such argument.
 func optionalInt(a args, i int, standard int64) int64 {
 	if i < len(a) {
@@ -153,7 +161,7 @@ func regexpSubstring(a args) (value.Value, error) {
 		return value.Value{}, err
 	}
 	m, err := s.nth(optionalInt(a, 3, 1))
-	return s.group(m, optionalInt(a, 5, 0)), err
+	return s.group(m, s.subexpression(optionalInt(a, 5, 0))), err
 }
 
 // regexpPosition implements regexp_instr(text, pattern [, start [, n [, end [, flags [, group]]]]]): the position from 1 at
@@ -171,7 +179,7 @@ func regexpPosition(a args) (value.Value, error) {
 		return value.Value{}, err
 	}
 	m, err := s.nth(optionalInt(a, 3, 1))
-	if err != nil || s.group(m, group).IsNull() {
+	if group = s.subexpression(group); err != nil || s.group(m, group).IsNull() {
 		return value.NewInt(int4, 0), err
 	}
 	return value.NewInt(int4, int64(len([]rune(s.text[:m[2*group+end]]))+1)), nil
@@ -184,7 +192,7 @@ func substringRegexp(a args) (value.Value, error) {
 		return value.Value{}, err
 	}
 	m, err := s.nth(1)
-	return s.group(m, int64(min(s.re.Groups, 1))), err
+	return s.group(m, s.subexpression(1)), err
 }
 
 // regexpReplace implements regexp_replace(text, pattern, replacement [, flags]).

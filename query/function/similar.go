@@ -8,8 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// partSeparators surround the part of a pattern that substring returns.
-var partSeparators = []string{")(", ")(?:"}
+// partSeparators surround the part of a pattern that substring returns. The part before it is as short as it can be, and then it
+// is as long as it can be.
+var partSeparators = []string{"){1,1}?(", "){1,1}(?:"}
 
 // substringSimilar implements substring(text similar pattern escape character).
 func substringSimilar(a args) (value.Value, error) {
@@ -29,13 +30,12 @@ func Similar(pattern, escape string) (string, error) {
 	}
 	var b strings.Builder
 	b.WriteString("^(?:")
-	separators := 0          // each an escape and a double quote
-	after, class := false, 0 // after an escape; position in a character class: 0 outside, 1 at its beginning
-	hasParts := strings.Contains(pattern, `\"`)
+	separators := 0 // each an escape and a double quote
+	after := false  // an escape
+	var class bracketState
 	for _, r := range pattern {
-		lazy := hasParts && separators == 0 && !after && class == 0 && strings.ContainsRune("%*+?}", r) // the first part is as short as it can be
 		switch {
-		case after && r == '"' && class == 0:
+		case after && r == '"' && class.depth == 0:
 			if separators == len(partSeparators) {
 				return "", sqlstate.New("2200C", "SQL regular expression may not contain more than two escape-double-quote separators")
 			}
@@ -46,20 +46,12 @@ func Similar(pattern, escape string) (string, error) {
 				b.WriteByte('\\')
 			}
 			b.WriteRune(r)
-			after = false
+			after, class.closable = false, true
 		case r == '\\':
 			after = true
-		case class > 0:
+		case class.depth > 0 || r == '[':
 			b.WriteRune(r)
-			switch {
-			case r == ']' && class > 1:
-				class = 0
-			case r != '^' || class > 1:
-				class = 2
-			}
-		case r == '[':
-			b.WriteByte('[')
-			class = 1
+			class.read(r)
 		case r == '%':
 			b.WriteString(".*")
 		case r == '_':
@@ -71,9 +63,27 @@ func Similar(pattern, escape string) (string, error) {
 		default:
 			b.WriteRune(r)
 		}
-		if lazy {
-			b.WriteByte('?')
-		}
 	}
 	return b.String() + ")$", nil
+}
+
+// A bracketState follows a bracket expression, in which % and _ are plain characters.
+type bracketState struct {
+	depth    int  // 2 within a class such as [:alpha:]
+	negated  bool // it began with ^
+	closable bool // it has a member, so that ] is not one
+}
+
+// read advances over a character in a bracket expression, or its opening bracket.
+func (s *bracketState) read(r rune) {
+	switch {
+	case r == '[':
+		*s = bracketState{depth: s.depth + 1, closable: s.depth > 0}
+	case r == ']' && s.closable:
+		s.depth--
+	case r == '^' && !s.negated:
+		s.negated = true
+	default:
+		s.closable = true
+	}
 }

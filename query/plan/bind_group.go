@@ -15,6 +15,7 @@ type groups struct {
 	grouped     bool // the query has GROUP BY, HAVING or an aggregate
 	by          []*Expr
 	absent      []*Expr // grouping expressions that are null: see expandGroupingSets
+	duplicate   bool    // it is a grouping set that GROUP BY DISTINCT drops
 	aggs        []Aggregation
 	calls       []groupingCall
 	inAggregate bool // the arguments of an aggregate are being bound
@@ -103,6 +104,9 @@ func (g *groups) aggregate(rel Rel, s *scope, having *Expr, exprs []*Expr, keys 
 	var out Rel = agg
 	if having != nil {
 		out = &Filter{agg, afterGrouping(having)}
+	}
+	if g.duplicate {
+		out = &Filter{out, &Expr{Op: Constant, Type: boolean, Value: value.NewBool(false)}}
 	}
 	// A sort key that equals a result expression must stay equal to it.
 	same := make([]int, len(keys))

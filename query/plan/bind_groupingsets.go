@@ -35,15 +35,12 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 			return nil, sqlstate.New(sqlstate.ProgramLimit, "too many grouping sets present (maximum %d)", maxGroupingSets)
 		}
 	}
-	if s.GroupDistinct {
-		sets = distinctSets(sets)
-	}
 	var all []*pgquery.Node
 	for _, set := range sets {
 		all = addNodes(all, set)
 	}
 	const name = "grouping sets"
-	plain := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE, DistinctClause: s.DistinctClause, LimitCount: s.LimitCount, LimitOffset: s.LimitOffset, LimitOption: s.LimitOption}
+	plain := &pgquery.SelectStmt{Op: pgquery.SetOperation_SETOP_NONE, LimitCount: s.LimitCount, LimitOffset: s.LimitOffset, LimitOption: s.LimitOption}
 	one := proto.Clone(s).(*pgquery.SelectStmt) //nolint:forcetypeassert // a clone has the type
 	one.WithClause, one.SortClause, one.DistinctClause, one.LimitCount, one.LimitOffset = nil, nil, nil, nil, nil
 	one.WindowClause = nil
@@ -52,6 +49,9 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name), column(i)}, 0)
 	}
 	addColumn := func(n *pgquery.Node) *pgquery.Node {
+		if i := slices.IndexFunc(one.TargetList, func(t *pgquery.Node) bool { return sameNode(t.GetResTarget().Val, n) }); i >= len(s.TargetList) {
+			return reference(i)
+		}
 		one.TargetList = append(one.TargetList, pgquery.MakeResTargetNodeWithVal(n, 0))
 		return reference(len(one.TargetList) - 1)
 	}
@@ -74,18 +74,13 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		}
 		plain.TargetList = append(plain.TargetList, pgquery.MakeResTargetNodeWithNameAndVal(label, result, of.Location))
 	}
-	plain.SortClause = make([]*pgquery.Node, len(s.SortClause))
-	for i, n := range s.SortClause {
-		key := proto.Clone(n).(*pgquery.Node) //nolint:forcetypeassert // a clone has the type
-		by := key.GetSortBy()
-		if at := resultIndex(s.TargetList, by.Node); at >= 0 {
-			by.Node = pgquery.MakeAConstIntNode(int64(at+1), 0)
-		} else if callsWindowFunction(by.Node) {
-			by.Node = overColumns(by.Node, addColumn)
-		} else {
-			by.Node = addColumn(by.Node)
-		}
-		plain.SortClause[i] = key
+	for _, n := range s.SortClause {
+		key := proto.CloneOf(n)
+		key.GetSortBy().Node = keyOverColumns(key.GetSortBy().Node, s.TargetList, addColumn)
+		plain.SortClause = append(plain.SortClause, key)
+	}
+	for _, n := range s.DistinctClause {
+		plain.DistinctClause = append(plain.DistinctClause, keyOverColumns(n, s.TargetList, addColumn))
 	}
 	names := make([]*pgquery.Node, len(one.TargetList))
 	for i := range names {
@@ -96,6 +91,20 @@ func (b *binder) expandGroupingSets(s *pgquery.SelectStmt) (*pgquery.SelectStmt,
 		Subquery: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: union}}, Alias: &pgquery.Alias{Aliasname: name, Colnames: names},
 	}}}}
 	return plain, nil
+}
+
+// keyOverColumns rewrites a key of ORDER BY or DISTINCT ON for the query over the union. column is as for overColumns.
+func keyOverColumns(key *pgquery.Node, targets []*pgquery.Node, column func(part *pgquery.Node) *pgquery.Node) *pgquery.Node {
+	if key.GetNode() == nil || key.GetAConst() != nil { // DISTINCT without ON, or the number of a result column
+		return key
+	}
+	switch at := resultIndex(targets, key); {
+	case at >= 0:
+		return pgquery.MakeAConstIntNode(int64(at+1), 0)
+	case callsWindowFunction(key):
+		return overColumns(key, column)
+	}
+	return column(key)
 }
 
 // callsWindowFunction reports whether an expression calls a window function outside of its subqueries.
@@ -138,9 +147,20 @@ func overColumns(of *pgquery.Node, column func(part *pgquery.Node) *pgquery.Node
 	return of
 }
 
+// A groupingSet is what the query of one set knows of the others.
+type groupingSet struct {
+	absent []*pgquery.Node // the grouping expressions that are null in it
+	// distinct is shared by the sets of GROUP BY DISTINCT, and nil otherwise. It has those that were bound and are no duplicates.
+	distinct map[*pgquery.SelectStmt][]*pgquery.Node
+}
+
 // unionOfSets returns the UNION ALL of one copy of the query of for each grouping set. all are the expressions of all
 // sets. It records those that a copy does not group by in b.absentGroups.
 func (b *binder) unionOfSets(of *pgquery.SelectStmt, all []*pgquery.Node, sets [][]*pgquery.Node) (union *pgquery.SelectStmt) {
+	var distinct map[*pgquery.SelectStmt][]*pgquery.Node
+	if of.GroupDistinct {
+		distinct, sets = map[*pgquery.SelectStmt][]*pgquery.Node{}, distinctSets(sets)
+	}
 	for _, set := range sets {
 		next := proto.Clone(of).(*pgquery.SelectStmt) //nolint:forcetypeassert // a clone has the type
 		next.GroupClause, next.GroupDistinct = set, false
@@ -148,10 +168,9 @@ func (b *binder) unionOfSets(of *pgquery.SelectStmt, all []*pgquery.Node, sets [
 			return slices.ContainsFunc(set, func(m *pgquery.Node) bool { return sameNode(n, m) })
 		}
 		if b.absentGroups == nil {
-			b.absentGroups = map[*pgquery.SelectStmt][]*pgquery.Node{}
+			b.absentGroups = map[*pgquery.SelectStmt]groupingSet{}
 		}
-		absent := slices.DeleteFunc(slices.Clone(all), in)
-		b.absentGroups[next] = absent
+		b.absentGroups[next] = groupingSet{slices.DeleteFunc(slices.Clone(all), in), distinct}
 		if union == nil {
 			union = next
 			continue
@@ -245,13 +264,8 @@ func distinctSets(sets [][]*pgquery.Node) (all [][]*pgquery.Node) {
 	return all
 }
 
-// resultIndex returns the result column that a sort key names, by name, number or expression, and -1 if it is none.
+// resultIndex returns the result column that a sort key names, by name or expression, and -1 if it is none.
 func resultIndex(targets []*pgquery.Node, key *pgquery.Node) int {
-	if c := key.GetAConst(); c.GetIval() != nil {
-		if i := int(c.GetIval().Ival); i >= 1 && i <= len(targets) {
-			return i - 1
-		}
-	}
 	if fields := key.GetColumnRef().GetFields(); len(fields) == 1 {
 		name := fields[0].GetString_().GetSval()
 		if i := slices.IndexFunc(targets, func(t *pgquery.Node) bool {
@@ -282,14 +296,26 @@ func withoutLocations(n *pgquery.Node) *pgquery.Node {
 }
 
 // bindAbsent binds the grouping expressions that are not in the grouping set of the query of, and adds them to
-// g.absent. out and exprs are the query's result columns, to which GROUP BY can refer.
+// g.absent. out and exprs are the query's result columns, to which GROUP BY can refer. It sets g.duplicate if an earlier set of
+// GROUP BY DISTINCT is the same in another spelling.
 func (b *binder) bindAbsent(s *scope, g *groups, of *pgquery.SelectStmt, out []namedColumn, exprs []*Expr) error {
-	for _, n := range b.absentGroups[of] {
+	set := b.absentGroups[of]
+	var missing []*pgquery.Node
+	for _, n := range set.absent {
 		e, err := b.outputOrExpr(s, n, out, exprs, "GROUP BY", false)
 		if err != nil {
 			return err
 		}
-		g.absent = append(g.absent, b.unknownAsText(e))
+		e = b.unknownAsText(e)
+		if g.absent = append(g.absent, e); !containsEqual(g.by, e) {
+			missing = append(missing, n)
+		}
+	}
+	for other, its := range set.distinct {
+		g.duplicate = g.duplicate || other != of && slices.Equal(its, missing)
+	}
+	if set.distinct != nil && !g.duplicate {
+		set.distinct[of] = missing
 	}
 	return nil
 }

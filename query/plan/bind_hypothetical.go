@@ -21,8 +21,7 @@ func (b *binder) hypotheticalAggregate(s *scope, f *pgquery.FuncCall, name strin
 	}
 	var args []*Expr
 	for i, n := range f.AggOrder {
-		collect := &pgquery.FuncCall{Args: []*pgquery.Node{n.GetSortBy().Node}, AggOrder: f.AggOrder, AggFilter: f.AggFilter, Location: f.Location}
-		sorted, err := b.aggregate(s, collect, "array_agg")
+		sorted, err := b.sortedValues(s, f, n, direct)
 		if err != nil {
 			return nil, err
 		}
@@ -45,4 +44,25 @@ func (b *binder) hypotheticalAggregate(s *scope, f *pgquery.FuncCall, name strin
 		args = append(args, pair[1], sorted, flag(key.Desc), flag(key.First))
 	}
 	return b.callFunction(function.Hypothetical+name, args, at)
+}
+
+// sortedValues binds the array of one sort key of a call WITHIN GROUP, in the order of all keys. direct are the call's arguments,
+// which cannot have aggregates of the same query, or columns of a query within it.
+func (b *binder) sortedValues(s *scope, f *pgquery.FuncCall, key *pgquery.Node, direct []*Expr) (*Expr, error) {
+	collect := &pgquery.FuncCall{Args: []*pgquery.Node{key.GetSortBy().Node}, AggOrder: f.AggOrder, AggFilter: f.AggFilter, Location: f.Location}
+	sorted, err := b.aggregate(s, collect, "array_agg")
+	for in, reached := s, err != nil; !reached; in = in.outer {
+		reached = in.groups != nil && in.groups.isAggregate(sorted.ID)
+		for _, e := range direct {
+			lower := false
+			references(e).each(func(id ID) { lower = lower || !reached && isOwnColumn(in, id) })
+			switch {
+			case lower:
+				return nil, sqlstate.New(sqlstate.GroupingError, "outer-level aggregate cannot contain a lower-level variable in its direct arguments").At(e.At)
+			case reached && in.groups.containsAggregate(e):
+				return nil, errNestedAggregate(e.At)
+			}
+		}
+	}
+	return sorted, err
 }

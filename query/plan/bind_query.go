@@ -143,8 +143,8 @@ type binder struct {
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
 	// at each reference, and must get the same types each time.
 	untypedParams map[*pgquery.ParamRef]bool
-	// absentGroups are the grouping expressions that are null in a query of a grouping set.
-	absentGroups map[*pgquery.SelectStmt][]*pgquery.Node
+	// absentGroups has the queries that expandGroupingSets has made.
+	absentGroups map[*pgquery.SelectStmt]groupingSet
 	last         ID
 	depth        int
 	nodes        int

@@ -104,8 +104,7 @@ func (b *binder) orderedSetAggregate(s *scope, f *pgquery.FuncCall, name string)
 	if err != nil {
 		return nil, err
 	}
-	collect := &pgquery.FuncCall{Args: []*pgquery.Node{f.AggOrder[0].GetSortBy().Node}, AggOrder: f.AggOrder, AggFilter: f.AggFilter, Location: f.Location}
-	sorted, err := b.aggregate(s, collect, "array_agg")
+	sorted, err := b.sortedValues(s, f, f.AggOrder[0], args)
 	if err != nil {
 		return nil, err
 	}

@@ -32,3 +32,8 @@ select rank(1) within group (order by a), percent_rank(1) within group (order by
 select rank(a) within group (order by b) from sets;
 select rank(1, 2) within group (order by b) from sets;
 select rank('x'::text) within group (order by b) from sets;
+select rank(sum(a)) within group (order by b) from sets;
+select (select percentile_disc(p) within group (order by b) from (values (0.5)) v(p)) from sets;
+select a, b, count(*) from sets group by distinct rollup (a, b), rollup (sets.a) order by 1, 2, 3;
+select a, count(*) from sets group by rollup (a) order by 3;
+select distinct on (a + 1) a, b from sets group by rollup (a, b) order by a + 1, b;

@@ -56,3 +56,5 @@ select jsonb_path_query_array('["10:00:00+01", "09:00:00+00", "08:00:00-01"]', '
 select '"2024-01-01"'::jsonb @? '$ ? (@.datetime() < "2024-01-01 00:00:00+01".datetime())';
 select jsonb_path_match_tz('"2024-01-01"', '$.datetime() > "2024-01-01 00:00:00+01".datetime()'), jsonb_path_exists_tz('1', '$.a.b', silent => true);
 select '$.a\u{62}\x63\"d'::jsonpath;
+select jsonb_path_query_array('{"a": -1}', '$.**.abs()', silent => true), '{"a": -1}'::jsonb @@ 'exists($.**.abs())';
+select jsonb_path_query('{}', 'strict $ + $.a');

@@ -22,3 +22,7 @@ select regexp_split_to_array('the quick  brown', '\s+'), regexp_split_to_array('
 select w from regexp_split_to_table('thE QUick bROWn', 'e', 'i') w;
 select regexp_match('a', 'a', 'g');
 select regexp_replace('éé', '.+?', 'x');
+select substring('aaab' similar '(a|aa)#"%#"' escape '#'), substring('abb' similar 'a{1,2}#"b*?#"%' escape '#'), substring('abcg' similar 'a|b#"%#"g' escape '#');
+select '%' similar to '[[:alpha:]%]', '.' similar to '[[:alpha:]_]', '_' similar to '[^]_]', ']x' similar to '[]]_', '^x' similar to '[^^]_';
+select regexp_substr('abc', 'b', 1, 1, '', 1), regexp_instr('abc', 'b', 1, 1, 0, '', 1), regexp_substr('abc', 'b', 1, 1, '', 2);
+select regexp_like('a', 'a', 'qx');

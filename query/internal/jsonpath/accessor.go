@@ -105,7 +105,9 @@ func (r *run) levels(s *step, d jsonb.Doc, level int, next emit) error {
 		was := r.lenient
 		r.lenient = true
 		err := next(d)
-		if r.lenient = was; err != nil {
+		// PostgreSQL forgets a silent error of the container itself, and goes on with its values.
+		forgotten := level == 0 && d.IsContainer() && (r.Silent || r.testing > 0) && isDataError(err)
+		if r.lenient = was; err != nil && !forgotten {
 			return err
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 // test evaluates a condition. An error in an operand makes it unknown.
 func (r *run) test(e *expr) truth {
+	r.testing++
+	defer func() { r.testing-- }()
 	switch e.op {
 	case "&&", "||":
 		decides := truthOf(e.op == "||")

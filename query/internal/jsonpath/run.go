@@ -41,6 +41,7 @@ type run struct {
 	root    jsonb.Doc
 	current jsonb.Doc // the item of the innermost filter, which is @
 	ids     objectIDs
+	testing int // conditions being evaluated, in which errors are silent
 	// lenient says that missing members and elements are not errors: in lax mode, and after **.
 	lenient bool
 	failure error // an error that no condition hides, such as a missing variable
@@ -72,12 +73,17 @@ func (p *Path) Exists(d jsonb.Doc, env Environment) (found, known bool, err erro
 	return found, err == nil, r.reported(err)
 }
 
-// reported returns the error that the caller sees of a run that ended with err. Silence hides data exceptions (class 22).
+// reported returns the error that the caller sees of a run that ended with err.
 func (r *run) reported(err error) error {
-	if r.failure != nil || r.Silent && strings.HasPrefix(string(sqlstate.Of(err)), "22") {
+	if r.failure != nil || r.Silent && isDataError(err) {
 		return r.failure
 	}
 	return err
+}
+
+// isDataError reports whether silence hides an error: it is a data exception (class 22).
+func isDataError(err error) bool {
+	return err != nil && strings.HasPrefix(string(sqlstate.Of(err)), "22")
 }
 
 // exists reports whether an expression has a value. In lax mode it stops at the first, and a sign skips all but numbers.
@@ -221,12 +227,16 @@ func docToDecimal(d jsonb.Doc) (value.Value, error) {
 
 // calculate evaluates an arithmetic operator, whose operands must be single numbers.
 func (r *run) calculate(e *expr, next emit) error {
+	left, err := r.items(e.left, true)
+	if err != nil {
+		return err
+	}
+	right, err := r.items(e.right, true)
+	if err != nil {
+		return err
+	}
 	var operands [2]value.Value
-	for i, of := range []*expr{e.left, e.right} {
-		list, err := r.items(of, true)
-		if err != nil {
-			return err
-		}
+	for i, list := range [][]jsonb.Doc{left, right} {
 		if len(list) != 1 || list[0].Type() != jsonb.Number {
 			side := [2]string{"left", "right"}[i]
 			return sqlstate.New(singletonRequired, "%s operand of jsonpath operator %s is not a single numeric value", side, e.op)

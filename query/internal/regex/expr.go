@@ -99,14 +99,14 @@ type charSet struct {
 	ranges      [][2]rune // inclusive
 	classes     []func(rune) bool
 	negated     bool
-	insensitive bool // the ranges include the other cases of their letters
+	insensitive bool // the ranges include the lower and upper case of their letters
 }
 
 func (s *charSet) contains(r rune) bool {
 	found := s.inRanges(r) || slices.ContainsFunc(s.classes, func(is func(rune) bool) bool { return is(r) })
 	if s.insensitive {
 		for other := unicode.SimpleFold(r); other != r && !found; other = unicode.SimpleFold(other) {
-			found = s.inRanges(other)
+			found = s.inRanges(other) && (unicode.ToLower(other) == r || unicode.ToUpper(other) == r)
 		}
 	}
 	return found != s.negated

@@ -6,30 +6,46 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
+// The classes are those of the C library in a UTF-8 locale.
+
 func isDigit(r rune) bool { return r >= '0' && r <= '9' }
-func isAlnum(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+func isAlnum(r rune) bool { return isAlpha(r) || isDigit(r) }
 func isWord(r rune) bool  { return r == '_' || isAlnum(r) }
+func isGraph(r rune) bool { return isPrint(r) && !isSpace(r) }
+func isPrint(r rune) bool { return unicode.IsGraphic(r) || unicode.In(r, unicode.Cf, unicode.Co) }
+
+// isAlpha counts vowel signs and the digits of other scripts as letters.
+func isAlpha(r rune) bool {
+	return unicode.IsLetter(r) || r >= utf8.RuneSelf && unicode.In(r, unicode.Nl, unicode.Nd, unicode.Other_Alphabetic)
+}
+
+// isSpace does not count no-break spaces.
+func isSpace(r rune) bool {
+	return unicode.IsSpace(r) && r != 0x85 && r != 0xa0 && r != 0x2007 && r != 0x202f
+}
 
 func not(is func(rune) bool) func(rune) bool { return func(r rune) bool { return !is(r) } }
 
 const hexDigits = "0123456789abcdefABCDEF"
 
-// namedClasses are the character classes of a bracket expression. Letters are those of Unicode.
+// namedClasses are the character classes of a bracket expression.
 var namedClasses = map[string]func(rune) bool{
-	"alpha": unicode.IsLetter, "digit": isDigit, "alnum": isAlnum, "upper": unicode.IsUpper, "lower": unicode.IsLower,
-	"space": unicode.IsSpace, "cntrl": unicode.IsControl, "print": unicode.IsGraphic, "word": isWord,
+	"alpha": isAlpha, "digit": isDigit, "alnum": isAlnum, "space": isSpace, "cntrl": unicode.IsControl, "print": isPrint, "graph": isGraph, "word": isWord,
+	"upper":  func(r rune) bool { return unicode.In(r, unicode.Lu, unicode.Lt, unicode.Other_Uppercase) },
+	"lower":  func(r rune) bool { return unicode.In(r, unicode.Ll, unicode.Other_Lowercase) },
 	"blank":  func(r rune) bool { return r == ' ' || r == '\t' },
-	"punct":  func(r rune) bool { return unicode.IsPunct(r) || unicode.IsSymbol(r) },
+	"punct":  func(r rune) bool { return isGraph(r) && !isAlnum(r) },
 	"xdigit": func(r rune) bool { return strings.ContainsRune(hexDigits, r) },
-	"graph":  func(r rune) bool { return unicode.IsGraphic(r) && !unicode.IsSpace(r) },
 	"ascii":  func(r rune) bool { return r < utf8.RuneSelf },
 }
 
 // The meanings of letters after a backslash.
 var (
-	classEscapes      = map[byte]func(rune) bool{'d': isDigit, 's': unicode.IsSpace, 'w': isWord, 'D': not(isDigit), 'S': not(unicode.IsSpace), 'W': not(isWord)}
+	classEscapes      = map[byte]func(rune) bool{'d': isDigit, 's': isSpace, 'w': isWord, 'D': not(isDigit), 'S': not(isSpace), 'W': not(isWord)}
 	constraintEscapes = map[byte]conditions{'A': textBegins, 'Z': textEnds, 'm': wordBegins, 'M': wordEnds, 'y': wordBoundary, 'Y': noWordBoundary}
 	charEscapes       = map[rune]rune{'a': '\a', 'b': '\b', 'B': '\\', 'e': 0x1b, 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
 )
@@ -119,8 +135,11 @@ func (p *parser) bracketRune() (rune, error) {
 			if p.rest = rest; !closed {
 				return 0, errBrackets()
 			}
-			if n == 0 || n != len(name) {
+			if n == 0 {
 				return 0, invalidPatternError("invalid collating element")
+			}
+			if n != len(name) {
+				return 0, sqlstate.New(sqlstate.FeatureNotSupported, "the named collating element %q is not supported", name)
 			}
 			return r, nil
 		}

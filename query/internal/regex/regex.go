@@ -114,6 +114,9 @@ func Cached(pattern, letters string) (*Regex, error) {
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid regular expression option: %q", string(c))
 		}
 	}
+	if f.Literal && (f.Expanded || f.DotStops || f.Anchors) {
+		return nil, invalidPatternError("invalid argument to regex function")
+	}
 	r, err := Compile(pattern, f)
 	if err != nil {
 		return nil, err

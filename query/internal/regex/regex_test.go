@@ -44,6 +44,8 @@ func TestMatchesOfPostgreSQL(t *testing.T) {
 		{"a", "a*?", "", "() ()"},
 		{"a\nb", "^b", "np", ""},
 		{"ÉéK", `(.)\1`, "i", "(Éé,É)"},
+		{"का\u00a0٣ ²", `\w+|\s`, "", "(का) (٣) ( )"},
+		{"ſ", "s", "i", ""},
 		{"{a}", "{a}", "", "({a})"},
 	} {
 		var f Flags
@@ -77,7 +79,7 @@ func TestInvalidPatterns(t *testing.T) {
 		"*a": "quantifier operand invalid", "a**": "quantifier operand invalid", "a{2,1}": "invalid repetition count(s)", "a{256}": "invalid repetition count(s)",
 		`a\`: `invalid escape \ sequence`, `\q`: `invalid escape \ sequence`, `(a)\2`: "invalid backreference number", "[z-a]": "invalid character range",
 		"[[:nope:]]": "invalid character class", `[\d-z]`: "invalid character range", `(a\1)`: "invalid backreference number", `\x7fffffff`: `invalid escape \ sequence`, `\u12`: `invalid escape \ sequence`,
-		"((a{255}){255}){255}": "too complex", strings.Repeat("(", 2000): "too complex", "(?e)a": "not supported", strings.Repeat("(?=a)", 57): "not supported",
+		"((a{255}){255}){255}": "too complex", strings.Repeat("(", 2000): "too complex", "[[.space.]]": "not supported", "(?e)a": "not supported", strings.Repeat("(?=a)", 57): "not supported",
 	} {
 		_, err := Compile(pattern, Flags{})
 		require.ErrorContains(t, err, reason, pattern)
