@@ -88,6 +88,9 @@ func (s shardSource) Replica() exec.Replica {
 	return exec.Replica{Node: node, Leads: leads}
 }
 
+// Format returns the cluster's format, for the encoding of the answer.
+func (s shardSource) Format() uint64 { return s.rows.Format() }
+
 // Open returns an iterator over this replica's rows in [start, end). It implements exec.Source.
 func (s shardSource) Open(_ context.Context, start, end string) exec.Rows {
 	from, to := s.rows.Span()

@@ -44,6 +44,14 @@ func (r *Rows) Replica() (node uint64, leads bool) {
 	return uint64(r.replica.Node().ID()), r.replica.Leads()
 }
 
+// Format returns the cluster's format, as far as this node knows. A program's answer must not need a later one.
+func (r *Rows) Format() uint64 {
+	if v, _ := r.replica.Node().View(); v != nil {
+		return v.Format
+	}
+	return meta.FirstFormat
+}
+
 // Complete reports whether the store has all rows of the span as versions. Otherwise recently
 // committed ones are still intents, which only Scan and Get consider.
 func (r *Rows) Complete() bool { return r.unresolved == nil }

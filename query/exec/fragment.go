@@ -266,6 +266,10 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 	}
 	most := MaxAnswerBytes
 	err = p.Run(ctx, &in, func(b *batch.Batch) error {
+		b, err := narrowForFormat(b, &in)
+		if err != nil {
+			return err
+		}
 		if out = batch.Append(out, b); len(out) <= most {
 			return nil
 		}

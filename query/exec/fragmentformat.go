@@ -3,8 +3,10 @@ package exec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/released"
 	"github.com/phantomdb/phantomdb/query/plan"
@@ -94,3 +96,38 @@ var (
 	_ wireNamed = (*function.Scalar)(nil)
 	_ wireNamed = (*function.Aggregate)(nil)
 )
+
+// A formatSource is a Source that knows the cluster's format.
+type formatSource interface{ Format() uint64 }
+
+// narrowForFormat returns b, or a copy in which wide numerics are rounded to 38 digits if the cluster's format is the first, whose
+// nodes cannot read them. It returns an error for a number that cannot be rounded so.
+func narrowForFormat(b *batch.Batch, in *Input) (*batch.Batch, error) {
+	if !slices.ContainsFunc(b.Columns, (*batch.Vector).HasWide) || in.format() != 1 {
+		return b, nil
+	}
+	narrow := &batch.Batch{Rows: b.Len()}
+	for _, from := range b.Columns {
+		v := &batch.Vector{Kind: from.Kind}
+		v.Append(from, b.SelectedRows())
+		for i := range v.Decimals {
+			if x := v.Value(i); x.Decimal().Wide() {
+				d, err := x.RoundToDecimal(value.MaxDigits)
+				if err != nil {
+					return nil, err
+				}
+				v.Decimals[i] = d
+			}
+		}
+		narrow.Columns = append(narrow.Columns, v)
+	}
+	return narrow, nil
+}
+
+// format returns the cluster's format, 0 if it is unknown. A fragment learns it from its source.
+func (in *Input) format() uint64 {
+	if s, ok := in.Source.(formatSource); ok && in.Format == 0 {
+		return s.Format()
+	}
+	return in.Format
+}

@@ -424,6 +424,9 @@ func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error
 		if b.Len() == 0 {
 			continue
 		}
+		if b, err = narrowForFormat(b, r.input); err != nil {
+			return nil, err
+		}
 		had := len(out)
 		out = batch.Append(out, b)
 		if len(out) > maxSentBytes || r.reserve(int64(len(out)-had)) != nil {

@@ -66,11 +66,11 @@ func posixZone(a args) (value.Value, error) {
 	if err != nil || zone[0] != '+' && zone[0] != '-' {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "invalid numeric time zone %q", zone)
 	}
-	sign, minutes := '+', epoch.Int()/microsPerSecond/60 // west of Greenwich
-	if minutes < 0 {
-		sign, minutes = '-', -minutes
+	sign, seconds := '+', epoch.Int()/microsPerSecond // west of Greenwich
+	if seconds < 0 {
+		sign, seconds = '-', -seconds
 	}
-	return value.NewText(fmt.Sprintf("%c%d:%02d", sign, minutes/60, minutes%60)), nil
+	return value.NewText(fmt.Sprintf("%c%d:%02d:%02d", sign, seconds/3600, seconds/60%60, seconds%60)), nil
 }
 
 var makeTimeFunctions = []Scalar{

@@ -16,8 +16,8 @@
 //     exact statements.
 //   - Which of two constraints a row violates first, and whether a key conflicts with a row that the same UPDATE
 //     changes later.
-//   - What [Values] counts as open: more digits than PhantomDB's numeric has, years outside 1 to 9999, upper case
-//     of letters outside ASCII, and which of two errors in types and literals is reported.
+//   - What [Values] counts as open: upper case of letters outside ASCII, and which of two errors in types and literals is
+//     reported.
 //   - Statements for which one side runs out of time or memory, or that it does not support, and digits and years that
 //     only PostgreSQL has.
 package random

@@ -242,10 +242,10 @@ func Values(t testing.TB, seed uint64, statements int, ask Ask, run Run) (c Coun
 		switch {
 		case code == "" && want.Error == "" && slices.Equal(corpus.FormatCopy(rows), want.Rows):
 			c.Rows++
-		case err != nil && strings.Contains(err.Error(), "flows numeric format"), isDocumentedDifference(list[i], want.Rows):
+		case isDocumentedDifference(list[i]):
 			c.Open++
-		case code == string(sqlstate.FeatureNotSupported), code == string(sqlstate.DatetimeOutOfRange) && want.Error == "":
-			c.Refused++ // also years that only PostgreSQL has
+		case code == string(sqlstate.FeatureNotSupported):
+			c.Refused++
 		case (code == "") != (want.Error == "") && (strings.Contains(list[i], "::oid") || arrayToDate.MatchString(list[i])),
 			slices.Contains(typeErrors, code) != slices.Contains(typeErrors, want.Error) && mappedTypes.MatchString(list[i]):
 			c.Open++
@@ -267,19 +267,14 @@ var typeErrors = []string{
 	string(sqlstate.UndefinedFunction), string(sqlstate.DatatypeMismatch), string(sqlstate.CannotCoerce), string(sqlstate.InvalidText), string(sqlstate.InvalidDatetime), string(sqlstate.AmbiguousFunction), string(sqlstate.DatetimeOutOfRange),
 }
 
-// isDocumentedDifference reports whether the answer may differ as documented: PhantomDB's numeric has fewer
-// digits, and the reference PostgreSQL's collation has no upper case for letters outside ASCII. It also accepts the
-// concatenation of a char(4) and an array, where the blanks differ.
-func isDocumentedDifference(sql string, want []string) bool {
+// isDocumentedDifference reports whether the answer may differ as documented: the reference PostgreSQL's collation has no
+// upper case for letters outside ASCII. It also accepts the concatenation of a char(4) and an array, where the blanks differ.
+func isDocumentedDifference(sql string) bool {
 	foreign := strings.ContainsFunc(sql, func(c rune) bool { return c >= utf8.RuneSelf })
 	if strings.Contains(sql, "||") && strings.Contains(sql, "char(4)") && strings.Contains(sql, "[]") {
 		return true // PostgreSQL keeps the blanks of a char(n) before an array, and not after it
 	}
-	return foreign && foldsCase.MatchString(sql) || slices.ContainsFunc(append([]string{sql}, want...), func(row string) bool {
-		return slices.ContainsFunc(manyDigits.FindAllString(row, -1), func(n string) bool {
-			return len(strings.TrimLeft(strings.Replace(n, ".", "", 1), "0")) > value.MaxDigits || strings.Trim(n, "0.") == "" && len(n) > value.MaxScale
-		})
-	})
+	return foreign && foldsCase.MatchString(sql)
 }
 
 var (
@@ -289,5 +284,4 @@ var (
 	// arrayToDate finds an array that PostgreSQL parses as a date.
 	arrayToDate = regexp.MustCompile(`\{[^']*'::(date|timestamp)`)
 	foldsCase   = regexp.MustCompile(`upper|lower|initcap|ilike|~\*`)
-	manyDigits  = regexp.MustCompile(`[0-9]+[.]?[0-9]*`)
 )
