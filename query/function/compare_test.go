@@ -3,6 +3,7 @@ package function_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,6 +85,8 @@ func TestNumberFormatsAgainstPostgreSQL(t *testing.T) {
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
+	overloads := function.Scalars("to_char")
+	toChar := overloads[slices.IndexFunc(overloads, func(f *function.Scalar) bool { return f.Kind(0) == value.Numeric })]
 	var formats, numbers, statements []string
 	for range 1500 {
 		whole := pick("9", "99", "999", "9,999", "990", "0999", "9G999", "999,999", "000", "9990", "0", "09,999", "9,990")
@@ -98,7 +101,7 @@ func TestNumberFormatsAgainstPostgreSQL(t *testing.T) {
 	for i, want := range postgres.Need(t).Ask(t)(statements) {
 		n, err := value.Parse(numbers[i], value.Type{Kind: value.Numeric})
 		require.NoError(t, err)
-		got, err := function.Scalars("to_char")[2].Call([]value.Value{n, value.NewText(formats[i])})
+		got, err := toChar.Call([]value.Value{n, value.NewText(formats[i])})
 		if want.Error != "" {
 			assert.Error(t, err, "%s is %q, expected %s", statements[i], got, want.Error)
 			continue

@@ -21,11 +21,13 @@ func makeTime(a args) (value.Value, error) {
 // makeInterval implements make_interval. Its arguments are years, months, weeks, days, hours, minutes and seconds.
 func makeInterval(a args) (value.Value, error) {
 	months, days := a[0].Int()*12+a[1].Int(), a[2].Int()*7+a[3].Int()
-	micros := float64(a[4].Int()*3600+a[5].Int()*60)*microsPerSecond + math.RoundToEven(a[6].Float()*microsPerSecond)
+	minutes, micros := a[4].Int()*60+a[5].Int(), math.RoundToEven(a[6].Float()*microsPerSecond)
 	if int64(int32(months)) != months || int64(int32(days)) != days || !(math.Abs(micros) < math.MaxInt64) {
 		return value.Value{}, sqlstate.New(sqlstate.DatetimeOutOfRange, "interval out of range")
 	}
-	return value.NewInterval(value.Period{Months: int32(months), Days: int32(days), Micros: int64(micros)}), nil
+	// 2^31 hours and as many minutes fit in 64 bits of microseconds.
+	p, err := value.Period{Months: int32(months), Days: int32(days), Micros: minutes * 60 * microsPerSecond}.Add(value.Period{Micros: int64(micros)})
+	return value.NewInterval(p), err
 }
 
 // parameterNames are the names of the arguments of functions that are called as in make_interval(days => 3). Missing arguments

@@ -244,8 +244,8 @@ func Values(t testing.TB, seed uint64, statements int, ask Ask, run Run) (c Coun
 			c.Rows++
 		case isDocumentedDifference(list[i]):
 			c.Open++
-		case code == string(sqlstate.FeatureNotSupported):
-			c.Refused++
+		case code == string(sqlstate.FeatureNotSupported), code == string(sqlstate.DatetimeOutOfRange) && want.Error == "":
+			c.Refused++ // also overflows that PostgreSQL 15 does not notice, such as the age of infinity
 		case (code == "") != (want.Error == "") && (strings.Contains(list[i], "::oid") || arrayToDate.MatchString(list[i])),
 			slices.Contains(typeErrors, code) != slices.Contains(typeErrors, want.Error) && mappedTypes.MatchString(list[i]):
 			c.Open++

@@ -16,6 +16,7 @@ select timestamp '294000-01-01' + interval '2000000000 days';
 select date_bin('1 day', timestamp '294000-01-01', '4000-01-01 BC');
 select make_date(-1, 2, 29), make_timestamp(-44, 3, 15, 1, 2, 3), to_date('44 BC', 'YYYY BC'), to_date('03-15', 'MM-DD'), to_date('3 07 BC', 'CC YY BC');
 select make_timestamptz(2024, 3, 2, 4, 5, 6, '+01:02:03');
+select make_interval(hours => 2000000000, secs => 1.000001);
 select make_date(0, 1, 1);
 select to_date('2024 10 03', 'IYYY MM DD');
 select to_timestamp('2024-03-02 10:00 -03:30', 'YYYY-MM-DD HH24:MI TZH:TZM'), to_timestamp('2024-03-02 -03', 'YYYY-MM-DD TZH');
