@@ -39,12 +39,23 @@ func toTimestamp(a args) (value.Value, error) {
 		return value.Value{}, err
 	}
 	zone := a[2]
-	if hours, minutes := r.fields["TZH"], r.fields["TZM"]; hours < 0 || hours > 15 || minutes < 0 || minutes > 59 {
-		return value.Value{}, sqlstate.New(sqlstate.InvalidZone, "time zone displacement out of range: %q", r.text)
-	} else if r.zoneSign != 0 {
-		zone = value.NewInterval(value.Period{Micros: int64(r.zoneSign*(hours*60+minutes)) * 60 * microsPerSecond})
+	offset, err := r.zoneOffset()
+	if err != nil {
+		return value.Value{}, err
+	}
+	if r.zoneSign != 0 {
+		zone = value.NewInterval(value.Period{Micros: int64(offset) * microsPerSecond})
 	}
 	return shiftByZone(args{zone, local})
+}
+
+// zoneOffset returns the seconds east of UTC that TZH and TZM have read, or an error if they are out of range.
+func (r *timeReader) zoneOffset() (int, error) {
+	hours, minutes := r.fields["TZH"], r.fields["TZM"]
+	if hours < 0 || hours > 15 || minutes < 0 || minutes > 59 {
+		return 0, sqlstate.New(sqlstate.InvalidZone, "time zone displacement out of range: %q", r.text)
+	}
+	return r.zoneSign * (hours*60 + minutes) * 60, nil
 }
 
 // timestamp returns the local time that the fields describe, or an error if they are out of range.

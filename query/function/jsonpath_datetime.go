@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/jsonpath"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // templateSeparators are the characters that a template of jsonpath can have outside of quotes and patterns.
@@ -30,8 +31,7 @@ func parseTemplate(f string) (parts []templatePart, err error) {
 		case word != "":
 			p := templatePart{pattern: strings.ToUpper(word)}
 			f, p.ordinal = cutModifier(rest[len(word):], "TH")
-			next := strings.ToUpper(patternAt(f))
-			p.greedy = fill || p.ordinal || next == "TZH" || next != "TZM" && !beginsWithDigit(f)
+			p.greedy = fill || p.ordinal || !beginsWithDigit(f) || strings.EqualFold(patternAt(f), "TZH") // which has a sign
 			parts = append(parts, p)
 		case f[0] == '"':
 			var b strings.Builder
@@ -50,9 +50,7 @@ func parseTemplate(f string) (parts []templatePart, err error) {
 // A strictTimeReader reads a text by the rules of the SQL standard: it has to agree with the whole template.
 type strictTimeReader struct {
 	timeReader
-	parts                  jsonpath.Parts
-	zoneHours, zoneMinutes int
-	west                   bool
+	parts jsonpath.Parts
 }
 
 // datetimeTemplate returns the function that reads a text by a template of the jsonpath method datetime.
@@ -80,13 +78,8 @@ func (r *strictTimeReader) readPart(p templatePart) (err error) {
 			return sqlstate.New(sqlstate.InvalidDatetime, "unmatched format character %q", p.literal)
 		}
 		return nil
-	case p.pattern == "TZH":
-		if r.west = r.rest[0] == '-'; r.west || r.rest[0] == '+' {
-			r.rest = r.rest[1:]
-		}
-		r.zoneHours, err = r.readZoneField(p)
-	case p.pattern == "TZM":
-		r.zoneMinutes, err = r.readZoneField(p)
+	case p.pattern == "TZH" || p.pattern == "TZM":
+		r.parts, err = r.parts|jsonpath.Zoned, r.readField(p.pattern, p.greedy)
 	case slices.Contains(clockPatterns, p.pattern):
 		r.parts, err = r.parts|jsonpath.Timed, r.readField(p.pattern, p.greedy)
 	default:
@@ -98,19 +91,8 @@ func (r *strictTimeReader) readPart(p templatePart) (err error) {
 	return err
 }
 
-// readZoneField reads the hours or minutes of a time zone, which are written like those of a time.
-func (r *strictTimeReader) readZoneField(p templatePart) (int, error) {
-	number := timeReader{rest: r.rest, fields: map[string]int{}}
-	if number.readField("MI", p.greedy) != nil {
-		return 0, r.invalidValueError(p.pattern, runeSlice(r.rest, 0, 2), "Value must be an integer.")
-	}
-	r.rest, r.parts = number.rest, r.parts|jsonpath.Zoned
-	return number.fields["MI"], nil
-}
-
 // datetime returns the value that was read.
 func (r *strictTimeReader) datetime() (t jsonpath.Datetime, err error) {
-	const maxZoneHours = 15
 	switch {
 	case r.conflict != nil:
 		return t, r.conflict
@@ -120,15 +102,17 @@ func (r *strictTimeReader) datetime() (t jsonpath.Datetime, err error) {
 		return t, sqlstate.New(sqlstate.InvalidDatetime, "datetime format is zoned but not timed")
 	case r.parts == 0:
 		return t, sqlstate.New(sqlstate.InvalidDatetime, "datetime format is not dated and not timed")
-	case r.zoneHours < 0 || r.zoneHours > maxZoneHours || r.zoneMinutes < 0 || r.zoneMinutes > 59:
-		return t, sqlstate.New("22009", "time zone displacement out of range: %q", r.text)
-	case r.parts&jsonpath.Dated == 0:
-		r.fields["YYYY"] = 1970
 	}
-	v, err := r.timestamp()
-	t = jsonpath.Datetime{Parts: r.parts, Local: v.Int(), Offset: int32(3600*r.zoneHours + 60*r.zoneMinutes)}
-	if r.west {
-		t.Offset = -t.Offset
+	offset, err := r.zoneOffset()
+	if err != nil {
+		return t, err
 	}
-	return t, err
+	date, clock, err := r.dateAndTime()
+	if err == nil && r.precision > 0 {
+		clock, err = value.Cast(clock, value.Precise(value.Time, int32(r.precision)))
+	}
+	if r.parts&jsonpath.Dated == 0 {
+		date = value.NewDate(0)
+	}
+	return jsonpath.Datetime{Parts: r.parts, Day: int32(date.Int()), Clock: clock.Int(), Offset: int32(offset)}, err
 }

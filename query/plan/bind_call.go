@@ -115,7 +115,11 @@ func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error
 		}
 	}
 	if function.TakesClass(name) && len(args) > 0 && args[0].Type == (value.Type{Kind: value.Int8}) { // which can be too large for an OID
-		args[0] = &Expr{Op: Call, Type: args[0].Type, Func: function.OID, Args: []*Expr{args[0]}, At: at}
+		if args[0].Op != Constant {
+			args[0] = &Expr{Op: Call, Type: args[0].Type, Func: function.OID, Args: []*Expr{args[0]}, At: at}
+		} else if _, err := function.OID.Call([]value.Value{args[0].Value}); err != nil {
+			return nil, atPosition(err, at)
+		}
 	}
 	if name == "age" && len(args) == 1 { // the age at midnight of today
 		today := &Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: at}

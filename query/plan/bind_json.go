@@ -48,6 +48,9 @@ func (b *binder) documentOperator(name string, left, right *Expr, at int) (*Expr
 		if name = function.Without; isArray(right) {
 			name = function.WithoutKeys
 		}
+		if isArray(right) && right.Type.Element != value.Text {
+			return nil, errNoOperator(written, left, right, at)
+		}
 	}
 	e, err := b.callFunction(name, args, at)
 	if code := sqlstate.Of(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {

@@ -180,11 +180,15 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 		}
 	}
 	if len(from) > 0 {
-		in := &scope{ctes: s.ctes, sources: slices.Clone(sources)}
+		in, target := &scope{ctes: s.ctes, sources: slices.Clone(sources)}, rel
 		for _, n := range from {
 			next, more, err := b.from(in, n)
 			if err != nil {
 				return nil, err
+			}
+			if isLateral(target, next) {
+				return nil, sqlstate.New(sqlstate.InvalidColumnReference, "invalid reference to FROM-clause entry for table %q", sources[0].name).
+					With("", "The changed table cannot be referenced from FROM or USING.")
 			}
 			in.sources = append(in.sources, more...)
 			rel = &Join{Left: rel, Right: next, Lateral: isLateral(rel, next)}

@@ -87,7 +87,8 @@ var operators = []string{"+", "-", "*", "/", "%", "^", "||", "=", "<>", "<", "<=
 // arguments, and PostgreSQL lacks others.
 var untestedFunctions = []string{"version", "json_build_object", "like", "ilike", "like_escape", "element", "item", "step", "cbrt", "gcd", "lcm", "substr", "right", "repeat", "random", "gen_random_uuid", "uuid_generate_v4", "timezone", "clock_timestamp",
 	"sinh", "cosh", "tanh", "asinh", "acosh", "atanh", "width_bucket",
-	"crypt", "digest", "gen_random_bytes", "gen_salt", "hmac", "to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"}
+	"crypt", "digest", "gen_random_bytes", "gen_salt", "hmac", "to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery",
+	"json_to_tsvector", "jsonb_to_tsvector"}
 
 // A call is a function with the kinds of its arguments.
 type call struct {

@@ -51,3 +51,6 @@ insert into blanks values (1, 'z', 'x'), (2, 'y', null);
 with x as (select a from blanks where b = 'z ') select * from x;
 with x as (select a, b = 'y ' as c, b in ('z ', 'q') as d, coalesce(b, 'q ') || '|' as e, '5' || a, '3' * a from blanks) select * from x p, x q order by p.a, q.a;
 insert into blanks values (1, 'z') on conflict (a) do update set c = '1' where blanks.b = 'z ' returning a, b = 'z ', c || '2';
+create table lateral_target (a int);
+update lateral_target set a = b from lateral (select a + 1 as b) next;
+delete from lateral_target using generate_series(1, a) n where n > 1;

@@ -100,3 +100,4 @@ select jsonb_insert('{"a": 1}', '{a,null}', '2');
 select '{"a": 1, "b": "\ud83d"}'::json -> 'a';
 select '[1, "\u0000"]'::json #> '{0}';
 select '["\ud83d\ude04", "\\u0000"]'::json -> 1;
+select '[1]'::jsonb - '{1}'::int[];

@@ -58,3 +58,4 @@ select jsonb_path_match_tz('"2024-01-01"', '$.datetime() > "2024-01-01 00:00:00+
 select '$.a\u{62}\x63\"d'::jsonpath;
 select jsonb_path_query_array('{"a": -1}', '$.**.abs()', silent => true), '{"a": -1}'::jsonb @@ 'exists($.**.abs())';
 select jsonb_path_query('{}', 'strict $ + $.a');
+select jsonb_path_query('"2000000-01-02"', '$.datetime() ? (@ > "2024-01-01 00:00:00".datetime())'), jsonb_path_query('"10:00:00.96"', '$.datetime("HH24:MI:SS.FF1")');

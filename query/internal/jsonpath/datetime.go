@@ -31,7 +31,8 @@ var datetimeTypes = map[Parts]struct{ short, long string }{
 // A Datetime is a result of the item method datetime.
 type Datetime struct {
 	Parts  Parts
-	Local  int64 // microseconds since 1970, or since midnight, on its own clock
+	Day    int32 // since 1970; 0 without a date
+	Clock  int64 // microseconds since midnight
 	Offset int32 // seconds east of UTC
 }
 
@@ -39,18 +40,26 @@ type Datetime struct {
 const datetimeItem = jsonb.Object + 1
 
 func (t Datetime) item() jsonb.Doc {
-	b := binary.BigEndian.AppendUint64([]byte{byte(datetimeItem), byte(t.Parts)}, uint64(t.Local))
-	return jsonb.Doc(binary.BigEndian.AppendUint32(b, uint32(t.Offset)))
+	b := binary.BigEndian.AppendUint64([]byte{byte(datetimeItem), byte(t.Parts)}, uint64(t.Clock))
+	return jsonb.Doc(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(t.Day)), uint32(t.Offset)))
 }
 
 func datetimeOf(item jsonb.Doc) Datetime {
 	b := []byte(item)
-	return Datetime{Parts(b[1]), int64(binary.BigEndian.Uint64(b[2:])), int32(binary.BigEndian.Uint32(b[10:]))}
+	return Datetime{Parts(b[1]), int32(binary.BigEndian.Uint32(b[10:])), int64(binary.BigEndian.Uint64(b[2:])), int32(binary.BigEndian.Uint32(b[14:]))}
 }
+
+// local returns what the value's own clock shows, as a time of UTC.
+func (t Datetime) local() time.Time {
+	return time.Unix(int64(t.Day)*24*60*60, t.Clock*int64(time.Microsecond)).UTC()
+}
+
+// instant returns the point in time of a value with an offset.
+func (t Datetime) instant() time.Time { return t.local().Add(-time.Duration(t.Offset) * time.Second) }
 
 // String returns the value in the format of ISO 8601.
 func (t Datetime) String() string {
-	at := time.UnixMicro(t.Local).UTC()
+	at := t.local()
 	var parts []string
 	year, era := at.Year(), ""
 	if year < 1 {
@@ -120,7 +129,6 @@ func (r *run) compareDatetimes(x, y Datetime) (order int, ok bool) {
 		order, ok = r.compareDatetimes(y, x)
 		return -order, ok
 	}
-	const second = int64(time.Second / time.Microsecond)
 	switch {
 	case x.Parts&Zoned == y.Parts&Zoned:
 	case r.Zone == nil:
@@ -128,12 +136,12 @@ func (r *run) compareDatetimes(x, y Datetime) (order int, ok bool) {
 			datetimeTypes[x.Parts].short, datetimeTypes[y.Parts].short).With("", "Use *_tz() function for time zone support.")
 		return 0, false
 	case x.Parts&Dated != 0:
-		x.Offset = int32(timezone.OffsetOfLocal(r.Zone, time.UnixMicro(x.Local).Unix()))
+		x.Offset = int32(timezone.OffsetOfLocal(r.Zone, x.local().Unix()))
 	default: // a time has the offset that it has today
 		year, month, day := time.Now().In(r.Zone).Date()
-		x.Offset = int32(timezone.OffsetOfLocal(r.Zone, time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix()+x.Local/second))
+		x.Offset = int32(timezone.OffsetOfLocal(r.Zone, time.Date(year, month, day, 0, 0, 0, 0, time.UTC).Unix()+x.local().Unix()))
 	}
-	order = cmp.Compare(x.Local-int64(x.Offset)*second, y.Local-int64(y.Offset)*second)
+	order = x.instant().Compare(y.instant())
 	if x.Parts&Dated == 0 { // times are equal only in the same zone
 		order = cmp.Or(order, cmp.Compare(y.Offset, x.Offset))
 	}
