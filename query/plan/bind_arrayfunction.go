@@ -92,6 +92,9 @@ func (b *binder) elementTypeOf(name, signature string, args []*Expr, at int) (va
 		return value.Type{}, errNoFunction(name, args, at)
 	}
 	t := commonType(items, k)
+	if k == value.Array {
+		return t, sqlstate.New(sqlstate.UndefinedObject, "could not find array type for data type %s", typeText(t)).At(at)
+	}
 	if !isChar(t) {
 		t.Size, t.Scale = 0, t.Scale*map[bool]int32{true: 1}[t.Varying()]
 	}

@@ -107,7 +107,7 @@ func (b *binder) overloadedCall(name string, args []*Expr, at int) (*Expr, error
 	if name == "date_part" && len(args) == 2 && args[1].Kind() == value.Date { // dates have no time zone
 		args[1] = convert(args[1], value.Type{Kind: value.Timestamp})
 	}
-	if function.TakesClass(name) && len(args) > 0 && (isUntyped(args[0]) || args[0].Type == value.Type{Kind: value.Text}) {
+	if function.TakesClass(name) && len(args) > 0 && (isUntyped(args[0]) || args[0].Type == value.Type{Kind: value.Text} || args[0].Type.Varying()) {
 		class, _ := system.Type("regclass")
 		var err error
 		if args[0], err = b.castRegType(args[0], class, at); err != nil {

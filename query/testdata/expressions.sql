@@ -217,3 +217,4 @@ select -2147483648 - 1;
 select -2147483649 - 1, -2147483647 - 1;
 select string_agg(distinct a, ',' order by b) from (values ('x', 1)) v (a, b);
 select count(distinct a order by a) from (values ('x'), ('x')) v (a);
+select setval('-13'::bigint, null::bigint);

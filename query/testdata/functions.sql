@@ -74,4 +74,5 @@ select regexp_instr('a', '(', 1, 1, 2);
 select regexp_replace('a', '(', '', 1, -1);
 select setval(a, b) from (values (-4294967296, null::int)) v(a, b);
 select '::1'::char(4)::inet;
-select setval(-13::bigint, null::bigint);
+select nextval(null::varchar(4));
+select array_positions('{1}', '{}'::int[]);
