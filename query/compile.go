@@ -121,10 +121,18 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 			c.classes = append(c.classes, c.argumentClass(i, st))
 		}
 	}
-	if c.change != nil && c.change.Conflict != nil && c.change.Conflict.Update != nil {
-		update := c.change.Conflict.Update.Rows
-		update.Rel = st.now.textStyle().apply(update.Rel)
-		c.update, err = optimizeQuery(update, st.now.joinOptions(), st.statistics, nil)
+	if c.change == nil || c.change.Conflict == nil {
+		return nil
+	}
+	forRow := func(q *plan.Query) (*plannedQuery, error) {
+		q.Rel = st.now.textStyle().apply(q.Rel)
+		return optimizeQuery(q, st.now.joinOptions(), st.statistics, nil)
+	}
+	if update := c.change.Conflict.Update; update != nil {
+		c.update, err = forRow(update.Rows)
+	}
+	if check := c.change.Conflict.Check; check != nil && err == nil {
+		c.check, err = forRow(check)
 	}
 	return err
 }

@@ -15,7 +15,5 @@ func TestCurrentOfChangesNoOtherRow(t *testing.T) {
 	play(t, s, []step{
 		{"begin", nil}, {"declare c cursor for select v from t", nil}, {"fetch c", []string{"old"}},
 		{"delete from t where current of c", []string{"!0A000"}}, {"rollback", nil},
-		{"create view v as select * from t where id > 0 with check option", nil},
-		{"insert into v values (1, 'new') on conflict do nothing", []string{"!0A000"}},
 	})
 }

@@ -123,6 +123,8 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 			if next, err = prepareUpdatedRow(ctx, tx, t, row[:n]); err != nil {
 				return 0, err
 			}
+		} else if err := st.checkInsertedRow(ctx, tx, p, row[:n], now); err != nil {
+			return 0, err
 		}
 		if err := st.e.putRow(ctx, d, of, next, old); err != nil {
 			return 0, err
@@ -139,6 +141,17 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 		}
 	}
 	return updated, st.finishUpsert(ctx, c, d, foreign)
+}
+
+// checkInsertedRow returns an error if a row without a conflict violates the check option of a view.
+func (st *statement) checkInsertedRow(ctx context.Context, tx *txn.Tx, p *compiled, row []value.Value, now value.Value) error {
+	if p.check == nil {
+		return nil
+	}
+	one := *st
+	one.args = slices.Concat(st.args, row)
+	_, err := one.runQuery(ctx, tx, p.check, now)
+	return err
 }
 
 // finishUpsert flushes the buffered writes to the transaction. In a data-modifying CTE it queues them for the outer

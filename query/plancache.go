@@ -26,6 +26,7 @@ type compiled struct {
 	query      *plannedQuery            // returns the result rows, or the rows to change
 	change     *plan.Change             // nil for a query
 	update     *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
+	check      *plannedQuery            // see plan.Conflict.Check; may be nil
 	tables     []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
 	needs      []plan.RequiredPrivilege // privileges that the statement needs
 	readsViews bool                     // other roles need some of them: the owners of views

@@ -18,6 +18,9 @@ type Conflict struct {
 	// parameters are those of the statement, the columns of the existing row and the columns of the excluded
 	// row.
 	Update *Change
+	// Check fails if a row that is about to be inserted violates the check option of a view. Its parameters are those of the
+	// statement and the columns of that row. It is nil if there is no check option.
+	Check *Query
 }
 
 // bindOnConflict binds an ON CONFLICT clause.
@@ -72,7 +75,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	return c, nil
 }
 
-// rowsAsParameters makes the values of row, the existing and the excluded row of t, the last parameters of q.
+// rowsAsParameters makes the values of row, one or two rows of t, the last parameters of q.
 func (b *binder) rowsAsParameters(q *Query, row *Values, t *catalog.Table) {
 	q.Params = slices.Clone(b.params)
 	row.Rows = [][]*Expr{make([]*Expr, len(row.Columns))}

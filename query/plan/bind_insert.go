@@ -46,7 +46,7 @@ func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, param
 
 // bindInsert binds an INSERT with its WITH, ON CONFLICT and RETURNING clauses, and requires the INSERT privilege.
 func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
-	b.inserts = true
+	b.inserts, b.upserts = true, s.OnConflictClause != nil
 	t, err := b.changedTable(s.Relation, catalog.Insert)
 	if err != nil {
 		return nil, err
@@ -80,17 +80,32 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	var conflict *Conflict
-	if s.OnConflictClause != nil {
-		if conflict, err = b.bindOnConflict(t, around, s); err != nil {
+	if b.upserts {
+		return b.buildUpsert(t, rel, next, around, s)
+	}
+	return b.buildChange(t, rel, nil, next, around, s.Relation, s.ReturningList)
+}
+
+// buildUpsert is buildChange for an INSERT with ON CONFLICT, which it binds.
+func (b *binder) buildUpsert(t *catalog.Table, rel Rel, next []*Expr, around *scope, s *pgquery.InsertStmt) (c *Change, err error) {
+	var check *Query
+	var checked *Values
+	if b.through.hasCheckOption() { // first, as it can add parameters to the statement
+		if check, checked, err = b.bindInsertCheck(t); err != nil {
 			return nil, err
 		}
 	}
-	c, err := b.buildChange(t, rel, nil, next, around, s.Relation, s.ReturningList)
-	if err == nil {
-		c.Conflict = conflict
+	conflict, err := b.bindOnConflict(t, around, s)
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	if c, err = b.buildChange(t, rel, nil, next, around, s.Relation, s.ReturningList); err != nil {
+		return nil, err
+	}
+	if c.Conflict, conflict.Check = conflict, check; check != nil {
+		b.rowsAsParameters(check, checked, t)
+	}
+	return c, nil
 }
 
 // insertSource binds the VALUES or the query of an INSERT, whose columns go to the columns into of t.

@@ -25,6 +25,9 @@ func (b *binder) limit(s *scope, rel Rel, out []namedColumn, q *pgquery.SelectSt
 			continue
 		}
 		e, err := b.expr(&scope{outer: s.outer, ctes: s.ctes, place: part.name}, part.n)
+		if err == nil && e.Kind().Number() && !e.Kind().CastsImplicitly(value.Int8) { // rounded, as by an assignment
+			e = convert(e, value.Type{Kind: value.Int8})
+		}
 		if err == nil {
 			e, err = b.coerce(e, value.Type{Kind: value.Int8}, "argument of "+part.name)
 		}

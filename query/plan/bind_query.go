@@ -165,6 +165,7 @@ type binder struct {
 	outermost bool
 	locks     []Lock
 	inserts   bool // the statement is an INSERT
+	upserts   bool // it has ON CONFLICT
 	within    bool // subqueries lock rows
 	changes   bool // queries of WITH change rows
 	inner     bool // the next WITH clause is not that of the statement

@@ -240,7 +240,7 @@ func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (Rel, [
 // the statement's other tables, are available below that projection.
 func (b *binder) showChangedRow(c *Change, p *Project, all, row []namedColumn, others []*source) (*Project, []namedColumn, error) {
 	filter, kept := keepAllRows, slices.Clone(all)
-	if c.New {
+	if c.New && (c.Old || !b.upserts) { // see Conflict.Check
 		filter = checkNewRows
 	}
 	for _, src := range others {
@@ -254,9 +254,6 @@ func (b *binder) showChangedRow(c *Change, p *Project, all, row []namedColumn, o
 // conflictOnTable returns an ON CONFLICT clause whose conflict target names the columns of the table t instead of the view's. It
 // records that the statement reads those.
 func (b *binder) conflictOnTable(t *catalog.Table, clause *pgquery.OnConflictClause) (_ *pgquery.OnConflictClause, err error) {
-	if b.through.hasCheckOption() { // a proposed row is only checked if it is inserted
-		return nil, b.unsupported(clause, "ON CONFLICT with a view that has a check option")
-	}
 	if clause.Infer == nil {
 		return clause, nil
 	}
@@ -289,6 +286,17 @@ func (b *binder) conflictOnTable(t *catalog.Table, clause *pgquery.OnConflictCla
 		b.requireOnTarget(t, catalog.MaySelect)
 	}
 	return clause, err
+}
+
+// bindInsertCheck binds Conflict.Check for the table t, without its parameters. row is the operator that needs them.
+func (b *binder) bindInsertCheck(t *catalog.Table) (q *Query, row *Values, err error) {
+	row, columns := &Values{}, make([]namedColumn, len(t.Columns))
+	for i, c := range t.Columns {
+		columns[i] = namedColumn{id: b.newID(), typ: c.Type}
+		row.Columns = append(row.Columns, columns[i].id)
+	}
+	rel, _, err := b.showThroughViews(row, columns, columns, checkNewRows)
+	return &Query{Rel: rel, Columns: []Output{{ID: columns[0].id, Type: columns[0].typ}}, Last: b.last, Procedures: b.procedures}, row, err
 }
 
 // showConflictRows shows the existing and the excluded row of ON CONFLICT DO UPDATE, the two sources of in, through the view that r

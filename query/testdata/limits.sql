@@ -25,3 +25,4 @@ select * from scores tablesample bernoulli (1) repeatable (null);
 select * from scores tablesample bernoulli (1, 2);
 select * from scores tablesample guess (1);
 with s as (select 1) select * from s tablesample system (1);
+select points from scores order by points limit 2.6::float8 offset 0.6;
