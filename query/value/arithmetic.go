@@ -115,7 +115,10 @@ func Calculate(o Op, a, b Value) (Value, error) {
 		}
 		return toReal(v.Float())
 	case Numeric:
-		return calculateNumerics(o, a, b)
+		if d, ok := a.d.tryCalculate(o, b.d); ok {
+			return NewDecimal(d), nil
+		}
+		return calculateNumbers(o, a.Number(), b.Number())
 	case Date, Timestamp, TimestampTZ:
 		if isInfinite(a.n) || b.Infinite() {
 			return calculateInfinite(a, b)

@@ -152,7 +152,7 @@ func extractFromPeriod(name string, p Period) (Value, error) {
 		n = p.Micros % (60 * microsPerSecond)
 	case "epoch": // a year counts as 365.25 days, a month as 30
 		whole := DecimalOf((years*8766+months*720+int64(p.Days)*24)*3600, 0)
-		return calculateNumerics(Add, NewDecimal(whole), secondsAsNumeric(p.Micros))
+		return Calculate(Add, NewDecimal(whole), secondsAsNumeric(p.Micros))
 	default:
 		return Value{}, errUnit(name, Interval)
 	}

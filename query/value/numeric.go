@@ -130,29 +130,21 @@ func errDecimalOverflow() error {
 	return sqlstate.New(sqlstate.NumericOutOfRange, "value is not a finite number of at most %d digits", MaxDigits)
 }
 
-// compareNumerics compares two numerics by value.
-func compareNumerics(a, b Value) int {
-	if a.d.Wide() || b.d.Wide() {
-		return numeric.CompareStrings(a.String(), b.String())
-	}
-	return a.d.Compare(b.d)
-}
-
-// calculateNumerics applies an operator to two numerics, with 128 bits if they suffice.
-func calculateNumerics(o Op, a, b Value) (Value, error) {
-	d, ok := Decimal{}, false
+// tryCalculate applies an operator with 128 bits. It returns false if they do not suffice.
+func (d Decimal) tryCalculate(o Op, e Decimal) (Decimal, bool) {
 	switch o {
 	case Add:
-		d, ok = a.d.TryAdd(b.d)
+		return d.TryAdd(e)
 	case Sub:
-		d, ok = a.d.TrySub(b.d)
+		return d.TryAdd(e.Neg())
 	case Mul:
-		d, ok = a.d.TryMul(b.d)
+		return d.TryMul(e)
 	}
-	if ok {
-		return NewDecimal(d), nil
-	}
-	n, m := a.Number(), b.Number()
+	return d, false
+}
+
+// calculateNumbers applies an operator with arbitrary precision, and returns a numeric.
+func calculateNumbers(o Op, n, m numeric.Number) (Value, error) {
 	var err error
 	switch o {
 	case Add:
@@ -219,7 +211,7 @@ func (v Value) applyPrecision(t Type) (Value, error) {
 func parseNumeric(text string) (Value, error) {
 	digits, scale, negative, err := decimalParts(strings.TrimSpace(text))
 	switch {
-	case errors.Is(err, errSyntax):
+	case err != nil && errors.Is(err, errSyntax):
 		return parseNonFinite(text)
 	case err != nil:
 		return Value{}, err

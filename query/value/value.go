@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/numeric"
 )
 
 // A Value is a value of some Kind, or null. The zero Value is null.
@@ -95,7 +96,10 @@ func Compare(a, b Value) int {
 	case LayoutFloats:
 		return CompareFloats(a.Float(), b.Float())
 	case LayoutDecimals:
-		return compareNumerics(a, b)
+		if a.d.Wide() || b.d.Wide() {
+			return numeric.CompareStrings(a.String(), b.String())
+		}
+		return a.d.Compare(b.d)
 	case LayoutTexts:
 		switch a.kind {
 		case Array:
