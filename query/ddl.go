@@ -330,11 +330,8 @@ func (st *statement) changeSchema(ctx context.Context, fn func(tx *txn.Tx, schem
 
 // maxNewTables returns how many table IDs the statement needs at most.
 func (st *statement) maxNewTables() int {
-	switch n := st.node; {
-	case n.GetDropStmt() != nil:
+	if st.node.GetDropStmt() != nil || st.node.GetTruncateStmt() != nil { // these reserve IDs when they know their tables
 		return 0
-	case n.GetTruncateStmt() != nil:
-		return len(n.GetTruncateStmt().Relations)
 	}
 	return 2 + parse.CountSequences(st.node) // with the schema for temporary tables
 }

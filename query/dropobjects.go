@@ -51,6 +51,9 @@ func (st *statement) dropObjects(ctx context.Context, tx *txn.Tx, schema *catalo
 	if s := st.node.GetTruncateStmt(); s != nil {
 		st.notices = nil
 		list, err := st.truncatedTables(tx, schema, s)
+		if err == nil {
+			schema, err = schema.Reserve(ctx, tx, len(list)) // CASCADE adds tables
+		}
 		for i := 0; err == nil && i < len(list); i++ {
 			if s.RestartSeqs {
 				err = st.restartSequences(ctx, tx, schema, list[i])

@@ -24,6 +24,8 @@ type View struct {
 	CheckOption string `json:",omitempty"`
 	// Invoker says that the role which runs a statement needs the privileges on what the view reads, instead of its owner.
 	Invoker bool `json:",omitempty"`
+	// Options are those about security, as name=value. They are only shown.
+	Options []string `json:",omitempty"`
 }
 
 // The kinds of WITH CHECK OPTION. A cascaded one also covers the conditions of the views below.

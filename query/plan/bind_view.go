@@ -132,6 +132,7 @@ func viewOptions(s *pgquery.ViewStmt) (*catalog.View, error) {
 				return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for boolean option %q: %s", o.Defname, word)
 			}
 			v.Invoker = v.Invoker || o.Defname == "security_invoker" && on.Bool()
+			v.Options = append(v.Options, o.Defname+"="+word)
 		case o.Defname != "check_option":
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Defname)
 		case v.CheckOption != "":

@@ -147,8 +147,8 @@ func fillInfoViews(w *pgCatalog, add func(row)) {
 // viewOptions returns the reloptions of a view, null if it has none.
 func viewOptions(v *catalog.View) value.Value {
 	var list []value.Value
-	if v.Invoker {
-		list = append(list, value.NewText("security_invoker=true"))
+	for _, o := range v.Options {
+		list = append(list, value.NewText(o))
 	}
 	if v.CheckOption != "" {
 		list = append(list, value.NewText("check_option="+v.CheckOption))
