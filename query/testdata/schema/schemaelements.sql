@@ -1,5 +1,6 @@
 -- CREATE SCHEMA with statements in it.
 create table outside (id int primary key);
+grant usage on schema public to public;
 create role e_owner;
 create schema shop create view names as select name from items create index on items (name) create table items (id int default nextval('ids') references outside, name text) create sequence ids grant select on items to e_owner;
 insert into outside values (1);

@@ -70,6 +70,7 @@ select table_name, is_updatable, is_insertable_into, check_option from informati
 select column_name, is_updatable from information_schema.columns where table_name = 'low' order by 1;
 select reloptions from pg_class where relname = 'lower_still';
 -- The user needs privileges on the view, and its owner on the table.
+grant usage on schema public to public;
 create role v_owner;
 create role v_user;
 alter table few owner to v_owner;
