@@ -34,11 +34,14 @@ type knownRoles struct {
 
 // currentRoles returns the roles of the cluster from the cache. It reloads them if they have changed or are too old.
 func (e *Engine) currentRoles(ctx context.Context) (*catalog.Roles, error) {
-	k, now := e.roles.latest.Load(), time.Now()
-	if k == nil || k.changes != e.roles.changes.Load() || now.Sub(k.since) > maxRolesAge {
+	k, age := e.roles.latest.Load(), time.Duration(0)
+	if k != nil {
+		age = time.Since(k.since) // each statement comes here, and Since reads one clock where Now reads two
+	}
+	if k == nil || k.changes != e.roles.changes.Load() || age > maxRolesAge {
 		return e.loadRoles(ctx, txn.TxOptions{Level: txn.Strict, Set: true, ReadOnly: true})
 	}
-	if now.Sub(k.since) < rolesAge || !e.roles.refreshing.CompareAndSwap(false, true) {
+	if age < rolesAge || !e.roles.refreshing.CompareAndSwap(false, true) {
 		return k.roles, nil
 	}
 	defer e.roles.refreshing.Store(false)

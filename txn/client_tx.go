@@ -208,13 +208,14 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 				return value, there, err
 			}
 		}
+		end := func() {} // a read without a lock is in no lock's queue, and so in no deadlock
 		if mode == 0 {
 			body = l.append(t.request[:0])
 		} else {
 			service, body = serviceLock, (&lockRequest{readView: l, key: key, mode: mode, early: early}).encode()
 			t.noteLocks(key)
+			end = t.noteWaiting(key)
 		}
-		end := t.noteWaiting(key)
 		b, err := t.c.callRead(ctx, service, point(key), body)
 		end()
 		if err != nil {
