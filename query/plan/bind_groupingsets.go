@@ -224,10 +224,14 @@ func (b *binder) groupingSets(n *pgquery.Node) (sets [][]*pgquery.Node, err erro
 	return sets, nil
 }
 
-// itemsOf returns the expressions of (a, b), or the expression itself.
+// itemsOf returns the expressions of (a, (b, c)), or the expression itself.
 func itemsOf(n *pgquery.Node) []*pgquery.Node {
 	if row := n.GetRowExpr(); row != nil && row.RowFormat == pgquery.CoercionForm_COERCE_IMPLICIT_CAST {
-		return row.Args
+		var items []*pgquery.Node
+		for _, item := range row.Args {
+			items = append(items, itemsOf(item)...)
+		}
+		return items
 	}
 	return []*pgquery.Node{n}
 }

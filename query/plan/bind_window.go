@@ -185,6 +185,8 @@ func (b *binder) frameOffset(s *scope, n *pgquery.Node, d *windowSpec) (*Expr, e
 	switch {
 	case key.Kind().Integer():
 		of.Kind, by.Kind = value.Int8, value.Int8
+	case key.Kind() == value.Float4:
+		of.Kind, by.Kind = value.Float8, value.Float8
 	case key.Kind() == value.Date:
 		of.Kind, by.Kind = value.Timestamp, value.Interval
 	case key.Kind().Day():

@@ -240,7 +240,7 @@ func (d *distributor) distributeSorted(r Rel) (Rel, *fragment) {
 }
 
 // OffsetKey returns the sort key that is at the offset by from key, in the direction of the bound. Integers saturate
-// at the limits of bigint. A negative offset is an error.
+// at the limits of bigint. A negative offset is an error. b must point to f.Start or f.End.
 func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value, error) {
 	less := false
 	switch by.Kind() {
@@ -263,6 +263,10 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 	if b.Before != desc {
 		o, end = value.Sub, math.MinInt64
 	}
+	widest := -1 // infinity minus infinity is the infinity that leaves out no number
+	if (b == &f.End) != desc {
+		widest = 1
+	}
 	switch k := key.Float(); key.Kind() {
 	case value.Float8:
 		if o == value.Sub {
@@ -270,14 +274,15 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 		} else {
 			k += by.Float()
 		}
-		if math.IsNaN(k) && !math.IsNaN(key.Float()) { // infinity minus infinity
-			k = math.Inf(int(end>>63 | 1))
+		if math.IsNaN(k) && !math.IsNaN(key.Float()) {
+			k = math.Inf(widest)
 		}
 		return value.NewFloat(k), nil
 	case value.Numeric:
-		if !by.Finite() && !key.Number().IsNaN() { // also for infinity minus infinity
-			return value.NewNumber(numeric.Inf(int(end>>63 | 1)))
+		if v, err := value.Calculate(o, key, by); err != nil || by.Finite() || !v.Number().IsNaN() || key.Number().IsNaN() {
+			return v, err
 		}
+		return value.NewNumber(numeric.Inf(widest))
 	case value.Int8:
 		if v, err := value.Calculate(o, key, by); err == nil {
 			return v, nil

@@ -37,3 +37,4 @@ select (select percentile_disc(p) within group (order by b) from (values (0.5)) 
 select a, b, count(*) from sets group by distinct rollup (a, b), rollup (sets.a) order by 1, 2, 3;
 select a, count(*) from sets group by rollup (a) order by 3;
 select distinct on (a + 1) a, b from sets group by rollup (a, b) order by a + 1, b;
+select a, b, count(*) from sets group by grouping sets ((a, (a, b)), c) order by 1, 2, 3;

@@ -138,3 +138,17 @@ insert into u values (row_number() over (), 'x', 1);
 update u set c = row_number() over ();
 delete from u where rank() over () = 1;
 select a from t limit row_number() over ();
+-- Infinite offsets.
+select x, count(*) over (order by x range between 'inf' preceding and 'inf' preceding), count(*) over (order by x range between 'inf' following and 'inf' following),
+  count(*) over (order by x desc range between 'inf' preceding and 'inf' preceding), count(*) over (order by x desc range between 'inf' following and 'inf' following),
+  count(*) over (order by x range between 0.1 preceding and 'inf' following)
+from unnest('{-inf,1,1.1,inf,NaN,null}'::real[]) x order by x;
+select x, count(*) over (order by x range between 'inf' preceding and 'inf' preceding), count(*) over (order by x range between 'inf' following and 'inf' following),
+  count(*) over (order by x desc range between 'inf' preceding and 'inf' preceding), count(*) over (order by x desc range between 'inf' following and 'inf' following),
+  count(*) over (order by x range between 0.1 preceding and 'inf' following)
+from unnest('{-inf,1,1.1,inf,NaN,null}'::float8[]) x order by x;
+select x, count(*) over (order by x range between 'inf' preceding and 'inf' preceding), count(*) over (order by x range between 'inf' following and 'inf' following),
+  count(*) over (order by x desc range between 'inf' preceding and 'inf' preceding), count(*) over (order by x desc range between 'inf' following and 'inf' following),
+  count(*) over (order by x range between 0.1 preceding and 'inf' following)
+from unnest('{-inf,1,1.1,inf,NaN,null}'::numeric[]) x order by x;
+select count(*) over (order by 1::real range 'NaN' preceding);
