@@ -58,7 +58,7 @@ func (st *statement) bindAlterType(ctx context.Context, schema *catalog.Schema, 
 
 // alterLabels applies ADD VALUE or RENAME VALUE.
 func (st *statement) alterLabels(t *catalog.Type, s *pgquery.AlterEnumStmt) error {
-	if t.Domain != nil {
+	if t.Domain != nil || t.Composite != nil {
 		return sqlstate.New(sqlstate.WrongObjectType, "%s is not an enum", t.Name)
 	}
 	if s.SkipIfNewValExists && t.Label(s.NewVal) >= 0 {
@@ -131,6 +131,9 @@ func alterType(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Type) (*catal
 // relabelRows rewrites the tables with columns of an enum after RENAME VALUE, as stored values have their labels.
 func (st *statement) relabelRows(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, enum *catalog.Type) error {
 	for _, t := range sortedTables(schema) {
+		if !t.IsView() && slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return !c.Dropped() && enum.IsFieldOf(c.Type) }) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "renaming a label of type %s, which %s stores in a composite type, is not supported", enum.Name, describeRelation(schema, t))
+		}
 		a := plan.Relabeling(t, enum)
 		if a == nil || t.IsView() || t.View != nil && t.View.Unfilled {
 			continue

@@ -14,10 +14,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Statements about enums and domains run in a block, if necessary in one of their own: some of them read or rewrite the
+// Statements about enums, domains and composite types run in a block, if necessary in one of their own: some of them read or rewrite the
 // tables that use the type.
 
-// A typeStatement is what the statements about one enum or domain have in common.
+// A typeStatement is what the statements about one user-defined type have in common.
 type typeStatement struct {
 	command string // empty for other statements
 	names   []*pgquery.Node
@@ -25,7 +25,7 @@ type typeStatement struct {
 	domain  bool // the statement says DOMAIN
 }
 
-// typeStatementOf classifies a statement about an enum or a domain. It returns the zero value for other statements.
+// typeStatementOf classifies a statement about a user-defined type. It returns the zero value for other statements.
 func typeStatementOf(n *pgquery.Node) typeStatement {
 	alters := func(kind pgquery.ObjectType, object *pgquery.Node) typeStatement {
 		switch kind {
@@ -39,6 +39,8 @@ func typeStatementOf(n *pgquery.Node) typeStatement {
 	switch n := n.GetNode().(type) {
 	case *pgquery.Node_CreateEnumStmt:
 		return typeStatement{command: "CREATE TYPE", names: n.CreateEnumStmt.TypeName, creates: true}
+	case *pgquery.Node_CompositeTypeStmt:
+		return typeStatement{command: "CREATE TYPE", names: namesOf(n.CompositeTypeStmt.Typevar), creates: true}
 	case *pgquery.Node_CreateDomainStmt:
 		return typeStatement{command: "CREATE DOMAIN", names: n.CreateDomainStmt.Domainname, creates: true, domain: true}
 	case *pgquery.Node_AlterEnumStmt:
@@ -59,7 +61,15 @@ func typeStatementOf(n *pgquery.Node) typeStatement {
 	return typeStatement{}
 }
 
-// changeTypeIn runs a CREATE, ALTER or COMMENT of an enum or a domain in tx.
+// namesOf returns the parts of a relation's name, as the syntax tree has those of a type.
+func namesOf(r *pgquery.RangeVar) []*pgquery.Node {
+	if r.Schemaname == "" {
+		return []*pgquery.Node{pgquery.MakeStrNode(r.Relname)}
+	}
+	return []*pgquery.Node{pgquery.MakeStrNode(r.Schemaname), pgquery.MakeStrNode(r.Relname)}
+}
+
+// changeTypeIn runs a CREATE, ALTER or COMMENT of a user-defined type in tx.
 func (st *statement) changeTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := typeStatementOf(st.node)
 	st.notices = nil
@@ -73,10 +83,10 @@ func (st *statement) changeTypeIn(ctx context.Context, tx *txn.Tx, schema *catal
 	return st.alterTypeIn(ctx, tx, schema, old)
 }
 
-// createTypeIn runs CREATE TYPE ... AS ENUM and CREATE DOMAIN.
+// createTypeIn runs CREATE TYPE and CREATE DOMAIN.
 func (st *statement) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStatement) (err error) {
 	if !st.e.supportsFormat(catalog.FormatTypes) {
-		return errBeforeUpgrade("enums and domains are", "Nodes of the old version cannot read them.")
+		return errBeforeUpgrade("enums, domains and composite types are", "Nodes of the old version cannot read them.")
 	}
 	namespace, name := parse.QualifiedName(s.names)
 	var t catalog.Type
@@ -86,6 +96,8 @@ func (st *statement) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStat
 	t.Access = st.newAccess(schema, catalog.TypeObject, t.SchemaName())
 	if s.domain {
 		err = plan.BindCreateDomain(schema, st.sql, &t, st.node.GetCreateDomainStmt())
+	} else if c := st.node.GetCompositeTypeStmt(); c != nil {
+		err = plan.BindCreateComposite(schema, st.sql, &t, c)
 	}
 	for _, n := range st.node.GetCreateEnumStmt().GetVals() {
 		label := n.GetString_().GetSval()

@@ -95,7 +95,11 @@ func (st *statement) dependentsOf(ctx context.Context, tx *txn.Tx, schema *catal
 		}
 	}
 	for _, d := range schema.AllTypes() {
-		if schema.DomainDependencies(d).HasType(of) {
+		if d.Composite != nil && of.IsFieldOf(d.ValueType()) {
+			list = slices.Insert(list, 0, dependent{"a column of composite type " + d.Name, func() (*catalog.Schema, error) {
+				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "dropping a field of composite type %s is not supported", d.Name).With("", "Drop that type first.")
+			}})
+		} else if schema.DomainDependencies(d).HasType(of) {
 			list = append(list, dependent{"type " + d.Name, func() (*catalog.Schema, error) { return st.dropType(ctx, tx, schema, d, r) }})
 		}
 	}

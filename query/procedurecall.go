@@ -187,7 +187,7 @@ func (q *embeddedSQL) planKey(types []value.Type) string {
 		for _, n := range []uint32{system.TypeOID(t), uint32(t.Size), uint32(t.Scale)} {
 			key = binary.LittleEndian.AppendUint32(key, n)
 		}
-		key = append(key, t.Enum...)
+		key = append(key, t.Definition...)
 	}
 	return string(key)
 }

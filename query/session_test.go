@@ -139,7 +139,6 @@ func TestErrors(t *testing.T) {
 		{"create table x (a text collate \"de_DE\")", `collation "de_DE" is not supported (SQLSTATE 0A000, at character 24)`, ""},
 		{"create table x (a int primary key deferrable)", "DEFERRABLE is not supported (SQLSTATE 0A000, at character 23)", ""},
 		{"select * from people tablesample system (random())", "a volatile argument of TABLESAMPLE is not supported (SQLSTATE 0A000, at character 42)", ""},
-		{"select count(p) from people p", "a row as a value is not supported (SQLSTATE 0A000, at character 14)", ""},
 		{"select 'ä', id = 'y' from people", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 18)`, ""},
 		{"select id from people where id = -1 or id = 'y'", `invalid input syntax for type integer: "y" (SQLSTATE 22P02, at character 45)`, ""},
 		{"drop view v", `view "v" does not exist (SQLSTATE 42P01)`, ""},

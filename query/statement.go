@@ -209,7 +209,7 @@ func (st *statement) runUncached(ctx context.Context, tx *txn.Tx, q *plan.Query,
 
 // castParameter converts a parameter to its type in a plan.
 func (s *Session) castParameter(v value.Value, t value.Type) (value.Value, error) {
-	if of := cmp.Or(t.Element, t.Kind); (of.Day() || of == value.Interval) && v.Kind() == value.Text {
+	if v.Kind() == value.Text && t.Kind != value.Text && t.Contains(func(k value.Kind) bool { return k.Day() || k == value.Interval }) {
 		return value.ParseIn(v.Text(), t, s.Locale())
 	}
 	return value.Cast(v, t)

@@ -78,6 +78,8 @@ var intervalsAsTexts = func() map[value.IntervalStyle]*function.Scalar {
 // applies.
 func (t textStyle) formatter(of value.Type) *function.Scalar {
 	switch {
+	case of.OfRecords():
+		return t.recordFormatter()
 	case of.Kind == value.Array:
 		return t.arrayFormatter(of)
 	case of.Kind == value.Float8 && t.digits > 0:
@@ -106,6 +108,27 @@ func (t textStyle) arrayFormatter(of value.Type) *function.Scalar {
 			text, _ := f.Call([]value.Value{e}) // never fails
 			return append(b, text.Text()...)
 		}))), nil
+	})
+}
+
+// recordFormatter is formatter for a record, or an array of records.
+func (t textStyle) recordFormatter() *function.Scalar {
+	zone := zoneNamed(t.zone)
+	var write func(b []byte, v value.Value) []byte
+	write = func(b []byte, v value.Value) []byte {
+		switch v.Kind() {
+		case value.Record:
+			return v.AppendRecord(b, write)
+		case value.Array:
+			return v.AppendArray(b, write)
+		}
+		if f := t.formatter(value.Type{Kind: v.Kind()}); f != nil {
+			v, _ = f.Call([]value.Value{v}) // never fails
+		}
+		return v.AppendIn(b, zone)
+	}
+	return function.Local(function.Scalar{Name: "text of record", Args: []value.Kind{value.Null}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
+		return value.NewText(string(write(nil, args[0]))), nil
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // commandWords are the commands of statements that are not supported, where they differ from the name of their node in the syntax tree.
 var commandWords = map[string]string{
 	"Rule": "CREATE RULE", "CreateStats": "CREATE STATISTICS", "CreatePLang": "CREATE LANGUAGE",
-	"CompositeType": "CREATE TYPE of a composite type", "CreateRange": "CREATE TYPE ... AS RANGE", "Define": "CREATE TYPE or CREATE AGGREGATE",
+	"CreateRange": "CREATE TYPE ... AS RANGE", "Define": "CREATE TYPE or CREATE AGGREGATE",
 	"CreateFdw": "CREATE FOREIGN DATA WRAPPER", "SecLabel": "SECURITY LABEL", "CheckPoint": "CHECKPOINT",
 }
 
@@ -33,5 +33,5 @@ func errUnsupported(n *pgquery.Node) error {
 		}
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", command).
-		With("Supported are SELECT, VALUES, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, CREATE, ALTER and DROP of tables, views, indexes, sequences, enums, domains, schemas, databases and roles, transactions, cursors, SET and SHOW.", "")
+		With("Supported are SELECT, VALUES, INSERT, UPDATE, DELETE, MERGE, TRUNCATE, COPY, CREATE, ALTER and DROP of tables, views, indexes, sequences, types, domains, schemas, databases and roles, transactions, cursors, SET and SHOW.", "")
 }

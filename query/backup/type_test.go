@@ -39,3 +39,21 @@ func TestRestoreTypes(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// A table that is restored alone brings its composite types, whose fields then have the enums of the new database.
+func TestRestoreCompositeTypes(t *testing.T) {
+	e := boot(t, 1, 1)[0]
+	ask(t, e, "create type mood as enum ('sad')", "create type visit as (m mood, n int)", "create table p (v visit)", "insert into p values (('sad', 1))")
+	dir := t.TempDir()
+	_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
+	require.NoError(t, err)
+
+	ask(t, e, "drop table p", "drop type visit", "drop type mood", "create type mood as enum ('sad')", "create type visit as (m mood)")
+	alone := backup.RestoreOptions{Table: "p", As: "q"}
+	_, err = backup.Restore(t.Context(), e, open(t, dir), alone)
+	require.ErrorContains(t, err, "type public.visit has another definition here")
+	ask(t, e, "drop type visit")
+	_, err = backup.Restore(t.Context(), e, open(t, dir), alone)
+	require.NoError(t, err)
+	require.Equal(t, "(sad,1)", ask(t, e, "select v from q where (v).m = 'sad'::mood"))
+}

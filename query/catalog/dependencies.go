@@ -146,11 +146,11 @@ func (s *Schema) DependenciesOf(t *Table) *Dependencies {
 	return &c.Dependencies
 }
 
-// DomainDependencies returns the types and functions that a domain's base type, default and checks use. An enum has
-// none.
+// DomainDependencies returns the types and functions that a domain's base type, default and checks use, or the fields of a
+// composite type. An enum has none.
 func (s *Schema) DomainDependencies(t *Type) *Dependencies {
 	c := collector{schema: s, seen: map[any]bool{t: true}}
-	c.addDomain(t.Domain)
+	c.addDefinition(t)
 	return &c.Dependencies
 }
 
@@ -171,19 +171,26 @@ func (c *collector) markSeen(object any) bool {
 	return !seen
 }
 
-// addValueType adds the enum of a type or of its elements, if it has one.
+// addValueType adds the enum or composite type of a type or of its elements, if it has one.
 func (c *collector) addValueType(v value.Type) { c.addType(c.schema.EnumOf(v)) }
 
 // addType adds a type once, after its own dependencies. It ignores nil.
 func (c *collector) addType(t *Type) {
 	if t != nil && c.markSeen(t) {
-		c.addDomain(t.Domain)
+		c.addDefinition(t)
 		c.Types = append(c.Types, t)
 	}
 }
 
-// addDomain adds the dependencies of a domain's base type, default and checks, but not the domain itself.
-func (c *collector) addDomain(d *Domain) {
+// addDefinition adds the dependencies of a composite type's fields, or of a domain's base type, default and checks, but not t itself.
+func (c *collector) addDefinition(t *Type) {
+	if t.Composite != nil {
+		for _, f := range t.Composite.Fields {
+			c.addValueType(f.Type)
+			c.addType(c.schema.Types[f.Domain])
+		}
+	}
+	d := t.Domain
 	if d == nil {
 		return
 	}

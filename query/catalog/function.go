@@ -77,9 +77,10 @@ func (f *Function) Signature() string {
 // Key returns the function's key in Schema.Functions: its schema, name and argument types.
 func (f *Function) Key() string { return f.SchemaName() + "\x00" + f.Name + "\x00" + f.Signature() }
 
-// HasType reports whether an argument or the result has the given enum type, or is an array of it.
-func (f *Function) HasType(enum *Type) bool {
-	return enum.IsTypeOf(f.Result) || slices.ContainsFunc(f.Parameters(), func(a Parameter) bool { return enum.IsTypeOf(a.Type) })
+// HasType reports whether an argument or the result has the given type, is an array of it, or has a field of it.
+func (f *Function) HasType(t *Type) bool {
+	has := func(v value.Type) bool { return t.IsTypeOf(v) || t.IsFieldOf(v) }
+	return has(f.Result) || slices.ContainsFunc(f.Parameters(), func(a Parameter) bool { return has(a.Type) })
 }
 
 // ComputesAs reports whether a function has the same definition as another one with its key.

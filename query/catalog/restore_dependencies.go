@@ -18,6 +18,12 @@ func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table) (_ *Schema, _ *Table,
 		if wanted.Access = nil; was.Domain != nil {
 			wanted.Domain.Base = changes.valueType(was.Domain.Base)
 		}
+		if was.Composite != nil {
+			wanted.Composite = &Composite{slices.Clone(was.Composite.Fields)}
+			for i, f := range was.Composite.Fields {
+				wanted.Composite.Fields[i].Type = changes.valueType(f.Type)
+			}
+		}
 		switch there := s.Types[was.QualifiedName()]; {
 		case there == nil:
 			if err = s.requireNamespace(was.SchemaName()); err == nil {
@@ -61,10 +67,10 @@ func errOtherDefinition(what string) error {
 		With("", "Restore the table into another database, or restore the whole database.")
 }
 
-// includes reports whether the stored values of o are valid for t: equal domains, or an enum with at least o's labels.
+// includes reports whether the stored values of o are valid for t: equal domains or composite types, or an enum with at least o's labels.
 func (t *Type) includes(o *Type) bool {
-	if t.Domain != nil || o.Domain != nil {
-		return reflect.DeepEqual(t.Domain, o.Domain)
+	if t.Domain != nil || o.Domain != nil || t.Composite != nil || o.Composite != nil {
+		return reflect.DeepEqual(t.Domain, o.Domain) && reflect.DeepEqual(t.Composite, o.Composite)
 	}
 	return !slices.ContainsFunc(o.Labels, func(l Label) bool {
 		return !slices.ContainsFunc(t.Labels, func(m Label) bool { return m.Stored == l.Stored })

@@ -96,7 +96,7 @@ func (s *Schema) Names(indexes bool) (list []string) {
 	return list
 }
 
-// IsNameTaken reports whether a table, a key, an index or a sequence has a QualifiedName.
+// IsNameTaken reports whether a table, a key, an index, a sequence or a composite type has a QualifiedName.
 func (s *Schema) IsNameTaken(name string) bool {
-	return s.Sequences[name] != nil || s.Tables[name] != nil || s.IndexedTable(name) != nil
+	return s.Sequences[name] != nil || s.Tables[name] != nil || s.IndexedTable(name) != nil || s.Types[name] != nil && s.Types[name].Composite != nil
 }

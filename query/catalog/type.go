@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// FormatTypes is the first cluster format that supports enums, domains and generated columns.
+// FormatTypes is the first cluster format that supports enums, domains, composite types and generated columns.
 const FormatTypes = 2
 
 // The OID of an object with a Number is FirstOID + Number*OIDsPerObject. Those up to the next object's belong to its parts.
@@ -22,7 +22,7 @@ const (
 	OIDsPerObject = 1 << 10
 )
 
-// A Type is an enum or a domain. It is immutable.
+// A Type is an enum, a domain or a composite type. It is immutable.
 type Type struct {
 	// Number identifies the type within its database.
 	Number uint32
@@ -31,10 +31,11 @@ type Type struct {
 	Namespace string `json:",omitempty"`
 	// Labels are those of an enum, in order.
 	Labels []Label `json:",omitempty"`
-	// Domain is nil for an enum.
-	Domain  *Domain `json:",omitempty"`
-	Access  *Access `json:",omitempty"`
-	Comment string  `json:",omitempty"`
+	// Domain and Composite are nil for other kinds of types.
+	Domain    *Domain    `json:",omitempty"`
+	Composite *Composite `json:",omitempty"`
+	Access    *Access    `json:",omitempty"`
+	Comment   string     `json:",omitempty"`
 }
 
 // A Label is a value of an enum.
@@ -57,6 +58,11 @@ type Domain struct {
 	Default string `json:",omitempty"`
 	// Checks are the CHECK constraints, in which VALUE is the checked value.
 	Checks []Check `json:",omitempty"`
+}
+
+// A Composite is a type whose values are records.
+type Composite struct {
+	Fields []value.Field
 }
 
 // SchemaName returns the namespace of the type.
@@ -92,11 +98,14 @@ func (t *Type) ValueType() value.Type {
 	if t.Domain != nil {
 		return t.Domain.Base
 	}
+	if t.Composite != nil {
+		return value.RecordType(t.OID(), t.SchemaName(), t.Name, t.Composite.Fields)
+	}
 	values := make([]value.Value, len(t.Labels))
 	for i, l := range t.Labels {
 		values[i] = l.Value()
 	}
-	return value.Type{Kind: value.Enum, OID: t.OID(), Enum: value.NewEnumType(t.SchemaName(), t.Name, values)}
+	return value.Type{Kind: value.Enum, OID: t.OID(), Definition: value.NewEnumType(t.SchemaName(), t.Name, values)}
 }
 
 // Label returns the position in Labels of a label, -1 if the enum does not have it.
@@ -127,8 +136,13 @@ func (t *Type) InsertLabel(place int, label string) {
 	}
 }
 
-// IsTypeOf reports whether a value type is this enum, or an array of it.
-func (t *Type) IsTypeOf(v value.Type) bool { return v.Enum != "" && v.OID == t.OID() }
+// IsTypeOf reports whether a value type is this enum or composite type, or an array of it.
+func (t *Type) IsTypeOf(v value.Type) bool { return v.Definition != "" && v.OID == t.OID() }
+
+// IsFieldOf reports whether a record type has a field of this type, at any depth.
+func (t *Type) IsFieldOf(v value.Type) bool {
+	return v.HasField(func(f value.Field) bool { return t.IsTypeOf(f.Type) || f.Domain == t.QualifiedName() })
+}
 
 const typeObjects = objectKeys + "type/"
 
@@ -162,9 +176,9 @@ func (s *Schema) FindType(namespace, name string) *Type {
 	return nil
 }
 
-// EnumOf returns the enum of a value type or of its elements, nil if there is none.
+// EnumOf returns the enum or composite type of a value type or of its elements, nil if there is none.
 func (s *Schema) EnumOf(v value.Type) *Type {
-	if v.Enum == "" {
+	if v.Definition == "" {
 		return nil
 	}
 	for _, t := range s.Types {

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// AlterType replaces the definition of a type, also in the domains, functions and tables that have copies of its
+// AlterType replaces the definition of a type, also in the other types, functions and tables that have copies of its
 // definition or name it. If a label has changed, the caller must rewrite the rows that have it.
 func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	if next, err = s.DropType(tx, old); err == nil {
@@ -19,7 +19,7 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 	c := typeChange{old, t}
 	for _, d := range s.Types {
 		if err == nil && d != old && s.DomainDependencies(d).HasType(old) {
-			err = next.putType(tx, c.domain(d))
+			err = next.putType(tx, c.dependent(d))
 		}
 	}
 	for _, f := range s.Functions {
@@ -41,18 +41,35 @@ func (s *Schema) AlterType(tx *txn.Tx, old, t *Type) (next *Schema, err error) {
 // A typeChange converts definitions that use a type from its old version to the next.
 type typeChange struct{ old, next *Type }
 
-// valueType converts the old enum, or an array of it, to the new one. It returns other types unchanged.
+// valueType converts the old type to the new one: in v itself, its elements and its fields.
 func (c typeChange) valueType(v value.Type) value.Type {
 	if c.old.IsTypeOf(v) {
 		next := c.next.ValueType()
-		v.OID, v.Enum = next.OID, next.Enum
+		v.OID, v.Definition = next.OID, next.Definition
+	} else if c.old.IsFieldOf(v) {
+		fields, _ := v.Fields()
+		v = v.WithFields(c.fields(fields))
 	}
 	return v
 }
 
-// domain returns a copy of a domain that uses the new type.
-func (c typeChange) domain(d *Type) *Type {
-	d = d.Copy()
+// fields returns a copy of a record's fields that uses the new type.
+func (c typeChange) fields(old []value.Field) []value.Field {
+	list := slices.Clone(old)
+	for i, f := range list {
+		if list[i].Type = c.valueType(f.Type); f.Domain == c.old.QualifiedName() {
+			list[i].Domain = c.next.QualifiedName()
+		}
+	}
+	return list
+}
+
+// dependent returns a copy of a domain or a composite type that uses the new type.
+func (c typeChange) dependent(d *Type) *Type {
+	if d = d.Copy(); d.Composite != nil {
+		d.Composite = &Composite{c.fields(d.Composite.Fields)}
+		return d
+	}
 	d.Domain.Default = c.sql(Part{}, c.defaultOf(d.Domain.Base, d.Domain.Default))
 	d.Domain.Base = c.valueType(d.Domain.Base)
 	for i := range d.Domain.Checks {
@@ -74,6 +91,7 @@ func (c typeChange) parameters(old []Argument) []Argument {
 	for i := range list {
 		a := &list[i]
 		if !c.old.IsTypeOf(a.Type) {
+			a.Type = c.valueType(a.Type)
 			continue
 		}
 		a.Default = c.sql(Part{}, c.defaultOf(a.Type, a.Default))
@@ -109,10 +127,10 @@ func (c typeChange) table(old *Table) *Table {
 // literal returns the text of a value of the enum, or of an array of it, with the new labels.
 func (c typeChange) literal(of value.Type, text string) string {
 	v, err := value.Parse(text, of)
-	if err != nil {
+	if err != nil || of.OfRecords() {
 		return text
 	}
-	return c.next.ValueType().Enum.Relabel(v).String()
+	return c.next.ValueType().Definition.Relabel(v).String()
 }
 
 // defaultOf returns a DEFAULT expression with the new labels if it is a literal of the changed enum. It returns other

@@ -12,8 +12,6 @@ import (
 const (
 	// JSONElements returns an array, and an error for other documents.
 	JSONElements = "elements of"
-	// JSONRecord returns an object, and an error for other documents. Its second argument is the name of the function, for errors.
-	JSONRecord = "record of"
 	// JSONKeys and JSONValues return the keys and the values of an object as an array. Their second argument is the name of the
 	// function, for errors.
 	JSONKeys   = "keys of"
@@ -25,8 +23,6 @@ const (
 var jsonAccessors = []Scalar{
 	{Name: JSONElements, Args: kind{value.JSONB, text}, Result: value.JSONB, call: requireJSONArray},
 	{Name: JSONElements, Args: kind{value.JSON, text}, Result: value.JSON, call: requireJSONArray},
-	{Name: JSONRecord, Args: kind{value.JSONB, text}, Result: value.JSONB, call: requireJSONObject},
-	{Name: JSONRecord, Args: kind{value.JSON, text}, Result: value.JSON, call: requireJSONObject},
 	{Name: JSONKeys, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, true) }},
 	{Name: JSONKeys, Args: kind{value.JSON, text}, Result: value.JSON, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, true) }},
 	{Name: JSONValues, Args: kind{value.JSONB, text}, Result: value.JSONB, call: func(a args) (value.Value, error) { return objectKeysOrValues(a, false) }},
@@ -126,22 +122,6 @@ func jsonArrayLength(a args) (value.Value, error) {
 	}
 	list, err := DocumentElements(a[0])
 	return value.NewInt(int4, int64(len(list))), err
-}
-
-// requireJSONObject returns a document unchanged if it is an object. Otherwise it returns an error that names the SQL function
-// in a[1].
-func requireJSONObject(a args) (value.Value, error) {
-	t, err := rootType(a[0])
-	switch name := a[1].Text(); {
-	case err != nil || t == jsonb.Object:
-		return a[0], err
-	case strings.HasSuffix(name, "set"):
-		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "argument of %s must be an array of objects", name)
-	case t == jsonb.Array:
-		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "cannot call %s on an array", name)
-	default:
-		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "cannot call %s on a scalar", name)
-	}
 }
 
 // requireJSONArray implements JSONElements: it returns its first argument if that is an array, and otherwise an error.

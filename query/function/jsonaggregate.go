@@ -38,7 +38,9 @@ type jsonAgg struct {
 
 // Add appends the JSON text of an array element or, with two arguments, a key and its value. It fails beyond MaxTextBytes.
 func (g *jsonAgg) Add(a []value.Value) error {
-	if len(g.b) > 0 {
+	if len(g.b) > 0 && a[len(a)-1].Text() == "null" { // which gets no line of its own
+		g.b = append(g.b, ", "...)
+	} else if len(g.b) > 0 {
 		g.b = append(g.b, g.separator...)
 	}
 	if len(a) > 1 {

@@ -104,7 +104,7 @@ func jsonObject(a args, separator, colon string) (value.Value, error) {
 // checkKeyKind returns an error for a value that cannot be the key of an object.
 func checkKeyKind(key value.Value) error {
 	switch key.Kind() {
-	case value.JSON, value.JSONB, value.Array:
+	case value.JSON, value.JSONB, value.Array, value.Record:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "key value must be scalar, not array, composite, or json")
 	}
 	return nil

@@ -18,6 +18,8 @@ func appendTyped(b []byte, v value.Value, t value.Type) ([]byte, error) {
 	switch {
 	case t.Kind == value.Array:
 		return appendArray(b, v, of)
+	case t.Kind == value.Record:
+		return appendRecord(b, v, t)
 	case t.OID == 0, t.Kind == value.Enum:
 		return appendBinary(b, v, t.Kind)
 	case list:
@@ -72,7 +74,22 @@ func appendVector(b []byte, v value.Value, of value.Type) ([]byte, error) {
 }
 
 // parseArray decodes an array in PostgreSQL's binary format, which names the element type.
-func parseArray(data []byte) (value.Value, error) {
+func parseArray(data []byte) (value.Value, error) { return parseArrayWith(data, decodeElement) }
+
+// decodeElement decodes an element of a binary array by the OID of its type. It returns an enum as a text.
+func decodeElement(data []byte, of uint32) (value.Value, error) {
+	kind, known := declaredKind(of)
+	if system.IsCreatedOID(of) {
+		kind, known = value.Enum, true
+	}
+	if !known {
+		return value.Value{}, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", of)
+	}
+	return decodeParameter(data, of, kind, formatBinary)
+}
+
+// parseArrayWith is parseArray with a function that decodes the elements.
+func parseArrayWith(data []byte, decode func(data []byte, of uint32) (value.Value, error)) (value.Value, error) {
 	bad := func() (value.Value, error) {
 		return value.Value{}, sqlstate.New(sqlstate.InvalidBinary, "incorrect binary data format: an array of %d bytes", len(data))
 	}
@@ -94,13 +111,6 @@ func parseArray(data []byte) (value.Value, error) {
 			return bad()
 		}
 	}
-	kind, known := declaredKind(of)
-	if system.IsCreatedOID(of) {
-		kind, known = value.Enum, true
-	}
-	if !known {
-		return value.Value{}, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d is not supported", of)
-	}
 	list, rest := make([]value.Value, all), data[12+8*n:]
 	for i := range list {
 		if len(rest) < 4 {
@@ -114,7 +124,7 @@ func parseArray(data []byte) (value.Value, error) {
 			return bad()
 		}
 		var err error
-		if list[i], err = decodeParameter(rest[:size], of, kind, formatBinary); err != nil {
+		if list[i], err = decode(rest[:size], of); err != nil {
 			return value.Value{}, err
 		}
 		rest = rest[size:]

@@ -188,7 +188,7 @@ func (c *conn) bind(body []byte) error {
 		var v value.Value
 		if data != nil {
 			var err error
-			if v, err = c.decodeParameter(data, types[i], s.Params[i].Kind, formatCode(m.formats, i)); err != nil {
+			if v, err = c.decodeParameter(data, types[i], &s.Params[i], formatCode(m.formats, i)); err != nil {
 				return err
 			}
 		}

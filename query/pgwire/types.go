@@ -159,6 +159,9 @@ func appendText(b []byte, v value.Value, style textStyle) []byte {
 	if v.Kind() == value.Array {
 		return v.AppendArray(b, func(b []byte, e value.Value) []byte { return appendText(b, e, style) })
 	}
+	if v.Kind() == value.Record {
+		return v.AppendRecord(b, func(b []byte, f value.Value) []byte { return appendText(b, f, style) })
+	}
 	if v.Kind().Day() {
 		return style.AppendDateTime(b, v)
 	}
@@ -234,17 +237,20 @@ func appendBinary(b []byte, v value.Value, k value.Kind) ([]byte, error) {
 const jsonbVersion = 1
 
 // decodeParameter decodes a parameter. It reads dates and intervals in text format by the session's settings.
-func (c *conn) decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
-	if (k.Day() || k == value.Interval) && format == formatText {
-		return value.ParseIn(string(data), value.Type{Kind: k}, c.session.Locale())
+func (c *conn) decodeParameter(data []byte, oid uint32, t *value.Type, format int16) (value.Value, error) {
+	switch {
+	case (t.Kind.Day() || t.Kind == value.Interval) && format == formatText:
+		return value.ParseIn(string(data), value.Type{Kind: t.Kind}, c.session.Locale())
+	case t.OfRecords() && format == formatBinary:
+		return decodeRecords(data, *t)
 	}
-	return decodeParameter(data, oid, k, format)
+	return decodeParameter(data, oid, t.Kind, format)
 }
 
 // decodeParameter decodes a parameter in text or binary format, without the session's settings. oid is its declared
-// type and k its kind. An enum, or an array in text format, is returned as text.
+// type and k its kind. An enum, or an array or a record in text format, is returned as text.
 func decodeParameter(data []byte, oid uint32, k value.Kind, format int16) (value.Value, error) {
-	if k == value.Enum || k == value.Array && format == formatText { // which the statement parses by its type
+	if k == value.Enum || (k == value.Array || k == value.Record) && format == formatText { // which the statement parses by its type
 		k, format = value.Text, formatText
 	}
 	if format == formatText {

@@ -57,7 +57,7 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 	}
 	args := make([]*Expr, len(f.Args))
 	for i, n := range f.Args {
-		if args[i], err = b.argument(s, name, n); err != nil {
+		if args[i], err = b.expr(s, n); err != nil {
 			return a, typ, err
 		}
 	}
@@ -65,6 +65,11 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 		return a, typ, b.unsupported(f, "WITHIN GROUP")
 	}
 	a.Distinct = f.AggDistinct
+	for i := 0; a.Distinct && i < len(args); i++ {
+		if err := checkComparableFields(args[i]); err != nil {
+			return a, typ, err
+		}
+	}
 	if a.Func, a.Args, typ, err = b.resolveAggregate(f, name, args, b.positionOf(f.Location)); err != nil {
 		return a, typ, err
 	}

@@ -54,6 +54,9 @@ func BindAlter(schema *catalog.Schema, sql string, s *pgquery.AlterTableStmt) (*
 	if s.Objtype == pgquery.ObjectType_OBJECT_INDEX {
 		return &Alteration{}, b.alterIndex(s)
 	}
+	if s.Objtype == pgquery.ObjectType_OBJECT_TYPE {
+		return nil, b.unsupported(s.Relation, "ALTER TYPE with ADD, DROP or ALTER ATTRIBUTE")
+	}
 	if s.Objtype != pgquery.ObjectType_OBJECT_TABLE {
 		return nil, b.unsupported(s.Relation, "ALTER of anything but tables and indexes")
 	}

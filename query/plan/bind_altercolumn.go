@@ -183,7 +183,7 @@ func (b *binder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) error 
 		b.rewrite.needed = true
 	}
 	if c.Default != "" && c.Identity == "" {
-		if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: typ, Default: c.Default}); err != nil || was.Enum != typ.Enum && typ.Enum != "" {
+		if _, err := b.defaultOrNull(&catalog.Column{Name: c.Name, Type: typ, Default: c.Default}); err != nil || was.Definition != typ.Definition && typ.Definition != "" {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %v", c.Name, typ)
 		}
 	}

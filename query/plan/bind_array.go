@@ -213,18 +213,10 @@ func (e *Expr) applyTo(columns map[ID]value.Value) (value.Value, error) {
 	return e.Apply(args)
 }
 
-// bindIndirection binds subscripts or a slice of an array, subscripts of jsonb or of a name, or a field of a
-// record.
-func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, error) {
-	list, err := b.expr(s, x.Arg)
-	if err != nil {
-		return nil, err
-	}
+// bindSubscripts binds subscripts or a slice of list: an array, a jsonb or a name. x has only subscripts.
+func (b *binder) bindSubscripts(s *scope, list *Expr, x *pgquery.A_Indirection) (_ *Expr, err error) {
 	if list.Kind() == value.JSONB {
 		return b.documentSubscripts(s, list, x)
-	}
-	if name := x.Indirection[0].GetString_(); name != nil && len(x.Indirection) == 1 && system.FieldsOf(list.Type) != nil {
-		return b.recordField(list, name.Sval)
 	}
 	if index := x.Indirection[0].GetAIndices(); index != nil && !index.IsSlice && len(x.Indirection) == 1 && list.Type == nameType {
 		return b.letterOfName(s, list, index.Uidx)
@@ -235,11 +227,7 @@ func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (*Expr, err
 	slice := hasSlice(x.Indirection)
 	args := []*Expr{list}
 	for _, n := range x.Indirection {
-		index := n.GetAIndices()
-		if index == nil {
-			return nil, b.unsupported(x.Arg, "a field of this value")
-		}
-		if args, err = b.appendSubscripts(s, args, index, slice); err != nil {
+		if args, err = b.appendSubscripts(s, args, n.GetAIndices(), slice); err != nil {
 			return nil, err
 		}
 	}

@@ -159,7 +159,7 @@ func (b *binder) anyOfArray(s *scope, x *pgquery.A_Expr, name string) (*Expr, er
 		return nil, err
 	}
 	if isUntyped(right) {
-		t, err := b.arrayType(value.Type{Kind: b.unknownAsText(left).Kind(), OID: left.Type.OID, Element: left.Type.Element, Enum: left.Type.Enum}, at)
+		t, err := b.arrayType(value.Type{Kind: b.unknownAsText(left).Kind(), OID: left.Type.OID, Element: left.Type.Element, Definition: left.Type.Definition}, at)
 		if err == nil {
 			right, err = b.setType(right, t)
 		}

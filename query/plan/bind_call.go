@@ -37,11 +37,10 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
 	case f.FuncVariadic:
 		return b.variadicCall(s, f, name)
+	case slices.Contains(jsonRecordFunctions, name):
+		return b.jsonRecordCall(s, nil, f, value.Type{})
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
 		return convert(&Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: at}, value.Type{Kind: value.TimestampTZ}), nil
-	}
-	if e, err := b.rowsAsDocument(s, name, f); e != nil || err != nil {
-		return e, err
 	}
 	args, err := b.arguments(s, name, f.Args)
 	if err != nil {
@@ -57,6 +56,9 @@ func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 		return e, err
 	}
 	if e, err := b.rewrittenCall(name, args, at); e != nil || err != nil {
+		return e, err
+	}
+	if e, err := b.recordFunction(name, args, at); e != nil || err != nil {
 		return e, err
 	}
 	if e, err := b.enumFunction(name, args, at); e != nil || err != nil {
@@ -75,9 +77,6 @@ func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
 	}
 	if name == "array_to_json" && len(args) == 1 && isArray(args[0]) {
 		name = "to_json"
-	}
-	if name == "row_to_json" && len(args) == 1 && isRowDocument(args[0]) {
-		return args[0], nil
 	}
 	if name == "current_setting" && (len(args) == 1 || len(args) == 2) {
 		return b.setting(args, at)
@@ -160,6 +159,11 @@ func (b *binder) callFunction(name string, args []*Expr, at int) (*Expr, error) 
 	with, err := b.convertArguments(args, best.Kind)
 	if err != nil {
 		return nil, err
+	}
+	for i := 0; i < len(with) && (best.Result == value.JSON || best.Result == value.JSONB); i++ {
+		if with[i], err = b.recordDocument(with[i]); err != nil {
+			return nil, err
+		}
 	}
 	sees := paddedArguments[name]
 	for i := sees.from; i < len(with) && i-sees.from < sees.count; i++ {

@@ -69,6 +69,9 @@ func (b *binder) castToIntervalFields(e *Expr, t value.Type, fields value.Interv
 // castTo converts a bound expression to t by the rules of explicit casts, or returns an error if there is no such
 // cast.
 func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
+	if t.OfRecords() && !isUntyped(e) {
+		return b.castRecord(e, t, at)
+	}
 	if differentEnums(e.Type, t) {
 		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
 	}
@@ -85,7 +88,7 @@ func (b *binder) castTo(e *Expr, t value.Type, at int) (*Expr, error) {
 		return b.castOID(e, t, at)
 	}
 	if isUntyped(e) {
-		plain, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element, Enum: t.Enum}) // without the length: a cast truncates, a literal of the type would fail
+		plain, err := b.setType(e, value.Type{Kind: t.Kind, OID: t.OID, Element: t.Element, Definition: t.Definition}) // without the length: a cast truncates, a literal of the type would fail
 		if err != nil || t.Size == 0 && !t.Varying() {
 			return plain, err
 		}

@@ -271,6 +271,14 @@ func (b *binder) columnConstraint(t *catalog.Table, c *catalog.Column, con *pgqu
 
 // setColumnType sets the type of a column from a type name, which may be that of a domain.
 func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
+	if err := b.setFieldType(c, n); err != nil {
+		return err
+	}
+	return checkStorable(c.Name, c.Type)
+}
+
+// setFieldType is setColumnType for a field of a record, which can be of any record type.
+func (b *binder) setFieldType(c *catalog.Column, n *pgquery.TypeName) error {
 	if d := b.domainOf(n); d != nil {
 		c.Type, c.Domain = d.Domain.Base, d.QualifiedName()
 		return nil
@@ -281,7 +289,7 @@ func (b *binder) setColumnType(c *catalog.Column, n *pgquery.TypeName) error {
 		return err
 	case fields.Last != "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of an interval of some fields is not supported").At(b.positionOf(n.Location))
-	case t.OID != 0 && t.OID != nameType.OID && t.Enum == "":
+	case t.OID != 0 && t.OID != nameType.OID && t.Definition == "":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a column of type %s is not supported", system.NameOf(t)).At(b.positionOf(n.Location))
 	}
 	c.Type, c.Domain = t, ""

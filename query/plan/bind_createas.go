@@ -45,6 +45,9 @@ func BindCreateAs(schema *catalog.Schema, sql string, s *pgquery.CreateTableAsSt
 		if t.Column(name) >= 0 {
 			return nil, nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", name)
 		}
+		if err := checkStorable(name, c.Type); err != nil {
+			return nil, nil, err
+		}
 		if c.Type.OID != 0 {
 			c.Type = c.Type.Bare() // as the type name, which is text
 		}

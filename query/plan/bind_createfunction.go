@@ -139,6 +139,9 @@ func (b *binder) parameterType(n *pgquery.TypeName) (a catalog.Argument, err err
 	default:
 		a.Type, _, err = b.typeName(&pgquery.TypeName{Names: n.Names, Typmods: n.Typmods, ArrayBounds: n.ArrayBounds, Location: n.Location}) // without SETOF
 	}
+	if a.Type.Anonymous() || system.IsRowType(a.Type) { // the function would not follow changes of the table
+		return a, b.unsupported(n, "a parameter of type record, or of a table's row type,")
+	}
 	a.Type = withoutModifiers(a.Type)
 	a.SQL = system.QualifiedNameOf(a.Type)
 	return a, err

@@ -9,14 +9,16 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// differentEnums reports whether two types are different enums, or arrays of such. Their kinds are the same, and nothing converts one
-// to the other.
-func differentEnums(a, b value.Type) bool { return a.Enum != "" && b.Enum != "" && a.OID != b.OID }
+// differentEnums reports whether two types are different enums or record types, or arrays of such. Their kinds do not tell them apart.
+// Only convertRecord converts one to another.
+func differentEnums(a, b value.Type) bool {
+	return a.Definition != "" && b.Definition != "" && a.OID != b.OID
+}
 
 // currentType returns a type with the labels that it has now. That of a prepared statement's parameter can be older.
 func (b *binder) currentType(t value.Type) value.Type {
 	if of := b.schema.EnumOf(t); of != nil {
-		t.Enum = of.ValueType().Enum
+		t.Definition = of.ValueType().Definition
 	}
 	return t
 }
@@ -30,7 +32,7 @@ func (b *binder) enumFunction(name string, args []*Expr, at int) (*Expr, error) 
 	}
 	t := args[i].Type
 	b.readsSystemTables = true // the plan contains the labels
-	values := slices.Collect(t.Enum.Values())
+	values := slices.Collect(t.Definition.Values())
 	all := &Expr{Op: Constant, Type: value.ArrayOf(t), Value: value.NewArray(values), At: at}
 	switch {
 	case len(args) == 2:
@@ -55,7 +57,7 @@ func (b *binder) enumFunction(name string, args []*Expr, at int) (*Expr, error) 
 // column of the enum.
 func Relabeling(t *catalog.Table, enum *catalog.Type) *Alteration {
 	a := &Alteration{Table: t.Copy(), Rewrites: true, values: map[int]func(*binder, *tableRewrite) (*Expr, error){}}
-	labels := enum.ValueType().Enum
+	labels := enum.ValueType().Definition
 	relabel := function.Local(function.Scalar{Name: "relabel", Args: []value.Kind{value.Null}}, func(a []value.Value) (value.Value, error) {
 		return labels.Relabel(a[0]), nil
 	})

@@ -86,7 +86,7 @@ func (b *binder) expr(s *scope, n *pgquery.Node) (*Expr, error) {
 	case *pgquery.Node_AIndirection:
 		return b.bindIndirection(s, n.AIndirection)
 	case *pgquery.Node_RowExpr:
-		return nil, b.unsupported(n.RowExpr, "a row as a value")
+		return b.rowExpr(s, n.RowExpr)
 	case *pgquery.Node_CurrentOfExpr:
 		return nil, b.unsupported(n.CurrentOfExpr, "WHERE CURRENT OF")
 	case *pgquery.Node_SetToDefault:
@@ -138,7 +138,8 @@ func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*Expr, error) {
 	names := make([]string, 0, 3)
 	for _, f := range r.Fields {
 		if f.GetAStar() != nil {
-			return nil, b.unsupported(r, "a row as a value")
+			source, _ := parseStar(&pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: r}})
+			return b.wholeRow(s, r, source)
 		}
 		names = append(names, f.GetString_().GetSval())
 	}
@@ -148,7 +149,11 @@ func (b *binder) reference(s *scope, r *pgquery.ColumnRef) (*Expr, error) {
 	case 3:
 		return b.resolveColumn(s, schemaQualified(names[0], names[1]), names[2], at)
 	case 1:
-		return b.resolveColumn(s, "", names[0], at)
+		e, err := b.resolveColumn(s, "", names[0], at)
+		if err != nil && sqlstate.Of(err) == sqlstate.UndefinedColumn && s.findSource(names[0]) != nil {
+			return b.wholeRow(s, r, names[0])
+		}
+		return e, err
 	case 2:
 		return b.resolveColumn(s, names[0], names[1], at)
 	}

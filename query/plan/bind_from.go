@@ -154,6 +154,7 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr) (Rel, []*source, error) {
 	}
 	join := &Join{Left: left, Right: right, Lateral: isLateral(left, right)}
 	all := slices.Concat(ls, rs)
+	noteNullableSides(join, j.Jointype, ls, rs)
 	qualifySystemColumns(all)
 	switch j.Jointype {
 	case pgquery.JoinType_JOIN_INNER:
@@ -259,6 +260,7 @@ func (b *binder) joinUsing(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (R
 		}
 		all = append(all, &c)
 	}
+	noteProjection(project, all)
 	return project, all, nil
 }
 

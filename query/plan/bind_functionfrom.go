@@ -14,17 +14,13 @@ import (
 )
 
 // fromFunction binds functions in FROM: one, or those of ROWS FROM, which run in lockstep. Their arguments can refer to
-// earlier items of the clause. A function that returns a system relation is bound as that relation, and json_to_record and
-// its variants by bindJSONToRecord.
+// earlier items of the clause. A function that returns a system relation is bound as that relation.
 func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*source, error) {
 	first := r.Functions[0].GetList().GetItems()[0]
 	if f := first.GetFuncCall(); f != nil && len(r.Functions) == 1 && !r.Ordinality && len(r.Coldeflist) == 0 {
 		if of := system.ReturnedBy(functionName(f), len(f.Args)); of != nil {
 			return b.fromSystem(of, &pgquery.RangeVar{Relname: functionName(f), Alias: r.Alias, Location: f.Location})
 		}
-	}
-	if of := jsonRecordFunctions[defaultName(first)]; of != "" && len(r.Coldeflist) > 0 && len(r.Functions) == 1 && !r.Ordinality {
-		return b.bindJSONToRecord(s, r, of)
 	}
 	if err := checkColumnDefinitions(r); err != nil {
 		return nil, nil, err
@@ -39,7 +35,7 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 		}
 	}
 	name := defaultName(first)
-	single := len(c.out) == 1 && !c.hasRows
+	single := len(c.out) == 1 && !c.hasRows && c.rowType.Kind == value.Null
 	if r.Alias != nil && single && !c.named && c.out[0].name != elementName {
 		c.out[0].name = r.Alias.Aliasname // the alias also names the column
 	}
@@ -47,6 +43,9 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 	src, err := b.aliasedSource(c.out, name, r.Alias, nil, b.positionOf(first.GetFuncCall().GetLocation()))
 	if err == nil {
 		src.single = single
+		if len(r.Functions) == 1 && !c.rowType.Anonymous() {
+			src.returns = &c.rowType
+		}
 	}
 	return p, []*source{src}, err
 }
@@ -64,6 +63,8 @@ type functionColumns struct {
 	hasRows, named bool
 	// positional says that an alias renames columns after those of the first function.
 	positional bool
+	// rowType is the type of the last function that returns records, the zero type if none does.
+	rowType value.Type
 }
 
 // addFunction binds one function of FROM, and adds its columns. definitions are those of its column definition list. It chooses
@@ -77,15 +78,14 @@ func (c *functionColumns) addFunction(n *pgquery.Node, definitions []*pgquery.No
 	if len(list) > 0 && !mayBeBuiltIn(f) {
 		return c.addUserFunction(f, list, definitions)
 	}
-	if len(definitions) > 0 && jsonRecordFunctions[defaultName(n)] != "" {
-		return c.unsupported(n, defaultName(n)+" in ROWS FROM or WITH ORDINALITY")
+	var err error
+	if len(definitions) > 0 {
+		err = c.addDefinedColumns(n, definitions)
+	} else {
+		err = c.addBuiltIn(n)
 	}
-	err := c.addBuiltIn(n)
-	switch {
-	case len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction:
+	if len(list) > 0 && sqlstate.Of(err) == sqlstate.UndefinedFunction {
 		return c.addUserFunction(f, list, definitions)
-	case err == nil && len(definitions) > 0:
-		return errNeedlessDefinitions()
 	}
 	return err
 }
@@ -105,6 +105,9 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 			e, err = c.expr(c.scope, n)
 		} else {
 			e, err = c.builtInCall(c.scope, f)
+		}
+		if err == nil && isRecord(e) {
+			return c.addRecord(c.oneRow(e))
 		}
 		if err == nil {
 			c.addScalar(defaultName(n), e)
@@ -128,6 +131,12 @@ func (c *functionColumns) addBuiltIn(n *pgquery.Node) (err error) {
 		}
 		if system.FieldsOf(e.Type) != nil {
 			return c.addFields(e)
+		}
+		if isRecord(e) {
+			if err := c.addRecord(e); err != nil {
+				return err
+			}
+			continue
 		}
 		name := functionName(f)
 		if documentSeries[name].listFunction == function.JSONElements {

@@ -54,7 +54,9 @@ func (b *binder) groupBy(s *scope, g *groups, of *pgquery.SelectStmt, targets []
 		if err := checkEquality(e); err != nil {
 			return err
 		}
-		g.by = append(g.by, b.unknownAsText(e))
+		if g.by = append(g.by, b.unknownAsText(e)); isRecord(e) && n.GetColumnRef() != nil {
+			g.by = append(g.by, partsOfRow(e)...)
+		}
 	}
 	err := b.bindAbsent(s, g, of, out, exprs)
 	g.nullAbsentTargets(targets, exprs)

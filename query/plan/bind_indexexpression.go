@@ -190,7 +190,8 @@ func isImmutableCast(from, to value.Kind) bool {
 	switch {
 	case from == to || from == value.Null:
 		return true
-	case from == value.TimestampTZ || to == value.TimestampTZ, from == value.Enum || to == value.Enum: // labels can be renamed
+	case from == value.TimestampTZ || to == value.TimestampTZ, from == value.Enum || to == value.Enum, // labels can be renamed
+		from == value.Record || to == value.Record:
 		return false
 	case from == value.Text:
 		return !to.Day() && to != value.Time

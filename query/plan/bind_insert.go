@@ -388,6 +388,8 @@ func (b *binder) assign(e *Expr, c *catalog.Column) (*Expr, error) {
 		return b.setType(e, c.Type)
 	case e.Type == c.Type:
 		return e, nil
+	case isRecord(e) && c.Type.Kind == value.Record && isAssignable(e.Type, c.Type):
+		return b.convertRecord(e, c.Type, b.assignField)
 	case !isAssignable(e.Type, c.Type):
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but expression is of type %s", c.Name, typeText(c.Type), typeText(e.Type)).
 			With("", "You will need to rewrite or cast the expression.").At(e.At)

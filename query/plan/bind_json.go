@@ -109,7 +109,7 @@ func checkEquality(e *Expr) error {
 	if e.Kind() == value.JSON || e.Type.Element == value.JSON {
 		return sqlstate.New(sqlstate.UndefinedFunction, "could not identify an equality operator for type %s", typeText(e.Type)).At(e.At)
 	}
-	return nil
+	return checkComparableFields(e)
 }
 
 // checkOrder returns an error if values of the expression's type have no order.
@@ -118,7 +118,7 @@ func checkOrder(e *Expr) error {
 		return sqlstate.New(sqlstate.UndefinedFunction, "could not identify an ordering operator for type %s", typeText(e.Type)).
 			With("", "Use an explicit ordering operator or modify the query.").At(e.At)
 	}
-	return nil
+	return checkComparableFields(e)
 }
 
 // checkKeyType returns an error if a key or an index cannot have values of the type.
@@ -131,7 +131,7 @@ func checkKeyType(t value.Type, at int) error {
 	case value.JSON:
 		return sqlstate.New(sqlstate.UndefinedObject, "data type %v has no default operator class for access method \"btree\"", k).
 			With("", "You must specify an operator class for the index or define a default operator class for the data type.").At(at)
-	case value.Interval, value.JSONB, value.TSQuery:
+	case value.Interval, value.JSONB, value.TSQuery, value.Record:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a key of type %v is not supported", k).At(at)
 	}
 	return nil

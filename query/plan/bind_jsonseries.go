@@ -35,7 +35,7 @@ var documentSeries = func() map[string]jsonSetFunction {
 // elementName is the column of functions such as jsonb_array_elements, also if they have an alias.
 const elementName = "value"
 
-// bindSoleDocument binds the only argument of a function such as json_each or jsonb_to_record. The prefix of the
+// bindSoleDocument binds the only argument of a function such as json_each or jsonb_object_keys. The prefix of the
 // function's name decides whether the argument must be json or jsonb.
 func (b *binder) bindSoleDocument(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 	name, at := functionName(f), b.positionOf(f.Location)
@@ -111,20 +111,33 @@ func (b *binder) documentValues(rows *seriesCollector, document *Expr, name stri
 	return e, nil
 }
 
-// addMembers binds json_each, jsonb_each and their _text forms, and adds the columns key and value.
-func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
-	name, at := functionName(f), c.positionOf(f.Location)
-	document, err := c.bindSoleDocument(c.scope, f)
-	if err != nil {
-		return err
-	}
-	key, err := c.documentValues(&c.rows, document, name, jsonSetFunction{listFunction: function.JSONKeys, asText: true}, at)
-	if err != nil {
-		return err
-	}
-	c.addColumn("key", key)
-	of, err := c.documentValues(&c.rows, document, name, documentSeries[name], at)
+// memberColumns binds json_each, jsonb_each and their _text forms, adds them to rows, and returns the current key and value.
+func (b *binder) memberColumns(s *scope, rows *seriesCollector, f *pgquery.FuncCall) (key, of *Expr, err error) {
+	name, at := functionName(f), b.positionOf(f.Location)
+	document, err := b.bindSoleDocument(s, f)
 	if err == nil {
+		key, err = b.documentValues(rows, document, name, jsonSetFunction{listFunction: function.JSONKeys, asText: true}, at)
+	}
+	if err == nil {
+		of, err = b.documentValues(rows, document, name, documentSeries[name], at)
+	}
+	return key, of, err
+}
+
+// memberRecord is memberColumns for a call outside of FROM, which returns one record.
+func (b *binder) memberRecord(s *scope, rows *seriesCollector, f *pgquery.FuncCall) (*Expr, error) {
+	key, of, err := b.memberColumns(s, rows, f)
+	if err != nil {
+		return nil, err
+	}
+	return b.anonymousRecord([]*Expr{key, of}, func(i int) string { return [...]string{"key", elementName}[i] }, b.positionOf(f.Location)), nil
+}
+
+// addMembers adds the columns key and value of memberColumns.
+func (c *functionColumns) addMembers(f *pgquery.FuncCall) error {
+	key, of, err := c.memberColumns(c.scope, &c.rows, f)
+	if err == nil {
+		c.addColumn("key", key)
 		c.addColumn(elementName, of)
 	}
 	return err

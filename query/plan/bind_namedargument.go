@@ -30,7 +30,7 @@ func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr
 			return nil, sqlstate.New(sqlstate.SyntaxError, "argument name %q used more than once", names[at]).At(b.positionOf(n.GetNamedArgExpr().Location))
 		}
 		var err error
-		if args[at], err = b.argument(s, name, of); err != nil {
+		if args[at], err = b.expr(s, of); err != nil {
 			return nil, err
 		}
 	}

@@ -24,6 +24,9 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*Expr, error) {
 		}
 		return b.expr(s, rows)
 	}
+	if comparesExpandedRows(x) {
+		return b.compareExpandedRows(s, x, name)
+	}
 	switch x.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_IN:
 		return b.in(s, x, name == "<>")
@@ -355,16 +358,12 @@ func testsParam(condition *Expr, n int) (named bool) {
 
 // nullTest binds IS NULL and IS NOT NULL.
 func (b *binder) nullTest(s *scope, x *pgquery.NullTest) (*Expr, error) {
-	if row := x.Arg.GetRowExpr(); row != nil && len(row.Args) > 0 { // all columns are null, or none is
-		parts := make([]*pgquery.Node, len(row.Args))
-		for i, a := range row.Args {
-			parts[i] = &pgquery.Node{Node: &pgquery.Node_NullTest{NullTest: &pgquery.NullTest{Arg: a, Nulltesttype: x.Nulltesttype, Location: x.Location}}}
-		}
-		return b.expr(s, logicNode(pgquery.BoolExprType_AND_EXPR, x.Location, parts...))
-	}
 	a, err := b.expr(s, x.Arg)
 	if err != nil {
 		return nil, err
+	}
+	if isRecord(a) {
+		return b.recordNullTest(a, x.Nulltesttype == pgquery.NullTestType_IS_NULL, b.positionOf(x.Location))
 	}
 	e := &Expr{Op: IsNull, Type: boolean, Args: []*Expr{b.unknownAsText(a)}, At: b.positionOf(x.Location)}
 	if x.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {

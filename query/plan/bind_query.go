@@ -156,6 +156,8 @@ type binder struct {
 	systemColumns *[]systemColumn
 	// functions are the functions of the system catalog. It is nil until the statement calls one.
 	functions *system.Functions
+	// namesRowType says that the statement uses the name of a table as a type.
+	namesRowType bool
 	// readsSystemTables says that the plan contains rows of a system relation.
 	readsSystemTables bool
 	// keepUnknown says that literals in the next query's result keep the type unknown, because the outer query

@@ -101,7 +101,7 @@ func (b *binder) recursiveTerm(c *cte, next Rel, out, columns []namedColumn) (Re
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "recursive query %q column %d has type %s in non-recursive term but type %s overall", c.recursive, i+1, was, is).
 				With("", "Cast the output of the non-recursive term to the correct type.").At(b.positionOf(c.at))
 		}
-		e, err := b.convertToCommon(pair[1], value.Type{Kind: kind, Element: all.Element, Fixed: all.Fixed, OID: all.OID, Enum: all.Enum}, "UNION")
+		e, err := b.convertToCommon(pair[1], value.Type{Kind: kind, Element: all.Element, Fixed: all.Fixed, OID: all.OID, Definition: all.Definition}, "UNION")
 		if err != nil {
 			return nil, err
 		}

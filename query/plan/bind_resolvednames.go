@@ -24,6 +24,11 @@ type resolvedNames struct {
 	created   map[*pgquery.FuncCall]*catalog.Function
 	sequences map[*pgquery.RangeVar]*catalog.Sequence
 	natural   map[*pgquery.JoinExpr][]string // the columns of each NATURAL JOIN
+	// wholeRows are the references t and t.* that are not expanded, and fields the names for which an (x).* stands.
+	wholeRows map[*pgquery.ColumnRef]*source
+	fields    map[*pgquery.A_Indirection][]target
+	// rowTypes are the tables whose names are used as types, by the first part of the name.
+	rowTypes map[*pgquery.Node]*catalog.Table
 }
 
 // A resolvedColumn is a column to which a reference refers. That of a star has several.
@@ -40,6 +45,8 @@ func newResolvedNames() *resolvedNames {
 		system: map[*pgquery.RangeVar]*system.Relation{}, sources: map[*source]*pgquery.RangeVar{},
 		created: map[*pgquery.FuncCall]*catalog.Function{}, natural: map[*pgquery.JoinExpr][]string{},
 		sequences: map[*pgquery.RangeVar]*catalog.Sequence{},
+		wholeRows: map[*pgquery.ColumnRef]*source{},
+		fields:    map[*pgquery.A_Indirection][]target{}, rowTypes: map[*pgquery.Node]*catalog.Table{},
 	}
 }
 
@@ -82,6 +89,37 @@ func (n *resolvedNames) addTable(r *pgquery.RangeVar, t *catalog.Table, src *sou
 func (n *resolvedNames) addCopy(src, original *source) {
 	if n != nil && n.sources[original] != nil {
 		n.sources[src] = n.sources[original]
+	}
+}
+
+// addWholeRow records that r stands for the whole row of a source, which may be nil.
+func (n *resolvedNames) addWholeRow(r *pgquery.ColumnRef, of *source) {
+	if n != nil {
+		n.wholeRows[r] = of
+	}
+}
+
+// addFields records the fields for which x, an (x).*, stands.
+func (n *resolvedNames) addFields(x *pgquery.A_Indirection, fields []target) {
+	if n != nil {
+		n.fields[x] = fields
+	}
+}
+
+// qualifyRows rewrites a part of a query if it is a whole-row reference or a row type, with the name of the table that as returns.
+func (n *resolvedNames) qualifyRows(m any, as func(*catalog.Table) *catalog.Table) {
+	switch m := m.(type) {
+	case *pgquery.ColumnRef:
+		if from := n.sources[n.wholeRows[m]]; from != nil && from.Alias == nil {
+			t := as(n.tables[from])
+			if m.Fields[max(len(m.Fields)-2, 0)] = pgquery.MakeStrNode(t.Name); len(m.Fields) == 3 {
+				m.Fields[0] = pgquery.MakeStrNode(t.SchemaName())
+			}
+		}
+	case *pgquery.TypeName:
+		if t := n.rowTypes[m.Names[0]]; t != nil {
+			m.Names = []*pgquery.Node{pgquery.MakeStrNode(as(t).SchemaName()), pgquery.MakeStrNode(as(t).Name)}
+		}
 	}
 }
 
@@ -150,6 +188,7 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, as func(*catalog.Table) *
 		if r, ok := m.(*pgquery.ColumnRef); ok && len(n.columns[r]) == 1 {
 			n.qualifyColumn(r, n.columns[r][0], as)
 		}
+		n.qualifyRows(m, as)
 		return true
 	})
 	parse.Walk(q.ProtoReflect(), func(m any) bool {
@@ -177,6 +216,13 @@ func (n *resolvedNames) qualify(q *pgquery.SelectStmt, as func(*catalog.Table) *
 // expandStars replaces each star of a list by its columns.
 func (n *resolvedNames) expandStars(list []*pgquery.Node) (out []*pgquery.Node) {
 	for _, item := range list {
+		if x := item.GetResTarget().GetVal().GetAIndirection(); isFieldStar(item.GetResTarget().GetVal()) {
+			for _, f := range n.fields[x] {
+				one := &pgquery.A_Indirection{Arg: x.Arg, Indirection: append(slices.Clone(x.Indirection[:len(x.Indirection)-1]), pgquery.MakeStrNode(f.name))}
+				out = append(out, pgquery.MakeResTargetNodeWithVal(&pgquery.Node{Node: &pgquery.Node_AIndirection{AIndirection: one}}, -1))
+			}
+			continue
+		}
 		r := item.GetResTarget().GetVal().GetColumnRef()
 		if _, ok := parseStar(item.GetResTarget().GetVal()); !ok {
 			out = append(out, item)

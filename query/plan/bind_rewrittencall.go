@@ -14,7 +14,7 @@ import (
 // OVERLAPS, date_trunc in a time zone, and width_bucket of an array. It returns nil for other calls.
 func (b *binder) rewrittenCall(name string, args []*Expr, at int) (*Expr, error) {
 	switch k := typeNames[name]; {
-	case k != value.Null && len(args) == 1 && value.Castable(args[0].Kind(), k) && name != "varchar" && name != "bpchar":
+	case k != value.Null && len(args) == 1 && value.Castable(args[0].Kind(), k) && !isRecord(args[0]) && name != "varchar" && name != "bpchar":
 		return b.castTo(args[0], value.Type{Kind: k}, at)
 	case name == "overlaps" && len(args) == 4:
 		return b.overlaps(args, at)
@@ -84,6 +84,8 @@ func (b *binder) variadicCall(s *scope, f *pgquery.FuncCall, name string) (*Expr
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "VARIADIC argument must be an array").At(args[last].At)
 	case isTimestampTZ(args[last].Type): // whose text depends on the session
 		return nil, b.unsupported(f, "VARIADIC with timestamps with time zone")
+	case args[last].Type.OfRecords():
+		return nil, b.unsupported(f, "VARIADIC with records")
 	case !accepts(args, spread.Kind):
 		return nil, errNoFunction(name, args, at)
 	}

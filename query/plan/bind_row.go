@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -10,10 +11,10 @@ import (
 
 // Comparisons of rows, such as (a, b) < (1, 2), are bound as those of their columns.
 
-// rowsOf returns the columns of two row constructors. is reports whether both operands are rows.
+// rowsOf returns the columns of two row constructors. is reports whether both operands are rows without a star.
 func (b *binder) rowsOf(x, y *pgquery.Node, location int32) (left, right []*pgquery.Node, is bool, err error) {
 	l, r := x.GetRowExpr(), y.GetRowExpr()
-	if l == nil || r == nil {
+	if l == nil || r == nil || slices.ContainsFunc(l.Args, isStar) || slices.ContainsFunc(r.Args, isStar) {
 		return nil, nil, false, nil
 	}
 	if len(l.Args) != len(r.Args) {
@@ -22,7 +23,108 @@ func (b *binder) rowsOf(x, y *pgquery.Node, location int32) (left, right []*pgqu
 	if len(l.Args) == 0 {
 		return nil, nil, true, b.unsupported(l, "a comparison of rows of zero length")
 	}
-	return l.Args, r.Args, true, nil
+	return nestedAsRecords(l.Args), nestedAsRecords(r.Args), true, nil
+}
+
+// nestedAsRecords casts the row constructors in a list to record, so that they are compared as values, with equal nulls.
+func nestedAsRecords(list []*pgquery.Node) []*pgquery.Node {
+	list = slices.Clone(list)
+	for i, n := range list {
+		if row := n.GetRowExpr(); row != nil {
+			record := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("record")}, Location: row.Location}
+			list[i] = &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: n, TypeName: record, Location: row.Location}}}
+		}
+	}
+	return list
+}
+
+// comparesExpandedRows reports whether an operator that compareRows has left compares a row constructor with another or with a subquery.
+func comparesExpandedRows(x *pgquery.A_Expr) bool {
+	return x.Kind == pgquery.A_Expr_Kind_AEXPR_OP && x.Lexpr.GetRowExpr() != nil &&
+		(x.Rexpr.GetRowExpr() != nil || x.Rexpr.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK)
+}
+
+// compareExpandedRows binds a comparison of rows whose columns are known only when they are bound: ROW(t.*) = ROW(u.*), or
+// (a, b) < (SELECT ...).
+func (b *binder) compareExpandedRows(s *scope, x *pgquery.A_Expr, name string) (*Expr, error) {
+	at := b.positionOf(x.Location)
+	test, ok := tests[name]
+	if !ok {
+		return nil, b.unsupported(x, "this operator for rows")
+	}
+	left, err := b.expandedList(s, x.Lexpr.GetRowExpr().Args)
+	if err != nil {
+		return nil, err
+	}
+	if row := x.Rexpr.GetRowExpr(); row != nil {
+		right, err := b.expandedList(s, row.Args)
+		if err != nil {
+			return nil, err
+		}
+		return b.compareColumns(test, left, right, at)
+	}
+	record, err := b.subqueryRecord(s, x.Rexpr.GetSubLink(), len(left))
+	if err != nil {
+		return nil, err
+	}
+	return b.computeOnce(record, func(record *Expr) (*Expr, error) {
+		right, err := b.allFields(record)
+		if err != nil {
+			return nil, err
+		}
+		return b.compareColumns(test, left, right, at)
+	})
+}
+
+// subqueryRecord binds a subquery that must have n columns and at most one row, as a record. It is null without a row.
+func (b *binder) subqueryRecord(s *scope, l *pgquery.SubLink, n int) (*Expr, error) {
+	at := b.positionOf(l.Location)
+	rel, out, err := b.query(s, l.Subselect.GetSelectStmt())
+	switch {
+	case err != nil:
+		return nil, err
+	case len(out) > n:
+		return nil, sqlstate.New(sqlstate.SyntaxError, "subquery has too many columns").At(at)
+	case len(out) < n:
+		return nil, sqlstate.New(sqlstate.SyntaxError, "subquery has too few columns").At(at)
+	}
+	parts := make([]*Expr, n)
+	for i, c := range out {
+		parts[i] = columnRef(c.id, c.typ)
+	}
+	row := b.anonymousRecord(parts, func(i int) string { return out[i].name }, at)
+	return &Expr{Op: Scalar, Type: row.Type, Sub: &Project{Input: rel, Columns: []Computed{{b.newID(), row}}}, At: at}, nil
+}
+
+// compareColumns compares two rows from their first columns on. A null that is reached makes the result null.
+func (b *binder) compareColumns(test Test, left, right []*Expr, at int) (*Expr, error) {
+	switch {
+	case len(left) != len(right):
+		return nil, sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(at)
+	case len(left) == 0:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot compare rows of zero length").At(at)
+	}
+	first, err := b.compare(test, left[0], right[0], at)
+	if err != nil || len(left) == 1 {
+		return first, err
+	}
+	rest, err := b.compareColumns(test, left[1:], right[1:], at)
+	if err != nil {
+		return nil, err
+	}
+	logic := func(op Op, x, y *Expr) *Expr { return &Expr{Op: op, Type: boolean, Args: []*Expr{x, y}, At: at} }
+	strict, orEqual := *first, *first
+	switch test {
+	case Equal:
+		return logic(And, first, rest), nil
+	case NotEqual:
+		return logic(Or, first, rest), nil
+	case Less, LessEqual:
+		strict.Test, orEqual.Test = Less, LessEqual
+	default:
+		strict.Test, orEqual.Test = Greater, GreaterEqual
+	}
+	return logic(And, &orEqual, logic(Or, &strict, rest)), b.countCopies(first, 1)
 }
 
 // compareRows rewrites a comparison of rows as comparisons of their columns. It returns nil if x does not compare rows.
@@ -80,18 +182,10 @@ func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error
 	}
 	var parts []*pgquery.Node
 	for _, item := range x.Rexpr.GetList().GetItems() {
-		left, right, is, err := b.rowsOf(x.Lexpr, item, x.Location)
-		if err != nil {
-			return nil, err
+		parts = append(parts, comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "=", x.Lexpr, item, x.Location))
+		if item.GetSubLink() != nil { // whose value is a record, and not its columns
+			parts[len(parts)-1].GetAExpr().Lexpr = nestedAsRecords([]*pgquery.Node{x.Lexpr})[0]
 		}
-		if !is {
-			return nil, b.unsupported(x, "a row in a list of other values")
-		}
-		same := make([]*pgquery.Node, len(left))
-		for i := range left {
-			same[i] = comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "=", left[i], right[i], x.Location)
-		}
-		parts = append(parts, logicNode(pgquery.BoolExprType_AND_EXPR, x.Location, same...))
 	}
 	one := logicNode(pgquery.BoolExprType_OR_EXPR, x.Location, parts...)
 	if name == "<>" {
@@ -122,6 +216,9 @@ func (b *binder) rowInSubquery(l *pgquery.SubLink, selects bool) (*pgquery.Node,
 	query := l.Subselect.GetSelectStmt()
 	if l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK || len(l.OperName) > 0 && l.OperName[0].GetString_().GetSval() != "=" {
 		return nil, b.unsupported(row, "a row with this kind of subquery")
+	}
+	if slices.ContainsFunc(row.Args, isStar) {
+		return nil, b.unsupported(row, "a row with a star in front of IN or ANY")
 	}
 	const name = rowSubqueryAlias
 	columns := make([]*pgquery.Node, len(row.Args))

@@ -31,12 +31,15 @@ type scope struct {
 
 // A source is a table, a subquery or a function in FROM, with its alias.
 type source struct {
-	name      string
-	namespace string // of a table without an alias, empty for other sources
-	columns   []namedColumn
-	table     *catalog.Table // nil for other sources
-	view      *lockedView    // a view in a query with a locking clause; nil for other sources
-	single    bool           // a function with one column, to which the source's name also refers
+	name       string
+	namespace  string // of a table without an alias, empty for other sources
+	columns    []namedColumn
+	table      *catalog.Table // nil for other sources
+	view       *lockedView    // a view in a query with a locking clause; nil for other sources
+	single     bool           // a function with one column, to which the source's name also refers
+	definition *catalog.Table // of a view, nil for other sources
+	returns    *value.Type    // of a function that returns records, nil for other sources
+	outerJoin  *nullableSide  // nil unless an outer join adds null rows for the source
 }
 
 // schemaQualified returns the source name for a reference with a schema, such as other.t.c: both names, separated by a
@@ -158,9 +161,6 @@ func (b *binder) resolveColumn(s *scope, source, name string, at int) (*Expr, er
 		for _, from := range around.sources {
 			if from.name == name && from.single {
 				return b.resolveColumn(s, name, from.columns[0].name, at)
-			}
-			if from.name == name {
-				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a row as a value is not supported").At(at)
 			}
 		}
 	}

@@ -263,6 +263,14 @@ func (b *binder) targets(s *scope, list []*pgquery.Node) (out []target, err erro
 			out = append(out, more...)
 			continue
 		}
+		if isFieldStar(t.Val) {
+			more, err := b.expandFields(s, t.Val.GetAIndirection())
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, more...)
+			continue
+		}
 		e, err := b.expr(s, t.Val)
 		if err != nil {
 			return nil, err
@@ -350,11 +358,11 @@ func inferredName(n *pgquery.Node) (name string, weak bool) {
 	}
 	switch n := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
-		return last(parse.Unmarked(n.ColumnRef)), false
+		return lastName(parse.Unmarked(n.ColumnRef)), false
 	case *pgquery.Node_FuncCall:
 		return last(n.FuncCall.Funcname), false
 	case *pgquery.Node_AIndirection:
-		if name := last(n.AIndirection.Indirection); name != "" {
+		if name := lastName(n.AIndirection.Indirection); name != "" {
 			return name, false
 		}
 		return inferredName(n.AIndirection.Arg)
@@ -362,6 +370,8 @@ func inferredName(n *pgquery.Node) (name string, weak bool) {
 		return inferredName(n.CollateClause.Arg)
 	case *pgquery.Node_AArrayExpr:
 		return "array", false
+	case *pgquery.Node_RowExpr:
+		return "row", false
 	case *pgquery.Node_TypeCast:
 		return inner(n.TypeCast.Arg, last(n.TypeCast.TypeName.Names))
 	case *pgquery.Node_CaseExpr:

@@ -13,7 +13,7 @@ import (
 )
 
 // seriesNames are the set-returning functions.
-var seriesNames = append(slices.Sorted(maps.Keys(documentSeries)), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
+var seriesNames = append(slices.Concat(slices.Sorted(maps.Keys(documentSeries)), jsonRecordSetFunctions), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, listeningChannels, explodePrivileges)
 
 // partitionAncestors returns the tables above a partition: none, as there are no partitions. psql lists foreign keys with
 // it.
@@ -66,9 +66,12 @@ func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 	name, at := functionName(f), b.positionOf(f.Location)
 	if of, ok := documentSeries[name]; ok {
 		if of.keyValue {
-			return nil, b.unsupported(f, name+" outside of FROM")
+			return b.memberRecord(s, rows, f)
 		}
 		return b.documentSeriesColumn(s, rows, f, of)
+	}
+	if slices.Contains(jsonRecordSetFunctions, name) {
+		return b.jsonRecordCall(s, rows, f, value.Type{})
 	}
 	args := make([]*Expr, len(f.Args))
 	for i, n := range f.Args {

@@ -42,7 +42,7 @@ func (b *binder) setOperation(s *scope, q *pgquery.SelectStmt, outermost bool) (
 				err = checkSetLiteral(sides[j], outs[j][i].id, pair[j], typ)
 			}
 			if err == nil && !q.All {
-				err = checkEquality(e)
+				err = checkEquality(&Expr{Op: Column, Type: typ})
 			}
 			if err != nil {
 				return nil, nil, err
@@ -74,7 +74,7 @@ func setColumnTypes(pair []*Expr, name string) (result, common value.Type, err e
 	if pair[0].Type == pair[1].Type && !isUntyped(pair[0]) {
 		result = pair[0].Type
 	}
-	return result, value.Type{Kind: kind, Element: result.Element, Fixed: result.Fixed, OID: result.OID, Enum: result.Enum}, nil
+	return result, value.Type{Kind: kind, Element: result.Element, Fixed: result.Fixed, OID: result.OID, Definition: result.Definition}, nil
 }
 
 // checkSetLiteral returns an error if the column id of side, to which e refers, is an untyped literal that is invalid for t. That is an

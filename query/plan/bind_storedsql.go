@@ -10,6 +10,9 @@ import (
 // storedSQL returns the SQL text that the catalog stores for n, which b has just bound. It qualifies user-defined
 // types and functions with their schemas, so that the text means the same under each search path.
 func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
+	if b.namesRowType { // nothing would keep the table from being dropped
+		return "", b.unsupported(n, "the row type of a table in a default, a constraint, an index or a trigger")
+	}
 	text, err := deparse(n)
 	if err != nil || len(b.schema.Types)+len(b.called) == 0 {
 		return text, err
@@ -29,7 +32,7 @@ func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
 	return deparse(n)
 }
 
-// qualifyTypes adds their schemas to the names of enums and domains in a tree.
+// qualifyTypes adds their schemas to the names of user-defined types in a tree.
 func (b *binder) qualifyTypes(n *pgquery.Node) {
 	parse.Walk(n.ProtoReflect(), func(n any) bool {
 		if name, ok := n.(*pgquery.TypeName); ok {

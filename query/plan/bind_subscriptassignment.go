@@ -27,11 +27,11 @@ func errDefaultOfPart(at int) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot set an array element to DEFAULT").At(at)
 }
 
-// assignedPartType returns the type of the part that the subscripts of r name in a column of type t.
+// assignedPartType returns the type of the part that the subscripts and fields of r name in a column of type t.
 func (b *binder) assignedPartType(t value.Type, r *pgquery.ResTarget) (value.Type, error) {
-	switch {
-	case slices.ContainsFunc(r.Indirection, func(n *pgquery.Node) bool { return n.GetAIndices() == nil }):
-		return t, b.unsupported(r, "assignment to a field of a column")
+	switch n := leadingSubscripts(r.Indirection); {
+	case n < len(r.Indirection):
+		return b.assignedPathType(t, r, n)
 	case t.Kind == value.JSONB:
 		return t, nil
 	case !isArray(&Expr{Type: t}):
@@ -42,8 +42,13 @@ func (b *binder) assignedPartType(t value.Type, r *pgquery.ResTarget) (value.Typ
 	return t.ElementType(), nil
 }
 
-// assignPart returns the value old with part in the place that the subscripts of r name.
+// assignPart returns the value old with part in the place that the subscripts and fields of r name.
 func (b *binder) assignPart(s *scope, old *Expr, r *pgquery.ResTarget, part *Expr) (*Expr, error) {
+	if n := leadingSubscripts(r.Indirection); n == 0 {
+		return b.assignInRecord(s, old, r, part)
+	} else if n < len(r.Indirection) {
+		return b.assignInElement(s, old, r, n, part)
+	}
 	at := b.positionOf(r.Location)
 	partType, err := b.assignedPartType(old.Type, r)
 	if err != nil {

@@ -25,6 +25,8 @@ func (b *binder) coerce(e *Expr, t value.Type, purpose string) (*Expr, error) {
 	switch {
 	case isUntyped(e):
 		return b.setType(e, t)
+	case isRecord(e) && t.Kind == value.Record && t.Definition != "" && (e.Type.Anonymous() || t.Anonymous()):
+		return b.convertRecord(e, t, func(e *Expr, t value.Type) (*Expr, error) { return b.coerce(e, t, purpose) })
 	case differentEnums(e.Type, t):
 	case e.Kind() == t.Kind && (t.Size == 0 || e.Type == t) && (t.Kind != value.Array || t.Element == value.Null || e.Type.Element == t.Element):
 		return e, nil
@@ -43,6 +45,9 @@ func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 	case Constant:
 		if e.Value.IsNull() {
 			return &c, nil
+		}
+		if t.OfRecords() {
+			return b.recordLiteral(e, t)
 		}
 		if t.Kind == value.Array {
 			return b.arrayLiteral(e, t)
@@ -65,11 +70,11 @@ func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 	case Param:
 		known := &b.params[e.N-1]
 		if known.Kind == value.Null {
-			known.Kind, known.OID, known.Element, known.Enum = t.Kind, t.OID, t.Element, t.Enum
+			known.Kind, known.OID, known.Element, known.Definition = t.Kind, t.OID, t.Element, t.Definition
 		}
 		p := &Expr{Op: Param, Type: *known, N: e.N, At: e.At}
 		if t == p.Type {
-			return p, nil
+			return b.checkFieldDomains(p)
 		}
 		return &Expr{Op: Assign, Type: t, Args: []*Expr{p}, At: e.At}, nil
 	default:
@@ -92,7 +97,7 @@ func convert(e *Expr, t value.Type) *Expr {
 	inZone := isTimestampTZ(e.Type) != isTimestampTZ(t)
 	of := cmp.Or(e.Type.Element, e.Kind())
 	styled := of.Layout() == value.LayoutFloats || of.Day() || of == value.Interval
-	if e.Op == Constant && e.N != localTime && !inZone && (!styled || t.Kind != value.Text) {
+	if e.Op == Constant && e.N != localTime && !inZone && !e.Type.OfRecords() && !t.OfRecords() && (!styled || t.Kind != value.Text) {
 		if v, err := value.Cast(e.Value, t); err == nil {
 			return &Expr{Op: Constant, Type: t, Value: v, At: e.At}
 		}
@@ -100,9 +105,9 @@ func convert(e *Expr, t value.Type) *Expr {
 	return &Expr{Op: Cast, Type: t, Args: []*Expr{e}, At: e.At}
 }
 
-// isTimestampTZ reports whether a type is a timestamp with time zone, or an array of them.
+// isTimestampTZ reports whether a type is a timestamp with time zone, or an array or a record that contains one.
 func isTimestampTZ(t value.Type) bool {
-	return t.Kind == value.TimestampTZ || t.Element == value.TimestampTZ
+	return t.Contains(func(k value.Kind) bool { return k == value.TimestampTZ })
 }
 
 // isChar reports whether a type is char(n).
@@ -128,6 +133,9 @@ func (b *binder) unknownAsText(e *Expr) *Expr {
 
 // isAssignable reports whether a value of one type can be assigned to a column of another.
 func isAssignable(from, to value.Type) bool {
+	if from.Kind == value.Record && to.Kind == value.Record && from.Anonymous() {
+		return true // or not, as convertRecord finds
+	}
 	if from.Kind == value.Array && to.Kind == value.Array {
 		from, to = from.ElementType(), to.ElementType()
 	}
@@ -139,9 +147,11 @@ func commonKind(list []*Expr, purpose string) (value.Kind, error) {
 	k, of := value.Null, value.Null // of arrays: the kind of the elements
 	var enum value.Type
 	for _, e := range list {
-		if differentEnums(enum, e.Type) {
+		if differentEnums(enum, e.Type) && enum.Anonymous() != e.Type.Anonymous() {
+			return k, sqlstate.New(sqlstate.DatatypeMismatch, "%s types %v and %v cannot be matched", purpose, enum, e.Type).At(e.At)
+		} else if differentEnums(enum, e.Type) {
 			return k, sqlstate.New(sqlstate.CannotCoerce, "%s could not convert type %v to %v", purpose, e.Type, enum).At(e.At)
-		} else if e.Type.Enum != "" {
+		} else if e.Type.Definition != "" {
 			enum = e.Type
 		}
 		if of == value.Null {
@@ -185,6 +195,9 @@ func (b *binder) unify(list []*Expr, purpose string) (value.Type, error) {
 // texts of the same type, its length is kept; other scalar kinds lose their precision and length. For texts, the first
 // expression decides between text, varchar and char.
 func commonType(list []*Expr, k value.Kind) value.Type {
+	if slices.ContainsFunc(list, func(e *Expr) bool { return e.Type.OfRecords() }) {
+		return commonRecordType(list)
+	}
 	if k == value.Array {
 		return commonArrayType(list)
 	}
@@ -243,6 +256,9 @@ func (b *binder) convertToCommon(e *Expr, t value.Type, purpose string) (*Expr, 
 
 // convertOperands converts the operands of a comparison to a common kind.
 func (b *binder) convertOperands(x, y *Expr, operator string, at int) (*Expr, *Expr, error) {
+	if x.Type.OfRecords() || y.Type.OfRecords() {
+		return b.recordOperands(x, y, operator, at)
+	}
 	pair := []*Expr{x, y}
 	if isArray(x) || isArray(y) {
 		pair[0], pair[1] = b.vectorAsArray(x), b.vectorAsArray(y)
@@ -393,10 +409,10 @@ func withoutModifiers(t value.Type) value.Type {
 	if t.Varying() {
 		return value.Varchar
 	}
-	return value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed, Enum: t.Enum}
+	return value.Type{Kind: t.Kind, Element: t.Element, OID: t.OID, Fixed: t.Fixed, Definition: t.Definition}
 }
 
-// userDefinedType returns the enum or domain that a name refers to, nil if there is none. Built-in types come first.
+// userDefinedType returns the enum, domain or composite type that a name refers to, nil if there is none. Built-in types come first.
 func (b *binder) userDefinedType(n *pgquery.TypeName) *catalog.Type {
 	if len(b.schema.Types) == 0 {
 		return nil
@@ -432,15 +448,34 @@ func (b *binder) typeName(n *pgquery.TypeName) (t value.Type, of value.IntervalF
 	if t, known := system.Type(name); known && !ok && !n.Setof && len(n.Typmods) == 0 {
 		return t, of, nil
 	}
+	if !ok {
+		if t, found := b.otherTypeNamed(n); found {
+			return t, of, nil
+		}
+	}
 	if !ok || n.Setof {
 		return t, of, b.errUnknownType(n, name, at)
 	}
 	return withTypeModifiers(kind, name, n.Typmods, at)
 }
 
+// otherTypeNamed resolves the name of a record type, or the name of an array type in the catalog, such as _int4.
+func (b *binder) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
+	if t, found := b.recordTypeNamed(n); found || n.Setof {
+		return t, found
+	}
+	last := len(n.Names) - 1
+	element, isArray := strings.CutPrefix(n.Names[last].GetString_().GetSval(), "_")
+	if !isArray || typeNames[element] == value.Null {
+		return value.Type{}, false
+	}
+	t, _, err := withTypeModifiers(typeNames[element], element, n.Typmods, 0)
+	return value.ArrayOf(t), err == nil
+}
+
 // errUnknownType returns the error for a type that does not exist or is not supported.
 func (b *binder) errUnknownType(n *pgquery.TypeName, name string, at int) error {
-	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, name, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery and enums, arrays of them, and domains."
+	hint := "Supported are boolean, smallint, integer, bigint, numeric, real, double precision, text, varchar, char, name, bytea, date, time, timestamp, timestamptz, interval, uuid, json, jsonb, inet, cidr, bit, bit varying, tsvector, tsquery, enums and composite types, arrays of them, and domains."
 	code, text := sqlstate.UndefinedObject, "type %q does not exist"
 	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
 		code, text = sqlstate.FeatureNotSupported, "type %q is not supported"

@@ -68,6 +68,9 @@ func (b *binder) assignment(s *scope, c *catalog.Column, old *Expr, r *pgquery.R
 		if row == nil {
 			return nil, errNoRowSource(b.positionOf(r.Location))
 		}
+		if slices.ContainsFunc(row.Args, isStar) {
+			return nil, b.unsupported(r, "SET of several columns to a row with a star")
+		}
 		if int(m.Ncolumns) != len(row.Args) {
 			return nil, errColumnCount(b.positionOf(r.Location))
 		}

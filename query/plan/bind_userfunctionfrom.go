@@ -30,6 +30,9 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 	c.hasRows, c.named = c.hasRows || isRow, c.named || call.columns[0].name != ""
 	if !call.of.Set && !isRow {
 		e, err := c.userCallValue(c.scope, call)
+		if err == nil && isRecord(e) {
+			return c.addRecordFields(c.oneRow(e))
+		}
 		if err == nil {
 			c.addScalar(cmp.Or(call.columns[0].name, call.of.Name), e)
 		}
@@ -39,6 +42,9 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 		c.dependOnRowType(t)
 	}
 	for i, e := range c.addUserSeries(&c.rows, call) {
+		if isRecord(e) && !isRow {
+			return c.addRecordFields(e)
+		}
 		c.addColumn(cmp.Or(call.columns[i].name, call.of.Name), e)
 	}
 	return nil

@@ -62,7 +62,7 @@ func newCandidate(of *catalog.Function, f *pgquery.FuncCall) *candidate {
 func (c *candidate) acceptsTypes(args []*Expr) (ok bool) {
 	for i, e := range args {
 		want := c.wanted[i].Type
-		if differentEnums(want, e.Type) || want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element) {
+		if differentEnums(want, e.Type) && !(isRecord(e) && e.Type.Anonymous()) || want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element) {
 			return false
 		}
 	}
@@ -138,6 +138,8 @@ func (b *binder) inputArguments(c *candidate, args []*Expr, at int) (inputs []*E
 			e, err = b.castRegType(e, t, at)
 		case isUntyped(e):
 			e, err = b.setType(e, t)
+		case isRecord(e):
+			e, err = b.coerce(e, t, "argument")
 		case e.Type != t:
 			e = convert(e, t)
 		}

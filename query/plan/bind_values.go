@@ -12,12 +12,9 @@ func (b *binder) values(s *scope, lists []*pgquery.Node) (Rel, []namedColumn, er
 	rows := make([][]*Expr, len(lists))
 	in := &scope{outer: s.outer, ctes: s.ctes, place: "VALUES"}
 	for i, n := range lists {
-		for _, item := range n.GetList().GetItems() {
-			e, err := b.expr(in, item)
-			if err != nil {
-				return nil, nil, err
-			}
-			rows[i] = append(rows[i], e)
+		var err error
+		if rows[i], err = b.expandedList(in, n.GetList().GetItems()); err != nil {
+			return nil, nil, err
 		}
 		if len(rows[i]) != len(rows[0]) {
 			return nil, nil, sqlstate.New(sqlstate.SyntaxError, "VALUES lists must all be the same length")

@@ -27,6 +27,10 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source
 		out[i] = namedColumn{name: t.Columns[i].Name, id: out[i].id, typ: out[i].typ, from: system.PlaceOf(t, i)}
 	}
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
+	if err != nil {
+		return nil, nil, err
+	}
+	src.definition = t
 	src.setNamespace(t.SchemaName(), r.Alias)
 	return rel, []*source{src}, err
 }
@@ -207,6 +211,9 @@ func columnsOfQuery(out []namedColumn, aliases []*pgquery.Node) (columns []catal
 		}
 		if slices.ContainsFunc(columns, func(o catalog.Column) bool { return o.Name == name }) {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", name)
+		}
+		if c.typ.Anonymous() {
+			return nil, errPseudoType(name, c.typ)
 		}
 		if c.typ.Kind == value.Null {
 			c.typ.Kind = value.Text

@@ -225,7 +225,7 @@ func (b *binder) bindWindowFunction(s *scope, f *pgquery.FuncCall, name string) 
 	args := make([]*Expr, len(f.Args))
 	for i, n := range f.Args {
 		var err error
-		if args[i], err = b.argument(s, name, n); err != nil {
+		if args[i], err = b.expr(s, n); err != nil {
 			return nil, err
 		}
 	}

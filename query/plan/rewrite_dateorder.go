@@ -26,15 +26,19 @@ func InDateOrder(r Rel, in value.Locale) Rel {
 		if e.Op == Call && e.Func.Name == function.IntervalWithFields {
 			c.Args[len(c.Args)-1] = textConstant(string(in.Intervals))
 		}
+		if e.Op == Call && function.TakesLocale(e.Func.Name) {
+			c.Args[len(c.Args)-2] = integerConstant(int(in.Order))
+		}
 		f := reads[e.Kind()]
-		if t := e.Type; reads[t.Element] != nil {
-			f = function.Local(function.Scalar{Name: "array of text", Args: kinds{value.Text}, Result: value.Array}, func(a []value.Value) (value.Value, error) {
+		if t := e.Type; f == nil && t.Contains(func(k value.Kind) bool { return reads[k] != nil }) {
+			f = function.Local(function.Scalar{Name: t.Kind.String() + " of text", Args: kinds{value.Text}, Result: t.Kind}, func(a []value.Value) (value.Value, error) {
 				return value.ParseIn(a[0].Text(), t, in)
 			})
 		}
 		if (e.Op == Cast || e.Op == Assign) && f != nil && c.Args[0].Kind() == value.Text {
 			read := callOf(f, c.Args[0])
-			if read.Type == c.Type {
+			if read.Type == c.Type || c.Type.OfRecords() {
+				read.Type = c.Type
 				return read
 			}
 			c.Args[0] = read

@@ -124,7 +124,7 @@ func scalarFunction(name string, args ...value.Kind) *function.Scalar {
 func (z *zoneRewriter) cast(e *Expr) *Expr {
 	of := e.Args[0]
 	from, to := of.Kind(), e.Kind()
-	if from == value.Array || to == value.Array {
+	if from == value.Array || to == value.Array || from == value.Record || to == value.Record {
 		return z.castArray(e)
 	}
 	switch {
@@ -150,19 +150,19 @@ func (z *zoneRewriter) cast(e *Expr) *Expr {
 	return e
 }
 
-// castArray rewrites a conversion of an array from or to a text or another type.
+// castArray rewrites a conversion of an array or a record from or to a text, or of an array to another type.
 func (z *zoneRewriter) castArray(e *Expr) *Expr {
 	of := e.Args[0]
 	switch {
 	case isTimestampTZ(of.Type) == isTimestampTZ(e.Type) || of.Kind() == value.Null:
 		return e
 	case of.Kind() == value.Text:
-		f := z.localFunction("timestamptz[] of text", kinds{value.Text}, value.Array, func(a []value.Value) (value.Value, error) {
+		f := z.localFunction("timestamptz[] of text", kinds{value.Text}, e.Kind(), func(a []value.Value) (value.Value, error) {
 			return value.ParseIn(a[0].Text(), e.Type, value.Locale{Zone: z.zone})
 		})
 		return &Expr{Op: Call, Type: e.Type, Func: f, Args: e.Args, At: e.At}
 	case e.Kind() == value.Text:
-		f := z.localFunction("text of timestamptz[]", kinds{value.Array}, value.Text, func(a []value.Value) (value.Value, error) {
+		f := z.localFunction("text of timestamptz[]", kinds{of.Kind()}, value.Text, func(a []value.Value) (value.Value, error) {
 			return value.NewText(string(a[0].AppendIn(nil, z.zone))), nil
 		})
 		return &Expr{Op: Call, Type: e.Type, Func: f, Args: e.Args, At: e.At}
@@ -189,12 +189,19 @@ func (z *zoneRewriter) calculate(e *Expr) *Expr {
 
 // call rewrites a call of a function that depends on the zone.
 func (z *zoneRewriter) call(e *Expr) *Expr {
+	for i, a := range e.Args {
+		if a.Type.OfRecords() && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null {
+			e.Args[i] = z.castArray(&Expr{Op: Cast, Type: value.Type{Kind: value.Text}, Args: []*Expr{a}, At: a.At})
+		}
+	}
 	takes := slices.IndexFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
 	switch name := e.Func.Name; {
 	case e.Func.IsZonedPath():
 		e.Func = e.Func.PathInZone(z.zone)
 	case name == function.TimestampOfText:
 		e.Args[2] = textConstant(z.zone.String())
+	case function.TakesLocale(name):
+		e.Args[len(e.Args)-1] = textConstant(z.zone.String())
 	case takes < 0 || name == "timezone":
 	case name == "age":
 		return callOf(scalarFunction(name, value.Timestamp, value.Timestamp), z.toLocalTime(e.Args[0]), z.toLocalTime(e.Args[1]))

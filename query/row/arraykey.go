@@ -62,3 +62,12 @@ func decodeArray(b string) (value.Value, string, error) {
 	}
 	return value.NewArray(items, dimensions...), after, nil
 }
+
+// recordKey returns the key of a record: the keys of its fields, and a zero. It serves to sort and hash, and cannot be decoded.
+func recordKey(v value.Value) []byte {
+	b := []byte{present}
+	for _, f := range v.Fields() {
+		b = AppendKey(b, f)
+	}
+	return append(b, 0)
+}

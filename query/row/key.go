@@ -19,7 +19,7 @@ const (
 	middle  = 0x80 // of integers and numerics: zero
 )
 
-// IsKeyKind reports whether values of a kind can be decoded from a key. It is false for Null, and for intervals, arrays and
+// IsKeyKind reports whether values of a kind can be decoded from a key. It is false for Null, and for intervals, arrays, records and
 // jsonb, where different values can have the same key, such as one month and 30 days.
 func IsKeyKind(k value.Kind) bool {
 	return k != value.Null && k != value.Interval && (k.Exact() || !k.Bytes())
@@ -32,8 +32,10 @@ func AppendKey(b []byte, v value.Value) []byte {
 		return append(b, null)
 	case value.UUID:
 		return append(append(b, present), v.Text()...)
-	case value.Array: // these two are recursive: passing b would move the buffers of all callers to the heap
+	case value.Array: // these three are recursive: passing b would move the buffers of all callers to the heap
 		return append(b, appendArray(nil, v)...)
+	case value.Record:
+		return append(b, recordKey(v)...)
 	case value.JSONB:
 		return append(append(b, present), v.Document().AppendKey(nil)...)
 	}

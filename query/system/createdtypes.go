@@ -19,13 +19,17 @@ const (
 // IsCreatedOID reports whether an OID is one of a user-defined object.
 func IsCreatedOID(oid uint32) bool { return oid >= firstOID }
 
-// typeInfoOf returns the row of pg_type for a type, nil if there is none. For an enum it has no schema in its names.
+// typeInfoOf returns the row of pg_type for a type, nil if there is none. For a user-defined type it has no schema in its names.
 func typeInfoOf(t value.Type) *typeInfo {
-	if t.Enum == "" {
+	if t.Definition == "" || t.Anonymous() {
 		return types[TypeOID(t)]
 	}
-	_, name := t.Enum.Name()
-	d := derivedType(types[typeAnyEnum], t.OID, name, function.QuoteName(name))
+	_, name := t.Definition.Name()
+	like := types[typeAnyEnum]
+	if t.OfRecords() {
+		like = types[typeRecord]
+	}
+	d := derivedType(like, t.OID, name, function.QuoteName(name))
 	if t.Kind == value.Array {
 		return d.arrayInfo()
 	}
@@ -44,7 +48,7 @@ func (d *typeInfo) arrayInfo() *typeInfo {
 	return list
 }
 
-// createdInfo returns the row of pg_type for an enum or a domain. Its SQL name has the schema if the search path does not find it.
+// createdInfo returns the row of pg_type for a user-defined type. Its SQL name has the schema if the search path does not find it.
 func (w *pgCatalog) createdInfo(t *catalog.Type) *typeInfo {
 	name := t.SQL()
 	if w.isTypeVisible(t) {
@@ -58,7 +62,7 @@ func (w *pgCatalog) isTypeVisible(t *catalog.Type) bool {
 	return w.schema.FindType("", t.Name) == t && typesByName[t.Name] == nil
 }
 
-// createdType returns the enum or domain with an OID, or whose array type has it. It is nil if there is none.
+// createdType returns the user-defined type with an OID, or whose array type has it. It is nil if there is none.
 func (w *pgCatalog) createdType(oid uint32) *catalog.Type {
 	for _, t := range w.schema.Types {
 		if oid == t.OID() || oid == t.OID()+arrayOffset {
@@ -72,6 +76,11 @@ func (w *pgCatalog) createdType(oid uint32) *catalog.Type {
 func (w *pgCatalog) typeByOID(oid uint32) *typeInfo {
 	if !IsCreatedOID(oid) {
 		return types[oid]
+	}
+	if t := w.tableOfRowType(oid); t != nil && oid&arrayOffset != 0 {
+		return w.rowTypeInfo(t).arrayInfo()
+	} else if t != nil {
+		return w.rowTypeInfo(t)
 	}
 	switch t := w.createdType(oid); {
 	case t == nil:
@@ -93,10 +102,10 @@ func (w *pgCatalog) formatType(oid uint32, modifier int64) string {
 
 // QualifiedNameOf returns the name of a type as SQL that resolves to it under any search path.
 func QualifiedNameOf(t value.Type) string {
-	if t.Enum == "" {
+	if t.Definition == "" || t.Anonymous() {
 		return NameOf(t)
 	}
-	schema, _ := t.Enum.Name()
+	schema, _ := t.Definition.Name()
 	return function.QuoteName(schema) + "." + NameOf(t)
 }
 
@@ -125,7 +134,7 @@ func (w *pgCatalog) unqualifySQL(sql string) string {
 	})
 }
 
-// fillCreatedTypes adds the rows of pg_type for enums and domains, and for their array types.
+// fillCreatedTypes adds the rows of pg_type for user-defined types, and for their array types.
 func fillCreatedTypes(w *pgCatalog, add func(row)) {
 	for _, t := range w.schema.AllTypes() {
 		d := w.createdInfo(t)
@@ -141,11 +150,16 @@ func fillCreatedTypes(w *pgCatalog, add func(row)) {
 				text := w.defaultExpression(&catalog.Column{Type: of.Base, Default: of.Default})
 				r["typdefault"], r["typdefaultbin"] = text, text
 			}
+		} else if t.Composite != nil {
+			prefix = "record"
+			describeComposite(r, compositeRelation(t))
 		} else {
 			r["typtype"], r["typoutput"], r["typsend"] = "e", w.procedures.internal["enum_out"], w.procedures.internal["enum_send"]
 		}
 		if t.ValueType().Kind == value.Enum {
 			r["typcategory"] = "E"
+		} else if t.ValueType().Kind == value.Record {
+			r["typcategory"] = "C"
 		}
 		r["typinput"], r["typreceive"] = w.procedures.internal[prefix+"_in"], w.procedures.internal[prefix+"_recv"]
 		add(r)
@@ -217,6 +231,7 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 // objects by them.
 func fillTypeDepend(w *pgCatalog, add func(row)) {
 	class, typeClass, functions := Find(Catalog, "pg_class").oid, Find(Catalog, "pg_type").oid, Find(Catalog, "pg_proc").oid
+	fillCompositeDepend(w, add)
 	for _, t := range w.schema.AllTypes() {
 		add(row{"classid": typeClass, "objid": t.OID() + arrayOffset, "refclassid": typeClass, "refobjid": t.OID(), "deptype": "i"})
 		needs := w.schema.DomainDependencies(t)
@@ -247,7 +262,7 @@ func (w *pgCatalog) columnTypeOID(c *catalog.Column) uint32 {
 // enumTypeName returns the qualified name of the enum or array of an enum with an OID, if a column of t has that type.
 // Otherwise it is empty.
 func enumTypeName(t *catalog.Table, oid uint32) string {
-	if i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool { return c.Type.Enum != "" && TypeOID(c.Type) == oid }); i >= 0 {
+	if i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool { return c.Type.Definition != "" && TypeOID(c.Type) == oid }); i >= 0 {
 		return QualifiedNameOf(t.Columns[i].Type)
 	}
 	return ""

@@ -49,5 +49,5 @@ func (w *pgCatalog) typeNamed(name string) *typeInfo {
 			return d
 		}
 	}
-	return nil
+	return w.rowTypeNamed(schema, bare)
 }

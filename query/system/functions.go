@@ -245,6 +245,9 @@ var functions = map[string][]catalogFunction{
 		return value.NewInt(value.Int8, int64(w.namespaces[w.schema.TemporaryNamespace()])), nil
 	}}},
 	"pg_type_is_visible": {{kindList{value.Int8}, truth, func(w *pgCatalog, a values) (value.Value, error) {
+		if of := w.tableOfRowType(uint32(a[0].Int())); of != nil {
+			return value.NewBool(w.schema.Tables[w.schema.Lookup("", of.Name)] == of.Table), nil
+		}
 		t := w.createdType(uint32(a[0].Int()))
 		return value.NewBool(t == nil || w.isTypeVisible(t)), nil
 	}}},

@@ -93,9 +93,9 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 func describeType(r row, t value.Type) {
 	d := typeInfoOf(t)
 	r["data_type"], r["udt_catalog"], r["udt_schema"], r["udt_name"] = d.sqlName, Database, Catalog, d.name
-	if t.Enum != "" {
+	if t.Definition != "" {
 		r["data_type"] = "USER-DEFINED"
-		r["udt_schema"], _ = t.Enum.Name()
+		r["udt_schema"], _ = t.Definition.Name()
 	}
 	if d.element != 0 && d.oid != typeName {
 		r["data_type"] = "ARRAY"

@@ -36,6 +36,7 @@ const (
 	triggerOffset
 	ruleOffset
 	databaseOffset // roles have the OIDs from firstOID
+	rowTypeOffset
 )
 
 // A pgCatalog has the tables and indexes of a [catalog.Schema] with the OIDs that PostgreSQL's system catalog
@@ -138,6 +139,9 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 	for _, o := range w.sequences {
 		w.register(o)
 	}
+	w.eachComposite(func(t *catalog.Type) {
+		w.register(&object{oid: compositeRelation(t), schema: t.SchemaName(), name: t.Name})
+	})
 	for _, r := range sortedRelations {
 		w.byOID[r.oid] = &object{oid: r.oid, schema: r.Schema, name: r.Name}
 	}

@@ -40,7 +40,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 			"relpersistence": persistence(o), "relispopulated": true,
 		}
 		if x == nil {
-			r["relacl"] = encodeAccess(t.Access)
+			r["relacl"], r["reltype"] = encodeAccess(t.Access), rowTypeOffset+t.oid
 			r["relkind"], r["relam"], r["relnatts"], r["relhasindex"], r["relreplident"] = "r", heapOID, t.lastColumnNumber(), len(t.indexes) > 0, "d"
 			r["relchecks"], r["relhastriggers"] = len(t.Checks), w.hasTriggers(t)
 			if t.View != nil {
@@ -58,6 +58,7 @@ func fillClass(w *pgCatalog, add func(row)) {
 		}
 		add(r)
 	})
+	fillCompositeClasses(w, add)
 	for _, o := range w.sequences {
 		add(row{
 			"oid": o.oid, "relname": o.name, "relnamespace": w.namespaces[o.schema], "relowner": o.sequence.Access.OwnerID(), "relfilenode": o.oid, "relpages": 1,
@@ -105,6 +106,15 @@ func fillAttribute(w *pgCatalog, add func(row)) {
 			attribute(o.oid, i+1, c.name, kindOIDs[c.kind], row{"attnotnull": true})
 		}
 	}
+	w.eachComposite(func(t *catalog.Type) {
+		for i, f := range t.Composite.Fields {
+			r := row{}
+			if f.Domain == "" {
+				r["atttypmod"] = int(TypeModifier(f.Type))
+			}
+			attribute(compositeRelation(t), i+1, f.Name, w.columnTypeOID(&catalog.Column{Type: f.Type, Domain: f.Domain}), r)
+		}
+	})
 	w.eachRelation(func(t *table, x *index, o *object) {
 		if x != nil {
 			names := x.partNames()
@@ -187,6 +197,7 @@ func fillType(w *pgCatalog, add func(row)) {
 		add(w.typeRow(types[parseOID(oid)]))
 	}
 	fillCreatedTypes(w, add)
+	fillRowTypes(w, add)
 }
 
 // typeRow returns the row of pg_type for a built-in type.

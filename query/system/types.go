@@ -54,7 +54,8 @@ var kindOIDs = [...]uint32{
 	value.Bytea: 17, value.Date: 1082, value.Timestamp: 1114, value.Interval: 1186, value.TimestampTZ: 1184, value.UUID: 2950, value.Float4: 700, value.Time: 1083,
 	value.JSON: 114, value.JSONB: 3802, value.Inet: 869, value.CIDR: 650, value.Array: typeAnyArray,
 	value.Bit: 1560, value.VarBit: 1562, value.TSVector: 3614, value.TSQuery: 3615,
-	value.Enum: typeAnyEnum, // the OID of its type is in the [value.Type]
+	value.Enum:   typeAnyEnum, // the OID of its type is in the [value.Type]
+	value.Record: typeRecord,
 }
 
 // TypeOID returns PostgreSQL's OID of a type.
@@ -62,7 +63,7 @@ func TypeOID(t value.Type) uint32 {
 	switch {
 	case t.Kind == value.Array && t.Element == value.Null:
 		return typeAnyArray
-	case t.Kind == value.Array && t.Enum != "":
+	case t.Kind == value.Array && t.Definition != "" && !t.Anonymous():
 		return t.OID + arrayOffset
 	case t.Kind == value.Array:
 		return types[TypeOID(t.ElementType())].list
@@ -152,7 +153,7 @@ func ListOf(t value.Type) (value.Type, bool) {
 	if t.Kind == value.Array { // of one more dimension, which the type does not record
 		return t, true
 	}
-	if d := typeInfoOf(t); t.Enum == "" && (d == nil || types[d.list] == nil) {
+	if d := typeInfoOf(t); t.Definition == "" && (d == nil || types[d.list] == nil) {
 		return value.Type{}, false
 	}
 	return value.ArrayOf(t), true
@@ -192,7 +193,7 @@ func (d *typeInfo) valueType() value.Type {
 	case d.isArray():
 		return value.ArrayOf(types[d.element].valueType())
 	}
-	if k := slices.Index(kindOIDs[:], d.oid); k > 0 {
+	if k := slices.Index(kindOIDs[:], d.oid); k > 0 && d.oid != typeRecord { // the records of the catalog are texts
 		return value.Type{Kind: value.Kind(k)}
 	}
 	t := value.Type{Kind: value.Text, OID: d.oid}

@@ -209,7 +209,7 @@ func (p *arrayParser) element() error {
 		p.items = append(p.items, Value{})
 		return nil
 	}
-	v, err := ParseIn(string(text), p.of, p.in)
-	p.items = append(p.items, padElement(v, p.of))
+	v, err := ParsePart(string(text), p.of, p.in)
+	p.items = append(p.items, v)
 	return err
 }

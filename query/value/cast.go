@@ -16,8 +16,10 @@ func Cast(v Value, t Type) (Value, error) {
 		return v, nil
 	case t.Kind == Array:
 		return convertArray(v, t, Cast)
+	case t.Kind == Record:
+		return convertRecord(v, t, Cast)
 	case t.Kind == Enum && v.kind == Text:
-		return t.Enum.Parse(v.s)
+		return t.Definition.Parse(v.s)
 	case t.Kind.BitString():
 		return castToBits(v, t)
 	}
@@ -175,8 +177,10 @@ func Assign(v Value, t Type) (Value, error) {
 		return v, nil
 	case t.Kind == Array:
 		return convertArray(v, t, Assign)
+	case t.Kind == Record:
+		return convertRecord(v, t, Assign)
 	case t.Kind == Enum && v.kind == Text:
-		return t.Enum.Parse(v.s)
+		return t.Definition.Parse(v.s)
 	}
 	var err error
 	if v.kind != t.Kind {

@@ -16,38 +16,19 @@ const (
 	lastKeyDigit  = 'z'
 )
 
-// An EnumType is the name and the values of an enum type. It is a string, so that a [Type] is comparable, and carries its labels to the
-// nodes that run parts of a plan:
-//
-//	schema | 0 | name | 0 | each value, in order, with a 0 after it
-type EnumType string
-
-// NewEnumType returns the type of some values, which must be in order.
-func NewEnumType(schema, name string, values []Value) EnumType {
+// NewEnumType returns the definition of an enum with some values, which must be in order. Its body has each, with a 0 after it.
+func NewEnumType(schema, name string, values []Value) Definition {
 	parts := []string{schema, name}
 	for _, v := range values {
 		parts = append(parts, v.s)
 	}
-	return EnumType(strings.Join(parts, "\x00") + "\x00")
+	return Definition(strings.Join(parts, "\x00") + "\x00")
 }
 
-// split returns the three parts of t, which zero bytes separate. The values remain encoded.
-func (t EnumType) split() (schema, name, values string) {
-	schema, rest, _ := strings.Cut(string(t), "\x00")
-	name, values, _ = strings.Cut(rest, "\x00")
-	return schema, name, values
-}
-
-// Name returns the name of the type, and that of its schema.
-func (t EnumType) Name() (schema, name string) {
-	schema, name, _ = t.split()
-	return schema, name
-}
-
-// Values returns the values of the type, in order.
-func (t EnumType) Values() iter.Seq[Value] {
+// Values returns the values of an enum, in order.
+func (d Definition) Values() iter.Seq[Value] {
 	return func(yield func(Value) bool) {
-		_, _, rest := t.split()
+		_, _, rest := d.split()
 		for rest != "" {
 			v := Value{kind: Enum}
 			if v.s, rest, _ = strings.Cut(rest, "\x00"); !yield(v) {
@@ -58,13 +39,13 @@ func (t EnumType) Values() iter.Seq[Value] {
 }
 
 // Parse returns the value with a label.
-func (t EnumType) Parse(label string) (Value, error) {
-	for v := range t.Values() {
+func (d Definition) Parse(label string) (Value, error) {
+	for v := range d.Values() {
 		if v.Label() == label {
 			return v, nil
 		}
 	}
-	_, name := t.Name()
+	_, name := d.Name()
 	return Value{}, sqlstate.New(sqlstate.InvalidText, "invalid input value for enum %s: %q", name, label)
 }
 
@@ -105,15 +86,15 @@ func NewEnumBetween(before, after Value, label string) Value {
 
 // Relabel returns an enum, or an array of enums, with the labels that the type now has for their sort keys. A value whose
 // sort key the type lacks stays as it is.
-func (t EnumType) Relabel(v Value) Value {
+func (d Definition) Relabel(v Value) Value {
 	if v.kind == Array {
 		items := v.Elements()
 		for i := range items {
-			items[i] = t.Relabel(items[i])
+			items[i] = d.Relabel(items[i])
 		}
 		return NewArray(items, v.Dimensions()...)
 	}
-	for now := range t.Values() {
+	for now := range d.Values() {
 		if v.kind == Enum && now.sortKey() == v.sortKey() {
 			return now
 		}

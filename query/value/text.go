@@ -71,6 +71,8 @@ func (v Value) Append(b []byte) []byte {
 		return append(b, v.Period().String()...)
 	case Array:
 		return v.AppendArray(b, func(b []byte, e Value) []byte { return e.Append(b) })
+	case Record:
+		return v.AppendRecord(b, func(b []byte, f Value) []byte { return f.Append(b) })
 	}
 	return b
 }
@@ -135,8 +137,10 @@ func Parse(text string, t Type) (Value, error) {
 	switch t.Kind {
 	case Array:
 		return parseArray(text, t, Locale{})
+	case Record:
+		return parseRecord(text, t, Locale{})
 	case Enum:
-		return t.Enum.Parse(text)
+		return t.Definition.Parse(text)
 	}
 	v, err := parse(text, t.Kind)
 	if err != nil || !t.hasModifier() {

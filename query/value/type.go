@@ -45,12 +45,14 @@ const (
 	VarBit
 	TSVector
 	TSQuery
+	// Record is a row as a value, of a composite type or anonymous. The [Type] has its fields.
+	Record
 )
 
 var kindNames = [...]string{
 	"unknown", "boolean", "smallint", "integer", "bigint", "numeric", "double precision", "text", "bytea", "date",
 	"timestamp without time zone", "interval", "timestamp with time zone", "uuid", "real", "time without time zone", "json", "jsonb",
-	"array", "inet", "cidr", "enum", "bit", "bit varying", "tsvector", "tsquery",
+	"array", "inet", "cidr", "enum", "bit", "bit varying", "tsvector", "tsquery", "record",
 }
 
 // Known reports whether the kind exists.
@@ -96,13 +98,13 @@ type Type struct {
 	// Scale is the number of digits after the decimal point of a numeric with a Size; a negative one rounds before the
 	// point. For a text without a Size, 1 means varchar: see Varchar.
 	Scale int32
-	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums. 0: the OID of
-	// Kind. Stored columns of other types than enums and name have 0.
+	// OID is PostgreSQL's OID of types that package system represents by another kind, and of enums and records. 0: the OID of
+	// Kind. Stored columns of other types than enums, composite types and name have 0.
 	OID uint32 `json:",omitempty"`
 	// Element is the kind of the elements of an Array. The other fields are then those of the elements' type.
 	Element Kind `json:",omitempty"`
-	// Enum has the name and the labels of an Enum.
-	Enum EnumType `json:",omitempty"`
+	// Definition has the name and the labels of an Enum, or the name and the fields of a Record.
+	Definition Definition `json:",omitempty"`
 }
 
 // ArrayOf returns the type of arrays with elements of type t. An array of arrays is an array.
@@ -116,8 +118,8 @@ func ArrayOf(t Type) Type {
 // Bare returns the type without length, precision and scale, and without an OID that only the system catalog needs.
 func (t Type) Bare() Type {
 	b := Type{Kind: t.Kind, Element: t.Element}
-	if t.Kind == Enum || t.Element == Enum {
-		b.OID, b.Enum = t.OID, t.Enum
+	if t.Definition != "" {
+		b.OID, b.Definition = t.OID, t.Definition
 	}
 	return b
 }
@@ -152,8 +154,8 @@ func (t Type) String() string {
 	switch {
 	case t.Kind == Array && t.Element != Null:
 		return t.ElementType().String() + "[]"
-	case t.Enum != "":
-		_, name := t.Enum.Name()
+	case t.Definition != "":
+		_, name := t.Definition.Name()
 		return name
 	case t.Size == 0:
 		return t.Kind.String()

@@ -104,6 +104,8 @@ func Compare(a, b Value) int {
 		switch a.kind {
 		case Array:
 			return compareArrays(a, b)
+		case Record:
+			return compareRecords(a, b)
 		case JSONB:
 			return jsonb.Compare(a.Document(), b.Document())
 		}

@@ -13,6 +13,8 @@ func ParseIn(text string, t Type, in Locale) (v Value, err error) {
 	switch t.Kind {
 	case Array:
 		return parseArray(text, t, in)
+	case Record:
+		return parseRecord(text, t, in)
 	case Date:
 		v, err = parseDate(text, in)
 	case Timestamp, TimestampTZ:
@@ -48,6 +50,8 @@ func (v Value) AppendIn(b []byte, zone *time.Location) []byte {
 		return v.Append(b)
 	case v.kind == Array:
 		return v.AppendArray(b, func(b []byte, e Value) []byte { return e.AppendIn(b, zone) })
+	case v.kind == Record:
+		return v.AppendRecord(b, func(b []byte, f Value) []byte { return f.AppendIn(b, zone) })
 	case v.kind != TimestampTZ || isInfinite(v.n):
 		return v.Append(b)
 	}

@@ -8,6 +8,8 @@ create table "Odd name" ("Col 1" text, "select" bytea, i interval, b bool, s sma
 insert into "Odd name" values (E'tab\tback\\slash\nline', '\x00ff', '1 day 2:03', true, 3, 1e-7, '2020-02-03', '2020-02-03 04:05:06.789', 'ab');
 create table nokey (x int); insert into nokey values (1);
 create type mood as enum ('sad', 'happy'); alter type mood add value 'ok' before 'happy'; comment on type mood is 'feeling';
+create type visit as (m mood, note varchar(9)); comment on type visit is 'a call';
+create table calls (v visit default '(ok,)', past visit[]); insert into calls values (('sad', 'a "b"'), '{"(happy,)"}');
 create function glad(m mood) returns boolean language sql immutable as $$select m > 'sad'$$;
 create domain good as mood not null default 'ok' check (glad(value));
 create table notes (id int primary key, m mood default 'sad' check (m <> 'happy' or id > 1), g good, past mood[], mask bit(2) default '01', body text,
