@@ -66,22 +66,29 @@ func (b *binder) recursiveQuery(c *cte) (Rel, []namedColumn, error) {
 		out[i] = namedColumn{name: out[i].name, id: b.newID(), typ: e.Type}
 		r.Columns, p.Columns = append(r.Columns, out[i].id), append(p.Columns, Computed{b.newID(), e})
 	}
-	r.First = p
-	inner := &scope{outer: around, ctes: map[string]*cte{c.recursive: {working: &recursion{r.Table, out}, columns: c.columns}}}
-	b.keepUnknown = true
-	next, columns, err := b.query(inner, c.query.Rarg)
-	if err != nil {
-		return nil, nil, err
+	if r.First = p; hasTraversal(c.definition) {
+		return b.traversingQuery(c, around, r, p, out)
 	}
-	if aggregatesWorkingTable(next, r.Table) {
-		return nil, nil, sqlstate.New(sqlstate.InvalidRecursion, "aggregate functions are not allowed in a recursive query's recursive term").At(b.positionOf(c.at))
-	}
-	r.Next, err = b.recursiveTerm(c, next, out, columns)
+	r.Next, err = b.bindRecursiveTerm(c, around, c.query.Rarg, &recursion{r.Table, out})
 	return r, out, err
 }
 
+// bindRecursiveTerm binds q, the second term of c, which returns columns like those of the working table.
+func (b *binder) bindRecursiveTerm(c *cte, around *scope, q *pgquery.SelectStmt, working *recursion) (*Project, error) {
+	inner := &scope{outer: around, ctes: map[string]*cte{c.recursive: {working: working, columns: c.columns}}}
+	b.keepUnknown = true
+	next, columns, err := b.query(inner, q)
+	if err != nil {
+		return nil, err
+	}
+	if aggregatesWorkingTable(next, working.Table) {
+		return nil, sqlstate.New(sqlstate.InvalidRecursion, "aggregate functions are not allowed in a recursive query's recursive term").At(b.positionOf(c.at))
+	}
+	return b.recursiveTerm(c, next, working.columns, columns)
+}
+
 // recursiveTerm converts the columns of the second term to the types of the first.
-func (b *binder) recursiveTerm(c *cte, next Rel, out, columns []namedColumn) (Rel, error) {
+func (b *binder) recursiveTerm(c *cte, next Rel, out, columns []namedColumn) (*Project, error) {
 	if len(columns) != len(out) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "each UNION query must have the same number of columns").At(b.positionOf(c.at))
 	}

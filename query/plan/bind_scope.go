@@ -102,6 +102,8 @@ type cte struct {
 	recursive string
 	at        int32
 	working   *recursion
+	// definition is the syntax tree of a recursive query, with its SEARCH and CYCLE.
+	definition *pgquery.CommonTableExpr
 	// first is the first reference that was bound. It may be bound several times itself.
 	first *pgquery.RangeVar
 }

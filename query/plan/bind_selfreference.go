@@ -71,6 +71,7 @@ func (f *selfReferenceFinder) search(m protoreflect.Message, place string) {
 		return
 	case *pgquery.SelectStmt:
 		if definesCTE(n.WithClause, f.name) {
+			f.searchUntilHidden(n.WithClause, place)
 			return
 		}
 		left, right := place, place
@@ -91,6 +92,17 @@ func (f *selfReferenceFinder) search(m protoreflect.Message, place string) {
 		return
 	}
 	f.searchFields(m, place, func(protoreflect.Name) bool { return true })
+}
+
+// searchUntilHidden searches the queries of a WITH clause that defines the name anew. Without RECURSIVE, the new meaning begins
+// after that definition.
+func (f *selfReferenceFinder) searchUntilHidden(w *pgquery.WithClause, place string) {
+	for i := 0; !w.Recursive && i < len(w.Ctes); i++ {
+		e := w.Ctes[i].GetCommonTableExpr()
+		if f.search(e.Ctequery.ProtoReflect(), place); e.Ctename == f.name {
+			return
+		}
+	}
 }
 
 // searchFields searches the fields of a message for which want returns true.

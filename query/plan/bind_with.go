@@ -83,9 +83,6 @@ func referencedCTEs(w *pgquery.WithClause, e *pgquery.CommonTableExpr) map[strin
 // for the query if that modifies data.
 func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
-	if e.SearchClause != nil || e.CycleClause != nil {
-		return w, b.unsupported(e, "SEARCH or CYCLE of a WITH query")
-	}
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)
 	if q == nil {
 		w, q, err = b.bindModifyingCTE(w, i)
@@ -95,13 +92,16 @@ func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int) (*pgquery.WithC
 	if err != nil {
 		return w, err
 	}
+	if hasTraversal(e) && !recursive {
+		return w, sqlstate.New(sqlstate.SyntaxError, "WITH query is not recursive").At(b.positionOf(e.Location))
+	}
 	if s.ctes[e.Ctename] != nil {
 		return w, sqlstate.New(sqlstate.DuplicateAlias, "WITH query name %q specified more than once", e.Ctename).At(b.positionOf(e.Location))
 	}
 	// The name occurs at the definition and at each reference.
 	c := &cte{query: q, repeated: strings.Count(strings.ToLower(b.sql), strings.ToLower(e.Ctename)) > 2}
 	if recursive {
-		c.recursive, c.at = e.Ctename, e.Location
+		c.recursive, c.at, c.definition = e.Ctename, e.Location, e
 	}
 	for _, n := range e.Aliascolnames {
 		c.columns = append(c.columns, n.GetString_().GetSval())
