@@ -246,6 +246,9 @@ func (st *statement) inOwnBlock(ctx context.Context, run func() error) error {
 		if err == nil {
 			err = st.flushOutbox(ctx)
 		}
+		if err == nil {
+			st.before = st.kept // which set_config may have changed
+		}
 		var aborted *txn.AbortedError
 		again := errors.As(err, &aborted) && aborted.Retry() && st.tries < maxBlockTries && ctx.Err() == nil
 		st.endTransaction(ctx)

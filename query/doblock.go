@@ -57,7 +57,7 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 
 // runDo interprets the body of a DO block in the open transaction.
 func (s *Session) runDo(ctx context.Context, of *plpgsql.Function) error {
-	_, err := newFrame(doHost{s}, of, map[*plpgsql.Expr]*embeddedSQL{}).runBlock(ctx, of.Body)
+	_, err := newFrame(doHost{s}, of, map[*plpgsql.Expr]*embeddedSQL{}).runBody(ctx)
 	return err
 }
 

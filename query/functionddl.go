@@ -146,21 +146,25 @@ func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, sche
 	return err
 }
 
-// dropFunction drops a function, with CASCADE also its triggers. Even with CASCADE it fails if a view, a default, a
+// dropFunction drops a function, with CASCADE also its triggers and views. Even with CASCADE it fails if a default, a
 // constraint, an index or a generated column calls the function.
 func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, cascade bool) (*catalog.Schema, error) {
 	what := describeFunction(f)
 	if caller := describeStoredCaller(schema, f); caller != "" { // which CASCADE does not drop
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).With(caller+" depends on "+what, "")
 	}
-	var lines []string
-	for _, t := range schema.Tables {
+	var lines, views []string
+	for _, t := range sortedTables(schema) {
 		for _, g := range t.Triggers {
 			if g.Function == f.Key() {
 				lines = append(lines, "trigger "+g.Name+" on table "+system.QuotedName(schema, t.SchemaName(), t.Name))
 			}
 		}
-		if usesFunction(t, f) { // which CASCADE does not drop
+		if uses := usesFunction(t, f); uses && t.View != nil {
+			if plan.ViewCalls(schema, t, f) {
+				lines, views = append(lines, describeRelation(schema, t)), append(views, t.QualifiedName())
+			}
+		} else if uses { // a default, which CASCADE does not drop
 			return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).
 				With(t.Kind()+" "+t.Name+" depends on "+what, "")
 		}
@@ -170,19 +174,33 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).
 			With(strings.Join(lines, " depends on "+what+"\n")+" depends on "+what, "Use DROP ... CASCADE to drop the dependent objects too.")
 	}
+	schema, err := dropTriggersOf(tx, schema, f)
+	r := &dropSet{names: map[string]bool{}, cascade: true, cascaded: lines}
+	for _, name := range views {
+		if err == nil && schema.Tables[name] != nil { // it may have been dropped with another view
+			schema, err = st.dropRelation(tx, schema, schema.Tables[name], r)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	st.noticeCascade(r.cascaded)
+	return schema.DropFunction(tx, f)
+}
+
+// dropTriggersOf drops the triggers that run a function.
+func dropTriggersOf(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (_ *catalog.Schema, err error) {
 	for _, t := range schema.Tables {
 		next := t.Copy()
 		next.Triggers = slices.DeleteFunc(next.Triggers, func(g catalog.Trigger) bool { return g.Function == f.Key() })
 		if len(next.Triggers) == len(t.Triggers) {
 			continue
 		}
-		var err error
 		if schema, err = schema.Alter(tx, t, next); err != nil {
 			return nil, err
 		}
 	}
-	st.noticeCascade(lines)
-	return schema.DropFunction(tx, f)
+	return schema, nil
 }
 
 // dropFunctionsReturning drops the functions that return the rows of a table, which is being dropped. Without CASCADE it fails if there

@@ -1,6 +1,7 @@
 package query_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -13,7 +14,8 @@ import (
 func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 	refused := []string{"!0A000"}
 	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"do $$ declare c cursor for select 1; begin for r in c loop null; end loop; end $$", refused},
+		{"do $$ declare c cursor for select 1; n int; begin open c; fetch last from c into n; end $$", refused},
+		{"do $$ declare c cursor for select 1; begin perform c; end $$", refused},
 		{"do $$ begin commit; end $$", refused},
 		{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
 		{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
@@ -46,4 +48,13 @@ func TestRevokeOfAllFunctionsIsRefused(t *testing.T) {
 		{"revoke execute on all functions in schema empty from public", nil},
 		{"revoke execute on all functions in schema public from public", []string{"!0A000"}},
 	})
+}
+
+// EXPLAIN shows a function by its name. Its key in the catalog has zero bytes, at which clients cut a text off.
+func TestExplainNamesUserFunction(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	play(t, s, []step{{"create function f(int) returns setof int language sql as 'select 1'", nil}})
+	r, err := s.Run(t.Context(), "explain select * from f(2)")
+	require.NoError(t, err)
+	require.Contains(t, fmt.Sprint(r.Rows), "function public.f(2)")
 }

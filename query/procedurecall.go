@@ -157,7 +157,7 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 	}
 	inner := *outer
 	inner.scan, inner.text, inner.unread, inner.changed, inner.of, inner.lockedKeys, inner.Streams = parse.Scanner{}, nil, nil, nil, nil, nil, true
-	inner.calls++
+	inner.calls, inner.setsConfig = inner.calls+1, false
 	if inner.now["verify"] == "on" {
 		inner.now = inner.now.with("verify", "", false)
 	}
@@ -175,6 +175,10 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 		inner.closeUnread()
 	}
 	outer.outbox, outer.deferred, outer.lastSequence, outer.numbers = inner.outbox, inner.deferred, inner.lastSequence, inner.numbers
+	if inner.setsConfig {
+		verify, set := outer.now["verify"]
+		outer.now, outer.kept, outer.setsConfig = inner.now.with("verify", verify, set), inner.kept, true
+	}
 	outer.readsTables = outer.readsTables || inner.readsTables
 	return r, withProcedureContext(err, sql)
 }
@@ -213,16 +217,17 @@ func (c callHost) runAndCachePlan(ctx context.Context, one *statement, key strin
 }
 
 // guard runs fn under a savepoint. If fn fails, it rolls back to the savepoint, and discards what fn has added to the
-// session's outbox and deferred work. caught is the error of fn; err is set only if the rollback fails.
+// session's outbox, deferred work and settings. caught is the error of fn; err is set only if the rollback fails.
 func (c callHost) guard(_ context.Context, fn func() error) (caught, err error) {
 	s := c.st.Session
 	at, sent, deferred := c.tx.Savepoint(), s.outbox.mark(), slices.Clip(s.deferred)
+	now, kept := s.now, s.kept
 	if caught = fn(); caught != nil {
 		if err = c.tx.RollbackTo(at); err != nil {
 			return nil, errSavepointLost(err)
 		}
 		s.outbox.rollbackTo(sent)
-		s.deferred = deferred
+		s.deferred, s.now, s.kept = deferred, now, kept
 	}
 	c.tx.Release(at)
 	return caught, nil

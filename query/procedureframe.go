@@ -78,10 +78,11 @@ type frame struct {
 	variables []variable // by plpgsql.Variable.Index
 	// numbered are the variables that $1 and so on mean.
 	numbered int
-	parsed   map[*plpgsql.Expr]*embeddedSQL // nil: each statement is parsed each time
-	readOnly bool                           // the function is not VOLATILE
-	rowCount int                            // ROW_COUNT
-	caught   error                          // in a handler, for RAISE
+	parsed   map[*plpgsql.Expr]*embeddedSQL     // nil: each statement is parsed each time
+	readOnly bool                               // the function is not VOLATILE
+	rowCount int                                // ROW_COUNT
+	caught   error                              // in a handler, for RAISE
+	cursors  map[*plpgsql.Variable]*localCursor // the open ones
 
 	result functionResult
 }
@@ -123,8 +124,9 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 		return nullOf(f.variables[d.Like.Index].t), nil
 	case d.Like != nil || strings.EqualFold(d.Type, catalog.ReturnsRecord):
 		return variable{isRow: true}, nil
-	case strings.EqualFold(d.Type, plpgsql.CursorType):
-		return variable{}, sqlstate.New(sqlstate.FeatureNotSupported, "cursors in PL/pgSQL are not supported")
+	case d.IsCursor():
+		_ = f.closeCursor(d) // of an earlier run of the block, if it is open
+		return variable{}, nil
 	}
 	schema, err := f.host.visibleSchema(ctx)
 	if err != nil {
@@ -177,6 +179,8 @@ func (f *frame) field(of *plpgsql.Variable, name string) (*typedValue, error) {
 // valueOf returns the value of a variable or of a field.
 func (f *frame) valueOf(t plpgsql.Target) (typedValue, error) {
 	switch v := &f.variables[t.Variable.Index]; {
+	case t.Variable.IsCursor():
+		return typedValue{}, errCursorAsValue(t.Variable)
 	case t.Field != "":
 		cell, err := f.field(t.Variable, t.Field)
 		if err != nil {
@@ -258,6 +262,8 @@ func (f *frame) assign(ctx context.Context, to plpgsql.Target, v typedValue) (er
 	state := &f.variables[to.Variable.Index]
 	cell, declared := &state.typedValue, state.declared
 	switch {
+	case to.Variable.IsCursor():
+		return errCursorAsValue(to.Variable)
 	case to.Field != "":
 		if cell, err = f.field(to.Variable, to.Field); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
+	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -77,28 +78,28 @@ func (f *frame) runForRange(ctx context.Context, s *plpgsql.ForRange) (jump, err
 	})
 }
 
-// runForRows runs FOR over the rows of a query. Without rows the targets become null.
+// runForRows runs FOR over the rows of a query.
 func (f *frame) runForRows(ctx context.Context, s *plpgsql.ForRows) (jump, error) {
-	r, _, err := f.query(ctx, s.Query)
+	r, err := f.queryForRows(ctx, s.Query)
 	if err != nil {
 		return jump{}, err
 	}
 	defer r.Close()
-	if r.Columns == nil {
-		return jump{}, sqlstate.New(invalidCursorDefinition, "cannot open %s query as cursor", r.Command)
-	}
-	next, first := rowReader(r), true
-	return f.loopAndSetFound(ctx, &s.Loop, func() (bool, error) {
+	return f.loopOverRows(ctx, &s.Loop, s.Targets, r.Columns, rowReader(r))
+}
+
+// loopOverRows runs a loop with its targets set to each row that next returns. Without rows the targets become null.
+func (f *frame) loopOverRows(ctx context.Context, s *plpgsql.Loop, to []plpgsql.Target, columns []plan.Output, next func() ([]value.Value, error)) (jump, error) {
+	first := true
+	return f.loopAndSetFound(ctx, s, func() (bool, error) {
 		row, err := next()
 		if err == nil && (row != nil || first) {
-			err = f.store(ctx, s.Targets, newRecord(r.Columns, row))
+			err = f.store(ctx, to, newRecord(columns, row))
 		}
 		first = false
 		return row != nil, err
 	})
 }
-
-const invalidCursorDefinition sqlstate.Code = "42P11"
 
 // runForEach runs FOREACH over the elements or the slices of an array, in the order in which they are stored.
 func (f *frame) runForEach(ctx context.Context, s *plpgsql.ForEach) (jump, error) {

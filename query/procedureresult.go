@@ -123,7 +123,7 @@ func checkStructure(r *record, want []value.Type, message string) error {
 
 // runPLpgSQL runs a function in PL/pgSQL, and emits its result.
 func (f *frame) runPLpgSQL(ctx context.Context, of *catalog.Function) error {
-	j, err := f.runBlock(ctx, f.of.Body)
+	j, err := f.runBody(ctx)
 	switch {
 	case err != nil || of.Set || of.Returns == catalog.ReturnsVoid:
 		return err

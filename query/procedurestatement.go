@@ -62,6 +62,8 @@ func (f *frame) runOne(ctx context.Context, s plpgsql.Statement) (j jump, err er
 		return f.runForRange(ctx, s)
 	case *plpgsql.ForRows:
 		return f.runForRows(ctx, s)
+	case *plpgsql.ForCursor:
+		return f.runForCursor(ctx, s)
 	case *plpgsql.ForEach:
 		return f.runForEach(ctx, s)
 	case *plpgsql.Exit:
@@ -80,6 +82,12 @@ func (f *frame) runOne(ctx context.Context, s plpgsql.Statement) (j jump, err er
 		err = f.runSQL(ctx, s)
 	case *plpgsql.Diagnostics:
 		err = f.getDiagnostics(ctx, s)
+	case *plpgsql.Open:
+		err = f.openCursor(ctx, s)
+	case *plpgsql.Fetch:
+		err = f.fetch(ctx, s)
+	case *plpgsql.Close:
+		err = f.closeCursor(s.Cursor)
 	case *plpgsql.Unsupported:
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "%s in PL/pgSQL is not supported", s.Name).In("line " + strconv.Itoa(s.Line))
 	}

@@ -102,7 +102,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 		next = withVisibleColumns(t, same, returned)
 		return nil
 	}
-	j, err := f.runBlock(ctx, body.Body)
+	j, err := f.runBody(ctx)
 	switch {
 	case err != nil:
 		return nil, err

@@ -123,6 +123,8 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 	path := []string{namespace}
 	if namespace == "" {
 		path = s.SearchPath()
+	} else if namespace == OwnTemporary {
+		path[0] = s.TemporaryNamespace()
 	}
 	for _, in := range path {
 		for _, f := range s.Functions {

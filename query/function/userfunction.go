@@ -1,6 +1,10 @@
 package function
 
-import "github.com/phantomdb/phantomdb/query/value"
+import (
+	"strings"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // User-defined functions and triggers are computed by the session like nextval. Their names contain a blank, so no
 // statement can call them by these.
@@ -25,8 +29,8 @@ type UserCall struct {
 
 // Scalar returns the function by which the plan makes the call with arguments of the given kinds.
 func (c *UserCall) Scalar(args []value.Kind) *Scalar {
-	result := c.Columns[0]
-	return &Scalar{Name: userFunctionPrefix + c.Key, Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: true, Session: true, User: c}
+	result, name := c.Columns[0], strings.SplitN(c.Key, "\x00", 3)
+	return &Scalar{Name: userFunctionPrefix + name[0] + "." + name[1], Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: true, Session: true, User: c}
 }
 
 // The functions by which plans run triggers.

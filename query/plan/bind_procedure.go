@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -126,4 +127,11 @@ func CheckSQLResult(f *catalog.Function, columns []Output, types []value.Type) e
 	}
 	return sqlstate.New(sqlstate.InvalidFunction, "return type mismatch in function declared to return %s", cmp.Or(f.Returns, typeText(f.Result))).
 		With(detail, "").In(fmt.Sprintf("SQL function %q", f.Name))
+}
+
+// ViewCalls reports whether the query of a view calls a function, and not only another overload of its name. It reports true if the
+// query cannot be bound.
+func ViewCalls(schema *catalog.Schema, v *catalog.Table, f *catalog.Function) bool {
+	b, _, err := bindStoredQuery(schema, v)
+	return err != nil || slices.ContainsFunc(slices.Collect(maps.Values(b.names.created)), func(o *catalog.Function) bool { return o.Number == f.Number })
 }

@@ -72,28 +72,24 @@ func (p *parser) declaration(b *Block) {
 		p.expect(";")
 		return
 	case p.peek().is("cursor", "scroll", "no"):
-		p.textUntil(";")
-		v.Type = CursorType
+		p.boundCursor(v)
 	default:
 		v.Constant = p.accept("constant")
-		p.variableType(v)
+		p.variableType(v, ";", ":=", "=", "default", "not", "collate")
 		p.variableOptions(v)
 	}
 	p.expect(";")
 	b.Variables = append(b.Variables, p.declare(v))
 }
 
-// CursorType is the Variable.Type of a cursor.
-const CursorType = "refcursor"
-
-// variableType parses the type of a variable.
-func (p *parser) variableType(v *Variable) {
+// variableType parses the type of a variable, which ends before one of some keywords or symbols.
+func (p *parser) variableType(v *Variable, ends ...string) {
 	from := p.at
 	names := p.qualifiedName()
 	if !p.accept("%") {
 		p.at = min(from, p.at)
 		if p.err == nil {
-			v.Type = p.textUntil(";", ":=", "=", "default", "not", "collate")
+			v.Type = p.textUntil(ends...)
 			p.checked("select null::" + v.Type)
 		}
 		return
@@ -244,12 +240,8 @@ func (p *parser) forLoop(label string) Statement {
 	if p.at = from; isRange {
 		return p.forRange(label)
 	}
-	if c := p.scope.Variable(p.ahead(2).text); p.ahead(1).is("in") && c != nil && c.Type == CursorType {
-		s := &Unsupported{"FOR with a cursor", p.line()}
-		p.declare(&Variable{Name: p.name()})
-		p.textUntil("loop")
-		p.loopBody(label)
-		return s
+	if c := p.scope.Variable(p.ahead(2).text); p.ahead(1).is("in") && c != nil && c.IsCursor() {
+		return p.forCursor(label)
 	}
 	s := &ForRows{Targets: p.targets()}
 	p.expect("in")

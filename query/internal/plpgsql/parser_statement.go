@@ -62,10 +62,14 @@ func (p *parser) statement() Statement {
 		return p.execute()
 	case p.accept("get"):
 		return p.diagnostics()
-	case t.is("open", "fetch", "move", "close", "commit", "rollback"):
-		s := &Unsupported{strings.ToUpper(t.text), p.line()}
-		p.textUntil(";")
-		return s
+	case p.accept("open"):
+		return p.open()
+	case p.accept("fetch", "move"):
+		return p.fetch(t.text)
+	case p.accept("close"):
+		return &Close{p.cursor()}
+	case t.is("commit", "rollback"):
+		return p.unsupported(strings.ToUpper(t.text))
 	}
 	return p.sql()
 }
@@ -231,5 +235,12 @@ func (p *parser) sql() *SQL {
 		p.failHere()
 	}
 	s.Query.Expr = p.checked(text)
+	return s
+}
+
+// unsupported skips the rest of a statement, and returns one that fails with a name.
+func (p *parser) unsupported(name string) *Unsupported {
+	s := &Unsupported{name, p.line()}
+	p.textUntil(";")
 	return s
 }

@@ -11,10 +11,10 @@ import (
 // Code that ends anywhere is an error with a code, and neither a panic nor an endless loop.
 func TestTruncatedCodeIsAnError(t *testing.T) {
 	const code = `#variable_conflict use_column
-	<<top>> declare a constant int not null := 1; b t.c%type; "r" record; c cursor for select 1; d alias for $1;
+	<<top>> declare a constant int not null := 1; b t.c%type; "r" record; c cursor (k int) for select k; d alias for $1;
 	begin /* x */ b[1] := E'\''; r.f = $q$;$q$; -- y
 		for i in reverse 1..2 by 1 loop exit top when i > a; end loop;
-		for r in execute 'x' using 1, 2 loop continue; end loop; for x in c loop null; end loop;
+		for r in execute 'x' using 1, 2 loop continue; end loop; for x in c(1) loop open c(k := 1); fetch c into b; close c; end loop;
 		foreach b slice 1 in array d loop return next 1; end loop; while true loop return query select 1; end loop;
 		case a when 1, 2 then perform 1; else assert true, 'x'; end case;
 		if true then select 1 into strict b; elsif false then execute 'x' into b using 1; end if;

@@ -12,6 +12,9 @@ type Variable struct {
 	Default   *Expr
 	Constant  bool
 	NotNull   bool
+	// Query is that of a bound cursor, and Parameters are the variables that OPEN sets for it.
+	Query      *Expr
+	Parameters []*Variable
 }
 
 // A Scope has the names that are visible at a place. It is a list from the latest declaration to the first one.

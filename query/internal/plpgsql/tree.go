@@ -77,6 +77,12 @@ type (
 		Targets []Target
 		Query   Query
 	}
+	// A ForCursor is FOR over the rows of a bound cursor, which it opens and closes. Row is a record that only the body sees.
+	ForCursor struct {
+		Loop
+		Row  *Variable
+		Open Open
+	}
 	// A ForEach is FOREACH over the elements of an array, or over its slices of Slice dimensions.
 	ForEach struct {
 		Loop
@@ -146,6 +152,19 @@ type (
 		Target Target
 		Name   string
 	}
+	// An Open is OPEN. Arguments are for the parameters of a bound cursor.
+	Open struct {
+		Cursor    *Variable
+		Arguments []*Expr
+		Query     Query
+	}
+	// A Fetch is FETCH or, without targets, MOVE to the next row.
+	Fetch struct {
+		Cursor *Variable
+		Into   []Target
+	}
+	// A Close is CLOSE.
+	Close struct{ Cursor *Variable }
 	// An Unsupported is a statement that fails when it is reached.
 	Unsupported struct {
 		Name string

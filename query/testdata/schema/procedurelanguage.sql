@@ -40,6 +40,17 @@ select changed_parameter(1);
 create function classes(c regclass) returns setof regclass language plpgsql as $$ declare r record; x regclass := c; begin for r in select oid::regclass as name from pg_class where oid = x loop return next r.name; execute 'select count(*) from ' || r.name; end loop; return query select c; end $$;
 select c, c::oid = 'notes'::regclass::oid from classes('notes') c;
 drop function classes;
+-- Cursors.
+create function fetched() returns setof text language plpgsql as $$ declare upto cursor (low int, high int) for select generate_series(low, high) as i; other refcursor; n int; begin for r in upto(high := 2, low := 1) loop return next r.i; end loop; open upto(5, 7); move upto; fetch next from upto into n; return next n; close upto; open other for execute 'select $1' using 9; loop fetch other into n; exit when not found; return next n; end loop; return next n; end $$;
+select fetched();
+do $$ declare c cursor for select 1; begin open c; open c; end $$;
+do $$ declare c cursor for select 1; begin close c; end $$;
+do $$ declare c int; begin open c for select 1; end $$;
+-- Settings outlast the function that changes them, unless a handler undoes them.
+create function configure() returns text language plpgsql as $$ begin perform set_config('app.user', 'ann', false); begin perform set_config('app.user', 'bo', false); raise 'undo'; exception when others then null; end; return current_setting('app.user'); end $$;
+select configure();
+select current_setting('app.user');
+drop function fetched, configure;
 -- Arguments of triggers.
 create function stamp() returns trigger language plpgsql as $$ declare r notes; begin r := new; r.note := concat_ws(' ', new.note, tg_nargs, tg_argv[0], tg_argv[1], tg_relid::regclass); return r; end $$;
 create trigger stamped before insert on notes for each row execute function stamp('it''s', 2);
