@@ -68,7 +68,7 @@ func (st *statement) dropTableDependents(tx *txn.Tx, schema *catalog.Schema, t *
 	if schema, err = st.dropDependentViews(tx, schema, t, -1, t.Kind()+" "+t.Name, r); err != nil {
 		return nil, err
 	}
-	return st.dropFunctionsReturning(tx, schema, t, r)
+	return st.dropFunctionsOfRowType(tx, schema, t, r)
 }
 
 // dropIndexDependents drops the foreign keys that need an index, before the index is dropped. Without CASCADE it fails

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -54,7 +55,7 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 // forbiddenChange describes a difference between a function and its replacement that would break its callers, "" if there is none.
 func forbiddenChange(old, f *catalog.Function) string {
 	sameColumn := func(a, b catalog.Argument) bool { return a.SQL == b.SQL && a.Name == b.Name }
-	if system.TypeOID(old.Result) != system.TypeOID(f.Result) || old.Returns != f.Returns || old.Set != f.Set || old.RowOf != f.RowOf ||
+	if system.TypeOID(old.Result) != system.TypeOID(f.Result) || old.Returns != f.Returns || old.Set != f.Set ||
 		f.Returns == catalog.ReturnsRecord && !slices.EqualFunc(old.Outputs, f.Outputs, sameColumn) {
 		return "change return type of existing function"
 	}
@@ -99,14 +100,15 @@ func (st *statement) findOwnedFunction(schema *catalog.Schema, kind pgquery.Obje
 	namespace, name := parse.QualifiedName(of.Objname)
 	list := schema.VisibleFunctions(namespace, name)
 	if !of.ArgsUnspecified {
-		types := make([]string, len(of.Objargs))
-		for i, n := range of.Objargs {
-			var err error
-			if types[i], err = plan.BindParameterSQL(schema, st.sql, n.GetTypeName()); err != nil {
-				return nil, err
-			}
+		var err error
+		list = slices.DeleteFunc(list, func(f *catalog.Function) bool {
+			var has bool
+			has, err = plan.HasArgumentTypes(schema, st.sql, f, of.Objargs) // whose error is the same for each f
+			return !has
+		})
+		if err != nil {
+			return nil, err
 		}
-		list = slices.DeleteFunc(list, func(f *catalog.Function) bool { return f.Signature() != strings.Join(types, ", ") })
 	}
 	isOtherKind := func(f *catalog.Function) bool {
 		return kind != pgquery.ObjectType_OBJECT_ROUTINE && f.Procedure != (kind == pgquery.ObjectType_OBJECT_PROCEDURE)
@@ -203,13 +205,14 @@ func dropTriggersOf(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (_ 
 	return schema, nil
 }
 
-// dropFunctionsReturning drops the functions that return the rows of a table, which is being dropped. Without CASCADE it fails if there
+// dropFunctionsOfRowType drops the functions that take or return the rows of a table, which is being dropped. Without CASCADE it fails if there
 // are any.
-func (st *statement) dropFunctionsReturning(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
-	functions := schema.Functions
+func (st *statement) dropFunctionsOfRowType(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
+	functions, oid := schema.Functions, system.RowType(t).OID
+	isRowOfTable := func(v value.Type) bool { return v.OID == oid }
 	for _, key := range slices.Sorted(maps.Keys(functions)) {
 		f := functions[key]
-		if f.RowOf != t.StableID() {
+		if !isRowOfTable(f.Result) && !slices.ContainsFunc(f.Parameters(), func(p catalog.Parameter) bool { return isRowOfTable(p.Type) }) {
 			continue
 		}
 		if !r.cascade {

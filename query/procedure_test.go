@@ -21,6 +21,8 @@ func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 		{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
 		{"create table t (a int)", nil},
 		{"create function rows_of_t() returns setof t language sql as 'table t'", nil},
+		{"select count(*) from pg_depend where objid = 'rows_of_t'::regproc and refobjid = 't'::regclass", []string{"1"}}, // pg_dump creates t first
+		{"select * from t, rows from (rows_of_t(), generate_series(1, t.a)) r", refused},
 		{"create view v as select * from rows_of_t() with ordinality as r(a, n)", nil},
 		{"alter table t add column b int", refused}, // n would be b
 		{"do $$ " + strings.Repeat("begin ", 600) + strings.Repeat("end; ", 600) + "$$", []string{"!54001"}},

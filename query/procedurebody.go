@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
@@ -66,19 +67,19 @@ func parseBody(of *catalog.Function) (body *functionBody, err error) {
 	return body, withProcedureContext(err, of.Body)
 }
 
-// newCallFrame returns the frame for a call of a function. types are those of all its parameters, and args the values of those
-// for input, or nil for nulls.
-func newCallFrame(host procedureHost, of *catalog.Function, body *functionBody, types []value.Type, args []value.Value) *frame {
+// newCallFrame returns the frame for a call of a function. args are the values of its input parameters, or nil for nulls.
+func newCallFrame(host procedureHost, of *catalog.Function, body *functionBody, call *function.UserCall, args []value.Value) *frame {
 	f := newFrame(host, body.Function, nil)
-	f.readOnly, f.result.isRow = of.Volatility != "volatile", of.Returns == catalog.ReturnsRecord
+	f.readOnly, f.result.UserCall = of.Volatility != "volatile", call
 	for i, p := range of.Parameters() {
 		if of.Language == "sql" && !p.Mode.IsInput() {
 			continue
 		}
-		v := &f.variables[f.numbered]
-		if *v = nullOf(types[i]); p.Mode.IsInput() && args != nil {
+		v := typedValue{t: call.Parameters[i]}
+		if p.Mode.IsInput() && args != nil {
 			v.v, args = args[0], args[1:]
 		}
+		f.variables[f.numbered] = variableOf(v)
 		if p.Mode.IsOutput() {
 			f.result.outputs = append(f.result.outputs, body.Variables[f.numbered])
 		}
@@ -97,13 +98,13 @@ func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) err
 	if err != nil || of.Language != "sql" || slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) {
 		return err
 	}
-	var types []value.Type
-	for _, p := range of.Parameters() {
-		types = append(types, p.Type)
-	}
 	schema = st.underSearchPath(schema)
+	call, err := plan.CallOf(schema, of)
+	if err != nil {
+		return err
+	}
 	check := &bindingHost{schema: schema}
-	f := newCallFrame(check, of, body, types, nil)
+	f := newCallFrame(check, of, body, call, nil)
 	f.readOnly = false // PostgreSQL only notices when it runs
 	r := new(Result)
 	for _, e := range body.statements {
@@ -111,8 +112,8 @@ func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) err
 			return withProcedureContext(err, e.SQL)
 		}
 	}
-	if want := plan.ResultTypes(schema, of); want != nil && of.Returns != catalog.ReturnsVoid {
-		return plan.CheckSQLResult(of, r.Columns, want)
+	if of.Returns != catalog.ReturnsVoid {
+		return plan.CheckSQLResult(of, call, r.Columns)
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func (h *bindingHost) run(_ context.Context, q *embeddedSQL, args []typedValue) 
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(bound.Params)-len(bound.Facts))
 	case err == nil:
 		return &Result{Columns: c.columns(bound)}, nil
-	case slices.Contains([]sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.AmbiguousColumn, sqlstate.GroupingError}, sqlstate.Of(err)):
+	case slices.Contains([]sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.AmbiguousColumn, sqlstate.GroupingError, sqlstate.DatatypeMismatch}, sqlstate.Of(err)):
 		return nil, err
 	}
 	h.unknown = true

@@ -92,7 +92,12 @@ func (c *procedureCalls) callForRows(ctx context.Context, call *function.UserCal
 	rows := 0
 	emitOrNulls := func(row []value.Value) error {
 		if rows++; row == nil {
-			row = make([]value.Value, len(call.Columns))
+			row = make([]value.Value, len(call.Returned()))
+		} else if call.Packed {
+			v, err := value.Assign(value.NewRecord(row), call.Record) // which pads a char(n)
+			if row = []value.Value{v}; err != nil {
+				return err
+			}
 		}
 		return emit(row)
 	}
@@ -118,8 +123,8 @@ func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, 
 	if err != nil {
 		return err
 	}
-	f := newCallFrame(callHost{c}, of, body, call.Parameters, args)
-	f.result.columns, f.result.emit = call.Columns, emit
+	f := newCallFrame(callHost{c}, of, body, call, args)
+	f.result.emit = emit
 	if !slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) { // whose types decide which names are fields
 		f.parsed = c.parsed
 	}

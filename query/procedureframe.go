@@ -30,27 +30,6 @@ type typedValue struct {
 	t value.Type
 }
 
-// A record is a row in a procedure.
-type record struct {
-	names []string
-	cells []typedValue
-	null  bool // the row itself is null, and so are its cells
-}
-
-// newRecord returns a record with some columns and their values. A nil row gives nulls.
-func newRecord(columns []plan.Output, row []value.Value) *record {
-	r := &record{names: make([]string, len(columns)), cells: make([]typedValue, len(columns))}
-	for i, c := range columns {
-		if r.names[i], r.cells[i].t = c.Name, c.Type; row != nil {
-			r.cells[i].v = row[i]
-		}
-		if v := r.cells[i].v; c.Type.Fixed && v.Kind() == value.Text { // RETURNING pads a char(n)
-			r.cells[i].v = value.NewText(strings.TrimRight(v.Text(), " "))
-		}
-	}
-	return r
-}
-
 // A variable is the state of a plpgsql.Variable.
 type variable struct {
 	typedValue
@@ -61,15 +40,20 @@ type variable struct {
 	row          *record
 }
 
-// nullOf returns a variable of a type.
-func nullOf(t value.Type) variable { return variable{typedValue: typedValue{t: t}, declared: t} }
-
-// nullRowOf returns a variable with the given fields.
-func nullRowOf(fields []plan.Output) variable {
-	v := variable{isRow: true, fixed: true, row: newRecord(fields, nil)}
-	v.row.null = true
-	return v
+// variableOf returns a variable with the type and the value of v.
+func variableOf(v typedValue) variable {
+	if v.t.Kind != value.Record {
+		return variable{typedValue: v, declared: v.t}
+	}
+	state := variable{typedValue: typedValue{t: v.t}, isRow: true, fixed: !v.t.Anonymous()}
+	if state.fixed || !v.v.IsNull() {
+		state.row = unpack(v)
+	}
+	return state
 }
+
+// nullOf returns a variable of a type, which is null.
+func nullOf(t value.Type) variable { return variableOf(typedValue{t: t}) }
 
 // A frame is one run of a function, a trigger or a DO block.
 type frame struct {
@@ -118,12 +102,10 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 			return variable{}, err
 		}
 		return nullOf(cell.t), nil
-	case d.Like != nil && f.variables[d.Like.Index].fixed:
-		return nullRowOf(f.variables[d.Like.Index].row.columns()), nil
-	case d.Like != nil && !f.hasFields(d.Like):
+	case d.Like != nil:
 		return nullOf(f.variables[d.Like.Index].t), nil
-	case d.Like != nil || strings.EqualFold(d.Type, catalog.ReturnsRecord):
-		return variable{isRow: true}, nil
+	case strings.EqualFold(d.Type, catalog.ReturnsRecord):
+		return nullOf(value.AnyRecord), nil
 	case d.IsCursor():
 		_ = f.closeCursor(d) // of an earlier run of the block, if it is open
 		return variable{}, nil
@@ -132,20 +114,8 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 	if err != nil {
 		return variable{}, err
 	}
-	t, fields, err := plan.BindVariableType(schema, d.Type)
-	if fields != nil {
-		return nullRowOf(fields), err
-	}
+	t, err := plan.BindVariableType(schema, d.Type)
 	return nullOf(t), withProcedureContext(err, "declare "+d.Name+" "+d.Type)
-}
-
-// columns returns the names and types of the fields.
-func (r *record) columns() []plan.Output {
-	list := make([]plan.Output, len(r.cells))
-	for i, cell := range r.cells {
-		list[i] = plan.Output{Name: r.names[i], Type: cell.t}
-	}
-	return list
 }
 
 func (f *frame) hasFields(v *plpgsql.Variable) bool { return f.variables[v.Index].isRow }
@@ -188,15 +158,10 @@ func (f *frame) valueOf(t plpgsql.Target) (typedValue, error) {
 		}
 		return *cell, nil
 	case v.isRow:
-		return v.row.asValue()
+		return v.row.pack()
 	default:
 		return v.typedValue, nil
 	}
-}
-
-// asValue returns the record, which may be nil, as one value.
-func (r *record) asValue() (typedValue, error) {
-	return typedValue{}, sqlstate.New(sqlstate.FeatureNotSupported, "a record variable as a value is not supported")
 }
 
 // convert converts a value as an assignment does.
@@ -206,7 +171,7 @@ func (f *frame) convert(ctx context.Context, v typedValue, to value.Type) (typed
 		return v, nil
 	case v.v.IsNull():
 		return typedValue{t: to}, nil
-	case v.t.Kind == to.Kind && v.t.OID == to.OID && v.t.Element == to.Element:
+	case v.t.Kind == to.Kind && v.t.Element == to.Element && (v.t.OID == to.OID || to.OfRecords()):
 		c, err := value.Assign(v.v, to)
 		return typedValue{c, to}, err
 	}
@@ -240,7 +205,7 @@ func (f *frame) isWholeRow(to plpgsql.Target) bool { return to.Field == "" && f.
 // assignExpr evaluates an expression, and assigns its value.
 func (f *frame) assignExpr(ctx context.Context, to plpgsql.Target, e *plpgsql.Expr) error {
 	if f.isWholeRow(to) {
-		r, err := f.evalRow(ctx, e)
+		r, err := f.evalRow(ctx, e, f.variables[to.Variable.Index].t)
 		if err != nil {
 			return err
 		}
@@ -287,14 +252,6 @@ func (f *frame) assign(ctx context.Context, to plpgsql.Target, v typedValue) (er
 	return nil
 }
 
-// recordOf returns the fields of a value, nil for null.
-func recordOf(v typedValue) (*record, error) {
-	if v.v.IsNull() {
-		return nil, nil
-	}
-	return nil, sqlstate.New(sqlstate.DatatypeMismatch, "cannot use a non-composite value as a row")
-}
-
 // assignRow sets a record variable to a copy of a record, or to null for nil. Declared fields are assigned by position: further
 // values are ignored, and missing ones are null.
 func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *record) (err error) {
@@ -306,10 +263,10 @@ func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *recor
 		state.row = nil
 		return nil
 	case !state.fixed:
-		state.row = &record{from.names, slices.Clone(from.cells), from.null}
+		state.row = &record{from.names, slices.Clone(from.cells), from.null, from.named}
 		return nil
 	}
-	next := &record{state.row.names, make([]typedValue, len(state.row.cells)), from == nil || from.null}
+	next := &record{state.row.names, make([]typedValue, len(state.row.cells)), from == nil || from.null, state.t}
 	for i := range next.cells {
 		if next.cells[i], err = f.convert(ctx, from.cell(i), state.row.cells[i].t); err != nil {
 			return err
@@ -317,14 +274,6 @@ func (f *frame) assignRow(ctx context.Context, to *plpgsql.Variable, from *recor
 	}
 	state.row = next
 	return nil
-}
-
-// cell returns a field by its position. It is null if the record is nil or has fewer.
-func (r *record) cell(i int) typedValue {
-	if r == nil || i >= len(r.cells) {
-		return typedValue{}
-	}
-	return r.cells[i]
 }
 
 // store sets the targets of INTO or of a loop to a row: one record variable to all of it, or each target to a column.

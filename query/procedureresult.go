@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -14,10 +15,8 @@ import (
 
 // A functionResult says what a frame returns, and to whom. That of a DO block is zero.
 type functionResult struct {
-	// columns are the types of the returned rows. A function that returns a value has one.
-	columns []value.Type
-	// isRow says that RETURN takes a row and not a value.
-	isRow bool
+	// UserCall has the types of the result.
+	*function.UserCall
 	// outputs are the variables of the output parameters.
 	outputs []*plpgsql.Variable
 	// emit receives each row, nil for one that is null.
@@ -26,8 +25,12 @@ type functionResult struct {
 
 // emitRow converts values to the types of the function's result, and returns them as a row. Missing ones are null.
 func (f *frame) emitRow(ctx context.Context, r *record) error {
-	row := make([]value.Value, len(f.result.columns))
-	for i, t := range f.result.columns {
+	types := f.result.Columns
+	if types == nil { // any record
+		types = make([]value.Type, len(r.cells))
+	}
+	row := make([]value.Value, len(types))
+	for i, t := range types {
 		v, err := f.convert(ctx, r.cell(i), t)
 		if err != nil {
 			return err
@@ -39,6 +42,9 @@ func (f *frame) emitRow(ctx context.Context, r *record) error {
 
 // emitOutputs returns the current values of the output parameters as a row.
 func (f *frame) emitOutputs(ctx context.Context) (err error) {
+	if first := &f.variables[f.result.outputs[0].Index]; first.isRow && first.t == f.result.Record && len(f.result.outputs) == 1 {
+		return f.emitRecord(ctx, first.row)
+	}
 	r := &record{cells: make([]typedValue, len(f.result.outputs))}
 	for i, v := range f.result.outputs {
 		if r.cells[i], err = f.valueOf(plpgsql.Target{Variable: v}); err != nil {
@@ -59,24 +65,29 @@ func (f *frame) runReturn(ctx context.Context, s *plpgsql.Return) (j jump, err e
 		}
 		return j, err
 	}
-	if !f.result.isRow {
+	if f.result.Record.Kind != value.Record {
 		v, err := f.eval(ctx, s.Value)
 		if err != nil {
 			return j, err
 		}
 		return j, f.emitRow(ctx, &record{cells: []typedValue{v}})
 	}
-	r, err := f.evalRow(ctx, s.Value)
-	switch {
-	case err != nil:
-		return j, err
-	case r == nil || r.null:
-		return j, f.result.emit(nil)
-	}
-	if err := checkStructure(r, f.result.columns, "returned record type does not match expected record type"); err != nil {
+	r, err := f.evalRow(ctx, s.Value, value.Type{})
+	if err != nil {
 		return j, err
 	}
-	return j, f.emitRow(ctx, r)
+	return j, f.emitRecord(ctx, r)
+}
+
+// emitRecord returns a record, which can be nil. Its fields must have the types of the function's result.
+func (f *frame) emitRecord(ctx context.Context, r *record) error {
+	if r == nil || r.null {
+		return f.result.emit(nil)
+	}
+	if err := checkStructure(r, f.result.Columns, "returned record type does not match expected record type"); err != nil {
+		return err
+	}
+	return f.emitRow(ctx, r)
 }
 
 // runReturnQuery returns the rows of a query, and sets ROW_COUNT and FOUND.
@@ -89,7 +100,7 @@ func (f *frame) runReturnQuery(ctx context.Context, s *plpgsql.ReturnQuery) erro
 	if r.Columns == nil {
 		return sqlstate.New(sqlstate.SyntaxError, "%s query does not return tuples", r.Command)
 	}
-	if err := checkStructure(newRecord(r.Columns, nil), f.result.columns, "structure of query does not match function result type"); err != nil {
+	if err := checkStructure(newRecord(r.Columns, nil), f.result.Columns, "structure of query does not match function result type"); err != nil {
 		return err
 	}
 	f.rowCount, err = readRows(r, func(row []value.Value) error { return f.emitRow(ctx, newRecord(r.Columns, row)) })
@@ -97,7 +108,7 @@ func (f *frame) runReturnQuery(ctx context.Context, s *plpgsql.ReturnQuery) erro
 	return err
 }
 
-// checkStructure returns an error with a message unless the fields of a record have the wanted types. Unlike an assignment,
+// checkStructure returns an error with a message unless the fields of a record have the wanted types, if they are known. Unlike an assignment,
 // PL/pgSQL does not convert rows that it returns. The types of texts count as one, as a computed varchar can be a text here.
 func checkStructure(r *record, want []value.Type, message string) error {
 	identity := func(t value.Type) uint32 {
@@ -107,11 +118,11 @@ func checkStructure(r *record, want []value.Type, message string) error {
 		return system.TypeOID(t)
 	}
 	detail := ""
-	if len(r.cells) != len(want) {
+	if want != nil && len(r.cells) != len(want) {
 		detail = fmt.Sprintf("Number of returned columns (%d) does not match expected column count (%d).", len(r.cells), len(want))
 	}
 	for i := 0; detail == "" && i < len(want); i++ {
-		if t := r.cells[i].t; identity(t) != identity(want[i]) {
+		if t := r.cells[i].t; t.Kind != value.Null && identity(t) != identity(want[i]) {
 			detail = fmt.Sprintf("Returned type %s does not match expected type %s in column %d.", system.TypeText(t), system.TypeText(want[i]), i+1)
 		}
 	}
@@ -151,12 +162,22 @@ func (f *frame) runSQLFunction(ctx context.Context, of *catalog.Function, statem
 	if of.Returns == catalog.ReturnsVoid {
 		return nil
 	}
-	if err := plan.CheckSQLResult(of, r.Columns, f.result.columns); err != nil {
+	if err := plan.CheckSQLResult(of, f.result.UserCall, r.Columns); err != nil {
 		return err
 	}
 	if !of.Set {
 		r.Rows, r.More = r.Rows[:min(len(r.Rows), 1)], nil
 	}
-	_, err := readRows(r, func(row []value.Value) error { return f.emitRow(ctx, newRecord(r.Columns, row)) })
+	isWhole := plan.IsWholeResult(f.result.UserCall, r.Columns)
+	_, err := readRows(r, func(row []value.Value) error {
+		if !isWhole {
+			return f.emitRow(ctx, newRecord(r.Columns, row))
+		}
+		whole := unpack(typedValue{row[0], r.Columns[0].Type})
+		if !whole.null && !f.result.Record.Anonymous() && len(whole.cells) == len(f.result.Columns) { // a ROW is cast to a named type
+			return f.emitRow(ctx, whole)
+		}
+		return f.emitRecord(ctx, whole)
+	})
 	return err
 }

@@ -98,8 +98,8 @@ func (q *embeddedSQL) applyForm(form sqlForm) {
 	}
 }
 
-// expandStars replaces r.* by the fields of the record variable r, in the lists in which SQL expands a star. It reports whether
-// there was one.
+// expandStars replaces r.* by the fields of the record variable r, in the lists in which SQL expands a star. Elsewhere it
+// means r. expandStars reports whether it has listed fields.
 func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded bool, err error) {
 	expand := func(list *[]*pgquery.Node) {
 		for i := 0; i < len(*list) && err == nil; i++ {
@@ -123,19 +123,30 @@ func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded boo
 			}
 		case *pgquery.RowExpr:
 			expand(&n.Args)
+		case *pgquery.ColumnRef:
+			if f.variableOfStar(scope, n) != nil {
+				n.Fields = n.Fields[:1]
+			}
 		}
 		return true
 	})
 	return expanded, err
 }
 
+// variableOfStar returns the record variable r if a reference is r.*, and otherwise nil.
+func (f *frame) variableOfStar(scope *plpgsql.Scope, star *pgquery.ColumnRef) *plpgsql.Variable {
+	if len(star.GetFields()) == 2 && star.Fields[1].GetAStar() != nil {
+		if v := scope.Variable(star.Fields[0].GetString_().GetSval()); v != nil && f.hasFields(v) {
+			return v
+		}
+	}
+	return nil
+}
+
 // fieldsOfStar returns references to all fields of a record variable r, if a reference is r.*. Otherwise it returns nil.
 func (f *frame) fieldsOfStar(scope *plpgsql.Scope, star *pgquery.ColumnRef) (fields []*pgquery.Node, err error) {
-	if len(star.GetFields()) != 2 || star.Fields[1].GetAStar() == nil {
-		return nil, nil
-	}
-	v := scope.Variable(star.Fields[0].GetString_().GetSval())
-	if v == nil || !f.hasFields(v) {
+	v := f.variableOfStar(scope, star)
+	if v == nil {
 		return nil, nil
 	}
 	r, err := f.assignedRow(v)
@@ -306,8 +317,9 @@ func (f *frame) evalCondition(ctx context.Context, e *plpgsql.Expr) (bool, error
 	return err == nil && !v.IsNull() && v.Bool(), err
 }
 
-// evalRow evaluates an expression whose value is a row. The result may be nil for null. The caller must not change it.
-func (f *frame) evalRow(ctx context.Context, e *plpgsql.Expr) (*record, error) {
+// evalRow evaluates an expression whose value is a row, or the text of one if a composite type is wanted. The result may be nil for
+// null. The caller must not change it.
+func (f *frame) evalRow(ctx context.Context, e *plpgsql.Expr, want value.Type) (*record, error) {
 	q, err := f.prepare(e, asRow)
 	if err != nil {
 		return nil, err
@@ -319,5 +331,11 @@ func (f *frame) evalRow(ctx context.Context, e *plpgsql.Expr) (*record, error) {
 	if err != nil || q.isRowConstructor {
 		return r, err
 	}
-	return recordOf(r.cells[0])
+	v := r.cells[0]
+	if v.t.Kind != value.Record && want.Kind == value.Record && !want.Anonymous() {
+		if v, err = f.convert(ctx, v, want); err != nil {
+			return nil, err
+		}
+	}
+	return recordOf(v)
 }

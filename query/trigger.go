@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -161,23 +162,33 @@ func newTriggerFrame(c *procedureCalls, body *functionBody, t *catalog.Table, g 
 	}
 	oid, _ := system.Type("oid")
 	f := newFrame(callHost{c}, body.Function, c.parsed)
-	f.variables[0], f.variables[1] = rowVariable(t, row.before), rowVariable(t, row.after)
+	f.result.UserCall = c.triggerResult(t)
+	f.variables[0], f.variables[1] = rowVariable(t, f.result.Record, row.before), rowVariable(t, f.result.Record, row.after)
 	for i, v := range []typedValue{
 		textValue(string(e)), textValue(g.Name), textValue(when), textValue(level), textValue(t.Name), textValue(t.Name), textValue(t.SchemaName()),
 		{value.NewInt(value.Int8, int64(system.PlaceOf(t, 0).Table)), oid}, {value.NewInt(value.Int4, int64(len(g.Arguments))), value.Type{Kind: value.Int4}}, args,
 	} {
-		f.variables[2+i] = variable{typedValue: v, declared: v.t}
-	}
-	f.result.isRow = true
-	for _, cell := range f.variables[0].row.cells {
-		f.result.columns = append(f.result.columns, cell.t)
+		f.variables[2+i] = variableOf(v)
 	}
 	return f
 }
 
+// triggerResult returns the types of what the triggers of a table return, which the schema caches.
+func (c *procedureCalls) triggerResult(t *catalog.Table) *function.UserCall {
+	result, _ := c.schema.Derive("trigger result\x00"+t.QualifiedName(), func() any {
+		of := &function.UserCall{Record: system.RowType(t)}
+		fields, _ := of.Record.Fields()
+		for _, f := range fields {
+			of.Columns = append(of.Columns, f.Type)
+		}
+		return of
+	}).(*function.UserCall)
+	return result
+}
+
 // rowVariable returns OLD or NEW for a row of a table, which is nil if the event has none.
-func rowVariable(t *catalog.Table, row []value.Value) variable {
-	r := &record{null: row == nil}
+func rowVariable(t *catalog.Table, rowType value.Type, row []value.Value) variable {
+	r := &record{null: row == nil, named: rowType}
 	for i := range t.Columns {
 		if c := &t.Columns[i]; !c.Hidden {
 			cell := typedValue{t: c.Type}
@@ -187,7 +198,7 @@ func rowVariable(t *catalog.Table, row []value.Value) variable {
 			r.names, r.cells = append(r.names, c.Name), append(r.cells, cell)
 		}
 	}
-	return variable{isRow: true, fixed: true, row: r}
+	return variable{typedValue: typedValue{t: rowType}, isRow: true, fixed: true, row: r}
 }
 
 // fireForStatement runs the statement-level BEFORE or AFTER triggers of an event. sets are the columns that an UPDATE

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,11 +23,10 @@ type Function struct {
 	Args    []Argument `json:",omitempty"`
 	Outputs []Argument `json:",omitempty"`
 	Modes   string     `json:",omitempty"`
-	// Result is the type of the result, unless Returns names a pseudo-type: one of the constants below, or a polymorphic type.
+	// Result is the type of the result, unless Returns names a pseudo-type: one of the constants below, or a polymorphic type. The
+	// row type of a table, also in a parameter, has the columns that the table had when the function was created.
 	Result  value.Type
 	Returns string `json:",omitempty"`
-	// RowOf is the StableID of the table whose rows the function returns, or 0. Returns is then ReturnsRecord.
-	RowOf uint32 `json:",omitempty"`
 	// Set says that it returns any number of rows, and Procedure that only CALL runs it.
 	Set       bool `json:",omitempty"`
 	Procedure bool `json:",omitempty"`
@@ -178,17 +176,4 @@ func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error)
 	next = s.nextVersion()
 	delete(next.Functions, f.Key())
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), tx.Delete(next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
-}
-
-// StableID identifies a table within its database. Unlike the ID, it does not change when the table is rewritten.
-func (t *Table) StableID() uint32 { return cmp.Or(t.Number, t.ID) }
-
-// TableByStableID returns the table or the view with a StableID, nil if there is none.
-func (s *Schema) TableByStableID(id uint32) *Table {
-	for _, t := range s.Tables {
-		if t.StableID() == id {
-			return t
-		}
-	}
-	return nil
 }

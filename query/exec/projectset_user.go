@@ -17,7 +17,7 @@ func (s *seriesIter) callForRows(i int, args []value.Value) error {
 	if s.r.input.CallRows == nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a function that is not built in cannot be called here")
 	}
-	columns := s.generators[i : i+len(f.User.Columns)]
+	columns := s.generators[i : i+len(f.User.Returned())]
 	clear(columns)
 	return s.r.input.CallRows(s.r.ctx, f.User, args, func(row []value.Value) error {
 		size := int64(0)

@@ -21,15 +21,27 @@ const (
 type UserCall struct {
 	// Key is the function's key in the catalog.
 	Key string
-	// Parameters are the types of all its parameters in this call, and Columns those of its result.
+	// Parameters are the types of all its parameters in this call, and Columns those of its result. Columns is nil for a record
+	// whose fields are only known when the function returns.
 	Parameters, Columns []value.Type
-	// Rows says that the plan reads the result as rows, and not as one value.
+	// Record is the type of the result if that is a row, and otherwise zero. Packed says that the plan reads the row as one value.
+	Record value.Type
+	Packed bool
+	// Rows says that the plan reads the result as a set of rows.
 	Rows bool
+}
+
+// Returned returns the types of the columns that the plan reads.
+func (c *UserCall) Returned() []value.Type {
+	if c.Packed {
+		return []value.Type{c.Record}
+	}
+	return c.Columns
 }
 
 // Scalar returns the function by which the plan makes the call with arguments of the given kinds.
 func (c *UserCall) Scalar(args []value.Kind) *Scalar {
-	result, name := c.Columns[0], strings.SplitN(c.Key, "\x00", 3)
+	result, name := c.Returned()[0], strings.SplitN(c.Key, "\x00", 3)
 	return &Scalar{Name: userFunctionPrefix + name[0] + "." + name[1], Args: args, Result: result.Kind, OID: result.OID, Nulls: true, Volatile: true, Session: true, User: c}
 }
 

@@ -78,7 +78,7 @@ func TestRecordsRefused(t *testing.T) {
 		"create table u (s text default (null::t)::text)", "create index on t (one)", "select '{(0)}'::counted[]",
 		"alter type item add attribute n int", "alter type item rename attribute m to n", "alter type mood rename value 'sad' to 'blue'",
 		"drop domain positive cascade", "select row(1) union select row('a'::text)", "select to_json(r) from (values (row(1)), (row(1, 2))) v(r)",
-		"select json_build_array(variadic array[row(1)])", "create function f(r t) returns int language sql as 'select 1'",
+		"select json_build_array(variadic array[row(1)])",
 	} {
 		_, err = c.Exec(ctx, sql)
 		require.ErrorContains(t, err, "SQLSTATE 0A000", sql)

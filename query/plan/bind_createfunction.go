@@ -122,10 +122,21 @@ func (b *binder) parameterDefault(a catalog.Argument, n *pgquery.Node) (string, 
 	return b.storedSQL(n)
 }
 
-// BindParameterSQL returns the type of a function's parameter as catalog.Argument.SQL has it.
-func BindParameterSQL(schema *catalog.Schema, sql string, n *pgquery.TypeName) (string, error) {
-	a, err := (&binder{schema: schema, sql: sql}).parameterType(n)
-	return a.SQL, err
+// HasArgumentTypes reports whether the input parameters of a function have the types of a list, as DROP FUNCTION has it.
+func HasArgumentTypes(schema *catalog.Schema, sql string, f *catalog.Function, types []*pgquery.Node) (bool, error) {
+	b, same := &binder{schema: schema, sql: sql}, len(types) == len(f.Args)
+	for i, n := range types {
+		a, err := b.parameterType(n.GetTypeName())
+		if err != nil {
+			return false, err
+		}
+		if same && system.IsRowType(a.Type) { // whose table may have been renamed
+			same = system.TypeOID(a.Type) == system.TypeOID(f.Args[i].Type)
+		} else if same {
+			same = a.SQL == f.Args[i].SQL
+		}
+	}
+	return same, nil
 }
 
 // parameterType resolves the type of a parameter or a result, which has no modifiers. It returns a parameter without a name.
@@ -138,9 +149,6 @@ func (b *binder) parameterType(n *pgquery.TypeName) (a catalog.Argument, err err
 		return catalog.Argument{SQL: name}, nil
 	default:
 		a.Type, _, err = b.typeName(&pgquery.TypeName{Names: n.Names, Typmods: n.Typmods, ArrayBounds: n.ArrayBounds, Location: n.Location}) // without SETOF
-	}
-	if a.Type.Anonymous() || system.IsRowType(a.Type) { // the function would not follow changes of the table
-		return a, b.unsupported(n, "a parameter of type record, or of a table's row type,")
 	}
 	a.Type = withoutModifiers(a.Type)
 	a.SQL = system.QualifiedNameOf(a.Type)
@@ -182,11 +190,11 @@ func (b *binder) setResult(f *catalog.Function, n *pgquery.TypeName) error {
 	result := implied
 	if f.Set = n.GetSetof(); n != nil {
 		var err error
-		if result, f.RowOf, err = b.resultType(n); err != nil {
+		if result, err = b.resultType(n); err != nil {
 			return err
 		}
 	}
-	if len(f.Outputs) > 0 && (result.SQL != implied.SQL || f.RowOf != 0) {
+	if len(f.Outputs) > 0 && result.SQL != implied.SQL {
 		return errInvalidFunction("function result type must be %s because of OUT parameters", implied.SQL)
 	}
 	if f.Result = result.Type; f.Result.Kind == value.Null {
@@ -195,28 +203,13 @@ func (b *binder) setResult(f *catalog.Function, n *pgquery.TypeName) error {
 	return nil
 }
 
-// resultType resolves the type of RETURNS. A pseudo-type only has its SQL. For the row of a table it returns record and the
-// table's number.
-func (b *binder) resultType(n *pgquery.TypeName) (a catalog.Argument, rowOf uint32, err error) {
+// resultType resolves the type of RETURNS. A pseudo-type only has its SQL.
+func (b *binder) resultType(n *pgquery.TypeName) (catalog.Argument, error) {
 	if _, name := parse.QualifiedName(n.Names); len(n.ArrayBounds) == 0 && !n.PctType &&
 		(name == catalog.ReturnsTrigger || name == catalog.ReturnsVoid || name == catalog.ReturnsRecord) {
-		return catalog.Argument{SQL: name}, 0, nil
+		return catalog.Argument{SQL: name}, nil
 	}
-	if t := b.tableOfRowType(n); t != nil {
-		return catalog.Argument{SQL: catalog.ReturnsRecord}, t.StableID(), nil
-	}
-	a, err = b.parameterType(n)
-	return a, 0, err
-}
-
-// tableOfRowType returns the table or the view whose row a type name means, nil if it means another type.
-func (b *binder) tableOfRowType(n *pgquery.TypeName) *catalog.Table {
-	namespace, name := parse.QualifiedName(n.Names)
-	if _, builtIn := system.Type(name); len(n.ArrayBounds) > 0 || n.PctType || b.userDefinedType(n) != nil ||
-		namespace == "" && (builtIn || typeNames[name] != value.Null) {
-		return nil
-	}
-	return b.schema.Tables[b.schema.Lookup(namespace, name)]
+	return b.parameterType(n)
 }
 
 // applyFunctionOptions sets the language, body, volatility and strictness of f from the options of CREATE FUNCTION, and
@@ -245,6 +238,8 @@ func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node)
 		return sqlstate.New(sqlstate.UndefinedObject, "language %q does not exist", f.Language)
 	case !given["as"]:
 		return errInvalidFunction("no function body specified")
+	case f.Language == "sql" && slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.Type.Anonymous() }):
+		return errInvalidFunction("SQL functions cannot have arguments of type record")
 	case f.Language == "sql" && f.Returns == catalog.ReturnsTrigger:
 		return errInvalidFunction("SQL functions cannot return type trigger")
 	case f.Returns == catalog.ReturnsTrigger && (len(f.Args) > 0 || f.Set):

@@ -35,14 +35,17 @@ func (b *binder) fromFunction(s *scope, r *pgquery.RangeFunction) (Rel, []*sourc
 		}
 	}
 	name := defaultName(first)
-	single := len(c.out) == 1 && !c.hasRows && c.rowType.Kind == value.Null
+	single := len(c.out) == 1 && c.rowType.Kind == value.Null
 	if r.Alias != nil && single && !c.named && c.out[0].name != elementName {
 		c.out[0].name = r.Alias.Aliasname // the alias also names the column
 	}
 	p := c.project(r.Ordinality)
+	if outer := outerColumns(p); c.callsOnce && len(r.Functions) > 1 && outer.intersects(outer) { // it would be called for each outer row
+		return nil, nil, b.unsupported(first, "ROWS FROM with a volatile function that refers to no outer column, and a function that does,")
+	}
 	src, err := b.aliasedSource(c.out, name, r.Alias, nil, b.positionOf(first.GetFuncCall().GetLocation()))
 	if err == nil {
-		src.single = single
+		src.single = single && !r.Ordinality
 		if len(r.Functions) == 1 && !c.rowType.Anonymous() {
 			src.returns = &c.rowType
 		}
@@ -59,8 +62,10 @@ type functionColumns struct {
 	exprs []*Expr
 	// scalars are the columns of functions that return one value. They are null after the first row.
 	scalars []int
-	// hasRows says that a user-defined function returns rows and not values, and named that an output parameter names a column.
-	hasRows, named bool
+	// named says that an output parameter names a column.
+	named bool
+	// callsOnce says that a volatile user-defined function has no arguments from outer rows, so PostgreSQL calls it only once.
+	callsOnce bool
 	// positional says that an alias renames columns after those of the first function.
 	positional bool
 	// rowType is the type of the last function that returns records, the zero type if none does.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
+	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // maxInlineDepth bounds how deep inlined functions call each other.
@@ -61,7 +62,8 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 
 // inlineBody returns the expression that an immutable SQL function selects, nil if it is another function or does more.
 func (b *binder) inlineBody(f *catalog.Function) *pgquery.Node {
-	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" || slices.ContainsFunc(f.Args, catalog.Argument.IsPolymorphic) {
+	if f.Language != "sql" || f.Volatility != "immutable" || f.Returns != "" || system.IsRowType(f.Result) ||
+		slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return a.IsPolymorphic() || system.IsRowType(a.Type) }) {
 		return nil
 	}
 	list, err := parse.Parse(f.Body)

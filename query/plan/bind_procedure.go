@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -61,59 +62,57 @@ func SubscriptAssignment(target *pgquery.A_Indirection, val *pgquery.Node) *pgqu
 	return pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode(subscriptAssignment)}, args, -1)
 }
 
-// BindVariableType resolves the type of a variable of PL/pgSQL, with its modifiers. text can end in %type or %rowtype. For the row
-// of a table it returns the columns instead of a type.
-func BindVariableType(schema *catalog.Schema, text string) (t value.Type, fields []Output, err error) {
+// BindVariableType resolves the type of a variable of PL/pgSQL, with its modifiers. text can end in %type or %rowtype.
+func BindVariableType(schema *catalog.Schema, text string) (t value.Type, err error) {
+	b := &binder{schema: schema}
 	text, isRow := strings.CutSuffix(text, "%rowtype")
-	text, isColumn := strings.CutSuffix(text, "%type")
-	if !isRow && !isColumn {
-		text = "null::" + text
-	}
-	n, err := parseExpr(text)
-	if err != nil {
-		return t, nil, err
-	}
-	b, names, name := &binder{schema: schema}, n.GetColumnRef().GetFields(), n.GetTypeCast().GetTypeName()
-	var table *catalog.Table
-	switch {
-	case names == nil && name == nil:
-		err = sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", strings.TrimPrefix(text, "null::"))
-	case isColumn:
-		if t, err = b.typeOfColumn(names); err != nil && sqlstate.Of(err) != sqlstate.FeatureNotSupported {
-			err = sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", text+"%type").With(sqlstate.MessageOf(err), "")
+	if column, ok := strings.CutSuffix(text, "%type"); ok {
+		n, err := parseExpr(column)
+		if err == nil && n.GetColumnRef() != nil {
+			if t, err = b.typeOfColumn(n.GetColumnRef().Fields); err == nil || sqlstate.Of(err) == sqlstate.FeatureNotSupported {
+				return t, err
+			}
 		}
-	case isRow:
-		namespace, name := parse.QualifiedName(names)
-		table, err = b.relation(&pgquery.RangeVar{Schemaname: namespace, Relname: name, Location: -1})
-	default:
-		if table = b.tableOfRowType(name); table == nil {
-			t, _, err = b.typeName(name)
-		}
+		return t, sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", text)
 	}
-	for i := 0; table != nil && i < len(table.Columns); i++ {
-		if c := &table.Columns[i]; !c.Hidden {
-			fields = append(fields, Output{Name: c.Name, Type: c.Type})
-		}
+	n, err := parseExpr("null::" + text)
+	if err != nil || n.GetTypeCast() == nil {
+		return t, sqlstate.New(sqlstate.SyntaxError, "invalid type name %q", text)
 	}
-	return t, fields, err
+	t, _, err = b.typeName(n.GetTypeCast().TypeName)
+	if isRow && (t.Kind != value.Record || t.Anonymous()) {
+		err = sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", text)
+	}
+	return t, err
 }
 
-// ResultTypes returns the types of the columns of a function's result. It returns nil if they depend on the call.
-func ResultTypes(schema *catalog.Schema, f *catalog.Function) (types []value.Type) {
-	columns, _ := resultColumns(schema, f, elementTypes{}) // which fails for polymorphic types
-	for _, c := range columns {
-		types = append(types, c.typ)
+// CallOf returns the types of a function without polymorphic parameters, as each of its calls has them.
+func CallOf(schema *catalog.Schema, f *catalog.Function) (*function.UserCall, error) {
+	b, c := &binder{schema: schema}, &userCall{candidate: &candidate{of: f}}
+	if err := b.resolveCallTypes(c); err != nil {
+		return nil, err
 	}
-	return types
+	c.packed = c.columns == nil
+	return b.callExpr(c, false).Func.User, nil
+}
+
+// IsWholeResult reports whether the last statement of a function in SQL has the row that it returns in its only column.
+func IsWholeResult(call *function.UserCall, columns []Output) bool {
+	if call.Record.Kind != value.Record || len(columns) != 1 || columns[0].Type.Kind != value.Record {
+		return false
+	}
+	return call.Record.Anonymous() || columns[0].Type.Anonymous() || columns[0].Type.OID == call.Record.OID
 }
 
 // CheckSQLResult returns an error unless the columns of the last statement of a function in SQL can be assigned to those of its
-// result, which have the given types.
-func CheckSQLResult(f *catalog.Function, columns []Output, types []value.Type) error {
-	detail := ""
+// result in a call.
+func CheckSQLResult(f *catalog.Function, call *function.UserCall, columns []Output) error {
+	detail, types := "", call.Columns
+	if IsWholeResult(call, columns) || types == nil && columns != nil {
+		return nil
+	}
 	for i := range min(len(columns), len(types)) {
-		t := columns[i].Type
-		if t.OID != types[i].OID && !isAssignable(t, types[i]) || t.OID == 0 && t != types[i] && !isAssignable(t, types[i]) {
+		if t := columns[i].Type; system.TypeOID(t) != system.TypeOID(types[i]) && !isAssignable(t, types[i]) && !types[i].Anonymous() {
 			detail = fmt.Sprintf("Final statement returns %s instead of %s at column %d.", typeText(t), typeText(types[i]), i+1)
 		}
 	}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -51,6 +53,9 @@ type userCall struct {
 	at   int
 	// columns are those of the result, without IDs. They are nil for a record that needs a column definition list.
 	columns []namedColumn
+	// record is the type of a result that is a row, and otherwise zero. packed says that the statement reads the row as one value.
+	record value.Type
+	packed bool
 	// parameters are the types of all parameters.
 	parameters []value.Type
 }
@@ -91,54 +96,69 @@ func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.
 // resolveCallTypes sets the types of the parameters and of the result of a call.
 func (b *binder) resolveCallTypes(c *userCall) (err error) {
 	for _, p := range c.of.Parameters() {
-		t, err := c.elements.typeOf(p.Argument)
+		t, err := b.typeInCall(c.elements, p.Argument)
 		if err != nil {
 			return err
 		}
 		c.parameters = append(c.parameters, t)
 	}
-	c.columns, err = resultColumns(b.schema, c.of, c.elements)
+	c.columns, c.record, err = b.resultColumns(c.of, c.elements)
 	return err
 }
 
-// resultColumns returns the columns of a function's result, nil if only the call can define them. The column of a function that
-// returns one value has the name of its output parameter, or none.
-func resultColumns(schema *catalog.Schema, f *catalog.Function, of elementTypes) (columns []namedColumn, err error) {
-	if f.RowOf != 0 {
-		t := schema.TableByStableID(f.RowOf)
-		if t == nil {
-			return nil, sqlstate.New(sqlstate.UndefinedObject, "the table whose rows function %s returns has been dropped", f.Name)
-		}
-		for _, c := range t.Columns {
-			if !c.Hidden {
-				columns = append(columns, namedColumn{name: c.Name, typ: c.Type})
-			}
-		}
-		return columns, nil
+// typeInCall returns the type that a parameter or a result has in a call. The row of a table has the table's current columns.
+func (b *binder) typeInCall(of elementTypes, a catalog.Argument) (value.Type, error) {
+	if !system.IsRowType(a.Type) {
+		return of.typeOf(a)
 	}
+	t := system.TableOfRowType(b.schema, a.Type)
+	if t == nil { // a temporary table
+		return a.Type, sqlstate.New(sqlstate.UndefinedObject, "type %s does not exist any more", a.SQL)
+	}
+	a.Type.Definition = system.RowType(t).Definition
+	return a.Type, nil
+}
+
+// resultColumns returns the columns of a function's result, nil if only the call can define them, and the type of its rows. A function
+// that returns another value has no such type, and one column with the name of its output parameter, if it has one.
+func (b *binder) resultColumns(f *catalog.Function, of elementTypes) (columns []namedColumn, record value.Type, err error) {
 	outputs := f.Outputs
 	if _, polymorphic := polymorphicTypes[f.Returns]; outputs == nil && polymorphic {
 		outputs = []catalog.Argument{{SQL: f.Returns}}
-	} else if outputs == nil && f.Returns != catalog.ReturnsRecord {
-		outputs = []catalog.Argument{{Type: f.Result}}
+	} else if outputs == nil && f.Returns == catalog.ReturnsRecord {
+		return nil, value.AnyRecord, nil
+	} else if outputs == nil {
+		outputs = []catalog.Argument{{Type: f.Result, SQL: typeText(f.Result)}}
 	}
+	fields := make([]value.Field, len(outputs))
 	for i, a := range outputs {
-		c := namedColumn{name: a.Name}
-		if c.name == "" && f.Returns == catalog.ReturnsRecord {
-			c.name = "column" + strconv.Itoa(i+1)
+		fields[i].Name = cmp.Or(a.Name, "column"+strconv.Itoa(i+1))
+		if fields[i].Type, err = b.typeInCall(of, a); err != nil {
+			return nil, record, err
 		}
-		if c.typ, err = of.typeOf(a); err != nil {
-			return nil, err
-		}
-		columns = append(columns, c)
 	}
-	return columns, nil
+	switch {
+	case f.Returns == catalog.ReturnsRecord:
+		record = value.AnonymousRecord(fields)
+	case fields[0].Type.Kind == value.Record:
+		record = fields[0].Type
+	default:
+		return []namedColumn{{name: outputs[0].Name, typ: fields[0].Type}}, record, nil
+	}
+	fields, known := record.Fields()
+	if known && len(fields) == 0 {
+		return nil, record, sqlstate.New(sqlstate.FeatureNotSupported, "a function that returns rows without columns is not supported")
+	}
+	for _, field := range fields {
+		columns = append(columns, namedColumn{name: field.Name, typ: field.Type})
+	}
+	return columns, record, nil
 }
 
 // callExpr returns the call as the session evaluates it. With rows, it is the List of a SetFunction.
 func (b *binder) callExpr(c *userCall, rows bool) *Expr {
 	b.procedures = true
-	of := &function.UserCall{Key: c.of.Key(), Parameters: c.parameters, Rows: rows}
+	of := &function.UserCall{Key: c.of.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows}
 	for _, column := range c.columns {
 		of.Columns = append(of.Columns, column.typ)
 	}
@@ -146,7 +166,7 @@ func (b *binder) callExpr(c *userCall, rows bool) *Expr {
 	for i, e := range c.args {
 		kinds[i] = e.Kind()
 	}
-	return &Expr{Op: Call, Type: of.Columns[0], Func: of.Scalar(kinds), Args: c.args, At: c.at}
+	return &Expr{Op: Call, Type: of.Returned()[0], Func: of.Scalar(kinds), Args: c.args, At: c.at}
 }
 
 // storedPlaces are the parts of a table's definition, which nodes evaluate without a session.
@@ -155,11 +175,12 @@ var storedPlaces = []string{constraintPlace, indexExpressionPlace, indexConditio
 // userCallValue returns the value of a call in an expression: the function's inlined body, its call, or for a function that
 // returns a set the current value.
 func (b *binder) userCallValue(s *scope, c *userCall) (*Expr, error) {
+	c.packed = c.record.Kind == value.Record
 	switch {
+	case c.packed && c.record.HasField(func(f value.Field) bool { return isRegType(f.Type) }):
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s returns a row with an object identifier, which is only supported in FROM", c.of.Name).At(c.at)
 	case c.of.Set && s.series == nil:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "set-returning functions are not allowed here").At(c.at)
-	case c.of.Returns == catalog.ReturnsRecord:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "function %s returns rows of several columns, which is only supported in FROM", c.of.Name).At(c.at)
 	case c.of.Set:
 		return b.addUserSeries(s.series, c)[0], nil
 	}
@@ -179,10 +200,11 @@ func (b *binder) addUserSeries(rows *seriesCollector, c *userCall) (columns []*E
 	if rows.series == nil {
 		rows.series = &ProjectSet{Number: b.newID()}
 	}
-	for i, column := range c.columns {
-		run := SetFunction{ID: b.newID(), Type: column.typ, Field: i}
+	call := b.callExpr(c, true)
+	for i, t := range call.Func.User.Returned() {
+		run := SetFunction{ID: b.newID(), Type: t, Field: i}
 		if i == 0 {
-			run.List = b.callExpr(c, true)
+			run.List = call
 		}
 		rows.series.Runs, columns = append(rows.series.Runs, run), append(columns, columnRef(run.ID, run.Type))
 	}

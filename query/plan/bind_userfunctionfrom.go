@@ -8,6 +8,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // addUserFunction binds a user-defined function of FROM, and adds its columns. list has its overloads, and definitions are those of
@@ -26,25 +28,26 @@ func (c *functionColumns) addUserFunction(f *pgquery.FuncCall, list []*catalog.F
 			return err
 		}
 	}
-	isRow := call.of.Returns == catalog.ReturnsRecord
-	c.hasRows, c.named = c.hasRows || isRow, c.named || call.columns[0].name != ""
+	correlated := false
+	for _, e := range call.args {
+		e.ReferencedColumns(func(ID) { correlated = true })
+	}
+	c.callsOnce = c.callsOnce || !correlated && call.of.Volatility == "volatile"
+	isRow := call.record.Kind == value.Record
+	if c.named = c.named || call.columns[0].name != ""; isRow {
+		c.rowType = call.record
+	}
 	if !call.of.Set && !isRow {
 		e, err := c.userCallValue(c.scope, call)
-		if err == nil && isRecord(e) {
-			return c.addRecordFields(c.oneRow(e))
-		}
 		if err == nil {
 			c.addScalar(cmp.Or(call.columns[0].name, call.of.Name), e)
 		}
 		return err
 	}
-	if t := c.schema.TableByStableID(call.of.RowOf); t != nil {
+	if t := system.TableOfRowType(c.schema, call.record); t != nil {
 		c.dependOnRowType(t)
 	}
 	for i, e := range c.addUserSeries(&c.rows, call) {
-		if isRecord(e) && !isRow {
-			return c.addRecordFields(e)
-		}
 		c.addColumn(cmp.Or(call.columns[i].name, call.of.Name), e)
 	}
 	return nil

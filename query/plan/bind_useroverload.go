@@ -62,7 +62,7 @@ func newCandidate(of *catalog.Function, f *pgquery.FuncCall) *candidate {
 func (c *candidate) acceptsTypes(args []*Expr) (ok bool) {
 	for i, e := range args {
 		want := c.wanted[i].Type
-		if differentEnums(want, e.Type) && !(isRecord(e) && e.Type.Anonymous()) || want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element) {
+		if differentEnums(want, e.Type) && !want.Anonymous() && !e.Type.Anonymous() || want.Kind == value.Array && e.Kind() == value.Array && !e.Type.Element.CastsImplicitly(want.Element) {
 			return false
 		}
 	}
@@ -131,7 +131,7 @@ func (b *binder) userArguments(s *scope, f *pgquery.FuncCall) (args []*Expr, err
 func (b *binder) inputArguments(c *candidate, args []*Expr, at int) (inputs []*Expr, err error) {
 	given := make([][]*Expr, len(c.listed))
 	for i, e := range args {
-		t, err := c.elements.typeOf(c.wanted[i])
+		t, err := b.typeInCall(c.elements, c.wanted[i])
 		switch {
 		case err != nil:
 		case isUntyped(e) && isRegType(t):

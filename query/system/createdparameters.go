@@ -30,9 +30,6 @@ func resultOID(f *catalog.Function) uint32 {
 func (w *pgCatalog) resultTypeSQL(f *catalog.Function) string {
 	columns := slices.DeleteFunc(f.Parameters(), func(p catalog.Parameter) bool { return p.Mode != catalog.TableColumn })
 	text := w.formatType(resultOID(f), -1)
-	if t := w.schema.TableByStableID(f.RowOf); t != nil {
-		text = w.quotedName(w.byOID[tableOID(t)])
-	}
 	switch {
 	case len(columns) > 0:
 		return "TABLE(" + w.parameterList(f, columns, false) + ")"
@@ -113,12 +110,18 @@ func (w *pgCatalog) describeParameters(r row, f *catalog.Function) {
 }
 
 // fillSignatureDepend adds the rows of pg_depend from functions to the user-defined types of their parameters and results, and
-// to the tables whose rows they return. pg_dump then creates these first.
+// to the tables of row types. pg_dump then creates these first.
 func fillSignatureDepend(w *pgCatalog, add func(row)) {
 	for _, f := range w.createdFunctions() {
 		self, oids := address{"pg_proc", functionOID(f), 0}, []uint32{resultOID(f)}
+		types := []value.Type{f.Result}
 		for _, p := range f.Parameters() {
-			oids = append(oids, parameterOID(p.Argument))
+			oids, types = append(oids, parameterOID(p.Argument)), append(types, p.Type)
+		}
+		for _, t := range types {
+			if of := TableOfRowType(w.schema, t); of != nil {
+				add(dependency(self, address{"pg_class", tableOID(of), 0}, dependsNormally))
+			}
 		}
 		slices.Sort(oids)
 		for _, oid := range slices.Compact(oids) {
@@ -126,8 +129,17 @@ func fillSignatureDepend(w *pgCatalog, add func(row)) {
 				add(dependency(self, address{"pg_type", oid, 0}, dependsNormally))
 			}
 		}
-		if t := w.schema.TableByStableID(f.RowOf); t != nil {
-			add(dependency(self, address{"pg_class", tableOID(t), 0}, dependsNormally))
+	}
+}
+
+// TableOfRowType returns the table or the view whose row type is t or the element type of t. It returns nil if there is none.
+func TableOfRowType(s *catalog.Schema, t value.Type) *catalog.Table {
+	if IsRowType(t) {
+		for _, of := range s.Tables {
+			if rowTypeOffset+tableOID(of) == t.OID {
+				return of
+			}
 		}
 	}
+	return nil
 }

@@ -149,7 +149,7 @@ func newPGCatalog(s *catalog.Schema) *pgCatalog {
 }
 
 // tableOID returns the OID of a table.
-func tableOID(t *catalog.Table) uint32 { return firstOID + t.StableID()*tableOIDs }
+func tableOID(t *catalog.Table) uint32 { return firstOID + cmp.Or(t.Number, t.ID)*tableOIDs }
 
 // register makes an object known by its OID and its name.
 func (w *pgCatalog) register(o *object) {
