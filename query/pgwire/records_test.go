@@ -43,7 +43,7 @@ func TestRecords(t *testing.T) {
 			One  item
 			Many []item
 		}
-		var anonymous []any
+		var anonymous any
 		row := c.QueryRow(ctx, "select t, row(count(*) over (), null) from t where one = $1::item order by id", pgx.QueryResultFormats{pgx.BinaryFormatCode}, item{1, "a", "ok"})
 		require.NoError(t, row.Scan(&whole, &anonymous))
 		require.Equal(t, []any{item{1, "a ", "ok"}, []item{{2, "b ", "sad"}}, []any{int64(2), nil}}, []any{whole.One, whole.Many, anonymous})
@@ -59,6 +59,9 @@ func TestRecords(t *testing.T) {
 		_, err = c.PgConn().ExecParams(ctx, "select $1::item", [][]byte{[]byte(data)}, nil, []int16{pgx.BinaryFormatCode}, nil).Close()
 		require.ErrorContains(t, err, want)
 	}
+
+	_, err = c.Exec(ctx, "select row($1), $1::int", 1)
+	require.ErrorContains(t, err, "could not determine data type of parameter $1")
 
 	var text string
 	_, err = c.Exec(ctx, "set timezone = 'Asia/Tokyo'; set intervalstyle = 'iso_8601'")
@@ -78,7 +81,7 @@ func TestRecordsRefused(t *testing.T) {
 		"create table u (s text default (null::t)::text)", "create index on t (one)", "select '{(0)}'::counted[]",
 		"alter type item add attribute n int", "alter type item rename attribute m to n", "alter type mood rename value 'sad' to 'blue'",
 		"drop domain positive cascade", "select row(1) union select row('a'::text)", "select to_json(r) from (values (row(1)), (row(1, 2))) v(r)",
-		"select json_build_array(variadic array[row(1)])",
+		"select json_build_array(variadic array[row(1)])", "create table u (n int check (u is not null))",
 	} {
 		_, err = c.Exec(ctx, sql)
 		require.ErrorContains(t, err, "SQLSTATE 0A000", sql)

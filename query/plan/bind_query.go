@@ -118,6 +118,9 @@ func bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []va
 
 // parameterTypes returns the types of the parameters. It fails if one could not be determined.
 func (b *binder) parameterTypes() ([]value.Type, error) {
+	if err := b.checkRowParams(); err != nil {
+		return nil, err
+	}
 	for i, t := range b.params {
 		if t.Kind == value.Null && !b.partial {
 			return nil, sqlstate.New(sqlstate.IndeterminateDatatype, "could not determine data type of parameter $%d", i+1)
@@ -156,6 +159,8 @@ type binder struct {
 	systemColumns *[]systemColumn
 	// functions are the functions of the system catalog. It is nil until the statement calls one.
 	functions *system.Functions
+	// rowParams are the untyped parameters in ROW expressions that no cast has converted.
+	rowParams []*Expr
 	// namesRowType says that the statement uses the name of a table as a type.
 	namesRowType bool
 	// readsSystemTables says that the plan contains rows of a system relation.

@@ -78,6 +78,7 @@ func (b *binder) convertRecord(e *Expr, t value.Type, convertField func(*Expr, v
 		parts := slices.Clone(row.Args)
 		for i, f := range fields {
 			from := parts[i]
+			b.rowParams = slices.DeleteFunc(b.rowParams, func(p *Expr) bool { return p == from })
 			if !isUntyped(from) {
 				if from, err = b.fieldAt(row, i, given[i]); err != nil {
 					return nil, err

@@ -38,8 +38,21 @@ func (b *binder) anonymousRecord(parts []*Expr, name func(i int) string, at int)
 		if fields[i] = (value.Field{Name: name(i), Type: b.objectName(e).Type}); isUntyped(e) && !isNull(e) {
 			fields[i].Type.Kind = value.Text
 		}
+		if isUntyped(e) && e.Op == Param {
+			b.rowParams = append(b.rowParams, e)
+		}
 	}
 	return b.recordOf(parts, value.AnonymousRecord(fields), at)
+}
+
+// checkRowParams returns an error if a parameter is a text in a row, but another part of the statement has given it another type.
+func (b *binder) checkRowParams() error {
+	for _, e := range b.rowParams {
+		if k := b.params[e.N-1].Kind; k != value.Null && k != value.Text {
+			return sqlstate.New(sqlstate.IndeterminateDatatype, "could not determine data type of parameter $%d", e.N).At(e.At)
+		}
+	}
+	return nil
 }
 
 // recordOf returns a record of type t, whose fields the parts must fit. Literals and parameters stay untyped, so that a cast of the record
@@ -55,8 +68,9 @@ func (b *binder) expandedList(s *scope, list []*pgquery.Node) (out []*Expr, err 
 		var columns []target
 		switch source, star := parseStar(n); {
 		case star:
-			b.names.addWholeRow(n.GetColumnRef(), s.findSource(source))
-			columns, err = b.expandStar(s, source, b.positionOf(n.GetColumnRef().Location))
+			if err = b.noteWholeRow(s, n.GetColumnRef(), s.findSource(source)); err == nil {
+				columns, err = b.expandStar(s, source, b.positionOf(n.GetColumnRef().Location))
+			}
 		case isFieldStar(n):
 			columns, err = b.expandFields(s, n.GetAIndirection())
 		default:

@@ -21,11 +21,23 @@ func (s *scope) findSource(name string) *source {
 	return nil
 }
 
+// noteWholeRow records that r refers to the whole row of a source. It returns an error within a table's definition, whose stored SQL
+// would not follow a change of the table's name or columns.
+func (b *binder) noteWholeRow(s *scope, r *pgquery.ColumnRef, src *source) error {
+	if src != nil && slices.Contains(storedPlaces, s.place) {
+		return b.unsupported(r, "a whole row in a constraint, an index or a generated column")
+	}
+	b.names.addWholeRow(r, src)
+	return nil
+}
+
 // wholeRow binds a whole-row reference, t or t.*, as a record of the source's columns. That of a table or a view has its row
 // type. It is null in the rows that an outer join adds.
 func (b *binder) wholeRow(s *scope, r *pgquery.ColumnRef, name string) (*Expr, error) {
 	src, at := s.findSource(name), b.positionOf(r.Location)
-	b.names.addWholeRow(r, src)
+	if err := b.noteWholeRow(s, r, src); err != nil {
+		return nil, err
+	}
 	b.names.end() // the reference is not stored as its columns
 	columns, err := b.expandStar(s, name, at)
 	if err != nil {
@@ -111,7 +123,9 @@ func (b *binder) columnOfWholeRow(s *scope, x *pgquery.A_Indirection) (*Expr, er
 	if src == nil || src.single {
 		return nil, nil
 	}
-	b.names.addWholeRow(ref, src)
+	if err := b.noteWholeRow(s, ref, src); err != nil {
+		return nil, err
+	}
 	return b.resolveColumn(s, name, x.Indirection[0].GetString_().Sval, b.positionOf(ref.Location))
 }
 
