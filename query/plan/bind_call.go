@@ -37,6 +37,8 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an aggregate function", name).At(at)
 	case f.FuncVariadic:
 		return b.variadicCall(s, f, name)
+	case name == "pg_typeof" && len(f.Args) == 1:
+		return b.typeOf(s, f.Args[0], at)
 	case slices.Contains(jsonRecordFunctions, name):
 		return b.jsonRecordCall(s, nil, f, value.Type{})
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
@@ -52,7 +54,7 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 // scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that expand to other
 // expressions, come before the lookup in the table of overloads.
 func (b *binder) scalarCall(name string, args []*Expr, at int) (*Expr, error) {
-	if e, err := b.typedFunction(name, args, at); e != nil || err != nil {
+	if e, err := b.zonedFunction(name, args, at); e != nil || err != nil {
 		return e, err
 	}
 	if e, err := b.rewrittenCall(name, args, at); e != nil || err != nil {

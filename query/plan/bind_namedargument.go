@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -58,19 +57,12 @@ func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*Expr
 // parameterDefaults has the literals for omitted arguments that others can follow, by the parameter's name.
 var parameterDefaults = map[string]string{"vars": "{}", "create_if_missing": "true"}
 
-// typedFunction binds pg_typeof, and the forms of to_timestamp and make_timestamptz that depend on the time zone. It
+// zonedFunction binds the forms of to_timestamp and make_timestamptz that depend on the time zone. It
 // returns nil for other calls.
-func (b *binder) typedFunction(name string, args []*Expr, at int) (*Expr, error) {
+func (b *binder) zonedFunction(name string, args []*Expr, at int) (*Expr, error) {
 	var e *Expr
 	var err error
 	switch {
-	case name == "pg_typeof" && len(args) == 1:
-		of := "unknown"
-		if !isUntyped(args[0]) {
-			of = system.QualifiedNameOf(args[0].Type)
-		}
-		regtype, _ := system.Type("regtype")
-		return b.castRegType(&Expr{Op: Constant, Value: value.NewText(of), At: at}, regtype, at)
 	case name == "to_timestamp" && len(args) == 2:
 		return b.callFunction(function.TimestampOfText, append(args, textConstant("UTC")), at) // see InTimeZone
 	case name == "make_timestamptz" && len(args) == 6:

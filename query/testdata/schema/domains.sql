@@ -20,6 +20,8 @@ insert into stock (id) values (0);
 insert into stock (id, c) values (4, null);
 insert into stock (id, c) values (4, 'abcd');
 insert into stock (id, t) select 4, 'low';
+select pg_typeof(id), pg_typeof(s.c), pg_typeof(id + 1), pg_typeof(coalesce(id, 1::positive)), pg_typeof(coalesce(id, 1)), pg_typeof(greatest(id, n)),
+  pg_typeof(case when id = 1 then n else id end), pg_typeof(case when id = 1 then n end), pg_typeof('abc'::code::text) from (select * from stock) s where id = 1;
 update stock set n = n - 7;
 update stock set n = n - 6 returning *;
 insert into stock (id) values (1) on conflict (id) do update set n = 0;
