@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -12,7 +13,7 @@ import (
 //
 // It keeps constants that affect the plan or the result type: positions in ORDER BY, GROUP BY and DISTINCT ON,
 // type modifiers, units of intervals, the field of EXTRACT and similar functions, those by which ON CONFLICT infers an index,
-// and limits of subqueries.
+// limits of subqueries, and those that can be part of a grouping expression of a query with grouping sets.
 func Parameterize(n *pgquery.Node, first int) []LiftedConstant {
 	return ParameterizeExcept(n, first, nil)
 }
@@ -91,18 +92,25 @@ func (l *parameterizer) visitNode(n *pgquery.Node) {
 	l.visitFields(n.ProtoReflect())
 }
 
+// clausesWithoutGroups are the fields of a SELECT that cannot refer to its grouping expressions.
+var clausesWithoutGroups = []protoreflect.Name{"with_clause", "from_clause", "where_clause", "limit_count", "limit_offset"}
+
 // visitFields visits the fields of a message, except those whose constants must stay.
 func (l *parameterizer) visitFields(m protoreflect.Message) {
-	if _, query := m.Interface().(*pgquery.SelectStmt); query {
+	query, _ := m.Interface().(*pgquery.SelectStmt)
+	if query != nil {
 		l.queries++
 		defer func() { l.queries-- }()
 	}
 	if _, arbiter := m.Interface().(*pgquery.InferClause); arbiter {
 		return
 	}
+	// With two different parameters, SELECT a + 1 would not be the expression of ROLLUP (a + 1, a), but be computed from a.
+	sets := slices.ContainsFunc(query.GetGroupClause(), func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case l.queries > 1 && (f.Name() == "limit_count" || f.Name() == "limit_offset"):
+		case sets && !slices.Contains(clausesWithoutGroups, f.Name()):
 		case f.Message() == nil || f.IsMap():
 		case f.IsList():
 			for i := range v.List().Len() {

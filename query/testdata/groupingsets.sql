@@ -38,3 +38,8 @@ select a, b, count(*) from sets group by distinct rollup (a, b), rollup (sets.a)
 select a, count(*) from sets group by rollup (a) order by 3;
 select distinct on (a + 1) a, b from sets group by rollup (a, b) order by a + 1, b;
 select a, b, count(*) from sets group by grouping sets ((a, (a, b)), c) order by 1, 2, 3;
+-- A grouping expression with a constant, beside the column from which it could be computed.
+select n / 4, n, count(*) from t where id < 5 group by grouping sets ((n), (n / 4)) order by 1, 2;
+select n / 8, n, count(*) from t where id < 4 group by grouping sets ((n), (n / 8)) order by 1, 2;
+select n / 4, n, count(*) from t where id < 5 group by grouping sets ((n), (n / 8)) order by 1, 2, 3;
+select region || 'x', region, sum(n) from t group by rollup (region || 'x', region) having region || 'x' > 'o' order by 1, 2;
