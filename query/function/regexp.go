@@ -51,22 +51,24 @@ func errParameter(name string, n int64) error {
 	return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %d", name, n)
 }
 
-// matches returns the first n matches, all for a negative n. Each has the start and end offsets of its groups in
-// s.text.
-func (s *search) matches(n int) ([][]int, error) {
+// each calls visit with the matches until it returns false. A match has the start and end offsets of its groups in s.text, and
+// is valid until the next.
+func (s *search) each(visit func(m []int) bool) error {
 	if s.from > len(s.text) {
-		return nil, nil
+		return nil
 	}
-	return s.re.All(s.text, s.from, n)
+	return s.re.Each(s.text, s.from, visit)
 }
 
 // nth returns the n-th match, from 1, and nil if there are fewer.
-func (s *search) nth(n int64) ([]int, error) {
-	all, err := s.matches(int(min(n, int64(len(s.text))+2)))
-	if int64(len(all)) < n {
-		return nil, err
-	}
-	return all[n-1], err
+func (s *search) nth(n int64) (match []int, err error) {
+	err = s.each(func(m []int) bool {
+		if n--; n == 0 {
+			match = m
+		}
+		return n > 0
+	})
+	return match, err
 }
 
 // group returns a group of a match, where 0 is the entire match. It is null if the group took no part.
@@ -146,8 +148,12 @@ func regexpCount(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	all, err := s.matches(-1)
-	return value.NewInt(int4, int64(len(all))), err
+	count := int64(0)
+	err = s.each(func([]int) bool {
+		count++
+		return true
+	})
+	return value.NewInt(int4, count), err
 }
 
 // regexpSubstring implements regexp_substr(text, pattern [, start [, n [, flags [, group]]]]): match n or a group of it, or
@@ -201,15 +207,10 @@ func regexpReplace(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	n := 1
 	if s.all {
-		n = -1
+		return s.replace(0, a[2].Text())
 	}
-	found, err := s.matches(n)
-	if err != nil {
-		return value.Value{}, err
-	}
-	return s.replace(found, a[2].Text())
+	return s.replace(1, a[2].Text())
 }
 
 // regexpReplaceFrom implements regexp_replace(text, pattern, replacement, start [, n [, flags]]). n is 0 for all matches.
@@ -221,66 +222,69 @@ func regexpReplaceFrom(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	n := optionalInt(a, 4, 1)
-	if n == 0 || len(a) == 4 && s.all {
-		found, err := s.matches(-1)
-		if err != nil {
-			return value.Value{}, err
-		}
-		return s.replace(found, a[2].Text())
+	if len(a) == 4 {
+		return s.replace(1, a[2].Text())
 	}
-	m, err := s.nth(n)
-	if m == nil {
-		return a[0], err
-	}
-	return s.replace([][]int{m}, a[2].Text())
+	return s.replace(a[4].Int(), a[2].Text())
 }
 
-// replace returns the text with each match in found replaced by with, in which \1 to \9 are groups and \& is the
-// match.
-func (s *search) replace(found [][]int, with string) (value.Value, error) {
+// replace returns the text with its n-th match replaced by with, or all matches if n is 0.
+func (s *search) replace(n int64, with string) (value.Value, error) {
 	var b strings.Builder
-	at := 0
-	for _, m := range found {
+	at, seen := 0, int64(0)
+	err := s.each(func(m []int) bool {
+		if seen++; seen < n {
+			return true
+		}
 		b.WriteString(s.text[at:m[0]])
 		at = m[1]
-		for i := 0; i < len(with); i++ {
-			if with[i] != '\\' || i+1 == len(with) {
-				b.WriteByte(with[i])
-				continue
-			}
-			i++
-			switch c := with[i]; {
-			case c == '&':
-				b.WriteString(s.text[m[0]:m[1]])
-			case c >= '1' && c <= '9':
-				b.WriteString(s.group(m, int64(c-'0')).Text())
-			case c == '\\':
-				b.WriteByte(c)
-			default:
-				b.WriteString(with[i-1 : i+1])
-			}
-		}
-		if b.Len() > MaxTextBytes {
-			return value.Value{}, errTooLong()
-		}
+		s.expand(&b, m, with)
+		return n == 0 && b.Len() <= MaxTextBytes
+	})
+	switch {
+	case err != nil:
+		return value.Value{}, err
+	case b.Len() > MaxTextBytes:
+		return value.Value{}, errTooLong()
+	case b.Len() == 0:
+		return value.NewText(s.text[at:]), nil
 	}
 	b.WriteString(s.text[at:])
 	return value.NewText(b.String()), nil
 }
 
+// expand writes the replacement of a match, in which \1 to \9 are groups and \& is the match. It stops beyond MaxTextBytes.
+func (s *search) expand(b *strings.Builder, m []int, with string) {
+	for i := 0; i < len(with) && b.Len() <= MaxTextBytes; i++ {
+		if with[i] != '\\' || i+1 == len(with) {
+			b.WriteByte(with[i])
+			continue
+		}
+		i++
+		switch c := with[i]; {
+		case c == '&':
+			b.WriteString(s.text[m[0]:m[1]])
+		case c >= '1' && c <= '9':
+			b.WriteString(s.group(m, int64(c-'0')).Text())
+		case c == '\\':
+			b.WriteByte(c)
+		default:
+			b.WriteString(with[i-1 : i+1])
+		}
+	}
+}
+
 // split returns the parts of the text between matches. It ignores an empty match at the beginning, at the end or right
 // after another match.
 func (s *search) split() (parts []value.Value, err error) {
-	found, err := s.matches(-1)
 	at := 0
-	for _, m := range found {
-		if m[1] == 0 || m[0] == m[1] && (m[0] == at || m[0] == len(s.text)) {
-			continue
+	err = s.each(func(m []int) bool {
+		if m[0] < m[1] || m[0] != at && m[0] != len(s.text) {
+			parts = append(parts, value.NewText(s.text[at:m[0]]))
+			at = m[1]
 		}
-		parts = append(parts, value.NewText(s.text[at:m[0]]))
-		at = m[1]
-	}
+		return true
+	})
 	return append(parts, value.NewText(s.text[at:])), err
 }
 
@@ -315,15 +319,11 @@ func allRegexpMatches(a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	n := 1
-	if s.all {
-		n = -1
-	}
-	found, err := s.matches(n)
-	list := make([]value.Value, len(found))
-	for i, m := range found {
-		list[i] = value.NewText(value.NewArray(s.capture(m)).String())
-	}
+	var list []value.Value
+	err = s.each(func(m []int) bool {
+		list = append(list, value.NewText(value.NewArray(s.capture(m)).String()))
+		return s.all
+	})
 	return value.NewArray(list), err
 }
 

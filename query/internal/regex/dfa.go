@@ -22,7 +22,7 @@ type dfa struct {
 	program *program
 	start   *state
 	states  map[string]*state // by their members
-	bytes   *int              // estimated size of all automata of the matcher
+	matcher *matcher          // which accounts for its time and memory
 	visited []bool            // scratch space, by instruction
 }
 
@@ -33,11 +33,8 @@ const (
 	transitionBytes = 32
 )
 
-// maxAutomatonBytes limits the states that a matcher keeps. A pattern can have exponentially many.
-const maxAutomatonBytes = 4 << 20
-
-func newDFA(p *program, bytes *int) *dfa {
-	d := &dfa{program: p, states: map[string]*state{}, bytes: bytes, visited: make([]bool, len(p.instructions))}
+func newDFA(p *program, m *matcher) *dfa {
+	d := &dfa{program: p, states: map[string]*state{}, matcher: m, visited: make([]bool, len(p.instructions))}
 	d.start = d.stateOf([]int32{p.start}, 0)
 	return d
 }
@@ -48,6 +45,7 @@ func (d *dfa) step(from *state, r rune) *state {
 		return to
 	}
 	var next []int32
+	d.matcher.spend(instructionSteps * len(from.members))
 	for _, member := range from.members {
 		if i := &d.program.instructions[member]; i.set != nil && i.set.contains(r) {
 			next = append(next, i.next)
@@ -62,7 +60,7 @@ func (d *dfa) step(from *state, r rune) *state {
 		from.others = map[rune]*state{}
 	}
 	from.others[r] = to
-	*d.bytes += transitionBytes
+	d.matcher.automatonBytes += transitionBytes
 	return to
 }
 
@@ -74,17 +72,21 @@ func (d *dfa) resolve(from *state, hold conditions) *state {
 			from.resolved = map[conditions]*state{}
 		}
 		from.resolved[hold] = to
-		*d.bytes += transitionBytes
+		d.matcher.automatonBytes += transitionBytes
 	}
 	return to
 }
 
-// stateOf returns the state for the closure of some instructions, and overwrites the slice.
+// stateOf returns the state for the closure of some instructions, and overwrites the slice. After an error the state is dead.
 func (d *dfa) stateOf(instructions []int32, hold conditions) *state {
-	if *d.bytes > maxAutomatonBytes {
-		d.flush()
+	if d.matcher.automatonBytes > maxAutomatonBytes {
+		d.flush() // which the matcher may have dropped
+		d.matcher.flushStates()
 	}
 	members, met := d.closure(instructions, hold)
+	if !d.matcher.spend(stateSteps) {
+		return &state{dead: true}
+	}
 	slices.Sort(members)
 	key := make([]byte, 0, 4*len(members))
 	for _, member := range members {
@@ -98,7 +100,7 @@ func (d *dfa) stateOf(instructions []int32, hold conditions) *state {
 		_, s.conditions = d.closure(slices.Clone(members), ^conditions(0))
 	}
 	d.states[string(key)] = s
-	*d.bytes += stateBytes + memberBytes*len(members)
+	d.matcher.automatonBytes += stateBytes + memberBytes*len(members)
 	return s
 }
 
@@ -112,7 +114,6 @@ func (d *dfa) flush() {
 		forget(d.start)
 	}
 	clear(d.states)
-	*d.bytes = 0
 }
 
 // closure follows forks, and the constraints that hold, from the instructions in reached. It returns the instructions at which
@@ -138,5 +139,6 @@ func (d *dfa) closure(reached []int32, hold conditions) (members []int32, met co
 	for _, at := range reached {
 		d.visited[at] = false
 	}
+	d.matcher.spend(instructionSteps * len(reached))
 	return members, met
 }

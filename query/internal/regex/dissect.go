@@ -2,10 +2,7 @@ package regex
 
 import (
 	"strings"
-	"time"
 	"unicode/utf8"
-
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // dissect records in m.groups what the groups of n capture between begin and end, a text that the automaton of n accepts. It
@@ -13,6 +10,9 @@ import (
 func (m *matcher) dissect(n *node, begin, end int) bool {
 	if n.traits&(captures|references) == 0 {
 		return true
+	}
+	if !m.spend(1) {
+		return false
 	}
 	switch n.op {
 	case opSequence:
@@ -47,7 +47,7 @@ func (m *matcher) dissectSequence(left, right *node, begin, end int) bool {
 		if m.dissectBoth(left, right, begin, mid, end) {
 			return true
 		}
-		if c.exclude(mid); !m.mayBacktrack() {
+		if c.exclude(mid); !m.spend(backtrackSteps) {
 			break
 		}
 	}
@@ -123,7 +123,7 @@ func (m *matcher) dissectRepeat(n *node, begin, end int) bool {
 			c.exclude(from)
 		case !m.allowsIteration(n, count, from, to, end) || failed[key(count+1, to)] || !m.dissectIteration(child, from, to, end):
 			c.exclude(to)
-			m.mayBacktrack()
+			m.spend(backtrackSteps)
 		case to == end:
 			return true
 		default:
@@ -163,6 +163,7 @@ func (m *matcher) repeatsGroup(n *node, text string) bool {
 	if captured == "" {
 		return text == ""
 	}
+	m.spend(len(text))
 	copies := 0
 	for ; text != ""; copies++ {
 		size := len(captured)
@@ -178,18 +179,4 @@ func (m *matcher) repeatsGroup(n *node, text string) bool {
 		text = text[size:]
 	}
 	return copies >= n.min && (n.max == unbounded || copies <= n.max)
-}
-
-// backtracksPerCheck is the number of failed attempts between two readings of the clock.
-const backtracksPerCheck = 32
-
-// mayBacktrack counts a failed attempt. Once the search has backtracked for too long it sets m.err and returns false.
-func (m *matcher) mayBacktrack() bool {
-	switch m.backtracks++; {
-	case m.backtracks == backtracksPerCheck:
-		m.deadline = time.Now().Add(m.regex.maxSearch)
-	case m.backtracks%backtracksPerCheck == 0 && time.Now().After(m.deadline):
-		m.err = sqlstate.New(sqlstate.InvalidPattern, "regular expression failed: the search backtracked for more than %v", m.regex.maxSearch)
-	}
-	return m.err == nil
 }

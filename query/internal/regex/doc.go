@@ -6,9 +6,10 @@
 //
 // # Limits
 //
-// An automaton only approximates a back reference, so the dissection can fail and has to backtrack. Such a search ends after
-// MaxSearch with an error. Equivalence classes and collating elements are single characters. Basic and extended regular
-// expressions (the options b and e) are refused.
+// An automaton only approximates a back reference, so the dissection can fail and has to backtrack. Some patterns also need a
+// new state for each character, or read the rest of the text for each match. Such searches end after MaxSearch with an error.
+// Equivalence classes and collating elements are single characters. Basic and extended regular expressions (the options b and e)
+// are refused.
 //
 // # Concurrency
 //

@@ -97,9 +97,9 @@ func describeMatches(text, pattern, flags string) []string {
 	if err != nil {
 		return []string{"2201B"}
 	}
-	all, err := r.All(text, 0, -1)
+	all, err := allMatches(r, text)
 	if found, _ := r.Match(text); err != nil || found != (len(all) > 0) {
-		return []string{fmt.Sprint("Match and All disagree: ", err)}
+		return []string{fmt.Sprint("Match and Each disagree: ", err)}
 	}
 	var matches []string
 	for _, m := range all {

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// MaxSearch is the maximum time for which the search for one match backtracks.
+// MaxSearch is the time for which the searches in one text may run after they have done the work of freePasses passes over it.
 const MaxSearch = 5 * time.Second
 
 // A Regex is a compiled pattern.
@@ -47,17 +47,19 @@ func (r *Regex) acquire(text string) *matcher {
 	if m == nil {
 		m = &matcher{regex: r, automata: make([][directions]*dfa, r.nodes), looked: make([]offsets, len(r.lookarounds))}
 	}
-	m.text = text
+	m.text, m.credit = text, stepsPerCheck+freePasses*len(text)
 	return m
 }
 
 // release keeps a matcher for reuse, and returns the error of its search.
 func (r *Regex) release(m *matcher) error {
-	err := m.err
+	if m.err != nil {
+		return m.err // its automata may have wrong transitions
+	}
 	m.searchState = searchState{}
 	clear(m.looked)
 	r.matchers.Put(m)
-	return err
+	return nil
 }
 
 // Match reports whether the pattern matches a part of a text.
@@ -70,32 +72,36 @@ func (r *Regex) Match(s string) (bool, error) {
 	return end >= 0, r.release(m)
 }
 
-// All returns up to n matches that begin at the offset from or later, all for a negative n. Each has the offsets of its beginning
-// and end, and of those of its groups, -1 for a group that took no part. After an empty match the search continues after the
-// next character. Constraints such as ^ see the text before from.
-func (r *Regex) All(s string, from, n int) (all [][]int, err error) {
+// Each calls visit with the matches that begin at the offset from or later, until it returns false. A match has the offsets of its
+// beginning and end, and of those of its groups, -1 for a group that took no part. The next search overwrites it. After an empty
+// match the search continues after the next character. Constraints such as ^ see the text before from.
+func (r *Regex) Each(s string, from int, visit func(match []int) bool) error {
 	m := r.acquire(s)
-	for ; n != 0; n-- {
+	for more := true; more; {
 		m.resetGroups()
 		begin, end := m.find(from, false)
 		if end < 0 {
 			break
 		}
 		m.groups[0], m.groups[1] = begin, end
-		all = append(all, m.groups)
+		more = visit(m.groups)
 		if from = end; begin == end {
 			from = nextRune(s, end)
 		}
 	}
-	return all, r.release(m)
+	return r.release(m)
 }
 
-// maxCached is the number of patterns that Cached keeps.
-const maxCached = 256
+// Limits of the patterns that Cached keeps. Compiled, a pattern takes hundreds of times its length.
+const (
+	maxCached      = 256
+	maxCachedBytes = 2 * maxSize
+)
 
 var cached = struct {
 	sync.Mutex
 	patterns map[string]*Regex
+	bytes    int // of the keys
 }{patterns: map[string]*Regex{}}
 
 // Cached is Compile for the letters of PostgreSQL's option arguments. It keeps up to maxCached patterns, as most statements
@@ -123,8 +129,9 @@ func Cached(pattern, letters string) (*Regex, error) {
 	}
 	cached.Lock()
 	defer cached.Unlock()
-	if len(cached.patterns) >= maxCached {
+	if cached.bytes += len(key); len(cached.patterns) >= maxCached || cached.bytes > maxCachedBytes {
 		clear(cached.patterns)
+		cached.bytes = len(key)
 	}
 	cached.patterns[strings.Clone(key)] = r
 	return r, nil

@@ -2,8 +2,10 @@ package regex
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +13,14 @@ import (
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
+
+func allMatches(r *Regex, text string) (all [][]int, err error) {
+	err = r.Each(text, 0, func(m []int) bool {
+		all = append(all, slices.Clone(m))
+		return true
+	})
+	return all, err
+}
 
 // TestMatchesOfPostgreSQL has the answers of PostgreSQL 15's regexp_matches(text, pattern, flags || 'g').
 func TestMatchesOfPostgreSQL(t *testing.T) {
@@ -52,7 +62,7 @@ func TestMatchesOfPostgreSQL(t *testing.T) {
 		require.True(t, f.add(c.flags))
 		r, err := Compile(c.pattern, f)
 		require.NoError(t, err, c.pattern)
-		all, err := r.All(c.text, 0, -1)
+		all, err := allMatches(r, c.text)
 		require.NoError(t, err)
 		var got []string
 		for _, m := range all {
@@ -86,14 +96,6 @@ func TestInvalidPatterns(t *testing.T) {
 	}
 }
 
-func TestBacktrackingEndsAtItsDeadline(t *testing.T) {
-	r, err := Compile(`^(a*)(a*)(a*)(a*)\1\1\2\2\2\2\2\3\3\3\4\4\4\4\4$`, Flags{})
-	require.NoError(t, err)
-	r.maxSearch = 0
-	_, err = r.Match(strings.Repeat("a", 1001))
-	require.ErrorContains(t, err, "backtracked for more than")
-}
-
 // A failing search reads the text a few times, not once for each offset.
 func TestSearchIsLinear(t *testing.T) {
 	r, err := Compile(`a*b|c`, Flags{})
@@ -117,4 +119,63 @@ func TestAutomataStayWithinTheirMemory(t *testing.T) {
 	_, end := m.find(0, false)
 	require.Equal(t, len(m.text), end)
 	require.LessOrEqual(t, len(m.automaton(r.root, forward).states), maxAutomatonBytes/stateBytes+1)
+}
+
+// Searches that are not linear in the text end at their deadline. Ordinary ones have none.
+func TestCostlySearchesEndAtTheirDeadline(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	noise := make([]byte, 20_000)
+	for i := range noise {
+		noise[i] = "ab"[random.IntN(2)]
+	}
+	search := func(pattern, text string) error {
+		r, err := Compile(pattern, Flags{})
+		require.NoError(t, err)
+		r.maxSearch = 0
+		_, err = allMatches(r, text)
+		return err
+	}
+	for pattern, text := range map[string]string{
+		`^(a*)(a*)(a*)(a*)\1\1\2\2\2\2\2\3\3\3\4\4\4\4\4$`: strings.Repeat("a", 1001),
+		`a|a*b`: strings.Repeat("a", 5000), `^(a|a*b)*$`: strings.Repeat("a", 5000), strings.Repeat("(a*)", 500): "a",
+		`^.*a.{200}c`: string(noise), `(?<=a.{200})c`: string(noise) + "c", `(?=.{200}a)c`: string(noise) + "c",
+	} {
+		require.ErrorContains(t, search(pattern, text), "took more than", pattern)
+	}
+	for _, pattern := range []string{``, `(\w+)@(\w+)`, `\m(.)\1`, `(?<=@)\w+`, `^(\S+\s*)*$`} {
+		require.NoError(t, search(pattern, strings.Repeat("ann@example wrote ", 2000)), pattern)
+	}
+}
+
+// The limits hold for all automata of a matcher together.
+func TestAutomataOfManyGroupsStayWithinTheirMemory(t *testing.T) {
+	r, err := Compile(strings.Repeat("(a*)", 30)+"(?:(?:b{200}){200})?", Flags{})
+	require.NoError(t, err)
+	r.maxSearch = time.Hour
+	m := r.acquire("a")
+	m.resetGroups()
+	_, end := m.find(0, false)
+	require.Equal(t, 1, end)
+	instructions := 0
+	for _, automata := range m.automata {
+		for _, d := range automata {
+			if d != nil {
+				instructions += len(d.program.instructions)
+			}
+		}
+	}
+	require.LessOrEqual(t, instructions, maxInstructions)
+
+	other := m.automaton(r.root, backward)
+	m.automatonBytes = maxAutomatonBytes + 1
+	m.automaton(r.root, backward|unanchored)
+	require.Empty(t, other.states)
+}
+
+func TestCacheKeepsFewLongPatterns(t *testing.T) {
+	for _, last := range []string{"a", "b", "c"} {
+		_, err := Cached("(?#"+strings.Repeat("-", maxSize-10)+")"+last, "")
+		require.NoError(t, err)
+	}
+	require.LessOrEqual(t, len(cached.patterns), 2)
 }

@@ -19,15 +19,6 @@ func (o offsets) has(at int) bool {
 
 func newOffsets(first, last int) offsets { return offsets{first, make([]uint64, (last-first)>>6+1)} }
 
-// automaton returns the automaton of a node, which it compiles on first use.
-func (m *matcher) automaton(n *node, d direction) *dfa {
-	slot := &m.automata[n.index][d]
-	if *slot == nil {
-		*slot = newDFA(compileProgram(n.pattern, d), &m.automatonBytes)
-	}
-	return *slot
-}
-
 // A choice selects among the offsets at which a match can end.
 type choice struct {
 	low, high int // inclusive
@@ -44,7 +35,8 @@ func (c *choice) exclude(end int) {
 	}
 }
 
-// chooseEnd returns the preferred end of a match of n that begins at an offset, or -1. It adds what it read to m.scanned.
+// chooseEnd returns the preferred end of a match of n that begins at an offset, or -1, also after an error. It adds what it read to
+// m.scanned.
 func (m *matcher) chooseEnd(n *node, begin int, c choice) int {
 	d, text, end, at := m.automaton(n, forward), m.text, -1, begin
 	for s := d.start; at <= c.high && !s.dead; {
@@ -66,7 +58,9 @@ func (m *matcher) chooseEnd(n *node, begin int, c choice) int {
 			s, at = d.step(s, r), at+size
 		}
 	}
-	m.scanned += at - begin
+	if m.scanned += at - begin; !m.spend(at - begin) {
+		return -1
+	}
 	return end
 }
 
@@ -77,8 +71,8 @@ func (m *matcher) matchesExactly(n *node, begin, end int) bool {
 
 // beginnings returns the offsets from low on at which a match of n begins that ends at end. With unanchored it may end earlier.
 func (m *matcher) beginnings(n *node, how direction, low, end int) offsets {
-	d, text, found := m.automaton(n, backward|how), m.text, newOffsets(low, end)
-	for s, at := d.start, end; at >= low && !s.dead; {
+	d, text, found, at := m.automaton(n, backward|how), m.text, newOffsets(low, end), end
+	for s := d.start; at >= low && !s.dead; {
 		if m.isConstrained(s, at) {
 			s = m.passConstraints(d, s, at)
 		}
@@ -95,6 +89,7 @@ func (m *matcher) beginnings(n *node, how direction, low, end int) offsets {
 			s, at = d.step(s, r), at-size
 		}
 	}
+	m.spend(end - at + len(found.words))
 	return found
 }
 
@@ -105,7 +100,7 @@ func (m *matcher) ends(n *node) offsets {
 		if s = m.passConstraints(d, s, at); s.accepts {
 			found.add(at)
 		}
-		if at == len(m.text) {
+		if at == len(m.text) || m.err != nil {
 			return found
 		}
 		r, size := utf8.DecodeRuneInString(m.text[at:])

@@ -10,8 +10,10 @@ import (
 type matcher struct {
 	regex          *Regex
 	automata       [][directions]*dfa // by the index of a node
-	automatonBytes int
-	looked         []offsets // where the pattern of each lookaround constraint matches in text; computed on first use
+	compiled       []*dfa             // those in automata
+	instructions   int                // of their programs
+	automatonBytes int                // estimated size of their states
+	looked         []offsets          // where the pattern of each lookaround constraint matches in text; computed on first use
 	searchState
 }
 
@@ -22,7 +24,7 @@ type searchState struct {
 	candidates offsets // where a match can begin
 	scanned    int     // bytes that chooseEnd has read
 	wasted     int     // bytes read from offsets at which no match begins
-	backtracks int     // failed attempts for this match
+	credit     int     // steps until the next reading of the clock
 	deadline   time.Time
 	err        error
 }
@@ -31,7 +33,6 @@ type searchState struct {
 // that is cheapest to find. It sets m.groups unless that is nil, which it may be for a pattern without back references.
 func (m *matcher) find(from int, anyEnd bool) (begin, end int) {
 	root := m.regex.root
-	m.backtracks = 0
 	for begin = m.nextCandidate(from); begin >= 0 && m.err == nil; begin = m.nextCandidate(nextRune(m.text, begin)) {
 		m.scanned = 0
 		c := choice{low: begin, high: len(m.text), shortest: anyEnd || root.traits&shortest != 0}
@@ -39,12 +40,13 @@ func (m *matcher) find(from int, anyEnd bool) (begin, end int) {
 			if m.groups == nil || m.dissect(root, begin, end) {
 				return begin, end
 			}
-			if c.exclude(end); !m.mayBacktrack() {
+			if c.exclude(end); !m.spend(backtrackSteps) {
 				break
 			}
 		}
-		// Trying each offset is quadratic at worst. One backward pass finds all beginnings, once that is cheaper.
-		if m.wasted += m.scanned; m.wasted > len(m.text) && m.candidates.words == nil && !m.regex.anchored {
+		// Trying each offset is quadratic at worst. One backward pass finds all beginnings, once that is cheaper. Its states
+		// grow with the pattern.
+		if m.wasted += m.scanned; m.wasted > len(m.text)*min(1+root.pattern.size/256, freePasses/2) && m.candidates.words == nil && !m.regex.anchored {
 			m.candidates = m.beginnings(root, unanchored, begin, len(m.text))
 		}
 	}
@@ -80,9 +82,12 @@ func (m *matcher) nextCandidate(at int) int {
 	return at
 }
 
-// resetGroups gives the matcher a new list of groups, none of which has captured anything.
+// resetGroups gives the matcher a list of groups, none of which has captured anything.
 func (m *matcher) resetGroups() {
-	m.groups = make([]int, 2*(m.regex.Groups+1))
+	if m.groups == nil {
+		m.groups = make([]int, 2*(m.regex.Groups+1))
+	}
+	m.spend(len(m.groups))
 	for i := range m.groups {
 		m.groups[i] = -1
 	}
