@@ -16,11 +16,7 @@ func extract(a args) (value.Value, error) {
 
 // datePart implements date_part, the older form of extract, which returns a float.
 func datePart(a args) (value.Value, error) {
-	v, err := extract(a)
-	if err != nil {
-		return v, err
-	}
-	return value.Cast(v, value.Type{Kind: value.Float8})
+	return value.ExtractFloat(strings.ToLower(a[0].Text()), a[1])
 }
 
 func dateTrunc(a args) (value.Value, error) {

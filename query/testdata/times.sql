@@ -38,3 +38,7 @@ select '2001-02-03t04050'::timestamp;
 select interval '1537228672809129302-0';
 select interval '178956970-7', interval '-178956970-7';
 select to_date('21 00', 'CC YY'), to_date('21', 'CC'), to_date('21 05', 'CC YY'), to_date('21 1999', 'CC YYYY'), to_date('21 0', 'CC Y'), to_date('21 123', 'CC YYY');
+-- date_part adds floats, which shows in the last digit.
+select date_part('epoch', i)::text, date_part('second', i)::text, date_part('ms', i)::text, date_part('second', timestamp '1960-01-01' + i)::text, date_part('ms', time '00:00' + i)::text
+from generate_series(-20, 20) n, lateral (select n * interval '1.234567 s' + n * interval '5 months') v(i) order by n;
+select date_part('epoch', interval '1 day -86399.9 s')::text, date_part('second', timestamp 'infinity');

@@ -27,6 +27,30 @@ func errUnitNotSupported(name string, k Kind) error {
 // secondsAsNumeric converts microseconds to seconds, as a numeric with six digits after the decimal point.
 func secondsAsNumeric(micros int64) Value { return NewDecimal(DecimalOf(micros, 6)) }
 
+// ExtractFloat is Extract for date_part. Like PostgreSQL it adds the parts of a field as floats, so the result is not always the
+// float that is nearest to that of Extract.
+func ExtractFloat(name string, v Value) (Value, error) {
+	exact, err := Extract(name, v)
+	if err != nil || exact.IsNull() {
+		return exact, err
+	}
+	switch field := fieldName(name); {
+	case field == "epoch" && v.kind == Interval:
+		p := v.Period()
+		years, months := int64(p.Months/12)*8766*3600, int64(p.Months%12)*720*3600
+		return NewFloat(float64(p.Micros)/microsPerSecond + float64(years) + float64(months) + float64(int64(p.Days)*86_400)), nil
+	case field == "second" || field == "millisecond":
+		micros, _ := Extract("microsecond", v) // which v has, as it has seconds
+		us, unit := micros.Number().Coefficient().Int64(), int64(microsPerSecond)
+		if field == "millisecond" {
+			unit = 1000
+		}
+		fraction := us % microsPerSecond
+		return NewFloat(float64((us-fraction)/unit) + float64(fraction)/float64(unit)), nil
+	}
+	return Cast(exact, Type{Kind: Float8})
+}
+
 // Extract returns a field of a date, timestamp or interval, as EXTRACT does. Seconds have six digits after the decimal
 // point. For an infinite value see extractFromInfinity.
 func Extract(name string, v Value) (Value, error) {
