@@ -15,6 +15,9 @@ const SearchConfiguration = "regconfig in"
 // CompareQueries orders two values of tsquery, and returns -1, 0 or 1.
 const CompareQueries = "tsquery_cmp"
 
+// UnmarkedQuery returns the form of a tsquery that = compares: without weights and prefix marks.
+const UnmarkedQuery = "unmarked tsquery"
+
 const tsvector, tsquery = value.TSVector, value.TSQuery
 
 // configuredFunctions take a text, and a configuration before it that can be left out.
@@ -119,6 +122,10 @@ var queryFunctions = []Scalar{
 	{Name: CompareQueries, Args: kind{tsquery, tsquery}, Result: int4, call: onQueries(func(q, o *textsearch.Query) value.Value {
 		return value.NewInt(int4, int64(q.Compare(o)))
 	})},
+	{Name: UnmarkedQuery, Args: kind{tsquery}, Result: tsquery, call: func(a args) (value.Value, error) {
+		q, err := queryOf(a[0])
+		return queryValue(q.Unmarked(), err)
+	}},
 	{Name: "querytree", Args: kind{tsquery}, Result: text, call: func(a args) (value.Value, error) {
 		q, err := queryOf(a[0])
 		if q != nil && q.Indexable() == nil {

@@ -47,11 +47,11 @@ func headline(c *textsearch.Configuration, a args) (value.Value, error) {
 	if err != nil {
 		return value.Value{}, err
 	}
-	excerpt := func(s string) string { return c.Headline(s, q, options) }
 	if a[0].Kind() == text {
-		return value.NewText(excerpt(a[0].Text())), nil
+		excerpt, err := c.Headline(a[0].Text(), q, options)
+		return value.NewText(excerpt), err
 	}
-	t, err := jsonb.Text(a[0].String()).MapStrings(excerpt)
+	t, err := jsonb.Text(a[0].String()).MapStrings(func(s string) (string, error) { return c.Headline(s, q, options) })
 	if err != nil || a[0].Kind() == value.JSON {
 		return value.NewJSON(string(t)), err
 	}

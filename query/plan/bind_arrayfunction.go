@@ -212,7 +212,7 @@ func (b *binder) anyOfElements(name string, left, right *Expr, all bool, at int)
 	if c.Kind() != value.Bool {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean").At(at)
 	}
-	if c.Op == Compare { // use a registered function, which other nodes can run; convert both sides as for the operator
+	if c.Op == Compare && item.Kind() != value.TSQuery { // use a registered function, which other nodes can run; convert both sides as for the operator
 		if c.Args[0] != place {
 			x = convert(x, c.Args[0].Type)
 		}

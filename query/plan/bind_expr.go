@@ -237,7 +237,10 @@ func (b *binder) subquery(s *scope, l *pgquery.SubLink) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if right != column {
+	if left.Kind() == value.TSQuery && t != Equal && t != NotEqual {
+		return nil, b.unsupported(l, "operator "+name+" of tsquery with a subquery")
+	}
+	if left, right = equalityOperand(left), equalityOperand(right); right != column {
 		rel = &Project{Input: rel, Columns: []Computed{{b.newID(), right}}}
 	}
 	op := AnyOf

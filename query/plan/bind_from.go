@@ -233,7 +233,7 @@ func (b *binder) joinUsing(join *Join, j *pgquery.JoinExpr, ls, rs []*source) (R
 		if err != nil {
 			return nil, nil, err
 		}
-		on = append(on, &Expr{Op: Compare, Type: boolean, Args: []*Expr{x, y}})
+		on = append(on, &Expr{Op: Compare, Type: boolean, Args: []*Expr{equalityOperand(x), equalityOperand(y)}})
 		e := mergedColumn(j.Jointype, x, y)
 		id := e.ID // keeps the statistics of that side's column
 		if e.Op != Column {

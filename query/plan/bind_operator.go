@@ -54,7 +54,7 @@ func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		e := &Expr{Op: Distinct, Type: boolean, Args: []*Expr{l, r}, At: at}
+		e := &Expr{Op: Distinct, Type: boolean, Args: []*Expr{equalityOperand(l), equalityOperand(r)}, At: at}
 		if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT {
 			e = not(e)
 		}
@@ -108,7 +108,7 @@ func (b *binder) compare(t Test, left, right *Expr, at int) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Expr{Op: Compare, Type: boolean, Test: t, Args: []*Expr{l, r}, At: at}, nil
+	return &Expr{Op: Compare, Type: boolean, Test: t, Args: []*Expr{equalityOperand(l), equalityOperand(r)}, At: at}, nil
 }
 
 // nonComparisonOperator binds an operator that is neither a comparison nor LIKE: arithmetic, concatenation, and those

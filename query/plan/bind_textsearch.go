@@ -57,6 +57,14 @@ func (b *binder) compareQueries(left, right *Expr, at int) (order, zero *Expr, e
 	return order, &Expr{Op: Constant, Type: value.Type{Kind: value.Int4}, Value: value.NewInt(value.Int4, 0), At: at}, err
 }
 
+// equalityOperand returns what = compares of an expression: the expression itself, unless it is a tsquery.
+func equalityOperand(e *Expr) *Expr {
+	if e.Kind() != value.TSQuery {
+		return e
+	}
+	return &Expr{Op: Call, Type: e.Type, Func: function.Scalars(function.UnmarkedQuery)[0], Args: []*Expr{e}, At: e.At}
+}
+
 // hasOperatorFunctions reports whether the operators of a kind are implemented as functions named like the operator.
 func hasOperatorFunctions(k value.Kind) bool {
 	return k == value.TSVector || k == value.TSQuery || k.BitString()

@@ -45,3 +45,8 @@ select a, b, a < b, a >= b, a @> b, a <@ b from unnest(array['a', 'b', 'zz', 'b 
   lateral (select x::tsquery a, y::tsquery b) q order by x, y;
 select querytree('a & !b'), querytree('a | !b'), querytree(''), querytree('(a <2> b) & (!c | d)'), 'a:1dc'::tsvector, ts_filter('a:1A,2 b:3B c', '{a,d}');
 select ts_filter('a:1', '{x}');
+-- Equality of queries ignores weights and prefix marks.
+select q = 'a', q <> 'a', q in ('a', 'z'), q is distinct from 'a', nullif(q, 'a'), case q when 'a' then 1 end, q = any (array['a'::tsquery]),
+  q < any (array['b & c'::tsquery]), q in (select 'a:B'::tsquery), q <> all (select 'a:B'::tsquery)
+from (values (1, 'a:*'::tsquery), (2, 'a:A'), (3, 'b'), (4, 'a & b'), (5, null)) v(i, q) order by i;
+select q from (values ('a:*'::tsquery), ('b')) v(q) join (values ('a:A'::tsquery)) w(q) using (q);

@@ -24,7 +24,7 @@ func (t Text) EachScalar(visit func(of Type, text string)) error {
 }
 
 // MapStrings returns the document without blanks, and with each string other than a key replaced by its result of with.
-func (t Text) MapStrings(with func(string) string) (Text, error) {
+func (t Text) MapStrings(with func(string) (string, error)) (Text, error) {
 	var b []byte
 	for l := (lexer{text: string(t), decode: true}); ; {
 		if err := l.next(); err != nil || l.token == endToken {
@@ -34,7 +34,11 @@ func (t Text) MapStrings(with func(string) string) (Text, error) {
 		case l.atKey():
 			b = AppendQuoted(b, l.str)
 		case l.token == stringToken:
-			b = AppendQuoted(b, with(l.str))
+			s, err := with(l.str)
+			if err != nil {
+				return "", err
+			}
+			b = AppendQuoted(b, s)
 		default:
 			b = append(b, l.text[l.start:l.end]...)
 		}

@@ -2,10 +2,11 @@ package textsearch
 
 import (
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/blevesearch/snowballstem"
+
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // A role is what a token means for a headline.
@@ -53,11 +54,32 @@ type headline struct {
 	HeadlineOptions
 	query  *Query
 	tokens []headlineToken
+	steps  int // the work so far, roughly in tokens and query nodes visited
+}
+
+// Limits of a headline, which cannot be cancelled. Its work is the product of matches, MaxWords and the size of the query.
+const (
+	maxHeadlineSteps   = 1 << 27
+	maxRepeatedMatches = 1 << 20
+)
+
+func errHeadlineTooComplex() error {
+	return sqlstate.New(sqlstate.ProgramLimit, "headline is too complex").With("", "Use a shorter document or query, or lower MaxWords and MaxFragments.")
+}
+
+// spend counts steps, and reports whether the headline is still within maxHeadlineSteps.
+func (h *headline) spend(steps int) bool {
+	h.steps += steps
+	return h.steps <= maxHeadlineSteps
 }
 
 // Headline implements ts_headline: it returns an excerpt of a text in which the words of a query are marked.
-func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) string {
-	h := headline{o, q, c.headlineTokens(text, q.appendOperands(nil))}
+func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) (string, error) {
+	tokens, err := c.headlineTokens(text, q.appendOperands(nil))
+	if err != nil {
+		return "", err
+	}
+	h := headline{HeadlineOptions: o, query: q, tokens: tokens}
 	switch {
 	case o.maxFragments != 0:
 		h.showFragments()
@@ -66,12 +88,15 @@ func (c *Configuration) Headline(text string, q *Query, o HeadlineOptions) strin
 	default:
 		h.showBestExcerpt()
 	}
-	return h.String()
+	if h.steps > maxHeadlineSteps {
+		return "", errHeadlineTooComplex()
+	}
+	return h.String(), nil
 }
 
 // headlineTokens returns all tokens of a text, with the operands that they match.
-func (c *Configuration) headlineTokens(text string, operands []*Query) (list []headlineToken) {
-	position, env := 0, snowballstem.NewEnv("")
+func (c *Configuration) headlineTokens(text string, operands []*Query) (list []headlineToken, _ error) {
+	position, repeats, env := 0, 0, snowballstem.NewEnv("")
 	for t := (tokenizer{text: text}); t.at < len(text); {
 		kind, token := t.next()
 		if len(token) > maxLexemeBytes {
@@ -83,6 +108,9 @@ func (c *Configuration) headlineTokens(text string, operands []*Query) (list []h
 			lexeme := c.lexeme(kind, token, env)
 			for _, q := range operands {
 				if lexeme == q.word || q.prefix && strings.HasPrefix(lexeme, q.word) {
+					if next.repeated {
+						repeats++
+					}
 					next.operand, next.position = q, min(position, maxPosition)
 					list, next.repeated = append(list, next), true
 				}
@@ -90,13 +118,15 @@ func (c *Configuration) headlineTokens(text string, operands []*Query) (list []h
 		}
 		if !next.repeated {
 			list = append(list, next)
+		} else if repeats > maxRepeatedMatches {
+			return nil, errHeadlineTooComplex()
 		}
 	}
-	return list
+	return list, nil
 }
 
 // covers returns, for each matching token, the shortest range of tokens that begins there and satisfies the query. Ranges are
-// inclusive, and much longer ones than a headline are left out.
+// inclusive, and much longer ones than a headline are left out. The sequence ends early at maxHeadlineSteps.
 func (h *headline) covers() iter.Seq2[int, int] {
 	var matching []int
 	for i := range h.tokens {
@@ -104,17 +134,21 @@ func (h *headline) covers() iter.Seq2[int, int] {
 			matching = append(matching, i)
 		}
 	}
-	longest := max(10*h.maxWords, 100) * max(h.maxFragments, 1)
+	longest := max(10*h.maxWords, 100) * min(max(h.maxFragments, 1), len(h.tokens))
+	nodes := h.query.Nodes()
 	return func(yield func(int, int) bool) {
 		for i, first := range matching {
 			positions := map[*Query][]int{}
-			for _, last := range matching[i:] {
+			for n, last := range matching[i:] {
 				if last-first >= longest {
 					break
 				}
+				if !h.spend(nodes + n/64) { // a phrase reads the positions
+					return
+				}
 				t := &h.tokens[last]
-				if !slices.Contains(positions[t.operand], t.position) {
-					positions[t.operand] = append(positions[t.operand], t.position)
+				if list := positions[t.operand]; len(list) == 0 || list[len(list)-1] != t.position {
+					positions[t.operand] = append(list, t.position)
 				}
 				if h.query.matchesAt(positions) {
 					if !yield(first, last) {

@@ -13,6 +13,7 @@ type excerpt struct {
 
 // count adds token i to the words and matches of e, or subtracts it if sign is -1.
 func (h *headline) count(e *excerpt, i, sign int) {
+	h.steps++
 	if h.tokens[i].role <= weakWord {
 		e.words += sign
 	}
@@ -78,12 +79,15 @@ func (h *headline) shorten(e *excerpt, coverEnd int) {
 	}
 }
 
+// candidateSteps is the price of a candidate for a fragment. It limits their memory.
+const candidateSteps = 32
+
 // showFragments shows the fragments with the most matches in the fewest words, as far as they do not overlap. Without one it shows
 // the beginning of the document.
 func (h *headline) showFragments() {
 	var candidates, chosen []excerpt
 	for first, last := range h.covers() {
-		for first <= last {
+		for first <= last && h.spend(candidateSteps) {
 			e := h.nextFragment(first, last)
 			candidates, first = append(candidates, e), e.last+1
 		}
@@ -91,7 +95,7 @@ func (h *headline) showFragments() {
 	slices.SortStableFunc(candidates, func(a, b excerpt) int { return cmp.Or(b.matches-a.matches, a.words-b.words) })
 	for _, e := range candidates {
 		overlaps := func(o excerpt) bool { return e.first <= o.last && o.first <= e.last }
-		if len(chosen) < h.maxFragments && !slices.ContainsFunc(chosen, overlaps) {
+		if len(chosen) < h.maxFragments && h.spend(len(chosen)) && !slices.ContainsFunc(chosen, overlaps) {
 			h.stretch(&e)
 			h.show(e.first, e.last)
 			chosen = append(chosen, e)

@@ -72,3 +72,11 @@ func (q *Query) Indexable() *Query {
 	}
 	return cmp.Or(left, right)
 }
+
+// Unmarked returns the query without weights and prefix marks. Two queries are equal if these have the same text.
+func (q *Query) Unmarked() *Query {
+	if q == nil {
+		return nil
+	}
+	return &Query{op: q.op, left: q.left.Unmarked(), right: q.right.Unmarked(), distance: q.distance, word: q.word}
+}
