@@ -160,7 +160,7 @@ func TestErrors(t *testing.T) {
 func TestRefusedAssignmentsToSubscripts(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()
 	defer s.Close(t.Context())
-	refused := []string{"!0A000"}
+	refused := []string{"!42804"}
 	play(t, s, []step{
 		{"create table t (id int primary key, a int[], j jsonb)", nil},
 		{"insert into t values (1, '{1,2}', '{}')", nil},

@@ -29,7 +29,7 @@ func TestEachStatementIsChecked(t *testing.T) {
 	for _, sql := range []string{
 		"create role keeper", "create role intruder login", "create table secret (id serial primary key, v text)", "insert into secret (v) values ('a')",
 		"create table mine (id int primary key, v text)", "alter table mine owner to intruder", "create schema app",
-		"create type mood as enum ()", "create domain positive as int", "create database other",
+		"create type mood as enum ()", "create type pair as (a int)", "create domain positive as int", "create database other",
 		"create function kept() returns trigger language plpgsql as 'begin return new; end'", "create table watched (id int)",
 		"create trigger kept after delete on watched execute function kept()",
 	} {
