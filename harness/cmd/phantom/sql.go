@@ -173,10 +173,16 @@ func (s *shell) runScript(ctx context.Context, text string) error {
 			end = len(text)
 		}
 		if isCommand(text) {
-			if last, err := s.runCommand(ctx, strings.TrimSpace(text[:end])); last || err != nil {
+			line, rest := strings.TrimSpace(text[:end]), text[end:]
+			if s.inline && copiesFromScript(line) {
+				var rows string
+				rows, rest = cutCopyData(text)
+				s.rows = strings.NewReader(rows)
+			}
+			if last, err := s.runCommand(ctx, line); last || err != nil {
 				return err
 			}
-			text = text[end:]
+			text = rest
 			continue
 		}
 		// Read up to the next command, which is a line outside a statement.

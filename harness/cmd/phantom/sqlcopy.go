@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,13 @@ func isClientCopy(statement string) (in, copies bool) {
 	return c.GetIsFrom(), c != nil && c.Filename == "" && !c.IsProgram
 }
 
+// copiesFromScript reports whether a line is a \copy from stdin.
+func copiesFromScript(line string) bool {
+	arg, found := strings.CutPrefix(line, `\copy `)
+	_, in, file, _, err := splitCopy(strings.Trim(arg, " ;"))
+	return found && err == nil && in && file == ""
+}
+
 // copyFile runs \copy: a COPY whose rows are in a file of this machine.
 func (s *shell) copyFile(ctx context.Context, arg string) (err error) {
 	of, in, name, options, err := splitCopy(arg)
@@ -45,12 +53,18 @@ func (s *shell) copyFile(ctx context.Context, arg string) (err error) {
 	}
 	c := &copyCommand{sql: "copy " + of + " to stdout " + options}
 	if in {
+		c.sql = "copy " + of + " from stdin " + options
+	}
+	if name == "" {
+		return s.runStatement(ctx, c.sql)
+	}
+	if in {
 		f, err := os.Open(name)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		c.sql, c.from = "copy "+of+" from stdin "+options, f
+		c.from = f
 		return s.copy(ctx, c)
 	}
 	f, err := os.Create(name)
@@ -84,6 +98,7 @@ func (s *shell) copy(ctx context.Context, c *copyCommand) error {
 }
 
 // splitCopy divides the argument of \copy at the name of the file: TABLE from FILE OPTIONS, or (QUERY) to FILE OPTIONS.
+// file is empty for stdin and stdout.
 func splitCopy(arg string) (of string, in bool, file, options string, err error) {
 	wrong := fmt.Errorf(`\copy %s: expected TABLE from FILE or TABLE to FILE, followed by the options of COPY`, arg)
 	depth, quote := 0, byte(0)
@@ -104,8 +119,12 @@ func splitCopy(arg string) (of string, in bool, file, options string, err error)
 			if in = strings.EqualFold(word, "from"); !in && !strings.EqualFold(word, "to") {
 				continue
 			}
-			if file, options = cutFileName(strings.TrimSpace(rest)); file == "" {
+			rest = strings.TrimSpace(rest)
+			if file, options = cutFileName(rest); file == "" {
 				return "", false, "", "", wrong
+			}
+			if rest[0] != '\'' && slices.Contains([]string{"stdin", "stdout", "pstdin", "pstdout"}, strings.ToLower(file)) {
+				file = ""
 			}
 			return arg[:i], in, file, options, nil
 		}
