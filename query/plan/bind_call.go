@@ -194,8 +194,8 @@ func (b *binder) valueFunction(f *pgquery.SQLValueFunction) (*Expr, error) {
 	if name := sessionNames[f.Op]; name != "" {
 		return b.callFunction(name, nil, b.positionOf(f.Location))
 	}
-	if clockNames[f.Op] == "" {
-		return nil, b.unsupported(f, "this function")
+	if clockNames[f.Op] == "" { // only CURRENT_TIME is left
+		return nil, b.unsupported(f, "current_time, a time with time zone,")
 	}
 	e := &Expr{Op: Now, Type: value.Type{Kind: value.Timestamp}, At: b.positionOf(f.Location)}
 	switch f.Op {
