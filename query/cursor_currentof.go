@@ -54,6 +54,9 @@ func (s *Session) cursorKey(name string, t *catalog.Table) ([]value.Value, error
 		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q has multiple FOR UPDATE/SHARE references to table %q", name, t.Name)
 	case c.at == 0 || c.beyond:
 		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q is not positioned on a row", name)
+	case locks[0].Table.ID != t.ID, !slices.Equal(locks[0].Table.Key, t.Key): // ALTER TABLE has rewritten the rows
+		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was altered or truncated after cursor %q was declared", t.Name, name).
+			With("", "Declare the cursor again.")
 	case c.locked.rekeyed[oid], c.locked.lost[c.locked.rowKey(t, c.at)]:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF is not supported after rows of table %q were deleted or got another primary key", t.Name).
 			With("", "Name the row by its primary key.")

@@ -12,6 +12,12 @@ func TestCurrentOfChangesNoOtherRow(t *testing.T) {
 			{free, nil}, {"insert into t values (1, 'new')", nil}, {"delete from t where current of c", []string{"!0A000"}}, {"rollback", nil},
 		})
 	}
+	for _, alter := range []string{"alter id type bigint using 3 - id", "drop constraint t_pkey, add primary key (id, v)"} {
+		play(t, s, []step{
+			{"begin", nil}, {"insert into t values (2, 'other')", nil}, {"declare c cursor for select v from t order by id for update", nil}, {"fetch c", []string{"old"}},
+			{"alter table t " + alter, nil}, {"delete from t where current of c", []string{"!55006"}}, {"rollback", nil},
+		})
+	}
 	play(t, s, []step{
 		{"begin", nil}, {"declare c cursor for select v from t", nil}, {"fetch c", []string{"old"}},
 		{"delete from t where current of c", []string{"!0A000"}}, {"rollback", nil},
