@@ -91,7 +91,10 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 			return 0, err
 		}
 	}
-	st.fired = nil
+	var written []changedRow
+	if st.fired = nil; st.staleReads != nil { // now for the calls of DO UPDATE
+		st.staleReads = newStaleReads(c)
+	}
 	mine := map[string]bool{} // keys of the rows that this statement has written
 	for i, row := range rows {
 		if err := completeRow(t, row[:n], true, rand.Int64()); err != nil {
@@ -132,13 +135,18 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 		if err := st.recordUpsert(ctx, t, foreign, old[:min(n, len(old))], row[:n]); err != nil {
 			return 0, err
 		}
-		mine[t.RowKey(row[:n])] = true
+		if mine[t.RowKey(row[:n])] = true; st.staleReads != nil {
+			written = append(written, changedRow{old, row})
+		}
 		if r.Changed++; old != nil {
 			updated++
 		}
 		if c.Returns {
 			r.Rows = append(r.Rows, row[n:])
 		}
+	}
+	if err := st.staleReads.checkUpserted(written); err != nil {
+		return 0, err
 	}
 	return updated, st.finishUpsert(ctx, c, d, foreign)
 }

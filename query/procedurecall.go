@@ -118,7 +118,8 @@ func (c *procedureCalls) callForRows(ctx context.Context, call *function.UserCal
 
 // runFunction runs the body of a function. emit receives nil for a row that is null.
 func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error {
-	defer c.st.watchCall(of)()
+	emit, done := c.st.watchCall(of, emit)
+	defer done()
 	body, err := c.parsedBody(of)
 	if err != nil {
 		return err

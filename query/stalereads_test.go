@@ -14,3 +14,26 @@ func TestVolatileFunctionMissesNoChanges(t *testing.T) {
 		{"update t set n = most() + 1 returning n", []string{"4", "4"}},
 	})
 }
+
+// A function that searches only for rows that its statement has not changed yet sees the same as in PostgreSQL.
+func TestVolatileFunctionSearchesOtherRows(t *testing.T) {
+	refused := []string{"!0A000"}
+	play(t, boot(t, 1, 0).engines[0].Session(), []step{
+		{"create table t (id int primary key, slug varchar(40), n int)", nil},
+		{`create function free(s text) returns text language plpgsql as $$ begin
+			while exists (select from t where slug = s) loop s := s || '+'; end loop; return s; end $$`, nil},
+		{"create function n_of(i int) returns int language sql as 'select n from t where id = i'", nil},
+		{"alter table t alter slug set default free(md5(random()::text))", nil},
+		{"insert into t (id, n) select i, i from generate_series(1, 3) i", nil},
+		{"insert into t values (4, 'a', 4), (5, default, 5), (6, default, 6)", nil},
+		{"insert into t values (7, free('a'), 7), (8, free('b'), 8) returning slug", []string{"a+", "b"}},
+		{"insert into t values (9, free('a')), (10, free('a'))", refused},
+		{"insert into t values (9, 'c'), (10, free('d')), (11, free('c'))", refused},
+		{"update t set n = n_of(id) + 1", nil}, {"select sum(n) from t", []string{"44"}},
+		{"update t set n = n_of(3 - id) where id < 3", refused},
+		{"insert into t select i, null, n_of(i - 1) from generate_series(20, 21) i", refused},
+		{"insert into t select i, null, n_of(i - 19) from generate_series(20, 21) i returning n", []string{"2", "3"}},
+		{"insert into t values (1), (2) on conflict (id) do update set n = n_of(1) + 1", refused},
+		{"insert into t values (1), (2) on conflict (id) do update set n = n_of(t.id) + 1 returning n", []string{"3", "4"}},
+	})
+}

@@ -132,7 +132,11 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 	}
 	rows, err := st.queryRows(ctx, tx, p.query, now)
 	if err == nil && st.staleReads != nil {
-		err = st.staleReads.check(len(rows) > 1 || st.spool != nil && st.spool.more != nil)
+		all := changedRows{e: st.e, rows: rows}
+		if st.spool != nil {
+			all.more = st.spool.more
+		}
+		err = st.staleReads.checkRows(&all)
 	}
 	if err == nil {
 		err = st.writeCTEChanges(ctx, tx, c, rows)
@@ -156,10 +160,10 @@ func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, n
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) error {
 	c := p.change
 	if st.watched != nil {
-		st.watched.noteReads(p.needs)
+		st.watched.noteReads(p, st.args)
 	}
 	if c != nil && p.query.bound.Procedures {
-		st.staleReads = &staleReads{change: c, calls: map[*catalog.Function]int{}}
+		st.staleReads = newStaleReads(c)
 	}
 	// Outside of a block a conflict is rare, and a retry costs less than locks.
 	if c != nil && c.Old && c.Merges == nil && (st.tx != nil || st.tries > 1 || hasLockTimeout(ctx)) {
