@@ -1,6 +1,11 @@
 package query_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
 
 // FOR UPDATE of a view locks the rows of its table, or is refused.
 func TestLocksThroughViews(t *testing.T) {
@@ -14,4 +19,14 @@ func TestLocksThroughViews(t *testing.T) {
 	})
 	play(t, b, []step{{"begin", nil}, {"select id from t for update skip locked", []string{"1"}}, {"rollback", nil}})
 	play(t, a, []step{{"rollback", nil}})
+}
+
+// A comparison passes a security barrier, so that the key applies.
+func TestKeyAppliesBehindBarrier(t *testing.T) {
+	s := boot(t, 1, 0).engines[0].Session()
+	run(t, s, "create table t (id int primary key, n int)")
+	run(t, s, "create view v with (security_barrier) as select * from t where n > 0")
+	r, err := s.Run(t.Context(), "explain select * from v where id = 77 and 88 / n = 1")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)88.*limit.*77`, strings.Join(rows(r), "\n"))
 }

@@ -24,6 +24,8 @@ type View struct {
 	CheckOption string `json:",omitempty"`
 	// Invoker says that the role which runs a statement needs the privileges on what the view reads, instead of its owner.
 	Invoker bool `json:",omitempty"`
+	// Barrier says that the conditions of a statement must not see the rows that the view hides (security_barrier).
+	Barrier bool `json:",omitempty"`
 	// Options are those about security, as name=value. They are only shown.
 	Options []string `json:",omitempty"`
 }

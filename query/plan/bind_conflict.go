@@ -34,20 +34,20 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 		return &Conflict{Keys: keys}, err
 	}
 	row := &Values{}
-	columns := func(from func(i int) system.Place) (list []namedColumn) {
+	columns := func() (list []namedColumn) { // reading the excluded row needs SELECT too
 		for i, c := range t.Columns {
-			n := namedColumn{name: c.Name, id: b.newID(), typ: c.Type, hidden: c.Hidden, from: from(i)}
+			n := namedColumn{name: c.Name, id: b.newID(), typ: c.Type, hidden: c.Hidden, from: system.PlaceOf(t, i)}
 			list, row.Columns = append(list, n), append(row.Columns, n.id)
 		}
 		return list
 	}
-	there, err := b.aliasedSource(columns(func(i int) system.Place { return system.PlaceOf(t, i) }), stmt.Relation.Relname, stmt.Relation.Alias, nil, 0)
+	there, err := b.aliasedSource(columns(), stmt.Relation.Relname, stmt.Relation.Alias, nil, 0)
 	if err != nil {
 		return nil, err
 	}
 	there.table = t
 	there.setNamespace(t.SchemaName(), stmt.Relation.Alias)
-	in := &scope{ctes: s.ctes, sources: []*source{there, {name: "excluded", columns: columns(func(int) system.Place { return system.Place{} })}}}
+	in := &scope{ctes: s.ctes, sources: []*source{there, {name: "excluded", columns: columns()}}}
 	rel := Rel(row)
 	if b.through != nil {
 		if rel, err = b.showConflictRows(rel, in, stmt.Relation); err != nil {

@@ -186,8 +186,8 @@ func isSingleTable(rel Rel) bool {
 		return true
 	case *Filter:
 		return isSingleTable(r.Input)
-	case *Project:
-		return isSingleTable(r.Input)
+	case *Project, *Limit:
+		return isSingleTable(r.Inputs()[0])
 	}
 	return false
 }

@@ -32,7 +32,7 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (Rel, []*source
 	}
 	src.definition = t
 	src.setNamespace(t.SchemaName(), r.Alias)
-	return rel, []*source{src}, err
+	return behindBarrier(rel, t), []*source{src}, err
 }
 
 func errViewRecursion(v *catalog.Table) error {
@@ -121,7 +121,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (t 
 	return t, replaceColumns(t, columns)
 }
 
-// viewOptions returns a view with the options of CREATE VIEW, and no query yet. security_barrier has no effect.
+// viewOptions returns a view with the options of CREATE VIEW, and no query yet.
 func viewOptions(s *pgquery.ViewStmt) (*catalog.View, error) {
 	v := &catalog.View{CheckOption: map[pgquery.ViewCheckOption]string{
 		pgquery.ViewCheckOption_LOCAL_CHECK_OPTION: catalog.LocalCheck, pgquery.ViewCheckOption_CASCADED_CHECK_OPTION: catalog.CascadedCheck,
@@ -136,6 +136,7 @@ func viewOptions(s *pgquery.ViewStmt) (*catalog.View, error) {
 				return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for boolean option %q: %s", o.Defname, word)
 			}
 			v.Invoker = v.Invoker || o.Defname == "security_invoker" && on.Bool()
+			v.Barrier = v.Barrier || o.Defname == "security_barrier" && on.Bool()
 			v.Options = append(v.Options, o.Defname+"="+word)
 		case o.Defname != "check_option":
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Defname)

@@ -175,6 +175,9 @@ func (b *binder) showThroughView(l viewLevel, rel Rel, row, kept []namedColumn, 
 		}
 		rel = &Filter{rel, cond}
 	}
+	if filter == hideOtherRows {
+		rel = behindBarrier(rel, l.view)
+	}
 	targets, err := b.targets(in, q.TargetList)
 	if err != nil {
 		return nil, nil, err
@@ -309,9 +312,6 @@ func (b *binder) showConflictRows(rel Rel, in *scope, r *pgquery.RangeVar) (Rel,
 	}
 	if rel, excluded, err = b.showThroughViews(rel, excluded, slices.Concat(existing, shown), keepAllRows); err != nil {
 		return nil, err
-	}
-	for i := range excluded {
-		excluded[i].from = system.Place{} // reading them needs no privilege
 	}
 	in.sources[1].columns = excluded
 	in.sources[0], err = b.viewSource(r, existing, shown)

@@ -47,7 +47,7 @@ func push(r Rel, conds []*Expr, full columnSet) Rel {
 	case *ProjectSet:
 		return r.push(conds, full)
 	case *Limit:
-		return addFilter(&Limit{push(r.Input, nil, nil), r.Count, r.Offset}, conds)
+		return r.push(conds)
 	case *Set:
 		return r.push(conds)
 	case *Recursive: // a condition on the result does not hold for the rows that lead to it

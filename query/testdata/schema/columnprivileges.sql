@@ -72,6 +72,7 @@ insert into t (id, a) values (1, 6) on conflict (id) do update set b = 9;
 insert into t (id, a) values (1, 6) on conflict (id) do update set a = 9;
 insert into t (id, a) values (1, 6) on conflict (id) do update set b = t.c;
 insert into t (id, a) values (1, 6) on conflict (id) do update set b = excluded.a + t.b;
+insert into t (id, a) values (1, 6) on conflict (id) do update set b = length(excluded.c::text);
 update t set b = 8 from u where t.id = u.t;
 reset role;
 select * from t order by id;

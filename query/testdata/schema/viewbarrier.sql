@@ -1,0 +1,21 @@
+-- No condition of a statement fails for a row that a view with security_barrier hides.
+create table secrets (id int primary key, body text);
+create table shared (id int);
+insert into secrets values (1, '11'), (2, 'hidden'), (3, '33');
+insert into shared values (1), (3);
+create view mine with (security_barrier) as select * from secrets s where exists (select from shared where shared.id = s.id) order by body;
+create view joined with (security_barrier) as select s.* from secrets s join shared using (id);
+create view above as select * from mine;
+select * from mine where body::int > 11;
+select * from joined where body::int > 11 and id > 1;
+select * from joined where id = 2 and body::int > 0;
+select * from above where body::int > 0 order by id limit 1;
+select i from generate_series(1, 3) i where exists (select from mine where id = i and body::int > 11);
+select i, m.body from generate_series(1, 3) i left join mine m on m.body::int = i * 11 order by i;
+select * from mine where body::int > 11 for update;
+select * from mine where body::int > 11 limit 1 for update skip locked;
+update above set body = body || '0' where body::int > 11 returning *;
+update mine set body = '12' where id = 1 returning *;
+delete from mine using shared where body::int = shared.id + 11 returning body;
+select * from secrets order by id;
+drop table secrets, shared cascade;
