@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -23,7 +24,9 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 	if len(list) == 0 {
 		return rows, c.completeRows(ctx, rows)
 	}
-	calls, err := c.newStatement().newProcedureCalls(ctx, c.s.tx, c.s.began)
+	st := c.newStatement()
+	st.staleReads = newStaleReads(&plan.Change{Table: c.table, New: true})
+	calls, err := st.newProcedureCalls(ctx, c.s.tx, c.s.began)
 	if err != nil {
 		return nil, err
 	}
@@ -37,6 +40,9 @@ func (c *Copy) fireBefore(ctx context.Context, rows [][]value.Value) ([][]value.
 		if row != nil {
 			kept = append(kept, row)
 		}
+	}
+	if err := st.staleReads.checkRows(&changedRows{e: st.e, rows: kept}); err != nil {
+		return nil, err
 	}
 	return kept, c.completeRows(ctx, kept)
 }

@@ -1,6 +1,14 @@
 package query_test
 
-import "testing"
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // A statement is refused if its volatile function would see other rows in PostgreSQL.
 func TestVolatileFunctionMissesNoChanges(t *testing.T) {
@@ -36,4 +44,27 @@ func TestVolatileFunctionSearchesOtherRows(t *testing.T) {
 		{"insert into t values (1), (2) on conflict (id) do update set n = n_of(1) + 1", refused},
 		{"insert into t values (1), (2) on conflict (id) do update set n = n_of(t.id) + 1 returning n", []string{"3", "4"}},
 	})
+}
+
+// The same holds for a BEFORE ROW trigger.
+func TestTriggerMissesNoChanges(t *testing.T) {
+	refused := []string{"!0A000"}
+	s := boot(t, 1, 0).engines[0].Session()
+	play(t, s, []step{
+		{"create table t (id int primary key, parent int, n int)", nil},
+		{`create function number() returns trigger language plpgsql as $$ begin
+			select coalesce(max(n), 0) + 1 into new.n from t where parent = new.parent; return new; end $$`, nil},
+		{"create trigger numbered before insert on t for each row execute function number()", nil},
+		{"insert into t values (1, 1), (2, 1)", refused},
+		{"insert into t values (1, 1), (2, 2) returning n", []string{"1", "1"}},
+		{"insert into t values (3, 1) returning n", []string{"2"}},
+	})
+	err := s.RunAll(t.Context(), "copy t (id, parent) from stdin", func(r *query.Result) error {
+		for _, id := range []int64{4, 5} {
+			require.NoError(t, r.Copy.Add(t.Context(), []value.Value{value.NewInt(value.Int4, id), value.NewInt(value.Int4, 1)}))
+		}
+		_, err := r.Copy.Done(t.Context())
+		return errors.Join(err, r.Copy.Close())
+	})
+	require.ErrorContains(t, err, "changes several rows")
 }

@@ -87,6 +87,10 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 	if err != nil {
 		return nil, err
 	}
+	if g.Before && g.EachRow { // it runs before any row of its statement is written
+		_, done := c.st.watchCall(of, nil)
+		defer done()
+	}
 	f := newTriggerFrame(c, body, t, g, e, row)
 	f.readOnly = of.Volatility != "volatile"
 	same := row.after
