@@ -432,7 +432,7 @@ func TestCommitsSurviveSplits(t *testing.T) {
 			}
 		})
 		for _, key := range []string{"90", "80", "70", "60"} {
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // virtual time, in which commits fill the log
 			_, err := w.Node(1).Split(ctx, key)
 			assert.NoError(t, err)
 		}

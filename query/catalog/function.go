@@ -119,9 +119,10 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 		return nil
 	}
 	path := []string{namespace}
-	if namespace == "" {
+	switch namespace {
+	case "":
 		path = s.SearchPath()
-	} else if namespace == OwnTemporary {
+	case OwnTemporary:
 		path[0] = s.TemporaryNamespace()
 	}
 	for _, in := range path {

@@ -260,7 +260,7 @@ func hashOf(v *batch.Vector, i int) uint64 {
 		}
 	case value.LayoutDecimals:
 		if v.Decimals[i].Wide() {
-			return hashWide(v.Value(int(i)))
+			return hashWide(v.Value(i))
 		}
 		return hashDecimal(v.Decimals[i])
 	case value.LayoutPeriods:

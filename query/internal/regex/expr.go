@@ -51,10 +51,10 @@ func measured(e *expr) *expr {
 			e.width = min(e.width+sub.width, maxSize)
 		}
 	}
-	switch {
-	case e.op == opChar:
+	switch e.op {
+	case opChar:
 		e.width = 1
-	case e.op == opRepeat:
+	case opRepeat:
 		e.size = min(e.size*max(e.min, e.max, 1), maxSize+1)
 		if e.width = min(e.width*e.min, maxSize); e.min != e.max || e.width < 0 {
 			e.width = -1
