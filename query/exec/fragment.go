@@ -241,7 +241,7 @@ func (s *Server) Answer(ctx context.Context, rows Source, arg []byte) ([]byte, e
 }
 
 // run runs the fragment of a request, and returns the encoded answer. A panic becomes an error. It answers unknownFragment
-// if it lacks the program, and returns errTooLarge if the rows exceed the limit of an answer.
+// if it lacks the program, and returns errTooLarge if the rows exceed the limit of an answer or the cluster's format.
 func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, err error) {
 	defer func() {
 		if d := recover(); d != nil {
@@ -266,9 +266,8 @@ func (s *Server) run(ctx context.Context, rows Source, q *request) (out []byte, 
 	}
 	most := MaxAnswerBytes
 	err = p.Run(ctx, &in, func(b *batch.Batch) error {
-		b, err := narrowForFormat(b, &in)
-		if err != nil {
-			return err
+		if !in.canSend(b) {
+			return errTooLarge
 		}
 		if out = batch.Append(out, b); len(out) <= most {
 			return nil

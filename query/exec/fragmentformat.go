@@ -3,7 +3,6 @@ package exec
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/batch"
@@ -51,7 +50,7 @@ func visitSent(v reflect.Value, note func(line string)) {
 			if x.ExtendedYear() {
 				note("extended year")
 			}
-			if x.Decimal().Wide() {
+			if x.Kind() == value.Numeric && exceedsFirstFormat(x) {
 				note("wide numeric")
 			}
 			return
@@ -100,28 +99,28 @@ var (
 // A formatSource is a Source that knows the cluster's format.
 type formatSource interface{ Format() uint64 }
 
-// narrowForFormat returns b, or a copy in which wide numerics are rounded to 38 digits if the cluster's format is the first, whose
-// nodes cannot read them. It returns an error for a number that cannot be rounded so.
-func narrowForFormat(b *batch.Batch, in *Input) (*batch.Batch, error) {
-	if !slices.ContainsFunc(b.Columns, (*batch.Vector).HasWide) || in.format() != 1 {
-		return b, nil
+// exceedsFirstFormat reports whether v is a numeric, date or timestamp that nodes of format 1 cannot read.
+func exceedsFirstFormat(v value.Value) bool {
+	return v.Kind() == value.Numeric && v.Decimal().Scale() > value.MaxDigits || v.ExtendedYear()
+}
+
+// canSend reports whether all nodes can read the selected rows of b. If not, the fragment runs on the client's node. Rounding the
+// values instead would make them differ from those that are not sent, and joins would lose rows.
+func (in *Input) canSend(b *batch.Batch) bool {
+	if in.format() != 1 {
+		return true
 	}
-	narrow := &batch.Batch{Rows: b.Len()}
-	for _, from := range b.Columns {
-		v := &batch.Vector{Kind: from.Kind}
-		v.Append(from, b.SelectedRows())
-		for i := range v.Decimals {
-			if x := v.Value(i); x.Decimal().Wide() {
-				d, err := x.RoundToDecimal(value.MaxDigits)
-				if err != nil {
-					return nil, err
-				}
-				v.Decimals[i] = d
+	for _, v := range b.Columns {
+		if v.Kind != value.Numeric && !v.Kind.Day() {
+			continue
+		}
+		for _, i := range b.SelectedRows() {
+			if exceedsFirstFormat(v.Value(int(i))) {
+				return false
 			}
 		}
-		narrow.Columns = append(narrow.Columns, v)
 	}
-	return narrow, nil
+	return true
 }
 
 // format returns the cluster's format, 0 if it is unknown. A fragment learns it from its source.

@@ -105,6 +105,7 @@ func TestFormatNeededByFragment(t *testing.T) {
 		"kind":         {fragment{&plan.Received{Types: []value.Type{{Kind: 99}}}, nil}, "enumerator value.Kind 99"},
 		"function":     {fragment{&plan.Filter{Cond: &plan.Expr{Func: &function.Scalar{Name: "abs", Args: []value.Kind{value.Bytea}}}}, nil}, "scalar abs 8>0"},
 		"wide value":   {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewWide("NaN")}}, nil}, "wide numeric"},
+		"long scale":   {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewDecimal(value.DecimalOf(1, 39))}}, nil}, "wide numeric"},
 		"year":         {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewDate(-800_000)}}, nil}, "extended year"},
 		"wide type":    {fragment{&plan.Received{Types: []value.Type{{Kind: value.Numeric, Size: 39}}}, nil}, "wide numeric"},
 		"window":       {fragment{&plan.Window{Funcs: []plan.Windowed{{Name: "median_of"}}}, nil}, "window median_of"},

@@ -410,7 +410,7 @@ const maxSentBytes = 8 << 20
 var errTooLarge = errors.New("exec: the rows exceed the limit")
 
 // encodeRows runs op, which computes Sent[i], and encodes its rows. It reserves their memory. It returns errTooLarge
-// if they exceed maxSentBytes or the memory limit.
+// if they exceed maxSentBytes, the memory limit or the cluster's format.
 func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error) {
 	from, err := o.layouts[i].indexes(o.Sent[i].Outputs())
 	if err != nil {
@@ -424,12 +424,9 @@ func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error
 		if b.Len() == 0 {
 			continue
 		}
-		if b, err = narrowForFormat(b, r.input); err != nil {
-			return nil, err
-		}
 		had := len(out)
 		out = batch.Append(out, b)
-		if len(out) > maxSentBytes || r.reserve(int64(len(out)-had)) != nil {
+		if len(out) > maxSentBytes || !r.input.canSend(b) || r.reserve(int64(len(out)-had)) != nil {
 			return nil, errors.Join(errTooLarge, r.reserve(-int64(had)))
 		}
 	}
@@ -444,8 +441,8 @@ const maxPointReads = 16
 func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 	o, r, in := g.gatherOp, g.r, &g.input
 	single := len(o.tables) == 1
-	if in.Remote == nil || in.Format != 0 && o.minFormat() > in.Format { // some nodes run an older version
-		return nil, nil, nil
+	if in.Remote == nil || in.Format != 0 && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat) {
+		return nil, nil, nil // some nodes run an older version
 	}
 	if o.access == nil {
 		calls, buckets = make([]Call, 0, o.Group.Buckets), make([]int, 0, o.Group.Buckets)

@@ -110,9 +110,6 @@ func (l *lookupIter) nextBatch() error {
 		if b.Len() == 0 {
 			continue
 		}
-		if b, err = narrowForFormat(b, l.r.input); err != nil {
-			return err
-		}
 		n += b.Len()
 		rows = batch.Append(rows, b)
 		if list, err = l.appendKeySpans(b, list); err != nil {
