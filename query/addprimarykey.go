@@ -34,7 +34,7 @@ func (st *statement) addPrimaryKey(ctx context.Context) error {
 	perBucket := false
 	s := st.node.GetAlterTableStmt()
 	err := st.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
-		a, err := plan.BindAlter(schema, st.sql, s)
+		a, err := plan.BindAlter(schema.WithLocale(st.Locale()), st.sql, s)
 		if to = nil; err != nil || a.Table == nil {
 			return err
 		}

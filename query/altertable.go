@@ -41,7 +41,7 @@ func (st *statement) alterTable(ctx context.Context) error {
 func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (a *plan.Alteration, err error) {
 	s := st.node.GetAlterTableStmt()
 	st.notices = nil
-	if a, err = plan.BindAlter(schema, st.sql, s); err != nil {
+	if a, err = plan.BindAlter(schema.WithLocale(st.Locale()), st.sql, s); err != nil {
 		return a, err
 	}
 	for _, text := range a.Skipped {

@@ -39,7 +39,7 @@ func (st *statement) bindAlterType(ctx context.Context, schema *catalog.Schema, 
 	case n.GetAlterEnumStmt() != nil:
 		return st.alterLabels(t, n.GetAlterEnumStmt())
 	case n.GetAlterDomainStmt() != nil:
-		return plan.BindAlterDomain(schema, st.sql, t, n.GetAlterDomainStmt())
+		return plan.BindAlterDomain(schema.WithLocale(st.Locale()), st.sql, t, n.GetAlterDomainStmt())
 	case n.GetRenameStmt().GetRenameType() == pgquery.ObjectType_OBJECT_DOMCONSTRAINT:
 		return renameDomainCheck(t, n.GetRenameStmt().Subname, n.GetRenameStmt().Newname)
 	case n.GetRenameStmt() != nil:

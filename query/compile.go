@@ -48,7 +48,7 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 		c.command = "SELECT"
 		q, err = plan.BindSubquery(c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	} else {
-		q, err = c.bindStatement(st.sql, n, st.cursorKey, params, st.returned...)
+		q, err = c.bindStatement(st.Locale(), st.sql, n, st.cursorKey, params, st.returned...)
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 
 // bindStatement binds a SELECT, CALL, INSERT, UPDATE, DELETE or MERGE, and sets c.command and c.change. It returns the query for the
 // result rows, or for the rows to change. key is for WHERE CURRENT OF; it is nil if the statement does not run.
-func (c *compiled) bindStatement(sql string, n *pgquery.Node, key plan.CursorKey, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
+func (c *compiled) bindStatement(in value.Locale, sql string, n *pgquery.Node, key plan.CursorKey, params []value.Type, returned ...plan.SubqueryResult) (q *plan.Query, err error) {
 	switch {
 	case plan.CurrentOf(n) != "":
 		c.command = map[bool]string{true: "UPDATE", false: "DELETE"}[n.GetUpdateStmt() != nil]
@@ -87,7 +87,7 @@ func (c *compiled) bindStatement(sql string, n *pgquery.Node, key plan.CursorKey
 		return plan.BindCall(c.schema, sql, n.GetCallStmt(), params)
 	case n.GetInsertStmt() != nil:
 		c.command = "INSERT"
-		c.change, err = plan.BindInsert(c.schema, sql, n.GetInsertStmt(), params, returned...)
+		c.change, err = plan.BindInsert(schemaForInsert(c.schema, n.GetInsertStmt(), in), sql, n.GetInsertStmt(), params, returned...)
 	case n.GetUpdateStmt() != nil:
 		c.command = "UPDATE"
 		c.change, err = plan.BindUpdate(c.schema, sql, n.GetUpdateStmt(), params, returned...)

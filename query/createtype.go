@@ -95,7 +95,7 @@ func (st *statement) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStat
 	}
 	t.Access = st.newAccess(schema, catalog.TypeObject, t.SchemaName())
 	if s.domain {
-		err = plan.BindCreateDomain(schema, st.sql, &t, st.node.GetCreateDomainStmt())
+		err = plan.BindCreateDomain(schema.WithLocale(st.Locale()), st.sql, &t, st.node.GetCreateDomainStmt())
 	} else if c := st.node.GetCompositeTypeStmt(); c != nil {
 		err = plan.BindCreateComposite(schema, st.sql, &t, c)
 	}

@@ -393,7 +393,7 @@ func (st *statement) createTableIn(tx *txn.Tx, schema *catalog.Schema) (*catalog
 		st.noticeSkipped("relation %q already exists", s.Relation.Relname)
 		return t, nil
 	}
-	t, sequences, err := plan.BindCreateTable(schema, st.sql, s)
+	t, sequences, err := plan.BindCreateTable(schema.WithLocale(st.Locale()), st.sql, s)
 	if err == nil {
 		err = st.e.requireColumnFormat(t.Columns)
 	}

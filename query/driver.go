@@ -179,11 +179,10 @@ func (c *conn) run(ctx context.Context, text string, args []driver.NamedValue) (
 		case []byte:
 			values[i] = value.NewBytes(string(v))
 		case time.Time:
-			v = v.UTC()
-			if y := v.Year(); y < 1 || y > 9999 { // outside of these years, microseconds overflow 64 bits
+			values[i] = value.NewTimestamp(v.UnixMicro())
+			if y := v.UTC().Year(); !time.UnixMicro(v.UnixMicro()).Equal(v.Truncate(time.Microsecond)) || value.Check(values[i]) != nil { // the former: 64 bits overflow
 				return nil, sqlstate.New(sqlstate.DatetimeOutOfRange, "timestamp out of range: parameter $%d is of the year %d", i+1, y)
 			}
-			values[i] = value.NewTimestamp(v.UnixMicro())
 		default:
 			return nil, fmt.Errorf("query: parameter $%d is a %T", i+1, v)
 		}

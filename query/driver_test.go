@@ -78,9 +78,14 @@ func TestDriver(t *testing.T) {
 	require.Equal(t, 1500, n, "the rows are there without the cursor")
 	require.NoError(t, tx.Commit())
 
-	for _, v := range []any{"a\x00b", "a\xff", time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(300_000, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(-1, 1, 1, 0, 0, 0, 0, time.UTC)} {
+	for _, v := range []any{"a\x00b", "a\xff", time.Date(300_000, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(-4713, 1, 1, 0, 0, 0, 0, time.UTC)} {
 		_, err = db.ExecContext(ctx, "insert into t (a, b) values (100, $1)", v)
 		require.Contains(t, []sqlstate.Code{sqlstate.CharacterNotInRepertoire, sqlstate.DatetimeOutOfRange}, sqlstate.Of(err), "%v", v)
+	}
+	for _, year := range []int{-43, 10_000} {
+		sent, back := time.Date(year, 3, 15, 0, 0, 0, 0, time.UTC), time.Time{}
+		require.NoError(t, db.QueryRowContext(ctx, "select $1::timestamp", sent).Scan(&back))
+		require.Equal(t, sent, back)
 	}
 	late, cancel := context.WithCancel(ctx)
 	cancel()

@@ -25,7 +25,7 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return errBeforeUpgrade("functions are", "")
 	}
-	f, err := plan.BindCreateFunction(schema, st.sql, s)
+	f, err := plan.BindCreateFunction(schema.WithLocale(st.Locale()), st.sql, s)
 	if err != nil {
 		return err
 	}
@@ -274,7 +274,7 @@ func usesFunction(t *catalog.Table, f *catalog.Function) (uses bool) {
 func (st *statement) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetCreateTrigStmt()
 	st.notices = nil
-	t, g, err := plan.BindTrigger(schema, st.sql, s)
+	t, g, err := plan.BindTrigger(schema.WithLocale(st.Locale()), st.sql, s)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (st *statement) createIndex(ctx context.Context) error {
 			st.noticeSkipped("relation %q already exists", s.Idxname)
 			return nil
 		}
-		t, next, err := plan.BindIndex(schema, st.sql, s)
+		t, next, err := plan.BindIndex(schema.WithLocale(st.Locale()), st.sql, s)
 		if err != nil {
 			return err
 		}

@@ -221,7 +221,7 @@ func (st *statement) describeIn(schema *catalog.Schema, p *Prepared) (err error)
 		return nil
 	}
 	c := compiled{schema: schema}
-	q, err := c.bindStatement(p.sql, node, nil, st.knownTypes())
+	q, err := c.bindStatement(st.Locale(), p.sql, node, nil, st.knownTypes())
 	if err != nil {
 		return err
 	}

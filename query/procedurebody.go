@@ -134,7 +134,7 @@ func (h *bindingHost) run(_ context.Context, q *embeddedSQL, args []typedValue) 
 		types[i] = a.t
 	}
 	c := &compiled{schema: h.schema}
-	bound, err := c.bindStatement(q.text, q.node, nil, types)
+	bound, err := c.bindStatement(value.Locale{}, q.text, q.node, nil, types)
 	switch {
 	case err == nil && len(bound.Params)-len(bound.Facts) > len(args):
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(bound.Params)-len(bound.Facts))

@@ -166,7 +166,7 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 		st.noticeSkipped("relation %q already exists", s.Idxname)
 		return nil
 	}
-	t, x, err := plan.BindIndex(schema, st.sql, s)
+	t, x, err := plan.BindIndex(schema.WithLocale(st.Locale()), st.sql, s)
 	if err != nil {
 		return err
 	}

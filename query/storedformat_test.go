@@ -1,12 +1,22 @@
 package query_test
 
 import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // Nodes of the first release read only numerics of 38 digits and the years 1 to 9999: until the upgrade is finished no others are
@@ -25,11 +35,67 @@ func TestWideValuesBeforeUpgrade(t *testing.T) {
 		{"insert into t values (1, 1, '10000-01-01')", []string{"!0A000"}},
 		{"insert into t values (1, 1 / 3.0, '9999-12-31'), (2, (1 / 3.0) * (1 / 3.0), null)", nil},
 		{"select n::text from t where i = 2", []string{ninth}},
-		{"select max(n * n)::text from t", []string{ninth}},
+		{"select max(n * n) from t", []string{ninth}},
 		{"update t set d = d + 1", []string{"!0A000"}},
 	})
 	require.NoError(t, w.Node(1).Raise(t.Context(), 2))
 	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
 	require.NoError(t, err)
 	play(t, s, []step{{"create table u (n numeric(39))", nil}, {"update t set n = 'NaN', d = d + 1 where i = 1 returning d", []string{"10000-01-01"}}})
+}
+
+// Before the upgrade is finished, long numerics stay on the client's node with all their digits: rounding those that are sent would
+// make a join lose rows.
+func TestWideValuesAreNotSentBeforeUpgrade(t *testing.T) {
+	var sent atomic.Bool
+	w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat }, func(o *txn.Options) {
+		for name, program := range o.Programs {
+			o.Programs[name] = func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
+				answer, err := program(ctx, rows, arg)
+				if bytes.Contains(slices.Concat(arg, answer), []byte("0.111111111111111111108888")) {
+					sent.Store(true)
+				}
+				return answer, err
+			}
+		}
+	})
+	s := w.engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{{"create table t (i int primary key, n numeric)", nil}, {"insert into t select i, 1 / 3.0 from generate_series(1, 8) i", nil}})
+	for _, strategy := range []string{"gather", "broadcast", "repartition"} {
+		play(t, s, []step{
+			{"set join_strategy = " + strategy, nil},
+			{"select count(*) from t a join (select distinct n * n as m from t) b on a.n * a.n = b.m", []string{"8"}},
+			{"select count(*) from t a join (select i, n * n as m from (select * from t limit 8) s) b on a.i = b.i and a.n * a.n = b.m", []string{"8"}},
+			{"select count(*) from t where n * n = (select max(n * n) from t)", []string{"8"}},
+		})
+		require.False(t, sent.Load(), strategy)
+	}
+}
+
+// A default that the first release has stored without a time zone is one of UTC.
+func TestDefaultOfFirstReleaseIgnoresTimeZone(t *testing.T) {
+	c := &catalog.Column{Name: "at", Type: value.Type{Kind: value.TimestampTZ}, Default: "'2024-01-01 00:00'"}
+	q, err := plan.BindDefault(new(catalog.Schema), c)
+	require.NoError(t, err)
+	plan.Map(plan.InTimeZone(q.Rel, time.FixedZone("JST", 9*3600)), func(e *plan.Expr) *plan.Expr {
+		e.Walk(func(e *plan.Expr) bool {
+			require.NotEqual(t, plan.Call, e.Op, "the constant is converted")
+			return true
+		})
+		return e
+	})
+}
+
+// An index is stored with the time zone of its literals. A query that omits the zone still uses it.
+func TestIndexWithLiteralOfLocalTime(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	defer s.Close(t.Context())
+	play(t, s, []step{
+		{"create table t (i int primary key, at timestamptz)", nil},
+		{"create unique index since on t (coalesce(at, '2024-01-01'))", nil},
+	})
+	r, err := s.Run(t.Context(), "explain select i from t where coalesce(at, '2024-01-01') = '2024-02-01'")
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(rows(r), "\n"), "since")
 }

@@ -2,8 +2,12 @@ package query
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -154,9 +158,8 @@ func (t textStyle) applyFormatters(r plan.Rel) plan.Rel {
 		c.Args = make([]*plan.Expr, len(e.Args))
 		for i, a := range e.Args {
 			c.Args[i] = within(a)
-			text := (e.Op == plan.Cast || e.Op == plan.Assign) && e.Kind() == value.Text
-			if f := t.formatter(a.Type); f != nil && (text || e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null) {
-				c.Args[i] = &plan.Expr{Op: plan.Call, Type: value.Type{Kind: value.Text}, Func: f, Args: []*plan.Expr{c.Args[i]}, At: a.At}
+			if f, result := t.operandFormatter(e, i); f != nil {
+				c.Args[i] = &plan.Expr{Op: plan.Call, Type: result, Func: f, Args: []*plan.Expr{c.Args[i]}, At: a.At}
 			}
 		}
 		if e.Sub != nil {
@@ -165,4 +168,46 @@ func (t textStyle) applyFormatters(r plan.Rel) plan.Rel {
 		return &c
 	}
 	return plan.Map(r, within)
+}
+
+// operandFormatter returns the function that converts the i-th operand of e to text or text[], and that type. The function is
+// nil unless e makes such a conversion and the style affects it.
+func (t textStyle) operandFormatter(e *plan.Expr, i int) (*function.Scalar, value.Type) {
+	of, text, cast := e.Args[i].Type, value.Type{Kind: value.Text}, e.Op == plan.Cast || e.Op == plan.Assign
+	switch {
+	case cast && e.Type.Element == value.Text && of.Kind == value.Array:
+		return t.elementsFormatter(of), value.ArrayOf(text)
+	case e.Op == plan.Call && e.Func.Name == function.KeyAsText && of.Kind.Day(): // JSON has ISO 8601 in all styles
+	case cast && e.Kind() == value.Text, e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null:
+		return t.formatter(of), text
+	}
+	return nil, text
+}
+
+// elementsFormatter is formatter for the conversion of an array to text[].
+func (t textStyle) elementsFormatter(of value.Type) *function.Scalar {
+	f := t.formatter(of.ElementType())
+	if f == nil {
+		return nil
+	}
+	return function.Local(function.Scalar{Name: "texts of elements", Args: []value.Kind{value.Array}, Result: value.Array}, func(args []value.Value) (value.Value, error) {
+		items := args[0].Elements()
+		for i, v := range items {
+			if !v.IsNull() {
+				items[i], _ = f.Call([]value.Value{v}) // never fails
+			}
+		}
+		return value.NewArray(items, args[0].Dimensions()...), nil
+	})
+}
+
+// schemaForInsert returns the schema for binding an INSERT. It has the session's locale if ON CONFLICT names an index by
+// expressions or a condition, whose literals must be read as those of CREATE INDEX are.
+func schemaForInsert(schema *catalog.Schema, n *pgquery.InsertStmt, in value.Locale) *catalog.Schema {
+	target := n.GetOnConflictClause().GetInfer()
+	computed := func(part *pgquery.Node) bool { return part.GetIndexElem().GetExpr() != nil }
+	if target.GetWhereClause() == nil && !slices.ContainsFunc(target.GetIndexElems(), computed) {
+		return schema
+	}
+	return schema.WithLocale(in)
 }

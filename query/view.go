@@ -47,7 +47,7 @@ func (st *statement) createViewIn(tx *txn.Tx, schema *catalog.Schema) (*catalog.
 	if !st.e.supportsFormat(catalog.FormatViews) {
 		return nil, errBeforeUpgrade("views are", "")
 	}
-	t, err := plan.BindCreateView(schema, st.sql, proto.CloneOf(s)) // binding changes the tree
+	t, err := plan.BindCreateView(schema.WithLocale(st.Locale()), st.sql, proto.CloneOf(s)) // binding changes the tree
 	if err != nil {
 		return nil, err
 	}

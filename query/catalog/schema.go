@@ -3,6 +3,8 @@ package catalog
 import (
 	"slices"
 	"sync"
+
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A Schema is a version of a database's catalog: all tables, sequences and namespaces. It is immutable.
@@ -28,10 +30,11 @@ type Schema struct {
 	// Numbers is the highest Number of a table so far.
 	Numbers uint32
 
-	root        *Root       // of the database, nil: the first one
-	derived     sync.Map    // by key: see Derive
-	path        *searchPath // nil: defaultPath
-	withoutPath *Schema     // the same without a path; may be nil
+	root        *Root         // of the database, nil: the first one
+	derived     sync.Map      // by key: see Derive
+	path        *searchPath   // nil: defaultPath
+	withoutPath *Schema       // the same without a path; may be nil
+	locale      *value.Locale // see WithLocale; may be nil
 }
 
 // Derive returns a value that is computed from the schema. It is computed once for each key, and cached with the schema. It must not

@@ -68,6 +68,9 @@ func (b *binder) arrayFunction(name string, args []*Expr, at int) (*Expr, error)
 	}
 	if name == "array_to_string" {
 		args[0] = b.objectName(args[0])
+		if of := args[0].Type.Element; of.Day() || of == value.Interval || of.Layout() == value.LayoutFloats { // in the session's style
+			args[0] = convert(args[0], value.ArrayOf(value.Type{Kind: value.Text}))
+		}
 	}
 	return b.callTyped(name, args, t, at)
 }

@@ -27,5 +27,6 @@ func clockLiteral(e *Expr, t value.Type) *Expr {
 		return nil // the caller parses it too, and reports the error
 	}
 	join := scalarFunction("||", value.Text, value.Text)
-	return convert(callOf(join, convert(day, value.Type{Kind: value.Text}), textConstant(" "+clock)), t)
+	iso := callOf(scalarFunction("to_char", value.Timestamp, value.Text), convert(day, value.Type{Kind: value.Timestamp}), textConstant("YYYY-MM-DD"))
+	return convert(callOf(join, iso, textConstant(" "+clock)), t)
 }

@@ -187,6 +187,10 @@ type binder struct {
 	generations []generation
 	// called are the user-defined functions that the statement calls without their schemas, by name.
 	called map[string]*catalog.Function
+	// resolvedLiterals are the texts to store for the literals of a definition: see resolveLiteral.
+	resolvedLiterals map[writtenLiteral]string
+	// storedDefault says that the expression is a stored default, whose literals do not depend on the session.
+	storedDefault bool
 	// inlined are the keys of the functions whose bodies are being bound.
 	inlined []string
 	// rewrite computes the new rows of ALTER TABLE.

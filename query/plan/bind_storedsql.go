@@ -2,14 +2,20 @@ package plan
 
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
 // storedSQL returns the SQL text that the catalog stores for n, which b has just bound. It qualifies user-defined
-// types and functions with their schemas, so that the text means the same under each search path.
+// types and functions with their schemas, so that the text means the same under each search path, and writes dates
+// and times so that they mean the same in each locale.
 func (b *binder) storedSQL(n *pgquery.Node) (string, error) {
+	if b.resolvedLiterals != nil {
+		n = proto.CloneOf(n)
+		b.replaceResolvedLiterals(n)
+	}
 	if b.namesRowType { // nothing would keep the table from being dropped
 		return "", b.unsupported(n, "the row type of a table in a default, a constraint, an index or a trigger")
 	}

@@ -46,6 +46,10 @@ func (b *binder) setType(e *Expr, t value.Type) (*Expr, error) {
 		if e.Value.IsNull() {
 			return &c, nil
 		}
+		e, err := b.resolveLiteral(e, t)
+		if err != nil {
+			return nil, err
+		}
 		if t.OfRecords() {
 			return b.recordLiteral(e, t)
 		}
@@ -97,7 +101,8 @@ func convert(e *Expr, t value.Type) *Expr {
 	inZone := isTimestampTZ(e.Type) != isTimestampTZ(t)
 	of := cmp.Or(e.Type.Element, e.Kind())
 	styled := of.Layout() == value.LayoutFloats || of.Day() || of == value.Interval
-	if e.Op == Constant && e.N != localTime && !inZone && !e.Type.OfRecords() && !t.OfRecords() && (!styled || t.Kind != value.Text) {
+	styled = styled && cmp.Or(t.Element, t.Kind) == value.Text || e.Op == Constant && of == value.Text && dependsOnLocale(e.Value.Text(), t)
+	if e.Op == Constant && e.N != localTime && !inZone && !e.Type.OfRecords() && !t.OfRecords() && !styled {
 		if v, err := value.Cast(e.Value, t); err == nil {
 			return &Expr{Op: Constant, Type: t, Value: v, At: e.At}
 		}

@@ -186,6 +186,7 @@ func bindViewQuery(schema *catalog.Schema, sql string, n *pgquery.Node, aliases 
 	}
 	b.names.qualify(s, func(t *catalog.Table) *catalog.Table { return t })
 	b.qualifyTypes(n)
+	b.replaceResolvedLiterals(n)
 	text, err = queryText(b.names.nameResults(s, visibleColumnNames(columns)))
 	if err == nil && !returnsColumns(schema, text, columns) {
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "a view whose columns cannot be told apart by their names is not supported").

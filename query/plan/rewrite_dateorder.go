@@ -29,6 +29,9 @@ func InDateOrder(r Rel, in value.Locale) Rel {
 		if e.Op == Call && function.TakesLocale(e.Func.Name) {
 			c.Args[len(c.Args)-2] = integerConstant(int(in.Order))
 		}
+		if read := reads[e.Type.Element]; (e.Op == Cast || e.Op == Assign) && read != nil && c.Args[0].Type.Element == value.Text {
+			c.Args[0] = mapElements(c.Args[0], value.Type{Kind: read.Result}, func(item *Expr) *Expr { return callOf(read, item) })
+		}
 		f := reads[e.Kind()]
 		if t := e.Type; f == nil && t.Contains(func(k value.Kind) bool { return reads[k] != nil }) {
 			f = function.Local(function.Scalar{Name: t.Kind.String() + " of text", Args: kinds{value.Text}, Result: t.Kind}, func(a []value.Value) (value.Value, error) {

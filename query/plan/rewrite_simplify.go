@@ -318,6 +318,9 @@ func renameLike(r Rel, set *Set) Rel {
 
 // expr simplifies an expression and its subqueries.
 func (o *optimizer) expr(e *Expr) *Expr {
+	if e.Op == Constant && e.N == localTime { // the zone is UTC, so it is the same as an index's constant that names the zone
+		return constantFor(e, e.Value)
+	}
 	if e.Op == Column {
 		to := o.resolveAlias(e.ID)
 		if to == e.ID {

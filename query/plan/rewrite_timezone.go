@@ -190,8 +190,12 @@ func (z *zoneRewriter) calculate(e *Expr) *Expr {
 // call rewrites a call of a function that depends on the zone.
 func (z *zoneRewriter) call(e *Expr) *Expr {
 	for i, a := range e.Args {
-		if a.Type.OfRecords() && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null {
+		switch times := a.Type.Element == value.TimestampTZ; {
+		case !times && !a.Type.OfRecords() || e.Func.Kind(i) != value.Null:
+		case e.Func.Result == value.Text:
 			e.Args[i] = z.castArray(&Expr{Op: Cast, Type: value.Type{Kind: value.Text}, Args: []*Expr{a}, At: a.At})
+		case times && (e.Func.Result == value.JSON || e.Func.Result == value.JSONB):
+			e.Args[i] = mapElements(a, value.Type{Kind: value.JSON}, func(item *Expr) *Expr { return callOf(z.toJSON, item) })
 		}
 	}
 	takes := slices.IndexFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
