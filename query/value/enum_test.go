@@ -1,6 +1,7 @@
 package value_test
 
 import (
+	"encoding/json"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -32,4 +33,12 @@ func TestEnumsKeepTheirOrder(t *testing.T) {
 			require.Equal(t, v, parsed)
 		}
 	}
+}
+
+// The catalog stores types as JSON, so the keys are a stored format.
+func TestStoredEnumType(t *testing.T) {
+	const stored = `{"Kind":21,"Size":0,"Fixed":false,"Scale":0,"OID":7,"Enum":"public\u0000mood\u0000"}`
+	var read value.Type
+	require.NoError(t, json.Unmarshal([]byte(stored), &read))
+	require.Equal(t, value.Type{Kind: value.Enum, OID: 7, Definition: value.NewEnumType("public", "mood", nil)}, read)
 }

@@ -103,8 +103,9 @@ type Type struct {
 	OID uint32 `json:",omitempty"`
 	// Element is the kind of the elements of an Array. The other fields are then those of the elements' type.
 	Element Kind `json:",omitempty"`
-	// Definition has the name and the labels of an Enum, or the name and the fields of a Record.
-	Definition Definition `json:",omitempty"`
+	// Definition has the name and the labels of an Enum, or the name and the fields of a Record. Its key is that in
+	// stored catalogs and backups.
+	Definition Definition `json:"Enum,omitempty"`
 }
 
 // ArrayOf returns the type of arrays with elements of type t. An array of arrays is an array.
