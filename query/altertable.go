@@ -156,7 +156,11 @@ func errNulls(t *catalog.Table, column string) error {
 // refuseNulls returns an error if a column that becomes NOT NULL has nulls.
 func (st *statement) refuseNulls(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, column int) error {
 	name := t.Columns[column].Name
-	found, err := st.findsRow(ctx, tx, schema, "select 1 from "+quotedTable(t)+" where "+quoteName(name)+" is null limit 1")
+	test := quoteName(name) + " is null"
+	if t.Columns[column].Type.Kind == value.Record { // for which IS NULL tests the fields
+		test = "pg_catalog.num_nulls(" + quoteName(name) + ") = 1"
+	}
+	found, err := st.findsRow(ctx, tx, schema, "select 1 from "+quotedTable(t)+" where "+test+" limit 1")
 	if found {
 		return errNulls(t, name)
 	}

@@ -68,7 +68,7 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 		related := c.schema.Related(c.change.Table)
 		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0
 	}
-	c.tableless = c.change == nil && !q.Tells && !q.Procedures && !plan.ReadsTables(q.Rel) && !slices.ContainsFunc(q.Facts, system.Fact.ReadsSecrets)
+	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && !slices.ContainsFunc(q.Facts, system.Fact.ReadsSecrets)
 	return q, nil
 }
 

@@ -31,7 +31,7 @@ type compiled struct {
 	needs      []plan.RequiredPrivilege // privileges that the statement needs
 	readsViews bool                     // other roles need some of them: the owners of views
 	permitted  permitted
-	tableless  bool // it neither reads nor changes a table, nor shows the schema
+	tableless  bool // it names no table and no user-defined type, and does not show the schema
 	references bool // the changed table has foreign keys, or others refer to it
 	// The parameters of the plan are those of the statement, then lifted (constants that became
 	// parameters), then facts (such as current_user). fixed are the constants that are part of the

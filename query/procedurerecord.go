@@ -102,7 +102,7 @@ func (r *record) pack() (v typedValue, err error) {
 		}
 	}
 	if !r.null {
-		v.v = value.NewRecord(row)
+		v.v, err = value.NewLimitedRecord(row)
 	}
-	return v, nil
+	return v, err
 }

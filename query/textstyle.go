@@ -83,7 +83,7 @@ var intervalsAsTexts = func() map[value.IntervalStyle]*function.Scalar {
 func (t textStyle) formatter(of value.Type) *function.Scalar {
 	switch {
 	case of.OfRecords():
-		return t.recordFormatter()
+		return t.recordFormatter(of.Kind)
 	case of.Kind == value.Array:
 		return t.arrayFormatter(of)
 	case of.Kind == value.Float8 && t.digits > 0:
@@ -115,8 +115,9 @@ func (t textStyle) arrayFormatter(of value.Type) *function.Scalar {
 	})
 }
 
-// recordFormatter is formatter for a record, or an array of records.
-func (t textStyle) recordFormatter() *function.Scalar {
+// recordFormatter is formatter for a record, or an array of records. The function declares its argument's kind k, or else
+// plan.InTimeZone would convert the argument to text first.
+func (t textStyle) recordFormatter(k value.Kind) *function.Scalar {
 	zone := zoneNamed(t.zone)
 	var write func(b []byte, v value.Value) []byte
 	write = func(b []byte, v value.Value) []byte {
@@ -131,7 +132,7 @@ func (t textStyle) recordFormatter() *function.Scalar {
 		}
 		return v.AppendIn(b, zone)
 	}
-	return function.Local(function.Scalar{Name: "text of record", Args: []value.Kind{value.Null}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
+	return function.Local(function.Scalar{Name: "text of record", Args: []value.Kind{k}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
 		return value.NewText(string(write(nil, args[0]))), nil
 	})
 }
@@ -175,7 +176,7 @@ func (t textStyle) applyFormatters(r plan.Rel) plan.Rel {
 func (t textStyle) operandFormatter(e *plan.Expr, i int) (*function.Scalar, value.Type) {
 	of, text, cast := e.Args[i].Type, value.Type{Kind: value.Text}, e.Op == plan.Cast || e.Op == plan.Assign
 	switch {
-	case cast && e.Type.Element == value.Text && of.Kind == value.Array:
+	case of.Kind == value.Array && (cast && e.Type.Element == value.Text || e.Op == plan.Call && e.Func.Name == "array_to_string"):
 		return t.elementsFormatter(of), value.ArrayOf(text)
 	case e.Op == plan.Call && e.Func.Name == function.KeyAsText && of.Kind.Day(): // JSON has ISO 8601 in all styles
 	case cast && e.Kind() == value.Text, e.Op == plan.Call && e.Func.Result == value.Text && e.Func.Kind(i) == value.Null:

@@ -87,7 +87,7 @@ func recordFromJSON(object jsonb.Text, fields []value.Field, base value.Value, i
 			}
 		}
 	}
-	return value.NewRecord(values), nil
+	return value.NewLimitedRecord(values)
 }
 
 // valueFromJSON converts a document to a field or an element of type t. A string is read as a literal of the type, unless that is

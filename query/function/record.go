@@ -34,14 +34,14 @@ var recordFunctions = []Scalar{
 		}
 		return value.NewBool(!slices.ContainsFunc(a[0].Fields(), func(v value.Value) bool { return v.IsNull() != a[1].Bool() })), nil
 	}},
-	{Name: RecordAsJSON, Args: kind{value.Null, text, text, int4, text}, Result: value.JSON, call: func(a args) (value.Value, error) {
+	{Name: RecordAsJSON, Args: kind{value.Null, text, text, text, int4, text}, Result: value.JSON, call: func(a args) (value.Value, error) {
 		return value.NewJSON(string(appendTypedJSON(nil, a[0], definedRecord(a[1]), a[2].Text(), localeOf(a).Zone))), nil
 	}},
-	{Name: PopulateRecord, Args: kind{value.Record, value.Null, text, int4, text}, Result: value.Record, Nulls: true, call: populateRecord},
-	{Name: PopulateRecords, Args: kind{value.Record, value.Null, text, text, int4, text}, Result: value.Array, Nulls: true, call: populateRecords},
+	{Name: PopulateRecord, Args: kind{value.Record, value.Null, text, text, int4, text}, Result: value.Record, Nulls: true, call: populateRecord},
+	{Name: PopulateRecords, Args: kind{value.Record, value.Null, text, text, text, int4, text}, Result: value.Array, Nulls: true, call: populateRecords},
 }
 
-func recordOf(a args) (value.Value, error) { return value.NewRecord(a), nil }
+func recordOf(a args) (value.Value, error) { return value.NewLimitedRecord(a) }
 
 // fieldOf implements FieldOf. The kinds differ if a table has changed since a function with its row type was created.
 func fieldOf(a args) (value.Value, error) {
@@ -52,15 +52,15 @@ func fieldOf(a args) (value.Value, error) {
 	return v, nil
 }
 
-// TakesLocale reports whether the last two arguments of a function are the session's value.DateOrder, and the name of its time zone,
-// which is empty for UTC.
+// TakesLocale reports whether the last three arguments of a function are the session's value.IntervalStyle, its value.DateOrder, and the
+// name of its time zone, which is empty for UTC.
 func TakesLocale(name string) bool {
 	return name == RecordAsJSON || name == PopulateRecord || name == PopulateRecords
 }
 
-// localeOf decodes the last two arguments: see TakesLocale.
+// localeOf decodes the last three arguments: see TakesLocale.
 func localeOf(a args) value.Locale {
-	in := value.Locale{Order: value.DateOrder(a[len(a)-2].Int())}
+	in := value.Locale{Intervals: value.IntervalStyle(a[len(a)-3].Text()), Order: value.DateOrder(a[len(a)-2].Int())}
 	if zone := a[len(a)-1].Text(); zone != "" {
 		in.Zone = timezone.Find(zone)
 	}

@@ -87,7 +87,11 @@ func decodeRecords(data []byte, t value.Type) (value.Value, error) {
 	if len(rest) > 0 {
 		return bad()
 	}
-	return value.Assign(value.NewRecord(values), t)
+	record, err := value.NewLimitedRecord(values)
+	if err != nil {
+		return value.Value{}, err
+	}
+	return value.Assign(record, t)
 }
 
 // decodeField decodes a field of type t that a client has sent with an OID. Like PostgreSQL, it compares only built-in OIDs: the others

@@ -22,6 +22,9 @@ var arraySignatures = map[string][]string{
 	function.BucketOfThresholds: {"EAi"},
 }
 
+// comparingArrayFunctions are those of arraySignatures that compare elements.
+var comparingArrayFunctions = []string{"array_remove", "array_replace", "array_position", "array_positions", "@>", "<@", "&&", function.BucketOfThresholds}
+
 // arrayLetters are the types of the letters of arraySignatures but for A and E.
 var arrayLetters = map[byte]value.Type{
 	'i': {Kind: value.Int4}, 't': {Kind: value.Text}, 'b': {Kind: value.Bool}, 'I': {Kind: value.Array, Element: value.Int4}, 'T': {Kind: value.Array, Element: value.Text},
@@ -41,6 +44,9 @@ func (b *binder) arrayFunction(name string, args []*Expr, at int) (*Expr, error)
 		}
 	}
 	of, err := b.elementTypeOf(name, signature, args, at)
+	if err == nil && slices.Contains(comparingArrayFunctions, name) {
+		err = checkComparableFields(&Expr{Op: Column, Type: of, At: at})
+	}
 	if err != nil {
 		return nil, err
 	}

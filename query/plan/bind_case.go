@@ -74,5 +74,8 @@ func (b *binder) coalesce(s *scope, op Op, list []*pgquery.Node, name string, lo
 		}
 	}
 	t, err := b.unify(args, name)
+	if err == nil && op != Coalesce {
+		err = checkComparableFields(&Expr{Op: Column, Type: t, At: b.positionOf(location)})
+	}
 	return &Expr{Op: op, Type: t, Args: args, At: b.positionOf(location)}, err
 }

@@ -300,6 +300,8 @@ func (b *binder) usingOperands(name string, ls, rs []*source) (x, y *Expr, err e
 // mergedColumn returns the value of the column that USING makes of x on the left and y on the right.
 func mergedColumn(kind pgquery.JoinType, x, y *Expr) *Expr {
 	switch {
+	case kind == pgquery.JoinType_JOIN_FULL && x.Type.Anonymous() && y.Type.Anonymous():
+		return &Expr{Op: Coalesce, Type: mergeTypes(x.Type, y.Type), Args: []*Expr{x, y}}
 	case kind == pgquery.JoinType_JOIN_FULL:
 		return &Expr{Op: Coalesce, Type: x.Type.Bare(), Args: []*Expr{x, y}}
 	case kind == pgquery.JoinType_JOIN_RIGHT, kind == pgquery.JoinType_JOIN_INNER && x.Op != Column && y.Op == Column:

@@ -143,6 +143,8 @@ func isImmutable(e *Expr) bool {
 			fixed = fixed && isImmutableCast(e.Args[0].Kind(), e.Kind())
 		case Call:
 			withZone := e.Func.Name != "timezone" && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
+			writesRecord := e.Func.Result == value.Text && slices.ContainsFunc(e.Args, func(a *Expr) bool { return a.Type.OfRecords() })
+			fixed = fixed && !writesRecord && !function.TakesLocale(e.Func.Name)
 			fixed = fixed && !withZone && !e.Func.IsZonedPath() && !e.Func.UsesDefaultConfiguration() && !slices.Contains([]string{"to_char", "concat", "concat_ws", "format", "to_date", "to_timestamp", function.TimestampOfText, "age"}, e.Func.Name)
 		}
 		return fixed

@@ -121,7 +121,7 @@ func (b *binder) bindFields(list []*pgquery.Node) (fields []value.Field, err err
 		}
 		fields = append(fields, value.Field{Name: d.Colname, Type: c.Type, Domain: c.Domain})
 	}
-	return fields, nil
+	return fields, checkDefinitionSize(len(fields), func(i int) value.Type { return fields[i].Type })
 }
 
 // addDefinedColumns binds a function of FROM that returns anonymous records, and adds the columns of its column definition list.

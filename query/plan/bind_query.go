@@ -111,7 +111,7 @@ func bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []va
 	}
 	q.Params, err = b.parameterTypes()
 	q.Within, q.Changes = b.within, b.changes
-	q.Last, q.Facts, q.Tables, q.Tells = b.last, b.facts, b.tables, b.readsSystemTables || b.functions != nil
+	q.Last, q.Facts, q.Tables, q.Tells = b.last, b.facts, b.tables, b.readsSystemTables || b.functions != nil || b.namesType && len(b.tables) == 0
 	q.Needs, q.Procedures, q.SystemTables = b.requiredPrivileges(), b.procedures, b.systemTables
 	return q, err
 }
@@ -163,6 +163,8 @@ type binder struct {
 	rowParams []*Expr
 	// namesRowType says that the statement uses the name of a table as a type.
 	namesRowType bool
+	// namesType says that the statement names a user-defined type. Without tables, its plan then counts as one that shows the schema.
+	namesType bool
 	// readsSystemTables says that the plan contains rows of a system relation.
 	readsSystemTables bool
 	// keepUnknown says that literals in the next query's result keep the type unknown, because the outer query

@@ -185,7 +185,7 @@ func mergeTypes(a, b value.Type) value.Type {
 		return a
 	case a.Kind == value.Null:
 		return b
-	case a.Kind != b.Kind || a.Element != b.Element || differentEnums(a, b):
+	case a.Kind != b.Kind || a.Element != b.Element || differentEnums(a, b) || differentPadding(a, b):
 		return value.Type{}
 	case !a.Anonymous():
 		return a.Bare()
@@ -206,6 +206,9 @@ func mergeTypes(a, b value.Type) value.Type {
 	}
 	return a.WithFields(x)
 }
+
+// differentPadding reports whether equal values of two types can have different trailing blanks in a record.
+func differentPadding(a, b value.Type) bool { return a.Fixed != b.Fixed || a.Fixed && a.Size != b.Size }
 
 // recordOperands returns the operands of a comparison of records, or of arrays of records. Their types need not have the same name, but their
 // fields must have the same types.
@@ -249,8 +252,10 @@ func checkSimilar(a, b value.Type) error {
 	for i := range min(len(x), len(y)) {
 		switch p, q := x[i].Type, y[i].Type; {
 		case p.Kind == value.Null || q.Kind == value.Null:
-		case p.Kind != q.Kind || p.Element != q.Element || p.Kind != value.Record && differentEnums(p, q):
+		case p.Kind != q.Kind || p.Element != q.Element || p.Fixed != q.Fixed || p.Kind != value.Record && differentEnums(p, q):
 			return sqlstate.New(sqlstate.DatatypeMismatch, "cannot compare dissimilar column types %s and %s at record column %d", typeText(p), typeText(q), i+1)
+		case differentPadding(p, q):
+			return sqlstate.New(sqlstate.FeatureNotSupported, "a comparison of records with %v and %v at record column %d is not supported", p, q, i+1)
 		case p.OfRecords():
 			if err := checkSimilar(p, q); err != nil {
 				return err
@@ -286,7 +291,7 @@ func errPseudoType(column string, t value.Type) error {
 
 // localeArguments returns the last arguments of a function for which function.TakesLocale holds. InDateOrder and InTimeZone replace them.
 func localeArguments() []*Expr {
-	return []*Expr{integerConstant(int(value.MonthDayYear)), textConstant("")}
+	return []*Expr{textConstant(""), integerConstant(int(value.MonthDayYear)), textConstant("")}
 }
 
 // recordCall returns a call of a function for which function.TakesLocale holds, with a result of type t.

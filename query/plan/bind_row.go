@@ -132,6 +132,9 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 	if x.Kind == pgquery.A_Expr_Kind_AEXPR_IN {
 		return b.rowInList(x, name)
 	}
+	if x.Lexpr.GetRowExpr() != nil && x.Rexpr.GetList() != nil {
+		return rowBetweenNode(x), nil
+	}
 	left, right, is, err := b.rowsOf(x.Lexpr, x.Rexpr, x.Location)
 	if !is || err != nil {
 		return nil, err
@@ -160,6 +163,27 @@ func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, err
 		return rowInequalityNode(name, left, right, x.Location), nil
 	}
 	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(b.positionOf(x.Location))
+}
+
+// rowBetweenNode writes BETWEEN of a row constructor as two comparisons of rows, in which nulls are not values as they are in records.
+// It returns nil for other operators.
+func rowBetweenNode(x *pgquery.A_Expr) *pgquery.Node {
+	ends, at := x.Rexpr.GetList().GetItems(), x.Location
+	within := func(low, high *pgquery.Node) *pgquery.Node {
+		return logicNode(pgquery.BoolExprType_AND_EXPR, at,
+			comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, ">=", x.Lexpr, low, at), comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "<=", x.Lexpr, high, at))
+	}
+	var n *pgquery.Node
+	switch x.Kind {
+	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN:
+		n = within(ends[0], ends[1])
+	case pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
+		n = logicNode(pgquery.BoolExprType_OR_EXPR, at, within(ends[0], ends[1]), within(ends[1], ends[0]))
+	}
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		return logicNode(pgquery.BoolExprType_NOT_EXPR, at, n)
+	}
+	return n
 }
 
 // rowInequalityNode writes (a, b) < (x, y) as a <= x and (a < x or b < y). The first condition is for indexes.

@@ -28,7 +28,25 @@ func (b *binder) rowExpr(s *scope, x *pgquery.RowExpr) (*Expr, error) {
 	if len(parts) > maxColumns {
 		return nil, sqlstate.New(sqlstate.TooManyColumns, "ROW expressions can have at most %d entries", maxColumns).At(at)
 	}
+	if err := checkDefinitionSize(len(parts), func(i int) value.Type { return parts[i].Type }); err != nil {
+		return nil, err
+	}
 	return b.anonymousRecord(parts, func(i int) string { return "f" + strconv.Itoa(i+1) }, at), nil
+}
+
+// maxDefinitionBytes limits the definitions of a record's field types. A record type has a copy of each, so two fields of the
+// previous type double the size with every level.
+const maxDefinitionBytes = 4 << 20
+
+// checkDefinitionSize returns an error if the types of a record's n fields exceed maxDefinitionBytes.
+func checkDefinitionSize(n int, field func(i int) value.Type) error {
+	size := 0
+	for i := range n {
+		if size += len(field(i).Definition); size > maxDefinitionBytes {
+			return sqlstate.New(sqlstate.ProgramLimit, "a row type has too many nested fields")
+		}
+	}
+	return nil
 }
 
 // anonymousRecord returns a record of some expressions. name returns the name of field i.

@@ -418,10 +418,12 @@ func withoutModifiers(t value.Type) value.Type {
 }
 
 // userDefinedType returns the enum, domain or composite type that a name refers to, nil if there is none. Built-in types come first.
-func (b *binder) userDefinedType(n *pgquery.TypeName) *catalog.Type {
+// It sets b.namesType if there is one.
+func (b *binder) userDefinedType(n *pgquery.TypeName) (found *catalog.Type) {
 	if len(b.schema.Types) == 0 {
 		return nil
 	}
+	defer func() { b.namesType = b.namesType || found != nil }()
 	namespace, name := parse.QualifiedName(n.Names)
 	if _, builtIn := system.Type(name); namespace == "" && (builtIn || typeNames[name] != value.Null) {
 		return nil

@@ -46,6 +46,9 @@ func (b *binder) wholeRow(s *scope, r *pgquery.ColumnRef, name string) (*Expr, e
 	if src.single {
 		return columns[0].expr, nil
 	}
+	if err := checkDefinitionSize(len(columns), func(i int) value.Type { return columns[i].expr.Type }); err != nil {
+		return nil, err
+	}
 	parts := make([]*Expr, len(columns))
 	for i, c := range columns {
 		parts[i] = c.expr

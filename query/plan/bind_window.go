@@ -303,6 +303,9 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 			if c.Type = (value.Type{Kind: fn.Result}); fn.Result == value.Null {
 				c.Type = c.Args[0].Type
 			}
+			if len(args) == 3 && c.Type.OfRecords() {
+				c.Type = mergeTypes(c.Type, c.Args[2].Type)
+			}
 		}
 		return c, err
 	}

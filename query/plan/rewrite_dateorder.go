@@ -27,7 +27,7 @@ func InDateOrder(r Rel, in value.Locale) Rel {
 			c.Args[len(c.Args)-1] = textConstant(string(in.Intervals))
 		}
 		if e.Op == Call && function.TakesLocale(e.Func.Name) {
-			c.Args[len(c.Args)-2] = integerConstant(int(in.Order))
+			c.Args[len(c.Args)-3], c.Args[len(c.Args)-2] = textConstant(string(in.Intervals)), integerConstant(int(in.Order))
 		}
 		if read := reads[e.Type.Element]; (e.Op == Cast || e.Op == Assign) && read != nil && c.Args[0].Type.Element == value.Text {
 			c.Args[0] = mapElements(c.Args[0], value.Type{Kind: read.Result}, func(item *Expr) *Expr { return callOf(read, item) })

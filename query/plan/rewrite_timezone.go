@@ -165,7 +165,8 @@ func (z *zoneRewriter) castArray(e *Expr) *Expr {
 		f := z.localFunction("text of timestamptz[]", kinds{of.Kind()}, value.Text, func(a []value.Value) (value.Value, error) {
 			return value.NewText(string(a[0].AppendIn(nil, z.zone))), nil
 		})
-		return &Expr{Op: Call, Type: e.Type, Func: f, Args: e.Args, At: e.At}
+		e.Args[0] = callOf(f, of) // the conversion remains, for its length
+		return e
 	}
 	return mapElements(of, e.Type.ElementType(), func(item *Expr) *Expr {
 		return z.cast(&Expr{Op: Cast, Type: e.Type.ElementType(), Args: []*Expr{item}, At: e.At})
@@ -187,16 +188,27 @@ func (z *zoneRewriter) calculate(e *Expr) *Expr {
 	return callOf(z.add, at, by)
 }
 
+// writtenParts returns argument i of a call. If that is an array or a record with timestamps with time zone, which the function writes as
+// text or JSON, it is converted in the zone first.
+func (z *zoneRewriter) writtenParts(call *Expr, i int) *Expr {
+	a, f, text := call.Args[i], call.Func, value.Type{Kind: value.Text}
+	switch {
+	case a.Kind() == value.TimestampTZ || !isTimestampTZ(a.Type) || function.TakesLocale(f.Name):
+	case f.Name == "array_to_string":
+		return z.castArray(&Expr{Op: Cast, Type: value.ArrayOf(text), Args: []*Expr{a}, At: a.At})
+	case f.Kind(i) != value.Null:
+	case f.Result == value.Text:
+		return z.castArray(&Expr{Op: Cast, Type: text, Args: []*Expr{a}, At: a.At})
+	case a.Type.Element == value.TimestampTZ && (f.Result == value.JSON || f.Result == value.JSONB):
+		return mapElements(a, value.Type{Kind: value.JSON}, func(item *Expr) *Expr { return callOf(z.toJSON, item) })
+	}
+	return a
+}
+
 // call rewrites a call of a function that depends on the zone.
 func (z *zoneRewriter) call(e *Expr) *Expr {
-	for i, a := range e.Args {
-		switch times := a.Type.Element == value.TimestampTZ; {
-		case !times && !a.Type.OfRecords() || e.Func.Kind(i) != value.Null:
-		case e.Func.Result == value.Text:
-			e.Args[i] = z.castArray(&Expr{Op: Cast, Type: value.Type{Kind: value.Text}, Args: []*Expr{a}, At: a.At})
-		case times && (e.Func.Result == value.JSON || e.Func.Result == value.JSONB):
-			e.Args[i] = mapElements(a, value.Type{Kind: value.JSON}, func(item *Expr) *Expr { return callOf(z.toJSON, item) })
-		}
+	for i := range e.Args {
+		e.Args[i] = z.writtenParts(e, i)
 	}
 	takes := slices.IndexFunc(e.Args, func(a *Expr) bool { return a.Kind() == value.TimestampTZ })
 	switch name := e.Func.Name; {

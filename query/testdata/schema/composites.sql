@@ -104,3 +104,16 @@ drop type place cascade;
 select * from marks order by id;
 drop type counted, nothing, shade, natural_number;
 drop table marks, copies;
+-- A row of nulls is a value for NOT NULL.
+create type blank as (n int, at timestamptz);
+create table blanks (b blank);
+insert into blanks values (row(null, null));
+alter table blanks alter b set not null;
+alter table blanks alter b drop not null;
+insert into blanks values (null);
+alter table blanks alter b set not null;
+-- The text and the JSON of a row depend on the session.
+create index on blanks ((to_json(b)::text));
+create index on blanks ((array_to_string(array[b], '')));
+drop table blanks;
+drop type blank;

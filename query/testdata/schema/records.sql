@@ -72,3 +72,17 @@ drop view whole, spread;
 update animals a set name = a::text where id = 1 returning a, to_json(a);
 select t.typname, t.typtype, t.typcategory, t.typrelid = c.oid, format_type(t.typarray, null), 'animals'::regtype = t.oid from pg_class c join pg_type t on t.oid = c.reltype where c.relname = 'animals';
 drop table animals, calls;
+-- BETWEEN compares row constructors column by column, so a null makes it unknown.
+select (1, 2) between (1, 1) and (1, null), (1, 2) not between (1, 1) and (1, null), (1, 2) between (0, null) and (2, null);
+select a, b, (a, b) between symmetric (2, 1) and (1, 1), (a, b) not between symmetric (2, 1) and (1, 1) from (values (1, 0), (1, 1), (2, null)) v(a, b) order by a, b;
+select x = y from (select row('a'::char(3)) x, row('a'::text) y) s;
+-- The styles apply together with a time zone.
+set timezone = 'Asia/Tokyo';
+select row(t)::varchar(14), array_to_string(array[row(t), null], ';'), array_to_string(array[t, null], ';', '-'), to_json(array[t, null]), jsonb_build_array(array[t]), concat(array[t]) from (select '2020-01-01 00:00Z'::timestamptz t) s;
+set datestyle = 'SQL, DMY';
+set intervalstyle = 'sql_standard';
+select r::text, concat(r), array[r]::text, array_to_string(array[r, null], ';') from (select row('2020-01-02 00:00Z'::timestamptz, interval '1 day') r) s;
+select extract(epoch from i) from json_to_record('{"i": "-1 2:00"}') as x(i interval);
+reset intervalstyle;
+reset datestyle;
+reset timezone;
