@@ -274,6 +274,9 @@ func (st *statement) renameIn(tx *txn.Tx, schema *catalog.Schema) error {
 		next, err = renameReferences(tx, next, old.QualifiedName(), t.QualifiedName())
 	}
 	if err == nil {
+		next, err = renameInFunctions(tx, next, old, t)
+	}
+	if err == nil {
 		_, err = renameInViews(tx, schema, next, old, t)
 	}
 	return err

@@ -57,6 +57,11 @@ func (s *Session) doStatement(ctx context.Context, _ *statement, n *pgquery.Node
 
 // runDo interprets the body of a DO block in the open transaction.
 func (s *Session) runDo(ctx context.Context, of *plpgsql.Function) error {
+	if s.calls >= maxCallDepth {
+		return errCallDepth()
+	}
+	s.calls++
+	defer func() { s.calls-- }()
 	_, err := newFrame(doHost{s}, of, map[*plpgsql.Expr]*embeddedSQL{}).runBody(ctx)
 	return err
 }

@@ -148,14 +148,18 @@ func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, sche
 	return err
 }
 
-// dropFunction drops a function, with CASCADE also its triggers and views. Even with CASCADE it fails if a default, a
-// constraint, an index or a generated column calls the function.
+// dropFunction drops a function, with CASCADE also its triggers, its views and the functions whose defaults call it. Even with
+// CASCADE it fails if the default of a column, a constraint, an index or a generated column calls the function.
 func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, cascade bool) (*catalog.Schema, error) {
 	what := describeFunction(f)
 	if caller := describeStoredCaller(schema, f); caller != "" { // which CASCADE does not drop
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", what).With(caller+" depends on "+what, "")
 	}
 	var lines, views []string
+	callers := plan.DefaultsCalling(schema, f)
+	for _, o := range callers {
+		lines = append(lines, describeFunction(o))
+	}
 	for _, t := range sortedTables(schema) {
 		for _, g := range t.Triggers {
 			if g.Function == f.Key() {
@@ -187,7 +191,13 @@ func (st *statement) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog
 		return nil, err
 	}
 	st.noticeCascade(r.cascaded)
-	return schema.DropFunction(tx, f)
+	schema, err = schema.DropFunction(tx, f) // first, as defaults can call each other
+	for _, o := range callers {
+		if err == nil && schema.Functions[o.Key()] != nil {
+			schema, err = st.dropFunction(tx, schema, o, true)
+		}
+	}
+	return schema, err
 }
 
 // dropTriggersOf drops the triggers that run a function.
@@ -225,6 +235,15 @@ func (st *statement) dropFunctionsOfRowType(tx *txn.Tx, schema *catalog.Schema, 
 		}
 	}
 	return schema, nil
+}
+
+// renameInFunctions updates the functions that take or return the rows of a table, if its name has changed.
+func renameInFunctions(tx *txn.Tx, schema *catalog.Schema, old, t *catalog.Table) (*catalog.Schema, error) {
+	if old.QualifiedName() == t.QualifiedName() {
+		return schema, nil
+	}
+	row := system.RowType(t)
+	return schema.RenameRowType(tx, row, system.QualifiedNameOf(row))
 }
 
 // describeStoredCaller names, for an error, a table or a domain whose constraints, indexes or generated columns

@@ -58,7 +58,9 @@ func (a *authority) requirePrivileges(schema *catalog.Schema, needs []plan.Requi
 		if by.super {
 			continue
 		}
-		if n.Table == nil {
+		if n.Function != nil {
+			err = by.requireUse(schema, n.Function.SchemaName())
+		} else if n.Table == nil {
 			if err = by.requireUse(schema, n.Sequence.SchemaName()); err == nil {
 				err = by.require(sequenceObject(n.Sequence), n.May)
 			}

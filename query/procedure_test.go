@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // What functions cannot do is refused by name.
@@ -59,4 +60,68 @@ func TestExplainNamesUserFunction(t *testing.T) {
 	r, err := s.Run(t.Context(), "explain select * from f(2)")
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprint(r.Rows), "function public.f(2)")
+}
+
+// Recursion without a call of a function's body fails too, instead of overflowing the stack of the node.
+func TestEndlessRecursionFails(t *testing.T) {
+	play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		{"create function f(a int default 1) returns int language sql as 'select a'", nil},
+		{"create function g() returns int language sql immutable as 'select f()'", nil},
+		{"create or replace function f(a int default g()) returns int language sql as 'select a'", nil},
+		{"select f()", []string{"!54001"}},
+		{"create or replace function f(a int default f(2) + f(3)) returns int language sql as 'select a'", nil},
+		{"create or replace function f(a int default f()) returns int language sql as 'select a'", nil},
+		{"select f()", []string{"!54001"}},
+		{"create table code as select 'do $$ begin execute (table code); end $$' as text", nil},
+		{"do $$ begin execute (table code); end $$", []string{"!54001"}},
+		{"do $$ begin end $$", nil},
+	})
+}
+
+// A role needs USAGE on a schema to name its functions, but not for those that views, defaults and constraints call.
+func TestCallNeedsUsageOfSchema(t *testing.T) {
+	forbidden := []string{"!42501"}
+	play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		{"create schema private", nil},
+		{"create function private.one() returns int language sql immutable as 'select 1'", nil},
+		{"create function private.ones() returns setof int language sql as 'select 1'", nil},
+		{"create procedure private.run() language sql as 'select 1'", nil},
+		{"create view v as select private.one()", nil},
+		{"create table t (a int default private.one() check (a = private.one()))", nil},
+		{"create role guest", nil},
+		{"grant all on v, t to guest", nil},
+		{"set role guest", nil},
+		{"select private.one()", forbidden},
+		{"select * from private.ones()", forbidden},
+		{"call private.run()", forbidden},
+		{"table v", []string{"1"}},
+		{"insert into t default values returning a", []string{"1"}},
+		{"reset role", nil},
+		{"grant usage on schema private to guest", nil},
+		{"set role guest", nil},
+		{"select private.one()", []string{"1"}},
+	})
+}
+
+// pg_dump orders objects by pg_depend, and must create a function before the stored SQL that calls it.
+func TestStoredCallsAreInPgDepend(t *testing.T) {
+	const dependents = "select classid::regclass::text from pg_depend where refobjid = "
+	play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		{"create function one() returns int language sql immutable as 'select 1'", nil},
+		{"create sequence s", nil},
+		{"create function f(a int default one()) returns int language sql as 'select a'", nil},
+		{"create table t (a int default one() check (a = one()), b int default nextval('s'))", nil},
+		{"create view v as select one()", nil},
+		{dependents + "'one'::regproc order by 1", []string{"pg_attrdef", "pg_constraint", "pg_proc", "pg_rewrite"}},
+		{dependents + "'s'::regclass", []string{"pg_attrdef"}},
+	})
+}
+
+// The level of RAISE is the severity of its notice, whatever its code is.
+func TestRaiseKeepsLevelWithCode(t *testing.T) {
+	s := boot(t, 1, 1).engines[0].Session()
+	var got []string
+	s.Warn = func(n *sqlstate.Error) { got = append(got, n.Severity+" "+string(n.Code)) }
+	play(t, s, []step{{"do $$ begin raise notice unique_violation; raise info 'a'; end $$", nil}})
+	require.Equal(t, []string{"NOTICE 23505", "INFO 00000"}, got)
 }

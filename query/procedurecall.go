@@ -21,8 +21,12 @@ import (
 // transaction of the statement around them, while its rows are read: one goroutine does both. The session holds the work
 // that they defer to COMMIT, so a statement that calls them runs in a block, if necessary in one of its own.
 
-// maxCallDepth bounds how deep functions and triggers call each other.
+// maxCallDepth bounds how deep functions, triggers and DO blocks call each other.
 const maxCallDepth = 64
+
+func errCallDepth() error {
+	return sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("Functions and triggers call each other more than 64 times.", "")
+}
 
 // procedureCalls are the calls of one run of a plan.
 type procedureCalls struct {
@@ -110,7 +114,7 @@ func (c *procedureCalls) callForRows(ctx context.Context, call *function.UserCal
 	switch {
 	case rows > 0 || of.Set || of.Procedure && of.Returns == catalog.ReturnsVoid:
 		return nil
-	case isCalled && of.Returns == catalog.ReturnsVoid:
+	case isCalled && of.Returns == catalog.ReturnsVoid && of.Language != "sql":
 		return emit([]value.Value{value.NewText("")})
 	}
 	return emitOrNulls(nil)
@@ -159,7 +163,7 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 	}
 	outer := c.st.Session
 	if outer.calls >= maxCallDepth {
-		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("Functions and triggers call each other more than 64 times.", "")
+		return nil, errCallDepth()
 	}
 	inner := *outer
 	inner.scan, inner.text, inner.unread, inner.changed, inner.of, inner.lockedKeys, inner.Streams = parse.Scanner{}, nil, nil, nil, nil, nil, true

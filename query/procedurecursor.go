@@ -59,11 +59,14 @@ func (f *frame) openCursor(ctx context.Context, s *plpgsql.Open) error {
 // queryForRows runs a statement that must return rows.
 func (f *frame) queryForRows(ctx context.Context, q plpgsql.Query) (*Result, error) {
 	r, _, err := f.query(ctx, q)
-	if err == nil && r.Columns == nil {
+	if err == nil && !returnsRows(r) {
 		return nil, sqlstate.New(invalidCursorDefinition, "cannot open %s query as cursor", r.Command)
 	}
 	return r, err
 }
+
+// returnsRows reports whether a result is that of a query. A SELECT can have no columns.
+func returnsRows(r *Result) bool { return r.Columns != nil || r.Command == "SELECT" }
 
 const invalidCursorDefinition sqlstate.Code = "42P11"
 
@@ -100,6 +103,15 @@ func (f *frame) closeCursor(v *plpgsql.Variable) error {
 		delete(f.cursors, v)
 	}
 	return err
+}
+
+// closeCursorsExcept closes the cursors that were opened since open was copied from f.cursors, as a rollback does.
+func (f *frame) closeCursorsExcept(open map[*plpgsql.Variable]*localCursor) {
+	for v, c := range f.cursors {
+		if open[v] != c {
+			_ = f.closeCursor(v) // which is open
+		}
+	}
 }
 
 // runForCursor runs FOR over a bound cursor.

@@ -59,6 +59,7 @@ func (f *frame) raise(ctx context.Context, s *plpgsql.Raise) error {
 		return e
 	case "debug", "log": // which clients do not get by default
 	default:
+		e.Severity = strings.ToUpper(s.Level)
 		f.host.notice(e)
 	}
 	return nil

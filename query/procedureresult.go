@@ -159,7 +159,10 @@ func (f *frame) runSQLFunction(ctx context.Context, of *catalog.Function, statem
 		}
 		r = next
 	}
-	if of.Returns == catalog.ReturnsVoid {
+	if of.Returns == catalog.ReturnsVoid { // the result is null unless the last statement selects void, which is an empty text here
+		if !of.Procedure && !of.Set && len(r.Rows) > 0 && len(r.Columns) == 1 && r.Rows[0][0].Kind() == value.Text && r.Rows[0][0].Text() == "" {
+			return f.result.emit(r.Rows[0])
+		}
 		return nil
 	}
 	if err := plan.CheckSQLResult(of, f.result.UserCall, r.Columns); err != nil {

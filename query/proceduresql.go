@@ -101,11 +101,13 @@ func (q *embeddedSQL) applyForm(form sqlForm) {
 // expandStars replaces r.* by the fields of the record variable r, in the lists in which SQL expands a star. Elsewhere it
 // means r. expandStars reports whether it has listed fields.
 func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded bool, err error) {
+	variableOf := func(star *pgquery.ColumnRef) *plpgsql.Variable { return f.variableOfStar(scope, n, star) }
 	expand := func(list *[]*pgquery.Node) {
 		for i := 0; i < len(*list) && err == nil; i++ {
 			target := (*list)[i].GetResTarget()
 			var fields []*pgquery.Node
-			if fields, err = f.fieldsOfStar(scope, cmp.Or(target.GetVal(), (*list)[i]).GetColumnRef()); fields == nil {
+			star := cmp.Or(target.GetVal(), (*list)[i]).GetColumnRef()
+			if fields, err = f.fieldsOfStar(variableOf(star), star); fields == nil {
 				continue
 			}
 			for j := 0; target != nil && j < len(fields); j++ {
@@ -124,8 +126,8 @@ func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded boo
 		case *pgquery.RowExpr:
 			expand(&n.Args)
 		case *pgquery.ColumnRef:
-			if f.variableOfStar(scope, n) != nil {
-				n.Fields = n.Fields[:1]
+			if variableOf(n) != nil {
+				n.Fields = n.Fields[:len(n.Fields)-1]
 			}
 		}
 		return true
@@ -133,25 +135,49 @@ func (f *frame) expandStars(scope *plpgsql.Scope, n *pgquery.Node) (expanded boo
 	return expanded, err
 }
 
-// variableOfStar returns the record variable r if a reference is r.*, and otherwise nil.
-func (f *frame) variableOfStar(scope *plpgsql.Scope, star *pgquery.ColumnRef) *plpgsql.Variable {
-	if len(star.GetFields()) == 2 && star.Fields[1].GetAStar() != nil {
-		if v := scope.Variable(star.Fields[0].GetString_().GetSval()); v != nil && f.hasFields(v) {
-			return v
-		}
+// variableOfStar returns the record variable r if a reference in a statement is r.* or label.r.*, and otherwise nil. Where columns
+// take precedence over variables, so does an item of FROM that is named r.
+func (f *frame) variableOfStar(scope *plpgsql.Scope, in *pgquery.Node, star *pgquery.ColumnRef) *plpgsql.Variable {
+	last := len(star.GetFields()) - 1
+	if last < 1 || star.Fields[last].GetAStar() == nil {
+		return nil
 	}
-	return nil
+	names := make([]string, last)
+	for i := range names {
+		names[i] = star.Fields[i].GetString_().GetSval()
+	}
+	v, fields := scope.Lookup(names, f.hasFields)
+	if v == nil || len(fields) > 0 || !f.hasFields(v) || last == 1 && f.of.Conflict == parse.UseColumn && hasFromItem(in, names[0]) {
+		return nil
+	}
+	return v
 }
 
-// fieldsOfStar returns references to all fields of a record variable r, if a reference is r.*. Otherwise it returns nil.
-func (f *frame) fieldsOfStar(scope *plpgsql.Scope, star *pgquery.ColumnRef) (fields []*pgquery.Node, err error) {
-	v := f.variableOfStar(scope, star)
+// hasFromItem reports whether a statement reads a table or a subquery under a name.
+func hasFromItem(statement *pgquery.Node, name string) (has bool) {
+	inserted := statement.GetInsertStmt().GetRelation()
+	parse.Walk(statement.ProtoReflect(), func(n any) bool {
+		switch n := n.(type) {
+		case *pgquery.RangeVar:
+			has = has || n != inserted && n.Alias == nil && n.Relname == name
+		case *pgquery.Alias:
+			has = has || n.Aliasname == name
+		}
+		return !has
+	})
+	return has
+}
+
+// fieldsOfStar returns references to all fields of the record variable that a star means, nil if v is nil.
+func (f *frame) fieldsOfStar(v *plpgsql.Variable, star *pgquery.ColumnRef) (fields []*pgquery.Node, err error) {
 	if v == nil {
 		return nil, nil
 	}
 	r, err := f.assignedRow(v)
 	for i := 0; err == nil && i < len(r.names); i++ {
-		fields = append(fields, pgquery.MakeColumnRefNode([]*pgquery.Node{star.Fields[0], pgquery.MakeStrNode(r.names[i])}, star.Location))
+		names := slices.Clone(star.Fields)
+		names[len(names)-1] = pgquery.MakeStrNode(r.names[i])
+		fields = append(fields, pgquery.MakeColumnRefNode(names, star.Location))
 	}
 	return fields, err
 }

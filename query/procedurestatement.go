@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -106,11 +107,13 @@ func (f *frame) runBlock(ctx context.Context, s *plpgsql.Block) (j jump, err err
 		j, err = f.runAll(ctx, s.Body)
 	} else {
 		var caught error
+		open := maps.Clone(f.cursors)
 		caught, err = f.host.guard(ctx, func() (err error) {
 			j, err = f.runAll(ctx, s.Body)
 			return err
 		})
 		if caught != nil && err == nil {
+			f.closeCursorsExcept(open)
 			j, err = f.runExceptionHandler(ctx, s, caught)
 		}
 	}
@@ -213,7 +216,7 @@ func (f *frame) runSQL(ctx context.Context, s *plpgsql.SQL) error {
 		return sqlstate.New(sqlstate.SyntaxError, "query has no destination for result data").With("", "If you want to discard the results of a SELECT, use PERFORM instead.")
 	case s.Into == nil:
 		return nil
-	case r.Columns == nil:
+	case !returnsRows(r):
 		return sqlstate.New(sqlstate.SyntaxError, "INTO used with a command that cannot return data")
 	case s.Strict && n == 0:
 		return sqlstate.New(sqlstate.NoDataFound, "query returned no rows")

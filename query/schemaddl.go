@@ -175,6 +175,9 @@ func (st *statement) moveTable(tx *txn.Tx, schema *catalog.Schema, old *catalog.
 	if err == nil {
 		next, err = renameReferences(tx, next, old.QualifiedName(), t.QualifiedName())
 	}
+	if err == nil {
+		next, err = renameInFunctions(tx, next, old, t)
+	}
 	if err != nil {
 		return nil, err
 	}

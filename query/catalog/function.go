@@ -178,3 +178,35 @@ func (s *Schema) DropFunction(tx *txn.Tx, f *Function) (next *Schema, err error)
 	delete(next.Functions, f.Key())
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, f.Namespace), tx.Delete(next.root.prefix+functionObjects+f.Key()), next.saveVersion(tx))
 }
+
+// RenameRowType replaces the row type of a table that was renamed or moved, in the parameters and results of all functions. row
+// is the new type, and sql its name. The keys of the functions change with it.
+func (s *Schema) RenameRowType(tx *txn.Tx, row value.Type, sql string) (next *Schema, err error) {
+	next = s
+	for _, old := range s.Functions {
+		f, changed := *old, old.Result.OID == row.OID
+		f.Args, f.Outputs = slices.Clone(f.Args), slices.Clone(f.Outputs)
+		if changed {
+			f.Result.Definition = row.Definition
+		}
+		for _, list := range [][]Argument{f.Args, f.Outputs} {
+			for i := range list {
+				if a := &list[i]; a.Type.OID == row.OID {
+					if a.Type.Definition, a.SQL, changed = row.Definition, sql, true; a.Type.Kind == value.Array {
+						a.SQL += "[]"
+					}
+				}
+			}
+		}
+		if !changed {
+			continue
+		}
+		if next, err = next.DropFunction(tx, old); err == nil {
+			err = next.putFunction(tx, &f)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return next, nil
+}

@@ -419,7 +419,9 @@ func (c *conn) sendError(err error) {
 // sendNotice sends a warning or a notice.
 func (c *conn) sendNotice(err *sqlstate.Error) {
 	severity := "WARNING"
-	if err.Code == sqlstate.Success {
+	if err.Severity != "" {
+		severity = err.Severity
+	} else if err.Code == sqlstate.Success {
 		severity = "NOTICE"
 	}
 	c.out.send((*pgproto3.NoticeResponse)(errorResponse(severity, err)))

@@ -130,11 +130,7 @@ func HasArgumentTypes(schema *catalog.Schema, sql string, f *catalog.Function, t
 		if err != nil {
 			return false, err
 		}
-		if same && system.IsRowType(a.Type) { // whose table may have been renamed
-			same = system.TypeOID(a.Type) == system.TypeOID(f.Args[i].Type)
-		} else if same {
-			same = a.SQL == f.Args[i].SQL
-		}
+		same = same && a.SQL == f.Args[i].SQL
 	}
 	return same, nil
 }

@@ -20,7 +20,7 @@ const maxInlineDepth = 8
 // definition.
 func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	body := b.inlineBody(f)
-	if body == nil || len(b.inlined) == maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
+	if body == nil || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
 		return nil
 	}
 	inner := &binder{schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}

@@ -11,6 +11,8 @@ import (
 type RequiredPrivilege struct {
 	Table    *catalog.Table
 	Sequence *catalog.Sequence // if Table is nil
+	// Function is set instead of both for a function that the statement names with its schema, which needs USAGE.
+	Function *catalog.Function
 	May      catalog.Privileges
 	// Columns are the columns that the statement reads and writes, by their position in Table.Columns. Privileges on
 	// these columns suffice. If the statement names no column, as with count(*), a privilege on any column suffices.

@@ -134,3 +134,28 @@ func ViewCalls(schema *catalog.Schema, v *catalog.Table, f *catalog.Function) bo
 	b, _, err := bindStoredQuery(schema, v)
 	return err != nil || slices.ContainsFunc(slices.Collect(maps.Values(b.names.created)), func(o *catalog.Function) bool { return o.Number == f.Number })
 }
+
+// DefaultsCalling returns the other functions that call f in the default of a parameter, ordered by key.
+func DefaultsCalling(schema *catalog.Schema, f *catalog.Function) (list []*catalog.Function) {
+	calls := func(a catalog.Argument) bool {
+		return strings.Contains(a.Default, "(") && slices.Contains(functionsCalledBy(schema, a.Default), f.Number)
+	}
+	for _, key := range slices.Sorted(maps.Keys(schema.Functions)) {
+		if o := schema.Functions[key]; o.Number != f.Number && slices.ContainsFunc(o.Args, calls) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// functionsCalledBy returns the numbers of the user-defined functions that a stored expression calls, as far as it can be bound.
+func functionsCalledBy(schema *catalog.Schema, sql string) (numbers []uint32) {
+	b := &binder{schema: schema.WithoutSearchPath(), names: newResolvedNames()}
+	if n, err := parseExpr(sql); err == nil {
+		_, _ = b.expr(&scope{}, n)
+	}
+	for _, f := range b.names.created {
+		numbers = append(numbers, f.Number)
+	}
+	return numbers
+}

@@ -193,7 +193,7 @@ type binder struct {
 	resolvedLiterals map[writtenLiteral]string
 	// storedDefault says that the expression is a stored default, whose literals do not depend on the session.
 	storedDefault bool
-	// inlined are the keys of the functions whose bodies are being bound.
+	// inlined are the keys of the functions whose bodies, and of the parameters whose defaults, are being bound.
 	inlined []string
 	// rewrite computes the new rows of ALTER TABLE.
 	rewrite *tableRewrite

@@ -86,6 +86,8 @@ func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.
 	}
 	if len(f.Funcname) == 1 {
 		b.called[name] = c.of
+	} else if len(b.views) == 0 && !slices.Contains(storedPlaces, s.place) { // the search path only has schemas with USAGE
+		b.needs = append(b.needs, RequiredPrivilege{Function: c.of})
 	}
 	if c.args, err = b.inputArguments(c.candidate, args, c.at); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -154,7 +155,7 @@ func (b *binder) inputArguments(c *candidate, args []*Expr, at int) (inputs []*E
 		case !p.Mode.IsInput():
 			continue
 		case given[place] == nil:
-			e, err = b.defaultOrNull(&catalog.Column{Name: p.Name, Type: p.Type, Default: p.Default})
+			e, err = b.omittedArgument(c.of, place, p)
 		case c.spread && p.Mode == catalog.Variadic:
 			e, err = b.arrayOf(given[place], at)
 		default:
@@ -166,4 +167,16 @@ func (b *binder) inputArguments(c *candidate, args []*Expr, at int) (inputs []*E
 		inputs = append(inputs, e)
 	}
 	return inputs, nil
+}
+
+// omittedArgument binds the default of a parameter, which has the given place. It fails if the default needs itself, as it can
+// after CREATE OR REPLACE.
+func (b *binder) omittedArgument(of *catalog.Function, place int, p catalog.Parameter) (*Expr, error) {
+	key, outer := of.Key()+"\x00"+strconv.Itoa(place), b.inlined
+	if slices.Contains(outer, key) {
+		return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").With("A default of "+of.Kind()+" "+of.Name+" depends on itself.", "")
+	}
+	b.inlined = append(slices.Clip(outer), key)
+	defer func() { b.inlined = outer }()
+	return b.defaultOrNull(&catalog.Column{Name: p.Name, Type: p.Type, Default: p.Default})
 }

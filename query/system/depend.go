@@ -36,7 +36,7 @@ func (t *table) columnAddress(column int) address { return address{"pg_class", t
 // fillDepend adds the rows of pg_depend. pg_dump orders objects by them, and pgAdmin and DBeaver show them.
 func fillDepend(w *pgCatalog, add func(row)) {
 	for _, fill := range []func(*pgCatalog, func(row)){
-		fillNamespaceDepend, fillViewDepend, fillTriggerDepend, fillSignatureDepend, fillTypeDepend, fillSequenceDepend, fillConstraintDepend, fillColumnDepend, fillExtensionDepend,
+		fillNamespaceDepend, fillViewDepend, fillTriggerDepend, fillSignatureDepend, fillCallDepend, fillTypeDepend, fillSequenceDepend, fillConstraintDepend, fillColumnDepend, fillExtensionDepend,
 	} {
 		fill(w, add)
 	}

@@ -1,6 +1,7 @@
 package plpgsql
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -106,7 +107,10 @@ func (p *parser) variableType(v *Variable, ends ...string) {
 // variableOptions parses what follows the type of a variable.
 func (p *parser) variableOptions(v *Variable) {
 	if p.accept("collate") {
-		p.fail(sqlstate.FeatureNotSupported, "COLLATE of a variable is not supported")
+		names := p.qualifiedName()
+		if name := names[len(names)-1]; !slices.Contains([]string{"C", "POSIX", "default", "ucs_basic"}, name) { // all texts are ordered by bytes
+			p.fail(sqlstate.FeatureNotSupported, "collation %q is not supported", name)
+		}
 	}
 	if v.NotNull = p.accept("not"); v.NotNull {
 		p.expect("null")

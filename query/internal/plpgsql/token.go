@@ -37,6 +37,9 @@ func (t token) is(texts ...string) bool {
 
 func (t token) isName() bool { return t.kind == wordToken || t.kind == nameToken }
 
+// maxNameBytes is the length to which names are truncated, as in the statements that refer to them.
+const maxNameBytes = 63
+
 // tokenize splits code into tokens, without comments. The last one is an endToken.
 func tokenize(code string) (list []token, err error) {
 	for i := 0; i < len(code); {
@@ -56,6 +59,9 @@ func tokenize(code string) (list []token, err error) {
 			t.text = strings.Map(lowerASCII, t.text)
 		} else if rest[0] == '"' {
 			t.text = strings.ReplaceAll(t.text[1:n-1], `""`, `"`)
+		}
+		if t.isName() && len(t.text) > maxNameBytes {
+			t.text = strings.ToValidUTF8(t.text[:maxNameBytes], "")
 		}
 		list, i = append(list, t), i+n
 	}
