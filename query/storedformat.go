@@ -42,7 +42,7 @@ func (e *Engine) requireColumnFormat(columns []catalog.Column) error {
 
 // exceedsLegacyScale reports whether v is a numeric that is wide or has more than legacyMaxScale decimal places.
 func exceedsLegacyScale(v value.Value) bool {
-	return v.Kind() == value.Numeric && v.Decimal().Scale() > legacyMaxScale
+	return v.Kind() == value.Numeric && v.InlineDecimal().Scale() > legacyMaxScale
 }
 
 // errBeforeUpgrade returns the error for a feature that nodes of older releases do not know. what is its subject and

@@ -121,7 +121,7 @@ func (v *Vector) Set(i int, x value.Value) {
 	case value.LayoutFloats:
 		v.Floats[i] = x.Float()
 	case value.LayoutDecimals:
-		if v.Decimals[i] = x.Decimal(); x.Decimal().Wide() {
+		if v.Decimals[i] = x.InlineDecimal(); x.InlineDecimal().Wide() {
 			v.setWideText(i, x.Text())
 		}
 	case value.LayoutTexts:

@@ -165,7 +165,7 @@ func fractionBetween(low, v, high value.Value) float64 {
 	at := func(v value.Value) float64 {
 		switch {
 		case v.Kind() == value.Numeric:
-			return v.Decimal().Float() // NaN if it is wide
+			return v.InlineDecimal().Float() // NaN if it is wide
 		case v.Kind().Layout() == value.LayoutFloats:
 			return v.Float()
 		case v.Kind() == value.UUID: // usually random

@@ -257,8 +257,8 @@ func (x *sum) add(d value.Decimal) {
 
 // addValue is add for a numeric that may be wide.
 func (x *sum) addValue(v value.Value) {
-	if !v.Decimal().Wide() {
-		x.add(v.Decimal())
+	if !v.InlineDecimal().Wide() {
+		x.add(v.InlineDecimal())
 		return
 	}
 	x.n++

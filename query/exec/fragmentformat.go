@@ -101,7 +101,7 @@ type formatSource interface{ Format() uint64 }
 
 // exceedsFirstFormat reports whether v is a numeric, date or timestamp that nodes of format 1 cannot read.
 func exceedsFirstFormat(v value.Value) bool {
-	return v.Kind() == value.Numeric && v.Decimal().Scale() > value.MaxDigits || v.ExtendedYear()
+	return v.Kind() == value.Numeric && v.InlineDecimal().Scale() > value.MaxDigits || v.ExtendedYear()
 }
 
 // canSend reports whether all nodes can read the selected rows of b. If not, the fragment runs on the client's node. Rounding the

@@ -272,10 +272,10 @@ func hashOf(v *batch.Vector, i int) uint64 {
 
 // hashWide is hashDecimal for a wide numeric, which equals a Decimal if only trailing zeros make it wide.
 func hashWide(v value.Value) uint64 {
-	if v = v.TrimScale(); v.Decimal().Wide() {
+	if v = v.TrimScale(); v.InlineDecimal().Wide() {
 		return xxhash.Sum64String(v.Text())
 	}
-	return hashDecimal(v.Decimal())
+	return hashDecimal(v.InlineDecimal())
 }
 
 // hashDecimal returns a hash of d that ignores trailing zeros after the decimal point: 1.50 equals 1.5.
@@ -289,7 +289,7 @@ func hashDecimal(d value.Decimal) uint64 {
 		}
 		hi, lo = n>>63, uint64(n)
 	} else {
-		short := value.NewDecimal(d).TrimScale().Decimal()
+		short := value.NewDecimal(d).TrimScale().InlineDecimal()
 		hi, lo = short.Bits()
 		scale = short.Scale()
 	}

@@ -64,7 +64,7 @@ func numericResult(n numeric.Number, err error) (value.Value, error) {
 
 // numericAbs implements abs for numerics.
 func numericAbs(a args) (value.Value, error) {
-	if d := a[0].Decimal(); !d.Wide() {
+	if d := a[0].InlineDecimal(); !d.Wide() {
 		return value.NewDecimal(d.Abs()), nil
 	}
 	return value.NewNumber(a[0].Number().Abs())
@@ -72,8 +72,8 @@ func numericAbs(a args) (value.Value, error) {
 
 // numericSign implements sign for numerics. That of NaN is NaN.
 func numericSign(a args) (value.Value, error) {
-	sign := a[0].Decimal().Sign()
-	if a[0].Decimal().Wide() {
+	sign := a[0].InlineDecimal().Sign()
+	if a[0].InlineDecimal().Wide() {
 		n := a[0].Number()
 		if sign = n.Sign(); n.IsNaN() {
 			return a[0], nil

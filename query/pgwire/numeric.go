@@ -27,8 +27,8 @@ var nonFiniteNumerics = map[string]struct{ sign, scale uint16 }{
 func appendNumeric(b []byte, v value.Value) []byte {
 	var buffer [64]byte
 	switch {
-	case !v.Decimal().Wide():
-		return appendNumericDigits(b, v.Decimal().Append(buffer[:0]), v.Decimal().Scale())
+	case !v.InlineDecimal().Wide():
+		return appendNumericDigits(b, v.InlineDecimal().Append(buffer[:0]), v.InlineDecimal().Scale())
 	case v.Finite():
 		_, fraction, _ := strings.Cut(v.Text(), ".")
 		return appendNumericDigits(b, []byte(v.Text()), len(fraction))

@@ -245,8 +245,8 @@ func (f *Frame) OffsetKey(b *Bound, desc bool, key, by value.Value) (value.Value
 	less := false
 	switch by.Kind() {
 	case value.Numeric:
-		less = by.Decimal().Sign() < 0
-		if by.Decimal().Wide() {
+		less = by.InlineDecimal().Sign() < 0
+		if by.InlineDecimal().Wide() {
 			less = by.Number().Sign() < 0 || by.Number().IsNaN()
 		}
 	case value.Float8:

@@ -24,12 +24,12 @@ func appendValue(b []byte, v *value.Value) []byte {
 		return binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Float()))
 	case value.LayoutDecimals:
 		// Most decimals fit in 64 bits. Omit the high half if it is only the sign.
-		hi, lo := v.Decimal().Bits()
-		scale := byte(v.Decimal().Scale()) << 1
+		hi, lo := v.InlineDecimal().Bits()
+		scale := byte(v.InlineDecimal().Scale()) << 1
 		if hi == int64(lo)>>63 {
 			return binary.AppendVarint(append(b, scale), int64(lo))
 		}
-		if v.Decimal().Wide() {
+		if v.InlineDecimal().Wide() {
 			scale, hi, lo = 0, wideMark, uint64(len(v.Text()))
 		}
 		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(b, scale|1), lo), uint64(hi))

@@ -164,3 +164,11 @@ func TestRoundToDecimal(t *testing.T) {
 		require.Equal(t, want, d.String())
 	}
 }
+
+// Programs that were written when numerics had 38 digits get a rounded number from Value.Decimal, as they did then.
+func TestDecimalOfLongNumericIsRounded(t *testing.T) {
+	v := value.NewWide("0." + strings.Repeat("6", 50))
+	require.True(t, v.InlineDecimal().Wide())
+	require.Equal(t, "0."+strings.Repeat("6", 37)+"7", v.Decimal().String())
+	require.True(t, value.NewWide("NaN").Decimal().Wide())
+}

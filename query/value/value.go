@@ -79,8 +79,19 @@ func (v Value) Int() int64 { return v.n }
 // Float returns a double precision.
 func (v Value) Float() float64 { return math.Float64frombits(uint64(v.n)) }
 
-// Decimal returns a numeric, unless that is wide: see [Decimal.Wide].
-func (v Value) Decimal() Decimal { return v.d }
+// Decimal returns a numeric, rounded if it has more digits than a Decimal holds. For NaN, an infinity and a number with more than
+// MaxDigits before the point, the result is [Decimal.Wide].
+func (v Value) Decimal() Decimal {
+	if v.d.Wide() {
+		if d, err := v.RoundToDecimal(MaxScale); err == nil {
+			return d
+		}
+	}
+	return v.d
+}
+
+// InlineDecimal is Decimal without rounding: the result is exact or [Decimal.Wide].
+func (v Value) InlineDecimal() Decimal { return v.d }
 
 // Text returns a text, or the bytes of another kind with LayoutTexts, such as a bytea or a uuid.
 func (v Value) Text() string { return v.s }
