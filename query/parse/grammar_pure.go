@@ -5,6 +5,7 @@ package parse
 import (
 	"errors"
 
+	tree "github.com/pganalyze/pg_query_go/v6"
 	pgquery "github.com/wasilibs/go-pgquery"
 	"github.com/wasilibs/go-pgquery/parser"
 )
