@@ -98,8 +98,8 @@ type call struct {
 
 var testedCalls = func() (list []call) {
 	for _, name := range function.Names() {
-		if slices.Contains(untestedFunctions, name) || strings.HasPrefix(name, "pg_") { // those of pg_ are about the server
-			continue
+		if slices.Contains(untestedFunctions, name) || strings.HasPrefix(name, "pg_") || strings.Contains(name, " ") {
+			continue // those of pg_ are about the server, and statements cannot call those with a blank
 		}
 		for _, f := range function.Scalars(name) {
 			if slices.ContainsFunc(f.Args, func(k value.Kind) bool { return k.BitString() || k == value.TSVector || k == value.TSQuery }) {

@@ -1,4 +1,4 @@
-package regex
+package regex_test
 
 import (
 	"flag"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
+	"github.com/phantomdb/phantomdb/query/internal/regex"
 )
 
 var patterns = flag.Int("patterns", 400, "`number` of random patterns")
@@ -93,11 +94,11 @@ func TestRandomPatternsAgainstPostgreSQL(t *testing.T) {
 // describeMatches returns the groups of all matches, or the code of an invalid pattern. PostgreSQL can miss an empty match at
 // the end of a text if the pattern has a back reference; a second result then lacks that match.
 func describeMatches(text, pattern, flags string) []string {
-	r, err := Cached(pattern, flags)
+	r, err := regex.Cached(pattern, flags)
 	if err != nil {
 		return []string{"2201B"}
 	}
-	all, err := allMatches(r, text)
+	all, err := regex.AllMatches(r, text)
 	if found, _ := r.Match(text); err != nil || found != (len(all) > 0) {
 		return []string{fmt.Sprint("Match and Each disagree: ", err)}
 	}
@@ -119,7 +120,7 @@ func describeMatches(text, pattern, flags string) []string {
 		}
 		return strings.Join(matches, ";")
 	}
-	if last := len(all) - 1; last >= 0 && all[last][0] == len(text) && r.root.traits&references != 0 {
+	if last := len(all) - 1; last >= 0 && all[last][0] == len(text) && r.HasReferences() {
 		return []string{join(matches), join(matches[:last])}
 	}
 	return []string{join(matches)}
