@@ -73,7 +73,7 @@ func TestTCPOrderAndCounters(t *testing.T) {
 		a.Send(2, Data, all[i:i+10])
 	}
 	a.Send(2, Control, numberedMessages(3))
-	eventually(t, "all arrive", func() bool { return b.Stats().In[Data].Messages == n && b.Stats().In[Control].Messages == 3 })
+	eventually(t, "all arrive", func() bool { return in.len() == n+3 }) // they are counted before they are delivered
 	var last uint64
 	seen := 0
 	for _, index := range in.indexes() {
