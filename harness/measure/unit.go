@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -140,7 +139,8 @@ func Known(unit string) bool {
 }
 
 // Better returns 1 if higher values of a unit are better, -1 if lower ones are, and 0 if that is unknown. For
-// undeclared units it assumes that rates should rise, and that costs and times should fall.
+// undeclared units it goes by the name, in any case: rates (req/min, tps, IOPS) should rise, and times, sizes, costs
+// and rates of errors should fall.
 func Better(unit string) int {
 	for _, u := range units {
 		if u.Name == unit {
@@ -150,24 +150,19 @@ func Better(unit string) int {
 			return -1
 		}
 	}
-	switch {
-	case strings.HasSuffix(unit, "/s"), strings.HasSuffix(unit, "/sec"):
-		return 1
-	case strings.Contains(unit, "/"), timeForm.MatchString(unit):
-		return -1
-	}
-	return 0
+	return parseUnitName(unit).better()
 }
-
-// timeForm matches units that are a time or bytes by their last word: p99-us, sync_ms, heap-bytes.
-var timeForm = regexp.MustCompile(`(^|[-_.])(ns|us|µs|μs|ms|s|sec|secs|seconds|B|KB|MB|GB|KiB|MiB|GiB|bytes)$`)
 
 // HigherIsBetter reports whether higher values of a unit are better.
 func HigherIsBetter(unit string) bool { return Better(unit) > 0 }
 
 // Timed reports whether a unit is a time or a rate, which depends on the speed of the machine.
 func Timed(unit string) bool {
-	return strings.HasSuffix(unit, "/s") || strings.HasSuffix(unit, "-s") || Nanoseconds(unit)
+	if strings.HasSuffix(unit, "/s") || strings.HasSuffix(unit, "-s") || Nanoseconds(unit) {
+		return true
+	}
+	name := parseUnitName(unit)
+	return name.isTime() || name.isRate()
 }
 
 // Nanoseconds reports whether a unit is in nanoseconds.

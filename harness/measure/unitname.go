@@ -1,0 +1,91 @@
+package measure
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// A unitName is an undeclared unit, split into lower-case words: "read_ops/sec" is {read, ops} per {sec}.
+type unitName struct {
+	amount []string
+	per    [][]string
+}
+
+// timeWords are the spellings of units of time.
+var timeWords = func() map[string]time.Duration {
+	words := map[string]time.Duration{}
+	for size, list := range map[time.Duration]string{
+		time.Nanosecond:  "ns nsec nanos nanosecond nanoseconds",
+		time.Microsecond: "us µs μs usec micros microsecond microseconds",
+		time.Millisecond: "ms msec millis millisecond milliseconds",
+		time.Second:      "s sec secs second seconds",
+		time.Minute:      "mins minute minutes",
+		time.Hour:        "hr hour hours",
+		24 * time.Hour:   "day days",
+	} {
+		for _, word := range strings.Fields(list) {
+			words[word] = size
+		}
+	}
+	return words
+}()
+
+var (
+	// rateWord matches abbreviations of rates, with an optional SI prefix: tps, kIOPS, Gbps, tpmC, QphH.
+	rateWord = regexp.MustCompile(`^[kmgt]?([tqrwfpec]ps|tpse|iops|bps|ibps|bitps|[tqro]pm|tpmc|nopm|[tq]ph|qphh|qphds|flops|mips|hz|throughput|thrpt|goodput|bandwidth)$|^[kmg]ops$`)
+	// sizeWord matches units of memory.
+	sizeWord = regexp.MustCompile(`^([kmgt]i?)?(b|bytes?)$`)
+	// costWord matches events of which fewer are better, even per second.
+	costWord = regexp.MustCompile(`^(err|error|fail|failure|timeout|abort|conflict|deadlock|drop|fault|stall|alloc|malloc|allocation|gc)s?$|^(failed|aborted|dropped|retry|retries|miss|misses)$`)
+	// statisticWord matches words that say how values were aggregated, and not what they are.
+	statisticWord = regexp.MustCompile(`^(p?[0-9]+|avg|mean|median|max)$`)
+)
+
+// parseUnitName splits a unit at "/" and "per", and into words.
+func parseUnitName(unit string) unitName {
+	var parts [][]string
+	for part := range strings.SplitSeq(strings.ToLower(unit), "/") {
+		words := strings.FieldsFunc(part, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+		words = slices.DeleteFunc(words, statisticWord.MatchString)
+		for i := slices.Index(words, "per"); i >= 0; i = slices.Index(words, "per") {
+			parts, words = append(parts, words[:i]), words[i+1:]
+		}
+		parts = append(parts, words)
+	}
+	return unitName{parts[0], parts[1:]}
+}
+
+// lastWord returns the last word of the amount, which names its dimension: p99-us, heap-bytes.
+func (u unitName) lastWord() string {
+	if len(u.amount) == 0 {
+		return ""
+	}
+	return u.amount[len(u.amount)-1]
+}
+
+// isTime reports whether the amount is a time.
+func (u unitName) isTime() bool { return timeWords[u.lastWord()] != 0 }
+
+// isRate reports whether the unit is an amount per time.
+func (u unitName) isRate() bool {
+	return slices.ContainsFunc(u.amount, rateWord.MatchString) || slices.ContainsFunc(u.per, func(words []string) bool {
+		// Elsewhere, min is a minimum, and m and h can be anything.
+		return len(words) > 0 && (timeWords[words[0]] != 0 || slices.Contains([]string{"min", "m", "h"}, words[0]))
+	})
+}
+
+// better returns the direction that the name implies, as Better does.
+func (u unitName) better() int {
+	switch {
+	case u.isTime():
+		return -1
+	case u.isRate() && !slices.ContainsFunc(u.amount, costWord.MatchString):
+		return 1
+	case u.isRate(), len(u.per) > 0, sizeWord.MatchString(u.lastWord()):
+		return -1
+	}
+	return 0
+}
