@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/compare"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -29,6 +30,7 @@ Examples:
   {program} compare old.txt new.txt
   {program} compare old.txt new.txt --markdown >> "$GITHUB_STEP_SUMMARY"
   {program} compare old.txt new.txt --threshold 10%,allocs/op=0%
+  {program} compare old.txt new.txt --threshold 'Put/*=20%,Get B/op=5%'
   {program} report old.txt new.txt                      the same as a page
 
 The verdicts are regress, improve, equivalent (any change is below the threshold: 5 %
@@ -52,9 +54,9 @@ compared; 3 if results are missing, or too few to confirm a large change.
 // runCompare runs the compare command: it compares two files of results, and prints a table, Markdown or JSON. It returns
 // the exit status.
 func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []string) int {
-	o := compare.Options{Thresholds: compare.Thresholds{}}
+	var o compare.Options
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
-	fs.Var(o.Thresholds, "threshold", "smallest `change` that counts, such as 10%, or ns/op=10%,allocs/op=0%")
+	fs.Var(&o.Thresholds, "threshold", threshold.Usage)
 	fs.Float64Var(&o.Alpha, "alpha", 0.05, "significance `level`: the probability of a difference between samples of the same version")
 	markdown := fs.Bool("markdown", false, "print Markdown, for a pull request")
 	asJSON := fs.Bool("json", false, "print one JSON value")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -18,7 +19,7 @@ const Schema = 1
 type Options struct {
 	// Alpha is the significance level for each quantity. Default: 0.05, as in benchstat.
 	Alpha      float64
-	Thresholds Thresholds
+	Thresholds threshold.Rules
 }
 
 // A Comparison is the result of comparing two files.
@@ -113,6 +114,7 @@ func Build(names [2]string, before, after *results.Set, o Options) (*Comparison,
 		index[keyOf(r)] = r
 	}
 	shared := map[key]bool{}
+	var compared []threshold.Quantity
 	for _, r := range fresh {
 		k := keyOf(r)
 		was := index[k]
@@ -127,8 +129,12 @@ func Build(names [2]string, before, after *results.Set, o Options) (*Comparison,
 					row.Verdict, row.Doubt, row.Changed, row.Note = gate.Inconclusive, false, false, "another machine"
 				}
 				c.Rows = append(c.Rows, row)
+				compared = append(compared, quantityOf(r, unit))
 			}
 		}
+	}
+	if err := o.Thresholds.Check(compared); err != nil {
+		return nil, err
 	}
 	for _, r := range old {
 		if !shared[keyOf(r)] {
@@ -218,10 +224,23 @@ func (c *Comparison) compareUnit(was, is *results.Row, unit string, before, afte
 	if !after.Declares(unit) {
 		better = before.Better(unit)
 	}
-	r := &Row{Package: is.Package, Benchmark: is.Name, Processors: is.Procs, Unit: unit, Threshold: o.Thresholds.forUnit(unit)}
+	r := &Row{Package: is.Package, Benchmark: is.Name, Processors: is.Procs, Unit: unit}
+	var set bool
+	if r.Threshold, set = o.Thresholds.Lookup(quantityOf(is, unit)); !set {
+		r.Threshold = defaultThreshold(unit)
+	}
 	r.Better = map[int]string{1: "higher", -1: "lower"}[better]
 	r.judge(a, b, before.Exact(unit) || after.Exact(unit), better, o.Alpha)
 	return r
+}
+
+// quantityOf names a unit of a row for the rules of thresholds.
+func quantityOf(r *results.Row, unit string) threshold.Quantity {
+	q := threshold.Quantity{Package: r.Package, Benchmark: r.Name, Processors: r.Procs, Unit: unit}
+	for _, v := range r.Samples[0].Values {
+		q.Reported = append(q.Reported, v.Unit)
+	}
+	return q
 }
 
 // samplesOf returns the values of a row in a unit, and the number of operations of its shortest sample.

@@ -31,7 +31,7 @@ func build(t *testing.T, old, fresh string, thresholds ...string) *compare.Compa
 }
 
 func try(old, fresh string, thresholds ...string) (*compare.Comparison, error) {
-	o := compare.Options{Thresholds: compare.Thresholds{}}
+	var o compare.Options
 	for _, text := range thresholds {
 		if err := o.Thresholds.Set(text); err != nil {
 			return nil, err
