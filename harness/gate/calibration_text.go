@@ -12,6 +12,9 @@ func (c *Calibration) Sentences() []string {
 		return nil
 	}
 	list := []string{fmt.Sprintf("False alarms: %.1f %% of %d gates without a change, simulated with the noise of these pairs.", 100*c.False, c.Relabellings)}
+	if c.FixedLayout {
+		list = append(list, "That excludes alarms from code that has only moved: the code layout was not varied.")
+	}
 	if c.Equal {
 		list = append(list, fmt.Sprintf("Measured again: %.1f %% of rows.", 100*c.Flagged))
 	}

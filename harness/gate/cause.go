@@ -61,7 +61,7 @@ func Moves(s *Series) []Move {
 			if !isJudged && s.Settled() {
 				continue // an exact counter regressed, so times are irrelevant
 			}
-			e := signedRankEstimate(s.logRatios(u, pairs))
+			e := signedRankEstimate(s.logRatios(u, Screening, Confirming))
 			if (e.P < movedAlpha || u.class == Exact || s.hasConstantCount(u)) && math.Abs(e.Center) > math.Log1p(float64(s.floor(u))) {
 				before, after := u.adjustedMedians(pairs, e.Center)
 				moves = append(moves, Move{name, before, after, shareOf(e.Center)})

@@ -5,6 +5,10 @@
 // little on them. To run one version first and the other one later is unreliable: identical code has differed by 86 %
 // that way, with p = 0.002.
 //
+// The address of a loop can change its speed by tens of percent, and any edit moves other functions. So each pair has its own
+// random code layout of each side, which makes the layout noise instead of an effect. If there are more pairs than layouts,
+// the pairs of one layout count as one sample.
+//
 // # How it decides
 //
 // First, all benchmarks are screened. A quantity is flagged if Wilcoxon's signed-rank test has p < 0.05 and the

@@ -42,6 +42,9 @@ type Series struct {
 	// Screen are the pairs that every benchmark has. Confirm are additional pairs for the
 	// benchmarks that Screen flagged.
 	Screen, Confirm []Pair
+	// Layouts has the code layout of each pair of a stage, as Plan.Layout numbers it. Consecutive pairs of one
+	// layout are a single sample of times and rates. Pairs of the ordinary builds (0, or no entry) count singly.
+	Layouts map[Stage][]int
 	// Same says that both sides are the same binary, so there is nothing to measure.
 	Same bool
 	// Verdict is New, Gone or Invalid if there is a reason for the lack of pairs, and Note is the
@@ -74,6 +77,9 @@ type Row struct {
 	Low    Share `json:"low"`
 	High   Share `json:"high"`
 	Pairs  int   `json:"pairs"`
+	// Layouts is the number of code layouts of these pairs, and so of independent samples. It is 0 if
+	// the layout was not varied, and for counters.
+	Layouts int `json:"layouts,omitempty"`
 	// P is the probability of a rank sum at least this extreme if both sides are equal.
 	P float64 `json:"p"`
 	// Floor is the smallest effect that counts. Detectable is the smallest effect that the screen
@@ -124,8 +130,9 @@ func Judge(list []Series) []*Row {
 			case len(s.Confirm) == 0:
 				r.Verdict, r.Unconfirmed, r.Note = Inconclusive, r.Worse() > 0, "may differ, and there was no time to measure it again"
 			default:
-				x := &retest{row: r, ratios: s.logRatios(r.unit, s.Confirm)}
+				x := &retest{row: r, ratios: s.logRatios(r.unit, Confirming)}
 				r.Base, r.Head = r.unit.adjustedMedians(s.Confirm, signedRankEstimate(x.ratios).Center)
+				r.countPairs(s, Confirming)
 				again = append(again, x)
 			}
 		}
@@ -186,20 +193,6 @@ func (s *Series) hasUnit(name string, side func(Pair) Values) bool {
 	return slices.ContainsFunc(s.Screen, func(p Pair) bool { _, ok := side(p)[name]; return ok })
 }
 
-// logRatios returns the log ratios of the pairs in which both sides have the unit. A line only has a
-// percentile if there were enough operations.
-func (s *Series) logRatios(u unit, pairs []Pair) []float64 {
-	var d []float64
-	for _, p := range pairs {
-		b, inBase := p.Base[u.name]
-		h, inHead := p.Head[u.name]
-		if inBase && inHead {
-			d = append(d, u.logRatio(b, h))
-		}
-	}
-	return d
-}
-
 // judgeUnit judges one unit by the Screen pairs. The row is New or Gone if only one side has the unit. Exact counters and
 // constant counts are compared directly. Other units are flagged for confirmation if the signed-rank test finds an effect
 // above the floor.
@@ -216,14 +209,14 @@ func (s *Series) judgeUnit(u unit) *Row {
 		r.Verdict = Gone
 		return r
 	}
-	d := s.logRatios(u, s.Screen)
+	d := s.logRatios(u, Screening)
+	r.countPairs(s, Screening)
 	if u.class == Exact {
 		r.judgeExactCounter(d, s.Screen)
 		return r
 	}
 	if s.hasConstantCount(u) && len(d) > 1 {
 		r.judgeConstantCount(d[0])
-		r.Pairs = len(d)
 		return r
 	}
 	e := signedRankEstimate(d)
@@ -285,7 +278,7 @@ func (r *Row) logFloor() float64 { return math.Log1p(float64(r.Floor)) }
 
 // setEstimate copies an estimate to the row.
 func (r *Row) setEstimate(e Estimate) {
-	r.Effect, r.Low, r.High, r.P, r.Pairs = shareOf(e.Center), shareOf(e.Low), shareOf(e.High), e.P, e.N
+	r.Effect, r.Low, r.High, r.P = shareOf(e.Center), shareOf(e.Low), shareOf(e.High), e.P
 }
 
 // setUnflaggedVerdict sets the verdict by the confidence interval: Invalid with too few pairs, Equivalent within the
@@ -380,8 +373,12 @@ func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
 	switch {
 	case r.Verdict == Equivalent || r.Verdict == Invalid:
 	case !canConfirm(e.N, rows):
+		sample := "pair"
+		if e.N < r.Pairs {
+			sample = "layout"
+		}
 		r.Unconfirmed = r.Worse() > 0 || worst > r.logFloor()
-		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", plural.Of(e.N, "pair"), plural.Of(rows, "row"))
+		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", plural.Of(e.N, sample), plural.Of(rows, "row"))
 	case worst > r.logFloor():
 		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, but not significantly: more pairs would decide"
 	}

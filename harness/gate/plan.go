@@ -16,6 +16,8 @@ type Plan struct {
 	Confirm int `json:"confirm"`
 	// Again bounds how many benchmarks get additional pairs, the worst first. 0: all flagged ones.
 	Again int `json:"again,omitempty"`
+	// Layouts bounds the code layouts of each stage. 0: 24. 1: all pairs run the ordinary builds.
+	Layouts int `json:"layouts,omitempty"`
 }
 
 // DefaultPlan returns the plan for pull requests.
@@ -31,6 +33,9 @@ func (p Plan) Check() error {
 	}
 	if p.Confirm < minConfirm || p.Confirm > MaxPairs {
 		return fmt.Errorf("%d pairs to confirm flagged results: expected %d to %d", p.Confirm, minConfirm, MaxPairs)
+	}
+	if p.Layouts < 0 || p.Layouts > 1 && p.Layouts < minLayouts || p.Layouts > MaxPairs {
+		return fmt.Errorf("%d layouts: expected %d to %d, or 1 for the ordinary builds", p.Layouts, minLayouts, MaxPairs)
 	}
 	return nil
 }
@@ -101,7 +106,7 @@ func (p Plan) ConfirmWithin(left, pair time.Duration, flagged []int) (Plan, erro
 	}
 	for n := len(flagged); n > 0; n-- {
 		pairs := min(int(left/max(pair*time.Duration(n), 1)), p.Confirm)
-		if pairs >= minConfirm && (n == 1 || pairs == p.Confirm || canConfirm(pairs, rows)) {
+		if pairs >= minConfirm && (n == 1 || pairs == p.Confirm || canConfirm(min(pairs, p.independent().Confirm), rows)) {
 			p.Confirm, p.Again = pairs, n
 			return p, nil
 		}

@@ -25,6 +25,9 @@ type Calibration struct {
 	// Equal says that the pairs are of equal sides. Otherwise their difference was subtracted, and
 	// the figures are estimates.
 	Equal bool `json:"equal"`
+	// FixedLayout says that some times were measured with one code layout of each side. The figures then
+	// exclude false alarms from code that has only moved.
+	FixedLayout bool `json:"fixed_layout,omitempty"`
 	// Flagged is the fraction of rows that were measured again, and False the fraction of gates
 	// with a confirmed regression although the sides are equal.
 	Flagged Share `json:"flagged"`
@@ -44,7 +47,7 @@ type Power struct {
 var effects = []float64{0.05, 0.1, 0.15, 0.2, 0.3}
 
 // A noiseModel has the log ratios of a benchmark's rows, by pair. All rows of a pair are relabelled together,
-// as disturbances affect them together.
+// as disturbances affect them together. Pairs that share a layout count as one.
 type noiseModel struct {
 	rows   []*Row
 	ratios [][]float64
@@ -64,6 +67,11 @@ func Calibrate(list []Series, p Plan, equal bool, relabellings int) Calibration 
 			continue
 		}
 		all, rows = append(all, n), rows+len(n.rows)
+		if list[i].hasLayouts(Screening) {
+			p = p.independent()
+		} else if list[i].NeedsLayouts() {
+			c.FixedLayout = true
+		}
 		if c.Pairs == 0 || n.pairs < c.Pairs {
 			c.Pairs = n.pairs
 		}
@@ -99,13 +107,13 @@ func noiseOf(s *Series, equal bool) noiseModel {
 	if s.Same || s.Verdict != "" {
 		return n
 	}
-	pairs := append(append([]Pair{}, s.Screen...), s.Confirm...)
+	groups := s.byLayout(Screening, Confirming)
 	for _, r := range s.screen() {
 		if r.Unit == "" || r.Class == Exact || r.steady {
 			continue // there is no noise
 		}
-		d := s.logRatios(r.unit, pairs)
-		if len(d) < len(pairs) {
+		d := r.unit.layoutRatios(groups)
+		if len(d) < len(groups) {
 			continue // pairs would not be those of the other rows
 		}
 		if !equal {
@@ -116,7 +124,7 @@ func noiseOf(s *Series, equal bool) noiseModel {
 		}
 		n.rows, n.ratios = append(n.rows, r), append(n.ratios, d)
 	}
-	n.pairs = len(pairs)
+	n.pairs = len(groups)
 	return n
 }
 

@@ -57,7 +57,7 @@ func (s *Series) slowdown() (took, share float64) {
 	pairs := append(append([]Pair{}, s.Screen...), s.Confirm...)
 	for _, name := range []string{"cpu-ns/op", "ns/op"} {
 		u, _ := s.unit(name)
-		if d := s.logRatios(u, pairs); len(d) > 0 {
+		if d := s.logRatios(u, Screening, Confirming); len(d) > 0 {
 			e := signedRankEstimate(d)
 			if e.P >= alpha || e.Center < math.Log1p(float64(s.floor(u))) {
 				return 0, 0

@@ -15,6 +15,8 @@ inputs:
   budget:
     description: Time budget of the measurement, which determines how often each benchmark runs.
     default: 10m
+  layouts:
+    description: Largest number of code layouts, each of which takes a link of both versions. 1 measures only the ordinary builds.
   fail-on:
     description: >-
       What fails the job: "counters" for allocations, bytes and other counts, while times only warn; "all" for times too, and for
@@ -50,6 +52,7 @@ runs:
         BENCHGATE_BENCHTIME: ${{ inputs.benchtime }}
         BENCHGATE_PREPARE: ${{ inputs.prepare }}
         BENCHGATE_BUDGET: ${{ inputs.budget }}
+        BENCHGATE_LAYOUTS: ${{ inputs.layouts }}
         BENCHGATE_FAIL_ON: ${{ inputs.fail-on }}
         BENCHGATE_BASE: ${{ inputs.base }}
         BENCHGATE_BEFORE: ${{ github.event.merge_group.base_sha || github.event.before }}

@@ -40,6 +40,7 @@ args=("$base" --budget="$BENCHGATE_BUDGET" --out="$out")
 if [ -n "$BENCHGATE_BENCH" ]; then args+=(--bench="$BENCHGATE_BENCH"); fi
 if [ -n "$BENCHGATE_PACKAGES" ]; then args+=(--packages="$BENCHGATE_PACKAGES"); fi
 if [ -n "$BENCHGATE_BENCHTIME" ]; then args+=(--benchtime="$BENCHGATE_BENCHTIME"); fi
+if [ -n "$BENCHGATE_LAYOUTS" ]; then args+=(--layouts="$BENCHGATE_LAYOUTS"); fi
 if [ -n "$BENCHGATE_PREPARE" ]; then args+=(--prepare="$BENCHGATE_PREPARE"); fi
 "$work/benchgate" gate "${args[@]}" 2>&1 | tee "$out/log.txt" || true
 exec "$work/githubaction" "$BENCHGATE_FAIL_ON" "$out" "$(git rev-parse --show-prefix)"

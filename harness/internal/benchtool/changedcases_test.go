@@ -118,7 +118,7 @@ func TestGateSelectsChangedPackages(t *testing.T) {
 	require.Equal(t, "nothing regressed: no package with benchmarks differs\n", out)
 
 	write(t, "other/work_test.go", "package tiny\n\nconst allocations, hits = 3, 0.9\n")
-	out, errs, status = x.gate(t.Context(), "--pairs", "6", "--confirm", "9", "--benchtime", "100x")
+	out, errs, status = x.quickGate(t.Context(), "--pairs", "6", "--confirm", "9", "--benchtime", "100x")
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 .* example\.com/tiny/other Fill$`, out)
 	require.NotContains(t, out, "tiny/same")
@@ -204,7 +204,7 @@ func BenchmarkFill(b *testing.B) {
 	commit(t, "vendor/example.com/dep/dep.go", "package dep\n\nconst Allocations = 2\n")
 	write(t, "vendor/example.com/dep/dep.go", "package dep\n\nconst Allocations = 3\n")
 	x := &bench{cli.ExecGo, cli.ExecProgram}
-	out, errs, status := x.gate(t.Context(), "HEAD", "--benchtime", "1000x", "--pairs", "6", "--confirm", "9")
+	out, errs, status := x.quickGate(t.Context(), "HEAD", "--benchtime", "1000x", "--pairs", "6", "--confirm", "9")
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 `, out)
 	require.Contains(t, out, "Changed files that these benchmarks depend on: vendor/example.com/dep/dep.go.")

@@ -37,6 +37,9 @@ replaced modules and the submodules of the working tree. Generated files
 are created by --prepare 'make generate', which runs in each revision that is checked
 out, and not in the working tree. Building does not count as measuring.
 
+Each pair is linked with its functions in another random order, so that code which has
+only moved is no regression. That needs the sources of both sides, and Go 1.23.
+
 Any benchmark can be measured. For one that does not use this harness the gate judges
 ns/op or MB/s, allocs/op, B/op, and its own metrics: a line "Unit hit-ratio better=higher"
 that it prints sets the direction of a metric; otherwise the unit does, as in req/s and ms/row.
@@ -99,6 +102,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.Var((*runLength)(&s.benchtime), "benchtime", "`length` of a run, such as 1s or 100x")
 	fs.IntVar(&s.plan.Screen, "pairs", s.plan.Screen, "`number` of pairs of every benchmark")
 	fs.IntVar(&s.plan.Confirm, "confirm", s.plan.Confirm, "`number` of additional pairs of flagged benchmarks")
+	fs.IntVar(&s.plan.Layouts, "layouts", s.plan.Layouts, "largest `number` of code layouts for the first pairs, and again for the additional ones; 1: only the ordinary builds; default: 24")
 	fs.DurationVar(&s.budget, "budget", 0, "`time` to measure in, which decides the number of pairs in place of --pairs; default: 10m where the gate chooses the benchmarks")
 	fs.Uint64Var(&s.plan.Seed, "seed", s.plan.Seed, "`seed` of the order, and of workloads")
 	fs.StringVar(&s.out, "out", "", "`folder` for all files; default: one of its own in _artifacts/gate")

@@ -81,13 +81,18 @@ func (x *bench) gate(ctx context.Context, args ...string) (stdout, stderr string
 	return out.String(), errs.String(), status
 }
 
+// quickGate runs a gate without further links, which the tests of layouts cover.
+func (x *bench) quickGate(ctx context.Context, args ...string) (stdout, stderr string, status int) {
+	return x.gate(ctx, append(args, "--layouts=1")...)
+}
+
 // This one builds and runs real binaries of real revisions.
 func TestGateOfRevisions(t *testing.T) {
 	tinyModule(t)
 	x := &bench{cli.ExecGo, cli.ExecProgram}
 	short := []string{"HEAD", "--benchtime", "1x", "--pairs", "6", "--confirm", "9"}
 	write(t, "work_test.go", "package tiny\n\nconst work = 1.2\n")
-	out, errs, status := x.gate(t.Context(), short...)
+	out, errs, status := x.quickGate(t.Context(), short...)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `regress +ns/op .* \+20.0 % .* 9 +example.com/tiny Work/k=1\n`, out)
 	require.Contains(t, out, "why Work/k=1:\n  ns/op +20.0 %")
@@ -102,7 +107,7 @@ $`, out)
 	noTrees(t)
 
 	write(t, "work_test.go", "package tiny\n\nconst work = nothing\n")
-	_, errs, status = x.gate(t.Context(), short...)
+	_, errs, status = x.quickGate(t.Context(), short...)
 	require.Equal(t, cli.StatusBadInput, status, "a change that does not build is no pass")
 	require.Contains(t, errs, "undefined: nothing")
 }
@@ -517,7 +522,7 @@ func TestGateInAHook(t *testing.T) {
 	require.NoError(t, os.WriteFile(next, index, 0o666))
 	t.Setenv("GIT_INDEX_FILE", next) // as git commit -a does
 	x := &bench{cli.ExecGo, cli.ExecProgram}
-	_, errs, status := x.gate(t.Context(), "HEAD", "--benchtime", "10x", "--pairs", "6", "--confirm", "9", "--prepare", "echo > made && git add made")
+	_, errs, status := x.quickGate(t.Context(), "HEAD", "--benchtime", "10x", "--pairs", "6", "--confirm", "9", "--prepare", "echo > made && git add made")
 	require.NotEqual(t, cli.StatusBadInput, status, errs)
 	staged, err := exec.Command("git", "diff", "--cached", "--name-only").Output()
 	require.NoError(t, err)

@@ -77,7 +77,7 @@ func TestGateOfPlainBenchmarks(t *testing.T) {
 	x := &bench{cli.ExecGo, cli.ExecProgram}
 	flags := []string{"--benchtime", "2000x", "--pairs", "6", "--confirm", "12"}
 
-	out, errs, status := x.gate(t.Context(), append([]string{"HEAD~1", "HEAD", "--bench", "Fill"}, flags...)...)
+	out, errs, status := x.quickGate(t.Context(), append([]string{"HEAD~1", "HEAD", "--bench", "Fill"}, flags...)...)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 +\+50\.0 % +1\.0 % +6 +example\.com/tiny Fill$`, out)
 	require.Regexp(t, `(?m)^regress +B/op `, out)
@@ -90,7 +90,7 @@ func TestGateOfPlainBenchmarks(t *testing.T) {
 		require.InEpsilon(t, want, got, 0.3, "a profile holds some hundred samples")
 	}
 
-	out, errs, status = x.gate(t.Context(), append([]string{"HEAD~1", "HEAD", "--bench", "Cache", "--out", "kept"}, flags...)...)
+	out, errs, status = x.quickGate(t.Context(), append([]string{"HEAD~1", "HEAD", "--bench", "Cache", "--out", "kept"}, flags...)...)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	for _, name := range []string{"size", "size-1", "size-64"} {
 		require.Regexp(t, `(?m)^regress +hit-ratio +0\.9 +0\.6 .*example\.com/tiny Cache/`+name+`$`, out, "declared by the text")
@@ -109,7 +109,7 @@ func TestGateOfANewerBase(t *testing.T) {
 	commit(t, "work_test.go", "package tiny\n\nconst allocations, hits = 2, 0.9\n")
 	x := &bench{cli.ExecGo, cli.ExecProgram}
 	flags := []string{"--bench", "Fill", "--benchtime", "100x", "--pairs", "6", "--confirm", "9"}
-	out, errs, status := x.gate(t.Context(), append([]string{"HEAD", "HEAD~1"}, flags...)...)
+	out, errs, status := x.quickGate(t.Context(), append([]string{"HEAD", "HEAD~1"}, flags...)...)
 	require.Equal(t, cli.StatusMiss, status, out+errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +2 +3 `, out)
 	require.Contains(t, errs, "phantom gate: HEAD is newer than HEAD~1: both are compared as they are\n")
@@ -121,10 +121,10 @@ func TestGateOfANewerBase(t *testing.T) {
 	}
 	git("branch", "newer")
 	git("reset", "-q", "--hard", "HEAD~1")
-	out, errs, status = x.gate(t.Context(), append([]string{"newer"}, flags...)...)
+	out, errs, status = x.quickGate(t.Context(), append([]string{"newer"}, flags...)...)
 	require.Equal(t, cli.StatusMiss, status, out+errs)
 	write(t, "work_test.go", "package tiny\n\nconst allocations, hits = 4, 0.9\n")
-	out, errs, status = x.gate(t.Context(), append([]string{"newer"}, flags...)...)
+	out, errs, status = x.quickGate(t.Context(), append([]string{"newer"}, flags...)...)
 	require.Equal(t, cli.StatusMiss, status, out+errs)
 	require.Regexp(t, `(?m)^regress +allocs/op +3 +4 `, out, "what is not committed is compared with where it began")
 	require.False(t, strings.Contains(errs, "newer than"), errs)

@@ -78,6 +78,7 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	if m.selectsChanged {
 		m.printNeededTime(rows)
 	}
+	m.remarkFixedLayouts(plan, rows)
 	r.Remarks = m.remarks
 	if r.Status, r.Sentence = gateStatus(rows, m.spec.strict); len(rows) == 0 && m.unchanged > 0 {
 		r.Status, r.Sentence = cli.StatusOK, "nothing regressed: no package with benchmarks differs"
@@ -207,7 +208,7 @@ func (m *gateRun) seriesWithPairs() []gate.Series {
 	for i, b := range m.cases {
 		if list[i].Verdict == "" {
 			list[i].Screen, list[i].Confirm = m.journal.pairs(gate.Screening, b), m.journal.pairs(gate.Confirming, b)
-			list[i].Better = m.journal.betterDirections(b)
+			list[i].Layouts, list[i].Better = m.journal.layouts(b), m.journal.betterDirections(b)
 		}
 	}
 	return list

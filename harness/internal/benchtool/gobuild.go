@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
@@ -82,19 +83,36 @@ func (s *side) compile(ctx context.Context, c *cli.Console, to string, other *si
 			continue
 		}
 		if o := other.binaries[pkg]; o != nil && o.fingerprint == b.fingerprint && o.file != "" {
-			b.file = o.file
+			b.file, b.linkArgs = o.file, o.linkArgs
 			continue
 		}
 		file := filepath.Join(to, fmt.Sprintf("%d.test", i))
-		if _, err := s.goCommand(ctx, c, append([]string{"test", "-c", "-o", file}, s.pathFlags...), []string{pkg}); err != nil {
+		linkArgs, err := s.buildTest(ctx, c, pkg, file)
+		if err != nil {
 			if s.checkedOut && !prepared {
 				err = fmt.Errorf("%w\nif a generated file is missing, create it with --prepare 'make generate'", err)
 			}
 			return fmt.Errorf("%s: %w", s.title, err)
 		}
-		b.file = file
+		b.file, b.linkArgs = file, linkArgs
 	}
 	return nil
+}
+
+// buildTest builds the test binary of a package, and returns the linker's arguments. The linker's inputs stay in the
+// directory of file.
+func (s *side) buildTest(ctx context.Context, c *cli.Console, pkg, file string) (linkArgs []string, err error) {
+	args := append([]string{"test", "-c", "-o", file}, s.pathFlags...)
+	keeping := *s
+	keeping.env = append(slices.Clip(s.env), "GOTMPDIR="+filepath.Dir(file))
+	output, err := keeping.goCommand(ctx, c, append(slices.Clip(args), "-x", "-work"), []string{pkg})
+	if err != nil && ctx.Err() == nil {
+		// The commands that -x prints would bury the compiler's message.
+		if _, plain := s.goCommand(ctx, c, args, []string{pkg}); plain != nil {
+			err = plain
+		}
+	}
+	return linkerArguments(output), err
 }
 
 // equalizePaths selects build flags that give both sides the same file paths. Otherwise a benchmark that logs
@@ -127,7 +145,7 @@ func quoteFlag(flag string) string {
 // output.
 func (s *side) goCommand(ctx context.Context, c *cli.Console, args, packages []string) (string, error) {
 	all := append([]string{"-C", s.dir}, args...)
-	if args[0] != "env" {
+	if args[0] != "env" && args[0] != "tool" {
 		all = append(all, s.flags...)
 	}
 	var said strings.Builder

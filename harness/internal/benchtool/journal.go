@@ -34,6 +34,7 @@ type journalLine struct {
 	Benchmark string     `json:"benchmark,omitempty"`
 	Pair      int        `json:"pair,omitempty"`
 	HeadFirst bool       `json:"head_first,omitempty"`
+	Layout    int        `json:"layout,omitempty"`
 	Seconds   float64    `json:"seconds,omitempty"`
 	// Texts are the outputs of base and head. Failed is the reason if the pair is invalid.
 	Texts  [2]string `json:"texts,omitzero"`
@@ -142,6 +143,17 @@ func (j *journal) pairs(stage gate.Stage, b gateCase) []gate.Pair {
 		}
 	}
 	return list
+}
+
+// layouts returns the code layout of each valid pair of a benchmark.
+func (j *journal) layouts(b gateCase) map[gate.Stage][]int {
+	layouts := map[gate.Stage][]int{}
+	for _, line := range j.lines {
+		if line.Stage != "" && line.Failed == "" && line.Package == b.pkg && line.Benchmark == b.name {
+			layouts[line.Stage] = append(layouts[line.Stage], line.Layout)
+		}
+	}
+	return layouts
 }
 
 // betterDirections returns for each of a benchmark's own units, which the harness does not know, whether higher or

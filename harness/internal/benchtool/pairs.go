@@ -77,10 +77,15 @@ func (m *gateRun) describeStage(stage gate.Stage, pair, pairs, left int) string 
 // It repeats a failed pair; after maxAttempts the benchmark becomes invalid.
 func (m *gateRun) measurePair(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, i int) (time.Duration, error) {
 	b := m.cases[i]
+	layout := m.layoutOf(stage, plan, pair, i)
+	files, err := m.linkLayout(ctx, plan, b.pkg, layout)
+	if err != nil {
+		return 0, err
+	}
 	begin := time.Now()
 	_, failed := m.journal.pair(stage, b, pair)
 	for len(failed) < maxAttempts {
-		line := &journalLine{Stage: stage, Package: b.pkg, Benchmark: b.name, Pair: pair, HeadFirst: plan.HeadFirst(stage, pair, i)}
+		line := &journalLine{Stage: stage, Package: b.pkg, Benchmark: b.name, Pair: pair, HeadFirst: plan.HeadFirst(stage, pair, i), Layout: layout}
 		order := []int{0, 1}
 		if line.HeadFirst {
 			order = []int{1, 0}
@@ -91,7 +96,7 @@ func (m *gateRun) measurePair(ctx context.Context, stage gate.Stage, plan gate.P
 			if k == 1 {
 				to = &line.values.Head
 			}
-			text, err := m.runBenchmark(ctx, k, b, plan.RunSeed(stage, pair), nil, nil)
+			text, err := m.runBinary(ctx, files[k], k, b, plan.RunSeed(stage, pair), nil, nil)
 			if err != nil {
 				return 0, err
 			}
@@ -128,15 +133,20 @@ func (m *gateRun) noteMachine(text string) {
 	}
 }
 
-// runBenchmark runs a benchmark of a side in a new process and returns its output, also that of a failed process.
+// runBenchmark runs a benchmark of a side's ordinary build in a new process and returns its output, also that of a failed process.
 func (m *gateRun) runBenchmark(ctx context.Context, side int, b gateCase, seed uint64, flags, env []string) (string, error) {
+	return m.runBinary(ctx, m.sides[side].binaries[b.pkg].file, side, b, seed, flags, env)
+}
+
+// runBinary is runBenchmark for the binary in file, which may have another layout.
+func (m *gateRun) runBinary(ctx context.Context, file string, side int, b gateCase, seed uint64, flags, env []string) (string, error) {
 	within, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	x := m.sides[side].binaries[b.pkg]
 	// The last one of repeated flags counts.
 	args := append([]string{"-test.run=^$", "-test.bench=" + exactPattern(b.name), "-test.count=1", "-test.benchmem", "-test.benchtime=" + m.spec.benchtime}, flags...)
 	var text strings.Builder
-	status, err := m.c.Program(x.dir, x.file)(within, args, slices.Concat(m.selected.Environment, env, []string{fmt.Sprintf("PHANTOM_SEED=%d", seed)}), &text)
+	status, err := m.c.Program(x.dir, file)(within, args, slices.Concat(m.selected.Environment, env, []string{fmt.Sprintf("PHANTOM_SEED=%d", seed)}), &text)
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()

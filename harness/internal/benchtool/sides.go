@@ -41,6 +41,9 @@ type testBinary struct {
 	// sources are the checksums of the source files by their names in the module. They are unknown for a binary that
 	// the user has built.
 	sources map[string]string
+
+	linkArgs []string          // the linker's arguments; nil if they are unknown
+	shuffled [2]shuffledBinary // the latest layout as base and as head
 }
 
 // chooseSides sets m.sides to the base and the head, and checks out those that are revisions. A base that is given as

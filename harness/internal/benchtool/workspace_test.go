@@ -89,7 +89,7 @@ func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
 	t.Setenv("GOFLAGS", "") // -trimpath would make paths the same by itself
 	x := &bench{cli.ExecGo, cli.ExecProgram}
 	flags := []string{"--benchtime", "100x", "--pairs", "6", "--confirm", "9"}
-	_, errs, status := x.gate(t.Context(), flags...)
+	_, errs, status := x.quickGate(t.Context(), flags...)
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Contains(t, errs, "undefined: generated")
 	require.Contains(t, errs, "phantom gate: if a generated file is missing, create it with --prepare 'make generate'\n")
@@ -97,7 +97,7 @@ func TestGateOfAModuleThatDoesNotStandAlone(t *testing.T) {
 	flags = append(flags, "--prepare", "echo 'package app; const generated = 1' > generated_test.go")
 	judge := func(why string) {
 		t.Helper()
-		out, errs, status := x.gate(t.Context(), flags...)
+		out, errs, status := x.quickGate(t.Context(), flags...)
 		require.Equal(t, cli.StatusMiss, status, errs)
 		require.Regexp(t, `(?m)^regress +allocs/op +3 +4 .* example\.com/app Fill$`, out, why)
 		require.Regexp(t, `(?m)^equivalent +B/op .* example\.com/app Path$`, out, "both sides have the same paths")
