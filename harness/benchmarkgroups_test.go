@@ -47,7 +47,7 @@ func TestModesDivideTheBenchmarks(t *testing.T) {
 	}, list)
 
 	list = parametersOf(t, "PHANTOM_TRANSACTIONS", "7", "PHANTOM_DURATION", "9s").groupByLength(all, false)
-	require.Equal(t, "250ms, 7x, 9s", groupLengths(list), "what the user set counts in every mode")
+	require.Equal(t, "9s, 7x", groupLengths(list), "what the user set counts in every mode")
 	list = parametersOf(t, "PHANTOM_MODE", "standard", "PHANTOM_QUERIES", "3").groupByLength(all, false)
 	require.Equal(t, "2s, 5000x, 3x, 1m0s", groupLengths(list))
 	list = parametersOf(t, "PHANTOM_MODE", "long-running").groupByLength(all, false)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/perf/benchfmt"
+
+	"github.com/phantomdb/phantomdb/harness/internal/disk"
 )
 
 // Some promises are about a whole test process: what it prints, how it ends,
@@ -226,7 +228,7 @@ func TestUnknownVariableIsNoticed(t *testing.T) {
 func memoryDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "phantom-*") //nolint:usetesting // it must lie in memory
-	if runtime.GOOS != "linux" || err != nil || fileSystem(dir) != "tmpfs" {
+	if runtime.GOOS != "linux" || err != nil || disk.FileSystem(dir) != "tmpfs" {
 		t.Skipf("no tmpfs at /dev/shm on this machine (%v)", err)
 	}
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
@@ -235,7 +237,7 @@ func memoryDir(t *testing.T) string {
 
 func TestDurableRefusesMemory(t *testing.T) {
 	dir := memoryDir(t)
-	require.ErrorIs(t, checkDurable(dir), errNotDurable)
+	require.ErrorIs(t, disk.CheckDurable(dir), disk.ErrNotDurable)
 
 	args := append(benchArgs, "-test.benchtime=5x", "-test.count=2")
 	stdout, stderr, status := child(t, "durable", []string{"PHANTOM_DIR=" + dir}, args...)
@@ -257,24 +259,6 @@ func TestDurableRefusesMemory(t *testing.T) {
 	left, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Empty(t, left, "data directories are removed")
-}
-
-func TestFlushTooFastForADisk(t *testing.T) {
-	require.ErrorIs(t, checkFlushTime("d", 19*time.Microsecond), errNotDurable)
-	require.ErrorContains(t, checkFlushTime("d", 3*time.Microsecond), "a flush to d takes 3µs: want at least 20µs")
-	require.NoError(t, checkFlushTime("d", 20*time.Microsecond))
-}
-
-func TestProbeLeavesNothing(t *testing.T) {
-	dir := t.TempDir()
-	took, err := flushTime(dir)
-	require.NoError(t, err)
-	require.Positive(t, took)
-	left, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Empty(t, left)
-	_, err = flushTime(filepath.Join(dir, "gone"))
-	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
 // results reads the rows of a benchmark text and fails on lines that the tools

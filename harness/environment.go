@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/disk"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -30,7 +31,7 @@ func probeEnvironment(dir string) artifact.Environment {
 		ID:    now.UTC().Format("20060102T150405") + "-" + strings.ToLower(rand.Text()[:8]),
 		Start: now, Cores: runtime.NumCPU(), Procs: runtime.GOMAXPROCS(0),
 		OS: runtime.GOOS, Arch: runtime.GOARCH, Go: runtime.Version(),
-		FileSystem: fileSystem(dir),
+		FileSystem: disk.FileSystem(dir),
 	}
 	describeMachine(&e)
 	e.Commit, e.Modified = sourceRevision()
@@ -61,7 +62,7 @@ func probeDisk(dir string) *artifact.DiskProbe {
 	d := &artifact.DiskProbe{Block: probeBlock}
 	d.Fsync = medianFlushTime(f, (*os.File).Sync)
 	if hasDataFlush {
-		d.Fdatasync = medianFlushTime(f, flush)
+		d.Fdatasync = medianFlushTime(f, disk.Flush)
 	}
 	if d.Fsync == nil && d.Fdatasync == nil {
 		return nil

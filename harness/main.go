@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/phantomdb/phantomdb/harness/internal/disk"
 )
 
 // Main runs the tests and benchmarks of a package and ends the process. Every
@@ -134,7 +136,7 @@ func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 // runs to be compared. Seeds, dates and commits are not among them, because tools only compare results with
 // equal configuration.
 func printConfiguration(out io.Writer, p *params) error {
-	_, err := fmt.Fprintf(out, "phantom-mode: %s\nphantom-fs: %s\n", p.mode, fileSystem(p.dataDir()))
+	_, err := fmt.Fprintf(out, "phantom-mode: %s\nphantom-fs: %s\n", p.mode, disk.FileSystem(p.dataDir()))
 	if err != nil {
 		return fmt.Errorf("harness: preamble: %w", err)
 	}

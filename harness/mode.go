@@ -123,6 +123,8 @@ func (p *params) benchtimeOf(c class) string {
 		by = "transactions"
 	case c == classQueries && p.given["queries"]:
 		by = "queries"
+	case by == "" && p.given["duration"]:
+		by = "duration"
 	}
 	switch by {
 	case "transactions":

@@ -15,22 +15,22 @@ import (
 
 // A params has the parameters of a run. It does not change after Main has read it.
 type params struct {
-	mode         Mode
-	full         bool
-	dir          string // "" selects the benchmark's temporary directory
-	diskUnsafe   bool
-	strict       bool
-	list         bool
-	seed         uint64
-	watchdog     time.Duration // 0 disables it
-	metrics      string        // address of live metrics; "" disables them
-	profiles     []string      // of each benchmark
-	numbers      map[string]int
-	words        map[string]string
-	targets      []*url.URL      // nil: benchmarks start the measured system
-	seriesLength time.Duration   // of a case that draws a series
-	given        map[string]bool // the parameters that the user set
-	flagErr      error           // error of a flag whose value package flag must not print, because it has a password
+	mode        Mode
+	full        bool
+	dir         string // "" selects the benchmark's temporary directory
+	diskUnsafe  bool
+	strict      bool
+	list        bool
+	seed        uint64
+	watchdog    time.Duration // 0 disables it
+	metrics     string        // address of live metrics; "" disables them
+	profiles    []string      // of each benchmark
+	numbers     map[string]int
+	words       map[string]string
+	targets     []*url.URL      // nil: benchmarks start the measured system
+	timedLength time.Duration   // of a timed case, if given
+	given       map[string]bool // the parameters that the user set
+	flagErr     error           // error of a flag whose value package flag must not print, because it has a password
 }
 
 // currentParams is set by Main. Packages without it see the environment alone.
@@ -163,10 +163,10 @@ func (p *params) number(key string) int {
 func (p *params) transactions() int { return p.number("transactions") }
 func (p *params) queries() int      { return p.number("queries") }
 
-// duration returns how long a case that draws a series runs: as given, or else the default of the mode.
+// duration returns the given length of timed cases, or else the mode's length of a case that draws a series.
 func (p *params) duration() time.Duration {
 	if p.given["duration"] {
-		return p.seriesLength
+		return p.timedLength
 	}
 	return p.preset().duration
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/localhttp"
 )
 
@@ -76,7 +77,7 @@ func parameters() []parameter {
 		ks = append(ks, numberParameter(key))
 	}
 	ks = append(ks,
-		parameter{"duration", "length of a case that records a time series", false, (*params).setDuration},
+		parameter{"duration", "length of each case that runs for a time, and not for a number of operations", false, (*params).setDuration},
 		numberParameter("data"),
 		parameter{"seed", "seed of workloads and faults", false, (*params).setSeed},
 		wordParameter("disk"), wordParameter("net"), numberParameter("groups"), numberParameter("size"),
@@ -110,31 +111,12 @@ func numberParameter(key string) parameter {
 	}}
 }
 
-// sizeSuffixes are the valid suffixes of a size, the longer ones first.
-var sizeSuffixes = []struct {
-	ending string
-	bytes  int
-}{
-	{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30},
-	{"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1},
-}
-
 // parseNumber parses a number, for sizes also with a unit.
 func parseNumber(key, s string) (int, error) {
-	factor := 1
 	if key == "data" || key == "size" {
-		for _, u := range sizeSuffixes {
-			if text, ok := strings.CutSuffix(s, u.ending); ok {
-				s, factor = text, u.bytes
-				break
-			}
-		}
+		return bytesize.Parse(s)
 	}
-	v, err := strconv.Atoi(s)
-	if err == nil && (v > (1<<62)/factor || v < -(1<<62)/factor) {
-		return 0, strconv.ErrRange
-	}
-	return v * factor, err
+	return strconv.Atoi(s)
 }
 
 // wordParameter returns a parameter whose value is one of a list of words.
@@ -181,13 +163,13 @@ func (p *params) setMatrix(s string) error {
 	return fmt.Errorf("want quick or full")
 }
 
-// setDuration parses the length of the cases that record a time series.
+// setDuration parses the length of the timed cases.
 func (p *params) setDuration(s string) error {
 	d, err := time.ParseDuration(s)
 	if err != nil || d < time.Millisecond || d > maxDuration {
 		return fmt.Errorf("want a duration from 1ms to %v, such as 60s", maxDuration)
 	}
-	p.seriesLength = d
+	p.timedLength = d
 	return nil
 }
 

@@ -39,7 +39,7 @@ func TestParametersFromEnvironment(t *testing.T) {
 	require.NoError(t, err)
 	want := &params{
 		mode: ModeStandard, full: true, dir: dir, diskUnsafe: true, strict: true, seed: 42,
-		watchdog: 3 * time.Minute, seriesLength: 90 * time.Second,
+		watchdog: 3 * time.Minute, timedLength: 90 * time.Second,
 		numbers: map[string]int{"nodes": 5, "clients": 8, "groups": 3, "transactions": 7, "queries": 9, "data": 2 << 20},
 		words:   map[string]string{"disk": "shared", "net": "tcp"},
 		given:   map[string]bool{},
@@ -117,6 +117,7 @@ func TestBadParametersNameTheVariable(t *testing.T) {
 func TestSizesHaveUnits(t *testing.T) {
 	for text, want := range map[string]int{
 		"1MB": 1_000_000, "1MiB": 1 << 20, "64kB": 64_000, "2KB": 2000, "3KiB": 3072, "5B": 5, "7": 7, "1GB": 1e9, "1GiB": 1 << 30,
+		"1 MB": 1e6, "2mb": 2e6, "1mib": 1 << 20,
 	} {
 		v, err := parseNumber("data", text)
 		require.NoError(t, err)

@@ -1,4 +1,4 @@
-package harness
+package disk
 
 import (
 	"fmt"
@@ -20,8 +20,8 @@ var fileSystemNames = map[uint32]string{
 	0x2fc12fc1:                 "zfs",
 }
 
-// fileSystem returns the name of the file system of dir, "unknown" if the call fails.
-func fileSystem(dir string) string {
+// FileSystem returns the name of the file system of dir, "unknown" if the call fails.
+func FileSystem(dir string) string {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
 		return "unknown"
@@ -33,5 +33,5 @@ func fileSystem(dir string) string {
 	return fmt.Sprintf("0x%x", magic)
 }
 
-// flush makes the data of f durable, but not its timestamps (fdatasync).
-func flush(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }
+// Flush makes the data of f durable, but not its timestamps (fdatasync).
+func Flush(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }

@@ -1,0 +1,2 @@
+// Package bytesize reads sizes such as 1MB and 64MiB.
+package bytesize

@@ -1,0 +1,2 @@
+// Package disk tells whether a directory is on a disk that makes data durable.
+package disk
