@@ -35,6 +35,7 @@
 //   - A percentile is printed if at least ten values are beyond it.
 //   - A value that cannot be measured is missing, and not zero. So is the processor time of an open loop, which
 //     includes that of the load generator.
+//   - If other programs took 15 % of the machine's CPU time or more, the line has their share as other-cpu (Linux only).
 //   - A durable case is skipped if the directory is not on a disk (see DurableDir).
 //   - Standard output only has the benchmark format. Remarks are on standard error, after a "#".
 //
@@ -42,8 +43,8 @@
 //
 // A mode is a set of default parameters (PHANTOM_MODE). If the user gives no -benchtime, it also determines the
 // length of a case. In the standard mode, benchmarks whose name begins with BenchmarkTransactions or BenchmarkQueries
-// run a number of operations, those whose name ends in OverTime take a minute, and all others 2 s. Main runs package
-// testing once for each length.
+// run a number of operations, those whose name ends in OverTime take a minute, and all others 2 s. PHANTOM_DURATION
+// sets the length of all cases that run for a time. Main runs package testing once for each length.
 //
 // # Parameters
 //

@@ -62,6 +62,7 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 	t.report(b)
 	reportCosts(b, b.N, m.from, m.to)
 	m.reportAllocations(b, b.N)
+	m.reportBusyMachine(b)
 }
 
 // warmUpEvents runs asked events before the measurement, one if asked is 0 and none if it is negative. It ignores

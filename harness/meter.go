@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -14,7 +15,8 @@ type meter struct {
 	watcher  *watcher // nil unless the run needs more than its line of results
 	from, to reading
 	heap     [2]runtime.MemStats // package testing stops counting before the drain
-	clock    measure.Clock       // from the begin of the measured part
+	machine  [2]machineload.Reading
+	clock    measure.Clock // from the begin of the measured part
 	elapsed  time.Duration
 }
 
@@ -37,6 +39,7 @@ func startLoopMeter(b *testing.B, s *Spec, tracks ...latencyTrack) *meter {
 // of a reading is outside of the others: reading counters can allocate, and reading the heap takes processor time.
 func (m *meter) begin() {
 	m.watcher.start()
+	m.machine[0] = machineload.Read()
 	m.from.readCounters(m.spec)
 	runtime.ReadMemStats(&m.heap[0])
 	m.from.readCPU()
@@ -50,6 +53,7 @@ func (m *meter) stop() {
 	m.to.readCPU()
 	runtime.ReadMemStats(&m.heap[1])
 	m.to.readCounters(m.spec)
+	m.machine[1] = machineload.Read()
 	m.to.hasCPU = m.to.hasCPU && (!m.spec.Elsewhere || m.to.counters.CPU > 0)
 	m.watcher.stop()
 	if m.watcher != nil {
@@ -69,4 +73,13 @@ func (m *meter) reportAllocations(b *testing.B, n int) {
 	b.ReportMetric(float64(m.heap[1].TotalAlloc-m.heap[0].TotalAlloc)/float64(n), "B/op")
 	b.ReportMetric(mallocs, "allocs/op")
 	b.ReportMetric(mallocs, "mallocs/op")
+}
+
+// reportBusyMachine prints the share of the machine's CPU time that other programs took, if it was enough to distort
+// times. The verdicts of package baseline then know it from the text alone. A system in other processes cannot be told
+// from other programs.
+func (m *meter) reportBusyMachine(b *testing.B) {
+	if share := m.machine[1].OthersSince(m.machine[0]); share >= machineload.Busy && !m.spec.Elsewhere {
+		b.ReportMetric(share, machineload.Unit)
+	}
 }

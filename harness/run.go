@@ -165,6 +165,7 @@ func (r Result) report(b *testing.B, t *trial) {
 	}
 	reportCosts(b, r.Ops, m.from, m.to)
 	m.reportAllocations(b, r.Ops)
+	m.reportBusyMachine(b)
 	reportKinds(b, m, r)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -86,7 +87,7 @@ func (a *Advice) Size() float64 {
 // processors, so operations may just have waited for those. It returns nil otherwise.
 func (c *Case) Disturbance() []Fact {
 	n, ok := c.otherProcessors()
-	if !ok || n < 0.15*float64(c.Machine.Cores) {
+	if !ok || n < machineload.Busy*float64(c.Machine.Cores) {
 		return nil
 	}
 	return []Fact{{fmt.Sprintf("of %d processors, used by other programs", c.Machine.Cores), n, "1"}}

@@ -53,6 +53,9 @@
 // pass. So is one with invalid or skipped samples, unless the others miss. Unplanned elections turn a pass into
 // Noise. A level is not applicable if there are no results of its modes.
 //
+// Other programs can only make times and rates worse. So a pass on a busy machine stands, but a miss needs undisturbed
+// samples: at least half of a row's samples must lack the unit other-cpu, and those decide. Otherwise the verdict is Busy.
+//
 // # Concurrency
 //
 // The package has no shared state.

@@ -47,6 +47,7 @@ func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 		default:
 			f.judgeLoss(points)
 		}
+		f.checkBusyCurve(members[c])
 		list = append(list, f)
 	}
 	return list

@@ -20,6 +20,9 @@ const (
 	Known Verdict = "known miss"
 	// Noise means that the confidence interval of the samples contains the limit.
 	Noise Verdict = "within noise"
+	// Busy means that a time or a rate did not meet its limit while other programs took much of the machine. That is
+	// neither a pass nor a miss.
+	Busy Verdict = "busy machine"
 	// Missing means that the results lack the benchmark or its unit, or have too few operations.
 	Missing Verdict = "missing"
 	// NotApplicable means that there are no results of the entry's modes.
@@ -102,6 +105,7 @@ func (e *Entry) judge(rows []*results.Row, set *results.Set) []Finding {
 	var list []Finding
 	for _, row := range mine {
 		f := e.judgeRow(row)
+		f.checkBusyMachine(row)
 		f.checkElections(row)
 		f.checkMissingSamples(row, set)
 		list = append(list, f)
@@ -330,7 +334,7 @@ func (f *Finding) noteImprovement(above bool) {
 }
 
 // Status returns the exit status for some findings: 1 if an expectation was missed, else 3 if one is missing,
-// within noise or known to be missed, or if none has passed, else 0.
+// within noise, measured on a busy machine or known to be missed, or if none has passed, else 0.
 func Status(list []Finding) int {
 	status := 3
 	for _, f := range list {
@@ -343,7 +347,7 @@ func Status(list []Finding) int {
 		switch f.Verdict {
 		case Miss:
 			return 1
-		case Missing, Noise, Known:
+		case Missing, Noise, Known, Busy:
 			status = 3
 		}
 	}

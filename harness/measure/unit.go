@@ -45,6 +45,7 @@ var units = []Unit{
 	{"errors/op", "lower"},
 	{"mallocs/op", "lower"},
 	{"elections", "lower"},
+	{"other-cpu", "lower"}, // share of the machine that other programs took
 	{"load-cv", "lower"},
 	{"load-max", "lower"},
 	// Utilization of the machines in a model.

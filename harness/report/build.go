@@ -154,7 +154,7 @@ func (b *builder) judge() {
 
 // The order of expectations: missed, inconclusive, then met ones; service levels before counters.
 var (
-	verdictOrder = []baseline.Verdict{baseline.Miss, baseline.Known, baseline.Noise, baseline.Pass, baseline.Missing, baseline.NotApplicable}
+	verdictOrder = []baseline.Verdict{baseline.Miss, baseline.Known, baseline.Noise, baseline.Busy, baseline.Pass, baseline.Missing, baseline.NotApplicable}
 	kindOrder    = []baseline.Kind{baseline.Level, baseline.Scaling, baseline.Band}
 )
 
@@ -171,7 +171,7 @@ func summarizeFindings(findings []baseline.Finding) Verdict {
 		}
 	}
 	judged := len(findings) - count[baseline.NotApplicable]
-	open := count[baseline.Missing] + count[baseline.Noise] + count[baseline.Known]
+	open := count[baseline.Missing] + count[baseline.Noise] + count[baseline.Known] + count[baseline.Busy]
 	switch {
 	case len(findings) == 0:
 		v.State, v.Sentence = StateNone, "No verdict: no baselines were given."
@@ -204,7 +204,7 @@ func countsInWords(count map[baseline.Verdict]int) string {
 		text string
 	}{
 		{baseline.Miss, "missed"}, {baseline.Known, "known to be missed"}, {baseline.Noise, "within noise, which needs more samples"},
-		{baseline.Missing, "not measured, which is not passing"}, {baseline.Pass, "kept"}, {baseline.NotApplicable, "not applicable to this mode"},
+		{baseline.Busy, "disturbed by other programs"}, {baseline.Missing, "not measured, which is not passing"}, {baseline.Pass, "kept"}, {baseline.NotApplicable, "not applicable to this mode"},
 	} {
 		if n := count[one.v]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, one.text))

@@ -213,7 +213,7 @@ func verdictSign(v string) string {
 		return "✓"
 	case "miss", StateMissed:
 		return "✕"
-	case "missing", "within noise", StateOpen:
+	case "missing", "within noise", "busy machine", StateOpen:
 		return "?"
 	}
 	return "–"

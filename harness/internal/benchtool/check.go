@@ -208,7 +208,8 @@ func findModule() (string, error) {
 }
 
 var verdictPaint = map[baseline.Verdict]cli.Paint{
-	baseline.Pass: cli.Green, baseline.Miss: cli.Red, baseline.Known: cli.Yellow, baseline.Missing: cli.Yellow, baseline.Noise: cli.Yellow, baseline.NotApplicable: cli.Dim,
+	baseline.Pass: cli.Green, baseline.Miss: cli.Red, baseline.Known: cli.Yellow, baseline.Missing: cli.Yellow, baseline.Noise: cli.Yellow,
+	baseline.Busy: cli.Yellow, baseline.NotApplicable: cli.Dim,
 }
 
 // writeFindings prints the table of findings, the notes and the number of each verdict.
