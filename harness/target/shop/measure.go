@@ -112,7 +112,7 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 			s := theirs[c.data()]
 			if s == nil {
 				var err error
-				if s, err = openDataset(b.Context(), targets, "phantom_"+strings.ToLower(rand.Text()[:8])+"_", 0, c.data()); err != nil {
+				if s, err = openDataset(b.Context(), targets, scratchPrefix(), 0, c.data()); err != nil {
 					b.Fatal(err)
 				}
 				theirs[c.data()] = s
@@ -124,6 +124,9 @@ func Measure(b *testing.B, prefix string, cases []Case, start func(b *testing.B)
 		}
 	}
 }
+
+// scratchPrefix returns a prefix for the tables on a server of the user, with which no other table begins.
+func scratchPrefix() string { return "phantom_" + strings.ToLower(rand.Text()[:8]) + "_" }
 
 // RunQueries runs the queries of a case, or the transactions of its Mix, with all its clients. That is the
 // measured part of b.
