@@ -1,7 +1,8 @@
 // Package compare compares the benchmark results of two versions in two files.
 //
-// Medians, their intervals, changes and probabilities are those of benchstat (golang.org/x/perf/benchmath). What it adds
-// is a verdict for each quantity, in the terms of package gate:
+// Medians, their intervals and changes are those of benchstat (golang.org/x/perf/benchmath). So are p-values, except
+// where package mannwhitney is exact and benchstat is not. What it adds is a verdict for each quantity, in the terms of
+// package gate:
 //
 //   - regress, improve: the samples differ beyond chance, and by more than a threshold
 //   - equivalent: the change is within the threshold, with its interval

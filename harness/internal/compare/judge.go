@@ -8,6 +8,7 @@ import (
 	"golang.org/x/perf/benchmath"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/mannwhitney"
 )
 
 // minOperations is the minimum number of operations of a single run for a comparison of allocations: the runtime
@@ -52,7 +53,10 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	var a, b *benchmath.Sample
 	r.Old, a = before.summarize(assume, alpha)
 	r.New, b = after.summarize(assume, alpha)
-	test := assume.Compare(a, b)
+	test := benchmath.Comparison{Alpha: alpha} // exact values differ with p = 0
+	if !exact {
+		test.P = mannwhitney.P(a.Values, b.Values)
+	}
 	r.P, r.Delta = test.P, test.FormatDelta(r.Old.Median, r.New.Median)
 	r.Effect = effect(r.Old.Median, r.New.Median)
 	significant := test.P <= alpha || isConclusive(r.Unit, before, after)
