@@ -9,7 +9,7 @@ import (
 )
 
 // minLevelPoints is the least number of points in a level. Among thousands of series, three slow nights in a
-// row are common by chance.
+// row are common by chance. Series.ends has the exceptions.
 const minLevelPoints = 4
 
 // A permutation test asks how often random orders of the points split as clearly as the real one. A
@@ -30,13 +30,20 @@ type divider struct {
 
 // changePoints returns the change points, sorted: the indexes at which a new level begins. Index i is
 // only allowed if may[i].
-func (d *divider) changePoints(xs []float64, may []bool) []int {
-	at, found := d.bestSplit(xs, may)
-	if !found {
-		return nil
+func (d *divider) changePoints(xs []float64, may []bool, ends endRule) []int {
+	// A clear step needs no permutation test: at most 2 in 1001 orders split as clearly (with LeastPoints), and random
+	// ones could be among these. It comes first because clipping hides the shape of a short level.
+	at := widestClearStep(xs, may, ends)
+	if at == 0 {
+		var found bool
+		if at, found = d.bestSplit(xs, may); !found {
+			return nil
+		}
 	}
-	list := append(d.changePoints(xs[:at], may[:at]), at)
-	for _, i := range d.changePoints(xs[at:], may[at:]) {
+	left, right := ends, innerEnds
+	left.after, right.after = innerEnds.after, ends.after
+	list := append(d.changePoints(xs[:at], may[:at], left), at)
+	for _, i := range d.changePoints(xs[at:], may[at:], right) {
 		list = append(list, at+i)
 	}
 	return list
@@ -48,11 +55,6 @@ func (d *divider) bestSplit(xs []float64, may []bool) (at int, ok bool) {
 	at, score := d.maxEnergySplit(clipped, may)
 	if at == 0 || score <= 0 {
 		return 0, false
-	}
-	// A clear step needs no permutation test: at most 2 in 1001 orders split as clearly (with
-	// LeastPoints), and random ones could be among these.
-	if isClearStep(xs[:at], xs[at:]) {
-		return at, true
 	}
 	mixed, above := slices.Clone(clipped), 0
 	for range permutations {

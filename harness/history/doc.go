@@ -24,6 +24,8 @@
 // A point is the median of the samples of a run, and a series has the points of one case, unit and machine. Analyse
 // detects change points with E-divisive (Matteson and James, 2014) and a permutation test with 999 permutations. A
 // change point also needs a significant rank test, and a difference of the levels that exceeds the floor of the unit.
+// A clear step, whose gap is several times wider than the noise, needs neither test, and may lie closer to the ends of
+// the series.
 //
 // The reference is the time of a fixed computation and of a disk sync, measured beside the benchmarks
 // (artifact.Environment). If that reduces the variance, the values of a series are divided by the reference. A change

@@ -2,9 +2,8 @@ package history
 
 import (
 	"math"
-	"slices"
 
-	"golang.org/x/perf/benchmath"
+	"github.com/phantomdb/phantomdb/harness/internal/mannwhitney"
 )
 
 // minRankZ is the smallest z-score of a rank test for two levels to differ. Equal levels exceed it in one of a
@@ -13,24 +12,13 @@ const minRankZ = 2.58
 
 // rankZScore compares two adjacent levels by the Mann-Whitney test (1947), and returns the absolute z-score. The
 // test assumes independent points. If neighbours are correlated, for example because a machine is slow for days, the
-// result shrinks to that of fewer independent points.
+// result shrinks to that of fewer independent points. A clear step needs no test, and scores infinity.
 func rankZScore(before, after []float64) float64 {
-	sample := func(xs []float64) *benchmath.Sample {
-		return benchmath.NewSample(append([]float64(nil), xs...), &benchmath.DefaultThresholds)
-	}
-	p := benchmath.AssumeNothing.Compare(sample(before), sample(after)).P
-	r := autocorrelation(before, after)
 	if isClearStep(before, after) {
-		r = 0
+		return math.Inf(1)
 	}
+	p, r := mannwhitney.P(before, after), autocorrelation(before, after)
 	return math.Sqrt2 * math.Erfinv(1-max(p, 1e-15)) * math.Sqrt((1-r)/(1+r))
-}
-
-// isClearStep reports whether the gap between two levels is more than three times as wide as either of them.
-// Correlated points drift between levels without such a gap.
-func isClearStep(before, after []float64) bool {
-	a, b, c, d := slices.Min(before), slices.Max(before), slices.Min(after), slices.Max(after)
-	return max(c-b, a-d) > 3*max(b-a, d-c)
 }
 
 // autocorrelation estimates the autocorrelation of neighbouring points within their levels, from 0 to 0.95.

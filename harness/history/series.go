@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -30,6 +31,9 @@ func (k Key) compare(o Key) int {
 // A Series has one quantity of all runs on a machine.
 type Series struct {
 	Key
+	// Label is the benchmark's name for a reader. If other series have the same name, it says what differs:
+	// "Put (4 processors)".
+	Label   string `json:"label,omitempty"`
 	Machine string `json:"machine"`
 	// By names the part of the reference by which the values are normalized to the machine's median speed. It is
 	// empty for raw values.
@@ -38,8 +42,9 @@ type Series struct {
 	// Noise is the standard deviation between neighbours, relative to the median.
 	Noise float64 `json:"noise"`
 
-	diskBound bool // the operations of the benchmark wait for the disk
-	better    int  // 1 if a higher value is better, -1 if a lower one is, 0 if that is unknown
+	diskBound     bool // the operations of the benchmark wait for the disk
+	better        int  // 1 if a higher value is better, -1 if a lower one is, 0 if that is unknown
+	otherLanguage bool // the benchmark is not one of go test
 }
 
 // A Point summarizes the samples of a run.
@@ -105,13 +110,14 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 				k := id{Key{row.Package, row.Name, row.Procs, row.Mode, unit}, machine}
 				s := index[k]
 				if s == nil {
-					s = &Series{Key: k.Key, Machine: machine.String()}
+					s = &Series{Key: k.Key, Machine: machine.String(), otherLanguage: true}
 					index[k] = s
 					list = append(list, s)
 				}
 				if b := runs[i].Results.Better(unit); b != 0 {
 					s.better = b // the latest run with a declaration decides
 				}
+				s.otherLanguage = s.otherLanguage && !isGoBenchmark(row, runs[i].Results)
 				s.diskBound = s.diskBound || median(syncs) > 0
 				v := median(values)
 				s.Points = append(s.Points, Point{Run: runs[i].ID, Commit: runs[i].Commit(), Value: v, Measured: v, Samples: len(values), run: &runs[i].Run})
@@ -185,9 +191,10 @@ func (s *Series) referenceTimes(part string) []float64 {
 // scaledBy returns the measured values scaled to the median of a part of the reference.
 func (s *Series) scaledBy(part string) []float64 {
 	times := s.referenceTimes(part)
-	usual := median(times)
+	usual, name := median(times), unitname.Parse(s.Unit)
+	rate := name.IsRate() && !name.IsTime()
 	for i, p := range s.Points {
-		if slow := times[i] / usual; strings.HasSuffix(s.Unit, "/s") {
+		if slow := times[i] / usual; rate {
 			times[i] = p.Measured * slow
 		} else {
 			times[i] = p.Measured / slow

@@ -61,6 +61,7 @@ type Change struct {
 	// ID identifies the change in annotations. It is stable as long as the change point is.
 	ID string `json:"id"`
 	Key
+	Label   string `json:"label,omitempty"` // as in Series
 	Machine string `json:"machine"`
 	By      string `json:"by,omitempty"` // as in Series
 	State   State  `json:"state"`
@@ -82,6 +83,8 @@ type Change struct {
 	// drift.
 	From string `json:"from"`
 	To   string `json:"to"`
+
+	otherLanguage bool // as in Series
 }
 
 // New reports whether the change is a regression that still holds and has no annotation.
@@ -91,11 +94,11 @@ func (c *Change) New() bool { return c.State == StateRegressed }
 const maxCauses = 5
 
 // Causes returns commands that find the causes of the regressions, by comparing the commits around them. There is one for
-// each benchmark, and at most maxCauses in all.
+// each Go benchmark, and at most maxCauses in all.
 func (t *Trend) Causes() (list []string) {
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		if !c.New() || len(list) == maxCauses {
+		if !c.New() || c.otherLanguage || len(list) == maxCauses {
 			continue
 		}
 		text := results.Gate(c.Good, c.Bad, c.Package, c.Benchmark, c.Mode).String()
@@ -112,6 +115,7 @@ const LeastPoints = 14
 
 // Analyse finds the changes in runs, which are sorted by time. The result is deterministic.
 func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
+	runs = withoutReimports(runs)
 	t := &Trend{Schema: Schema, Runs: len(runs), Changes: []Change{}, Series: gatherSeries(runs, choice)}
 	if len(runs) > 0 {
 		t.First, t.Last = runs[0].Environment.Start, runs[len(runs)-1].Environment.Start
@@ -139,6 +143,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 			t.Changes = append(t.Changes, c)
 		}
 	}
+	t.setLabels()
 	slices.SortStableFunc(t.Changes, func(a, b Change) int {
 		return cmp.Or(slices.Index(states, a.State)-slices.Index(states, b.State), b.Time.Compare(a.Time))
 	})
@@ -182,7 +187,7 @@ func (s *Series) findChanges(today bool) (list []Change) {
 	d := &divider{random: rand.New(rand.NewPCG(seed.Sum64(), 0))}
 	xs := s.values()
 	// Level i has the points from edges[i] up to edges[i+1].
-	edges := slices.Concat([]int{0}, d.changePoints(xs, may), []int{n})
+	edges := slices.Concat([]int{0}, d.changePoints(xs, may, s.ends()), []int{n})
 	var now []float64 // the level that holds today
 	if today {
 		now = xs[edges[len(edges)-2]:]

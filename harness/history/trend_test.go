@@ -368,3 +368,66 @@ func TestSameRunsSameAnswer(t *testing.T) {
 	runs := history(raise(noisy(random(), 40, 0.05, 0, 0), 25, 0.1), "ns/op")
 	require.Equal(t, Analyse(runs, nil, Choice{}), Analyse(runs, nil, Choice{}))
 }
+
+// levels returns a series with 0.2 % noise, from pairs of a number of runs and their level.
+func levels(r *rand.Rand, pairs ...int) (xs []float64) {
+	for ; len(pairs) > 0; pairs = pairs[2:] {
+		xs = append(xs, raise(noisy(r, pairs[0], 0.002, 0, 0), 0, float64(pairs[1])/100-1)...)
+	}
+	return xs
+}
+
+func TestStepsNearTheEnds(t *testing.T) {
+	r := random()
+	for _, c := range []struct {
+		unit   string
+		levels []int
+		want   string // the first commit of each change
+	}{
+		{"allocs/op", []int{4, 100, 2, 220, 12, 250}, "regressed 4"},
+		{"ns/op", []int{4, 100, 2, 220, 12, 250}, "regressed 4"},
+		{"ns/op", []int{2, 100, 3, 220, 12, 250}, "regressed 2"},
+		{"ns/op", []int{4, 100, 4, 150, 10, 250}, "regressed 8, regressed 4"},
+		{"ns/op", []int{2, 100, 8, 150, 1, 400, 8, 150}, "regressed 2"},
+		{"ns/op", []int{3, 100, 12, 150, 12, 100}, "improved 15, recovered 3"},
+		{"tps", []int{2, 200, 14, 100}, "regressed 2"},
+		{"allocs/op", []int{1, 100, 14, 110}, "regressed 1"},
+		{"ns/op", []int{12, 100, 2, 220, 3, 250}, "regressed 12"},
+		{"allocs/op", []int{14, 100, 2, 110}, "regressed 14"},
+		{"allocs/op", []int{14, 100, 1, 200}, ""},
+		{"allocs/op", []int{1, 200, 14, 100}, ""},
+		{"ns/op", []int{1, 100, 14, 200}, ""},
+		{"ns/op", []int{3, 200, 14, 100}, ""},
+	} {
+		var found []string
+		for _, one := range Analyse(history(levels(r, c.levels...), c.unit), nil, Choice{}).Changes {
+			found = append(found, fmt.Sprintf("%s %s", one.State, strings.TrimLeft(one.Bad, "0")))
+		}
+		require.Equal(t, c.want, strings.Join(found, ", "), "%s %v", c.unit, c.levels)
+	}
+}
+
+func TestRatesOfAnySpellingAreScaledAsRates(t *testing.T) {
+	speed := noisy(random(), 30, 0.1, 0, 0)
+	var rates []float64
+	for _, x := range speed {
+		rates = append(rates, 1e6/x)
+	}
+	for _, unit := range []string{"tps", "ops/ms"} {
+		require.Less(t, Analyse(measured(history(rates, unit), speed, speed), nil, Choice{}).Series[0].Noise, 0.001, unit)
+	}
+}
+
+func TestReimportCorrectsADirection(t *testing.T) {
+	var runs []Stored
+	for i, r := range history(levels(random(), 10, 100, 10, 50), "ops/s") {
+		pair := []Stored{r, r}
+		for j, better := range []string{"lower", "higher"} {
+			text := fmt.Sprintf("Unit ops/s better=%s\nBenchmarkadd 1 %g ops/s\n", better, r.Results.Samples[0].Values[0].Value)
+			pair[(i+j)%2].Results = results.Read("data.js", strings.NewReader(text))
+		}
+		runs = append(runs, pair...)
+	}
+	require.Equal(t, []string{"regressed -50 9..10"}, describeChanges(runs))
+	require.Equal(t, 20, Analyse(runs, nil, Choice{}).Runs)
+}

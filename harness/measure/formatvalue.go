@@ -3,16 +3,24 @@ package measure
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 )
 
-// Human formats a benchmark value with four significant digits; a time with three, in a suitable unit.
+// Human formats a benchmark value with four significant digits; a time with three, in a suitable unit, and so
+// billions and more.
 func Human(v float64, unit string) string {
-	switch {
+	switch size := unitname.Parse(unit).Time(); {
 	case math.IsInf(v, 0) || math.IsNaN(v):
 		return "?"
 	case Nanoseconds(unit):
 		return humanTime(v)
+	case size != 0:
+		return humanTime(v * float64(size))
+	case math.Abs(v) >= 999.95e6:
+		return humanLarge(v)
 	case math.Abs(v) >= 1e6:
 		return fmt.Sprintf("%.4g M", v/1e6)
 	case math.Abs(v) >= 1e4:
@@ -21,6 +29,18 @@ func Human(v float64, unit string) string {
 		return fmt.Sprintf("%.0f", v)
 	}
 	return fmt.Sprintf("%.4g", v)
+}
+
+// humanLarge formats a billion or more with three digits and an SI prefix, such as "18.0 G".
+func humanLarge(v float64) string {
+	scaled := v / 1e9
+	for _, prefix := range "GTPE" {
+		if math.Abs(scaled) < 999.5 {
+			return fmt.Sprintf("%s %c", strings.TrimSuffix(fmt.Sprintf("%#.3g", scaled), "."), prefix)
+		}
+		scaled /= 1000
+	}
+	return fmt.Sprintf("%.3g", v)
 }
 
 // humanTime formats nanoseconds with three digits in s, ms, us or ns, such as "1.25 ms".

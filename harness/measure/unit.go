@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 )
 
 // A Unit is a unit of benchmark values, with the direction in which they improve.
@@ -151,7 +153,7 @@ func Better(unit string) int {
 			return -1
 		}
 	}
-	return parseUnitName(unit).better()
+	return unitname.Parse(unit).Better()
 }
 
 // HigherIsBetter reports whether higher values of a unit are better.
@@ -162,8 +164,8 @@ func Timed(unit string) bool {
 	if strings.HasSuffix(unit, "/s") || strings.HasSuffix(unit, "-s") || Nanoseconds(unit) {
 		return true
 	}
-	name := parseUnitName(unit)
-	return name.isTime() || name.isRate()
+	name := unitname.Parse(unit)
+	return name.IsTime() || name.IsRate()
 }
 
 // Nanoseconds reports whether a unit is in nanoseconds.

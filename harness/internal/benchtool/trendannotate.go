@@ -94,7 +94,7 @@ func (s *trendSpec) annotate(c *cli.Console, command string, names []string, a h
 		return err
 	}
 	for _, one := range a.Changes {
-		fmt.Fprintf(c.Err, "%s %s: %s of %s %s\n", a.Verdict, one.ID, one.Unit, shortPackage(one.Package), one.Benchmark)
+		fmt.Fprintf(c.Err, "%s %s: %s of %s %s\n", a.Verdict, one.ID, one.Unit, shortPackage(one.Package), one.Label)
 	}
 	return nil
 }

@@ -67,3 +67,48 @@ func TestImportReportsSkippedEntries(t *testing.T) {
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Contains(t, errs, "phantom trend import: "+file+":1: no column benchmark, unit, value: expected")
 }
+
+// showHistory imports 16 runs of each suite of github-action-benchmark, and shows the trend. In the benches of a suite,
+// X stands for a value that doubles after eight runs.
+func showHistory(t *testing.T, tool string, suites map[string]string) string {
+	t.Helper()
+	var lists []string
+	for suite, benches := range suites {
+		var entries []string
+		for i := range 16 {
+			entries = append(entries, fmt.Sprintf(`{"commit": {"id": "abc%04d"}, "date": %d, "tool": %q, "benches": [%s]}`,
+				i, 1700000000000+int64(i)*86400000, tool, strings.ReplaceAll(benches, "X", fmt.Sprint(20000*(1+i/8)))))
+		}
+		lists = append(lists, fmt.Sprintf("%q: [%s]", suite, strings.Join(entries, ",")))
+	}
+	store := t.TempDir()
+	_, errs, status := phantom(t, clitest.NoGo, "trend", "import", files(t, `{"entries": {`+strings.Join(lists, ",")+"}}")[0], "--store", store)
+	require.Zero(t, status, errs)
+	out, _, _ := phantom(t, clitest.NoGo, "trend", "show", "--store", store)
+	return out
+}
+
+func TestHistoriesOfOtherLanguages(t *testing.T) {
+	for _, c := range []struct{ tool, name, unit, want string }{
+		{"jmh", "org.acme.Cart.add", "ops/ms", "improved .* 20 k +40 k"},
+		{"benchmarkdotnet", "Add", "ns", "regressed .* 20 us +40 us"},
+		{"jmh", "Add", "ns/op", "regressed"},
+		{"cargo", "sha-256", "ns/iter", "regressed"},
+		{"pytest", "test_add", "seconds", "regressed"},
+		{"customSmallerIsBetter", "Add", "req/s", "improved"},
+		{"customSmallerIsBetter", "Add", "MB/s", "regressed"},
+		{"customBiggerIsBetter", "Add", "hits/op", "improved"},
+	} {
+		out := showHistory(t, c.tool, map[string]string{"Suite": fmt.Sprintf(`{"name": %q, "value": X, "unit": %q}`, c.name, c.unit)})
+		require.Regexp(t, "(?m)^"+c.want+" .* "+c.name+"$", out, "%+v", c)
+		require.NotContains(t, out, "gate", "%+v", c)
+	}
+}
+
+func TestSeriesWithOneNameSayWhatDiffers(t *testing.T) {
+	put := func(value string, procs int) string {
+		return fmt.Sprintf(`{"name": "BenchmarkPut", "value": %s, "unit": "ns/op", "extra": "9 times\n%d procs"}`, value, procs)
+	}
+	require.Regexp(t, `(?m)^regressed .* Put \(4 processors\)$`, showHistory(t, "go", map[string]string{"Go": put("7", 1) + "," + put("X", 4)}))
+	require.Regexp(t, `(?m)^regressed .* Put \(macOS\)$`, showHistory(t, "go", map[string]string{"Linux": put("7", 4), "macOS": put("X", 4)}))
+}

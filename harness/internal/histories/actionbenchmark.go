@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 )
 
 // assignmentForm matches the text before the JSON in data.js.
@@ -57,7 +59,7 @@ func readActionBenchmark(_, text string) (*History, error) {
 					at, _ = time.Parse(time.RFC3339, e.Commit.Timestamp)
 				}
 				// Suites are often the same benchmarks on several machines, which the tool does not keep.
-				b := &textBuilder{cpu: suite, better: betterOf(e.Tool)}
+				b := &textBuilder{cpu: suite, tool: e.Tool}
 				h.add(d.lineAt(p.begin), e.Commit.ID, at, e.results(), b)
 			})
 		})
@@ -77,13 +79,25 @@ func isActionBenchmark(text string) bool {
 	return ok
 }
 
-// betterOf returns whether "higher" or "lower" values of a tool are better. It returns "" for go test, whose units
-// decide that.
-func betterOf(tool string) string {
-	switch tool {
-	case "go", "":
+// workRate matches rates of useful work.
+var workRate = regexp.MustCompile(`(?i)(^|[^a-z])[km]?(ops?|operations|req|requests|iter|iterations|queries|tx|txn|transactions|[tqr]ps|iops|tpmc)([^a-z]|$)`)
+
+// betterOf returns whether "higher" or "lower" values of a tool's unit are better. It returns "" for go test, whose
+// results need no declaration.
+//
+// The action has one direction for each tool, although JMH and others report both times and rates. So the unit decides
+// where it can. The custom tools state a direction, which only a time or a rate of work overrules.
+func betterOf(tool, unit string) string {
+	name := unitname.Parse(unit)
+	decides := !strings.HasPrefix(tool, "custom") || name.IsTime() || name.IsRate() && workRate.MatchString(unit)
+	switch {
+	case tool == "go" || tool == "":
 		return ""
-	case "benchmarkjs", "pytest", "customBiggerIsBetter":
+	case decides && name.Better() > 0:
+		return "higher"
+	case decides && name.Better() < 0:
+		return "lower"
+	case tool == "benchmarkjs" || tool == "pytest" || tool == "customBiggerIsBetter":
 		return "higher"
 	}
 	return "lower"

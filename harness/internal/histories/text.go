@@ -30,20 +30,21 @@ func (r *result) hasUnit(unit string) bool {
 // A textBuilder writes the results of one machine as benchmark text.
 type textBuilder struct {
 	goos, goarch, cpu string
-	better            string // the direction of all units, if the tool records it
+	tool              string // of github-action-benchmark, which implies the directions of units
 }
 
 // text returns the results as benchmark text, with header lines and unit declarations.
 func (b *textBuilder) text(results []*result) []byte {
 	var s strings.Builder
-	if b.better != "" {
-		declared := map[string]bool{}
-		for _, r := range results {
-			for _, v := range r.values {
-				if !declared[v.unit] {
-					declared[v.unit] = true
-					fmt.Fprintf(&s, "Unit %s better=%s\n", v.unit, b.better)
-				}
+	seen := map[string]bool{}
+	for _, r := range results {
+		for _, v := range r.values {
+			if seen[v.unit] {
+				continue
+			}
+			seen[v.unit] = true
+			if better := betterOf(b.tool, v.unit); better != "" {
+				fmt.Fprintf(&s, "Unit %s better=%s\n", v.unit, better)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package measure_test
+package unitname_test
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package measure
+package unitname
 
 import (
 	"regexp"
@@ -8,8 +8,8 @@ import (
 	"unicode"
 )
 
-// A unitName is an undeclared unit, split into lower-case words: "read_ops/sec" is {read, ops} per {sec}.
-type unitName struct {
+// A Name is a unit, split into lower-case words: "read_ops/sec" is {read, ops} per {sec}.
+type Name struct {
 	amount []string
 	per    [][]string
 }
@@ -44,8 +44,8 @@ var (
 	statisticWord = regexp.MustCompile(`^(p?[0-9]+|avg|mean|median|max)$`)
 )
 
-// parseUnitName splits a unit at "/" and "per", and into words.
-func parseUnitName(unit string) unitName {
+// Parse splits a unit at "/" and "per", and into words.
+func Parse(unit string) Name {
 	var parts [][]string
 	for part := range strings.SplitSeq(strings.ToLower(unit), "/") {
 		words := strings.FieldsFunc(part, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
@@ -55,36 +55,39 @@ func parseUnitName(unit string) unitName {
 		}
 		parts = append(parts, words)
 	}
-	return unitName{parts[0], parts[1:]}
+	return Name{parts[0], parts[1:]}
 }
 
 // lastWord returns the last word of the amount, which names its dimension: p99-us, heap-bytes.
-func (u unitName) lastWord() string {
+func (u Name) lastWord() string {
 	if len(u.amount) == 0 {
 		return ""
 	}
 	return u.amount[len(u.amount)-1]
 }
 
-// isTime reports whether the amount is a time.
-func (u unitName) isTime() bool { return timeWords[u.lastWord()] != 0 }
+// Time returns the time that a value of 1 stands for, 0 if the amount is not a time.
+func (u Name) Time() time.Duration { return timeWords[u.lastWord()] }
 
-// isRate reports whether the unit is an amount per time.
-func (u unitName) isRate() bool {
+// IsTime reports whether the amount is a time.
+func (u Name) IsTime() bool { return u.Time() != 0 }
+
+// IsRate reports whether the unit is an amount per time.
+func (u Name) IsRate() bool {
 	return slices.ContainsFunc(u.amount, rateWord.MatchString) || slices.ContainsFunc(u.per, func(words []string) bool {
 		// Elsewhere, min is a minimum, and m and h can be anything.
 		return len(words) > 0 && (timeWords[words[0]] != 0 || slices.Contains([]string{"min", "m", "h"}, words[0]))
 	})
 }
 
-// better returns the direction that the name implies, as Better does.
-func (u unitName) better() int {
+// Better returns 1 if the name implies that higher values are better, -1 if lower ones are, and otherwise 0.
+func (u Name) Better() int {
 	switch {
-	case u.isTime():
+	case u.IsTime():
 		return -1
-	case u.isRate() && !slices.ContainsFunc(u.amount, costWord.MatchString):
+	case u.IsRate() && !slices.ContainsFunc(u.amount, costWord.MatchString):
 		return 1
-	case u.isRate(), len(u.per) > 0, sizeWord.MatchString(u.lastWord()):
+	case u.IsRate(), len(u.per) > 0, sizeWord.MatchString(u.lastWord()):
 		return -1
 	}
 	return 0
