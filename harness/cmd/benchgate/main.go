@@ -31,10 +31,11 @@ func commandLine() *cli.CommandLine {
 	return &cli.CommandLine{
 		About: "benchgate decides whether a change made the benchmarks of a Go module slower, and why.",
 		Start: `  {program} gate                      the working tree against the default branch
+  {program} bisect v1.2.0             the commits since a release that made benchmarks worse
   {program} compare old.txt new.txt   two files of results, as benchstat does
   {program} COMMAND -h                what a command does, with examples
 `,
-		Commands: benchtool.Commands("gate", "compare", "run", "report", "trend", "check"),
+		Commands: benchtool.Commands("gate", "bisect", "compare", "run", "report", "trend", "check"),
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Commands returns the subcommands with the given names, or all of them, in the order of the help text.
 func Commands(names ...string) []*cli.Command {
-	all := []*cli.Command{runCommand(), checkCommand(), compareCommand(), reportCommand(), gateCommand(), trendCommand(), scaleCommand(), planCommand(), bandsCommand()}
+	all := []*cli.Command{runCommand(), checkCommand(), compareCommand(), reportCommand(), gateCommand(), bisectCommand(), trendCommand(), scaleCommand(), planCommand(), bandsCommand()}
 	if len(names) == 0 {
 		return all
 	}

@@ -21,6 +21,7 @@ import (
 // A gateRun is a running gate.
 type gateRun struct {
 	spec     *gateSpec
+	command  string // the command that runs the gate, if that is not gate
 	c        *cli.Console
 	progress *cli.Progress
 	start    time.Time
@@ -111,7 +112,18 @@ func (m *gateRun) prepareWithTimeout(ctx context.Context) error {
 }
 
 // prepare locks the module against other gates, checks out and builds both sides, selects the benchmarks and opens the journal.
-func (m *gateRun) prepare(ctx context.Context) (err error) {
+func (m *gateRun) prepare(ctx context.Context) error {
+	if err := m.enterModule(ctx); err != nil {
+		return err
+	}
+	if err := m.chooseSides(ctx); err != nil {
+		return err
+	}
+	return m.buildSides(ctx)
+}
+
+// enterModule finds the module and its repository, and locks it.
+func (m *gateRun) enterModule(ctx context.Context) (err error) {
 	if m.root, err = findModule(); err != nil {
 		if m.root, err = os.Getwd(); err != nil { // enough for test binaries
 			return err
@@ -121,12 +133,11 @@ func (m *gateRun) prepare(ctx context.Context) (err error) {
 	if m.buildDir, err = os.MkdirTemp("", "phantom-gate-"); err != nil {
 		return err
 	}
-	if err := m.lockFolder(); err != nil {
-		return err
-	}
-	if err := m.chooseSides(ctx); err != nil {
-		return err
-	}
+	return m.lockFolder()
+}
+
+// buildSides builds the chosen sides, selects the benchmarks and opens the journal.
+func (m *gateRun) buildSides(ctx context.Context) (err error) {
 	if err := m.configureBuild(ctx); err != nil {
 		return err
 	}
@@ -360,5 +371,5 @@ func processorSuffix() string {
 func (m *gateRun) addRemark(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.remarks = append(m.remarks, text)
-	m.progress.Remark(program.Name() + " gate: " + text)
+	m.progress.Remark(program.Name() + " " + cmp.Or(m.command, "gate") + ": " + text)
 }
