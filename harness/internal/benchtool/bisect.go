@@ -57,7 +57,7 @@ type bisectSpec struct {
 	good, bad, unit, out string
 	thresholds           threshold.Rules
 	budget               time.Duration
-	culprits             int
+	culprits, layouts    int
 	json                 bool
 	args                 []string // all arguments, to print the command
 	ends                 gateSpec // the gate that compares the ends
@@ -76,6 +76,7 @@ func parseBisect(c *cli.Console, self *cli.Command, args []string) (*bisectSpec,
 	fs.StringVar(&s.ends.prepare, "prepare", "", "`command` that generates untracked files in each revision: 'make generate'")
 	fs.DurationVar(&s.budget, "budget", time.Hour, "`time` after which to stop and report, builds included; 0: no limit")
 	fs.IntVar(&s.culprits, "culprits", 10, "`number` of commits to name for each benchmark and unit, the largest first; 0: all")
+	fs.IntVar(&s.layouts, "layouts", 0, "`1` compares times with the ordinary builds only; default: a code layout for each pair")
 	fs.StringVar(&s.out, "out", "", "`directory` for all files; default: one of its own in _artifacts/gate")
 	fs.BoolVar(&s.json, "json", false, "print bisect.json in place of the text")
 	revisions, err := self.Parse(c, fs, args)
@@ -91,6 +92,8 @@ func parseBisect(c *cli.Console, self *cli.Command, args []string) (*bisectSpec,
 		err = fmt.Errorf("--budget %v: expected a time such as 30m", s.budget)
 	case s.culprits < 0:
 		err = fmt.Errorf("--culprits %d: expected a number of commits, or 0 for all", s.culprits)
+	case s.layouts != 0 && s.layouts != 1:
+		err = fmt.Errorf("--layouts %d: expected 1, or no such flag", s.layouts)
 	}
 	if err != nil {
 		cli.Complain(c, "bisect", err)

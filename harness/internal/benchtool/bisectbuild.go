@@ -166,7 +166,7 @@ func (b *commitBuilds) listSources(ctx context.Context, commit, pkg string) (*co
 
 var (
 	// machineFailure matches failures that are not those of a commit, and so must not be remembered.
-	machineFailure = regexp.MustCompile(`no space left on device|disk quota exceeded|not enough space on the disk|cannot allocate memory|signal: killed|dial tcp`)
+	machineFailure = regexp.MustCompile(`no space left on device|disk quota exceeded|not enough space on the disk|cannot allocate memory|signal: (killed|interrupt|terminated)|dial tcp`)
 	// compilerMessage matches a message with a position in a source file.
 	compilerMessage = regexp.MustCompile(`(?m)^\S+:\d+:.*$`)
 )

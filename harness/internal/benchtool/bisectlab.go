@@ -115,7 +115,7 @@ func (l *bisectLab) runOnce(commit string, n int) (values gate.Values, err error
 // plan returns the plan of all comparisons. Each pair of a time has a code layout of its own, so pairs are independent.
 func (l *bisectLab) plan() gate.Plan {
 	p := gate.Plan{Seed: l.ends.spec.plan.Seed, Screen: gate.MaxPairs, Confirm: gate.MaxPairs, Layouts: gate.MaxPairs}
-	if l.quantity.options.Counter {
+	if l.quantity.options.Counter || l.spec.layouts == 1 {
 		p.Layouts = 1
 	}
 	return p

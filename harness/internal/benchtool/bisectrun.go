@@ -98,9 +98,9 @@ func (b *bisection) prepare(ctx context.Context) (err error) {
 	// The search judges the ends itself. The gate's pairs choose what it looks at, or only the order if the user has chosen.
 	if m.spec.bench != "" {
 		m.spec.plan.Screen = gate.MinPairs
-		if b.spec.unit != "" {
-			m.spec.plan.Layouts = 1
-		}
+	}
+	if m.spec.bench != "" && b.spec.unit != "" || b.spec.layouts == 1 {
+		m.spec.plan.Layouts = 1
 	}
 	m.spec.out = filepath.Join(b.store, fmt.Sprintf("ends-%d", m.spec.plan.Layouts))
 	b.builds = newCommitBuilds(m, b.store)
@@ -112,6 +112,9 @@ func (b *bisection) prepare(ctx context.Context) (err error) {
 // search bisects one quantity, and fills it with what was found, also after an error.
 func (b *bisection) search(ctx context.Context, q *bisectedQuantity) error {
 	lab := &bisectLab{bisection: b, ctx: ctx, quantity: q, causes: map[[2]string]stepCause{}}
+	if why := b.ends.whyFixedLayout(lab.plan(), q.Package); why != "" && !q.options.Counter {
+		b.ends.addRemark("the code layout of %s is not varied, because %s: a commit may be named only for moving code", q.Benchmark, why)
+	}
 	options := q.options
 	options.MaxCulprits, options.Cuts, options.Found = b.spec.culprits, b.cuts, lab.explain
 	r, err := bisect.Search(lab, b.path, options)

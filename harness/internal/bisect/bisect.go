@@ -25,7 +25,7 @@ func (e *UnusableError) Error() string { return e.Commit + ": " + e.Why }
 
 // Options describe the quantity, and limit the search.
 type Options struct {
-	// Counter says that the quantity does not depend on the speed of the machine.
+	// Counter says that the quantity counts events, so that its changes add up as differences.
 	Counter        bool
 	HigherIsBetter bool
 	// Threshold is the smallest change between the ends that counts, as a fraction. Steps count from half of it, so

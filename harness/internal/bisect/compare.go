@@ -43,9 +43,9 @@ func (s *search) extend(c *comparison) error {
 	return nil
 }
 
-// measure returns pair n of a comparison. Until a counter is confirmed, its pairs consist of the runs of each commit.
+// measure returns pair n of a comparison.
 func (s *search) measure(c *comparison, n int) (base, head float64, err error) {
-	if !s.Counter || c.stage == gate.Confirming {
+	if s.paired || c.stage == gate.Confirming {
 		return s.lab.Pair(c.base, c.head, c.stage, n)
 	}
 	if base, err = s.lab.Run(c.base, n); err != nil {
@@ -57,9 +57,9 @@ func (s *search) measure(c *comparison, n int) (base, head float64, err error) {
 
 func (s *search) firstPairs(c *comparison) int {
 	switch {
-	case c.stage == gate.Confirming || c == s.whole || s.thorough:
+	case c.stage == gate.Confirming || c == s.whole:
 		return confirmPairs
-	case !s.Counter:
+	case s.paired:
 		return gate.MinPairs
 	case s.jitter > epsilon:
 		return jitteryRuns
@@ -111,11 +111,22 @@ func (s *search) compareEnds() (gate.Verdict, error) {
 		if err := s.extend(s.whole); err != nil {
 			return gate.Inconclusive, err
 		}
-		if s.jitter = deviation(s.whole.scores); s.Resolution > 0 {
-			s.step = min(s.step, max(s.Resolution/s.scale.level, medianDeviation(s.whole.scores)))
-		}
+		s.fitToJitter()
 	}
 	return s.prove(s.whole, 2*s.step, 2*s.step)
+}
+
+// fitToJitter adapts the search of a counter to its variation at the ends.
+func (s *search) fitToJitter() {
+	s.jitter = deviation(s.whole.scores)
+	usual := medianDeviation(s.whole.scores) // without outliers
+	if resolution := s.Resolution / s.scale.level; resolution > 0 {
+		s.step = min(s.step, max(resolution, usual))
+		// Small differences take many runs to rule out, and are mostly background work.
+		s.step = max(s.step, min(resolution, 4*usual))
+	}
+	// A counter that varies this much includes work that depends on the time of a run, and so drifts with the machine.
+	s.paired = s.paired || usual > s.step+epsilon
 }
 
 // change describes the comparison of the ends of a span.

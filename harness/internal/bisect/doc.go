@@ -6,8 +6,8 @@
 // come first, and a search that is stopped can say where the rest lies. Ranges that became better are halved last: they
 // can hide a regression. A step is reported only after fresh pairs have confirmed it.
 //
-// Times are compared in interleaved pairs. Counters do not depend on the speed of the machine, so each commit is run a
-// few times, and these runs serve all of its comparisons.
+// Times are compared in interleaved pairs. For a counter each commit is run a few times, and these runs serve all of its
+// comparisons. A counter that varies by more than the smallest step is compared in pairs too.
 //
 // A step at a merge is followed into the merged branches. The merge itself gets the part that they do not explain.
 //

@@ -28,8 +28,8 @@ type search struct {
 	step   float64 // the smallest score that counts
 	jitter float64 // the standard deviation of a counter's scores
 	whole  *comparison
-	// thorough makes every comparison start with as many runs as that of the ends.
-	thorough bool
+	// paired says that commits are compared in interleaved pairs, and not by runs that each has on its own.
+	paired bool
 
 	fingerprints map[string]string         // by commit; "" if it is unusable
 	comparisons  map[[2]string]*comparison // by fingerprints
@@ -44,12 +44,12 @@ type search struct {
 func Search(lab Lab, path []string, o Options) (*Result, error) {
 	s := newSearch(lab, o)
 	r, err := s.result(path)
-	if !o.Counter || !r.Complete || math.Abs(r.Unexplained*r.Whole.score) <= s.step+epsilon {
+	if s.paired || !r.Complete || len(r.Left) > 0 || math.Abs(r.Unexplained*r.Whole.score) <= s.step+epsilon {
 		return r, err
 	}
-	// The steps of a counter must add up. If they do not, a few odd runs may have misled the search.
+	// The steps of a counter must add up. If they do not, a few odd runs may have misled the search: repeat it in pairs.
 	again := newSearch(lab, o)
-	again.thorough, again.reported = true, s.reported
+	again.paired, again.reported = true, s.reported
 	second, err := again.result(path)
 	if err != nil && len(second.Steps) <= len(r.Steps) {
 		r.Complete = false
@@ -60,7 +60,7 @@ func Search(lab Lab, path []string, o Options) (*Result, error) {
 
 func newSearch(lab Lab, o Options) *search {
 	s := &search{
-		Options: o, lab: lab, scale: scale{sign: 1}, whole: &comparison{},
+		Options: o, lab: lab, scale: scale{sign: 1}, whole: &comparison{}, paired: !o.Counter,
 		fingerprints: map[string]string{}, comparisons: map[[2]string]*comparison{}, reported: map[[2]string]bool{},
 	}
 	if o.HigherIsBetter {

@@ -27,6 +27,19 @@ func TestSteadyCounterNeedsFewRuns(t *testing.T) {
 	require.Equal(t, 2*confirmPairs+8*steadyRuns+2*confirmPairs, l.runs)
 }
 
+// Background work allocates per second, so its share of an operation follows the load of the machine.
+func TestCounterThatDrifts(t *testing.T) {
+	for seed := range uint64(10) {
+		l, background := newSimulation(seed), 0.0
+		l.noise = func(v float64) float64 {
+			background += l.random.NormFloat64() + 0.3
+			return v + background + 2*l.random.NormFloat64()
+		}
+		r := mustSearch(t, l, l.history(200, map[int]float64{60: 12, 130: 8}), counters)
+		require.Equal(t, []string{"c60", "c130"}, names(r.Steps, true), "seed %d", seed)
+	}
+}
+
 func TestCounterFromZero(t *testing.T) {
 	l := newSimulation(1)
 	r := mustSearch(t, l, l.line("none", "c", 20, map[int]float64{3: 1, 9: 2}), counters)
