@@ -67,9 +67,10 @@ func (c *Change) Ends() (base, head string) { return c.Path[0], c.Path[len(c.Pat
 
 // The reasons for which a range is left.
 const (
-	NotSearched = "not searched"
-	Undecided   = "too noisy to decide"
-	Spread      = "spread over steps that are too small to name"
+	NotSearched  = "not searched"
+	NotConfirmed = "suspected, and not confirmed yet"
+	Undecided    = "too noisy to decide"
+	Spread       = "spread over steps that are too small to name"
 )
 
 // A Result is what a search has found until it ended.

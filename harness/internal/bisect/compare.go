@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// confirmAlpha is the p-value that confirms a change. It is below the gate's, because the test is repeated as pairs
-	// are added. confirmPairs is the least number of pairs that can reach it.
-	confirmAlpha = 0.002
-	confirmPairs = 10
+	// firstAlpha is the p-value that confirms a change in the first confirmPairs pairs, the least number that can reach it.
+	// Each later test is another chance of a false alarm, and needs laterAlpha. Together they are about the gate's 0.005.
+	firstAlpha, laterAlpha = 0.002, 0.0004
+	confirmPairs           = 10
 	// A counter starts with steadyRuns if it did not vary at the ends, and otherwise with jitteryRuns.
 	steadyRuns, jitteryRuns = 2, 3
 	// maxRuns bounds the runs of a counter. If more are needed, the commits differ by less than its runs do.
@@ -77,24 +77,26 @@ func (s *search) maxPairs() int {
 // exhausted reports whether a comparison may have no more pairs.
 func (s *search) exhausted(c *comparison) bool { return len(c.scores) >= s.maxPairs() }
 
-// prove adds pairs until a comparison is significant beyond floor, or lies within margin, and returns its verdict.
-func (s *search) prove(c *comparison, floor, margin float64) (gate.Verdict, error) {
-	for {
-		switch {
-		case len(c.scores) == 0:
-		case c.p < confirmAlpha && c.exceeds(floor) && c.center > 0:
-			return gate.Regress, nil
-		case c.p < confirmAlpha && c.exceeds(floor):
-			return gate.Improve, nil
-		case c.within(margin) && !c.exceeds(floor):
-			return gate.Equivalent, nil
-		case s.exhausted(c):
-			return gate.Inconclusive, nil
-		}
-		if err := s.extend(c); err != nil {
-			return gate.Inconclusive, err
-		}
+// judge returns the verdict of a comparison that is significant beyond floor, lies within margin, or has all of its pairs.
+// It returns "" if the comparison needs more pairs.
+func (s *search) judge(c *comparison, floor, margin float64) gate.Verdict {
+	alpha := laterAlpha
+	if len(c.scores) <= confirmPairs {
+		alpha = firstAlpha
 	}
+	switch significant := c.p < alpha && c.exceeds(floor); {
+	case len(c.scores) == 0:
+		return ""
+	case significant && c.center > 0:
+		return gate.Regress
+	case significant:
+		return gate.Improve
+	case c.within(margin) && !c.exceeds(floor):
+		return gate.Equivalent
+	case s.exhausted(c):
+		return gate.Inconclusive
+	}
+	return ""
 }
 
 // compareEnds measures the ends of the whole path, by which it sets the scale, the jitter and the smallest step.
@@ -113,7 +115,14 @@ func (s *search) compareEnds() (gate.Verdict, error) {
 		}
 		s.fitToJitter()
 	}
-	return s.prove(s.whole, 2*s.step, 2*s.step)
+	for {
+		if verdict := s.judge(s.whole, 2*s.step, 2*s.step); verdict != "" {
+			return verdict, nil
+		}
+		if err := s.extend(s.whole); err != nil {
+			return gate.Inconclusive, err
+		}
+	}
 }
 
 // fitToJitter adapts the search of a counter to its variation at the ends.

@@ -15,6 +15,8 @@ type span struct {
 	*comparison
 	// margin is the change that the span must be shown not to have before it is dropped.
 	margin float64
+	// expected is the score that fresh pairs must confirm, if the span is a suspect.
+	expected float64
 	// parent is the span that this one is a half of, and dropped are the halves of this one that do not differ.
 	parent  *span
 	dropped []*span
@@ -74,8 +76,12 @@ func (s *search) result(path []string) (*Result, error) {
 	verdict, err := s.run(path)
 	r := &Result{Verdict: verdict, Whole: s.change(&span{path: path}, s.whole, ""), Steps: s.steps, Left: s.left, Complete: err == nil}
 	for _, x := range s.open {
+		why := NotSearched
+		if x.stage == gate.Confirming {
+			why = NotConfirmed
+		}
 		if len(x.scores) == 0 || s.differs(x) || !x.within(x.margin) {
-			r.Left, r.Complete = append(r.Left, s.change(x, x.comparison, NotSearched)), false
+			r.Left, r.Complete = append(r.Left, s.change(x, x.comparison, why)), false
 		}
 	}
 	for _, list := range [][]Change{r.Steps, r.Left} {
@@ -150,13 +156,17 @@ func (s *search) newSpan(path, merges []string, partOf float64) *span {
 	if s.comparisons[key] == nil {
 		s.comparisons[key] = &comparison{base: base, head: head, stage: gate.Screening}
 	}
-	margin := 2 * s.step
-	if !s.Counter {
-		// To show that a time is within the threshold takes many pairs, and most spans are. It is enough to rule out half
-		// of the change that is being followed, and twice the threshold.
-		margin = min(max(math.Abs(partOf)/2, margin), 2*margin)
+	return &span{path: path, merges: merges, comparison: s.comparisons[key], margin: s.margin(partOf)}
+}
+
+// margin returns the margin of a span that is a part of a change with the given score.
+func (s *search) margin(partOf float64) float64 {
+	if s.Counter {
+		return 2 * s.step
 	}
-	return &span{path: path, merges: merges, comparison: s.comparisons[key], margin: margin}
+	// To show that a time is within the threshold takes many pairs, and most spans are. It is enough to rule out half of
+	// the change that is being followed, and twice the threshold.
+	return min(max(math.Abs(partOf)/2, 2*s.step), 4*s.step)
 }
 
 // differs reports whether the ends of a span differ enough to look between them. An error only costs time.
@@ -170,6 +180,8 @@ func (s *search) undecided(x *span) bool {
 // advance does the next piece of work on a span, and reports whether it was the last.
 func (s *search) advance(x *span) (done bool, err error) {
 	switch {
+	case x.stage == gate.Confirming:
+		return s.confirm(x)
 	case s.undecided(x):
 		return false, s.extend(x.comparison)
 	case s.differs(x):

@@ -151,6 +151,30 @@ func TestCutsSaveBuilds(t *testing.T) {
 	require.Len(t, l.built, 4)
 }
 
+// A noisySuspect is a Lab in which the fresh pairs of one commit never decide.
+type noisySuspect struct {
+	*simulation
+	commit string
+	pairs  int
+}
+
+func (l *noisySuspect) Pair(base, head string, stage gate.Stage, n int) (float64, float64, error) {
+	if stage == gate.Confirming && head == l.commit {
+		l.pairs++
+		return 100, []float64{20, 500}[n%2], nil
+	}
+	return l.simulation.Pair(base, head, stage, n)
+}
+
+func TestDoubtfulSuspectWaitsForClearSteps(t *testing.T) {
+	l, o := &noisySuspect{simulation: newSimulation(1), commit: "c5"}, times
+	o.MaxCulprits = 1
+	r := mustSearch(t, l, l.history(20, map[int]float64{5: 30, 15: 20}), o)
+	require.Equal(t, []string{"c15"}, names(r.Steps, true))
+	require.Equal(t, NotConfirmed, r.Left[0].Why)
+	require.Equal(t, confirmPairs, l.pairs)
+}
+
 // A misled is a Lab in which a commit is slow until it is confirmed.
 type misled struct{ *simulation }
 

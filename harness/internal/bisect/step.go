@@ -6,8 +6,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 )
 
-// examineStep handles a span that cannot be halved. It opens the branches that are merged in it and differ, and confirms
-// the part of the change that they do not explain.
+// examineStep handles a span that cannot be halved. It opens the branches that are merged in it and differ, and suspects
+// the span of the part of the change that they do not explain.
 func (s *search) examineStep(x *span) error {
 	branches, err := s.differingBranches(x)
 	if err != nil {
@@ -19,9 +19,7 @@ func (s *search) examineStep(x *span) error {
 	}
 	// The remainder is a difference of noisy estimates, so it must be twice as large as another step.
 	if len(branches) == 0 || own.exceeds(2*s.step) {
-		if err := s.confirm(x, own.center); err != nil {
-			return err
-		}
+		s.suspect(x, own.center)
 	}
 	s.open = append(s.open, branches...)
 	return nil
@@ -73,27 +71,32 @@ func (s *search) measureBranch(path, merges []string, partOf float64) (*span, er
 	return nil, nil
 }
 
-// confirm measures the ends of a span with fresh pairs, because its own were selected for their effect. It records a step
-// if they show the span's own part of the change again.
-func (s *search) confirm(x *span, own float64) error {
+// suspect opens the confirmation of a span, of whose change the given part is its own. It needs fresh pairs, because those
+// of the span were selected for their effect.
+func (s *search) suspect(x *span, own float64) {
 	fresh := &comparison{base: x.path[0], head: x.path[len(x.path)-1], stage: gate.Confirming, offset: x.center - own}
-	verdict, err := s.prove(fresh, s.step, 2*s.step)
-	switch {
-	case err != nil:
-		return err
-	case verdict == gate.Inconclusive && fresh.center > s.step:
-		s.left = append(s.left, s.change(x, fresh, Undecided))
-	case verdict == gate.Regress && own > 0, verdict == gate.Improve && own < 0:
-		step := s.change(x, fresh, "")
-		if ends := [2]string{fresh.base, fresh.head}; s.Found != nil && !s.reported[ends] {
+	s.open = append(s.open, &span{path: x.path, merges: x.merges, comparison: fresh, margin: s.margin(own), expected: own})
+}
+
+// confirm adds fresh pairs to a suspect, or records it as a step if they show the expected change. It reports whether the
+// suspect is judged. One that needs many pairs waits for larger changes, like any span.
+func (s *search) confirm(x *span) (done bool, err error) {
+	switch verdict := s.judge(x.comparison, s.step, x.margin); {
+	case verdict == "":
+		return false, s.extend(x.comparison)
+	case verdict == gate.Inconclusive && x.center > s.step:
+		s.left = append(s.left, s.change(x, x.comparison, Undecided))
+	case verdict == gate.Regress && x.expected > 0, verdict == gate.Improve && x.expected < 0:
+		step := s.change(x, x.comparison, "")
+		if ends := [2]string{x.base, x.head}; s.Found != nil && !s.reported[ends] {
 			s.reported[ends] = true
 			if err := s.Found(step); err != nil {
-				return err
+				return false, err
 			}
 		}
 		if s.steps = append(s.steps, step); step.Worse {
 			s.culprits++
 		}
 	}
-	return nil
+	return true, nil
 }
