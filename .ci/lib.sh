@@ -152,13 +152,39 @@ case ${1:-} in
 	;;
 esac
 
-# released_commit prints the commit of the latest release, or says that the history lacks it.
+# releases prints the version of each release, oldest first.
+releases() {
+	awk '/^[0-9]/ { print $1 }' .ci/releases.txt
+}
+
+# released_commit [VERSION] prints the commit of a release, by default the latest, or says that the history lacks it.
 released_commit() {
-	local commit=a12c87b
-	if ! git rev-parse --verify --quiet "$commit^{commit}"; then
-		printf 'the history lacks %s, the latest release: git fetch --unshallow\n' "$commit" >&2
-		return 1
+	local version=${1:-$(releases | tail -n 1)} commit
+	commit=$(awk -v version="$version" '/^[0-9]/ && $1 == version { print $2 }' .ci/releases.txt)
+	if [ -z "$commit" ]; then
+		printf 'there is no release "%s": expected one of %s\n' "$version" "$(releases | paste -s -d ' ' -)" >&2
+		return 2
 	fi
+	if ! git rev-parse --verify --quiet "$commit^{commit}"; then
+		printf 'the history lacks %s, release %s: git fetch --unshallow\n' "$commit" "$version" >&2
+		return 3
+	fi
+}
+
+# released_source VERSION prints a directory with the files of a release, which must not be changed. Go's build cache
+# is keyed by directory, so scripts that use this one compile a release once between them.
+released_source() {
+	local commit kept work
+	commit=$(released_commit "$1") || return
+	kept=${XDG_CACHE_HOME:-$HOME/.cache}/phantomdb-ci/released-$commit
+	if [ ! -d "$kept/source" ]; then
+		mkdir -p "$kept" && work=$(mktemp -d "$kept/unpack.XXXXXX") && mkdir "$work/source" || return
+		# Renamed when complete. The rename fails if a concurrent script was first.
+		git archive "$commit" | tar -x -C "$work/source" && mv "$work/source" "$kept/" 2>/dev/null
+		rm -rf "$work"
+		[ -d "$kept/source" ] || return
+	fi
+	printf '%s\n' "$kept/source"
 }
 
 # fetch_trend REMOTE updates the branch trend. It fails if it cannot determine whether the branch exists: without it

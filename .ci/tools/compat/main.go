@@ -1,16 +1,20 @@
 // Command compat lists the incompatible changes that would break a program, a script or a page
-// written for an earlier version:
+// written for a release:
 //
-//	compat OLD NEW EXCEPTIONS
+//	compat NEW EXCEPTIONS VERSION=OLD...
 //
-// OLD and NEW are folders with both versions. It compares the exported identifiers of all packages
+// NEW and each OLD are directories with a version of the module. It compares the exported identifiers of all packages
 // that others can import, by golang.org/x/exp/apidiff, and what can be read of flags, environment
-// variables, HTTP routes and names of benchmarks. A line of EXCEPTIONS is a message of this program,
-// then " # ", then the reason why that is right; one that excuses nothing is an error too.
+// variables, HTTP routes and names of benchmarks.
+//
+// EXCEPTIONS has a section for each release that needs one, which begins with a line such as "[0.1.0]". Each line of a
+// section is a message of this program, then " # ", then the reason why no program breaks. It applies to that release
+// only, and is an error if it excuses nothing.
 package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -20,100 +24,114 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "compat: expected OLD NEW EXCEPTIONS")
+	if len(os.Args) < 4 {
+		fmt.Fprintln(os.Stderr, "compat: expected NEW EXCEPTIONS VERSION=OLD...")
 		os.Exit(2)
 	}
-	missing, err := compare(os.Args[1], os.Args[2])
-	if err == nil {
-		missing, err = excuse(missing, os.Args[3])
-	}
+	broken, err := run(os.Stdout, os.Args[1], os.Args[2], os.Args[3:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
 		os.Exit(2)
 	}
-	if len(missing) > 0 {
-		fmt.Printf("users of the released version would miss:\n%s\n", strings.Join(missing, "\n"))
+	if broken {
 		os.Exit(1)
 	}
 }
 
-// compare returns the incompatible changes between the modules in two folders, sorted: those of the exported API, and
-// removed flags, variables, routes and benchmarks.
-func compare(before, after string) ([]string, error) {
-	was, err := load(before)
-	if err != nil {
-		return nil, err
-	}
-	is, err := load(after)
-	if err != nil {
-		return nil, err
-	}
-	var missing []string
-	for _, c := range apidiff.ModuleChanges(was, is).Changes {
-		if !c.Compatible {
-			missing = append(missing, c.Message)
+// run compares the module in dir with each release, given as VERSION=DIRECTORY. It prints the result of each, and
+// reports whether a change has no exception.
+func run(w io.Writer, dir, exceptionsFile string, releases []string) (broken bool, err error) {
+	var versions, dirs []string
+	for _, r := range releases {
+		version, old, ok := strings.Cut(r, "=")
+		if !ok {
+			return false, fmt.Errorf("%q: expected VERSION=DIRECTORY", r)
 		}
+		versions, dirs = append(versions, version), append(dirs, old)
 	}
-	had, err := surface(before)
+	exceptions, err := readExceptions(exceptionsFile, versions)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	has, err := surface(after)
+	current, err := loadAPI(dir)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	for _, line := range had {
-		if _, found := slices.BinarySearch(has, line); !found {
-			missing = append(missing, line+": removed")
+	for i, version := range versions {
+		old, err := loadAPI(dirs[i])
+		if err != nil {
+			return false, err
 		}
+		changes, err := excuse(incompatibleChanges(old, current), exceptions[version])
+		if err != nil {
+			return false, fmt.Errorf("%s: [%s]: %w", exceptionsFile, version, err)
+		}
+		if len(changes) == 0 {
+			fmt.Fprintf(w, "compatible with %s\n", version)
+			continue
+		}
+		broken = true
+		fmt.Fprintf(w, "users of %s would miss:\n%s\n", version, strings.Join(changes, "\n"))
 	}
-	slices.Sort(missing)
-	return missing, nil
+	return broken, nil
 }
 
-// load returns the packages of a module that others can import.
-func load(dir string) (*apidiff.Module, error) {
-	// From the sources, which compiles nothing; without cgo, which would.
-	found, err := packages.Load(&packages.Config{
-		Mode: packages.LoadAllSyntax | packages.NeedModule, Dir: dir, Env: append(os.Environ(), "CGO_ENABLED=0"),
-	}, "./...")
+// An api is what users can rely on in one version of the module.
+type api struct {
+	module *apidiff.Module
+	names  []string // see surface
+}
+
+// incompatibleChanges returns the changes of the exported identifiers, and removed flags, variables, routes and
+// benchmarks, sorted.
+func incompatibleChanges(old, current *api) (changes []string) {
+	for _, c := range apidiff.ModuleChanges(old.module, current.module).Changes {
+		if !c.Compatible {
+			changes = append(changes, c.Message)
+		}
+	}
+	for _, name := range old.names {
+		if _, found := slices.BinarySearch(current.names, name); !found {
+			changes = append(changes, name+": removed")
+		}
+	}
+	slices.Sort(changes)
+	return changes
+}
+
+// loadAPI reads the API of the module in a directory. Types come from the compiler's export data: the tests compile
+// the working tree anyway, and .ci/released the releases, so most of it is in the build cache.
+func loadAPI(dir string) (*api, error) {
+	all, err := loadPackages(dir, packages.NeedName|packages.NeedModule, "./...")
+	if err != nil {
+		return nil, err
+	}
+	var importable []string
+	for _, p := range all {
+		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+			importable = append(importable, p.PkgPath)
+		}
+	}
+	typed, err := loadPackages(dir, packages.NeedName|packages.NeedTypes, importable...)
+	if err != nil {
+		return nil, err
+	}
+	a := &api{module: &apidiff.Module{Path: all[0].Module.Path}}
+	for _, p := range typed {
+		a.module.Packages = append(a.module.Packages, p.Types)
+	}
+	a.names, err = surface(dir)
+	return a, err
+}
+
+// loadPackages returns at least one package, and an error if one is broken.
+func loadPackages(dir string, mode packages.LoadMode, patterns ...string) ([]*packages.Package, error) {
+	found, err := packages.Load(&packages.Config{Mode: mode, Dir: dir, BuildFlags: []string{"-buildvcs=false"}}, patterns...)
 	if err != nil {
 		return nil, err
 	}
 	if packages.PrintErrors(found) > 0 || len(found) == 0 {
 		return nil, fmt.Errorf("%s: %d packages, some of which are broken", dir, len(found))
 	}
-	m := &apidiff.Module{Path: found[0].Module.Path}
-	for _, p := range found {
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
-			m.Packages = append(m.Packages, p.Types)
-		}
-	}
-	return m, nil
-}
-
-// excuse removes from missing the messages that the file of exceptions lists. It returns an error for an exception
-// that has no reason or matches no message.
-func excuse(missing []string, file string) ([]string, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		message, reason, ok := strings.Cut(line, " # ")
-		if !ok || strings.TrimSpace(reason) == "" {
-			return nil, fmt.Errorf("%s: %q: expected a message, \" # \" and a reason", file, line)
-		}
-		i := slices.Index(missing, strings.TrimSpace(message))
-		if i < 0 {
-			return nil, fmt.Errorf("%s: %q excuses nothing: remove it", file, message)
-		}
-		missing = slices.Delete(missing, i, i+1)
-	}
-	return missing, nil
+	return found, nil
 }
