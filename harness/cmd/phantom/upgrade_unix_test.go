@@ -8,22 +8,26 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
 )
 
-// releasedVar names the program of the release that is upgraded from, which .ci/released builds
-// from the history.
+// releasedVar names the programs of the releases that are upgraded from, one on each line, as .ci/released prints them.
 const releasedVar = "PHANTOM_RELEASED"
 
-// mixedTables has rows of every type that the first format has, indexes and deleted rows.
+// mixedTables has rows of every type that format 1 has, indexes and deleted rows.
 const mixedTables = `
 	create table item (id int primary key, small int2, big int8, price numeric(12,2), weight float8, name text, code varchar(8), tag char(4), raw bytea,
 		made date, seen timestamp, sold timestamptz, lasts interval, good bool);
@@ -43,7 +47,7 @@ const mixedTables = `
 var mixedQueries = []string{
 	"select count(*), sum(small), sum(big), sum(price), avg(price), min(made), max(seen), max(sold), sum(lasts) from item",
 	"select * from item where id in (1, 500, 1499) order by id",
-	"select * from item where name = 'item 77'",
+	"select * from item where name = 'item 78'",
 	"select code, count(*), sum(price) from item where good group by code order by code limit 20",
 	"select i.tag, count(*), sum(s.n * i.price) from item i join sale s on s.item = i.id group by i.tag order by i.tag",
 	"select i.id, s.n from item i left join sale s on s.item = i.id and s.n > 15 where i.id < 50 order by 1, 2",
@@ -58,29 +62,108 @@ var mixedQueries = []string{
 	"select id from item order by price desc, id limit 7 offset 3",
 }
 
-// answers returns the results of the queries at a node.
-func (f *testCluster) answers(i int) (all []string) {
-	f.t.Helper()
-	for _, q := range mixedQueries {
-		var b strings.Builder
-		for _, row := range f.query(i, q) {
-			fmt.Fprintf(&b, "%q\n", row)
-		}
-		all = append(all, b.String())
-	}
-	return all
+// format2Tables has types, indexes and other objects that need format 2, as a single transaction.
+const format2Tables = `
+	create type grade as enum ('low', 'fair', 'high');
+	create table doc (id int primary key references item, uid uuid, grade grade, body jsonb, tags text[], exact numeric, twice int generated always as (id * 2) stored);
+	insert into doc select id, md5(name)::uuid, (array['low', 'fair', 'high'])[id % 3 + 1]::grade, jsonb_build_object('n', id % 7), array[code::text, 'all'],
+		id * 1234567890123456789012345678901234567890.5 from item where id < 300;
+	create index on doc using gin (tags);
+	create index on doc ((body->>'n')) where grade = 'high';
+	create view graded as select grade, count(*) n, sum(price) total from doc join item using (id) group by grade;
+	create table visit (id serial primary key, doc int references doc, n int check (n > 0), stamped int);
+	create function stamp() returns trigger language plpgsql as $$ begin new.stamped = new.n + 1; return new; end $$;
+	create trigger stamp before insert on visit for each row execute function stamp()`
+
+// format2Queries send the types and functions of format 2 between nodes.
+var format2Queries = []string{
+	"select * from graded order by grade",
+	"select * from doc where tags @> '{c7}' order by id",
+	"select id from doc where body->>'n' = '3' and grade = 'high' order by id",
+	"select body->'n', count(distinct uid), sum(exact), sum(twice), max(cardinality(tags)) from doc where uid > '80000000-0000-0000-0000-000000000000' group by 1 order by 1",
 }
 
-// requireSameAnswers requires that every node returns the same results as before, and can analyze tables whose rows are on other
-// nodes.
-func (f *testCluster) requireSameAnswers(want []string, when string) {
-	f.t.Helper()
-	for i := range f.nodes {
-		f.query(i+1, "analyze")
-		for k, got := range f.answers(i + 1) {
-			require.Equal(f.t, want[k], got, "%s, node %d: %s", when, i+1, mixedQueries[k])
+// An upgradeRun is a cluster that a release has created, with the answers of that release.
+type upgradeRun struct {
+	*testCluster
+	released string // the release's program
+	format   uint64 // the cluster's
+	queries  []string
+	want     []string
+}
+
+// releasedFormat returns the latest storage format that a program supports.
+func releasedFormat(t *testing.T, program string) uint64 {
+	t.Helper()
+	out, _ := exec.CommandContext(t.Context(), program, "version").Output() // 0.1.0 has no such command
+	match := regexp.MustCompile(`storage formats: \d+ to (\d+)`).FindSubmatch(out)
+	if match == nil {
+		return meta.FirstFormat
+	}
+	format, err := strconv.ParseUint(string(match[1]), 10, 64)
+	require.NoError(t, err)
+	return format
+}
+
+// launchReleased starts three nodes of a release, and fills them with all that its format can store.
+func launchReleased(t *testing.T, program string) *upgradeRun {
+	t.Helper()
+	u := &upgradeRun{testCluster: launch(t, 0), released: program, format: releasedFormat(t, program)}
+	u.program = program
+	for range 3 {
+		u.add()
+	}
+	u.execEach(1, mixedTables)
+	u.addQueries(mixedQueries)
+	if u.format >= 2 {
+		u.addFormat2Tables()
+	}
+	u.query(1, "create table ledger (id int primary key)")
+	require.NoError(t, u.awaitReplicated(t.Context()))
+	return u
+}
+
+// addQueries records the answers of node 1, which all nodes must give from now on.
+func (u *upgradeRun) addQueries(queries []string) {
+	u.t.Helper()
+	for _, q := range queries {
+		rows := u.query(1, q)
+		require.NotEmpty(u.t, rows, q)
+		u.queries, u.want = append(u.queries, q), append(u.want, fmt.Sprintf("%q", rows))
+	}
+}
+
+func (u *upgradeRun) addFormat2Tables() {
+	u.t.Helper()
+	u.query(1, format2Tables)
+	u.addQueries(format2Queries)
+}
+
+// requireWorking requires that every node returns the same results as before, and can analyze tables whose rows are on other
+// nodes. From format 2 on, each must also use the sequence, run the trigger and enforce the constraints.
+func (u *upgradeRun) requireWorking(when string) {
+	u.t.Helper()
+	for i := 1; i <= len(u.nodes); i++ {
+		u.query(i, "analyze")
+		for k, q := range u.queries {
+			require.Equal(u.t, u.want[k], fmt.Sprintf("%q", u.query(i, q)), "%s, node %d: %s", when, i, q)
+		}
+		if u.format >= 2 {
+			require.Equal(u.t, "42", string(u.query(i, "insert into visit (doc, n) values (1, 41) returning stamped")[0][0]), "%s, node %d", when, i)
+			u.requireRefused(i, "insert into visit (doc, n) values (-1, 1)", "23503")
+			u.requireRefused(i, "insert into visit (doc, n) values (1, 0)", "23514")
 		}
 	}
+}
+
+// requireRefused requires that a statement fails at a node with an error that contains want.
+func (u *upgradeRun) requireRefused(i int, statement, want string) {
+	u.t.Helper()
+	c, err := u.connect(u.t.Context(), i)
+	require.NoError(u.t, err)
+	defer func() { _ = c.Close(u.t.Context()) }()
+	_, err = c.Exec(u.t.Context(), statement).ReadAll()
+	require.ErrorContains(u.t, err, want, "node %d: %s", i, statement)
 }
 
 // restartWith stops a node gracefully, and restarts it with another binary.
@@ -102,66 +185,102 @@ func (f *testCluster) execEach(i int, text string) {
 	}
 }
 
-// A database of the latest release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
+// A database of each release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
 // is raised.
 func TestUpgrade(t *testing.T) {
-	released := os.Getenv(releasedVar)
-	if released == "" {
-		t.Skipf("%s names no program of the release; .ci/released builds one", releasedVar)
+	programs := strings.TrimSpace(os.Getenv(releasedVar))
+	if programs == "" {
+		t.Skipf("%s names no program of a release; .ci/released builds them", releasedVar)
 	}
-	f := launch(t, 0)
-	f.program = released
-	for range 3 {
-		f.add()
+	for program := range strings.SplitSeq(programs, "\n") {
+		t.Run(filepath.Base(program), func(t *testing.T) {
+			t.Parallel()
+			u := launchReleased(t, program)
+			l := &ledger{f: u.testCluster, said: map[string]int{}}
+			ctx, stop := context.WithCancel(t.Context())
+			var work sync.WaitGroup
+			defer work.Wait()
+			defer stop()
+			for i := range 2 {
+				rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
+				work.Go(func() { l.write(ctx, rng) })
+			}
+			u.replaceNodes()
+			if u.format < meta.Format {
+				u.raiseFormat()
+			} else {
+				u.downgradeAll()
+			}
+			stop()
+			work.Wait()
+			l.check(1)
+			require.Greater(t, len(l.acked), 100)
+			t.Logf("%d rows were acknowledged, %d refused, %d unknown: %v", len(l.acked), len(l.refused), l.unknown, l.said)
+		})
 	}
-	f.execEach(1, mixedTables)
-	f.query(1, "create table ledger (id int primary key)")
-	require.NoError(t, f.awaitReplicated(t.Context()))
-	want := f.answers(1)
-	l := &ledger{f: f, said: map[string]int{}}
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	defer work.Wait()
-	defer stop()
-	for i := range 2 {
-		rng := rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
-		work.Go(func() { l.write(ctx, rng) })
-	}
-	f.requireSameAnswers(want, "before")
-	f.restartWith(3, "")
-	f.requireSameAnswers(want, "one node is new")
-	u, err := requestUpgrade(t.Context(), http.MethodPost, f.nodes[2].web())
-	require.Nil(t, u)
-	require.ErrorContains(t, err, "does not support format 2 (only 1 to 1): upgrade it")
+}
 
-	f.restartWith(3, released)
-	f.requireSameAnswers(want, "and has gone back")
-	f.restartWith(3, "")
-	f.restartWith(2, "")
-	f.requireSameAnswers(want, "two nodes are new")
-	f.restartWith(1, "")
-	f.requireSameAnswers(want, "all nodes are new")
-	f.restartWith(2, released)
-	f.requireSameAnswers(want, "one has gone back")
-	f.restartWith(2, "")
-	f.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; drop table late")
+// replaceNodes upgrades all nodes, and downgrades two of them on the way.
+func (u *upgradeRun) replaceNodes() {
+	u.requireWorking("before")
+	u.restartWith(3, "")
+	u.requireWorking("one node is new")
+	state, err := requestUpgrade(u.t.Context(), http.MethodGet, u.nodes[2].web())
+	require.NoError(u.t, err)
+	require.Equal(u.t, u.format, state.Format)
+	require.Equal(u.t, u.format == meta.Format, state.Done())
+	if !state.Done() {
+		_, err = requestUpgrade(u.t.Context(), http.MethodPost, u.nodes[2].web())
+		require.ErrorContains(u.t, err, fmt.Sprintf("does not support format %d (only 1 to %d): upgrade it", meta.Format, u.format))
+	}
+	u.restartWith(3, u.released)
+	u.requireWorking("and has gone back")
+	u.restartWith(3, "")
+	u.restartWith(2, "")
+	u.requireWorking("two nodes are new")
+	u.restartWith(1, "")
+	// The release must be able to read what only new nodes have written.
+	u.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; create index on late (v)")
+	u.addQueries([]string{"select count(*), max(v) from late", "select id from late where v = '42'"})
+	u.requireWorking("all nodes are new")
+	u.restartWith(2, u.released)
+	u.requireWorking("one has gone back")
+	u.restartWith(2, "")
+	u.execEach(1, "create table gone (id int primary key); insert into gone values (1); drop table gone")
+}
 
-	var last *cluster.Upgrade
-	require.Eventually(t, func() bool {
-		last, err = requestUpgrade(t.Context(), http.MethodPost, f.nodes[0].web())
-		return err == nil && last.Done()
-	}, time.Minute, 100*time.Millisecond, "%v", err)
-	f.requireSameAnswers(want, "the format is raised")
-	f.stopGracefully(2)
-	f.nodes[1].program = released
-	require.False(t, f.try(2), "a program of the first format runs in a database of the second")
-	require.Contains(t, f.nodes[1].log.String(), "a newer version has run here")
-	f.nodes[1].program = ""
-	f.start(2)
-	f.requireSameAnswers(want, "after")
-	stop()
-	work.Wait()
-	l.check(1)
-	require.Greater(t, len(l.acked), 100)
-	t.Logf("%d rows were acknowledged, %d refused, %d unknown: %v", len(l.acked), len(l.refused), l.unknown, l.said)
+// raiseFormat finishes the upgrade, which enables the new features and locks the release out.
+func (u *upgradeRun) raiseFormat() {
+	if u.format < 2 {
+		u.requireRefused(1, "create table early (id uuid primary key)", "before the cluster's upgrade is finished")
+	}
+	require.EventuallyWithT(u.t, func(t *assert.CollectT) { // a node that has just restarted may still be suspect
+		state, err := requestUpgrade(u.t.Context(), http.MethodPost, u.nodes[0].web())
+		require.NoError(t, err)
+		require.True(t, state.Done())
+	}, time.Minute, 100*time.Millisecond)
+	if u.format < 2 {
+		u.addFormat2Tables()
+	}
+	u.format = meta.Format
+	u.requireWorking("the format is raised")
+	u.stopGracefully(2)
+	u.nodes[1].program = u.released
+	require.False(u.t, u.try(2), "the release runs in a database of a later format")
+	// The messages of 0.1.0 and of later releases.
+	require.Regexp(u.t, "a newer version has run here|start the later version|incompatible format", u.nodes[1].log.String())
+	u.nodes[1].program = ""
+	u.start(2)
+	u.requireWorking("after")
+}
+
+// downgradeAll goes all the way back from an upgrade that has no format to raise. An attempt to raise it must not prevent that.
+func (u *upgradeRun) downgradeAll() {
+	state, err := requestUpgrade(u.t.Context(), http.MethodPost, u.nodes[0].web())
+	require.NoError(u.t, err)
+	require.Equal(u.t, u.format, state.Format)
+	for i := range u.nodes {
+		u.restartWith(i+1, u.released)
+	}
+	u.requireWorking("all have gone back")
 }
