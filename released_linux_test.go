@@ -4,25 +4,28 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/backup"
+	"github.com/phantomdb/phantomdb/testdata/released/script"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
-// unpack writes the files of an archive into a folder.
+// unpack writes the files of an archive into a directory.
 func unpack(t *testing.T, name, dir string) {
 	t.Helper()
 	f, err := os.Open(name)
@@ -47,83 +50,128 @@ func unpack(t *testing.T, name, dir string) {
 	}
 }
 
-// answersOf are the rows of the queries of testdata/released, as its generate.go prints them.
-func answersOf(t *testing.T, db *sql.DB) string {
-	t.Helper()
-	queries, err := os.ReadFile("testdata/released/queries.txt")
-	require.NoError(t, err)
-	var b strings.Builder
-	for query := range strings.Lines(string(queries)) {
-		rows, err := db.QueryContext(within(t, time.Minute), query)
-		require.NoError(t, err, query)
-		columns, err := rows.Columns()
-		require.NoError(t, err)
-		values, to := make([]any, len(columns)), make([]any, len(columns))
-		for i := range values {
-			to[i] = &values[i]
-		}
-		for rows.Next() {
-			require.NoError(t, rows.Scan(to...))
-			fmt.Fprintf(&b, "%v\n", values)
-		}
-		require.NoError(t, rows.Err())
-		require.NoError(t, rows.Close())
-	}
-	return b.String()
+// A release is a line of .ci/releases.txt.
+type release struct {
+	version string
+	format  uint64
+	network string // of the addresses that its nodes have stored, as .ci/olddata chooses it
 }
 
-// Data that the latest release wrote is read as it was, can be written to, and goes through the raise
-// of the format. A saga that the release has left half-way is finished.
-func TestDataOfTheRelease(t *testing.T) {
-	expected, err := os.ReadFile("testdata/released/answers.txt")
+func readReleases(t *testing.T) (all []release) {
+	t.Helper()
+	text, err := os.ReadFile(".ci/releases.txt")
 	require.NoError(t, err)
-	for _, total := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", total), func(t *testing.T) {
-			dir := t.TempDir()
-			unpack(t, fmt.Sprintf("testdata/released/nodes%d.tar.gz", total), dir)
-			nodes := make([]*phantomdb.Node, total)
-			errs := make(chan error, total)
-			for i := range nodes { // at once: one alone has no majority
-				go func() {
-					var err error
-					nodes[i], err = phantomdb.Start(within(t, time.Minute), phantomdb.Options{
-						Dir: filepath.Join(dir, fmt.Sprint("node", i+1)), Listen: fmt.Sprintf("127.74.%d.%d:7400", total, i+1),
-						Buckets: 2, MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond,
-					})
-					errs <- err
-				}()
-			}
-			for range nodes {
-				require.NoError(t, <-errs)
-			}
-			t.Cleanup(func() {
-				for _, n := range nodes {
-					_ = n.Close()
-				}
+	for line := range strings.Lines(string(text)) {
+		if line[0] == '#' || line[0] == '\n' {
+			continue
+		}
+		r, commit := release{network: fmt.Sprint("127.", 74+len(all))}, ""
+		_, err := fmt.Sscan(line, &r.version, &commit, &r.format)
+		require.NoError(t, err, line)
+		all = append(all, r)
+	}
+	require.NotEmpty(t, all)
+	return all
+}
+
+func (r release) file(name string) string { return filepath.Join("testdata/released", r.version, name) }
+
+// startStored starts the nodes of a stored cluster, and returns the last one.
+func (r release) startStored(t *testing.T, total int) *phantomdb.Node {
+	t.Helper()
+	dir := t.TempDir()
+	unpack(t, r.file(fmt.Sprintf("nodes%d.tar.gz", total)), dir)
+	nodes, errs := make([]*phantomdb.Node, total), make([]error, total)
+	var starting sync.WaitGroup
+	for i := range nodes { // concurrently: one alone has no majority
+		starting.Go(func() {
+			nodes[i], errs[i] = phantomdb.Start(within(t, time.Minute), phantomdb.Options{
+				Dir: filepath.Join(dir, fmt.Sprint("node", i+1)), Listen: fmt.Sprintf("%s.%d.%d:7400", r.network, total, i+1),
+				Buckets: 2, MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond,
 			})
-			last := nodes[total-1]
-			state, _ := last.Cluster().View()
-			require.EqualValues(t, meta.FirstFormat, state.Format)
-			db := last.Engine().DB()
-			t.Cleanup(func() { _ = db.Close() })
-			require.Equal(t, string(expected), answersOf(t, db))
-			finishSaga(t, last)
-			run(t, db, "create table later (id int primary key, v text)")
-			run(t, db, "insert into later select id, t from kinds where id < 100")
-			before := queryValue(t, db, "select count(*) from later")
-			require.Eventually(t, func() bool { // nodes that have just come back may be suspect yet
-				err = last.Cluster().Raise(within(t, time.Minute), meta.Format)
-				return err == nil
-			}, time.Minute, 10*time.Millisecond, "%v", err)
-			require.Equal(t, string(expected), answersOf(t, db))
-			require.Equal(t, before, queryValue(t, db, "select count(*) from later"))
-			run(t, db, "create table raised (id int primary key)")
-			run(t, db, "insert into raised values (1)")
+			if errs[i] == nil {
+				t.Cleanup(func() { _ = nodes[i].Close() })
+			}
+		})
+	}
+	starting.Wait()
+	require.NoError(t, errors.Join(errs...))
+	return nodes[total-1]
+}
+
+func (r release) runScript(t *testing.T, n *phantomdb.Node, name string) string {
+	t.Helper()
+	text, err := script.Run(within(t, 5*time.Minute), n.Engine(), r.file(name))
+	require.NoError(t, err)
+	return text
+}
+
+// requireAnswers requires that the queries, and then the writes, have the results that the release has recorded.
+func (r release) requireAnswers(t *testing.T, n *phantomdb.Node) {
+	t.Helper()
+	recorded, err := os.ReadFile(r.file("answers.txt"))
+	require.NoError(t, err)
+	require.Equal(t, string(recorded), r.runScript(t, n, "queries.sql")+r.runScript(t, n, "writes.sql"))
+}
+
+// Data directories and backups that a release wrote give the answers of that release, also to writes. A saga that the
+// release has left half-way is finished. Data of an earlier format is used before and after the format is raised.
+func TestDataOfReleases(t *testing.T) {
+	for _, r := range readReleases(t) {
+		for _, total := range []int{1, 3} {
+			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
+				t.Parallel()
+				n := r.startStored(t, total)
+				state, _ := n.Cluster().View()
+				require.Equal(t, r.format, state.Format)
+				finishSaga(t, n)
+				if r.format < meta.Format {
+					r.raiseFormat(t, n)
+				}
+				r.requireAnswers(t, n)
+			})
+		}
+		if r.version == "0.1.0" { // it has no backups
+			continue
+		}
+		t.Run(fmt.Sprintf("release=%s/backup", r.version), func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			unpack(t, r.file("backup.tar.gz"), dir)
+			from, err := backup.Open(dir)
+			require.NoError(t, err)
+			defer from.Close()
+			n := start(t, phantomdb.Options{Dir: t.TempDir()})
+			manifest, err := backup.Restore(within(t, time.Minute), n.Engine(), from, backup.RestoreOptions{Verify: true})
+			require.NoError(t, err)
+			require.Equal(t, r.format, manifest.ClusterFormat)
+			finishSaga(t, n)
+			r.requireAnswers(t, n)
 		})
 	}
 }
 
-// finishSaga resumes the saga whose first step the released version has run.
+// raiseFormat raises the format, and requires that this changes neither the release's data nor a table that this version
+// wrote in the release's format.
+func (r release) raiseFormat(t *testing.T, n *phantomdb.Node) {
+	t.Helper()
+	db := n.Engine().DB()
+	defer db.Close()
+	before := r.runScript(t, n, "queries.sql")
+	run(t, db, "create table later (id int primary key, v text)")
+	run(t, db, "insert into later select id, t from kinds where id < 100")
+	require.EventuallyWithT(t, func(c *assert.CollectT) { // nodes that have just started may still be suspect
+		require.NoError(c, n.Cluster().Raise(within(t, time.Minute), meta.Format))
+	}, time.Minute, 10*time.Millisecond)
+	require.Equal(t, before, r.runScript(t, n, "queries.sql"))
+	require.Equal(t, queryValue(t, db, "select count(*) from kinds where id < 100"), queryValue(t, db, "select count(*) from later"))
+	run(t, db, "drop table later")
+	run(t, db, "create table raised (id int primary key)")
+	run(t, db, "insert into raised values (1)")
+	run(t, db, "drop table raised")
+}
+
+// finishSaga resumes the saga whose first step the release has run.
 func finishSaga(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
 	client, err := txn.NewClient(n.Cluster(), n.Participant(), txn.ClientOptions{})
