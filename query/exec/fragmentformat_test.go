@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -20,7 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-var describeTo = flag.String("describe", "", "`file` for what this program sends, when its format is released: ../internal/released/2.txt")
+var describeTo = flag.String("describe", "", "`file` for what this program sends, when its format is released: ../internal/released/FORMAT.txt")
 
 // sentRels are the operators that fragments are made of, as init registers them.
 var sentRels = []any{
@@ -29,11 +30,12 @@ var sentRels = []any{
 }
 
 // lastOf are the last enumerators of each type that is sent.
-var lastOf = []any{plan.AllOf, plan.GreaterEqual, plan.Anti, plan.Except, plan.Groups, catalog.Reference, value.TimestampTZ}
+var lastOf = []any{plan.Let, plan.GreaterEqual, plan.Anti, plan.Except, plan.Groups, catalog.Reference, catalog.SetDefault, value.Record}
 
 // described is what fragments of this program can be made of, as package released has it.
-func described() []string {
-	lines, seen := map[string]bool{}, map[reflect.Type]bool{}
+func described(tb testing.TB) []string {
+	tb.Helper()
+	lines, seen := map[string]bool{"wide numeric": true, "extended year": true}, map[reflect.Type]bool{}
 	var walk func(reflect.Type)
 	walk = func(t reflect.Type) {
 		if seen[t] {
@@ -43,6 +45,9 @@ func described() []string {
 		switch t.Kind() {
 		case reflect.Pointer, reflect.Slice, reflect.Array:
 			walk(t.Elem())
+		case reflect.Uint8:
+			listed := slices.ContainsFunc(lastOf, func(last any) bool { return reflect.TypeOf(last) == t })
+			assert.True(tb, listed || t.PkgPath() == "", "add the last enumerator of %v to lastOf", t)
 		case reflect.Struct:
 			if t == reflect.TypeFor[value.Value]() || reflect.PointerTo(t).Implements(reflect.TypeFor[wireNamed]()) {
 				return
@@ -70,7 +75,7 @@ func described() []string {
 // The encoding of everything in a released format must not change. Additions are allowed: fragments
 // with them are only sent once the cluster's format has them.
 func TestWireFormat(t *testing.T) {
-	today := described()
+	today := described(t)
 	if *describeTo != "" {
 		require.NoError(t, os.WriteFile(*describeTo, []byte(strings.Join(today, "\n")+"\n"), 0o600))
 	}
@@ -78,7 +83,10 @@ func TestWireFormat(t *testing.T) {
 		require.Contains(t, today, line, "nodes of an earlier version send this, or would misunderstand what is there instead: "+
 			"leave it, and add a field, enumerator or function of another name")
 	}
-	require.EqualValues(t, meta.Format, released.Since("nothing"), "a format was added: describe the one before it with -describe, from its release")
+	require.GreaterOrEqual(t, released.Since("nothing"), uint64(meta.Format), "a format was added: describe the one before it with -describe, from its release")
+	for _, line := range today {
+		require.LessOrEqual(t, released.Since(line), uint64(meta.Format), "%s: the latest release lacks this, so it would never be sent: raise meta.Format", line)
+	}
 }
 
 // Nodes of earlier versions know the operator that applies a Bloom filter by its former name.
@@ -116,6 +124,17 @@ func TestFormatNeededByFragment(t *testing.T) {
 			require.Equal(t, c.what, what)
 			require.Equal(t, c.what != "", format > meta.FirstFormat)
 		})
+	}
+}
+
+// Nodes of 0.2.0 get the parts that they know, and no later ones.
+func TestLaterPartIsNotOfFormat2(t *testing.T) {
+	for want, f := range map[uint64]fragment{
+		2: {&plan.Received{Types: []value.Type{{Kind: value.Record}, {Kind: value.Numeric, Size: 39}}}, nil},
+		3: {&plan.Limit{Input: &unreleased{}}, nil},
+	} {
+		format, what := f.minFormat()
+		require.Equal(t, want, min(format, 3), what)
 	}
 }
 
