@@ -39,13 +39,15 @@ Examples:
   {program} check results.txt
   {program} check results.txt --match '^consensus-' --json
   {program} check monday.txt tuesday.txt --baselines my.baseline
+  {program} check results.txt --all --allow-known --notes notes.md
 
 Your own expectations have the format of testdata/baselines; go doc
 ./harness/baseline explains it.
 
 Exit status: 0 if all applicable expectations are met; 1 if one is missed; 2 if the input
 is invalid; 3 if none is missed and one is missing, within noise or known
-to be missed, or none applies.
+to be missed, or none applies. With --allow-known a known miss is still printed,
+but counts as met if its whole interval is within the baseline's known: bound.
 `,
 	}
 }
@@ -57,6 +59,8 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	match := fs.String("match", "", "judge only baselines whose name matches this `regexp`")
 	artifacts := fs.String("artifacts", "", "`folder` of go test -artifacts, for the reasons of cases that are missing")
 	all := fs.Bool("all", false, "count a baseline without results as missed")
+	allowKnown := fs.Bool("allow-known", false, "a known miss does not change the exit status while its known: bound holds")
+	notes := fs.String("notes", "", "write the baselines that are not met to this `file`, as Markdown for release notes")
 	asJSON := fs.Bool("json", false, "print one JSON value")
 	files, err := self.Parse(c, fs, args)
 	if err != nil {
@@ -75,16 +79,7 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		return cli.StatusBadInput
 	}
 	set := results.ReadFiles(files...)
-	if !slices.ContainsFunc(entries, func(e *baseline.Entry) bool { return len(e.Modes) > 0 }) {
-		// Without service levels, which depend on the mode of the harness, the results of any benchmark can be judged.
-		set.Problems = slices.DeleteFunc(set.Problems, func(p results.Problem) bool { return p.Kind.IsForeign() })
-	}
-	bad := false
-	for _, p := range set.Problems {
-		c.Remark("check", "%v", p)
-		bad = bad || p.Kind.Bad()
-	}
-	if bad {
+	if reportResultProblems(c, set, entries) {
 		return cli.StatusBadInput
 	}
 	if err := addMissing(set, *artifacts); err != nil {
@@ -93,6 +88,10 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	}
 	findings := baseline.Judge(entries, set)
 	status := baseline.Status(findings)
+	if *allowKnown {
+		demoteNoisyKnown(findings)
+		status = statusAllowingKnown(findings)
+	}
 	if *all && reportMissing(c, findings) {
 		status = cli.StatusMiss
 	}
@@ -104,11 +103,28 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	} else {
 		writeFindings(c, findings)
 	}
+	if err == nil && *notes != "" {
+		err = writeReleaseNotes(*notes, findings)
+	}
 	if err != nil {
 		cli.Complain(c, "check", err)
 		return cli.StatusBadInput
 	}
 	return status
+}
+
+// reportResultProblems prints the problems of the results that matter for these baselines, and removes the others. It
+// reports whether one makes the results unusable.
+func reportResultProblems(c *cli.Console, set *results.Set, entries []*baseline.Entry) (bad bool) {
+	if !slices.ContainsFunc(entries, func(e *baseline.Entry) bool { return len(e.Modes) > 0 }) {
+		// Without service levels, which depend on the mode of the harness, the results of any benchmark can be judged.
+		set.Problems = slices.DeleteFunc(set.Problems, func(p results.Problem) bool { return p.Kind.IsForeign() })
+	}
+	for _, p := range set.Problems {
+		c.Remark("check", "%v", p)
+		bad = bad || p.Kind.Bad()
+	}
+	return bad
 }
 
 // findRepeated returns the first name that occurs twice in a list, "" if none does.
