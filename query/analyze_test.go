@@ -54,8 +54,8 @@ func TestAnalyze(t *testing.T) {
 	play(t, s, []step{{"analyze nothing", []string{"!" + string(sqlstate.UndefinedTable)}}, {"vacuum", nil}, {"begin", nil}, {"vacuum", []string{"!" + string(sqlstate.ActiveTransaction)}}, {"rollback", nil}})
 }
 
-// ANALYZE counts the rows of many shards exactly and estimates the rest, even if nodes of the first
-// release, which lack its program, are part of the cluster.
+// ANALYZE counts the rows of many shards exactly and estimates the rest, even if nodes of
+// 0.1.0, which lack its program, are part of the cluster.
 func TestAnalyzeOfShards(t *testing.T) {
 	for _, format := range []uint64{1, 2} {
 		t.Run(fmt.Sprintf("format=%d", format), func(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Nodes of the first release read only numerics of 38 digits and the years 1 to 9999: until the upgrade is finished no others are
+// Nodes of 0.1.0 read only numerics of 38 digits and the years 1 to 9999: until the upgrade is finished no others are
 // stored or sent.
 func TestWideValuesBeforeUpgrade(t *testing.T) {
 	w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
@@ -73,7 +73,7 @@ func TestWideValuesAreNotSentBeforeUpgrade(t *testing.T) {
 	}
 }
 
-// A default that the first release has stored without a time zone is one of UTC.
+// A default that 0.1.0 has stored without a time zone is one of UTC.
 func TestDefaultOfFirstReleaseIgnoresTimeZone(t *testing.T) {
 	c := &catalog.Column{Name: "at", Type: value.Type{Kind: value.TimestampTZ}, Default: "'2024-01-01 00:00'"}
 	q, err := plan.BindDefault(new(catalog.Schema), c)

@@ -55,7 +55,7 @@ func TestUUIDs(t *testing.T) {
 	require.NoError(t, rows.Close())
 }
 
-// Nodes of the first release cannot read uuids: until the upgrade is finished no table has them, and none is sent.
+// Nodes of 0.1.0 cannot read uuids: until the upgrade is finished no table has them, and none is sent.
 func TestUUIDsBeforeUpgrade(t *testing.T) {
 	w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
 	s := w.engines[0].Session()

@@ -170,7 +170,7 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 	}
 	s := p.registry.push(txn, above)
 	if oldFormat && s.open() {
-		s = txnStatus{state: txnOpen} // nodes of the first release know no other state
+		s = txnStatus{state: txnOpen} // nodes of 0.1.0 know no other state
 	}
 	return binary.BigEndian.AppendUint64([]byte{s.state}, uint64(s.ts)), nil
 }

@@ -257,7 +257,7 @@ func TestReadsDoNotWaitForIntentResolution(t *testing.T) {
 	require.NoError(t, w.parts[0].AwaitIntent(ctx, r, w.writer.ID(), w.parts[0].Clock().Now()))
 }
 
-// Nodes of the first release know only four states of a transaction, and release the locks of
+// Nodes of 0.1.0 know only four states of a transaction, and release the locks of
 // transactions in any other state.
 func TestStatusForNodesOfTheFirstRelease(t *testing.T) {
 	w := prepareLargeTxn(t, worldOptions{}, nil)

@@ -32,8 +32,7 @@ const (
 	kindRejoin
 )
 
-// commandFormats names the cluster format that introduced a command, for those after the first
-// release.
+// commandFormats names the cluster format that introduced a command, for those after 0.1.0.
 var commandFormats = map[byte]uint64{
 	kindRaise:  2,
 	kindRejoin: 2,

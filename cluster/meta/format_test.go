@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A command that was added after the first release must name its format, or a replica of that release would
-// skip it. The last command of the first release is End.
+// A command that was added after 0.1.0 must name its format, or a replica of that release would
+// skip it. The last command of 0.1.0 is End.
 func TestCommandFormats(t *testing.T) {
 	for kind := byte(1); ; kind++ {
 		c := newCommand(kind)

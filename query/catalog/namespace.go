@@ -35,7 +35,7 @@ type Namespace struct {
 }
 
 // QualifiedName returns the key of a table in Schema.Tables, and of a sequence in Schema.Sequences: the name itself in
-// PublicNamespace, as in releases without namespaces, and otherwise both names with a zero byte between them.
+// PublicNamespace, as in 0.1.0, and otherwise both names with a zero byte between them.
 func QualifiedName(namespace, name string) string {
 	if namespace == "" || namespace == PublicNamespace {
 		return name

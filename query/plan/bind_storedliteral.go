@@ -36,7 +36,7 @@ func dependsOnLocale(text string, t value.Type) bool {
 // a literal that has this value in all sessions, and records it for replaceResolvedLiterals. Outside definitions it returns e.
 func (b *binder) resolveLiteral(e *Expr, t value.Type) (*Expr, error) {
 	in := b.schema.Locale()
-	if b.storedDefault { // the first release stored literals as they were written, and had only this locale
+	if b.storedDefault { // 0.1.0 stored literals as they were written, and had only this locale
 		in = &value.Locale{}
 	}
 	if in == nil || !dependsOnLocale(e.Value.Text(), t) {

@@ -14,7 +14,7 @@ var (
 	endTimestamp = daysSinceEpoch(294_247, 1, 1) * microsPerDay
 )
 
-// The days of the years 1 and 10000, between which the first release has its dates and timestamps.
+// The days of the years 1 and 10000, between which 0.1.0 has its dates and timestamps.
 const year1, year10000 = -719_162, 2_932_897
 
 // ExtendedYear reports whether v is a finite date or timestamp outside the years 1 to 9999.

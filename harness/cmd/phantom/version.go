@@ -18,8 +18,10 @@ func versionCommand() *cli.Command {
 		Name: "version", Run: runVersion,
 		Summary: "print the version of this program and the formats that it reads",
 		Help: `Version prints the version of this program, its commit, the version of Go, and the storage
-and backup formats that it reads. The commit is only known if the program was built with
-go build or go install in a git checkout. phantom upgrade shows the formats of running nodes.
+and backup formats that it reads. The version is the one that the go command recorded: a tag
+such as v0.2.0, a pseudo-version that ends with the commit, or (devel). The commit is only known
+if the program was built with go build or go install in a git checkout. Storage format 1 is
+that of 0.1.0, and 2 that of 0.2.0. phantom upgrade shows the formats of running nodes.
 
 Examples:
 
