@@ -68,9 +68,11 @@ func Moves(s *Series) []Move {
 			}
 		}
 	}
-	// In a closed loop, throughput and mean latency are equivalent.
-	if slices.ContainsFunc(moves, func(m Move) bool { return m.Unit == "ops/s" }) {
-		moves = slices.DeleteFunc(moves, func(m Move) bool { return m.Unit == "ns/op" || m.Unit == "avg-ns" })
+	// Throughput and the time of an operation are one change. In a closed loop, so is the mean latency.
+	for _, same := range [][]string{{"ops/s", "ns/op", "avg-ns", "MB/s"}, {"MB/s", "ns/op"}, {"entries/s", "ns/op"}} {
+		if slices.ContainsFunc(moves, func(m Move) bool { return m.Unit == same[0] }) {
+			moves = slices.DeleteFunc(moves, func(m Move) bool { return slices.Contains(same[1:], m.Unit) })
+		}
 	}
 	slices.SortFunc(moves, func(a, b Move) int {
 		return cmp.Or(-cmp.Compare(math.Abs(math.Log1p(float64(a.Effect))), math.Abs(math.Log1p(float64(b.Effect)))), cmp.Compare(a.Unit, b.Unit))

@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -51,6 +50,11 @@ type Series struct {
 	// reason.
 	Verdict Verdict
 	Note    string
+	// LeftOut says why the benchmark has too few pairs for its times, or none. One pair is enough
+	// for counters that do not differ.
+	LeftOut string
+	// Floors are thresholds that the user has set, as fractions by unit. They replace all others.
+	Floors map[string]float64
 	// Bands are the known deviations of counters, as fractions by unit. A band that is wider than
 	// the floor replaces it, and so does the deviation of the base itself: a counter that depends
 	// on timing says little about the code.
@@ -94,6 +98,10 @@ type Row struct {
 	Note        string `json:"note,omitempty"`
 	// Accepted is the reason for which a regression is wanted. The row fails no gate then.
 	Accepted string `json:"accepted,omitempty"`
+	// LeftOut says that the row is inconclusive because it was not measured, or not often enough for a test.
+	LeftOut bool `json:"left_out,omitempty"`
+	// Warning says that the row is a time or rate that would fail the gate, but only counters may.
+	Warning bool `json:"warning,omitempty"`
 
 	unit           unit
 	flagged        bool    // by the first pairs
@@ -169,6 +177,9 @@ func (s *Series) screen() []*Row {
 		return []*Row{whole}
 	case s.Verdict != "":
 		return []*Row{whole}
+	case len(s.Screen) == 0 && s.LeftOut != "":
+		whole.Verdict, whole.LeftOut, whole.Note = Inconclusive, true, s.LeftOut
+		return []*Row{whole}
 	case len(s.Screen) == 0:
 		whole.Verdict, whole.Note = Invalid, "no pairs"
 		return []*Row{whole}
@@ -219,6 +230,10 @@ func (s *Series) judgeUnit(u unit) *Row {
 		r.judgeConstantCount(d[0])
 		return r
 	}
+	if s.LeftOut != "" && len(d) > 0 {
+		r.judgeFewPairs(d, s.LeftOut)
+		return r
+	}
 	e := signedRankEstimate(d)
 	r.setEstimate(e)
 	r.Base, r.Head = u.adjustedMedians(s.Screen, e.Center)
@@ -246,7 +261,7 @@ func (s *Series) hasConstantCount(u unit) bool {
 func (r *Row) judgeConstantCount(ratio float64) {
 	r.setEstimate(Estimate{Center: ratio, Low: ratio, High: ratio, P: 1})
 	r.Detectable, r.steady = r.Floor, true
-	if r.Verdict = Equivalent; math.Abs(ratio) > r.logFloor() {
+	if r.Verdict = Equivalent; r.exceedsFloor(ratio) {
 		r.P, r.flagged, r.Confirmed, r.screenedEffect = 0, true, true, ratio
 		r.Verdict = r.direction(ratio)
 	}
@@ -255,6 +270,9 @@ func (r *Row) judgeConstantCount(ratio float64) {
 // floor returns the threshold of a unit: the smallest effect of practical significance. For a counter it is at least
 // its band and the variation of the base.
 func (s *Series) floor(u unit) Share {
+	if share, ok := s.Floors[u.name]; ok {
+		return Share(share)
+	}
 	if u.class != Counter {
 		return Share(floors[u.class])
 	}
@@ -275,6 +293,9 @@ func (s *Series) floor(u unit) Share {
 
 // logFloor returns the row's floor as the logarithm of a ratio.
 func (r *Row) logFloor() float64 { return math.Log1p(float64(r.Floor)) }
+
+// exceedsFloor reports whether a log ratio of counts is beyond the floor. Counts can meet it exactly, so it allows for rounding.
+func (r *Row) exceedsFloor(ratio float64) bool { return math.Abs(ratio) > r.logFloor()*(1+1e-9) }
 
 // setEstimate copies an estimate to the row.
 func (r *Row) setEstimate(e Estimate) {
@@ -312,12 +333,12 @@ func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 		r.Verdict, r.Unconfirmed, r.Note = Unstable, true, "deviates from run to run, which an exact counter must not"
 		r.Effect = shareOf(r.unit.logRatio(r.Base, r.Head))
 		r.Low, r.High = shareOf(slices.Min(d)), shareOf(slices.Max(d))
-		if gap > 0 {
+		if gap > 0 && r.exceedsFloor(r.unit.logRatio(r.Base, r.Head)) {
 			r.Verdict, r.Unconfirmed, r.Confirmed, r.flagged, r.P = Regress, false, true, true, 0
 		}
 		return
 	}
-	if r.Base == r.Head {
+	if !r.exceedsFloor(d[0]) {
 		r.Verdict = Equivalent
 		return
 	}
@@ -331,61 +352,4 @@ func (r *Row) direction(effect float64) Verdict {
 		return Regress
 	}
 	return Improve
-}
-
-// A retest is a flagged row with the ratios of its new pairs.
-type retest struct {
-	row    *Row
-	ratios []float64
-}
-
-// confirm judges flagged rows by new pairs, which were not used to flag them, and sets their estimates and verdicts. The
-// probability that any row of equal sides is confirmed is at most confirmAlpha (Holm's method). rows is the number of all
-// flagged rows, of which the list may only have some. It sorts the list by p-value.
-func confirm(list []*retest, rows int) {
-	estimates := map[*retest]Estimate{}
-	for _, s := range list {
-		estimates[s] = signedRankEstimate(s.ratios)
-	}
-	slices.SortStableFunc(list, func(a, b *retest) int { return cmp.Compare(estimates[a].P, estimates[b].P) })
-	sure := true
-	for i, s := range list {
-		r, e := s.row, estimates[s]
-		sure = sure && e.P < confirmAlpha/float64(rows-i)
-		r.setEstimate(e)
-		switch {
-		case sure && e.Center*r.screenedEffect < 0:
-			r.Verdict, r.Note = Unstable, "the confirmation pairs show the opposite effect"
-		case sure && math.Abs(e.Center) > r.logFloor():
-			r.Verdict, r.Confirmed = r.direction(e.Center), true
-		default:
-			r.setUnflaggedVerdict(e)
-			r.rejectUnconfirmed(e, rows)
-		}
-	}
-}
-
-// rejectUnconfirmed marks a row as Unconfirmed if it was not confirmed but may have regressed: there were too few pairs to
-// confirm any effect, or the whole interval is a regression. Such a row does not pass. In both cases the verdict becomes
-// Inconclusive. Equivalent and invalid rows stay as they are.
-func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
-	worst := min(e.Low*r.unit.worseSign(), e.High*r.unit.worseSign())
-	switch {
-	case r.Verdict == Equivalent || r.Verdict == Invalid:
-	case !canConfirm(e.N, rows):
-		sample := "pair"
-		if e.N < r.Pairs {
-			sample = "layout"
-		}
-		r.Unconfirmed = r.Worse() > 0 || worst > r.logFloor()
-		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", plural.Of(e.N, sample), plural.Of(rows, "row"))
-	case worst > r.logFloor():
-		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, but not significantly: more pairs would decide"
-	}
-}
-
-// canConfirm reports whether that number of pairs can confirm any of the rows. All ratios have the same sign by chance
-// with a probability of 2^(1-pairs).
-func canConfirm(pairs, rows int) bool {
-	return math.Ldexp(1, 1-pairs) < confirmAlpha/float64(rows)
 }

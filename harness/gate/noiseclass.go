@@ -57,17 +57,28 @@ var memory = []unit{{"allocs/op", Counter, 0.5}, {"B/op", Counter, 1}}
 // speeds are the units of speed. A line can have several; the first one is judged.
 var speeds = []unit{{"ops/s", Rate, 1e-9}, {"MB/s", Rate, 1e-9}, {"entries/s", Rate, 1e-9}, {"ns/op", Time, 0.01}}
 
+// builtIn are the units that have their own rules.
+var builtIn = slices.Concat(judged, memory, speeds)
+
+// isTooCoarse reports whether u is MB/s and below 1. Package testing prints two decimals, which then hide a change.
+func (s *Series) isTooCoarse(u unit) bool { return u.name == "MB/s" && u.median(s.Screen, base) < 1 }
+
 // units returns the units to judge for a benchmark. If it has Exact counters, only those are judged. Otherwise its first
 // unit of speed is judged, with its units of the lists judged and memory and its custom units.
 func (s *Series) units() []unit {
 	var list []unit
 	has := func(name string) bool { return s.hasUnit(name, base) || s.hasUnit(name, head) }
-	exact := slices.ContainsFunc(judged, func(u unit) bool { return u.class == Exact && has(u.name) })
-	for _, u := range speeds {
-		// A benchmark that counts exact steps does not measure speed.
-		if has(u.name) && !exact {
-			list = append(list, u)
-			break
+	// A unit replaces others only if both sides have it. Otherwise nothing would be compared.
+	both := func(name string) bool { return s.hasUnit(name, base) && s.hasUnit(name, head) }
+	exact := slices.ContainsFunc(judged, func(u unit) bool { return u.class == Exact && both(u.name) })
+	// A benchmark that counts exact steps does not measure speed.
+	if !exact {
+		i := slices.IndexFunc(speeds, func(u unit) bool { return both(u.name) && !s.isTooCoarse(u) })
+		if i < 0 {
+			i = slices.IndexFunc(speeds, func(u unit) bool { return has(u.name) })
+		}
+		if i >= 0 {
+			list = append(list, speeds[i])
 		}
 	}
 	for _, u := range judged {
@@ -78,7 +89,7 @@ func (s *Series) units() []unit {
 	if exact {
 		return list
 	}
-	if !has("mallocs/op") {
+	if !both("mallocs/op") {
 		for _, u := range memory {
 			if has(u.name) {
 				list = append(list, u)
@@ -86,7 +97,7 @@ func (s *Series) units() []unit {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Better)) {
-		if has(name) {
+		if has(name) && !slices.ContainsFunc(builtIn, func(u unit) bool { return u.name == name }) {
 			list = append(list, s.customUnit(name))
 		}
 	}

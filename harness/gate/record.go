@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -20,6 +21,8 @@ type Record struct {
 	// Status is the exit status of the command, and Sentence explains it.
 	Status   int    `json:"status"`
 	Sentence string `json:"sentence"`
+	// Coverage counts what the status does not cover, as the end of Sentence does.
+	Coverage Coverage `json:"coverage"`
 	// Base and Head name the two sides.
 	Base string `json:"base"`
 	Head string `json:"head"`
@@ -70,11 +73,14 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	if len(r.Remarks) > 0 {
 		s.WriteByte('\n')
 	}
-	var open, folded []*Row
+	var open, leftOut, folded []*Row
 	for _, row := range WorstFirst(r.Rows) {
-		if row.Verdict == Equivalent {
+		switch {
+		case row.Verdict == Equivalent:
 			folded = append(folded, row)
-		} else {
+		case row.LeftOut:
+			leftOut = append(leftOut, row)
+		default:
 			open = append(open, row)
 		}
 	}
@@ -85,11 +91,8 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	if text := r.Suspects(); text != "" {
 		fmt.Fprintf(&s, "%s\n\n", markdown.Escape(text))
 	}
-	if len(folded) > 0 {
-		fmt.Fprintf(&s, "<details><summary>%d equivalent</summary>\n\n", len(folded))
-		writeMarkdownTable(&s, folded)
-		s.WriteString("</details>\n\n")
-	}
+	writeFolded(&s, leftOut, "left out")
+	writeFolded(&s, folded, "equivalent")
 	for _, line := range r.Calibration.Sentences() {
 		fmt.Fprintf(&s, "%s\n", line)
 	}
@@ -104,6 +107,15 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
+// writeFolded writes a collapsed table below the number of its rows, or nothing if there are no rows.
+func writeFolded(s *strings.Builder, rows []*Row, what string) {
+	if len(rows) > 0 {
+		fmt.Fprintf(s, "<details><summary>%d %s</summary>\n\n", len(rows), what)
+		writeMarkdownTable(s, rows)
+		s.WriteString("</details>\n\n")
+	}
+}
+
 // writeMarkdownTable writes a table with the verdict, values and effect of each row, or nothing if there are no rows.
 func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	if len(rows) == 0 {
@@ -111,9 +123,15 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	}
 	s.WriteString("| | benchmark | unit | base | head | effect | would notice | pairs |\n|---|---|---|--:|--:|--:|--:|--:|\n")
 	for _, r := range rows {
-		sign, note := verdictIcons[r.Verdict], ""
+		sign, note, name := verdictIcons[r.Verdict], "", r.Benchmark
+		if name == WholePackage {
+			name = r.Package
+		}
 		if r.Unconfirmed {
 			sign = verdictIcons[Invalid] // it fails the gate as well
+		}
+		if r.Warning {
+			sign, note = "🔸", ", only a warning"
 		}
 		if r.Accepted != "" {
 			sign, note = "☑️", ", accepted: "+markdown.Escape(r.Accepted)
@@ -121,7 +139,7 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 		if r.Note != "" {
 			note += ": " + markdown.Escape(r.Note)
 		}
-		fmt.Fprintf(s, "| %s %s%s | %s | %s |", sign, r.Verdict, note, markdown.Cell(r.Benchmark), markdown.Escape(r.Unit))
+		fmt.Fprintf(s, "| %s %s%s | %s | %s |", sign, r.Label(), note, markdown.Cell(name), markdown.Escape(r.Unit))
 		if r.Pairs == 0 {
 			s.WriteString(" | | | | |\n")
 			continue
@@ -131,17 +149,21 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 	s.WriteByte('\n')
 }
 
-// Range formats the effect with its interval. It omits the interval for an exact counter, if both bounds are equal, or if a
-// side is 0.
+// Range formats the effect with its interval. It omits the interval for an exact counter, if both bounds are equal, if too few
+// pairs give none, or if a side is 0.
 func (r *Row) Range() string {
-	if r.Class == Exact || r.Low == r.High || r.Base == 0 || r.Head == 0 {
+	if r.Class == Exact || r.Low == r.High || r.Pairs < MinPairs && math.IsInf(float64(r.Low), 0) || r.Base == 0 || r.Head == 0 {
 		return r.Change()
 	}
 	return fmt.Sprintf("%v [%v, %v]", r.Effect, r.Low, r.High)
 }
 
-// DetectableEffect formats the smallest effect that the row would have shown. For an exact counter it returns "any".
+// DetectableEffect formats the smallest effect that the row would have shown. For an exact counter without a threshold
+// it returns "any".
 func (r *Row) DetectableEffect() string {
+	if r.Class == Exact && r.Floor > 0 {
+		return strings.TrimPrefix(r.Floor.String(), "+")
+	}
 	if r.Class == Exact {
 		return "any"
 	}
@@ -179,7 +201,11 @@ func (c *Cause) markdown() string {
 func (c *Cause) Sentences() []string {
 	var list []string
 	for _, m := range c.Moved {
-		list = append(list, fmt.Sprintf("%s %s: %s to %s", m.Unit, formatChange(m.Base, m.Head, m.Effect), measure.Human(m.Base, m.Unit), measure.Human(m.Head, m.Unit)))
+		title := m.Unit
+		if m.Base != 0 { // the values say "from 0"
+			title += " " + formatChange(m.Base, m.Head, m.Effect)
+		}
+		list = append(list, fmt.Sprintf("%s: %s to %s", title, measure.Human(m.Base, m.Unit), measure.Human(m.Head, m.Unit)))
 	}
 	for _, x := range c.CPU {
 		list = append(list, fmt.Sprintf("CPU of %s: %v to %v an operation", x.Function, roundedDuration(x.Base), roundedDuration(x.Head)))

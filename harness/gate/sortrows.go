@@ -7,7 +7,7 @@ import (
 )
 
 // WorstFirst returns a sorted copy of rows for a reader: regressions first, then possible ones and those that could
-// not be judged, accepted ones, improvements, inconclusive ones and equivalent ones. Within each group the benchmark
+// not be judged, accepted ones and warnings, improvements, inconclusive ones and equivalent ones. Within each group the benchmark
 // with the largest effect comes first, with all of its rows.
 func WorstFirst(rows []*Row) []*Row {
 	type group struct {
@@ -31,7 +31,7 @@ func WorstFirst(rows []*Row) []*Row {
 // sortGroup returns the rank of a row's group in WorstFirst. Lower ranks come first.
 func (r *Row) sortGroup() int {
 	switch {
-	case r.Accepted != "":
+	case r.Accepted != "", r.Warning && !r.LeftOut:
 		return 2
 	case r.Verdict == Regress:
 		return 0
@@ -41,8 +41,8 @@ func (r *Row) sortGroup() int {
 		return 3
 	case r.Verdict == Equivalent:
 		return 6
-	case r.Pairs == 0:
-		return 5 // new, or dropped for lack of time
+	case r.Pairs == 0 || r.LeftOut:
+		return 5 // new, or left out for lack of time
 	}
 	return 4
 }

@@ -17,10 +17,16 @@ inputs:
     default: 10m
   layouts:
     description: Largest number of code layouts, each of which takes a link of both versions. 1 measures only the ordinary builds.
+  threshold:
+    description: >-
+      Smallest change that counts, one rule a line or with commas between them: 10%, allocs/op=0%, Put/*=20%, Get B/op=5%.
+      By default 5 % for times and rates, 15 % for p99 and 1 % for counters.
+  accept:
+    description: Intended regressions, one a line, as in the trailer Benchmark-Accept. A benchmark, optionally a unit, and a reason.
   fail-on:
     description: >-
-      What fails the job: "counters" for allocations, bytes and other counts, while times only warn; "all" for times too, and for
-      benchmarks that were removed or have no verdict; "never".
+      What fails the job: "counters" for allocations, bytes and other counts, and for benchmarks that were left out, while
+      times only warn; "all" for times too, and for benchmarks that were removed or have no verdict; "never".
     default: counters
   base:
     description: Revision to compare with. By default the base of the pull request, and for a push the previous head of the branch.
@@ -33,7 +39,9 @@ inputs:
 
 outputs:
   status:
-    description: 0 if nothing regressed, 1 if something did, 2 if nothing could be measured, 3 if something may have regressed or was removed.
+    description: >-
+      0 if nothing regressed, 1 if something did, 2 if nothing could be measured, 3 if something may have regressed, was removed
+      or was left out. Times count unless fail-on is "counters".
     value: ${{ steps.gate.outputs.status }}
   summary:
     description: File with the summary, in Markdown.
@@ -53,6 +61,8 @@ runs:
         BENCHGATE_PREPARE: ${{ inputs.prepare }}
         BENCHGATE_BUDGET: ${{ inputs.budget }}
         BENCHGATE_LAYOUTS: ${{ inputs.layouts }}
+        BENCHGATE_THRESHOLD: ${{ inputs.threshold }}
+        BENCHGATE_ACCEPT: ${{ inputs.accept }}
         BENCHGATE_FAIL_ON: ${{ inputs.fail-on }}
         BENCHGATE_BASE: ${{ inputs.base }}
         BENCHGATE_BEFORE: ${{ github.event.merge_group.base_sha || github.event.before }}

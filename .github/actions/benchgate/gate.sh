@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The step of action.yml: measures the module in the current folder against its base, and reports the verdict to GitHub.
 #
-# Its inputs are the variables BENCHGATE_*. The status is 1 if something regressed that fails the job (fail-on), and
-# 2 if nothing could be measured.
+# Its inputs are the variables BENCHGATE_*. The status is 1 if something regressed that fails the job (fail-on),
+# 2 if nothing could be measured, and 3 if something that fails the job has no verdict.
 set -euo pipefail
 
 refuse() {
@@ -42,5 +42,14 @@ if [ -n "$BENCHGATE_PACKAGES" ]; then args+=(--packages="$BENCHGATE_PACKAGES"); 
 if [ -n "$BENCHGATE_BENCHTIME" ]; then args+=(--benchtime="$BENCHGATE_BENCHTIME"); fi
 if [ -n "$BENCHGATE_LAYOUTS" ]; then args+=(--layouts="$BENCHGATE_LAYOUTS"); fi
 if [ -n "$BENCHGATE_PREPARE" ]; then args+=(--prepare="$BENCHGATE_PREPARE"); fi
+if [ "$BENCHGATE_FAIL_ON" = counters ]; then args+=(--fail-on=counters); fi
+# add_lines FLAG TEXT repeats the flag for each line that is not blank.
+add_lines() {
+	while IFS=$' \t\r' read -r line; do
+		if [ -n "$line" ]; then args+=("$1=$line"); fi
+	done <<<"$2"
+}
+add_lines --threshold "$BENCHGATE_THRESHOLD"
+add_lines --accept "$BENCHGATE_ACCEPT"
 "$work/benchgate" gate "${args[@]}" 2>&1 | tee "$out/log.txt" || true
 exec "$work/githubaction" "$BENCHGATE_FAIL_ON" "$out" "$(git rev-parse --show-prefix)"

@@ -2,39 +2,63 @@ package benchtool
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // acceptKey begins the lines at the end of a commit message that accept a regression.
 const acceptKey = "Benchmark-Accept"
 
-// An acceptance is a commit trailer that accepts a regression.
-type acceptance struct{ text, pkg, name, reason string }
+// acceptFlags are the values of --accept.
+type acceptFlags []string
 
-// parseAcceptance parses a benchmark, optionally with its package, and a reason. packages reports whether a
-// package was measured.
-func parseAcceptance(text string, packages func(name string) bool) acceptance {
-	a := acceptance{text: text}
-	first, rest, _ := strings.Cut(text, " ")
-	if packages(first) {
-		a.pkg = first
-		first, rest, _ = strings.Cut(strings.TrimSpace(rest), " ")
+func (f *acceptFlags) String() string { return strings.Join(*f, "; ") }
+
+// Set implements flag.Value.
+func (f *acceptFlags) Set(text string) error {
+	if len(strings.Fields(text)) < 2 {
+		return errors.New("expected a benchmark and a reason, such as 'Put allocs/op a checksum is worth it'")
 	}
-	a.name, a.reason = strings.TrimPrefix(first, "Benchmark"), strings.TrimSpace(rest)
+	*f = append(*f, text)
+	return nil
+}
+
+// An acceptance is a commit trailer or a flag that accepts a regression. It selects rows as a threshold does.
+type acceptance struct {
+	selector threshold.Rules
+	reason   string
+}
+
+// parseAcceptance parses "[package] benchmark [unit] reason". Only the compared quantities can tell whether a word is a
+// package or a unit.
+func parseAcceptance(text, module string, all []threshold.Quantity) acceptance {
+	words, n := strings.Fields(text), 1
+	if len(words) == 0 {
+		return acceptance{}
+	}
+	if len(words) > 1 && slices.ContainsFunc(all, func(q threshold.Quantity) bool { return isPackage(words[0], q.Package, module) }) {
+		n++
+	}
+	if n < len(words) {
+		if unit := strings.TrimSuffix(words[n], ":"); isUnit(unit, all) {
+			words[n] = unit
+			n++
+		}
+	}
+	a := acceptance{selector: threshold.Rules{Module: module}, reason: strings.Join(words[n:], " ")}
+	_ = a.selector.Set(ruleSelector(words[:n]...) + "=0%") // at most three words are a valid selector
 	return a
 }
 
-// matches reports whether the trailer names the benchmark of a row. A name that ends in * is a prefix.
-func (a *acceptance) matches(r *gate.Row, module string) bool {
-	if a.pkg != "" && !isPackage(a.pkg, r.Package, module) {
-		return false
-	}
-	if below, ok := strings.CutSuffix(a.name, "*"); ok {
-		return strings.HasPrefix(r.Benchmark, below)
-	}
-	return a.name == r.Benchmark
+// matches reports whether the acceptance names a quantity.
+func (a *acceptance) matches(q threshold.Quantity) bool {
+	_, ok := a.selector.Lookup(q)
+	return ok
 }
 
 // isPackage reports whether a name refers to a package: by import path, by its short form in the table, or by
@@ -43,8 +67,20 @@ func isPackage(name, pkg, module string) bool {
 	return name == pkg || name == shortPackage(pkg) || strings.HasPrefix(name, ".") && strings.TrimSuffix(name, "/") == "."+strings.TrimPrefix(pkg, module)
 }
 
-// acceptRegressions marks the rows that trailers of the commits between base and head accept.
+// isUnit reports whether a word is meant as a unit. That includes units that nothing reports: a misspelled one must
+// accept nothing, instead of beginning a reason that accepts every unit.
+func isUnit(word string, all []threshold.Quantity) bool {
+	if slices.ContainsFunc(all, func(q threshold.Quantity) bool { return q.Unit == word || slices.Contains(q.Reported, word) }) {
+		return true
+	}
+	return strings.HasSuffix(word, "/op") || strings.Contains(word, "/") && measure.Timed(word) || strings.HasSuffix(word, "-ns") || strings.HasSuffix(word, "-sec")
+}
+
+// acceptRegressions marks the rows that --accept, or trailers of the commits between base and head, accept.
 func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error {
+	for _, text := range m.spec.accept {
+		m.acceptRows("--accept", text, rows)
+	}
 	if m.sides[0].rev == "" || m.sides[1].rev == "" {
 		return nil // folders have no commits between them
 	}
@@ -53,28 +89,23 @@ func (m *gateRun) acceptRegressions(ctx context.Context, rows []*gate.Row) error
 		return err
 	}
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" {
-			continue
+		if line = strings.TrimSpace(line); line != "" {
+			m.acceptRows(acceptKey, line, rows)
 		}
-		a := parseAcceptance(line, func(name string) bool {
-			for _, r := range rows {
-				if isPackage(name, r.Package, m.moduleName()) {
-					return true
-				}
-			}
-			return false
-		})
-		m.acceptRows(&a, rows)
 	}
 	return nil
 }
 
-// acceptRows sets Accepted in the rows that a trailer names and that fail the gate, except invalid ones. A trailer without a
-// reason accepts nothing. It adds a remark for such a trailer, and for one that names no row.
-func (m *gateRun) acceptRows(a *acceptance, rows []*gate.Row) {
-	named := false
-	for _, r := range rows {
-		if !a.matches(r, m.moduleName()) {
+// acceptRows sets Accepted in the rows that a text names and that fail the gate, except invalid ones. A text without a
+// reason accepts nothing. It adds a remark for such a text, and for one that names no row. source says where the text is from.
+func (m *gateRun) acceptRows(source, text string, rows []*gate.Row) {
+	all := make([]threshold.Quantity, len(rows))
+	for i, r := range rows {
+		all[i] = m.quantityOf(r)
+	}
+	a, named := parseAcceptance(text, m.moduleName(), all), false
+	for i, r := range rows {
+		if !a.matches(all[i]) {
 			continue
 		}
 		if named = true; a.reason != "" && failsGate(r, m.spec.strict) && r.Verdict != gate.Invalid {
@@ -83,8 +114,8 @@ func (m *gateRun) acceptRows(a *acceptance, rows []*gate.Row) {
 	}
 	switch {
 	case !named:
-		m.addRemark("%s: %s: no benchmark that was compared has this name", acceptKey, a.text)
+		m.addRemark("%s: %s: no benchmark that was compared has this name, or this unit", source, text)
 	case a.reason == "":
-		m.addRemark("%s: %s: expected a reason after the name; nothing is accepted", acceptKey, a.text)
+		m.addRemark("%s: %s: expected a reason after the name; nothing is accepted", source, text)
 	}
 }

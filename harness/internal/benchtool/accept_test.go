@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
 )
 
 // A regression that a commit accepts passes, and is shown with its reason.
@@ -24,7 +25,7 @@ func TestGateOfAnAcceptedRegression(t *testing.T) {
 	require.Regexp(t, `(?m)^accepted +allocs/op +2 +3 `, out)
 	require.Contains(t, out, "Fill allocs/op, Fill B/op: regress, accepted: a checksum is worth an allocation\n")
 	require.Regexp(t, "nothing regressed but 2 that commits accept\n$", out)
-	require.Contains(t, errs, "Benchmark-Accept: Fil it is gone: no benchmark that was compared has this name\n")
+	require.Contains(t, errs, "Benchmark-Accept: Fil it is gone: no benchmark that was compared has this name, or this unit\n")
 	require.Contains(t, errs, "Benchmark-Accept: Fill: expected a reason after the name; nothing is accepted\n")
 	page, err := os.ReadFile("kept/summary.md")
 	require.NoError(t, err)
@@ -41,7 +42,7 @@ func TestGateOfAnAcceptedRegression(t *testing.T) {
 
 func TestAcceptanceNames(t *testing.T) {
 	const module = "example.com/shop"
-	r := &gate.Row{Package: module + "/order", Benchmark: "Put/size=64"}
+	q := threshold.Quantity{Package: module + "/order", Benchmark: "Put/size=64", Unit: "ns/op"}
 	for text, want := range map[string]bool{
 		"Put/size=64 why":                        true,
 		"BenchmarkPut/size=64 why":               true,
@@ -49,12 +50,14 @@ func TestAcceptanceNames(t *testing.T) {
 		"* why":                                  true,
 		"example.com/shop/order Put/size=64 why": true,
 		"./order Put/* why":                      true,
+		"./order Put/* sec/op why":               true,
+		"Put/* B/op why":                         false,
 		"Put why":                                false,
 		"Put/size=6 why":                         false,
 		"./other Put/size=64 why":                false,
 	} {
-		a := parseAcceptance(text, func(name string) bool { return isPackage(name, r.Package, module) || name == "./other" })
-		require.Equal(t, want, a.matches(r, module), text)
+		a := parseAcceptance(text, module, []threshold.Quantity{q, {Package: module + "/other"}})
+		require.Equal(t, want, a.matches(q), text)
 		require.Equal(t, "why", a.reason, text)
 	}
 }

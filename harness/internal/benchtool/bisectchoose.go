@@ -60,7 +60,7 @@ func (b *bisection) chooseQuantities() (list []*bisectedQuantity, err error) {
 
 // noteUncompared records why a benchmark has no pairs. A new benchmark has not regressed; any other may have.
 func (b *bisection) noteUncompared(s *gate.Series) {
-	why := cmp.Or(s.Note, "BAD lacks it")
+	why := cmp.Or(s.Note, s.LeftOut, "BAD lacks it")
 	if s.Verdict == gate.New {
 		b.ends.remarks = append(b.ends.remarks, fmt.Sprintf("%s %s is not compared: GOOD lacks it", shortPackage(s.Package), s.Benchmark))
 		return

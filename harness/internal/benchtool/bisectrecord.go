@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/bisect"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
 )
 
 // bisectSchema is the version of bisect.json.
@@ -133,7 +134,7 @@ func (l *bisectLab) describe(r *bisect.Result) error {
 func (l *bisectLab) describeStep(c bisect.Change) (*bisectStep, error) {
 	from, to := c.Ends()
 	step := &bisectStep{bisectChange: changeOf(c), MergedBy: c.Merges, stepCause: l.causes[[2]string{from, to}]}
-	row, module := &gate.Row{Package: l.quantity.Package, Benchmark: l.quantity.Benchmark}, l.ends.moduleName()
+	q := l.ends.quantityOf(&gate.Row{Package: l.quantity.Package, Benchmark: l.quantity.Benchmark, Unit: l.quantity.Unit})
 	for i := 1; i < len(c.Path); i++ {
 		commit, err := l.commitBetween(context.WithoutCancel(l.ctx), c.Path[i-1], c.Path[i])
 		if err != nil {
@@ -141,8 +142,8 @@ func (l *bisectLab) describeStep(c bisect.Change) (*bisectStep, error) {
 		}
 		step.Commits = append(step.Commits, commit)
 		for _, text := range commit.accepts {
-			a := parseAcceptance(strings.TrimSpace(text), func(name string) bool { return isPackage(name, row.Package, module) })
-			if c.Worse && !commit.Lacking && a.reason != "" && a.matches(row, module) {
+			a := parseAcceptance(text, l.ends.moduleName(), []threshold.Quantity{q})
+			if c.Worse && !commit.Lacking && a.reason != "" && a.matches(q) {
 				step.Accepted = a.reason
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 )
 
@@ -52,40 +53,40 @@ func (m *gateRun) dropUnchanged() error {
 	return nil
 }
 
-// dropFailing drops the cases of packages whose benchmarks fail on a side, for example because they need a server, and adds a
-// remark. If a package fails in the head but works in the base, it returns an error instead: the change has broken it.
-func (m *gateRun) dropFailing(failed [2]map[string]error) error {
+// leaveOutFailing returns, for each package whose benchmarks fail on a side, why it is left out: they may need a server, for
+// example. A package without known benchmarks gets a case that stands for all. If a package fails in the head but works in the
+// base, it returns an error instead: the change has broken it.
+func (m *gateRun) leaveOutFailing(failed [2]map[string]error) (map[string]string, error) {
 	for _, pkg := range sortedKeys(failed[1]) {
 		if failed[0][pkg] == nil && m.sides[0].binaries[pkg] != nil {
-			return fmt.Errorf("%s: %s: %w", m.sides[1].title, pkg, failed[1][pkg])
+			return nil, fmt.Errorf("%s: %s: %w", m.sides[1].title, pkg, failed[1][pkg])
 		}
 	}
+	why := map[string]string{}
 	for i, side := range failed {
 		for _, pkg := range sortedKeys(side) {
-			if i == 0 || failed[0][pkg] == nil {
-				m.addRemark("%s is left out, since its benchmarks fail in %s: %s", pkg, m.sides[i].title, lastLinesOf(side[pkg].Error(), 1))
+			if why[pkg] != "" {
+				continue
 			}
-			m.cases = slices.DeleteFunc(m.cases, func(b gateCase) bool { return b.pkg == pkg })
+			why[pkg] = fmt.Sprintf("the benchmarks of %s fail in %s", pkg, m.sides[i].title)
+			m.addRemark("%s is left out, since its benchmarks fail in %s: %s", pkg, m.sides[i].title, lastLinesOf(side[pkg].Error(), 1))
+			if !slices.ContainsFunc(m.cases, func(b gateCase) bool { return b.pkg == pkg }) {
+				m.cases = append(m.cases, gateCase{pkg, gate.WholePackage})
+			}
 		}
 	}
-	return nil
+	return why, nil
 }
 
-// printSelection prints which benchmarks are measured, and out of how many.
-func (m *gateRun) printSelection(all int) {
-	if len(m.cases) == 0 {
+// printSelection prints which benchmarks are measured. failing has the packages that are left out.
+func (m *gateRun) printSelection(failing map[string]string) {
+	cases := slices.DeleteFunc(slices.Clone(m.cases), func(b gateCase) bool { return failing[b.pkg] != "" })
+	if len(cases) == 0 {
 		return
 	}
-	which := plural.Of(len(m.cases), "benchmark")
-	if len(m.cases) < all {
-		which = fmt.Sprintf("%d of %s", len(m.cases), plural.Of(all, "benchmark"))
-	}
-	text := fmt.Sprintf("measuring %s in %s, in runs of %s", which, m.packagesOf(m.cases), m.spec.benchtime)
+	text := fmt.Sprintf("measuring %s in %s, in runs of %s", plural.Of(len(cases), "benchmark"), m.packagesOf(cases), m.spec.benchtime)
 	if m.spec.budget > 0 {
 		text += fmt.Sprintf(" and for %s at most", formatDuration(m.spec.budget))
-	}
-	if len(m.cases) < all {
-		text += ": --bench and --budget choose others"
 	}
 	if m.unchanged > 0 {
 		text += fmt.Sprintf("; nothing differs in %s with benchmarks", plural.Of(m.unchanged, "package"))

@@ -2,9 +2,9 @@ package benchtool
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,22 +85,6 @@ func TestDefaultBase(t *testing.T) {
 	require.ErrorContains(t, err, "this clone has no history: git fetch --unshallow gets it")
 }
 
-// Where the shortest runs do, no benchmark is left out for a rounding.
-func TestBudgetCoversAllBenchmarks(t *testing.T) {
-	for _, budget := range []time.Duration{20 * time.Second, time.Minute, 10 * time.Minute} {
-		for n := 1; n <= 25; n++ {
-			m := &gateRun{spec: &gateSpec{budget: budget, benchtime: "1.5s"}}
-			for i := range n {
-				m.cases = append(m.cases, gateCase{"p", fmt.Sprintf("Work/k=%d", i)})
-			}
-			m.fitBudget()
-			if length, err := time.ParseDuration(m.spec.benchtime); err != nil || length > minRunLength {
-				require.Len(t, m.cases, n, "%v for %d benchmarks in runs of %s", budget, n, m.spec.benchtime)
-			}
-		}
-	}
-}
-
 // Without names, the gate measures what differs.
 func TestGateSelectsChangedPackages(t *testing.T) {
 	tinyModule(t)
@@ -131,47 +115,34 @@ func TestGateSelectsChangedPackages(t *testing.T) {
 
 // Benchmarks that exceed the budget are reported, with the time that they would take.
 func TestGateFitsItsBudget(t *testing.T) {
-	s := newScript(t)
-	require.NoError(t, os.RemoveAll("head/testdata"))
-	var many []string
-	for i := range 1000 {
-		many = append(many, fmt.Sprintf("Work/k=%d", i))
+	s := newWorkScript(t, 200, "1000 ns/op", nil)
+	for side, names := range s.cases {
+		s.cases[side] = append(slices.Clip(names), "Other")
 	}
-	for _, side := range []string{"base", "head"} {
-		write(t, side+"/work_test.go", "package tiny\n\nfunc BenchmarkWork(b *testing.B) {}\n")
-		s.cases[side] = append([]string{"Other"}, many...)
-	}
-	s.line = func(string, string, int) string { return "1000 ns/op" }
 	synctest.Test(t, func(t *testing.T) {
-		s.before = func(int) { time.Sleep(200 * time.Millisecond) }
+		s.before = func(int) { time.Sleep(5 * time.Second) }
 		start := time.Now()
 		out, errs, status := s.gate(t.Context(), "--json")
-		require.Zero(t, status, errs)
-		require.Contains(t, errs, "measuring 142 of 1001 benchmarks in ., in runs of 50ms and for 10m at most: --bench and --budget choose others\n")
-		require.Less(t, time.Since(start), defaultBudget+time.Minute)
+		require.Equal(t, cli.StatusMissing, status, errs)
+		require.Contains(t, errs, "measuring 201 benchmarks in ., in runs of 50ms and for 10m at most\n")
+		require.Equal(t, defaultBudget, time.Since(start))
 		var r gate.Record
 		require.NoError(t, json.Unmarshal([]byte(out), &r))
-		require.GreaterOrEqual(t, r.Plan.Screen, gate.MinPairs)
-		require.Equal(t, "Other", r.Rows[0].Benchmark, "every function has a say")
+		require.Equal(t, gate.Coverage{Benchmarks: 201, LeftOut: 141, TimesLeftOut: 60}, r.Coverage)
+		require.Equal(t, 1, r.Rows[200].Pairs, "every function has a say")
 
+		s.before = func(int) { time.Sleep(200 * time.Millisecond) }
 		s.cases = map[string][]string{"base": {"Work/k=1", "Other"}, "head": {"Work/k=1", "Other"}}
 		s.slow = map[string]time.Duration{"Other": 20 * time.Second}
 		for _, again := range []bool{false, true} {
 			s.runs = 0
 			out, errs, status = s.gate(t.Context(), "--budget", "2m")
 			require.Equal(t, cli.StatusMissing, status, errs)
-			require.Contains(t, out, "no regression seen, and 1 could not be judged\n")
-			require.Contains(t, out, "Other: a pair takes 40.4s: --budget 9m has time for enough of them\n")
+			require.Regexp(t, `(?m)^equivalent .* Work/k=1$`, out)
+			require.Contains(t, out, "no regression seen; times of 1 of 2 benchmarks left out\n")
+			require.Contains(t, out, "Other ns/op: no time for enough pairs: --budget 9m has time for every benchmark\n")
 			require.Equal(t, again, s.runs == 0)
 		}
-
-		// A busy machine can take longer for the first pairs than the shortest runs should. The gate then measures fewer.
-		names := []string{"Work/k=1", "Work/k=2", "Other"}
-		s.cases = map[string][]string{"base": names, "head": names}
-		s.slow = map[string]time.Duration{"Work/k=1": 1400 * time.Millisecond, "Work/k=2": 1400 * time.Millisecond, "Other": 5 * time.Second}
-		out, errs, status = s.gate(t.Context(), "--budget", "1m")
-		require.Equal(t, cli.StatusMissing, status, errs)
-		require.Contains(t, out, "equivalent")
 	})
 }
 

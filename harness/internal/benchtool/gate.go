@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/program"
+	"github.com/phantomdb/phantomdb/harness/internal/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -64,20 +64,25 @@ The worst rows come first, and a long table omits equivalent rows: --all
 shows every row, as gate.json does.
 
 The verdicts are regress, improve, equivalent (any effect is below the threshold of
-5 % for times and rates, 15 % for p99, 1 % for counters), inconclusive (more
-pairs would decide), unstable (they would not), invalid, new and gone.
+5 % for times and rates, 15 % for p99, 1 % for counters, or --threshold), inconclusive
+(more pairs would decide), unstable (they would not), invalid, new and gone.
+
+With --budget every benchmark first runs once on both sides, which is enough for
+allocations. The times, or whole benchmarks, for which no time remains are left out.
+The last line counts them, and all else that has no verdict.
 
 An intended regression passes if the message of a commit between both sides ends
 in a line with its benchmark and a reason:
 
   Benchmark-Accept: Put/size=64 a checksum is worth an allocation
 
-The package may precede the name, and Put/* means all below Put.
+The package may precede the name, a unit may follow it, and Put/* means all below
+Put. --accept takes the same text.
 
 Exit status: 0 if nothing regressed; 1 if something did; 2 for bad input or a side
-that does not build; 3 if a benchmark is gone, or could not be measured or
-confirmed, and with --strict if one is inconclusive or unstable; 130 after an
-interrupt.
+that does not build; 3 if a benchmark is gone or left out, or could not be measured
+or confirmed, and with --strict if one is inconclusive or unstable; 130 after an
+interrupt. With --fail-on counters, times and rates do not affect the status.
 `,
 	}
 }
@@ -88,6 +93,9 @@ type gateSpec struct {
 	prepare                                     string // a command of the shell
 	budget                                      time.Duration
 	plan                                        gate.Plan
+	thresholds                                  threshold.Rules
+	accept                                      acceptFlags
+	failOn                                      failOn
 	equal, strict, json, all                    bool
 	given                                       map[string]bool // flags that the user set
 	args                                        []string        // all arguments, to print the command
@@ -95,7 +103,7 @@ type gateSpec struct {
 
 // parseGate parses and validates the flags and arguments of the gate command. It also prints the error that it returns.
 func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, error) {
-	s := &gateSpec{plan: gate.DefaultPlan(), benchtime: "1.5s", args: args}
+	s := &gateSpec{plan: gate.DefaultPlan(), benchtime: "1.5s", failOn: failOnAll, args: args}
 	fs := flag.NewFlagSet("gate", flag.ContinueOnError)
 	fs.Var((*benchPattern)(&s.bench), "bench", "measure the benchmarks that match this `regexp`; default: those of testdata/gate, or of changed packages")
 	fs.StringVar(&s.packages, "packages", "", "`packages` of --bench, with commas between them; default: ./...")
@@ -108,6 +116,9 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 	fs.StringVar(&s.out, "out", "", "`folder` for all files; default: one of its own in _artifacts/gate")
 	fs.StringVar(&s.prepare, "prepare", "", "`command` that generates untracked files in each revision: 'make generate'")
 	fs.BoolVar(&s.equal, "equal", false, "measure base against itself (A/A test): reports the gate's false alarm rate and power")
+	fs.Var(&s.thresholds, "threshold", threshold.Usage)
+	fs.Var(&s.accept, "accept", "let a regression pass, as the trailer Benchmark-Accept does: `'NAME [UNIT] reason'`; repeatable")
+	fs.Var(&s.failOn, "fail-on", "`rows` that decide the status: all, or counters, with which times and rates only warn")
 	fs.BoolVar(&s.strict, "strict", false, "status 3 if a verdict is inconclusive or unstable")
 	fs.BoolVar(&s.json, "json", false, "print gate.json in place of the table")
 	fs.BoolVar(&s.all, "all", false, "show every row of a long table, including equivalent ones")
@@ -163,66 +174,14 @@ func runGate(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	return r.Status
 }
 
-// gateStatus returns the exit status of some verdicts, with an explanation.
-func gateStatus(rows []*gate.Row, strict bool) (status int, sentence string) {
-	count := map[gate.Verdict]int{}
-	failed, doubtful, better, accepted := 0, 0, 0, 0
-	for _, r := range rows {
-		if r.Accepted != "" {
-			accepted++
-			continue
-		}
-		count[r.Verdict]++
-		switch {
-		case r.Unconfirmed:
-			doubtful++
-		case failsGate(r, strict):
-			failed++
-		case r.NeedsConfirmation() && r.Worse() < 0:
-			better++ // probably better, which is no failure
-		}
-	}
-	switch {
-	case count[gate.Regress] > 0:
-		return cli.StatusMiss, fmt.Sprintf("%d regressed", count[gate.Regress])
-	case doubtful > 0 && failed > 0:
-		return cli.StatusMissing, fmt.Sprintf("%d may have regressed, and %d could not be judged", doubtful, failed)
-	case doubtful > 0:
-		return cli.StatusMissing, fmt.Sprintf("%d may have regressed", doubtful)
-	case failed > 0:
-		return cli.StatusMissing, fmt.Sprintf("no regression seen, and %d could not be judged", failed)
-	case accepted > 0:
-		return cli.StatusOK, fmt.Sprintf("nothing regressed but %d that commits accept", accepted)
-	case count[gate.Equivalent]+count[gate.Improve]+better == 0:
-		return cli.StatusMissing, "nothing could be compared"
-	}
-	if !slices.ContainsFunc(rows, func(r *gate.Row) bool { return r.Pairs > 0 }) {
-		return cli.StatusOK, "nothing regressed: both sides are the same program"
-	}
-	return cli.StatusOK, "nothing regressed"
-}
-
-// failsGate reports whether a row prevents the gate from passing.
-func failsGate(r *gate.Row, strict bool) bool {
-	if r.Accepted != "" {
-		return false
-	}
-	switch r.Verdict {
-	case gate.Regress, gate.Invalid, gate.Gone:
-		return true
-	case gate.Inconclusive, gate.Unstable:
-		return strict || r.Unconfirmed || r.Pairs == 0 // without pairs it was not measured, for lack of time
-	}
-	return false
-}
-
 // failedRowsCommand returns a command that only measures the rows that prevent the gate from passing, except those that are
-// gone. It returns "" if there is none, and with --equal. The command does not contain local paths.
+// gone or left out. It returns "" if there is none, and with --equal. The command does not contain local paths.
 func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	var list []*baseline.Entry
+	var cases []gateCase
 	for _, r := range rows {
-		if r.Verdict != gate.Gone && failsGate(r, m.spec.strict) {
-			list = append(list, &baseline.Entry{Package: r.Package, Bench: r.Benchmark})
+		if r.Verdict != gate.Gone && !r.LeftOut && failsGate(r, m.spec.strict) {
+			list, cases = append(list, &baseline.Entry{Package: r.Package, Bench: r.Benchmark}), append(cases, gateCase{r.Package, r.Benchmark})
 		}
 	}
 	if len(list) == 0 || m.spec.equal {
@@ -242,6 +201,10 @@ func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	if m.spec.prepare != "" {
 		args = append(args, "--prepare="+m.spec.prepare)
 	}
+	if m.spec.failOn == failOnCounters {
+		args = append(args, "--fail-on="+string(failOnCounters))
+	}
+	args = append(args, m.thresholdFlags(rows, cases)...)
 	return results.Command{Env: m.selected.Environment, Args: append(args, "--bench="+bench)}.String()
 }
 

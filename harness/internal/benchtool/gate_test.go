@@ -416,7 +416,7 @@ func TestGateKeepsItsBudget(t *testing.T) {
 		out, errs, status = s.gate(t.Context(), "--budget", "41s", "--out", "short")
 		require.Zero(t, status, errs)
 		require.Contains(t, out, "may differ, and there was no time to measure it again\n")
-		require.Regexp(t, "nothing regressed\n$", out)
+		require.Regexp(t, "nothing regressed; times of 1 of 1 benchmark undecided\n$", out)
 		require.Contains(t, summary(), "| ❔ inconclusive: may differ, and there was no time to measure it again |")
 		s.line = slower
 
@@ -427,9 +427,10 @@ func TestGateKeepsItsBudget(t *testing.T) {
 		require.Equal(t, cli.StatusMiss, status, errs)
 		s.before = func(int) { time.Sleep(2 * time.Second) }
 
-		_, errs, status = s.gate(t.Context(), "--budget", "20s")
-		require.Equal(t, cli.StatusBadInput, status)
-		require.Contains(t, errs, "phantom gate: --budget 20s: a pair of every benchmark takes 4s, and 20s are left: expected 48s or more, or fewer benchmarks")
+		out, errs, status = s.gate(t.Context(), "--budget", "20s")
+		require.Equal(t, cli.StatusMissing, status, errs)
+		require.Contains(t, out, "no time for enough pairs: --budget 1m has time for every benchmark\n")
+		require.Contains(t, out, "1 may have regressed; times of 1 of 1 benchmark left out\n")
 
 		s.build, s.runs = time.Minute, 0
 		out, errs, status = s.gate(t.Context(), "--budget", "3m1s", "--json")

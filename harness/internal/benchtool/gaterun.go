@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -74,16 +75,14 @@ func (m *gateRun) run(ctx context.Context) (*gate.Record, error) {
 	}
 	r := &gate.Record{
 		Schema: gate.Schema, Base: m.sides[0].title, Head: m.sides[1].title, Machine: m.machine, Elapsed: time.Since(m.start).Seconds(),
-		Plan: plan, Rows: rows, Causes: causes, Changed: m.changedSources(rows), Command: results.Command{Args: program.Args(append([]string{"gate"}, m.spec.args...)...)}.String(), Narrow: m.failedRowsCommand(rows),
+		Plan: plan, Rows: rows, Causes: causes, Changed: m.changedSources(rows), Command: results.Command{Args: program.Args(append([]string{"gate"}, m.spec.args...)...)}.String(),
 	}
 	if m.selectsChanged {
 		m.printNeededTime(rows)
 	}
 	m.remarkFixedLayouts(plan, rows)
-	r.Remarks = m.remarks
-	if r.Status, r.Sentence = gateStatus(rows, m.spec.strict); len(rows) == 0 && m.unchanged > 0 {
-		r.Status, r.Sentence = cli.StatusOK, "nothing regressed: no package with benchmarks differs"
-	}
+	m.decide(r)
+	r.Remarks, r.Narrow = m.remarks, m.failedRowsCommand(rows)
 	relabellings := 500
 	if m.spec.equal {
 		relabellings = 2000
@@ -155,6 +154,9 @@ func (m *gateRun) buildSides(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := m.checkPackages(); err != nil {
+		return err
+	}
 	if m.selectsChanged {
 		if err := m.dropUnchanged(); err != nil {
 			return err
@@ -174,6 +176,7 @@ func (m *gateRun) buildSides(ctx context.Context) (err error) {
 	if err := m.selectCases(ctx); err != nil {
 		return err
 	}
+	m.spec.thresholds.Module = m.moduleName()
 	key := m.measurementKey()
 	if m.out = m.spec.out; m.out == "" {
 		m.out = filepath.Join(m.root, gateFolder, key[:12])
@@ -215,53 +218,49 @@ func (m *gateRun) cleanUp() error {
 
 // seriesWithPairs returns the series with all pairs in the journal.
 func (m *gateRun) seriesWithPairs() []gate.Series {
-	list := slices.Clone(m.series)
-	for i, b := range m.cases {
-		if list[i].Verdict == "" {
-			list[i].Screen, list[i].Confirm = m.journal.pairs(gate.Screening, b), m.journal.pairs(gate.Confirming, b)
-			list[i].Layouts, list[i].Better = m.journal.layouts(b), m.journal.betterDirections(b)
-		}
+	list := make([]gate.Series, len(m.series))
+	for i := range list {
+		list[i] = m.seriesAt(i)
 	}
 	return list
 }
 
-// screenCases measures the screening pairs of all benchmarks, and returns the plan that it followed. With a budget,
-// the time of the first round determines the number of pairs, and slow benchmarks may be dropped.
-func (m *gateRun) screenCases(ctx context.Context) (gate.Plan, error) {
-	plan, fixed := m.spec.plan, m.spec.budget == 0
-	if p := m.journal.plan(); p != nil {
-		plan, fixed = *p, true
+// seriesAt returns the series of case i with its pairs in the journal.
+func (m *gateRun) seriesAt(i int) gate.Series {
+	s, b := m.series[i], m.cases[i]
+	if s.Verdict == "" {
+		s.Screen, s.Confirm = m.journal.pairs(gate.Screening, b), m.journal.pairs(gate.Confirming, b)
+		s.Layouts, s.Better, s.Floors = m.journal.layouts(b), m.journal.betterDirections(b), m.floorsOf(b)
 	}
+	return s
+}
+
+// screenCases measures the screening pairs of all benchmarks, and returns the plan that it followed. With a budget,
+// the first pairs determine the number of pairs, and which benchmarks get them.
+func (m *gateRun) screenCases(ctx context.Context) (plan gate.Plan, err error) {
 	all := make([]int, len(m.cases))
 	for i, b := range m.cases {
-		all[i] = i
-		if why := m.journal.dropReason(b); why != "" {
-			m.series[i].Verdict, m.series[i].Note = gate.Inconclusive, why
-		}
+		all[i], m.series[i].LeftOut = i, cmp.Or(m.series[i].LeftOut, m.journal.dropReason(b))
 	}
 	var reserve time.Duration // of the budget, to confirm in
+	if plan = m.spec.plan; m.journal.plan() != nil {
+		plan = *m.journal.plan()
+	} else if m.spec.budget > 0 {
+		if plan, err = m.planBudget(ctx, plan); err != nil {
+			return plan, err
+		}
+		reserve = m.timeLeft() / 3
+	}
+	timed := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !m.needsPairs(i) })
 	for pair := 0; pair < plan.Screen; pair++ {
-		round, err := m.measureRound(ctx, gate.Screening, plan, pair, plan.Screen, all)
+		if err = m.measureRound(ctx, gate.Screening, plan, pair, plan.Screen, all); err == nil && pair == 0 {
+			err = m.checkThresholds()
+		}
 		if err != nil {
 			return plan, err
 		}
-		left := m.timeLeft()
-		if !fixed && round > 0 && m.selectsChanged {
-			if round, err = m.dropSlow(plan, left, round); err != nil {
-				return plan, err
-			}
-		}
-		if !fixed && round > 0 {
-			if plan, err = plan.Within(left+round, round); err == nil {
-				err = m.journal.appendLine(&journalLine{Plan: &plan})
-			}
-			if err != nil {
-				return plan, fmt.Errorf("--budget %s: %w", formatDuration(m.spec.budget), err)
-			}
-			fixed, reserve = true, m.timeLeft()/3
-		}
 		// The first round may have been faster than the rest.
-		if reserve > 0 && pair+1 < plan.Screen && plan.MustStop(pair+1, m.timeLeft(), reserve, m.measuringTime/time.Duration(m.measuredPairs)) {
+		if reserve > 0 && pair+1 < plan.Screen && plan.MustStop(pair+1, m.timeLeft(), reserve, m.pairTime(timed)) {
 			plan.Screen = pair + 1
 			if err := m.journal.appendLine(&journalLine{Plan: &plan}); err != nil {
 				return plan, err
@@ -279,7 +278,7 @@ func (m *gateRun) timeLeft() time.Duration { return m.spec.budget - time.Since(m
 func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan, error) {
 	again, rows := m.flaggedCases()
 	if m.spec.budget > 0 && len(again) > 0 && m.measuredPairs > 0 {
-		p, err := plan.ConfirmWithin(m.timeLeft(), m.measuringTime/time.Duration(m.measuredPairs), rows)
+		p, err := plan.ConfirmWithin(m.timeLeft(), m.pairTime(again), rows)
 		if err != nil {
 			m.progress.Remark(program.Name() + " gate: " + err.Error())
 			p.Confirm = 0
@@ -293,7 +292,7 @@ func (m *gateRun) confirmFlagged(ctx context.Context, plan gate.Plan) (gate.Plan
 		again = again[:min(plan.Again, len(again))]
 	}
 	for pair := range plan.Confirm {
-		if _, err := m.measureRound(ctx, gate.Confirming, plan, pair, plan.Confirm, again); err != nil {
+		if err := m.measureRound(ctx, gate.Confirming, plan, pair, plan.Confirm, again); err != nil {
 			return plan, err
 		}
 	}
@@ -314,6 +313,9 @@ func (m *gateRun) flaggedCases() (again, rows []int) {
 					worst[i] = r.Worse()
 				}
 				worst[i] = max(worst[i], r.Worse())
+				if m.spec.failOn == failOnCounters && r.Class.IsCount() && r.Worse() > 0 {
+					worst[i] = math.Inf(1) // warnings must not take its time
+				}
 			}
 		}
 	}

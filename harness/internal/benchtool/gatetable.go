@@ -2,6 +2,7 @@ package benchtool
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
@@ -15,11 +16,14 @@ var gatePaint = map[gate.Verdict]cli.Paint{
 // writeGate prints the verdicts, the causes and the reliability of the gate.
 func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 	rows, others := selectRows(gate.WorstFirst(r.Rows), s.all,
-		func(r *gate.Row) gate.Verdict { return r.Verdict },
-		func(r *gate.Row) bool { return failsGate(r, s.strict) || r.Accepted != "" })
+		func(r *gate.Row) gate.Verdict { return gate.Verdict(r.Label()) },
+		func(r *gate.Row) bool { return !r.LeftOut && (failsGate(r, s.strict) || r.Accepted != "" || r.Warning) })
 	t := cli.Table{Head: []string{"verdict", "unit", "base", "head", "effect", "would notice", "pairs", "benchmark"}, Right: []bool{false, false, true, true, true, true, true, false}}
 	for _, row := range rows {
-		verdict := cli.Text(string(row.Verdict), gatePaint[row.Verdict])
+		verdict := cli.Text(row.Label(), gatePaint[row.Verdict])
+		if row.Warning && !row.LeftOut {
+			verdict = cli.Text("warning", cli.Yellow)
+		}
 		if row.Accepted != "" {
 			verdict = cli.Text("accepted", cli.Yellow)
 		}
@@ -38,7 +42,8 @@ func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 		}
 		fmt.Fprintln(c.Out)
 	}
-	writeNotes(c, rows)
+	// Rows that are left out fail the gate, so their notes cover those that the table omits.
+	writeNotes(c, slices.DeleteFunc(gate.WorstFirst(r.Rows), func(row *gate.Row) bool { return !row.LeftOut && !slices.Contains(rows, row) }))
 	for i := range r.Causes {
 		fmt.Fprintf(c.Out, "why %s:\n", r.Causes[i].Benchmark)
 		for _, line := range r.Causes[i].Sentences() {
@@ -59,7 +64,6 @@ func writeGate(c *cli.Console, r *gate.Record, s *gateSpec) {
 
 // writeNotes prints the notes of rows. Equal notes are printed once.
 func writeNotes(c *cli.Console, rows []*gate.Row) {
-	const most = 5 // names before a note
 	var notes []string
 	names := map[string][]string{}
 	add := func(row *gate.Row, note string) {
@@ -72,15 +76,23 @@ func writeNotes(c *cli.Console, rows []*gate.Row) {
 		if row.Accepted != "" {
 			add(row, fmt.Sprintf("%s, accepted: %s", row.Verdict, row.Accepted))
 		}
+		if row.Warning && !row.LeftOut {
+			add(row, fmt.Sprintf("%s, which only warns with --fail-on counters", row.Verdict))
+		}
 		if row.Note != "" {
 			add(row, row.Note)
 		}
 	}
 	for _, note := range notes {
-		list := names[note]
-		if more := len(list) - most; more > 0 {
-			list = append(list[:most:most], fmt.Sprintf("%d more", more))
-		}
-		fmt.Fprintf(c.Out, "%s: %s\n", strings.Join(list, ", "), note)
+		fmt.Fprintf(c.Out, "%s: %s\n", listSome(names[note]), note)
 	}
+}
+
+// listSome lists the first few names, and the number of the others.
+func listSome(names []string) string {
+	const most = 5
+	if more := len(names) - most; more > 0 {
+		names = append(names[:most:most], fmt.Sprintf("%d more", more))
+	}
+	return strings.Join(names, ", ")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -156,9 +157,16 @@ func (j *journal) layouts(b gateCase) map[gate.Stage][]int {
 	return layouts
 }
 
-// betterDirections returns for each of a benchmark's own units, which the harness does not know, whether higher or
-// lower values are better, as results.Set.Better does.
+// betterDirections returns those of a benchmark's ownUnits whose direction is known.
 func (j *journal) betterDirections(b gateCase) map[string]int {
+	better := j.ownUnits(b)
+	maps.DeleteFunc(better, func(_ string, way int) bool { return way == 0 })
+	return better
+}
+
+// ownUnits returns the units of a benchmark that are not the harness's, with their directions by results.Set.Better. A
+// benchmark without the harness owns all of its units, even if the harness has one of the same name.
+func (j *journal) ownUnits(b gateCase) map[string]int {
 	better := map[string]int{}
 	for _, line := range j.lines {
 		if line.Stage == "" || line.Failed != "" || line.Package != b.pkg || line.Benchmark != b.name {
@@ -168,8 +176,11 @@ func (j *journal) betterDirections(b gateCase) map[string]int {
 			set := results.Read("", strings.NewReader(text))
 			for _, s := range set.Samples {
 				for _, v := range s.Values {
-					if way := set.Better(v.Unit); way != 0 && !measure.Known(v.Unit) {
-						better[v.Unit] = way
+					// One side's declaration holds for both.
+					if s.Mode == "" || !measure.Known(v.Unit) {
+						if _, seen := better[v.Unit]; !seen || set.Declares(v.Unit) {
+							better[v.Unit] = set.Better(v.Unit)
+						}
 					}
 				}
 			}

@@ -25,43 +25,38 @@ const (
 	profileRuns  = 2
 )
 
-// measureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has. It
-// returns the time spent. If the gate selects the benchmarks, the first round drops those that it has not reached after
-// a quarter of the budget.
-func (m *gateRun) measureRound(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, pairs int, of []int) (time.Duration, error) {
+// measureRound measures one pair of each benchmark in of, in random order, and skips pairs that the journal has.
+func (m *gateRun) measureRound(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, pairs int, of []int) error {
 	var open []int
 	for _, k := range plan.Order(stage, pair, len(of)) {
 		if m.needsPairs(of[k]) {
 			open = append(open, of[k])
 		}
 	}
-	var spent time.Duration
 	for at, i := range open {
-		b := m.cases[i]
-		if done, _ := m.journal.pair(stage, b, pair); done != nil {
+		if done, _ := m.journal.pair(stage, m.cases[i], pair); done != nil {
 			continue
 		}
-		if m.selectsChanged && stage == gate.Screening && pair == 0 && m.spec.budget > 0 && m.timeLeft() < m.spec.budget*3/4 {
-			if err := m.dropCase(i, "not tried: the first pairs of others took too long"); err != nil {
-				return spent, err
-			}
-			continue
+		if err := m.measureCase(ctx, stage, plan, pair, i, m.describeStage(stage, pair, pairs, (pairs-pair)*len(open)-at)); err != nil {
+			return err
 		}
-		m.progress.SetText(m.describeStage(stage, pair, pairs, (pairs-pair)*len(open)-at) + shortPackage(b.pkg) + " " + b.name + ", after")
-		took, err := m.measurePair(ctx, stage, plan, pair, i)
-		if err != nil {
-			return spent, err
-		}
-		m.measuredPairs, m.measuringTime, spent = m.measuredPairs+1, m.measuringTime+took, spent+took
 	}
-	return spent, nil
+	return nil
 }
 
-// needsPairs reports whether case i needs further pairs: it has no verdict, is not marked Same, and its screening pairs have not
-// settled it.
+// measureCase measures a pair of case i, and counts its time. doing begins the progress line.
+func (m *gateRun) measureCase(ctx context.Context, stage gate.Stage, plan gate.Plan, pair, i int, doing string) error {
+	m.progress.SetText(doing + shortPackage(m.cases[i].pkg) + " " + m.cases[i].name + ", after")
+	took, err := m.measurePair(ctx, stage, plan, pair, i)
+	m.measuredPairs, m.measuringTime = m.measuredPairs+1, m.measuringTime+took
+	return err
+}
+
+// needsPairs reports whether case i needs further pairs: it has no verdict, is not left out or marked Same, and its screening
+// pairs have not settled it.
 func (m *gateRun) needsPairs(i int) bool {
 	s := gate.Series{Screen: m.journal.pairs(gate.Screening, m.cases[i])}
-	return m.series[i].Verdict == "" && !m.series[i].Same && !s.Settled()
+	return m.series[i].Verdict == "" && m.series[i].LeftOut == "" && !m.series[i].Same && !s.Settled()
 }
 
 // describeStage describes the progress of a stage.

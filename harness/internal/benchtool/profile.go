@@ -193,6 +193,10 @@ func readProfile(path string) (*profile.Profile, error) {
 func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.Series) ([]gate.Cause, error) {
 	var causes []gate.Cause
 	suspects := m.suspects(rows)
+	if len(suspects) > maxExplained {
+		m.addRemark("causes are searched for the worst %d of %d benchmarks: --bench chooses others", maxExplained, len(suspects))
+		suspects = suspects[:maxExplained]
+	}
 	m.suspectCount = len(suspects)
 	for _, i := range suspects {
 		b := m.cases[i]
@@ -218,11 +222,11 @@ func (m *gateRun) findCauses(ctx context.Context, rows []*gate.Row, list []gate.
 	return causes, nil
 }
 
-// suspects returns the indexes of up to maxExplained cases to explain: regressions first, then possible ones, worst first.
+// suspects returns the indexes of the cases to explain: regressions first, then possible ones, worst first.
 func (m *gateRun) suspects(rows []*gate.Row) (list []int) {
 	for _, r := range gate.WorstFirst(rows) {
 		i := slices.Index(m.cases, gateCase{r.Package, r.Benchmark})
-		if (r.Verdict == gate.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) && len(list) < maxExplained {
+		if (r.Verdict == gate.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) {
 			list = append(list, i)
 		}
 	}

@@ -1,9 +1,11 @@
 package benchtool
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -43,7 +45,7 @@ func (m *gateRun) patterns() []string {
 }
 
 // benchmarkFunc finds the functions of a test file that are benchmarks.
-var benchmarkFunc = regexp.MustCompile(`(?m)^func (Benchmark\w*)\(`)
+var benchmarkFunc = regexp.MustCompile(`(?m)^func\s+(Benchmark[\pL\pN_]*)\s*\(`)
 
 // folderFilter returns a function that reports whether a folder may have a matching benchmark. It searches the
 // source text, because building all test binaries takes minutes. It can return true without a match, but not
@@ -63,9 +65,9 @@ func (m *gateRun) folderFilter() func(dir string) (bool, error) {
 		if m.casesAreFixed() {
 			return true, nil
 		}
-		files, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
+		files, err := fs.Glob(os.DirFS(dir), "*_test.go") // dir may contain brackets
 		for _, file := range files {
-			text, err := os.ReadFile(file)
+			text, err := os.ReadFile(filepath.Join(dir, file))
 			if err != nil {
 				return false, err
 			}
@@ -127,23 +129,43 @@ func (m *gateRun) selectCases(ctx context.Context) error {
 	for _, name := range m.selected.Names {
 		m.cases = append(m.cases, gateCase{path.Join(m.moduleName(), name[0]), name[1]})
 	}
-	if m.selectsChanged {
-		if err := m.dropFailing(failed); err != nil {
-			return err
-		}
-		all := len(m.cases)
-		m.fitBudget()
-		m.printSelection(all)
-	} else if !fixed {
+	failing, err := m.leaveOutFailing(failed)
+	if err != nil {
+		return err
+	}
+	if !fixed {
 		m.fitRunLength()
+	}
+	if m.selectsChanged {
+		m.printSelection(failing)
 	}
 	if len(m.cases) == 0 && m.unchanged == 0 {
 		return m.noBenchmarkError()
 	}
 	for _, b := range m.cases {
-		m.series = append(m.series, m.seriesOf(b, has[0][b], has[1][b]))
+		s := gate.Series{Package: b.pkg, Benchmark: b.name, LeftOut: failing[b.pkg]}
+		if s.LeftOut == "" {
+			s = m.seriesOf(b, has[0][b], has[1][b])
+		}
+		m.series = append(m.series, s)
 	}
 	return m.readBands()
+}
+
+// checkPackages returns an error for a package of --packages that neither side has. The others would hide it.
+func (m *gateRun) checkPackages() error {
+	for _, pattern := range strings.Split(m.spec.packages, ",") {
+		var missing []string
+		for _, s := range m.sides {
+			if why := s.unlisted[pattern]; why != "" || s.dir == "" {
+				missing = append(missing, why)
+			}
+		}
+		if len(missing) == len(m.sides) && missing[0]+missing[1] != "" {
+			return fmt.Errorf("--packages %s: neither side has this package: %s", pattern, cmp.Or(missing[1], missing[0]))
+		}
+	}
+	return nil
 }
 
 // noBenchmarkError returns an error that explains which flags exclude all benchmarks.
@@ -224,9 +246,13 @@ func (m *gateRun) readBands() error {
 	return nil
 }
 
-// listBenchmarks runs a test binary to list its benchmarks that match bench. The names lack "Benchmark" and the processors.
+// skipLine finds the benchmarks that have skipped themselves.
+var skipLine = regexp.MustCompile(`(?m)^\s*--- SKIP: Benchmark(\S+)`)
+
+// listBenchmarks runs a test binary to list its benchmarks that match bench, and sets b.skipped. The names lack "Benchmark" and
+// the processors.
 func (b *testBinary) listBenchmarks(ctx context.Context, c *cli.Console, bench string, env []string) ([]string, error) {
-	args := []string{"-test.run=^$", "-test.bench=" + bench, "-test.benchtime=1x"}
+	args := []string{"-test.run=^$", "-test.bench=" + bench, "-test.benchtime=1x", "-test.v"} // only -v prints skips
 	cases, status, text, err := listCases(ctx, c.Program(b.dir, b.file), args, env)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("status %d:\n%s", status, lastLinesOf(text, 20))
@@ -237,13 +263,17 @@ func (b *testBinary) listBenchmarks(ctx context.Context, c *cli.Console, bench s
 		name := strings.TrimSuffix(x.name, processorSuffix())
 		names = append(names, strings.TrimPrefix(name, "Benchmark"))
 	}
+	b.skipped = nil
+	for _, f := range skipLine.FindAllStringSubmatch(text, -1) {
+		b.skipped = append(b.skipped, strings.TrimSuffix(f[1], processorSuffix()))
+	}
 	return names, err
 }
 
 // measurementKey returns a key that is equal for gates with the same measurements.
 func (m *gateRun) measurementKey() string {
 	sum := sha256.New()
-	fmt.Fprintln(sum, gate.Schema, "benchmem", m.spec.plan, m.spec.benchtime, m.spec.equal, m.spec.budget)
+	fmt.Fprintln(sum, gate.Schema, "benchmem", m.spec.plan, m.spec.benchtime, m.spec.equal, m.spec.budget, m.spec.thresholds.String())
 	for _, b := range m.cases {
 		fmt.Fprintln(sum, b.pkg, b.name)
 		for _, s := range m.sides {

@@ -24,7 +24,8 @@ type side struct {
 	dir        string // folder of its module; "" if it is a test binary
 	repository string // folder of the module's repository, or of the module if there is none
 	binaries   map[string]*testBinary
-	modules    []string // modules in the repository
+	unlisted   map[string]string // the error of go list for each pattern that names no package
+	modules    []string          // modules in the repository
 
 	checkedOut bool     // the gate has checked the tree out, and may modify it
 	env, flags []string // of the go command
@@ -42,6 +43,7 @@ type testBinary struct {
 	// the user has built.
 	sources map[string]string
 
+	skipped  []string          // benchmarks that skipped themselves when they were listed
 	linkArgs []string          // the linker's arguments; nil if they are unknown
 	shuffled [2]shuffledBinary // the latest layout as base and as head
 }

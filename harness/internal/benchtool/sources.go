@@ -22,13 +22,18 @@ func (s *side) listPackages(ctx context.Context, c *cli.Console, patterns []stri
 	if s.binaries != nil {
 		return nil // it is a test binary, or the same as the other side
 	}
-	s.binaries = map[string]*testBinary{}
-	text, err := s.goCommand(ctx, c, []string{"list", "-e", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}\t{{.Dir}}\t{{.Module.Path}}{{end}}"}, patterns)
+	s.binaries, s.unlisted = map[string]*testBinary{}, map[string]string{}
+	const format = "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}\t{{.Dir}}\t{{.Module.Path}}" +
+		"{{else if .Error}}{{range .Match}}{{.}}\t{{$.Error.Err}}\n{{end}}{{end}}"
+	text, err := s.goCommand(ctx, c, []string{"list", "-e", "-f", format}, patterns)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.title, err)
 	}
 	for line := range strings.Lines(text) {
 		f := strings.Split(strings.TrimSpace(line), "\t")
+		if len(f) == 2 {
+			s.unlisted[f[0]] = f[1]
+		}
 		if len(f) != 3 || !filepath.IsAbs(f[1]) {
 			continue // a message of the go command, for example about a download
 		}

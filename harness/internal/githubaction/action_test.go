@@ -170,11 +170,13 @@ func TestActionJudgesAPullRequest(t *testing.T) {
 	j.commit(2, 1000)
 	j.git("update-ref", "refs/remotes/origin/main", "HEAD")
 	j.commit(3, 1300)
-	log, summary, outputs, status := j.run(map[string]string{"benchtime": "100x", "budget": "10s", "layouts": "1"}, pull...)
+	log, summary, outputs, status := j.run(map[string]string{
+		"benchtime": "100x", "budget": "10s", "layouts": "1", "threshold": "Fill ns/op=20%\n\n allocs/op=0%\r\n", "accept": "Fill B/op it's a checksum",
+	}, pull...)
 	require.Equal(t, 1, status, log)
 	require.Contains(t, log, "\n::error title=benchgate,file=work_test.go::allocs/op of Fill (example.com/tiny): 2 to 3, +50.0 %25\n")
 	require.Contains(t, log, "\n::warning title=benchgate,file=work_test.go::ns/op of Fill (example.com/tiny): 1 us to 1.3 us, +30.0 %25\n")
-	require.Contains(t, summary, "## Performance gate: 3 regressed\n")
+	require.Contains(t, summary, "## Performance gate: 1 regressed; warnings for 1 of the times and rates\n")
 	require.Contains(t, summary, "\nTimes only warn here")
 	require.Equal(t, "1", outputs["status"])
 	for _, file := range []string{outputs["summary"], outputs["folder"] + "/gate.json", outputs["folder"] + "/head.txt"} {

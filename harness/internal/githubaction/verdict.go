@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
@@ -19,28 +20,31 @@ type verdict struct {
 	timesWarned      bool
 }
 
-// judge records each regressed, unconfirmed, invalid or missing row that no commit accepts. It is an error that fails
-// the job if failOn is "all", or if failOn is "counters" and a counter has regressed. Otherwise it is a warning.
+// judge records each regressed, unconfirmed, invalid or missing row that is not accepted, and what was left out. The gate has
+// marked the times that only warn. With failOn "counters" the other rows fail the job if they have regressed or were left out,
+// and with "all" in any case.
 func (v *verdict) judge(r *gate.Record) {
 	if len(r.Changed) == 1 {
 		v.file = v.prefix + r.Changed[0]
 	}
+	add := func(text string, fails bool) {
+		if !fails || v.failOn == "never" {
+			v.warnings = append(v.warnings, text)
+			return
+		}
+		v.errors, v.status = append(v.errors, text), r.Status
+	}
+	// One annotation counts the rows that were left out. It comes first, since GitHub shows few.
+	if slices.ContainsFunc(r.Rows, func(row *gate.Row) bool { return row.LeftOut && row.Accepted == "" }) {
+		add(strings.Join(r.Coverage.Gaps(), "; "), slices.ContainsFunc(r.Rows, func(row *gate.Row) bool { return row.LeftOut && row.Accepted == "" && !row.Warning }))
+	}
 	for _, row := range r.Rows {
-		fails := row.Verdict == gate.Regress || row.Verdict == gate.Gone || row.Verdict == gate.Invalid || row.Unconfirmed
-		switch {
-		case !fails || row.Accepted != "":
-		case v.failOn == "all", v.failOn == "counters" && row.Verdict == gate.Regress && isCounter(row):
-			v.errors = append(v.errors, describeRow(row))
-			v.status = r.Status
-		default:
-			v.warnings = append(v.warnings, describeRow(row))
-			v.timesWarned = v.timesWarned || v.failOn == "counters" && row.Verdict == gate.Regress
+		if row.Accepted == "" && (row.Verdict == gate.Regress || row.Verdict == gate.Gone || row.Verdict == gate.Invalid || row.Unconfirmed) {
+			add(describeRow(row), !row.Warning && (v.failOn == "all" || row.Verdict == gate.Regress))
+			v.timesWarned = v.timesWarned || row.Warning && row.Verdict == gate.Regress
 		}
 	}
 }
-
-// isCounter reports whether a row has a quantity that hardly depends on the machine.
-func isCounter(row *gate.Row) bool { return row.Class == gate.Counter || row.Class == gate.Exact }
 
 // describeRow describes a row that is worse or inconclusive.
 func describeRow(row *gate.Row) string {

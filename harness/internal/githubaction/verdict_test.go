@@ -17,6 +17,9 @@ import (
 func TestVerdictsThatFailAJob(t *testing.T) {
 	counter := &gate.Row{Benchmark: "A", Unit: "allocs/op", Class: gate.Counter, Verdict: gate.Regress, Pairs: 6, Base: 1, Head: 2, Effect: 1}
 	slower := &gate.Row{Benchmark: "A", Unit: "ns/op", Class: gate.Time, Verdict: gate.Regress, Pairs: 6, Base: 100, Head: 200, Effect: 1}
+	warned := &gate.Row{Benchmark: "A", Unit: "ns/op", Class: gate.Time, Verdict: gate.Regress, Warning: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
+	leftOut := &gate.Row{Benchmark: "D", Verdict: gate.Inconclusive, LeftOut: true}
+	untimed := &gate.Row{Benchmark: "E", Unit: "ns/op", Class: gate.Time, Verdict: gate.Inconclusive, LeftOut: true, Warning: true, Pairs: 1}
 	perhaps := &gate.Row{Benchmark: "A", Unit: "B/op", Class: gate.Counter, Verdict: gate.Inconclusive, Unconfirmed: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
 	gone := &gate.Row{Benchmark: "B", Verdict: gate.Gone}
 	accepted := &gate.Row{Benchmark: "A", Unit: "allocs/op", Class: gate.Counter, Verdict: gate.Regress, Accepted: "a checksum is worth it", Pairs: 6}
@@ -28,20 +31,26 @@ func TestVerdictsThatFailAJob(t *testing.T) {
 		status           int
 		errors, warnings int
 	}{
-		{"counters", cli.StatusMiss, []*gate.Row{counter, slower, perhaps, gone, fine}, cli.StatusMiss, 1, 3},
-		{"counters", cli.StatusMiss, []*gate.Row{slower, fine}, cli.StatusOK, 0, 1},
+		{"counters", cli.StatusMiss, []*gate.Row{counter, warned, perhaps, gone, fine}, cli.StatusMiss, 1, 3},
+		{"counters", cli.StatusOK, []*gate.Row{warned, fine}, cli.StatusOK, 0, 1},
 		{"counters", cli.StatusMissing, []*gate.Row{perhaps, gone}, cli.StatusOK, 0, 2},
 		{"all", cli.StatusMiss, []*gate.Row{slower, fine}, cli.StatusMiss, 1, 0},
 		{"all", cli.StatusMissing, []*gate.Row{perhaps, gone}, cli.StatusMissing, 2, 0},
 		{"never", cli.StatusMiss, []*gate.Row{counter, slower}, cli.StatusOK, 0, 2},
 		{"all", cli.StatusOK, []*gate.Row{accepted}, cli.StatusOK, 0, 0},
-		{"counters", cli.StatusMiss, []*gate.Row{accepted, slower}, cli.StatusOK, 0, 1},
+		{"counters", cli.StatusOK, []*gate.Row{accepted, warned}, cli.StatusOK, 0, 1},
+		{"counters", cli.StatusOK, []*gate.Row{untimed}, cli.StatusOK, 0, 1},
+		{"counters", cli.StatusMissing, []*gate.Row{leftOut, untimed}, cli.StatusMissing, 1, 0},
+		{"never", cli.StatusMissing, []*gate.Row{leftOut}, cli.StatusOK, 0, 1},
 	} {
 		v := verdict{failOn: c.failOn}
-		v.judge(&gate.Record{Status: c.gate, Rows: c.rows})
+		v.judge(&gate.Record{Status: c.gate, Rows: c.rows, Coverage: gate.CoverageOf(c.rows)})
 		require.Equal(t, c.status, v.status, c)
 		require.Len(t, v.errors, c.errors, c)
 		require.Len(t, v.warnings, c.warnings, c)
+		if c.rows[0] == leftOut {
+			require.Regexp(t, `::1 of \d benchmarks? left out`, v.annotations()[0])
+		}
 	}
 }
 
