@@ -1,7 +1,7 @@
 // Package falsealarms measures the false alarm rate and the power of regression detectors against a known truth: runs
 // of one binary stand for two versions, one of which is slowed by a known factor.
 //
-// It has tests only. One prints the table of docs/falsealarms.md and checks that page:
+// It has tests only. Two print the tables of docs/falsealarms.md and check that page:
 //
 //	go test -run=FalseAlarms -v ./harness/internal/falsealarms
 //
@@ -9,4 +9,8 @@
 // file, or creates it:
 //
 //	go test -run=Measure -v -timeout=1h ./harness/internal/falsealarms -measure=18m
+//
+// A second study compares two real versions whose measured code has only moved. This measures it again:
+//
+//	go test -run=MeasureMoved -timeout=1h ./harness/internal/falsealarms -moved=288
 package falsealarms

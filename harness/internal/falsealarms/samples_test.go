@@ -34,7 +34,7 @@ func TestMeasure(t *testing.T) {
 	require.NoError(t, err)
 	var text strings.Builder
 	if _, err := os.Stat(samplesFile); err == nil {
-		text.WriteString(readText(t))
+		text.WriteString(readText(t, samplesFile))
 	}
 	start, rounds := time.Now(), 0
 	for ; time.Since(start) < *measureFor; rounds++ {
@@ -55,11 +55,16 @@ func TestMeasure(t *testing.T) {
 		text.WriteByte('\n')
 	}
 	t.Logf("%d rounds", rounds)
-	f, err := os.Create(samplesFile)
+	writeText(t, samplesFile, text.String())
+}
+
+func writeText(t *testing.T, file, text string) {
+	t.Helper()
+	f, err := os.Create(file)
 	require.NoError(t, err)
 	z, err := gzip.NewWriterLevel(f, gzip.BestCompression)
 	require.NoError(t, err)
-	_, err = z.Write([]byte(text.String()))
+	_, err = z.Write([]byte(text))
 	require.NoError(t, err)
 	require.NoError(t, z.Close())
 	require.NoError(t, f.Close())
@@ -78,9 +83,9 @@ func TestRound(t *testing.T) {
 	}
 }
 
-func readText(t *testing.T) string {
+func readText(t *testing.T, file string) string {
 	t.Helper()
-	f, err := os.Open(samplesFile)
+	f, err := os.Open(file)
 	require.NoError(t, err)
 	defer f.Close()
 	z, err := gzip.NewReader(f)
@@ -97,10 +102,10 @@ type samples struct {
 	times   [][]float64 // of each name
 }
 
-func readSamples(t *testing.T) *samples {
+func readSamples(t *testing.T, file string) *samples {
 	t.Helper()
 	s := &samples{}
-	for line := range strings.Lines(readText(t)) {
+	for line := range strings.Lines(readText(t, file)) {
 		words := strings.Fields(line)
 		switch {
 		case words[0] == "#":

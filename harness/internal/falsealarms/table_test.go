@@ -28,7 +28,7 @@ var changes = []float64{1, 1.05, 1.1, 1.2}
 
 // TestFalseAlarms prints how often each rule says that a version is slower, and compares it with the page.
 func TestFalseAlarms(t *testing.T) {
-	s := readSamples(t)
+	s := readSamples(t, samplesFile)
 	each := comparisons / len(s.names)
 	alarms, suites := count(s, each)
 	table := fmt.Sprintf("| says that the new version is slower | any of %d, no change | no change | +5 %% | +10 %% | +20 %% |\n|---|--:|--:|--:|--:|--:|\n", len(s.names))
@@ -52,9 +52,14 @@ func TestFalseAlarms(t *testing.T) {
 		table += "\n"
 	}
 	t.Logf("%s\n\n%s", s.machine, table)
-	if *seed != 1 {
-		return
+	if *seed == 1 {
+		requireOnPage(t, table)
 	}
+}
+
+// requireOnPage requires that the page has every line of a table.
+func requireOnPage(t *testing.T, table string) {
+	t.Helper()
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	for line := range strings.Lines(table) {

@@ -1,0 +1,5 @@
+//go:build grown
+
+package main
+
+const grown = true
