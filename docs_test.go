@@ -1,14 +1,18 @@
 package phantomdb_test
 
 import (
+	"go/ast"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness"
 )
 
 var (
@@ -46,6 +50,38 @@ func TestDocumentationLinks(t *testing.T) {
 		}
 	}
 	require.Greater(t, seen, 50)
+}
+
+// docs/benchmarks.md names each benchmark of the database in a row with its package.
+func TestBenchmarksAreDocumented(t *testing.T) {
+	rows := strings.Split(read(t, "docs/benchmarks.md"), "\n")
+	for _, s := range parseTree(t) {
+		if layer := mustLayerOf(s.dir); layer == "harness" || s.role() == code {
+			continue
+		}
+		pkg := "`" + s.dir + "`"
+		if s.dir == "." {
+			pkg = "the root"
+		}
+		for _, d := range s.file.Decls {
+			f, ok := d.(*ast.FuncDecl)
+			if !ok || f.Recv != nil || !strings.HasPrefix(f.Name.Name, "Benchmark") {
+				continue
+			}
+			name := "`" + strings.TrimPrefix(f.Name.Name, "Benchmark") + "`"
+			if !slices.ContainsFunc(rows, func(row string) bool { return strings.Contains(row, pkg) && strings.Contains(row, name) }) {
+				t.Errorf("docs/benchmarks.md has no row with %s and %s", pkg, name)
+			}
+		}
+	}
+}
+
+// docs/benchmarks.md names each variable of the harness.
+func TestVariablesAreDocumented(t *testing.T) {
+	page := read(t, "docs/benchmarks.md")
+	for _, s := range harness.Settings() {
+		require.Contains(t, page, "`PHANTOM_"+strings.ToUpper(strings.ReplaceAll(s.Name, "-", "_"))+"`")
+	}
 }
 
 func read(t *testing.T, file string) string {

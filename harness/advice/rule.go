@@ -106,7 +106,7 @@ func keyValue(name string, value any) results.Key {
 var rules = []Rule{
 	{
 		"cpu", "The processors are busy", "The process kept nearly all its processors busy, so the CPU time per operation limits throughput.",
-		"Make the functions below cheaper, or give the process more processors.", adviseProcessorUse,
+		"Make the hottest functions cheaper, or give the process more processors.", adviseProcessorUse,
 	},
 	{
 		"sync", "Operations wait for the disk", "A durable operation needs at least one sync, which is a large part of its latency.",

@@ -83,7 +83,7 @@ func benchVirtual(b *testing.B, s spec) {
 	harness.Begin(b)
 	s.Virtual, s.Seed, s.Warm, s.Span = true, harness.Seed(), warmTime, measureTime/time.Duration(s.Nodes)
 	if harness.Quick() {
-		s.Span /= 10
+		s.Span = max(s.Span/10, warmTime/2) // some transactions of each client, or the loads of nodes differ by chance
 	}
 	var all outcome
 	for b.Loop() {

@@ -1,6 +1,7 @@
 // Command phantom runs the benchmarks of PhantomDB, judges their results, and runs
 // nodes of a database.
 //
+//	go tool phantom validate             # the five suites, judged by the eleven baselines
 //	go tool phantom run                  # the quick suite, with progress and a table
 //	go tool phantom check results.txt    # against levels, bands and scaling
 //	go tool phantom compare old.txt new.txt # compare the results of two versions

@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/benchtool"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/loadtool"
+	"github.com/phantomdb/phantomdb/harness/internal/validate"
 )
 
 func main() {
@@ -24,13 +25,14 @@ func execute(c *cli.Console) int {
 func commandLine() *cli.CommandLine {
 	return &cli.CommandLine{
 		About: "phantom runs nodes of PhantomDB, and its benchmarks.",
-		Start: `  {program} serve --data DIR     start a node
+		Start: `  {program} validate             measure PhantomDB against its baselines
+  {program} serve --data DIR     start a node
   {program} sql                  connect to it
   {program} run                  run the quick benchmark suite, in minutes
   {program} check FILE           judge the results file of that run
   {program} COMMAND -h           what a command does, with examples
 `,
-		Commands: append(benchtool.Commands(), serveCommand(), upgradeCommand(), removeCommand(), probeCommand(),
+		Commands: append(append([]*cli.Command{validate.Command()}, benchtool.Commands()...), serveCommand(), upgradeCommand(), removeCommand(), probeCommand(),
 			cli.StopOnHangup(loadtool.Command(startLoadCluster)), cli.StopOnHangup(loadtool.VersusCommand(localServers)),
 			sqlCommand(), backupCommand(), restoreCommand(), repairCommand(), userCommand(), certCommand(), versionCommand()),
 	}

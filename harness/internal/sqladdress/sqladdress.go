@@ -3,7 +3,9 @@ package sqladdress
 import (
 	"fmt"
 	"net"
+	"net/url"
 	"os/user"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -12,11 +14,8 @@ import (
 
 // Parse parses an address: host and port, a URL, or keywords such as host=db1 port=5432.
 func Parse(address string) (*pgconn.Config, error) {
-	if !strings.Contains(address, "://") && !strings.Contains(address, "=") {
-		if !strings.Contains(address, "/") {
-			address += "/"
-		}
-		address = "postgres://" + address
+	if !strings.Contains(address, "=") {
+		address = URL(address)
 	}
 	config, err := pgconn.ParseConfig(address)
 	if err != nil {
@@ -28,6 +27,29 @@ func Parse(address string) (*pgconn.Config, error) {
 		}
 	}
 	return config, nil
+}
+
+// keyword matches a keyword with its value, which may be quoted, and escaped a character after a backslash.
+var keyword, escaped = regexp.MustCompile(`(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|\S*)`), regexp.MustCompile(`\\(.)`)
+
+// URL returns an address that Parse accepts as a URL without spaces.
+func URL(address string) string {
+	switch {
+	case strings.Contains(address, "://"):
+		return strings.ReplaceAll(address, " ", "%20")
+	case strings.Contains(address, "="):
+		values := url.Values{}
+		for _, m := range keyword.FindAllStringSubmatch(address, -1) {
+			if strings.HasPrefix(m[2], "'") {
+				m[2] = strings.TrimSuffix(m[2][1:], "'")
+			}
+			values.Set(m[1], escaped.ReplaceAllString(m[2], "$1"))
+		}
+		return "postgres:///?" + strings.ReplaceAll(values.Encode(), "+", "%20")
+	case !strings.Contains(address, "/"):
+		address += "/"
+	}
+	return "postgres://" + address
 }
 
 // ParseNode parses an address that must name a single node. program is the default application_name.
