@@ -202,8 +202,9 @@ func TestModesKeepTheirBudgets(t *testing.T) {
 	defer f.Close()
 	chosen, err := gate.ReadCases(f)
 	require.NoError(t, err)
-	require.Equal(t, []string{"PHANTOM_NODES=3"}, chosen.Environment)
-	require.LessOrEqual(t, len(chosen.Names), 10)
+	require.Equal(t, []string{"PHANTOM_NODES=3", "PHANTOM_MATRIX=full"}, chosen.Environment)
+	require.LessOrEqual(t, len(chosen.Names), 14)
+	cases = modes[fullMatrix]
 	for _, name := range chosen.Names {
 		full := path.Join(module, name[0]) + " " + name[1]
 		if cases[full] == "" {

@@ -209,6 +209,28 @@ func TestTrendIsFetchedOrTheRunFails(t *testing.T) {
 	require.Error(t, err, out)
 }
 
+// The paired gate accepts the rise of a counter only for the mix, the nodes and the unit whose budget has a reason.
+func TestBudgetReasonsReachTheGate(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil || runtime.GOOS == "windows" {
+		t.Skip("this test runs a script")
+	}
+	file := filepath.Join(t.TempDir(), "budgets.txt")
+	require.NoError(t, os.WriteFile(file, []byte(`# tpcb-like/nodes=1/serializable allocs 9 8 a comment
+tpcb-like/nodes=1/serializable               allocs    100  99  a checksum   is worth it
+tpcb-like/nodes=1/serializable               bytes     100  99
+tpcb-like/nodes=1/serializable               syncs       1   2  an old reason
+select-by-key/simple/nodes=3/read-committed  messages    3   2  a lease check
+insert/nodes=1/serializable                  allocs      9   8  no mix has it
+`), 0o666))
+	out, err := exec.CommandContext(t.Context(), bash, "-euc", `. .ci/lib.sh; budget_reasons "$0"`, file).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Equal(t, `--accept=Wire/mix=tpcb-like/* mallocs/op a checksum is worth it
+--accept=Counters/nodes=3/mix=select-only/* msgs/op a lease check
+--accept=Counters/nodes=3/mix=select-only/* wire-B/op a lease check
+`, string(out))
+}
+
 // go test passes if -run or -bench matches nothing, so a renamed test would silently drop out of a script.
 func TestScriptsNameExistingTests(t *testing.T) {
 	declared := map[string]bool{}

@@ -187,6 +187,24 @@ released_source() {
 	printf '%s\n' "$kept/source"
 }
 
+# budget_reasons [FILE] prints arguments for gate, one on each line, that accept a rise of a wire mix's counter if the
+# budget of the same statements, nodes and counter has a reason.
+budget_reasons() {
+	awk 'BEGIN {
+		mix["select-by-key"] = "select-only"; mix["tpcb-like"] = "tpcb-like"
+		benchmark["nodes=1"] = "Wire"; benchmark["nodes=3"] = "Counters/nodes=3"
+		units["allocs"] = "mallocs/op"; units["bytes"] = "B/op"; units["syncs"] = "fsyncs/op"; units["messages"] = "msgs/op wire-B/op"
+	}
+	!/^#/ && NF > 4 && $3 > $4 {
+		parts = split($1, path, "/")
+		reason = $5
+		for (i = 6; i <= NF; i++) reason = reason " " $i
+		if (!(path[1] in mix) || !($2 in units)) next
+		n = split(units[$2], unit, " ")
+		for (i = 1; i <= n; i++) printf "--accept=%s/mix=%s/* %s %s\n", benchmark[path[parts - 1]], mix[path[1]], unit[i], reason
+	}' "${1:-testdata/budgets.txt}"
+}
+
 # fetch_trend REMOTE updates the branch trend. It fails if it cannot determine whether the branch exists: without it
 # the history would start over.
 fetch_trend() {

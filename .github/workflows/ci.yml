@@ -44,6 +44,19 @@ jobs:
           check-latest: true
       - run: .ci/races
 
+  install:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+        with:
+          go-version: '1.26.x'
+          check-latest: true
+      - run: .ci/install --suites
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
