@@ -118,7 +118,7 @@ func TestBisectOfRevisions(t *testing.T) {
 		return status, err
 	}, cli.ExecProgram}
 	dir := t.TempDir()
-	out, errs, status := x.bisect(t.Context(), r.hashes["first"], "--bench=Work", "--unit=allocs/op", "--benchtime=100x", "--out", dir)
+	out, errs, status := x.bisect(t.Context(), r.hashes["first"], "--bench=Work", "--unit=allocs/op", "--benchtime=20000x", "--out", dir)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	for _, want := range []string{
 		"example.com/tiny Work allocs/op: 10 to 14, +40.0 %\n  worse: {notes}..{mended}, 2 commits that cannot be measured one by one\n" +
@@ -237,6 +237,7 @@ func TestBisectFindsWhatRegressed(t *testing.T) {
 
 	out, errs, status = f.bench().bisect(t.Context(), r.hashes["first"])
 	require.Equal(t, cli.StatusMiss, status, errs)
+	require.Less(t, f.runs, 250, "the ends do not get all pairs that the gate has time for")
 	for _, want := range []string{
 		"Work allocs/op: 200 to 201, +0.5 %\n  worse: {one allocation} one allocation\n",
 		"{renamed} lacks the benchmark\n",
@@ -278,6 +279,15 @@ func TestBisectOfDivergedEnds(t *testing.T) {
 	require.Zero(t, status, out)
 	out, _, status = x.bisect(t.Context(), append(only, "release", "--threshold=allocs/op=20%")...)
 	require.Zero(t, status, out)
+}
+
+func TestBisectWithoutTimePassesNothing(t *testing.T) {
+	r := newCostRepository(t)
+	r.commit("slow", "slow.cost", "300 0")
+	out, errs, status := (&costs{}).bench().bisect(t.Context(), "HEAD~1", "--budget=1ns")
+	require.Equal(t, cli.StatusMissing, status, errs)
+	require.Equal(t, "the ends are not compared yet\n--budget 1ns is used up: the same command continues the search\n", out)
+	noTrees(t)
 }
 
 func TestBisectRefusesBadInput(t *testing.T) {

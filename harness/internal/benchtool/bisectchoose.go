@@ -3,7 +3,6 @@ package benchtool
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -32,7 +31,10 @@ func (b *bisection) chooseQuantities() (list []*bisectedQuantity, err error) {
 			b.noteUncompared(&s)
 			continue
 		}
-		units := slices.Sorted(maps.Keys(s.Screen[0].Head))
+		if s.LeftOut != "" {
+			b.record.Uncompared = append(b.record.Uncompared, fmt.Sprintf("%s %s: no time for its times: --bench chooses it", shortPackage(s.Package), s.Benchmark))
+		}
+		units := b.ends.reportedUnits(gateCase{s.Package, s.Benchmark})
 		for _, unit := range units {
 			all = append(all, threshold.Quantity{Package: s.Package, Benchmark: s.Benchmark, Unit: unit, Reported: units})
 		}
@@ -41,7 +43,7 @@ func (b *bisection) chooseQuantities() (list []*bisectedQuantity, err error) {
 				continue
 			}
 			b.record.compared++
-			if q := b.quantityOf(r, units); b.mayHaveRegressed(r, q.options) {
+			if q := b.newQuantity(r); b.mayHaveRegressed(r, q.options) {
 				list = append(list, q)
 			}
 		}
@@ -55,7 +57,12 @@ func (b *bisection) chooseQuantities() (list []*bisectedQuantity, err error) {
 	slices.SortStableFunc(list, func(x, y *bisectedQuantity) int {
 		return cmp.Or(x.searchGroup()-y.searchGroup(), cmp.Compare(y.certainty, x.certainty))
 	})
-	return list, b.spec.thresholds.Check(all)
+	// A job has the same thresholds whichever benchmarks differ.
+	if err = b.spec.thresholds.Check(all); err != nil && (b.ends.unchanged > 0 || slices.ContainsFunc(b.ends.seriesWithPairs(), func(s gate.Series) bool { return len(s.Screen) == 0 })) {
+		b.ends.addRemark("%v; it may apply to a benchmark that has not run", err)
+		return list, nil
+	}
+	return list, err
 }
 
 // noteUncompared records why a benchmark has no pairs. A new benchmark has not regressed; any other may have.
@@ -104,10 +111,10 @@ func judgeOneUnit(s gate.Series, unit string) *gate.Row {
 	return r
 }
 
-// quantityOf returns the quantity of a row, with the options of its search. units are all that its benchmark reports.
-func (b *bisection) quantityOf(r *gate.Row, units []string) *bisectedQuantity {
+// newQuantity returns the quantity of a row, with the options of its search.
+func (b *bisection) newQuantity(r *gate.Row) *bisectedQuantity {
 	o := bisect.Options{Counter: r.Class.IsCount(), HigherIsBetter: r.Class == gate.Rate, Threshold: float64(r.Floor)}
-	if share, ok := b.spec.thresholds.Lookup(threshold.Quantity{Package: r.Package, Benchmark: r.Benchmark, Unit: r.Unit, Reported: units}); ok {
+	if share, ok := b.spec.thresholds.Lookup(b.ends.quantityOf(r)); ok {
 		o.Threshold = share
 	} else if r.Unit == "allocs/op" || r.Unit == "mallocs/op" {
 		o.Resolution = allocationResolution
@@ -135,6 +142,8 @@ func worsening(r *gate.Row) (least, center, most float64) {
 func (b *bisection) mayHaveRegressed(r *gate.Row, o bisect.Options) bool {
 	_, center, most := worsening(r)
 	switch named := b.ends.spec.bench != ""; {
+	case r.LeftOut && !o.Counter:
+		return center > suspectSlowdown
 	case named && b.spec.unit != "", center > o.Threshold:
 		return true
 	case o.Counter:

@@ -45,7 +45,7 @@ func (b *bisection) run(ctx context.Context) error {
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}
-	if _, err := b.ends.screenCases(ctx); err != nil {
+	if err := b.screenEnds(ctx); err != nil {
 		return err
 	}
 	list, err := b.chooseQuantities()
@@ -106,6 +106,24 @@ func (b *bisection) prepare(ctx context.Context) (err error) {
 	b.builds = newCommitBuilds(m, b.store)
 	err = b.builds.buildEnds(ctx, good, bad)
 	m.measuringSince = time.Now()
+	return err
+}
+
+// screenEnds measures the gate's first pairs. A gate that selects the benchmarks itself would fill its budget with pairs,
+// and the search needs that time.
+func (b *bisection) screenEnds(ctx context.Context) error {
+	m := b.ends
+	if m.spec.budget > 0 && m.journal.plan() == nil {
+		plan, err := m.planBudget(ctx, m.spec.plan)
+		if err != nil {
+			return err
+		}
+		plan.Screen = min(plan.Screen, m.spec.plan.Screen)
+		if err := m.journal.appendLine(&journalLine{Plan: &plan}); err != nil {
+			return err
+		}
+	}
+	_, err := m.screenCases(ctx)
 	return err
 }
 
