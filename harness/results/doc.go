@@ -15,10 +15,10 @@
 //     of the run agree.
 //   - Samples, rows and problems come in the order of the text, that of several
 //     packages under go test -json one package after the other.
-//   - A file larger than MaxFileBytes is refused, so memory is bounded by the
-//     number of files.
+//   - Reading streams: memory grows with the results, and not with the text around them. A Set has a Sample for each
+//     result, and so refuses a file larger than MaxFileBytes. A Table has little more than the values.
 //
 // # Concurrency
 //
-// A Set does not change once Read has returned it.
+// A Set or a Table does not change once it is read.
 package results

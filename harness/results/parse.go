@@ -1,10 +1,14 @@
 package results
 
 import (
+	"cmp"
+	"io"
+	"iter"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
+	"unique"
 
 	"golang.org/x/perf/benchfmt"
 
@@ -18,54 +22,40 @@ const invalidUnit = "invalid"
 // longestLine is the longest line that benchfmt reads.
 const longestLine = 60 << 10
 
-// A parser reads one file. Lines are numbered from 1 in the order of benchtext, which differs from the
-// file if several sources are mixed in it.
+// maxSyntaxProblems bounds the malformed lines of a file that are reported one by one.
+const maxSyntaxProblems = 1000
+
+// A parser reads one file line by line, in the order of benchtext, which differs from the file if several sources are
+// mixed in it.
 type parser struct {
-	set     *Set
-	file    string
-	lines   []benchtext.Line
-	samples map[int]*Sample // by line
-	parsed  map[int]bool    // lines that became a sample or a problem
-	names   []*printedName  // of the samples, in their order
-	fences  []int           // the first and last lines of Markdown code blocks
+	table *Table
+	rows  *rowBuilder
 
-	compared bool // the file has output of benchcmp
+	line     benchtext.Line // the current one
+	parsed   bool           // it became a sample or a problem
+	previous string
+
+	output packageOutput
+	bare   *bareName // the last one, until it is explained
+	fences int       // the number of first and last lines of Markdown code blocks so far
+	clues  emptyClues
+
+	// Buffers of addSample.
+	record record
+	shape  shape
+
+	malformed int       // the number of Syntax problems
+	compared  bool      // the file has output of benchcmp
+	machines  []*Sample // the machine and position of the first sample of each shape
 }
 
-// A printedName is the name on a sample's line, which can end in the number of processors.
-type printedName struct {
-	sample *Sample
-	name   string
-	run    int // counts the runs of packages in the file
-}
-
-// addProblem adds a problem. Line 0 means the whole file.
-func (p *parser) addProblem(kind Kind, line int, format string, args ...any) {
-	if line > 0 {
-		line = p.lines[line-1].Number
-	}
-	p.set.addProblem(kind, p.file, line, format, args...)
-}
-
-// text returns a line.
-func (p *parser) text(line int) string { return p.lines[line-1].Text }
-
-// parseResults adds the file's result lines to the set as samples, its Unit lines as unit metadata, and malformed
-// lines as problems.
-func (p *parser) parseResults() {
-	var text strings.Builder
-	for i, line := range p.lines {
-		if len(line.Text) > longestLine {
-			if strings.HasPrefix(line.Text, "Benchmark") {
-				p.parsed[i+1] = true
-				p.addProblem(Syntax, i+1, "a line of %d bytes, %q: expected a result", len(line.Text), truncate(line.Text))
-			}
-			line.Text = ""
-		}
-		text.WriteString(line.Text)
-		text.WriteByte('\n')
-	}
-	r := benchfmt.NewReader(strings.NewReader(text.String()), p.file)
+// parse reads a file into an empty table. It returns an error if the file is not text or cannot be read.
+func (t *Table) parse(file *boundedReader) error {
+	p := &parser{table: t, rows: newRowBuilder(t)}
+	var err error
+	next, stop := iter.Pull(func(yield func(benchtext.Line) bool) { err = benchtext.Scan(file, yield) })
+	defer stop()
+	r := benchfmt.NewReader(&lineFeed{parser: p, next: next}, t.File)
 	for r.Scan() {
 		switch rec := r.Result().(type) {
 		case *benchfmt.SyntaxError:
@@ -74,36 +64,101 @@ func (p *parser) parseResults() {
 			p.addSample(rec)
 		}
 	}
-	if err := r.Err(); err != nil {
-		p.addProblem(Syntax, 0, "%v: expected shorter lines", err)
+	if err = cmp.Or(err, r.Err()); err != nil {
+		return err
 	}
-	if p.set.units == nil {
-		p.set.units = benchfmt.UnitMetadataMap{}
-	}
-	for key, u := range r.Units() {
-		if p.set.units[key] == nil {
-			p.set.units[key] = u
+	t.set.units = r.Units()
+	p.finish(!file.hasText)
+	return nil
+}
+
+// A lineFeed gives benchfmt one line at a time. Benchfmt only reads when it has returned the records of all earlier
+// lines, so the parser sees records and other lines in the order of the text.
+type lineFeed struct {
+	*parser
+	next   func() (benchtext.Line, bool)
+	unread strings.Reader
+}
+
+// formatLines are the beginnings of the lines that benchfmt gets. It would keep every log line of the form "key: value".
+var formatLines = []string{"Benchmark", "Unit", "pkg:", "goos:", "goarch:", "cpu:", "phantom-mode:", "phantom-fs:"}
+
+func (f *lineFeed) Read(b []byte) (int, error) {
+	for f.unread.Len() == 0 {
+		if !f.parsed && f.line.Text != "" {
+			f.parseMessage()
+		}
+		f.previous, f.parsed = f.line.Text, false
+		var more bool
+		if f.line, more = f.next(); !more {
+			return 0, io.EOF
+		}
+		text := f.line.Text
+		f.followBareName(text)
+		switch {
+		case len(text) > longestLine && strings.HasPrefix(text, "Benchmark"):
+			f.parsed = true
+			f.addProblem(Syntax, f.line.Number, "a line of more than %d KiB, %q: expected a result", longestLine>>10, truncate(text))
+		case len(text) <= longestLine && slices.ContainsFunc(formatLines, func(begin string) bool { return strings.HasPrefix(text, begin) }):
+			f.unread.Reset(text + "\n")
 		}
 	}
+	return f.unread.Read(b)
+}
+
+// finish ends the last run, and records the problems of the whole file. blank says that it has only white space.
+func (p *parser) finish(blank bool) {
+	t := p.table
+	p.reportBareName()
+	p.checkEnd()
+	p.rows.endRun()
+	if more := p.malformed - maxSyntaxProblems; more > 0 {
+		t.Problems = append(t.Problems, newProblem(Syntax, t.File, 0, "%s: expected results", countText(more, "more malformed line")))
+	}
+	if p.rows.repeated != nil {
+		t.Problems = append(t.Problems, *p.rows.repeated)
+	}
+	if t.samples == 0 {
+		p.addProblem(Empty, 0, "no benchmark results: %s", p.clues.why(blank))
+		return
+	}
+	machines := Set{Samples: p.machines}
+	machines.checkMachines()
+	t.Machine, t.Problems = p.machines[0].Machine, append(t.Problems, machines.Problems...)
+}
+
+// addProblem adds a problem. Line 0 means the whole file.
+func (p *parser) addProblem(kind Kind, line int, format string, args ...any) {
+	p.insertProblem(len(p.table.Problems), newProblem(kind, p.table.File, line, format, args...))
+}
+
+// insertProblem adds a problem at a position in the list, or only counts it if it is one malformed line too many.
+func (p *parser) insertProblem(position int, problem Problem) {
+	if problem.Kind == Syntax {
+		if p.malformed++; p.malformed > maxSyntaxProblems {
+			return
+		}
+	}
+	p.table.Problems = slices.Insert(p.table.Problems, position, problem)
 }
 
 // reportMalformed reports a line that looks like a result but is not valid.
 func (p *parser) reportMalformed(e *benchfmt.SyntaxError) {
-	p.parsed[e.Line] = true
+	p.parsed = true
 	switch {
-	case strings.HasPrefix(p.text(e.Line), "Unit"):
-		p.addProblem(Syntax, e.Line, "%s: expected a line such as \"Unit req/s better=higher\", once for each unit", e.Msg)
-	case p.lines[e.Line-1].Cut:
-		p.reportTruncated(e.Line)
-	case !p.failedInSample(e.Line):
-		p.addProblem(Syntax, e.Line, "%s: expected a name, a number of iterations, and pairs of value and unit", e.Msg)
+	case strings.HasPrefix(p.line.Text, "Unit"):
+		p.addProblem(Syntax, p.line.Number, "%s: expected a line such as \"Unit req/s better=higher\", once for each unit", e.Msg)
+	case p.line.Cut:
+		p.reportTruncated()
+	default:
+		p.addBareName(newProblem(Syntax, p.table.File, p.line.Number, "%s: expected a name, a number of iterations, and pairs of value and unit", e.Msg))
 	}
 }
 
 // reportTruncated reports a result that is cut off by the end of the file.
-func (p *parser) reportTruncated(line int) {
-	p.parsed[line] = true
-	p.addProblem(Truncated, line, "the text ends in the middle of a line: the result of %s is left out", strings.TrimPrefix(textAfter(p.text(line), ""), "Benchmark"))
+func (p *parser) reportTruncated() {
+	p.output.open = 0 // the run needs no second problem for its missing end
+	p.addProblem(Truncated, p.line.Number, "the text ends in the middle of a line: the result of %s is left out", strings.TrimPrefix(textAfter(p.line.Text, ""), "Benchmark"))
 }
 
 // benchcmpDelta matches the last column of benchcmp. It prints an old and a new value after a name, which
@@ -113,43 +168,47 @@ var benchcmpDelta = regexp.MustCompile(`^[+-][0-9.]+%$`)
 // addSample adds a result line as a sample. It records a problem instead for the output of benchcmp or a truncated
 // line, and drops values that are not finite.
 func (p *parser) addSample(r *benchfmt.Result) {
-	_, line := r.Pos()
+	p.parsed = true
+	line := p.line.Number
 	if benchcmpDelta.MatchString(r.Values[0].Unit) {
-		if p.parsed[line] = true; !p.compared {
+		if !p.compared {
 			p.compared = true
 			p.addProblem(Syntax, line, "an old and a new figure, as benchcmp prints them: expected results")
 		}
 		return
 	}
-	s := &Sample{
-		Package: r.GetConfig("pkg"), Iterations: r.Iters, Mode: r.GetConfig("phantom-mode"),
-		Machine: Machine{r.GetConfig("goos"), r.GetConfig("goarch"), r.GetConfig("cpu"), r.GetConfig("phantom-fs")},
-		File:    p.file, Line: p.lines[line-1].Number,
-	}
-	for _, v := range r.Values {
-		value := Value{v.Unit, v.Value}
-		if v.OrigUnit != "" {
-			value = Value{v.OrigUnit, v.OrigValue}
-		}
-		s.Values = append(s.Values, value)
-	}
-	if p.lines[line-1].Cut && p.isUnitPrefix(s.Values[len(s.Values)-1].Unit) {
-		p.reportTruncated(line)
+	if p.line.Cut && p.isUnitPrefix(asPrinted(r.Values[len(r.Values)-1]).Unit) {
+		p.reportTruncated()
 		return
 	}
-	p.parsed[line] = true
-	name := r.Name.String()
-	s.Values = slices.DeleteFunc(s.Values, func(v Value) bool {
-		bad := math.IsNaN(v.Value) || math.IsInf(v.Value, 0)
-		if bad {
-			p.addProblem(Syntax, line, "%v %s of %s: expected a finite number", v.Value, v.Unit, name)
+	config := func(key string) string { return unique.Make(r.GetConfig(key)).Value() }
+	name := printedName{pkg: config("pkg"), name: r.Name.String(), mode: config("phantom-mode")}
+	rec, s := &p.record, &p.shape
+	*rec = record{line: line, iterations: r.Iters, values: rec.values[:0]}
+	*s = shape{units: s.units[:0], given: p.output.given, machine: Machine{r.GetConfig("goos"), r.GetConfig("goarch"), r.GetConfig("cpu"), r.GetConfig("phantom-fs")}}
+	for _, raw := range r.Values {
+		v := asPrinted(raw)
+		s.invalid = s.invalid || v.Unit == invalidUnit && v.Value != 0
+		if math.IsNaN(v.Value) || math.IsInf(v.Value, 0) {
+			p.addProblem(Syntax, line, "%v %s of %s: expected a finite number", v.Value, v.Unit, name.name)
+			continue
 		}
-		s.Invalid = s.Invalid || v.Unit == invalidUnit && v.Value != 0
-		return bad
-	})
-	p.samples[line] = s
-	p.names = append(p.names, &printedName{sample: s, name: name})
-	p.set.Samples = append(p.set.Samples, s)
+		s.units, rec.values = append(s.units, v.Unit), append(rec.values, v.Value)
+	}
+	known := len(p.table.shapes)
+	if rec.shape = p.table.shapeOf(s); rec.shape == known {
+		p.machines = append(p.machines, &Sample{Machine: s.machine, File: p.table.File, Line: line})
+	}
+	p.output.open = line
+	p.rows.add(name, place{p.fences, p.line.Source}, rec)
+}
+
+// asPrinted returns a value in the unit that the benchmark printed.
+func asPrinted(v benchfmt.Value) Value {
+	if v.OrigUnit != "" {
+		return Value{v.OrigUnit, v.OrigValue}
+	}
+	return Value{v.Unit, v.Value}
 }
 
 // isUnitPrefix reports whether an unknown unit at the end of the file is the beginning of a longer one, and so was
@@ -159,36 +218,14 @@ func (p *parser) isUnitPrefix(unit string) bool {
 	if measure.Known(unit) {
 		return false
 	}
-	for _, s := range p.set.Samples {
-		if slices.ContainsFunc(s.Values, func(v Value) bool { return v.Unit == unit }) {
+	for _, s := range p.table.shapes {
+		if slices.Contains(s.units, unit) {
 			return false
 		}
-		if slices.ContainsFunc(s.Values, func(v Value) bool { return longer(v.Unit) }) {
+		if slices.ContainsFunc(s.units, longer) {
 			return true
 		}
 	}
 	return slices.ContainsFunc(measure.Units(), func(u measure.Unit) bool { return longer(u.Name) }) ||
 		slices.ContainsFunc([]string{"ns/op", "MB/s", "B/op", "allocs/op"}, longer)
-}
-
-// checkUnits records problems for results of other benchmarks than this harness's, and for units of the harness's
-// results whose better direction is not declared.
-func (p *parser) checkUnits() {
-	foreign, reported := false, map[string]bool{}
-	for _, n := range p.names {
-		s := n.sample
-		if s.Mode == "" {
-			if !foreign {
-				p.set.addProblem(Foreign, p.file, s.Line, "a result without a phantom-mode line above it: expected the output of benchmarks whose package calls harness.Main")
-			}
-			foreign = true
-			continue
-		}
-		for _, v := range s.Values {
-			if !reported[v.Unit] && !measure.Known(v.Unit) && !p.set.Declares(v.Unit) {
-				reported[v.Unit] = true
-				p.set.addProblem(UnknownUnit, p.file, s.Line, "unit %q of %s: expected one that the harness knows, or a line such as \"Unit %s better=lower\"", v.Unit, s.Name, v.Unit)
-			}
-		}
-	}
 }

@@ -49,6 +49,10 @@ type Problem struct {
 	Text string
 }
 
+func newProblem(kind Kind, file string, line int, format string, args ...any) Problem {
+	return Problem{kind, file, line, fmt.Sprintf(format, args...)}
+}
+
 func (p Problem) String() string {
 	if p.Line == 0 {
 		return fmt.Sprintf("%s: %s", p.File, p.Text)

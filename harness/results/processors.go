@@ -6,41 +6,36 @@ import (
 	"strings"
 )
 
-// resolveNames splits the number of processors off the names of all samples. More names make the split less ambiguous, so a run that
-// repeats some benchmarks of an earlier run uses the names of that run. phantom run --precision writes such files.
-func (p *parser) resolveNames() {
-	widest := map[string]map[string]int{} // of each package, the run with the most names
-	for rest := p.names; len(rest) > 0; {
-		end := 1
-		for end < len(rest) && rest[end].run == rest[0].run {
-			end++
-		}
-		run := rest[:end]
-		rest = rest[end:]
-		var names []string
-		for _, n := range run {
-			if n.sample.Mode == "" {
-				names = append(names, n.name)
-			}
-		}
-		pkg := run[0].sample.Package
-		procs := widest[pkg]
-		if slices.ContainsFunc(names, func(n string) bool { return procs[n] == 0 }) {
-			if procs = processorsOf(names); len(procs) > len(widest[pkg]) {
-				widest[pkg] = procs
-			}
-		}
-		for _, n := range run {
-			s := n.sample
-			if s.Mode != "" {
-				// The harness refuses names that look as if they ended in a number of processors.
-				s.Name, s.Procs = splitAtDash(n.name)
-			} else if s.Name, s.Procs = n.name, procs[n.name]; s.Procs > 1 {
-				s.Name = strings.TrimSuffix(n.name, "-"+strconv.Itoa(s.Procs))
-			}
-			s.Base, s.Keys = keysOf(s.Name)
+// processors returns the number of processors for each name of a run. More names make the split less ambiguous, so a run
+// that repeats some benchmarks of an earlier run uses the names of that run: widest has them for each package. phantom run
+// --precision writes such files.
+func (b *rowBuilder) processors(run []*openRow) map[string]int {
+	var names []string
+	for _, row := range run {
+		if row.mode == "" {
+			names = append(names, row.name)
 		}
 	}
+	pkg := run[0].pkg
+	procs := b.widest[pkg]
+	if slices.ContainsFunc(names, func(n string) bool { return procs[n] == 0 }) {
+		if procs = processorsOf(names); len(procs) > len(b.widest[pkg]) {
+			b.widest[pkg] = procs
+		}
+	}
+	return procs
+}
+
+// split splits the number of processors off the name. procs has it for the names of other benchmarks than the harness's.
+func (n printedName) split(procs map[string]int) (string, int) {
+	if n.mode != "" {
+		// The harness refuses names that look as if they ended in a number of processors.
+		return splitAtDash(n.name)
+	}
+	if c := procs[n.name]; c > 1 {
+		return strings.TrimSuffix(n.name, "-"+strconv.Itoa(c)), c
+	}
+	return n.name, 1
 }
 
 // splitAtDash splits the suffix -N off a name as the number of processors, which is 1 without such a suffix.

@@ -2,8 +2,8 @@ package results
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 
@@ -13,8 +13,16 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// MaxFileBytes bounds one file. At half a kilobyte a line, that is more than a hundred thousand lines.
+// MaxFileBytes bounds one file of Read and ReadFiles. At half a kilobyte a line, that is more than a hundred thousand
+// lines.
 const MaxFileBytes = 64 << 20
+
+const (
+	// maxTableBytes bounds the file of a table, so that an endless pipe does not fill the disk.
+	maxTableBytes = 4 << 30
+	// maxSetSamples bounds the samples that a set takes from one table, to less than a gigabyte of memory.
+	maxSetSamples = 2 << 20
+)
 
 // IncompleteMark begins the line that phantom adds to its text when a run ends before its last
 // case.
@@ -31,18 +39,39 @@ type Set struct {
 
 // ReadFiles reads benchmark text from files. It always returns a Set. Errors are among its problems.
 func ReadFiles(paths ...string) *Set {
-	s := &Set{}
-	for _, path := range paths {
-		s.readFile(path)
+	tables := make([]*Table, len(paths))
+	for i, path := range paths {
+		tables[i] = readFile(path, MaxFileBytes)
 	}
-	s.checkMachines()
-	return s
+	return SetOf(tables...)
 }
 
 // Read reads benchmark text from r. Problems refer to it by name.
-func Read(name string, r io.Reader) *Set {
-	s := &Set{}
-	s.read(name, r)
+func Read(name string, r io.Reader) *Set { return SetOf(read(name, r, MaxFileBytes)) }
+
+// ReadTable reads a file of up to 4 GiB. It always returns a Table. Errors are among its problems.
+func ReadTable(path string) *Table { return readFile(path, maxTableBytes) }
+
+// SetOf returns the samples of tables, as ReadFiles returns those of their files.
+func SetOf(tables ...*Table) *Set {
+	s := &Set{units: benchfmt.UnitMetadataMap{}}
+	for _, t := range tables {
+		if t.samples > maxSetSamples {
+			s.addProblem(Unreadable, t.File, 0, "%d results: expected at most %d, except in a comparison of two files", t.samples, maxSetSamples)
+			continue
+		}
+		for key, u := range t.set.units {
+			s.units[key] = cmp.Or(s.units[key], u)
+		}
+		for _, p := range t.Problems {
+			if p.Kind != Mixed { // checked for all files below
+				s.Problems = append(s.Problems, p)
+			}
+		}
+		samples := t.unpack()
+		s.Samples, s.Skips = append(s.Samples, samples...), append(s.Skips, t.set.Skips...)
+		s.checkUnits(samples)
+	}
 	s.checkMachines()
 	return s
 }
@@ -50,26 +79,28 @@ func Read(name string, r io.Reader) *Set {
 // ToPlainText converts a file for benchstat: it keeps the lines that go test printed, and removes what logs,
 // mails and go test -json have added. It returns other files unchanged.
 func ToPlainText(file []byte) []byte {
-	lines, err := benchtext.Parse(file)
+	var text bytes.Buffer
+	err := benchtext.Scan(bytes.NewReader(file), func(line benchtext.Line) bool {
+		text.WriteString(line.Text)
+		text.WriteByte('\n')
+		return true
+	})
 	if err != nil {
 		return file
 	}
-	var text bytes.Buffer
-	same, at := true, 0
-	for _, line := range lines {
-		text.WriteString(line.Text)
-		text.WriteByte('\n')
-	}
+	rest := text.Bytes()
 	for row := range bytes.Lines(file) {
 		if row = bytes.TrimRight(row, " \t\r\n"); len(row) > 0 {
-			same = same && at < len(lines) && string(row) == lines[at].Text
-			at++
+			var line []byte
+			if line, rest, _ = bytes.Cut(rest, []byte("\n")); !bytes.Equal(line, row) {
+				return text.Bytes()
+			}
 		}
 	}
-	if same && at == len(lines) {
-		return file
+	if len(rest) > 0 {
+		return text.Bytes()
 	}
-	return text.Bytes()
+	return file
 }
 
 // Better returns the better direction of a unit: 1 if higher is better, -1 if lower is, and 0 if that is unknown. A
@@ -115,48 +146,75 @@ func (s *Set) OfFile(name string) *Set {
 }
 
 func (s *Set) addProblem(kind Kind, file string, line int, format string, args ...any) {
-	s.Problems = append(s.Problems, Problem{kind, file, line, fmt.Sprintf(format, args...)})
+	s.Problems = append(s.Problems, newProblem(kind, file, line, format, args...))
 }
 
-// readFile adds the results of a file to the set, or a problem if the file cannot be opened.
-func (s *Set) readFile(path string) {
+// readFile reads a file of at most limit bytes.
+func readFile(path string, limit int64) *Table {
 	f, err := os.Open(path)
 	if err != nil {
-		s.addProblem(Unreadable, path, 0, "%v: expected a file of benchmark text", errors.Unwrap(err))
-		return
+		return unreadable(path, 0, "%v: expected a file of benchmark text", errors.Unwrap(err))
 	}
 	defer f.Close()
-	s.read(path, f)
+	return read(path, f, limit)
 }
 
-// read parses one file, and adds its samples, skips and problems to the set.
-func (s *Set) read(name string, r io.Reader) {
-	file, err := io.ReadAll(io.LimitReader(r, MaxFileBytes+1))
-	switch {
+// read parses a text of at most limit bytes.
+func read(name string, r io.Reader, limit int64) *Table {
+	t := &Table{File: name}
+	var notText *benchtext.Error
+	switch err := t.parse(&boundedReader{from: r, left: limit}); {
+	case errors.Is(err, errTooLarge):
+		return unreadable(name, 0, "larger than %d MiB: expected benchmark text, of which a line is half a kilobyte", limit>>20)
+	case errors.As(err, &notText):
+		return unreadable(name, notText.Line, "%s", notText.Text)
 	case err != nil:
-		s.addProblem(Unreadable, name, 0, "%v: expected a file of benchmark text", err)
-		return
-	case len(file) > MaxFileBytes:
-		s.addProblem(Unreadable, name, 0, "larger than %d MiB: expected benchmark text, of which a line is half a kilobyte", MaxFileBytes>>20)
-		return
+		return unreadable(name, 0, "%v: expected a file of benchmark text", err)
 	}
-	lines, err := benchtext.Parse(file)
-	if err != nil {
-		p := Problem{Kind: Unreadable, File: name, Text: err.Error()}
-		if e := (*benchtext.Error)(nil); errors.As(err, &e) {
-			p.Line, p.Text = e.Line, e.Text
+	return t
+}
+
+// unreadable returns the table of a file that cannot be read.
+func unreadable(file string, line int, format string, args ...any) *Table {
+	return &Table{File: file, Problems: []Problem{newProblem(Unreadable, file, line, format, args...)}}
+}
+
+var errTooLarge = errors.New("the file is too large")
+
+// A boundedReader fails with errTooLarge after a number of bytes.
+type boundedReader struct {
+	from    io.Reader
+	left    int64
+	hasText bool // it has read more than white space
+}
+
+func (r *boundedReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.hasText = r.hasText || len(bytes.TrimSpace(p[:n])) > 0
+	if r.left -= int64(n); r.left < 0 {
+		return 0, errTooLarge
+	}
+	return n, err
+}
+
+// checkUnits records problems for results of other benchmarks than this harness's, and for units of the harness's
+// results whose better direction is not declared.
+func (s *Set) checkUnits(samples []*Sample) {
+	foreign, reported := false, map[string]bool{}
+	for _, x := range samples {
+		if x.Mode == "" {
+			if !foreign {
+				s.addProblem(Foreign, x.File, x.Line, "a result without a phantom-mode line above it: expected the output of benchmarks whose package calls harness.Main")
+			}
+			foreign = true
+			continue
 		}
-		s.Problems = append(s.Problems, p)
-		return
-	}
-	p := &parser{set: s, file: name, lines: lines, samples: map[int]*Sample{}, parsed: map[int]bool{}}
-	p.parseResults()
-	p.parseMessages()
-	p.resolveNames()
-	p.checkRepeatedBenchmarks()
-	p.checkUnits()
-	if len(p.samples) == 0 {
-		s.addProblem(Empty, name, 0, "no benchmark results: %s", p.whyEmpty(len(bytes.TrimSpace(file)) == 0))
+		for _, v := range x.Values {
+			if !reported[v.Unit] && !measure.Known(v.Unit) && !s.Declares(v.Unit) {
+				reported[v.Unit] = true
+				s.addProblem(UnknownUnit, x.File, x.Line, "unit %q of %s: expected one that the harness knows, or a line such as \"Unit %s better=lower\"", v.Unit, x.Name, v.Unit)
+			}
+		}
 	}
 }
 

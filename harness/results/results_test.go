@@ -196,13 +196,14 @@ func TestUnreadableFiles(t *testing.T) {
 	require.False(t, results.Interrupted.Bad())
 }
 
-// zeros is an endless text of empty lines.
+// zeros is an endless text of blank lines.
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) {
 	for i := range p {
-		p[i] = '\n'
+		p[i] = ' '
 	}
+	p[len(p)-1] = '\n'
 	return len(p), nil
 }
 

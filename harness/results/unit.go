@@ -17,6 +17,11 @@ func (r *Row) ComparableUnits() []string {
 			}
 		}
 	}
+	return comparableUnits(units, r.Mode)
+}
+
+// comparableUnits returns those units of a benchmark that are worth comparing. mode is that of its samples.
+func comparableUnits(units []string, mode string) []string {
 	has := func(u string) bool { return slices.Contains(units, u) }
 	return slices.DeleteFunc(slices.Clone(units), func(u string) bool {
 		switch u {
@@ -29,6 +34,6 @@ func (r *Row) ComparableUnits() []string {
 		case "allocs/op":
 			return has("mallocs/op")
 		}
-		return slices.Contains(redundantUnits, u) && r.Mode != "" // other benchmarks may use these names differently
+		return slices.Contains(redundantUnits, u) && mode != "" // other benchmarks may use these names differently
 	})
 }

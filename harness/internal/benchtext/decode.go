@@ -1,9 +1,12 @@
 package benchtext
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -34,44 +37,102 @@ const (
 	hardSpace     = "\u00a0" // in text copied from a web page
 )
 
+// bufferBytes is the size of read buffers.
+const bufferBytes = 64 << 10
+
+// zeroByte is the error of a binary file.
+const zeroByte = "a zero byte: expected text"
+
 // Decode converts a file to UTF-8 without byte-order marks and non-breaking spaces. It returns an *Error for a
 // compressed or binary file.
 func Decode(file []byte) (string, error) {
-	for _, p := range containerFormats {
-		if bytes.HasPrefix(file, []byte(p.begin)) {
-			return "", &Error{Text: p.text}
-		}
+	r, err := newUTF8Reader(bytes.NewReader(file))
+	if err != nil {
+		return "", err
 	}
-	text := ""
-	if order := utf16Order(file); order != nil {
-		units := make([]uint16, len(file)/2)
-		for i := range units {
-			units[i] = order.Uint16(file[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	} else {
-		text = string(file)
+	var text strings.Builder
+	text.Grow(len(file))
+	if _, err := io.Copy(&text, r); err != nil {
+		return "", err
 	}
-	if i := strings.IndexByte(text, 0); i >= 0 {
-		return "", &Error{1 + strings.Count(text[:i], "\n"), "a zero byte: expected text"}
+	if before, _, binary := strings.Cut(text.String(), "\x00"); binary {
+		return "", &Error{1 + strings.Count(before, "\n"), zeroByte}
 	}
+	return normalize(text.String()), nil
+}
+
+// normalize replaces invalid UTF-8 and non-breaking spaces, and removes byte-order marks.
+func normalize(text string) string {
 	if !utf8.ValidString(text) {
 		// Names and units are ASCII but for a few, and no code page is marked in a file.
 		text = strings.ToValidUTF8(text, "\ufffd")
 	}
-	return strings.NewReplacer(byteOrderMark, "", hardSpace, " ").Replace(text), nil
+	return strings.ReplaceAll(strings.ReplaceAll(text, byteOrderMark, ""), hardSpace, " ")
 }
 
-// utf16Order returns the byte order of a UTF-16 file, nil for others. Without a byte-order mark, Latin text has
+// newUTF8Reader returns a reader that converts a file from UTF-16 if necessary. It returns an *Error for a compressed
+// file.
+func newUTF8Reader(file io.Reader) (io.Reader, error) {
+	r := bufio.NewReader(file)
+	begin, err := peek(r, 1000)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range containerFormats {
+		if bytes.HasPrefix(begin, []byte(p.begin)) {
+			return nil, &Error{Text: p.text}
+		}
+	}
+	if order := utf16Order(begin); order != nil {
+		return &utf16Reader{from: r, order: order}, nil
+	}
+	return r, nil
+}
+
+// peek returns the next n bytes, or fewer at the end of the file.
+func peek(r *bufio.Reader, n int) ([]byte, error) {
+	begin, err := r.Peek(n)
+	if errors.Is(err, io.EOF) {
+		return begin, nil
+	}
+	return begin, err
+}
+
+// A utf16Reader converts UTF-16 to UTF-8. It ignores half a code unit at the end of a truncated file.
+type utf16Reader struct {
+	from  *bufio.Reader
+	order binary.ByteOrder
+	text  bytes.Buffer // converted and not yet read
+}
+
+func (r *utf16Reader) Read(p []byte) (int, error) {
+	if r.text.Len() == 0 {
+		raw, err := peek(r.from, r.from.Size())
+		if err != nil {
+			return 0, err
+		}
+		units := make([]uint16, len(raw)/2)
+		for i := range units {
+			units[i] = r.order.Uint16(raw[2*i:])
+		}
+		if n := len(units); n > 1 && units[n-1]&0xfc00 == 0xd800 {
+			units = units[:n-1] // the other half of the surrogate pair follows
+		}
+		r.text.WriteString(string(utf16.Decode(units)))
+		_, _ = r.from.Discard(2 * len(units))
+	}
+	return r.text.Read(p)
+}
+
+// utf16Order returns the byte order of a UTF-16 file by its beginning, nil for others. Without a byte-order mark, Latin text has
 // a zero in every other byte.
-func utf16Order(file []byte) binary.ByteOrder {
+func utf16Order(begin []byte) binary.ByteOrder {
 	switch {
-	case bytes.HasPrefix(file, []byte{0xff, 0xfe}):
+	case bytes.HasPrefix(begin, []byte{0xff, 0xfe}):
 		return binary.LittleEndian
-	case bytes.HasPrefix(file, []byte{0xfe, 0xff}):
+	case bytes.HasPrefix(begin, []byte{0xfe, 0xff}):
 		return binary.BigEndian
 	}
-	begin := file[:min(len(file), 1000)]
 	var zeros [2]int
 	for i, b := range begin {
 		if b == 0 {
@@ -85,36 +146,4 @@ func utf16Order(file []byte) binary.ByteOrder {
 		return binary.BigEndian
 	}
 	return nil
-}
-
-// MaxLines bounds the non-empty lines of a file. It is three times the number of benchmark lines, of 100 bytes each,
-// that fit into results.MaxFileBytes.
-const MaxLines = 2 << 20
-
-// splitLines returns the non-empty lines of a text, with any kind of line ends. The parts of a line that was
-// overwritten, such as a progress display, have the same number.
-func splitLines(text string) ([]Line, error) {
-	var lines []Line
-	end := "\n"
-	if !strings.Contains(text, end) {
-		end = "\r" // of old Macs
-	}
-	for number := 1; text != ""; number++ {
-		row, rest, ended := strings.Cut(text, end)
-		text = rest
-		for {
-			part, over, more := strings.Cut(strings.TrimRight(row, "\r"), "\r")
-			if part = stripEscapes(part); part != "" {
-				lines = append(lines, Line{Text: part, Number: number, Cut: !ended && !more})
-			}
-			if !more {
-				break
-			}
-			row = over
-		}
-		if len(lines) > MaxLines {
-			return nil, &Error{number, fmt.Sprintf("more than %d lines: expected benchmark text", MaxLines)}
-		}
-	}
-	return lines, nil
 }

@@ -1,8 +1,8 @@
 package benchtext
 
 import (
+	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -25,49 +25,86 @@ func (e *event) endLine() string {
 	return ""
 }
 
-// A partialLine is the beginning of a line whose end has not been read yet.
-type partialLine struct {
-	text   strings.Builder
+// A sourceID identifies a stream: by the prefix of its lines, and by the package of its events.
+type sourceID struct {
+	prefix, pkg string
+	events      bool
+}
+
+// A source is a stream that is being written.
+type source struct {
+	*stream
+	// open is the beginning of a line whose end is in a later event. number is its line in the file, 0 without one.
+	open   lineBuffer
 	number int
-	source string
 }
 
-// line returns the text so far as a Line. cut says that its newline is missing.
-func (p *partialLine) line(cut bool) Line {
-	return Line{Text: cutBeforeResult(stripEscapes(p.text.String())), Number: p.number, Cut: cut, Source: p.source}
+// A sourceSplitter separates lines by their source, and replaces the events of go test -json by the output in them.
+// Packages that run concurrently are separate sources.
+type sourceSplitter struct {
+	spool   *spool
+	sources map[sourceID]*source
+	order   map[string]int // of prefixes, by first appearance
 }
 
-// unpackEvents replaces the events of go test -json by the output lines in them. Packages that run concurrently
-// are separate sources.
-func unpackEvents(list []*stream) []*stream {
-	var s streamList
-	open := map[string]*partialLine{} // by source
-	for _, from := range list {
-		for _, line := range from.lines {
-			var e event
-			if !isEvent(line.Text) || json.Unmarshal([]byte(line.Text), &e) != nil || e.Action == "" {
-				s.add(from.source, line)
-				continue
-			}
-			source := from.source + "\x00" + e.Package
-			if end := e.endLine(); end != "" && open[source] == nil && !strings.HasPrefix(s.last(source), end[:4]) {
-				s.add(source, Line{Text: end, Number: line.Number, Source: line.Source})
-			}
-			for rest := e.Output; rest != ""; {
-				text, next, ended := strings.Cut(rest, "\n")
-				rest = next
-				if open[source] == nil {
-					open[source] = &partialLine{number: line.Number, source: line.Source}
-				}
-				if open[source].text.WriteString(text); ended {
-					s.add(source, open[source].line(false))
-					delete(open, source)
-				}
-			}
+func newSourceSplitter(to *spool) *sourceSplitter {
+	return &sourceSplitter{spool: to, sources: map[sourceID]*source{}, order: map[string]int{}}
+}
+
+// source returns a source, and creates it if necessary.
+func (s *sourceSplitter) source(id sourceID) *source {
+	one := s.sources[id]
+	if one == nil {
+		if _, ok := s.order[id.prefix]; !ok {
+			s.order[id.prefix] = len(s.order)
+		}
+		one = &source{stream: s.spool.newStream(strings.Trim(id.prefix, anyTime+anyNumber+" "), s.order[id.prefix])}
+		s.sources[id] = one
+	}
+	return one
+}
+
+// add adds a line that had a prefix.
+func (s *sourceSplitter) add(prefix string, line Line) {
+	var e event
+	if !isEvent(line.Text) || json.Unmarshal([]byte(line.Text), &e) != nil || e.Action == "" {
+		s.write(s.source(sourceID{prefix: prefix}), line)
+		return
+	}
+	end := e.endLine()
+	if end == "" && e.Output == "" {
+		return
+	}
+	to := s.source(sourceID{prefix, e.Package, true})
+	if end != "" && to.number == 0 && !strings.HasPrefix(to.last, end[:4]) {
+		s.write(to, Line{Text: end, Number: line.Number})
+	}
+	for part := range strings.Lines(e.Output) {
+		text, ended := strings.CutSuffix(part, "\n")
+		to.number = cmp.Or(to.number, line.Number)
+		if to.open.add([]byte(text)); ended {
+			s.closeLine(to, false)
 		}
 	}
-	for _, source := range slices.Sorted(maps.Keys(open)) {
-		s.add(source, open[source].line(true))
+}
+
+// closeLine writes the open line of a source. cut says that its newline is missing.
+func (s *sourceSplitter) closeLine(to *source, cut bool) {
+	s.write(to, Line{Text: cutBeforeResult(stripEscapes(string(to.open))), Number: to.number, Cut: cut})
+	to.open, to.number = to.open[:0], 0
+}
+
+// write writes a line unless it is empty.
+func (s *sourceSplitter) write(to *source, line Line) {
+	if line.Text != "" {
+		s.spool.add(to.stream, line)
 	}
-	return s.list
+}
+
+// finish writes the unfinished lines. It returns the streams by first appearance, those with one prefix together.
+func (s *sourceSplitter) finish() []*stream {
+	for _, one := range s.sources {
+		s.closeLine(one, true)
+	}
+	return slices.SortedStableFunc(slices.Values(s.spool.streams), func(a, b *stream) int { return a.order - b.order })
 }

@@ -2,6 +2,7 @@ package benchtext
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,57 +23,84 @@ var lastLines = []string{"PASS", "FAIL", "ok ", "ok\t", "pkg: ", "goos: ", "--- 
 // maxResultBytes bounds the length of a result that is joined from several lines.
 const maxResultBytes = 4 << 10
 
-// joinResults puts each benchmark result on one line, if log output has separated its name from its values or a mail
-// has wrapped it. It overwrites lines.
-func joinResults(lines []Line) []Line {
-	name := -1   // the line of the last name without figures
-	result := -1 // the last line, if it is a result
-	kept := lines[:0]
-	for _, line := range lines {
-		named := strings.HasPrefix(line.Text, "Benchmark")
-		if !named && strings.Contains(line.Text, "Benchmark") {
-			if at := nameAfterLogForm.FindStringIndex(line.Text); at != nil {
-				line.Text, named = line.Text[at[0]:], true
-			}
+// maxHeldLines and maxHeldBytes bound the log output that waits behind a name. More is passed on before the name.
+const maxHeldLines, maxHeldBytes = 10_000, 1 << 20
+
+// A joiner puts each benchmark result on one line, if log output has separated its name from its values or a mail has
+// wrapped it.
+type joiner struct {
+	each    func(Line) bool
+	stopped bool // each has returned false
+	// held begins with a name that waits for its values, or is a result that the next line may continue.
+	held      []Line
+	heldBytes int
+	isResult  bool
+}
+
+// add takes the next line of a stream. It reports whether more are wanted.
+func (j *joiner) add(line Line) bool {
+	if !strings.HasPrefix(line.Text, "Benchmark") && strings.Contains(line.Text, "Benchmark") {
+		if at := nameAfterLogForm.FindStringIndex(line.Text); at != nil {
+			line.Text = line.Text[at[0]:]
 		}
-		figures := ""
-		if name >= 0 && !named {
-			figures = valuesIn(line.Text)
-		}
-		switch {
-		case named:
-			name, result = -1, -1
-			whole := isResult(line.Text)
-			if !whole {
-				if m := valuesAfterLogForm.FindStringSubmatch(line.Text); m != nil {
-					line.Text, whole = firstWord(line.Text)+"\t"+m[1], true
-				}
-			}
-			if whole {
-				result = len(kept)
-			} else if !strings.Contains(line.Text, "--- FAIL") {
-				name = len(kept)
-			}
-		case figures != "":
-			kept[name].Text = firstWord(kept[name].Text) + "\t" + figures
-			kept[name].Cut = line.Cut
-			name, result = -1, -1
-			continue
-		case result >= 0 && len(kept[result].Text) < maxResultBytes && continuationForm.MatchString(line.Text):
-			kept[result].Text += "\t" + strings.TrimSpace(line.Text)
-			kept[result].Cut = line.Cut
-			continue
-		default:
-			result = -1
-			for _, end := range lastLines {
-				if strings.HasPrefix(line.Text, end) {
-					name = -1
-				}
-			}
-		}
-		kept = append(kept, line)
 	}
-	return kept
+	switch {
+	case strings.HasPrefix(line.Text, "Benchmark"):
+		j.flush()
+		j.addNamed(line)
+	case len(j.held) == 0:
+		j.emit(line)
+	case !j.isResult:
+		j.addAfterName(line)
+	case len(j.held[0].Text) < maxResultBytes && continuationForm.MatchString(line.Text):
+		j.held[0].Text += "\t" + strings.TrimSpace(line.Text)
+		j.held[0].Cut = line.Cut
+	default:
+		j.flush()
+		j.emit(line)
+	}
+	return !j.stopped
+}
+
+// addNamed adds a line that begins with the name of a benchmark.
+func (j *joiner) addNamed(line Line) {
+	if j.isResult = isResult(line.Text); !j.isResult {
+		if m := valuesAfterLogForm.FindStringSubmatch(line.Text); m != nil {
+			line.Text, j.isResult = firstWord(line.Text)+"\t"+m[1], true
+		}
+	}
+	if j.held = append(j.held, line); !j.isResult && strings.Contains(line.Text, "--- FAIL") {
+		j.flush()
+	}
+}
+
+// addAfterName adds a line that follows a name without values.
+func (j *joiner) addAfterName(line Line) {
+	if values := valuesIn(line.Text); values != "" {
+		j.held[0].Text, j.held[0].Cut = firstWord(j.held[0].Text)+"\t"+values, line.Cut
+		j.flush()
+		return
+	}
+	j.held, j.heldBytes = append(j.held, line), j.heldBytes+len(line.Text)
+	if slices.ContainsFunc(lastLines, func(end string) bool { return strings.HasPrefix(line.Text, end) }) {
+		j.flush()
+	} else if len(j.held) > maxHeldLines || j.heldBytes > maxHeldBytes {
+		j.emit(j.held[1:]...)
+		j.held, j.heldBytes = j.held[:1], 0
+	}
+}
+
+// flush passes on the held lines. It reports whether more are wanted.
+func (j *joiner) flush() bool {
+	j.emit(j.held...)
+	j.held, j.heldBytes = j.held[:0], 0
+	return !j.stopped
+}
+
+func (j *joiner) emit(lines ...Line) {
+	for _, line := range lines {
+		j.stopped = j.stopped || !j.each(line)
+	}
 }
 
 // valuesIn returns the values of a line that has only values, possibly after a log message. It returns "" for

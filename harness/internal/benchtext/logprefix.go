@@ -106,58 +106,78 @@ type logPrefix struct {
 // maxSources bounds the sources of a file.
 const maxSources = 100
 
-// findPrefixes returns the prefixes that log collectors have written before the output of go test, the longest first.
-func findPrefixes(lines []Line) []*logPrefix {
-	by := map[string]*logPrefix{}
-	var list []*logPrefix
-	headed := false
-	for _, line := range lines {
-		at, header := findTestLine(line.Text)
-		if at < 0 {
-			continue
-		}
-		source := sourceOf(line.Text[:at])
-		f := by[source]
-		if f == nil {
-			if len(list) == maxSources {
-				continue
-			}
-			f = &logPrefix{source: source}
-			by[source] = f
-			list = append(list, f)
-		}
-		f.hasHeaders, f.hasResults = f.hasHeaders || header, f.hasResults || !header
-		headed = headed || header
+// A prefixFinder finds what precedes the output of go test in the lines of a file.
+type prefixFinder struct {
+	list     []*logPrefix
+	bySource map[string]*logPrefix
+	headed   bool // a line is a header
+	indent   int  // the least indentation of a line of go test
+}
+
+func newPrefixFinder() *prefixFinder {
+	return &prefixFinder{bySource: map[string]*logPrefix{}, indent: math.MaxInt}
+}
+
+// observe takes note of the prefix of a line.
+func (p *prefixFinder) observe(line string) {
+	at, header := findTestLine(line)
+	if at < 0 {
+		return
 	}
+	source := ""
+	if strings.TrimSpace(line[:at]) == "" {
+		p.indent = min(p.indent, at)
+	} else {
+		source = sourceOf(line[:at])
+	}
+	f := p.bySource[source]
+	if f == nil {
+		if len(p.list) == maxSources {
+			return
+		}
+		f = &logPrefix{source: source}
+		p.bySource[source] = f
+		p.list = append(p.list, f)
+	}
+	f.hasHeaders, f.hasResults = f.hasHeaders || header, f.hasResults || !header
+	p.headed = p.headed || header
+}
+
+// A framing is what a file has before the lines of go test.
+type framing struct {
+	prefixes []*logPrefix // the longest first
+	indent   int          // of all lines
+}
+
+// found returns the framing of the observed lines.
+func (p *prefixFinder) found() framing {
 	// If the sources have headers, a prefix that only occurs before results is no source: the program printed text on
 	// the same line.
-	list = slices.DeleteFunc(list, func(f *logPrefix) bool { return f.source == "" || !f.hasResults || headed && !f.hasHeaders })
+	list := slices.DeleteFunc(p.list, func(f *logPrefix) bool { return f.source == "" || !f.hasResults || p.headed && !f.hasHeaders })
 	for _, f := range list {
 		form := strings.NewReplacer(anyTime, timestamp, anyNumber, `\d+:?`, " ", `\s+`).Replace(regexp.QuoteMeta(f.source))
 		f.form = regexp.MustCompile(`^\s*` + form + `\s*`)
 	}
 	// "> >" before ">".
 	slices.SortStableFunc(list, func(a, b *logPrefix) int { return len(b.source) - len(a.source) })
-	return list
+	if p.indent == math.MaxInt {
+		return framing{prefixes: list}
+	}
+	return framing{list, p.indent}
 }
 
-// splitSources removes the prefixes, and separates the lines by source.
-func splitSources(lines []Line) []*stream {
-	var s streamList
-	known := findPrefixes(lines)
-	unindent(lines)
-	for _, line := range lines {
-		source := ""
-		for _, f := range known {
-			if m := f.form.FindStringIndex(line.Text); m != nil {
-				source, line.Text = f.source, line.Text[m[1]:]
-				break
-			}
+// strip removes the framing of a line, and returns the source that its prefix names.
+func (f framing) strip(line Line) (source string, _ Line) {
+	spaces := len(line.Text) - len(strings.TrimLeft(line.Text, " \t"))
+	line.Text = line.Text[min(f.indent, spaces):]
+	for _, p := range f.prefixes {
+		if m := p.form.FindStringIndex(line.Text); m != nil {
+			source, line.Text = p.source, line.Text[m[1]:]
+			break
 		}
-		line.Text, line.Source = cutBeforeResult(line.Text), strings.Trim(source, anyTime+anyNumber+" ")
-		s.add(source, line)
 	}
-	return s.list
+	line.Text = cutBeforeResult(line.Text)
+	return source, line
 }
 
 // cutBeforeResult removes what a program printed before a result on the same line.
@@ -166,24 +186,4 @@ func cutBeforeResult(line string) string {
 		return line[at:]
 	}
 	return line
-}
-
-// unindent removes the indentation that all lines of go test have.
-func unindent(lines []Line) {
-	least := math.MaxInt
-	for _, line := range lines {
-		if at, _ := findTestLine(line.Text); at >= 0 && strings.TrimSpace(line.Text[:at]) == "" {
-			if least = min(least, at); least == 0 {
-				return
-			}
-		}
-	}
-	if least == math.MaxInt {
-		return
-	}
-	for i := range lines {
-		text := lines[i].Text
-		spaces := len(text) - len(strings.TrimLeft(text, " \t"))
-		lines[i].Text = text[min(least, spaces):]
-	}
 }

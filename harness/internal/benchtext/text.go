@@ -1,6 +1,7 @@
 package benchtext
 
 import (
+	"io"
 	"regexp"
 	"strings"
 )
@@ -15,22 +16,37 @@ type Line struct {
 	Source string
 }
 
-// Parse returns the non-empty lines that go test has written to a file. An error is an *Error: the file is not
-// text.
-func Parse(file []byte) ([]Line, error) {
-	text, err := Decode(file)
+// Scan reads a file to its end, and then calls each with the non-empty lines that go test has written to it, until each
+// returns false. The error is an *Error if the file is not text.
+func Scan(file io.Reader, each func(Line) bool) error {
+	// The prefixes are only known at the end of the file, and so are all lines of its first source.
+	var raw, sorted spool
+	defer raw.close()
+	defer sorted.close()
+	all, prefixes := raw.newStream("", 0), newPrefixFinder()
+	err := readLines(file, func(line Line) {
+		prefixes.observe(line.Text)
+		raw.add(all, line)
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	lines, err := splitLines(text)
+	known, splitter := prefixes.found(), newSourceSplitter(&sorted)
+	err = raw.each(all, func(line Line) bool {
+		splitter.add(known.strip(line))
+		return true
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var all []Line
-	for _, s := range unpackEvents(splitSources(lines)) {
-		all = append(all, joinResults(s.lines)...)
+	raw.close()
+	j := joiner{each: each}
+	for _, s := range splitter.finish() {
+		if err := sorted.each(s, j.add); err != nil || !j.flush() {
+			return err
+		}
 	}
-	return all, nil
+	return nil
 }
 
 // escapes matches the control sequences of terminals (ECMA-48), also if copying has replaced the escape character by
@@ -43,38 +59,4 @@ func stripEscapes(line string) string {
 		line = escapes.ReplaceAllString(line, "")
 	}
 	return strings.TrimPrefix(strings.TrimRight(line, " \t\r"), "\x16")
-}
-
-// A stream has the lines of one source: a package, a container or a CI job.
-type stream struct {
-	source string
-	lines  []Line
-}
-
-// A streamList has several streams in the order in which they first appear.
-type streamList struct {
-	list     []*stream
-	bySource map[string]*stream
-}
-
-// add appends a line to the stream of a source, and creates the stream for its first line.
-func (s *streamList) add(source string, line Line) {
-	one := s.bySource[source]
-	if one == nil {
-		if s.bySource == nil {
-			s.bySource = map[string]*stream{}
-		}
-		one = &stream{source: source}
-		s.bySource[source] = one
-		s.list = append(s.list, one)
-	}
-	one.lines = append(one.lines, line)
-}
-
-// last returns the last line of a source, "" if there is none.
-func (s *streamList) last(source string) string {
-	if one := s.bySource[source]; one != nil {
-		return one.lines[len(one.lines)-1].Text
-	}
-	return ""
 }

@@ -1,16 +1,32 @@
 package benchtext
 
 import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 )
 
+// parse returns all lines of a file.
+func parse(file []byte) (lines []Line, err error) {
+	err = Scan(bytes.NewReader(file), func(line Line) bool {
+		lines = append(lines, line)
+		return true
+	})
+	return lines, err
+}
+
 func texts(t *testing.T, file string) (list []string, numbers []int) {
 	t.Helper()
-	lines, err := Parse([]byte(file))
+	lines, err := parse([]byte(file))
 	require.NoError(t, err)
 	for _, line := range lines {
 		list, numbers = append(list, line.Text), append(numbers, line.Number)
@@ -68,18 +84,50 @@ func TestTimeGrowsWithTheSize(t *testing.T) {
 	}
 }
 
-func TestTooManyLines(t *testing.T) {
-	_, err := Parse([]byte(strings.Repeat("a\n", MaxLines+2)))
-	require.EqualError(t, err, "line 2097153: more than 2097152 lines: expected benchmark text")
-	lines, err := Parse([]byte(strings.Repeat("\n", 2*MaxLines) + "a\n"))
-	require.NoError(t, err)
-	require.Equal(t, []Line{{Text: "a", Number: 2*MaxLines + 1}}, lines, "empty lines do not count")
+// A text that exceeds the memory of a spool keeps its lines and their order, with or without a temporary file.
+func TestLongText(t *testing.T) {
+	var file strings.Builder
+	var want [2][]string
+	for i := range 6000 {
+		line := fmt.Sprintf("BenchmarkX%d/%s 1 1 ns/op", i, strings.Repeat("x", 1000))
+		fmt.Fprintf(&file, "%c | %s\n", 'a'+i%2, line)
+		want[i%2] = append(want[i%2], line)
+	}
+	dir := t.TempDir()
+	for _, temporary := range []string{dir, filepath.Join(dir, "missing")} {
+		t.Setenv("TMPDIR", temporary)
+		t.Setenv("TMP", temporary)
+		got, _ := texts(t, file.String())
+		require.True(t, slices.Equal(slices.Concat(want[0], want[1]), got))
+		left, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Empty(t, left)
+	}
+}
+
+func TestResultAfterMuchOutput(t *testing.T) {
+	for _, log := range []string{strings.Repeat("a log line\n", 2*maxHeldLines+5), strings.Repeat(".", 2*maxLineBytes) + "\n"} {
+		got, _ := texts(t, "BenchmarkX-2 \t"+log+" 1\t 5 ns/op\n")
+		require.True(t, slices.Contains(got, "BenchmarkX-2\t1\t 5 ns/op"))
+		require.Len(t, got, strings.Count(log, "\n"))
+	}
+}
+
+// A surrogate pair may lie across the end of a buffer.
+func TestLongUTF16(t *testing.T) {
+	text := strings.Repeat("a😀", 5000)
+	file := []byte{0xff, 0xfe}
+	for _, u := range utf16.Encode([]rune(text)) {
+		file = binary.LittleEndian.AppendUint16(file, u)
+	}
+	got, _ := texts(t, string(file)+"x")
+	require.Equal(t, []string{text}, got)
 }
 
 func took(t *testing.T, part string, size int) time.Duration {
 	text := []byte(strings.Repeat(part, size/len(part)))
 	start := time.Now()
-	_, err := Parse(text)
+	_, err := parse(text)
 	require.NoError(t, err)
 	return time.Since(start)
 }
@@ -89,7 +137,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("a | pkg: x\na | BenchmarkX 1 1 ns/op\n{\"Action\":\"output\",\"Output\":\"BenchmarkY \\t\"}"))
 	f.Add([]byte("Benchmark\n 1 1 x/op\r\r\n\x1b[0m"))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		lines, err := Parse(file)
+		lines, err := parse(file)
 		if err != nil {
 			return
 		}

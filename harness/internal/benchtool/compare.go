@@ -35,9 +35,12 @@ Examples:
 
 The verdicts are regress, improve, equivalent (any change is below the threshold: 5 %
 of times and rates, 15 % of p99, 1 % of counters such as allocs/op) and inconclusive. Medians,
-intervals and p are those of benchstat. A line such as "Unit hit-ratio better=higher"
-in a file sets the direction of a unit. Without one, higher rates (req/s) are better, and
-lower times and costs (ms/block).
+intervals and, but for tied values, p are those of benchstat. A line such as
+"Unit hit-ratio better=higher" in a file sets the direction of a unit. Without one,
+higher rates (req/s, tps) are better, and lower times and costs (ms/block).
+
+A threshold may name a unit, a benchmark, a prefix (Put/*), or a benchmark, a space and
+a unit. The most specific one applies, and one that matches nothing is an error.
 
 The worst rows come first, and a long table omits equivalent rows: --all
 shows every row, as --json and --markdown do.
@@ -77,7 +80,8 @@ func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []str
 		cli.Complain(c, "compare", err)
 		return cli.StatusBadInput
 	}
-	result, status := buildComparison(c, "compare", [2]string(files), results.ReadFiles(slices.Compact(slices.Clone(files))...), o)
+	defer collectEagerly()()
+	result, status := buildComparison(c, "compare", readTables(slices.Compact(files)), o)
 	if status != cli.StatusOK {
 		return status
 	}
@@ -96,17 +100,15 @@ func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []str
 	return result.Status
 }
 
-// buildComparison compares two files of a set. Problems of the files are among the notices of the result and in its
-// status. If the files cannot be compared, it prints why and returns a status other than 0.
-func buildComparison(c *cli.Console, command string, files [2]string, set *results.Set, o compare.Options) (*compare.Comparison, int) {
-	var sets [2]*results.Set
+// buildComparison compares the first table with the last, which may be the same. Problems of the files are among the
+// notices of the result and in its status. If the files cannot be compared, it prints why and returns a status other
+// than 0.
+func buildComparison(c *cli.Console, command string, tables []*results.Table, o compare.Options) (*compare.Comparison, int) {
 	var notices []string
 	bad := false
-	for i, file := range files {
-		sets[i] = set.OfFile(file)
-		for _, p := range sets[i].Problems {
+	for _, t := range tables {
+		for _, p := range t.Problems {
 			switch {
-			case p.Kind.IsForeign():
 			case p.Kind.Partial():
 				notices = append(notices, p.String())
 			default:
@@ -114,15 +116,11 @@ func buildComparison(c *cli.Console, command string, files [2]string, set *resul
 				bad = true
 			}
 		}
-		if files[0] == files[1] {
-			sets[1] = sets[0] // report its problems only once
-			break
-		}
 	}
 	if bad {
 		return nil, cli.StatusBadInput
 	}
-	result, err := compare.Build(files, sets[0], sets[1], o)
+	result, err := compare.Tables(tables[0], tables[len(tables)-1], o)
 	if err != nil {
 		cli.Complain(c, command, err)
 		return nil, cli.StatusBadInput

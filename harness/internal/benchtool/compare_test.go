@@ -2,6 +2,7 @@ package benchtool
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -65,4 +66,12 @@ func TestSeveralFiles(t *testing.T) {
 	_, errs, status := phantom(t, clitest.NoGo, "report", f[0], f[0])
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Contains(t, errs, "for the second time")
+}
+
+func TestReportComparesAMovedModule(t *testing.T) {
+	f := files(t, before, strings.ReplaceAll(after, "codec", "codec/v2"))
+	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], f[1], "--markdown", "-")
+	require.Zero(t, status, errs)
+	require.Contains(t, out, "1 of 1 benchmark regressed")
+	require.Contains(t, out, "The import path has changed")
 }

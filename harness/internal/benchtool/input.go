@@ -3,6 +3,8 @@ package benchtool
 import (
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -20,6 +22,26 @@ func readResults(c *cli.Console, command string, files ...string) (*results.Set,
 		cli.Complain(c, command, fmt.Errorf("several files have %s: their results count as samples of one version; use compare for two versions", name))
 	}
 	return set, status
+}
+
+// readTables reads each file into a table.
+func readTables(files []string) []*results.Table {
+	tables := make([]*results.Table, len(files))
+	for i, file := range files {
+		tables[i] = results.ReadTable(file)
+	}
+	return tables
+}
+
+// collectEagerly makes the garbage collector run before the heap has doubled, unless GOGC is set, and returns a function
+// that undoes this. Most of the heap of a large comparison is live.
+func collectEagerly() (undo func()) {
+	const percent = 25
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	was := debug.SetGCPercent(percent)
+	return func() { debug.SetGCPercent(was) }
 }
 
 // printProblems prints the problems of results, and returns their exit status.

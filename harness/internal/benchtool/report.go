@@ -89,12 +89,14 @@ func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	if rejectRepeated(c, "report", s.files) {
 		return cli.StatusBadInput
 	}
-	set, status := readReportInput(c, s.files)
-	if status == cli.StatusBadInput {
-		return status
+	defer collectEagerly()()
+	tables := readTables(s.files)
+	if twice := sharedRow(tables); twice != "" && !s.merge {
+		return s.writeComparisonReport(c, tables, twice)
 	}
-	if twice := sharedCase(set); twice != "" && !s.merge {
-		return s.writeComparisonReport(c, set, twice)
+	set := results.SetOf(tables...)
+	if !isReportable(c, set) {
+		return cli.StatusBadInput
 	}
 	m, err := s.build(set)
 	if err == nil && s.verify {
@@ -113,17 +115,30 @@ func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	return cli.StatusOK
 }
 
-// readReportInput reads the result files for a report. It accepts incomplete results and several machines, because the
-// report shows both. It prints problems that make the input unusable, and returns the exit status with the results.
-func readReportInput(c *cli.Console, files []string) (*results.Set, int) {
-	set, status := results.ReadFiles(files...), cli.StatusOK
+// isReportable reports whether results can be used for a report, and prints the problems that prevent it. It accepts
+// incomplete results and several machines, because the report shows both.
+func isReportable(c *cli.Console, set *results.Set) bool {
+	ok := true
 	for _, p := range set.Problems {
 		if !p.Kind.Partial() && !p.Kind.IsForeign() && p.Kind != results.Mixed {
 			cli.Complain(c, "report", errors.New(p.String()))
-			status = cli.StatusBadInput
+			ok = false
 		}
 	}
-	return set, status
+	return ok
+}
+
+// sharedRow returns a benchmark that several tables have for the same machine, "" if there is none. Two tables also
+// share the benchmarks of a module whose path has changed.
+func sharedRow(tables []*results.Table) string {
+	for i, t := range tables {
+		for _, earlier := range tables[:i] {
+			if name := compare.Shared(earlier, t); name != "" && earlier.Machine == t.Machine {
+				return name
+			}
+		}
+	}
+	return ""
 }
 
 // sharedCase returns a benchmark that several files have for the same machine, "" if there is none.
@@ -140,7 +155,7 @@ func sharedCase(set *results.Set) string {
 
 // writeComparisonReport writes a comparison of the old and the new file instead of a report, and returns the exit
 // status. twice is a benchmark that both files have, for errors.
-func (s *reportSpec) writeComparisonReport(c *cli.Console, set *results.Set, twice string) int {
+func (s *reportSpec) writeComparisonReport(c *cli.Console, tables []*results.Table, twice string) int {
 	var err error
 	switch {
 	case len(s.files) != 2:
@@ -152,7 +167,7 @@ func (s *reportSpec) writeComparisonReport(c *cli.Console, set *results.Set, twi
 		cli.Complain(c, "report", err)
 		return cli.StatusBadInput
 	}
-	r, status := buildComparison(c, "report", [2]string(s.files), set, compare.Options{})
+	r, status := buildComparison(c, "report", tables, compare.Options{})
 	if status != cli.StatusOK {
 		return status
 	}

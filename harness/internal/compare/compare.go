@@ -67,8 +67,11 @@ type Row struct {
 	// Doubt is set if the row may have regressed, but has too few samples for a significant difference.
 	Doubt bool `json:"doubt,omitempty"`
 	// Changed is set for a significant change of a unit whose better direction is unknown.
-	Changed bool   `json:"changed,omitempty"`
-	Note    string `json:"note,omitempty"`
+	Changed  bool   `json:"changed,omitempty"`
+	restates bool   // the row is the Restated of another
+	Note     string `json:"note,omitempty"`
+	// Restated is the row of the same change in another unit: MB/s for ns/op. It is not among the Changes.
+	Restated *Row `json:"-"`
 }
 
 // A Geomean is the geometric mean of a package's medians in a unit.
@@ -93,115 +96,64 @@ type key struct {
 	procs           int
 }
 
-func keyOf(r *results.Row) key { return key{r.Package, r.Name, r.Mode, r.Procs} }
+func keyOf(r *results.TableRow) key { return key{r.Package, r.Name, r.Mode, r.Procs} }
 
-// Build compares the results of two files, each from one machine. names are the names of the files.
+// Build compares two sets of results, each from one machine. names are the names of their files.
 func Build(names [2]string, before, after *results.Set, o Options) (*Comparison, error) {
-	if o.Alpha == 0 {
-		o.Alpha = 0.05
-	}
-	c := &Comparison{Schema: Schema, Old: names[0], New: names[1], Rows: []*Row{}, Machine: after.Samples[0].Machine.String()}
-	old, fresh := before.Rows(), after.Rows()
-	if err := matchPackages(old, fresh); err != nil {
+	old, fresh := before.Table(), after.Table()
+	old.File, fresh.File = names[0], names[1]
+	return Tables(old, fresh, o)
+}
+
+// Tables compares the results of two files, each from one machine. It may change the packages of their rows.
+func Tables(before, after *results.Table, o Options) (*Comparison, error) {
+	o.Alpha = cmp.Or(o.Alpha, 0.05)
+	c := &Comparison{Schema: Schema, Old: before.File, New: after.File, Rows: []*Row{}, Machine: after.Machine.String()}
+	c.Notices = followMoves(before.Rows, after.Rows)
+	if err := matchPackages(before.Rows, after.Rows); err != nil {
 		return nil, err
 	}
-	if equalSamples(before, after) {
+	if slices.EqualFunc(before.Rows, after.Rows, equalRows) {
 		c.Notices = append(c.Notices, "Both files hold the same results: expected an old and a new version.")
 	}
-	other := c.differentMachines(before.Samples[0].Machine, after.Samples[0].Machine)
-	index := map[key]*results.Row{}
-	for _, r := range old {
-		index[keyOf(r)] = r
+	j := &comparer{before: before, after: after, options: o, otherMachine: c.differentMachines(before.Machine, after.Machine), units: map[string]unitFacts{}}
+	j.hasRules = o.Thresholds.String() != ""
+	unmatched := make(map[key]*results.TableRow, len(before.Rows))
+	for _, r := range before.Rows {
+		unmatched[keyOf(r)] = r
 	}
-	shared := map[key]bool{}
-	var compared []threshold.Quantity
-	for _, r := range fresh {
-		k := keyOf(r)
-		was := index[k]
-		if was == nil {
+	for _, r := range after.Rows {
+		if was := unmatched[keyOf(r)]; was != nil {
+			delete(unmatched, keyOf(r))
+			c.Rows = append(c.Rows, j.compareBenchmark(was, r)...)
+		} else {
 			c.OnlyNew = append(c.OnlyNew, title(r))
-			continue
-		}
-		shared[k] = true
-		for _, unit := range r.ComparableUnits() {
-			if row := c.compareUnit(was, r, unit, before, after, o); row != nil {
-				if other && !isAllocationUnit(unit) && !after.Exact(unit) {
-					row.Verdict, row.Doubt, row.Changed, row.Note = gate.Inconclusive, false, false, "another machine"
-				}
-				c.Rows = append(c.Rows, row)
-				compared = append(compared, quantityOf(r, unit))
-			}
 		}
 	}
-	if err := o.Thresholds.Check(compared); err != nil {
+	if err := o.Thresholds.Check(j.compared); err != nil {
 		return nil, err
 	}
-	for _, r := range old {
-		if !shared[keyOf(r)] {
+	for _, r := range before.Rows {
+		if unmatched[keyOf(r)] != nil {
 			c.OnlyOld = append(c.OnlyOld, title(r))
 		}
 	}
 	c.collectChanges()
 	c.addGeomeans()
 	c.summarize()
-	c.addCaution(fresh)
+	c.addCaution(after.Rows)
 	return c, nil
 }
 
-// equalSamples reports whether all samples of two files are equal.
-func equalSamples(before, after *results.Set) bool {
-	return slices.EqualFunc(before.Samples, after.Samples, func(a, b *results.Sample) bool {
-		return a.Printed() == b.Printed() && a.Iterations == b.Iterations && slices.Equal(a.Values, b.Values)
-	})
+// equalRows reports whether two rows have the same name and samples.
+func equalRows(a, b *results.TableRow) bool {
+	return keyOf(a) == keyOf(b) && a.MinIterations() == b.MinIterations() && slices.Equal(a.Units(), b.Units()) &&
+		!slices.ContainsFunc(a.Units(), func(unit string) bool { return !slices.Equal(a.Values(unit), b.Values(unit)) })
 }
 
 // title returns the name of a benchmark with its package.
-func title(r *results.Row) string {
-	return strings.TrimSpace(r.Package + " " + r.Samples[0].Printed())
-}
-
-// matchPackages returns an error if the files have no benchmark in common. If one file names no packages, as with
-// copied lines, it sets the package and mode of its rows from the same benchmarks in the other file.
-func matchPackages(old, fresh []*results.Row) error {
-	index := map[key]bool{}
-	for _, r := range old {
-		index[keyOf(r)] = true
-	}
-	if slices.ContainsFunc(fresh, func(r *results.Row) bool { return index[keyOf(r)] }) {
-		return nil
-	}
-	bare := func(r *results.Row) key { return key{name: r.Name, procs: r.Procs} }
-	named := func(r *results.Row) bool { return r.Package != "" }
-	oldLost, freshLost := !slices.ContainsFunc(old, named), !slices.ContainsFunc(fresh, named)
-	same, procs := 0, [2]int{}
-	packages, other := map[key][]*results.Row{}, map[key]int{}
-	for _, r := range old {
-		packages[bare(r)] = append(packages[bare(r)], r)
-		other[key{pkg: r.Package, name: r.Name}] = r.Procs
-	}
-	for _, r := range fresh {
-		list := packages[bare(r)]
-		if len(list) == 1 {
-			same++
-			if oldLost {
-				list[0].Package, list[0].Mode = r.Package, r.Mode
-			} else if freshLost {
-				r.Package, r.Mode = list[0].Package, list[0].Mode
-			}
-		}
-		if was := other[key{pkg: r.Package, name: r.Name}]; was > 0 {
-			procs = [2]int{was, r.Procs}
-		}
-	}
-	switch {
-	case same > 0 && (oldLost || freshLost):
-		return nil
-	case same > 0:
-		return fmt.Errorf("the old results are of package %s, the new ones of %s: expected the same benchmarks in both", old[0].Package, fresh[0].Package)
-	case procs[0] > 0:
-		return fmt.Errorf("the old results are of %d processors, the new ones of %d: expected the same in both, as -cpu sets it", procs[0], procs[1])
-	}
-	return fmt.Errorf("no benchmark in common: the old file has %s, the new one %s: expected two versions of the same", title(old[0]), title(fresh[0]))
+func title(r *results.TableRow) string {
+	return strings.TrimSpace(r.Package + " " + (&Row{Benchmark: r.Name, Processors: r.Procs}).Title())
 }
 
 // differentMachines reports whether the files are from different machines, and adds a notice.
@@ -212,44 +164,6 @@ func (c *Comparison) differentMachines(old, fresh results.Machine) bool {
 	}
 	c.Notices = append(c.Notices, fmt.Sprintf("The files come from different machines (%v; %v): only counters are compared.", old, fresh))
 	return true
-}
-
-// compareUnit compares one unit of a benchmark. It returns nil if one side does not have it.
-func (c *Comparison) compareUnit(was, is *results.Row, unit string, before, after *results.Set, o Options) *Row {
-	a, b := samplesOf(was, unit), samplesOf(is, unit)
-	if len(a.values) == 0 || len(b.values) == 0 {
-		return nil
-	}
-	better := after.Better(unit)
-	if !after.Declares(unit) {
-		better = before.Better(unit)
-	}
-	r := &Row{Package: is.Package, Benchmark: is.Name, Processors: is.Procs, Unit: unit}
-	var set bool
-	if r.Threshold, set = o.Thresholds.Lookup(quantityOf(is, unit)); !set {
-		r.Threshold = defaultThreshold(unit)
-	}
-	r.Better = map[int]string{1: "higher", -1: "lower"}[better]
-	r.judge(a, b, before.Exact(unit) || after.Exact(unit), better, o.Alpha)
-	return r
-}
-
-// quantityOf names a unit of a row for the rules of thresholds.
-func quantityOf(r *results.Row, unit string) threshold.Quantity {
-	q := threshold.Quantity{Package: r.Package, Benchmark: r.Name, Processors: r.Procs, Unit: unit}
-	for _, v := range r.Samples[0].Values {
-		q.Reported = append(q.Reported, v.Unit)
-	}
-	return q
-}
-
-// samplesOf returns the values of a row in a unit, and the number of operations of its shortest sample.
-func samplesOf(r *results.Row, unit string) samples {
-	s := samples{values: r.Values(unit), minOperations: math.MaxInt}
-	for _, one := range r.Samples {
-		s.minOperations = min(s.minOperations, one.Iterations)
-	}
-	return s
 }
 
 // collectChanges fills c.Changes with the changed rows: regressions, possible ones, then the rest, each by the size of
@@ -267,7 +181,7 @@ func (c *Comparison) collectChanges() {
 		return 3
 	}
 	for _, r := range c.Rows {
-		if r.Verdict == gate.Improve || rank(r) < 3 {
+		if r.isDrawn() && !r.restates {
 			c.Changes = append(c.Changes, r)
 		}
 	}
@@ -278,10 +192,15 @@ func (c *Comparison) collectChanges() {
 
 // WorstFirst returns all rows in a new order for a reader: changed, inconclusive, then equivalent ones.
 func (c *Comparison) WorstFirst() []*Row {
-	list, same := slices.Clone(c.Changes), []*Row{}
+	list, same := make([]*Row, 0, len(c.Rows)), []*Row{}
+	for _, r := range c.Changes {
+		if list = append(list, r); r.Restated != nil {
+			list = append(list, r.Restated)
+		}
+	}
 	for _, r := range c.Rows {
 		switch {
-		case slices.Contains(c.Changes, r):
+		case r.isDrawn():
 		case r.Verdict == gate.Equivalent:
 			same = append(same, r)
 		default:

@@ -109,7 +109,7 @@ func TestFilesWithoutCommonBenchmarks(t *testing.T) {
 	old := header + lines("ns/op", 1)
 	for _, c := range []struct{ name, fresh, want string }{
 		{"other processors", strings.Replace(old, "Encode-8", "Encode-4", 1), "the old results are of 8 processors, the new ones of 4: expected the same in both, as -cpu sets it"},
-		{"other packages", strings.Replace(old, "example.com/codec", "example.com/other", 1), "the old results are of package example.com/codec, the new ones of example.com/other: expected the same benchmarks in both"},
+		{"other packages", strings.Replace(old, "codec", "other", 1) + "pkg: a.b/c\nBenchmarkX-8 1 1 ns/op\n", "the old results are of package example.com/codec, the new ones of example.com/other: expected the same benchmarks in both"},
 		{"other benchmarks", strings.Replace(old, "Encode", "Decode", 1), "no benchmark in common: the old file has example.com/codec Encode-8, the new one example.com/codec Decode-8: expected two versions of the same"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -225,4 +225,57 @@ func TestForms(t *testing.T) {
 	require.NoError(t, c.WriteJSON(&text))
 	require.Equal(t, "from 0", c.Rows[0].Change())
 	require.False(t, math.IsNaN(c.Rows[0].P))
+}
+
+func TestMovedPackagesAreCompared(t *testing.T) {
+	file := func(packages string) (text string) {
+		for pkg := range strings.FieldsSeq(packages) {
+			text += fmt.Sprintf("pkg: %s\nBenchmarkPut-8 1000 %d allocs/op\nPASS\n", pkg, pkg[len(pkg)-1]%2)
+		}
+		return text
+	}
+	for _, c := range []struct {
+		old, fresh, move string
+		compared         int
+	}{
+		{"x.org/shop", "y.org/market", "x.org/shop to y.org/market", 1},
+		{"x.org/m0 x.org/m0/a x.org/m0/b", "x.org/m0/v2 x.org/m0/v2/a x.org/m0/v2/b", "x.org/m0 to x.org/m0/v2", 3},
+		{"x.org/m/a x.org/m/b x.org/m/c", "y.org/n/b y.org/n/a", "x.org/m to y.org/n", 2},
+		{"x.org/tool x.org/lib/v2", "x.org/tool x.org/lib/v4", "x.org/lib/v2 to x.org/lib/v4", 2},
+		{"x.org/tool x.org/json", "x.org/tool x.org/xml", "", 1},
+	} {
+		r := build(t, file(c.old), file(c.fresh))
+		require.Len(t, r.Rows, c.compared, "%+v", c)
+		require.Empty(t, r.Changes, "each package is compared with its own successor: %+v", c)
+		if c.move != "" {
+			require.Equal(t, "The import path has changed from "+c.move+": benchmarks with the same name are compared.", r.Notices[0])
+		}
+	}
+}
+
+func TestTiesAreNoRegression(t *testing.T) {
+	sample := func(high, low int) string {
+		return header + strings.Repeat(lines("req/s", 120), high) + strings.Repeat(lines("req/s", 100), low)
+	}
+	r := build(t, sample(16, 4), sample(2, 3)).Rows[0]
+	require.Equal(t, gate.Inconclusive, r.Verdict)
+	require.InDelta(t, 0.226, r.P, 0.001)
+}
+
+func TestTimeAndThroughputAreOneChange(t *testing.T) {
+	file := func(ns, bytes float64) (text string) {
+		for _, v := range around(ns) {
+			text += fmt.Sprintf("BenchmarkCopy-8 1000 %g ns/op %.2f MB/s\n", v, 1e3*bytes/v)
+		}
+		return header + text
+	}
+	c := build(t, file(100, 512), file(120, 512))
+	require.Len(t, c.Changes, 1)
+	require.Equal(t, []*compare.Row{c.Changes[0], c.Changes[0].Restated}, c.WorstFirst())
+	var text bytes.Buffer
+	require.NoError(t, c.WriteMarkdown(&text))
+	require.Contains(t, text.String(), "| ns/op<br>MB/s |")
+	require.NotContains(t, text.String(), "without a significant change")
+	require.Len(t, build(t, file(100, 512), file(120, 256)).Changes, 2, "the size has changed too")
+	require.Empty(t, build(t, file(100, 512), file(120, 512), "sec/op=30%").Changes)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"unique"
 
 	"golang.org/x/perf/benchmath"
 
@@ -32,13 +33,13 @@ type samples struct {
 	minOperations int // number of operations of the shortest sample
 }
 
-// summarize summarizes the samples under a statistical assumption.
+// summarize summarizes the samples under a statistical assumption. It sorts them.
 func (s samples) summarize(assume benchmath.Assumption, alpha float64) (Side, *benchmath.Sample) {
-	sample := benchmath.NewSample(slices.Clone(s.values), &benchmath.Thresholds{CompareAlpha: alpha})
+	sample := benchmath.NewSample(s.values, &benchmath.Thresholds{CompareAlpha: alpha})
 	sum := assume.Summary(sample, 0.95)
-	side := Side{Samples: len(s.values), Median: sum.Center, Spread: sum.PctRangeString()}
+	side := Side{Samples: len(s.values), Median: sum.Center, Spread: unique.Make(sum.PctRangeString()).Value()}
 	if !math.IsInf(sum.Lo, 0) && !math.IsInf(sum.Hi, 0) {
-		side.Low, side.High = &sum.Lo, &sum.Hi
+		side.Low, side.High = new(sum.Lo), new(sum.Hi)
 	}
 	return side, sample
 }
@@ -79,7 +80,7 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 		if need := samplesNeeded(alpha); min(r.Old.Samples, r.New.Samples) < need {
 			worse := (r.New.Median > r.Old.Median) == (better < 0)
 			r.Doubt = large && worse && better != 0
-			r.Note = fmt.Sprintf("%s: no difference shows in fewer than %d", formatSampleCounts(r.Old.Samples, r.New.Samples), need)
+			r.Note = unique.Make(fmt.Sprintf("%s: no difference shows in fewer than %d", formatSampleCounts(r.Old.Samples, r.New.Samples), need)).Value()
 		}
 	}
 }

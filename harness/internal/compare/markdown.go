@@ -27,13 +27,9 @@ func (c *Comparison) WriteMarkdown(w io.Writer) error {
 	if len(c.Notices) > 0 {
 		s.WriteByte('\n')
 	}
-	changed := map[*Row]bool{}
-	for _, r := range c.Changes {
-		changed[r] = true
-	}
 	var rest []*Row
 	for _, r := range c.Rows {
-		if !changed[r] {
+		if !r.isDrawn() {
 			rest = append(rest, r)
 		}
 	}
@@ -69,10 +65,21 @@ func writeRows(s *strings.Builder, rows []*Row) {
 			fmt.Fprintf(s, "\n%d more.\n", len(rows)-i)
 			break
 		}
-		fmt.Fprintf(s, "| %s | %s | %s | %s ± %s | %s ± %s | %s | %s |\n", verdictSigns[r.Verdict], markdown.Escape(r.Title()), markdown.Escape(r.Unit),
-			measure.Human(r.Old.Median, r.Unit), r.Old.Spread, measure.Human(r.New.Median, r.Unit), r.New.Spread, markdown.Escape(r.Change()), markdown.Escape(r.Test()))
+		cells := r.markdownCells()
+		if r.Restated != nil {
+			for i, cell := range r.Restated.markdownCells() {
+				cells[i] += "<br>" + cell
+			}
+		}
+		fmt.Fprintf(s, "| %s | %s | %s | %s |\n", verdictSigns[r.Verdict], markdown.Escape(r.Title()), strings.Join(cells, " | "), markdown.Escape(r.Test()))
 	}
 	s.WriteByte('\n')
+}
+
+// markdownCells returns the unit, the old and the new value, and the change.
+func (r *Row) markdownCells() []string {
+	side := func(s Side) string { return measure.Human(s.Median, r.Unit) + " ± " + s.Spread }
+	return []string{markdown.Escape(r.Unit), side(r.Old), side(r.New), markdown.Escape(r.Change())}
 }
 
 // Title returns the benchmark name as package testing prints it.

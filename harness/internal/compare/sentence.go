@@ -10,13 +10,13 @@ import (
 
 // countBenchmarks counts the benchmarks that have a matching row.
 func (c *Comparison) countBenchmarks(is func(*Row) bool) int {
-	seen := map[key]bool{}
-	for _, r := range c.Rows {
-		if is(r) {
-			seen[key{pkg: r.Package, name: r.Benchmark, procs: r.Processors}] = true
+	n, last := 0, key{}
+	for _, r := range c.Rows { // those of a benchmark are adjacent
+		if k := (key{pkg: r.Package, name: r.Benchmark, procs: r.Processors}); is(r) && k != last {
+			n, last = n+1, k
 		}
 	}
-	return len(seen)
+	return n
 }
 
 // summarize sets the summary sentence and the exit status.
@@ -58,7 +58,7 @@ const maxGateBenchmarks = 5
 
 // addCaution explains the limits of comparing two files, and gives a command that measures both versions
 // alternately.
-func (c *Comparison) addCaution(all []*results.Row) {
+func (c *Comparison) addCaution(all []*results.TableRow) {
 	c.Caution = "Two files are weak evidence for times: they were measured one after the other, and a machine that was busier meanwhile looks like slower code."
 	if n := c.countBenchmarks(func(r *Row) bool { return !isAllocationUnit(r.Unit) }); n >= 20 {
 		c.Caution += fmt.Sprintf(" Of %d benchmarks, about %d differ by chance alone.", n, (n+10)/20)
