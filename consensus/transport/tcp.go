@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+
+	"github.com/phantomdb/phantomdb/internal/sockets"
 )
 
 // A TCP is a Transport over TCP. It sends messages to a node over two connections, one for Control
@@ -73,7 +75,7 @@ func ListenTCP(o TCPOptions) (*TCP, error) {
 	if err := t.initTLS(); err != nil {
 		return nil, err
 	}
-	if t.listener, err = net.Listen("tcp", o.Listen); err != nil {
+	if t.listener, err = sockets.Listen(o.Listen); err != nil {
 		return nil, fmt.Errorf("transport: node %d: listen on %s: %w", o.Node, o.Listen, err)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"github.com/phantomdb/phantomdb/internal/sockets"
 )
 
 // keepAlive detects within half a minute that a silent peer is gone.
@@ -48,7 +50,7 @@ func (t *TCP) connect(ctx context.Context, to NodeID, use purpose) (net.Conn, er
 	ctx, cancel := context.WithTimeout(ctx, t.opts.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	raw, err := sockets.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/phantomdb/phantomdb/internal/sockets"
 )
 
 // Identify asks the node that listens at an address for its cluster and node id, for a node that knows
@@ -22,7 +24,7 @@ func Identify(ctx context.Context, addr string, config *tls.Config) (cluster uin
 // requestIdentity implements Identify: it performs a handshake with the node at addr and closes the
 // connection.
 func requestIdentity(ctx context.Context, addr string, config *tls.Config) (uint64, NodeID, error) {
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	c, err := sockets.Dial(ctx, addr)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
@@ -316,6 +317,7 @@ func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) b
 		r = new(scan)
 		r.nextFunc = r.next
 	}
+	stats.AddReads(stats.Reads{Iterators: 1})
 	r.m, r.at, r.columns, r.skip, r.groups, r.backward = m, at, columns, skip, m.groups, back
 	if more := len(columns) - len(r.unpacked); more > 0 {
 		r.unpacked, r.shared = append(r.unpacked, make([]batch.Vector, more)...), make([]batch.Vector, len(columns))
@@ -352,6 +354,8 @@ func (r *scan) next() (*batch.Batch, error) {
 			r.groups = r.groups[1:]
 		}
 		if r.loadGroup(g) {
+			// Each group counts at once, because a scan with a limit never reaches its end.
+			stats.AddReads(stats.Reads{Keys: int64(r.out.Rows), Versions: int64(r.out.Rows)})
 			return &r.out, nil
 		}
 	}

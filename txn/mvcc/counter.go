@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -31,7 +32,9 @@ func (a *applier) versionsDownTo(key string, down hlc.Timestamp) (list []Version
 	if err != nil {
 		return nil, err
 	}
+	reads := stats.Reads{Iterators: 1, Keys: 1}
 	for ok := it.SeekPrefixGE(appendVersion(nil, a.s.shard, key, hlc.Max)); ok && err == nil; ok = it.Next() {
+		reads.Versions++
 		var v Version
 		if v, err = versionAt(it); err == nil && !a.state.table.resolveTimestamp(key, &v, id.Key{}) {
 			continue
@@ -44,6 +47,7 @@ func (a *applier) versionsDownTo(key string, down hlc.Timestamp) (list []Version
 			break
 		}
 	}
+	stats.AddReads(reads)
 	if err = errors.Join(err, it.Close()); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/phantomdb/phantomdb/internal/stats"
 )
 
 // A large block of a bulk load bypasses the memtable: each replica writes it as an SSTable, which Pebble links into the lowest
@@ -57,6 +59,7 @@ func (a *applier) canIngest(b *Block) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	stats.AddReads(stats.Reads{Iterators: 1, Keys: 1})
 	empty := !it.First()
 	err = it.Close()
 	return empty && err == nil, err

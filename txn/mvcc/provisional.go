@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
+	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -135,10 +136,9 @@ func (s *Store) ProvisionalAt(key string) (found *Provisional, err error) {
 // findOpenProvisionalAndClose returns the open transaction whose provisional version is the latest at a key, apart
 // from aborted ones, or nil. It closes the reader.
 func (r *Reader) findOpenProvisionalAndClose(key string) (found *Provisional, err error) {
-	r.key = appendVersion(r.key[:0], r.s.shard, key, hlc.Max)
-	for ok := r.it.SeekPrefixGE(r.key); ok; ok = r.it.Next() {
+	for ok := r.seekKey(key, hlc.Max); ok; ok = r.it.Next() {
 		var v Version
-		if v, err = versionAt(r.it); err != nil || !v.provisional {
+		if v, err = r.version(); err != nil || !v.provisional {
 			break
 		}
 		p := r.table.get(v.Writer)
@@ -336,12 +336,21 @@ func (s *Store) eachVersion(start, end string, visit func(key string, v *Version
 	if err != nil {
 		return err
 	}
+	reads, last := stats.Reads{Iterators: 1}, ""
 	for ok := it.First(); ok; ok = it.Next() {
-		v, e := versionAt(it)
-		if err = e; err != nil || !visit(keyOf(it.Key()), &v) {
+		var v Version
+		if v, err = versionAt(it); err != nil {
+			break
+		}
+		key := keyOf(it.Key())
+		if reads.Versions++; reads.Keys == 0 || key != last {
+			reads.Keys, last = reads.Keys+1, key
+		}
+		if !visit(key, &v) {
 			break
 		}
 	}
+	stats.AddReads(reads)
 	return errors.Join(err, it.Error(), it.Close())
 }
 

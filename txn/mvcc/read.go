@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -45,6 +46,7 @@ type Reader struct {
 	// withReplaced makes walkVersions also visit provisional versions that a later write of the same transaction
 	// replaces.
 	withReplaced bool
+	reads        stats.Reads // since the reader was opened
 }
 
 // Reader returns a reader of the state that is applied now.
@@ -62,6 +64,7 @@ func (s *Store) Reader() (*Reader, error) {
 		r = &Reader{}
 	}
 	r.s, r.it, r.table, r.asTxn, r.withReplaced = s, it, table, id.Key{}, false
+	r.reads = stats.Reads{Iterators: 1}
 	return r, nil
 }
 
@@ -101,6 +104,7 @@ func (r *Reader) seekFrom(ts hlc.Timestamp) hlc.Timestamp {
 // Close releases the reader.
 func (r *Reader) Close() error {
 	err := r.it.Close()
+	stats.AddReads(r.reads)
 	e := r.s.e
 	r.s, r.it, r.table = nil, nil, nil
 	e.pool.Put(r)
@@ -108,13 +112,26 @@ func (r *Reader) Close() error {
 	return err
 }
 
+// seekKey moves the iterator to the latest version of a key that is stored at or below ts, and reports whether there is
+// one. The iterator then ends after the key's oldest version.
+func (r *Reader) seekKey(key string, ts hlc.Timestamp) bool {
+	r.reads.Keys++
+	r.key = appendVersion(r.key[:0], r.s.shard, key, ts)
+	return r.it.SeekPrefixGE(r.key)
+}
+
+// version decodes the version at the iterator's position. Its value is valid until the iterator moves.
+func (r *Reader) version() (Version, error) {
+	r.reads.Versions++
+	return versionAt(r.it)
+}
+
 // Get returns the latest version of a key at or below a timestamp. above is the highest timestamp of a
 // version between at and horizon, zero if there is none. The value is valid until the next read.
 func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hlc.Timestamp, err error) {
 	upTo := max(at, horizon)
-	r.key = appendVersion(r.key[:0], r.s.shard, key, r.seekFrom(upTo))
-	for ok := r.it.SeekPrefixGE(r.key); ok; ok = r.it.Next() {
-		v, err := versionAt(r.it)
+	for ok := r.seekKey(key, r.seekFrom(upTo)); ok; ok = r.it.Next() {
+		v, err := r.version()
 		if err != nil {
 			return v, above, err
 		}
@@ -132,6 +149,7 @@ func (r *Reader) Get(key string, at, horizon hlc.Timestamp) (v Version, above hl
 // LeadingAbsent returns the number of keys before the first stored key, which therefore have no versions. The
 // keys must be sorted. It takes a single seek.
 func (r *Reader) LeadingAbsent(keys []string) (int, error) {
+	r.reads.Keys++
 	r.key = appendKey(r.key[:0], r.s.shard, tableVersions, keys[0])
 	// Without the limit the seek would skip all tombstones after the last key.
 	end := appendKey(nil, r.s.shard, tableVersions, keys[len(keys)-1]+"\x00")
@@ -150,9 +168,8 @@ func (r *Reader) LeadingAbsent(keys []string) (int, error) {
 // Latest returns the latest version of a key, and the timestamp of the version that a transaction has
 // written, zero if there is none. The value is valid until the next read.
 func (r *Reader) Latest(key string, txn id.Key) (latest Version, wrote hlc.Timestamp, err error) {
-	r.key = appendVersion(r.key[:0], r.s.shard, key, hlc.Max)
-	for ok := r.it.SeekPrefixGE(r.key); ok; ok = r.it.Next() {
-		v, err := versionAt(r.it)
+	for ok := r.seekKey(key, hlc.Max); ok; ok = r.it.Next() {
+		v, err := r.version()
 		if err != nil {
 			return latest, 0, err
 		}
@@ -235,6 +252,7 @@ func (r *Reader) walkVersions(start, end string, from func(key string) hlc.Times
 	if err != nil {
 		return err
 	}
+	r.reads.Iterators++
 	defer func() { err = errors.Join(err, it.Close()) }() // also after a panic in visit, which may end only a statement
 	return r.walkIterator(it, from, visit)
 }
@@ -259,7 +277,9 @@ func (r *Reader) walkIterator(it *pebble.Iterator, from func(key string) hlc.Tim
 		if err := v.decodeAt(it); err != nil {
 			return err
 		}
+		r.reads.Versions++
 		if isNew {
+			r.reads.Keys++
 			key, began, leaving = string(k[prefixBytes:n-1]), true, false
 			upTo, last = from(key), 0
 			if seek := r.seekFrom(upTo); v.TS > seek {
@@ -430,6 +450,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer s.e.leave()
+	stats.AddReads(stats.Reads{Iterators: 1, Keys: 1})
 	b, closer, err := s.e.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil

@@ -1,0 +1,30 @@
+package stats
+
+import "sync/atomic"
+
+// Reads is the work of reading rows from storage or from a columnar mirror.
+type Reads struct {
+	Iterators int64 // opened, including clones and those of single lookups
+	Keys      int64 // looked up or passed by a scan, whether they have a value or not
+	Versions  int64 // decoded, whether they are visible or not
+}
+
+var iterators, keys, versions, planCacheMisses atomic.Int64
+
+// AddReads adds to the reads of the process.
+func AddReads(r Reads) {
+	iterators.Add(r.Iterators)
+	keys.Add(r.Keys)
+	versions.Add(r.Versions)
+}
+
+// TotalReads returns the reads of the process. It omits those of iterators that are still open.
+func TotalReads() Reads {
+	return Reads{Iterators: iterators.Load(), Keys: keys.Load(), Versions: versions.Load()}
+}
+
+// AddPlanCacheMiss counts a statement that had to be planned.
+func AddPlanCacheMiss() { planCacheMisses.Add(1) }
+
+// PlanCacheMisses returns how many statements the process has planned.
+func PlanCacheMisses() int64 { return planCacheMisses.Load() }
