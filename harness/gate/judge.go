@@ -267,8 +267,8 @@ func (r *Row) judgeConstantCount(ratio float64) {
 	}
 }
 
-// floor returns the threshold of a unit: the smallest effect of practical significance. For a counter it is at least
-// its band and the variation of the base.
+// floor returns the threshold of a unit: the smallest effect of practical significance. Unless the user has set it, for a
+// counter it is at least its band and the variation of the base.
 func (s *Series) floor(u unit) Share {
 	if share, ok := s.Floors[u.name]; ok {
 		return Share(share)
