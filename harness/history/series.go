@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/unitname"
@@ -49,11 +50,12 @@ type Series struct {
 
 // A Point summarizes the samples of a run.
 type Point struct {
-	Run      string  `json:"run"`
-	Commit   string  `json:"commit"`
-	Value    float64 `json:"value"`
-	Measured float64 `json:"measured"` // Value before it was divided by the reference
-	Samples  int     `json:"samples"`
+	Run      string    `json:"run"`
+	Commit   string    `json:"commit"`
+	Time     time.Time `json:"time"` // of the run
+	Value    float64   `json:"value"`
+	Measured float64   `json:"measured"` // Value before it was divided by the reference
+	Samples  int       `json:"samples"`
 
 	run *Run
 }
@@ -120,7 +122,7 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 				s.otherLanguage = s.otherLanguage && !isGoBenchmark(row, runs[i].Results)
 				s.diskBound = s.diskBound || median(syncs) > 0
 				v := median(values)
-				s.Points = append(s.Points, Point{Run: runs[i].ID, Commit: runs[i].Commit(), Value: v, Measured: v, Samples: len(values), run: &runs[i].Run})
+				s.Points = append(s.Points, Point{Run: runs[i].ID, Commit: runs[i].Commit(), Time: runs[i].Environment.Start, Value: v, Measured: v, Samples: len(values), run: &runs[i].Run})
 			}
 		}
 	}

@@ -33,6 +33,7 @@ type Input struct {
 // Build creates the model of a report. It returns an error if an artifact cannot be read.
 func Build(in Input) (*Model, error) {
 	m := &Model{Schema: Schema, Made: in.Made.UTC().Truncate(time.Second), Sources: in.Sources, Modes: []string{}, Samples: len(in.Set.Samples)}
+	m.load = isLoad(in.Set.Samples)
 	in.Set = withMissing(in.Set, in.Artifacts)
 	b := &builder{in: in, model: m, machines: map[results.Machine]int{}, ids: map[rowID]string{}}
 	rows := b.groupRows()
@@ -131,6 +132,10 @@ func (b *builder) judge() {
 	if len(b.machines) > 1 {
 		b.model.Verdict = Verdict{State: StateOpen, Sentence: "No verdict: the results come from different machines.",
 			Detail: "Make a report of each machine; an expectation is judged on one."}
+		return
+	}
+	if b.model.load && len(b.in.Entries) == 0 {
+		b.model.Verdict = loadVerdict(b.in.Set.Samples)
 		return
 	}
 	if b.model.Plain() && len(b.in.Entries) == 0 {
@@ -262,7 +267,9 @@ func (b *builder) addRow(r row, charts bool) error {
 	if bad := len(r.Samples) - c.Samples; bad > 0 {
 		c.Invalid = fmt.Sprintf("%d of %s invalid and left out", bad, plural.Of(len(r.Samples), "sample"))
 	}
-	c.Command = r.RerunCommand(seed).String()
+	if r.Package != loadPackage { // the text of a load does not record its command
+		c.Command = r.RerunCommand(seed).String()
+	}
 	if charts {
 		e, err := b.readEvidence(r)
 		if err != nil {

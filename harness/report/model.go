@@ -35,6 +35,8 @@ type Model struct {
 	Noise string `json:"noise"`
 	// Evidence is a sentence about the cases that have charts.
 	Evidence string `json:"evidence"`
+
+	load bool // see isLoad
 }
 
 // States of a verdict, from the best to the worst.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -17,7 +18,7 @@ type Number struct{ Digits, Unit string }
 // their decimals.
 func NumberOf(v float64, unit string) Number {
 	n := formatNumber(v, unit)
-	if v == math.Trunc(v) && math.Abs(v) < 1000 && !isNanoseconds(unit) && !slices.Contains(shares, unit) {
+	if v == math.Trunc(v) && math.Abs(v) < 1000 && !isNanoseconds(unit) && !unitname.Parse(unit).IsTime() && !slices.Contains(shares, unit) {
 		n.Digits = strconv.FormatFloat(v, 'f', -1, 64)
 	}
 	return n
@@ -64,7 +65,11 @@ func formatNumber(v float64, unit string) Number {
 		return withSIPrefix(v, "B")
 	case strings.HasSuffix(unit, "/s"):
 		return withSIPrefix(v, "/s")
-	case math.Abs(v) >= 1e4:
+	}
+	if size := unitname.Parse(unit).Time(); size != 0 {
+		return formatNanoseconds(v * float64(size))
+	}
+	if math.Abs(v) >= 1e4 {
 		return withSIPrefix(v, "")
 	}
 	return Number{threeDigits(v), ""}

@@ -68,7 +68,7 @@ func (m Machine) Where() string {
 // subsystemTables returns the subsystems as the page and the Markdown show them. Benchmarks without the harness share a
 // table for each package, as a table of their own would have a single line.
 func (m *Model) subsystemTables() []Subsystem {
-	if !m.Plain() {
+	if !m.Plain() || m.load {
 		return m.Floors
 	}
 	var list []Subsystem
@@ -93,9 +93,9 @@ func (m *Model) subsystemTables() []Subsystem {
 	return list
 }
 
-// packageGrid returns the table of a package whose benchmarks do not use the harness. It has no bars, because
+// packageGrids returns the tables of a package whose benchmarks do not use the harness. They have no bars, because
 // the benchmarks are not comparable.
-func packageGrid(x *Benchmark) grid {
+func packageGrids(x *Benchmark) []grid {
 	var units []string
 	seen := map[string]bool{}
 	for i := range x.Cases {
@@ -106,14 +106,16 @@ func packageGrid(x *Benchmark) grid {
 			}
 		}
 	}
-	g := newGrid(x, "", units, true)
-	for _, r := range g.Rows {
-		for i := range r.Cells {
-			r.Cells[i].Bar = 0
-			if q, ok := r.Case.Get(units[i]); ok {
-				r.Cells[i].Number = NumberOf(q.Median, q.Unit)
+	list := splitGrids(x, "", units, true)
+	for _, g := range list {
+		for _, r := range g.Rows {
+			for i := range r.Cells {
+				r.Cells[i].Bar = 0
+				if q, ok := r.Case.Get(g.Columns[i].Unit); ok {
+					r.Cells[i].Number = NumberOf(q.Median, q.Unit)
+				}
 			}
 		}
 	}
-	return g
+	return list
 }

@@ -31,7 +31,7 @@ func (b *builder) benchmarkOf(r row) *Benchmark {
 // subsystems are the subsystems from the lowest layer up, with their headings.
 var subsystems = []struct{ name, title string }{
 	{"consensus", "Consensus"}, {"cluster", "Cluster"}, {"txn", "Transactions"}, {"query", "Queries"},
-	{"phantomdb", "The whole"}, {"harness", "The harness itself"},
+	{"phantomdb", "The whole"}, {"load", "Load test"}, {"harness", "The harness itself"},
 }
 
 // subsystemOf returns the subsystem of a package: the first element of its path within the module, or the whole

@@ -45,10 +45,10 @@ type gridCell struct {
 type glyph struct{ P50, P99, Max float64 }
 
 // grids divides the units of a benchmark into tables: throughput and latency, cost per operation, and the rest. It leaves
-// out min-ns, p90-ns and redundant units. A benchmark without a name stands for a package, and gets one packageGrid.
+// out min-ns, p90-ns and redundant units. A benchmark without a name stands for a package, and gets packageGrids.
 func grids(x *Benchmark) []grid {
 	if x.Name == "" {
-		return []grid{packageGrid(x)}
+		return packageGrids(x)
 	}
 	var units [4][]string
 	for i := range x.Cases {
@@ -75,12 +75,20 @@ func grids(x *Benchmark) []grid {
 		// The same count, with the fraction that allocs/op loses.
 		*costs = slices.DeleteFunc(*costs, func(u string) bool { return u == "allocs/op" })
 	}
-	list := []grid{newGrid(x, "Throughput and latency", main, true)}
-	if len(units[costGroup]) > 0 {
-		list = append(list, newGrid(x, "Cost per operation", units[costGroup], false))
-	}
-	if len(rest) > 0 {
-		list = append(list, newGrid(x, "Also measured", rest, false))
+	return slices.Concat(splitGrids(x, "Throughput and latency", main, true), splitGrids(x, "Cost per operation", units[costGroup], false),
+		splitGrids(x, "Also measured", rest, false))
+}
+
+// maxTableUnits is the number of units that fit the page beside the names of the cases.
+const maxTableUnits = 8
+
+// splitGrids is newGrid for any number of units: it returns as many tables as they need, without empty ones.
+func splitGrids(x *Benchmark, name string, units []string, first bool) (list []grid) {
+	tables := max(1, (len(units)+maxTableUnits-1)/maxTableUnits)
+	for i := range tables {
+		if g := newGrid(x, name, units[i*len(units)/tables:(i+1)*len(units)/tables], first && i == 0); len(g.Rows) > 0 {
+			list, name = append(list, g), ""
+		}
 	}
 	return list
 }
@@ -127,9 +135,12 @@ func newGrid(x *Benchmark, name string, units []string, first bool) grid {
 		if first {
 			row.Noise = c.noiseText()
 		}
-		g.Rows = append(g.Rows, row)
+		// A case without any of the units is left out, unless the main table has to say why it has no values.
+		if slices.ContainsFunc(row.Cells, func(c gridCell) bool { return c.Digits != "" }) || first && (c.Invalid != "" || len(c.Quantities) == 0) {
+			g.Rows = append(g.Rows, row)
+		}
 	}
-	if first {
+	if first && slices.ContainsFunc(units, func(u string) bool { return unitGroup(u) == latencyGroup }) {
 		g.drawLatencyRanges()
 	}
 	return g

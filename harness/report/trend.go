@@ -1,11 +1,11 @@
 package report
 
 import (
+	"cmp"
 	_ "embed" // the page
 	"fmt"
 	"html/template"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -97,9 +97,9 @@ var (
 	trendText string
 	trendPage = sync.OnceValue(func() *template.Template {
 		return template.Must(template.New("trend").Funcs(template.FuncMap{
-			"css": webpage.Style, "sign": verdictSign, "number": formatNumber, "short": shortPackage, "title": unitTitle,
+			"css": webpage.Style, "sign": verdictSign, "number": NumberOf, "short": shortPackage, "title": unitTitle,
 			"effect": signedPercent, "share": func(v float64) string { return fmt.Sprintf("%.1f %%", 100*v) }, "day": func(t time.Time) string { return t.Format(time.DateOnly) },
-			"mark": stateClass, "line": func(s *history.Series) trendLine { return drawTrend(s.Points, nil) }, "last": func(s *history.Series) float64 { return s.Points[len(s.Points)-1].Value },
+			"mark": stateClass, "last": func(s *history.Series) float64 { return s.Points[len(s.Points)-1].Value },
 		}).Parse(trendText))
 	})
 )
@@ -137,7 +137,7 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 			state += ": " + c.Reason
 		}
 		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", markdown.Escape(state), signedPercent(c.Effect), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit),
-			markdown.Escape(unitBy(c.Unit, c.By)), markdown.Escape(shortPackage(c.Package)), markdown.Escape(c.Benchmark), markdown.Escape(c.Good), markdown.Escape(c.Bad), c.ID)
+			markdown.Escape(unitBy(c.Unit, c.By)), markdown.Escape(shortPackage(c.Package)), markdown.Escape(cmp.Or(c.Label, c.Benchmark)), markdown.Escape(c.Good), markdown.Escape(c.Bad), c.ID)
 	}
 	if list := p.Trend.Causes(); len(list) > 0 {
 		s.WriteString("\nCommands that find the cause ([manual](https://github.com/phantomdb/phantomdb/blob/main/docs/regressions.md#from-night-to-night)):\n\n")
@@ -175,59 +175,4 @@ func stateClass(s history.State) string {
 		return "v-pass"
 	}
 	return "v-not"
-}
-
-// A trendLine is the drawing of a series, of size trendWidth by trendHeight.
-type trendLine struct {
-	Points string
-	// Before and After are the levels on both sides of a change at At; none if At is 0.
-	At, Before, After float64
-}
-
-const trendWidth, trendHeight = 260, 44
-
-// Line returns the drawing of the series that has a change.
-func (p trendView) Line(c history.Change) trendLine {
-	i := slices.IndexFunc(p.Trend.Series, func(s *history.Series) bool { return s.Key == c.Key && (s.Machine == c.Machine) })
-	if i < 0 {
-		return trendLine{}
-	}
-	return drawTrend(p.Trend.Series[i].Points, &c)
-}
-
-// drawTrend returns the points of a chart's line, and the levels before and after a change, scaled to the
-// chart's size.
-func drawTrend(points []history.Point, c *history.Change) trendLine {
-	low, high := math.Inf(1), math.Inf(-1)
-	for _, p := range points {
-		low, high = min(low, p.Value), max(high, p.Value)
-	}
-	if c != nil {
-		low, high = min(low, c.Before, c.After), max(high, c.Before, c.After)
-	}
-	if high <= low {
-		low, high = low-1, high+1
-	}
-	const edge = 3
-	y := func(v float64) float64 {
-		return math.Round(10*(trendHeight-edge-(trendHeight-2*edge)*(v-low)/(high-low))) / 10
-	}
-	x := func(i float64) float64 {
-		return math.Round(10*(edge+(trendWidth-2*edge)*i/float64(max(len(points)-1, 1)))) / 10
-	}
-	var l trendLine
-	var s strings.Builder
-	for i, p := range points {
-		if i > 0 {
-			s.WriteByte(' ')
-		}
-		fmt.Fprintf(&s, "%g,%g", x(float64(i)), y(p.Value))
-	}
-	l.Points = s.String()
-	if c != nil {
-		if i := slices.IndexFunc(points, func(p history.Point) bool { return p.Run >= c.From }); i > 0 {
-			l.At, l.Before, l.After = x(float64(i)-0.5), y(c.Before), y(c.After)
-		}
-	}
-	return l
 }

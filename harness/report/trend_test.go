@@ -76,3 +76,14 @@ func TestTrendIsBounded(t *testing.T) {
 	require.Contains(t, page, fmt.Sprintf("The first %d of %d", MaxCases, MaxCases+1))
 	require.NotContains(t, page, "<script", "it needs none")
 }
+
+func TestTrendChartsHaveAxes(t *testing.T) {
+	page := written(t, trendOf(24, 10, 1).WriteHTML)
+	for _, label := range []string{"2026-11-01", "2026-11-12", "2026-11-24", "1.00\u202fms", "1.60\u202fms"} {
+		require.Equal(t, 2, strings.Count(page, ">"+label+"</text>"), label)
+	}
+	for _, c := range [][2]float64{{0, 0}, {0, 1}, {7, 7}, {-5, 3}, {999, 1001}, {1e-9, 3e-9}, {1, 1e18}} {
+		ticks := roundTicks(c[0], c[1])
+		require.True(t, ticks[0] <= c[0] && c[1] <= ticks[len(ticks)-1] && len(ticks) >= 3 && len(ticks) <= 5, "%v: %v", c, ticks)
+	}
+}

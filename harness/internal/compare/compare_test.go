@@ -279,3 +279,25 @@ func TestTimeAndThroughputAreOneChange(t *testing.T) {
 	require.Len(t, build(t, file(100, 512), file(120, 256)).Changes, 2, "the size has changed too")
 	require.Empty(t, build(t, file(100, 512), file(120, 512), "sec/op=30%").Changes)
 }
+
+func TestPageNamesEachUnitOnce(t *testing.T) {
+	for _, c := range []struct {
+		unit       string
+		old, fresh float64
+		want       string
+	}{
+		{"MB/s", 4000, 3352, "4000 → <b>3352 MB/s</b>"},
+		{"ns/op", 900, 1200, "900 ns → <b>1.20 µs/op</b>"},
+		{"ms/op", 2, 3, "2.00 → <b>3.00 ms/op</b>"},
+		{"cpu-ns/op", 200, 300, "200 → <b>300 ns/op cpu</b>"},
+		{"B/op", 64, 128, "64 → <b>128 B/op</b>"},
+		{"req/s", 20000, 900, "20.0 k → <b>900 req/s</b>"},
+		{"tps", 20000, 15000, "20.0 k → <b>15.0 k tps</b>"},
+		{"allocs/op", 0, 2, "0 → <b>2 allocs/op</b>"},
+	} {
+		var page bytes.Buffer
+		require.NoError(t, build(t, header+strings.Repeat(lines(c.unit, c.old), 6), header+strings.Repeat(lines(c.unit, c.fresh), 6)).WriteHTML(&page))
+		require.Contains(t, strings.ReplaceAll(page.String(), "\u202f", " "), c.want+"</span>")
+		require.NotContains(t, page.String(), "from 0, was")
+	}
+}

@@ -7,12 +7,14 @@ import (
 	"io"
 	"math"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/digits"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
+	"github.com/phantomdb/phantomdb/harness/internal/unitname"
 	"github.com/phantomdb/phantomdb/harness/report"
 )
 
@@ -59,7 +61,7 @@ func (c *Comparison) WriteHTML(w io.Writer) error {
 			columns[r.Unit] = len(v.Units)
 			v.Units = append(v.Units, r.Unit)
 		}
-		if r.isDrawn() {
+		if r.isDrawn() && r.Effect != nil { // a rise from 0 fills any scale
 			v.maxLogRatio = max(v.maxLogRatio, min(math.Abs(r.logRatio()), math.Log(10)))
 		}
 	}
@@ -110,6 +112,9 @@ func (v *pageView) Project() string {
 	}
 	return report.Project(packages)
 }
+
+// Listed returns the changes that the page lists.
+func (v *pageView) Listed() []*Row { return v.Changes[:min(len(v.Changes), maxPageBenchmarks)] }
 
 // Width is the number of columns.
 func (v *pageView) Width() int { return len(v.Units) + 1 }
@@ -173,7 +178,7 @@ func (r *Row) Word() string {
 		return "perhaps worse"
 	case !r.isDrawn():
 		return ""
-	case strings.Contains(r.Unit, "ns") && !strings.Contains(r.Unit, "/s"):
+	case unitname.Parse(r.Unit).IsTime() && !strings.HasSuffix(r.Unit, "/s"):
 		return map[bool]string{true: "slower", false: "faster"}[up]
 	}
 	return map[bool]string{true: "more", false: "less"}[up]
@@ -191,6 +196,36 @@ func (r *Row) Percent() string {
 	}
 	return strings.Replace(digits.Signed(100**r.Effect, 3)+" %", "-", "−", 1)
 }
+
+// Was returns the old value of a changed row with the change, such as "+25 %, was 4".
+func (r *Row) Was() string {
+	was := "was " + report.NumberOf(r.Old.Median, r.Unit).String()
+	if r.Effect == nil {
+		return was
+	}
+	return r.Percent() + ", " + was
+}
+
+// Transition returns the old and the new value, with their unit once if they share it: "231" and "303 ns/op".
+func (r *Row) Transition() [2]string {
+	old, fresh := report.NumberOf(r.Old.Median, r.Unit), report.NumberOf(r.New.Median, r.Unit)
+	m := dimensionForm.FindStringSubmatch(r.Unit)
+	switch {
+	case r.Unit != "MB/s" && (m == nil || fresh.Unit == "" || strings.HasSuffix(fresh.Unit, "/s")):
+		// The number has at most an SI prefix, which stays with it.
+		old.Unit, fresh.Unit = strings.TrimSuffix(old.Unit, "/s"), strings.TrimSpace(strings.TrimSuffix(fresh.Unit, "/s")+" "+r.Unit)
+		return [2]string{old.String(), fresh.String()}
+	case old.Unit == fresh.Unit:
+		old.Unit = ""
+	}
+	if m != nil {
+		fresh.Unit = strings.TrimSpace(fresh.Unit + m[2] + " " + m[1]) // cpu-ns/op becomes "µs/op cpu"
+	}
+	return [2]string{old.String(), fresh.String()}
+}
+
+// dimensionForm splits a unit around the word that report.NumberOf replaces by a multiple: a time or bytes.
+var dimensionForm = regexp.MustCompile(`^(?:(.*)[-_])?(?:[nuµm]?s|secs?|seconds|B)(/.*)?$`)
 
 // A changeBar is the bar that shows the change of a row, from the centre to the right for an increase. Its fields are in
 // percent of the width.
