@@ -81,6 +81,9 @@ func (c *testCluster) measure(p sqlPath, level string, id int) budget.Counts {
 	cl := c.newClient(level)
 	cl.connect()
 	defer cl.close()
+	if p.prepare != nil {
+		p.prepare(cl, id)
+	}
 	var exchanges []exchange
 	var began time.Time
 	run := 0

@@ -10,6 +10,8 @@ import (
 // An sqlPath is a common use of SQL. Its result has the same size at both sizes of the database.
 type sqlPath struct {
 	name string // in the budget file; scripts depend on it
+	// prepare, if any, is called before the first run, with its id.
+	prepare func(cl *client, id int)
 	// exchanges returns the round trips of one run. It may send statements itself, which are not counted. id differs between
 	// the runs of the path on a cluster. Each table has a row with that key.
 	exchanges func(cl *client, id int) []exchange
@@ -94,7 +96,9 @@ var paths = []sqlPath{
 		cl.close()
 		return []exchange{cl.open()}
 	}},
-	{name: "copy", exchanges: copyRows},
+	{name: "copy", prepare: drainFreeLists, exchanges: func(_ *client, id int) []exchange {
+		return copyRows(newKey(id), 1000)
+	}},
 	{name: "create-table", exchanges: func(cl *client, _ int) []exchange {
 		cl.do(simple("drop table if exists created", "DROP TABLE")) // as in a migration, the previous statement has changed the schema
 		return []exchange{simple("create table created (id int primary key, name text not null, at timestamptz)", "CREATE TABLE")}
@@ -133,14 +137,25 @@ func tpcbLike(cl *client, id int) []exchange {
 	}
 }
 
-// copyRows copies 1,000 new rows.
-func copyRows(_ *client, id int) []exchange {
+// copyRows copies new rows with consecutive keys.
+func copyRows(first, rows int) []exchange {
 	var data []byte
-	for i := range 1000 {
-		data = fmt.Appendf(data, "%d\t%d\tcopied\n", newKey(id)+i, i%10)
+	for i := range rows {
+		data = fmt.Appendf(data, "%d\t%d\tcopied\n", first+i, i%10)
 	}
 	return []exchange{
 		simple("copy events from stdin", "copy in"),
-		newExchange("COPY 1000", &pgproto3.CopyData{Data: data}, &pgproto3.CopyDone{}),
+		newExchange(fmt.Sprint("COPY ", rows), &pgproto3.CopyData{Data: data}, &pgproto3.CopyDone{}),
+	}
+}
+
+// drainFreeLists empties the free lists of the latch manager and the lock table. A transaction with many locks takes an entry
+// from them, and does not return it. So it allocates less while they have entries, whose number depends on how many of the
+// earlier requests have overlapped.
+func drainFreeLists(cl *client, id int) {
+	const transactions, rows = 40, 100 // a statement has at most 16 requests at a time
+	for i := range transactions {
+		cl.send(copyRows(newKey(id+idsPerLevel/2)+i*rows, rows))
+		cl.verify()
 	}
 }
