@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,10 +21,13 @@ var csvColumns = []string{"date", "commit", "benchmark", "unit", "value"}
 // csvSeparators are the separators that spreadsheets use, depending on the locale.
 const csvSeparators = ",;\t"
 
+// preambleForm matches what precedes the header: empty lines, and the line that tells Excel the separator.
+var preambleForm = regexp.MustCompile(`^[ \r\n]*(?:"?sep=."?[ \r\n]+)?`)
+
 // readCSV reads a table with one value per row. Rows with the same date and commit are a run. It returns nil for a file
 // of another format.
 func readCSV(name, text string) (*History, error) {
-	begin := text[:len(text)-len(strings.TrimLeft(text, " \r\n"))]
+	begin := preambleForm.FindString(text)
 	header, _, _ := strings.Cut(text[len(begin):], "\n")
 	comma := ','
 	for _, s := range csvSeparators {

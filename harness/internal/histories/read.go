@@ -35,6 +35,9 @@ func Read(name string, file []byte) (*History, error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // the reader of benchmark text reports the same error
 	}
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n") // of old Macs
+	}
 	for _, f := range []func(name, text string) (*History, error){readActionBenchmark, readGobenchdata, readCSV} {
 		h, err := f(name, text)
 		if err != nil {

@@ -203,3 +203,13 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
+	const table = "date;commit;benchmark;unit;value\n2026-01-02;aaaaaaa;Put;ns/op;5\n"
+	for _, text := range []string{strings.ReplaceAll(table, "\n", "\r"), "sep=;\r\n" + table} {
+		h, err := Read("runs.csv", []byte(text))
+		require.NoError(t, err, "%q", text)
+		require.Len(t, h.Runs, 1)
+		require.Contains(t, string(h.Runs[0].Text), "BenchmarkPut\t1\t5 ns/op")
+	}
+}
