@@ -159,6 +159,9 @@ func (p Profile) functionCosts(value, module string) (charges, error) {
 			return nil, fmt.Errorf("gate: a profile without %s: expected one of the harness", value)
 		}
 		for _, s := range run.Sample {
+			if isProfiler(s) {
+				continue
+			}
 			v := float64(s.Value[at]) / ops
 			// The runtime samples every Period nanoseconds or bytes.
 			taken := max(s.Value[at]/max(run.Period, 1), 1)
@@ -168,6 +171,16 @@ func (p Profile) functionCosts(value, module string) (charges, error) {
 		}
 	}
 	return c, nil
+}
+
+// isProfiler reports whether a sample is the work of the CPU profiler. Its buffers take megabytes, which would outweigh
+// the allocations of a short run.
+func isProfiler(s *profile.Sample) bool {
+	return slices.ContainsFunc(s.Location, func(l *profile.Location) bool {
+		return slices.ContainsFunc(l.Line, func(line profile.Line) bool {
+			return line.Function != nil && (line.Function.Name == "runtime/pprof.StartCPUProfile" || line.Function.Name == "runtime/pprof.profileWriter")
+		})
+	})
 }
 
 // chargedFunction returns the innermost function of module in a sample's stack. If there is none, it returns

@@ -40,6 +40,19 @@ func TestCostsBelongToTheModule(t *testing.T) {
 	require.Equal(t, "runtime.gcBgMarkWorker", chargedFunction(stacks(map[string][]string{"x": list["gc"]}, nil).Sample[0], "example.com/m"))
 }
 
+func TestProfilerIsNoCause(t *testing.T) {
+	list := map[string][]string{
+		"own":    {"example.com/m.Put"},
+		"start":  {"runtime/pprof.StartCPUProfile", "runtime.main"},
+		"writer": {"compress/flate.NewWriter", "runtime/pprof.profileWriter"},
+	}
+	before := Profile{[]*profile.Profile{stacks(list, map[string]int64{"own": 100, "start": 1e6, "writer": 1e6})}, 1000}
+	after := Profile{[]*profile.Profile{stacks(list, map[string]int64{"own": 200, "start": 1e6, "writer": 2e6})}, 1000}
+	costs, err := Costs(before, after, "cpu", "example.com/m")
+	require.NoError(t, err)
+	require.Equal(t, []Cost{{"m.Put", 1e6, 2e6}}, costs)
+}
+
 func TestMoves(t *testing.T) {
 	var s Series
 	for i := range 12 {
