@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
@@ -242,10 +243,12 @@ func (l *bisectLab) findCause(m *gateRun) (stepCause, error) {
 	if err != nil {
 		return stepCause{}, err
 	}
-	c := &causes[0]
+	c := causes[0]
+	// The flags for longer profiles are those of a gate. They would make a whole bisection slow.
+	c.Note = strings.Replace(c.Note, ": --benchtime", fmt.Sprintf(": gate %s %s --benchtime", m.sides[0].title, m.sides[1].title), 1)
 	if l.quantity.options.Counter {
 		// These pairs have one code layout, so a time may differ by that alone.
 		c.Moved = slices.DeleteFunc(slices.Clone(c.Moved), func(move gate.Move) bool { return !judgeOneUnit(series, move.Unit).Class.IsCount() })
 	}
-	return stepCause{c, m.changedSources(rows)}, nil
+	return stepCause{&c, m.changedSources(rows)}, nil
 }
