@@ -44,7 +44,7 @@ const (
 	StateChanged State = "changed"
 	// StateRecovered was a regression that has ended.
 	StateRecovered State = "recovered"
-	// StateGone was a regression, and the last LeastPoints runs do not have the series: the case or
+	// StateGone was a regression, and the last LeastPoints commits or days do not have the series: the case or
 	// the machine is gone.
 	StateGone State = "gone"
 	// StateAccepted is a level that an annotation accepts.
@@ -120,6 +120,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 	if len(runs) > 0 {
 		t.First, t.Last = runs[0].Environment.Start, runs[len(runs)-1].Environment.Start
 	}
+	recent := firstRecentRun(runs)
 	listed := map[string]bool{} // annotations that are listed already, for another machine
 	for _, s := range t.Series {
 		s.scaleByReference()
@@ -137,7 +138,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 			}
 		}
 		for _, c := range s.unannotatedChanges(about) {
-			if c.New() && s.Points[len(s.Points)-1].Run < runs[max(0, len(runs)-LeastPoints)].ID {
+			if c.New() && s.Points[len(s.Points)-1].Run < recent {
 				c.State = StateGone
 			}
 			t.Changes = append(t.Changes, c)
@@ -148,6 +149,18 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 		return cmp.Or(slices.Index(states, a.State)-slices.Index(states, b.State), b.Time.Compare(a.Time))
 	})
 	return t
+}
+
+// firstRecentRun returns the ID of the first run of the last LeastPoints occasions. The runs of one commit on one day are
+// one occasion, because each suite or machine has a run of its own.
+func firstRecentRun(runs []Stored) string {
+	seen := map[[2]string]bool{}
+	for i, r := range slices.Backward(runs) {
+		if seen[[2]string{r.Commit(), r.Environment.Start.UTC().Format(time.DateOnly)}] = true; len(seen) > LeastPoints {
+			return runs[i+1].ID
+		}
+	}
+	return ""
 }
 
 // unannotatedChanges finds the changes of a series that annotations do not cover.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +64,23 @@ func describeChanges(runs []Stored, notes ...Annotation) []string {
 }
 
 func random() *rand.Rand { return rand.New(rand.NewPCG(8, 8)) }
+
+// Each suite of a commit is a run of its own. A series is only gone if later commits lack it.
+func TestManySuitesDoNotHideARegression(t *testing.T) {
+	runs := history(raise(noisy(random(), 40, 0.01, 0, 0), 25, 0.2), "ns/op")
+	withOthers := func(commit func(i int) string) []Stored {
+		all := slices.Clone(runs)
+		for i := range 20 {
+			other := runs[len(runs)-1]
+			other.ID, other.Environment.Commit = fmt.Sprintf("%s%02d", other.ID, i), commit(i)
+			other.Results = results.Read("", strings.NewReader(fmt.Sprintf("pkg: a.b/c\nBenchmarkOther%d 1 1 ns/op\nPASS\n", i)))
+			all = append(all, other)
+		}
+		return all
+	}
+	require.Equal(t, []string{"regressed +20 24..25"}, describeChanges(withOthers(func(int) string { return "0000039" })))
+	require.Equal(t, []string{"gone +20 24..25"}, describeChanges(withOthers(func(i int) string { return fmt.Sprintf("%07d", 40+i) })))
+}
 
 func TestKnownChanges(t *testing.T) {
 	r := random()

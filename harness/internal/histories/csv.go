@@ -21,6 +21,11 @@ var csvColumns = []string{"date", "commit", "benchmark", "unit", "value"}
 // csvSeparators are the separators that spreadsheets use, depending on the locale.
 const csvSeparators = ",;\t"
 
+var (
+	decimalCommaCell = regexp.MustCompile(`(?m)(^|;)"?-?[\d.]+,\d+"?(;|\r?$)`)
+	groupedNumber    = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+(,\d+)?$`)
+)
+
 // preambleForm matches what precedes the header: empty lines, and the line that tells Excel the separator.
 var preambleForm = regexp.MustCompile(`^[ \r\n]*(?:"?sep=."?[ \r\n]+)?`)
 
@@ -52,7 +57,7 @@ func readCSV(name, text string) (*History, error) {
 		return nil, &benchtext.Error{Line: firstLine + 1, Text: fmt.Sprintf("no column %s: expected a line with the names %s, and perhaps package",
 			strings.Join(missing, ", "), strings.Join(csvColumns, ", "))}
 	}
-	t := &table{at: at, decimalComma: comma == ';', runs: map[string]*tableRun{}}
+	t := &table{at: at, decimalComma: comma == ';', groupsDigits: comma == ';' && decimalCommaCell.MatchString(text), runs: map[string]*tableRun{}}
 	r := csv.NewReader(strings.NewReader(text[len(begin):]))
 	r.Comma, r.FieldsPerRecord, r.TrimLeadingSpace, r.ReuseRecord = comma, -1, comma != '\t', true
 	for n := 0; ; n++ {
@@ -84,6 +89,7 @@ func readCSV(name, text string) (*History, error) {
 type table struct {
 	at           map[string]int // columns by name
 	decimalComma bool
+	groupsDigits bool // a value has a decimal comma, so points separate thousands
 	runs         map[string]*tableRun
 	order        []*tableRun
 }
@@ -115,6 +121,9 @@ func (t *table) add(line int, row []string) error {
 	}
 	if name == "" {
 		return errors.New("no benchmark: expected its name")
+	}
+	if t.groupsDigits && groupedNumber.MatchString(number) {
+		number = strings.ReplaceAll(number, ".", "")
 	}
 	if t.decimalComma && !strings.Contains(number, ".") {
 		number = strings.Replace(number, ",", ".", 1)

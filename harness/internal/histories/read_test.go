@@ -213,3 +213,12 @@ func TestTablesAsSpreadsheetsSaveThem(t *testing.T) {
 		require.Contains(t, string(h.Runs[0].Text), "BenchmarkPut\t1\t5 ns/op")
 	}
 }
+
+// Beside a decimal comma, a point separates thousands. Without one it is a decimal point.
+func TestPointsInTablesWithSemicolons(t *testing.T) {
+	const table = "date;commit;benchmark;unit;value\n2026-01-02;aaaaaaa;Put;ns/op;5.009\n"
+	require.Contains(t, string(read(t, "runs.csv", table).Runs[0].Text), "\t5.009 ns/op")
+	text := string(read(t, "runs.csv", table+"2026-01-02;aaaaaaa;Get;ns/op;1.234,5\r\n").Runs[0].Text)
+	require.Contains(t, text, "\t5009 ns/op")
+	require.Contains(t, text, "\t1234.5 ns/op")
+}
