@@ -193,7 +193,7 @@ budget_reasons() {
 	awk 'BEGIN {
 		mix["select-by-key"] = "select-only"; mix["tpcb-like"] = "tpcb-like"
 		benchmark["nodes=1"] = "Wire"; benchmark["nodes=3"] = "Counters/nodes=3"
-		units["allocs"] = "mallocs/op"; units["bytes"] = "B/op"; units["syncs"] = "fsyncs/op"; units["messages"] = "msgs/op wire-B/op"
+		units["allocs"] = "mallocs/op"; units["syncs"] = "fsyncs/op"; units["messages"] = "msgs/op wire-B/op"
 	}
 	!/^#/ && NF > 4 && $3 > $4 {
 		parts = split($1, path, "/")

@@ -35,7 +35,8 @@
 //   - A percentile is printed if at least ten values are beyond it.
 //   - A value that cannot be measured is missing, and not zero. So is the processor time of an open loop, which
 //     includes that of the load generator.
-//   - If other programs took 15 % of the machine's CPU time or more, the line has their share as other-cpu (Linux only).
+//   - If other programs took 15 % or more of the CPU time that the benchmark may use,
+//     the line has their share as other-cpu (Linux only).
 //   - A durable case is skipped if the directory is not on a disk (see DurableDir).
 //   - Standard output only has the benchmark format. Remarks are on standard error, after a "#".
 //

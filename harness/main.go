@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/phantomdb/phantomdb/harness/internal/disk"
+	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 )
 
 // Main runs the tests and benchmarks of a package and ends the process. Every
@@ -123,6 +124,7 @@ func beginBenchmarks(p *params, names []string) ([]benchmarkGroup, error) {
 		return nil, err
 	}
 	activeArtifactWriter.Store(l)
+	firstMachineLoad.Store(new(machineload.Read()))
 	// Compared runs may have different parameters, so these are a remark and not a configuration line of the format.
 	fmt.Fprintf(os.Stderr, "# phantom: %v\n", p)
 	printGroupLengths(os.Stderr, list)

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,11 +76,18 @@ func (m *meter) reportAllocations(b *testing.B, n int) {
 	b.ReportMetric(mallocs, "mallocs/op")
 }
 
-// reportBusyMachine prints the share of the machine's CPU time that other programs took, if it was enough to distort
+// firstMachineLoad is the reading before the first benchmark of the process.
+var firstMachineLoad atomic.Pointer[machineload.Reading]
+
+// reportBusyMachine prints the share of the CPU time that other programs took, if it was enough to distort
 // times. The verdicts of package baseline then know it from the text alone. A system in other processes cannot be told
 // from other programs.
 func (m *meter) reportBusyMachine(b *testing.B) {
-	if share := m.machine[1].OthersSince(m.machine[0]); share >= machineload.Busy && !m.spec.Elsewhere {
+	share, ok := m.machine[1].OthersSince(m.machine[0])
+	if start := firstMachineLoad.Load(); !ok && start != nil {
+		share, _ = m.machine[1].OthersSince(*start) // the sample was too short to tell
+	}
+	if share >= machineload.Busy && !m.spec.Elsewhere {
 		b.ReportMetric(share, machineload.Unit)
 	}
 }

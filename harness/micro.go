@@ -27,4 +27,5 @@ func Micro(b *testing.B, op func() error) {
 	b.ReportMetric(float64(b.N)/max(m.elapsed.Seconds(), 1e-9), "ops/s")
 	reportCosts(b, b.N, m.from, m.to)
 	m.reportAllocations(b, b.N)
+	m.reportBusyMachine(b)
 }

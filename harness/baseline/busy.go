@@ -19,16 +19,19 @@ func (f *Finding) mayBeDisturbed() bool {
 func (f *Finding) checkBusyMachine(row *results.Row) {
 	quiet, note := undisturbed(row)
 	switch {
-	case note == "" || !f.mayBeDisturbed():
+	case note == "" || !f.mayBeDisturbed() || f.Entry.failsTooOften(row):
 	case quiet == nil:
 		f.Verdict = Busy
 		f.addNote(note + ": measure on an idle machine")
 	default:
-		// Fewer samples may have no interval, so they cannot turn doubt into a miss.
-		if again := f.Entry.judgeRow(quiet); again.Verdict != Miss || f.Verdict == Miss {
-			*f, note = again, note+", which are left out"
+		// Fewer samples may have no interval, so they only decide if they all agree.
+		again, values := f.Entry.judgeRow(quiet), quiet.Values(f.Entry.Unit)
+		met := len(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return !f.Entry.Limit.isMetBy(v) }))
+		if !again.Summary.Bounded() && met > 0 && met < len(values) {
+			again.Verdict = Noise
 		}
-		f.addNote(note)
+		*f = again
+		f.addNote(note + ", which are left out")
 	}
 }
 

@@ -23,6 +23,8 @@ func TestBusyMachineIsNoMiss(t *testing.T) {
 		{"a pass stands", times(6, fast+busy), baseline.Pass, ""},
 		{"the undisturbed half passes", append(times(3, slow+busy), times(3, fast)...), baseline.Pass, "in 3 of 6 samples, which are left out"},
 		{"the undisturbed half misses", append(times(3, slow+busy), times(3, slow)...), baseline.Miss, "which are left out"},
+		{"doubt does not become a pass", append(times(3, fast), slow, slow, slow+busy), baseline.Noise, "in 1 of 6 samples"},
+		{"failures are not excused", times(6, fast+" 0.5 errors/op"+busy), baseline.Miss, "0.5 of the operations failed"},
 		{"doubt does not become a miss", append(times(4, slow), fast, slow+busy), baseline.Noise, "in 1 of 6 samples"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

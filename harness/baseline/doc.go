@@ -55,6 +55,7 @@
 //
 // Other programs can only make times and rates worse. So a pass on a busy machine stands, but a miss needs undisturbed
 // samples: at least half of a row's samples must lack the unit other-cpu, and those decide. Otherwise the verdict is Busy.
+// Too many failed operations are a miss on any machine.
 //
 // # Concurrency
 //

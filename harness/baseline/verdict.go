@@ -67,6 +67,9 @@ func (e *Entry) Expected() string {
 // would meet all levels.
 const maxErrors = 0.01
 
+// errorsUnit is the share of failed operations.
+const errorsUnit = "errors/op"
+
 // electionsUnit counts the elections during a sample.
 const electionsUnit = "elections"
 
@@ -264,13 +267,16 @@ func (e *Entry) judgeRow(row *results.Row) Finding {
 	default:
 		f.judgeLimit()
 	}
-	if errs := kept.Values("errors/op"); e.Kind == Level && len(errs) > 0 {
-		if s := results.Summarize(errs); s.Median > maxErrors {
-			f.Verdict = Miss
-			f.Note = fmt.Sprintf("%.3g of the operations failed: at most %g may", s.Median, maxErrors)
-		}
+	if e.failsTooOften(kept) {
+		f.Verdict = Miss
+		f.Note = fmt.Sprintf("%.3g of the operations failed: at most %g may", kept.Median(errorsUnit), maxErrors)
 	}
 	return f
+}
+
+// failsTooOften reports whether the entry is a level that the row misses by its failed operations alone.
+func (e *Entry) failsTooOften(row *results.Row) bool {
+	return e.Kind == Level && row.Median(errorsUnit) > maxErrors
 }
 
 // judgeLimit sets f's verdict and margin by comparing the median with the limit. The verdict is Noise if the interval

@@ -1,9 +1,10 @@
 package machineload
 
 import (
+	"runtime"
+	"strconv"
+	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 const (
@@ -12,42 +13,52 @@ const (
 	// Busy is the share from which other programs distort times. The kernel's own work for a benchmark, such as that of
 	// a journal, stays below it.
 	Busy = 0.15
-	// minCPUTime is the least CPU time of all processors for a share: the kernel counts in ticks of 10 ms.
-	minCPUTime = 300 * time.Millisecond
+	// tick is the unit of /proc/stat, and minWindow the least time between two readings for a share.
+	tick, minWindow = 10 * time.Millisecond, 15 * tick
 )
 
-// A Reading has CPU times since an arbitrary start, in nanoseconds. The zero value means that they are unknown.
+// A Reading has the times of the processors on which this process may run. The zero value means that they are unknown.
 type Reading struct {
-	total  float64 // of all processors, idle or not
-	others float64 // of other processes, and of other guests of the hypervisor
+	processors int
+	total      time.Duration // idle or not
+	others     time.Duration // of other processes, and of other guests of the hypervisor
 }
 
-// Read reads the CPU times of the machine and of this process.
-func Read() Reading {
-	meters := measure.OpenMeters()
-	defer func() { _ = meters.Close() }() // its files were only read
-	s := meters.NewSnapshot()
-	meters.Read(s)
-	known := true
-	get := func(name string) float64 {
-		v, ok := meters.Value(s, name)
-		known = known && ok
-		return v
-	}
-	used := get("machine-cpu") + get("machine-steal")
-	r := Reading{total: used + get("machine-idle"), others: used - get("cpu-user") - get("cpu-system")}
-	if !known {
-		return Reading{}
+// parseStat sums up the lines of /proc/stat for the allowed processors. own is the CPU time of this process.
+func parseStat(text string, allowed func(cpu int) bool, own time.Duration) Reading {
+	const idle, iowait, steal = 4, 5, 8 // the fields after steal are parts of earlier ones
+	r := Reading{others: -own}
+	for line := range strings.Lines(text) {
+		f := strings.Fields(line)
+		if len(f) <= steal || !strings.HasPrefix(line, "cpu") {
+			continue
+		}
+		if cpu, err := strconv.Atoi(f[0][len("cpu"):]); err != nil || !allowed(cpu) {
+			continue
+		}
+		r.processors++
+		for i := 1; i <= steal; i++ {
+			ticks, _ := strconv.ParseInt(f[i], 10, 64) // the kernel prints numbers
+			if r.total += time.Duration(ticks) * tick; i != idle && i != iowait {
+				r.others += time.Duration(ticks) * tick
+			}
+		}
 	}
 	return r
 }
 
-// OthersSince returns the share of the machine's CPU time that other programs took since an earlier reading. It is 0
-// if a reading is unknown, or if the time between them is too short to tell.
-func (r Reading) OthersSince(earlier Reading) float64 {
+// OthersSince returns the share of this process's GOMAXPROCS processors that other programs took since an earlier reading.
+// They take nothing while they leave that many free, as on the large host of a small container. ok is false if a reading
+// is unknown, or if the time between them is too short to tell.
+func (r Reading) OthersSince(earlier Reading) (share float64, ok bool) {
+	return r.othersSince(earlier, runtime.GOMAXPROCS(0))
+}
+
+func (r Reading) othersSince(earlier Reading, procs int) (share float64, ok bool) {
 	total := r.total - earlier.total
-	if earlier.total == 0 || total < float64(minCPUTime) {
-		return 0
+	if r.processors == 0 || r.processors != earlier.processors || total < time.Duration(r.processors)*minWindow {
+		return 0, false
 	}
-	return min(max((r.others-earlier.others)/total, 0), 1)
+	free := float64(r.processors) * (1 - float64(r.others-earlier.others)/float64(total))
+	return min(max(1-free/float64(min(procs, r.processors)), 0), 1), true
 }

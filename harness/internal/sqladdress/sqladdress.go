@@ -14,8 +14,8 @@ import (
 
 // Parse parses an address: host and port, a URL, or keywords such as host=db1 port=5432.
 func Parse(address string) (*pgconn.Config, error) {
-	if !strings.Contains(address, "=") {
-		address = URL(address)
+	if !isKeywords(address) {
+		address = asURL(address)
 	}
 	config, err := pgconn.ParseConfig(address)
 	if err != nil {
@@ -32,24 +32,43 @@ func Parse(address string) (*pgconn.Config, error) {
 // keyword matches a keyword with its value, which may be quoted, and escaped a character after a backslash.
 var keyword, escaped = regexp.MustCompile(`(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|\S*)`), regexp.MustCompile(`\\(.)`)
 
-// URL returns an address that Parse accepts as a URL without spaces.
-func URL(address string) string {
+// isKeywords reports whether an address begins with a keyword. A URL without its scheme can have "=" in its options.
+func isKeywords(address string) bool {
+	at := keyword.FindStringIndex(address)
+	return at != nil && strings.TrimSpace(address[:at[0]]) == ""
+}
+
+// asURL completes a URL that may lack its scheme.
+func asURL(address string) string {
 	switch {
 	case strings.Contains(address, "://"):
-		return strings.ReplaceAll(address, " ", "%20")
-	case strings.Contains(address, "="):
-		values := url.Values{}
+		return address
+	case !strings.ContainsAny(address, "/?"):
+		address += "/"
+	}
+	return "postgres://" + address
+}
+
+// URL returns an address as a URL without spaces that names its host. config is the result of Parse.
+func URL(address string, config *pgconn.Config) string {
+	u, options := &url.URL{Scheme: "postgres", Path: "/"}, url.Values{}
+	if isKeywords(address) {
 		for _, m := range keyword.FindAllStringSubmatch(address, -1) {
 			if strings.HasPrefix(m[2], "'") {
 				m[2] = strings.TrimSuffix(m[2][1:], "'")
 			}
-			values.Set(m[1], escaped.ReplaceAllString(m[2], "$1"))
+			options.Set(m[1], escaped.ReplaceAllString(m[2], "$1"))
 		}
-		return "postgres:///?" + strings.ReplaceAll(values.Encode(), "+", "%20")
-	case !strings.Contains(address, "/"):
-		address += "/"
+	} else if parsed, err := url.Parse(asURL(address)); err == nil {
+		u, options = parsed, parsed.Query()
+	} else {
+		return asURL(address) // pgconn accepts more than package url
 	}
-	return "postgres://" + address
+	if u.Host == "" {
+		options.Set("host", config.Host)
+	}
+	u.RawQuery = strings.ReplaceAll(options.Encode(), "+", "%20")
+	return u.String()
 }
 
 // ParseNode parses an address that must name a single node. program is the default application_name.

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/compare"
+	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -76,9 +78,7 @@ func (v *validation) addChanges(r *record, set *results.Set) {
 		if c, err := compare.Build([2]string{v.options.against, resultsFile}, v.earlier, set, compare.Options{}); err == nil { // else no case is in both
 			compared = c.Rows
 		}
-		if was := v.earlier.Samples[0].Machine; was != set.Samples[0].Machine {
-			r.Against.Caution = fmt.Sprintf("That run was on another machine (%v), so times and rates say little.", was)
-		}
+		r.Against.Caution = cmp.Or(whyIncomparable(v.earlier, set), r.Against.Caution)
 	}
 	for i, old := range v.judge(v.earlier) {
 		now := r.Rows[i]
@@ -102,4 +102,28 @@ func (v *validation) addChanges(r *record, set *results.Set) {
 	if !slices.ContainsFunc(r.Rows, func(x *row) bool { return x.Change != nil && x.Change.Share != nil }) {
 		r.Against.Caution = "That run lacks the timed cases of this one: the parameters must be the same."
 	}
+}
+
+// whyIncomparable returns why the times of two runs differ even for the same code, "" if there is no such reason.
+func whyIncomparable(earlier, now *results.Set) string {
+	workload := func(set *results.Set) (list []results.Key) {
+		if i := slices.IndexFunc(set.Samples, func(s *results.Sample) bool { return s.Base == queries.function() }); i >= 0 {
+			list = slices.DeleteFunc(slices.Clone(set.Samples[i].Given), func(k results.Key) bool { return !changesWorkload(k) })
+		}
+		return list
+	}
+	wasBusy := func(set *results.Set) bool {
+		return slices.ContainsFunc(set.Rows(), func(r *results.Row) bool {
+			return len(r.Samples) > 1 && 2*len(r.Values(machineload.Unit)) > len(r.Samples)
+		})
+	}
+	switch was := earlier.Samples[0].Machine; {
+	case was != now.Samples[0].Machine:
+		return fmt.Sprintf("That run was on another machine (%v), so times and rates say little.", was)
+	case !slices.Equal(workload(earlier), workload(now)):
+		return "That run had other parameters, such as another --data-size."
+	case wasBusy(earlier) || wasBusy(now):
+		return "Other programs kept the machine busy in one of the runs, so times and rates say little."
+	}
+	return ""
 }

@@ -59,7 +59,7 @@ func (v *validation) testBinary(b benchmark) cli.GoTest {
 // listCases returns the names of the cases in the package of a benchmark. The harness then also checks its variables.
 func (v *validation) listCases(ctx context.Context, b benchmark) (names []string, err error) {
 	var out strings.Builder
-	status, err := v.testBinary(b)(ctx, []string{"-test.run=^$", "-test.bench=."}, append(v.options.environment(), "PHANTOM_LIST=1"), &out)
+	status, err := v.testBinary(b)(ctx, []string{"-test.run=^$", "-test.bench=."}, append(v.environment(), "PHANTOM_LIST=1"), &out)
 	if err != nil {
 		return nil, err
 	}

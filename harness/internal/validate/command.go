@@ -2,16 +2,15 @@ package validate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -50,9 +49,9 @@ verdict "busy machine".
 Validate needs Go, and a C compiler for the fast SQL parser. In a clone of
 PhantomDB it measures the working tree, and elsewhere the source of its own version.
 
-With the SQL addresses of a running cluster, one for each node, it judges the four
-baselines that a client can measure. It creates two tables named phantom_…, and
-drops them afterwards.
+With the SQL addresses of a running cluster, one for each node, as arguments or in
+PHANTOM_TARGET, it judges the four baselines that a client can measure. It creates
+two tables named phantom_…, and drops them afterwards.
 
 Examples:
 
@@ -78,7 +77,7 @@ type validation struct {
 
 	out, scratch string // absolute: the directory of --out, and a temporary one for the test binaries
 	source       source
-	nodes        []string                   // host and port of each address
+	deployment   *deployment                // nil without addresses
 	entries      map[string]*baseline.Entry // the baselines of the source, by name
 	earlier      *results.Set               // of --against; nil without
 	names        map[benchmark]string       // of the cases, with the options
@@ -96,10 +95,8 @@ func (v *validation) path(elements ...string) string {
 func (v *validation) run(ctx context.Context) int {
 	v.display = cli.StartProgress(v.console, "building the suites")
 	r, err := v.validate(ctx)
+	v.remove(v.scratch)
 	v.display.Close()
-	if v.scratch != "" {
-		err = errors.Join(err, os.RemoveAll(v.scratch))
-	}
 	switch {
 	case ctx.Err() != nil && v.names != nil && exists(v.path(resultsFile+partialEnd)):
 		v.console.Remark("validate", "interrupted; partial results: %s", filepath.Join(v.options.out, resultsFile+partialEnd))
@@ -139,8 +136,11 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := v.connect(ctx); err != nil {
-		return err
+	if v.options.isDeployed() {
+		if v.deployment, err = openDeployment(ctx, v.options.addresses); err != nil {
+			return err
+		}
+		v.display.Remark("validating the running cluster at " + strings.Join(v.deployment.nodes, " "))
 	}
 	if v.out, err = filepath.Abs(v.options.out); err != nil {
 		return err
@@ -158,31 +158,6 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 	return err
 }
 
-// connectTimeout bounds the wait for a node that does not answer.
-const connectTimeout = 10 * time.Second
-
-// connect tries each address, and turns it into the URL that the benchmarks expect.
-func (v *validation) connect(ctx context.Context) error {
-	for i, address := range v.options.addresses {
-		config, err := sqladdress.ParseNode(address, "phantom validate")
-		if err != nil {
-			return fmt.Errorf("address %d: %w", i+1, err)
-		}
-		within, cancel := context.WithTimeout(ctx, connectTimeout)
-		conn, err := sqladdress.Connect(within, config)
-		if err == nil {
-			err = conn.Close(within)
-		}
-		cancel()
-		if err != nil {
-			return fmt.Errorf("%w\nan argument is the SQL address of a running node; without any, validate starts its own clusters", err)
-		}
-		v.options.addresses[i] = sqladdress.URL(address)
-		v.nodes = append(v.nodes, sqladdress.NodeName(config.Host, config.Port))
-	}
-	return nil
-}
-
 // othersShare returns the share of the CPU time that other programs take in the next half second.
 func othersShare(ctx context.Context) float64 {
 	before := machineload.Read()
@@ -190,7 +165,15 @@ func othersShare(ctx context.Context) float64 {
 	case <-ctx.Done():
 	case <-time.After(500 * time.Millisecond):
 	}
-	return machineload.Read().OthersSince(before)
+	share, _ := machineload.Read().OthersSince(before) // 0 if it is unknown
+	return share
+}
+
+// remove removes a temporary directory, if there is one. A failure must not cost the results of a run.
+func (v *validation) remove(dir string) {
+	if err := os.RemoveAll(dir); err != nil {
+		v.display.Remark("a temporary directory remains: " + err.Error())
+	}
 }
 
 func exists(path string) bool {

@@ -110,7 +110,7 @@ func TestParametersReachTheBenchmarks(t *testing.T) {
 	m := &fakeMachine{variables: map[string]string{"PHANTOM_CLIENTS": "7", "PHANTOM_NODES": "nonsense, but the flag wins", "PHANTOM_DURATION": "12s"}}
 	o := m.validate(t.Context(), t, "--nodes", "5", "--transactions", "300", "--queries=400", "--data-size", "2 MB")
 	require.Equal(t, knownMiss, o.verdicts(t), "the baselines follow the names of the cases")
-	require.Contains(t, o.stdout, "this run has nodes=5\n")
+	require.Contains(t, o.stdout, "this run has nodes=5, data=2000000\n")
 	for _, function := range []string{"ClusterOps", "Propose", "Concurrent"} {
 		runs := m.runsOf(function)
 		require.Len(t, runs, 6)
@@ -161,6 +161,10 @@ func TestChangeSinceAnEarlierRun(t *testing.T) {
 
 	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--nodes", "5")
 	require.Contains(t, o.record(t).Against.Caution, "the parameters must be the same")
+	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--data-size", "2MB")
+	require.Contains(t, o.record(t).Against.Caution, "another --data-size")
+	o = (&fakeMachine{values: only("Queries", "1e6 avg-ns 9000 ops/s 0.5 other-cpu")}).validate(t.Context(), t, "--against", old.dir)
+	require.Contains(t, o.record(t).Against.Caution, "kept the machine busy")
 }
 
 func TestInterruptKeepsEarlierResults(t *testing.T) {
@@ -178,6 +182,7 @@ func TestInterruptKeepsEarlierResults(t *testing.T) {
 	require.Equal(t, 130, o.status)
 	require.Empty(t, o.stdout)
 	require.Equal(t, before, old.file(t, resultsFile))
+	require.DirExists(t, filepath.Join(old.dir, artifactsDir, profilesDir))
 	require.Contains(t, old.file(t, resultsFile+partialEnd), results.IncompleteMark+"interrupted after 3 of")
 }
 

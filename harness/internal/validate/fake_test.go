@@ -121,6 +121,9 @@ func (m *fakeMachine) measure(b benchmark, name string, env map[string]string, o
 	if nodes := env["PHANTOM_NODES"]; nodes != "" {
 		given = " nodes!=" + nodes
 	}
+	if data := env["PHANTOM_DATA"]; data != "" {
+		given += " data!=" + data
+	}
 	fmt.Fprintf(out, "# phantom: mode!=%s%s\nphantom-mode: %[1]s\nphantom-fs: ext4\ngoos: linux\ngoarch: amd64\npkg: %[3]s\ncpu: fake\n", env["PHANTOM_MODE"], given, b.importPath())
 	values := fmt.Sprintf("1000000 avg-ns %d ops/s 95000 cpu-ns/op", 20_000+len(m.runs))
 	if b.role == study {

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/plural"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -96,10 +95,6 @@ func (v *validation) amend(f *baseline.Finding, b benchmark) {
 		}
 	case f.Verdict == baseline.NotApplicable: // there are no results at all
 		f.Verdict, f.Note = baseline.Missing, "no results"
-	case v.options.isDeployed() && v.othersBefore >= machineload.Busy && (f.Verdict == baseline.Miss || f.Verdict == baseline.Noise):
-		// During the run, nodes on this machine cannot be told from other programs.
-		f.Verdict = baseline.Busy
-		f.Note = fmt.Sprintf("other programs took %s of the clients' machine before the run: measure from an idle one", percent(v.othersBefore))
 	}
 }
 

@@ -34,15 +34,15 @@ type failure struct {
 	Output    string `json:"output"`
 }
 
-// measure runs the steps, and writes their text to resultsFile. After an error or an interrupt an earlier file of that
-// name is unchanged, and the text is beside it.
-func (v *validation) measure(ctx context.Context) (err error) {
+// measure runs the steps, and writes their text to resultsFile. After an error or an interrupt the files of an earlier
+// run are unchanged, and the text is beside them.
+func (v *validation) measure(ctx context.Context) error {
 	data, err := v.makeDataDir()
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
-	if err := os.RemoveAll(v.path(artifactsDir)); err != nil {
+	defer v.remove(data)
+	if err := os.RemoveAll(v.path(artifactsDir + partialEnd)); err != nil {
 		return err
 	}
 	file, err := wholefile.Create(v.path(resultsFile), partialEnd)
@@ -63,7 +63,19 @@ func (v *validation) measure(ctx context.Context) (err error) {
 			return errors.Join(err, marked, file.Close())
 		}
 	}
-	return file.Commit()
+	// The page and the record of an earlier run must never stand beside these results.
+	for _, name := range []string{artifactsDir, pageFile, recordFile} {
+		err = errors.Join(err, os.RemoveAll(v.path(name)))
+	}
+	return errors.Join(err, os.Rename(v.path(artifactsDir+partialEnd), v.path(artifactsDir)), file.Commit())
+}
+
+// environment returns the variables of all test binaries.
+func (v *validation) environment() []string {
+	if v.deployment == nil {
+		return v.options.environment()
+	}
+	return append(v.options.environment(), v.deployment.environment()...)
 }
 
 // runStep runs a step and returns its text for the results. It records a failure, and skips the cases that have failed
@@ -72,9 +84,9 @@ func (v *validation) runStep(ctx context.Context, s step, data string) (string, 
 	if slices.ContainsFunc(v.failures, func(f failure) bool { return f.Benchmark == s.name }) {
 		return "", nil
 	}
-	artifacts := v.path(artifactsDir, samplesDir)
+	artifacts := v.path(artifactsDir+partialEnd, samplesDir)
 	if s.profiled {
-		artifacts = v.path(artifactsDir, profilesDir)
+		artifacts = v.path(artifactsDir+partialEnd, profilesDir)
 	}
 	if err := os.MkdirAll(artifacts, 0o777); err != nil {
 		return "", err
@@ -82,7 +94,12 @@ func (v *validation) runStep(ctx context.Context, s step, data string) (string, 
 	pattern, _ := baseline.Pattern([]*baseline.Entry{{Bench: s.name}})
 	args := append([]string{"-test.run=^$", "-test.bench=" + pattern, "-test.artifacts", "-test.outputdir=" + artifacts}, s.args...)
 	var out strings.Builder
-	status, err := v.testBinary(s.benchmark)(ctx, args, slices.Concat(v.options.environment(), []string{"PHANTOM_DIR=" + data}, s.env), &out)
+	status, err := v.testBinary(s.benchmark)(ctx, args, slices.Concat(v.environment(), []string{"PHANTOM_DIR=" + data}, s.env), &out)
+	if v.deployment != nil && (err != nil || status != 0) {
+		if err := v.deployment.dropTables(context.WithoutCancel(ctx)); err != nil {
+			v.display.Remark(err.Error())
+		}
+	}
 	if ctx.Err() != nil {
 		return "", errors.New("interrupted")
 	}
@@ -140,9 +157,7 @@ func (v *validation) makeDataDir() (string, error) {
 		if disk.CheckDurable(dir) == nil {
 			return dir, nil
 		}
-		if err := os.RemoveAll(dir); err != nil {
-			return "", err
-		}
+		v.remove(dir)
 	}
 	return os.MkdirTemp("", pattern) // the durable cases say why they are skipped
 }

@@ -128,7 +128,7 @@ func (o *options) plan() modePlan {
 
 // environment returns the variables that pass the options to a test binary. An empty one counts as unset.
 func (o *options) environment() []string {
-	env := []string{"PHANTOM_MODE=" + string(o.mode), "PHANTOM_LIST=", "PHANTOM_DURATION=", "PHANTOM_TARGET=" + strings.Join(o.addresses, " ")}
+	env := []string{"PHANTOM_MODE=" + string(o.mode), "PHANTOM_LIST=", "PHANTOM_DURATION="}
 	for name, n := range map[string]int{"NODES": o.nodes, "CLIENTS": o.clients, "TRANSACTIONS": o.transactions, "QUERIES": o.queries, "DATA": o.dataBytes} {
 		if n > 0 {
 			env = append(env, fmt.Sprintf("PHANTOM_%s=%d", name, n))

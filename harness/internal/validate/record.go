@@ -71,12 +71,17 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	}
 	defer file.Close()
 	set := results.Read(resultsFile, file)
+	var nodes []string
+	if v.deployment != nil {
+		nodes = v.deployment.nodes
+		markBusy(set, v.othersBefore)
+	}
 	samples, err := artifact.Load(v.path(artifactsDir, samplesDir))
 	if err != nil {
 		return nil, err
 	}
 	r := &record{
-		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard, Source: v.source.title, Nodes: v.nodes,
+		Schema: schema, Mode: v.options.mode, Indicative: v.options.mode != harness.ModeStandard, Source: v.source.title, Nodes: nodes,
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
 		Suites: v.suiteResults(set), Notes: v.notes(set),
 	}
@@ -115,7 +120,7 @@ func (v *validation) parametersOf(samples *artifact.Tree) (p parameters) {
 		return n
 	}
 	p = parameters{Clients: number("clients"), Transactions: o.transactions, Queries: o.queries, Seed: s.Seed}
-	if o.mode == harness.ModeStandard || o.mode == harness.ModeStress {
+	if (o.mode == harness.ModeStandard || o.mode == harness.ModeStress) && (!o.isDeployed() || o.duration == 0) {
 		p.Transactions, p.Queries = number("transactions"), number("queries")
 	}
 	if !o.isDeployed() {

@@ -80,6 +80,9 @@ func (o *options) countedStep(s step) step {
 	switch plan := o.plan(); {
 	case given > 0:
 		s.work += time.Duration(given) * operationWork
+	case o.isDeployed() && o.duration > 0: // there is no other timed case
+		s = s.lasting(plan.duration / time.Duration(plan.samples))
+		s.args = []string{"-test.benchtime=" + s.length.String()}
 	case o.mode == harness.ModeStandard:
 		s.work += 5_000 * operationWork
 	case o.mode == harness.ModeStress:

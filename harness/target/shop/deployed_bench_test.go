@@ -1,14 +1,12 @@
 package shop
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"os/signal"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -91,6 +89,9 @@ func BenchmarkQueriesDeployed(b *testing.B) {
 // bucketsPerNode is the number of shards of a table for each node that has an address.
 const bucketsPerNode = 2
 
+// prefixVariable has the prefix of the tables if phantom validate has chosen it, which drops them if this process dies.
+const prefixVariable = "PHANTOMDB_TEST_TABLE_PREFIX"
+
 // onDeployed creates the tables of a shop at PHANTOM_TARGET, connects the clients, measures, and drops the tables. It
 // skips the benchmark without a target.
 func onDeployed(b *testing.B, measure func(ctx context.Context, b *testing.B, s *Shop, conns []*pgx.Conn)) {
@@ -101,15 +102,17 @@ func onDeployed(b *testing.B, measure func(ctx context.Context, b *testing.B, s 
 	}
 	b.Run(harness.Name("clients", harness.Clients()), func(b *testing.B) {
 		harness.Begin(b)
-		ctx, stop := signal.NotifyContext(b.Context(), os.Interrupt, syscall.SIGTERM)
-		defer stop()
-		buckets := 0
+		ctx, buckets := b.Context(), 0
 		if isPhantomDB(b, targets[0]) {
 			buckets = bucketsPerNode * len(targets)
 		}
-		s, err := Open(b.Context(), targets, scratchPrefix(), buckets)
+		s, err := Open(ctx, targets, cmp.Or(os.Getenv(prefixVariable), scratchPrefix()), buckets)
 		require.NoError(b, err)
-		defer dropEvenIfInterrupted(ctx, b, s)()
+		defer func() {
+			ctx, cancel := context.WithTimeout(ctx, time.Minute)
+			defer cancel()
+			require.NoError(b, s.Drop(ctx))
+		}()
 		conns := make([]*pgx.Conn, harness.Clients())
 		for i := range conns {
 			conns[i], err = s.connect(ctx, i)
@@ -118,28 +121,6 @@ func onDeployed(b *testing.B, measure func(ctx context.Context, b *testing.B, s 
 		}
 		measure(ctx, b, s, conns)
 	})
-}
-
-// dropEvenIfInterrupted returns a function that drops the tables. If ctx ends before that is called, it drops them and
-// ends the process, because a benchmark cannot end early.
-func dropEvenIfInterrupted(ctx context.Context, b *testing.B, s *Shop) (drop func()) {
-	within := func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-		defer cancel()
-		return s.Drop(ctx)
-	}
-	stop := context.AfterFunc(ctx, func() {
-		if err := within(); err != nil {
-			fmt.Fprintln(os.Stderr, "#", err)
-		}
-		os.Exit(130)
-	})
-	return func() {
-		if !stop() {
-			select {} // until the process ends
-		}
-		require.NoError(b, within())
-	}
 }
 
 // isPhantomDB reports whether the server can shard tables by hash.

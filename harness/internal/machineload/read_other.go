@@ -1,0 +1,6 @@
+//go:build !linux
+
+package machineload
+
+// Read returns an unknown reading.
+func Read() Reading { return Reading{} }
