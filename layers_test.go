@@ -19,15 +19,15 @@ const module = "github.com/phantomdb/phantomdb"
 
 // layers lists the layers of the module, the lowest first. A package may import its own layer and
 // lower ones.
-var layers = []string{"internal", "consensus", "cluster", "txn", "query", "root", "bench"}
+var layers = []string{"consensus", "cluster", "txn", "query", "root", "bench"}
 
-// benchPackages are the packages of the harness and of tests that may import all layers. The rest of the harness
-// imports none, so that the tests of every layer can use them without compiling the layers above.
-var benchPackages = []string{"internal/costs", "harness/target", "harness/scale", "harness/cmd", "harness/internal/benchtool"}
+// benchPackages are the packages of the harness that may import all layers. The others import none, so
+// that the tests of every layer can use them without compiling the layers above.
+var benchPackages = []string{"harness/target", "harness/scale", "harness/cmd", "harness/internal/benchtool"}
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // the other layers, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{"consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
+var consensusPackages = []string{"consensus/internal/sockets", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
 
 // aboveFacade are packages that import the facade of their layer, instead of being imported by it.
 var aboveFacade = []string{"txn/saga", "query/pgwire"}
@@ -37,9 +37,12 @@ func layerOf(dir string) (layer string, ok bool) {
 	switch first, _, _ := strings.Cut(dir, "/"); {
 	case dir == ".":
 		return "root", true
-	case slices.ContainsFunc(benchPackages, func(pkg string) bool { return dir == pkg || strings.HasPrefix(dir, pkg+"/") }):
-		return "bench", true
 	case first == "harness":
+		for _, pkg := range benchPackages {
+			if dir == pkg || strings.HasPrefix(dir, pkg+"/") {
+				return "bench", true
+			}
+		}
 		return "harness", true
 	case first == "consensus":
 		return "consensus", slices.Contains(consensusPackages, dir)
@@ -273,9 +276,6 @@ func TestLayersReject(t *testing.T) {
 		{"bench to all", "harness/cmd/phantom/doc.go", imports("phantom", ".", "harness", "harness/target", "consensus"), ""},
 		{"layer to harness", "txn/doc.go", imports("txn", "harness/load"), "txn/doc.go: imports harness/load: the database does not link its benchmark harness"},
 		{"root to bench", "doc.go", imports("phantomdb", "harness/target"), "./doc.go: imports harness/target: root is below bench"},
-		{"layer to internal", "consensus/doc.go", imports("consensus", "internal/stats"), ""},
-		{"internal to layer", "internal/stats/doc.go", imports("stats", "consensus"), "internal/stats/doc.go: imports consensus: internal is below consensus"},
-		{"layer to costs", "txn/doc.go", imports("txn", "internal/costs"), "txn/doc.go: imports internal/costs: txn is below bench"},
 		{"new layer", "cache/doc.go", imports("cache"), "cache: is in no layer of the table"},
 		{"new consensus package", "consensus/extra/doc.go", imports("extra"), "consensus/extra: is in no layer of the table"},
 		{"no comment", "txn/doc.go", "package txn\n", "txn: no package comment in doc.go"},

@@ -9,8 +9,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -223,7 +223,7 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 // buildPlan parses, binds and optimizes the statement. With lift, constants become parameters where possible, so that the plan
 // can be cached.
 func (st *statement) buildPlan(schema *catalog.Schema, lift bool) (*compiled, error) {
-	stats.AddPlanCacheMiss()
+	stats.PlanCacheMisses.Add(1)
 	n, err := st.syntaxTree(lift) // lifting changes the tree
 	if err != nil {
 		return nil, err

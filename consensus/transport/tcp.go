@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/internal/sockets"
+	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
 // A TCP is a Transport over TCP. It sends messages to a node over two connections, one for Control

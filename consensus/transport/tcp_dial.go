@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/phantomdb/phantomdb/internal/sockets"
+	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
 // keepAlive detects within half a minute that a silent peer is gone.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/phantomdb/phantomdb/internal/sockets"
+	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
 // Identify asks the node that listens at an address for its cluster and node id, for a node that knows

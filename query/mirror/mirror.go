@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -317,7 +317,7 @@ func (m *mirror) read(at hlc.Timestamp, columns []int, skip func([]batch.Zone) b
 		r = new(scan)
 		r.nextFunc = r.next
 	}
-	stats.AddReads(stats.Reads{Iterators: 1})
+	stats.MirrorScans.Add(1)
 	r.m, r.at, r.columns, r.skip, r.groups, r.backward = m, at, columns, skip, m.groups, back
 	if more := len(columns) - len(r.unpacked); more > 0 {
 		r.unpacked, r.shared = append(r.unpacked, make([]batch.Vector, more)...), make([]batch.Vector, len(columns))
@@ -355,7 +355,7 @@ func (r *scan) next() (*batch.Batch, error) {
 		}
 		if r.loadGroup(g) {
 			// Each group counts at once, because a scan with a limit never reaches its end.
-			stats.AddReads(stats.Reads{Keys: int64(r.out.Rows), Versions: int64(r.out.Rows)})
+			stats.MirrorRows.Add(int64(r.out.Rows))
 			return &r.out, nil
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/internal/stats"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
 // encode64 returns n as eight bytes, big-endian.

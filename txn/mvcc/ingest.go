@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/phantomdb/phantomdb/internal/stats"
+	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
 // A large block of a bulk load bypasses the memtable: each replica writes it as an SSTable, which Pebble links into the lowest

@@ -8,6 +8,7 @@
 //	go tool phantom report results.txt   # an HTML page, a summary or JSON
 //	go tool phantom trend show           # what changed over many commits
 //	go tool phantom gate                 # did the change make anything slower
+//	go tool phantom bisect GOOD BAD      # which commits made it slower
 //	go tool phantom plan capacity.txt    # headroom, and nodes for another load
 //	go tool phantom bands results.txt    # counter bands from 20 runs and more
 //	go tool phantom serve --data DIR     # a node of a database

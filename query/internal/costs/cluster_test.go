@@ -1,4 +1,4 @@
-package costs
+package costs_test
 
 import (
 	"context"
@@ -12,10 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb"
-	"github.com/phantomdb/phantomdb/internal/sockets"
-	"github.com/phantomdb/phantomdb/internal/stats"
+	sockets "github.com/phantomdb/phantomdb/consensus/testdata/network"
+	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
 // sqlAddress is where the last node serves SQL. Like all addresses here, it exists only in the network in memory.
@@ -110,9 +111,9 @@ func (c *testCluster) counters() map[string]func() int64 {
 			return sum
 		},
 		"socket-writes": c.net.countWrites,
-		"iterators":     func() int64 { return stats.TotalReads().Iterators },
-		"keys":          func() int64 { return stats.TotalReads().Keys },
-		"versions":      func() int64 { return stats.TotalReads().Versions },
-		"plan-misses":   stats.PlanCacheMisses,
+		"iterators":     func() int64 { return reads.Total().Iterators + stats.MirrorScans.Load() },
+		"keys":          func() int64 { return reads.Total().Keys + stats.MirrorRows.Load() },
+		"versions":      func() int64 { return reads.Total().Versions + stats.MirrorRows.Load() },
+		"plan-misses":   stats.PlanCacheMisses.Load,
 	}
 }

@@ -2,14 +2,14 @@ package stats
 
 import "sync/atomic"
 
-// Reads is the work of reading rows from storage or from a columnar mirror.
+// Reads is the work of reading rows from storage.
 type Reads struct {
 	Iterators int64 // opened, including clones and those of single lookups
 	Keys      int64 // looked up or passed by a scan, whether they have a value or not
 	Versions  int64 // decoded, whether they are visible or not
 }
 
-var iterators, keys, versions, planCacheMisses atomic.Int64
+var iterators, keys, versions atomic.Int64
 
 // AddReads adds to the reads of the process.
 func AddReads(r Reads) {
@@ -22,9 +22,3 @@ func AddReads(r Reads) {
 func TotalReads() Reads {
 	return Reads{Iterators: iterators.Load(), Keys: keys.Load(), Versions: versions.Load()}
 }
-
-// AddPlanCacheMiss counts a statement that had to be planned.
-func AddPlanCacheMiss() { planCacheMisses.Add(1) }
-
-// PlanCacheMisses returns how many statements the process has planned.
-func PlanCacheMisses() int64 { return planCacheMisses.Load() }

@@ -1,4 +1,4 @@
-package costs
+package costs_test
 
 import (
 	"fmt"
@@ -16,14 +16,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/budget"
 )
 
-const budgetFile = "../../testdata/budgets.txt"
+const budgetFile = "../../../testdata/budgets.txt"
 
 var levels = []string{"serializable", "read committed"}
 
 // TestBudgets checks the cost of each path at each isolation level, on one node and on three, at two sizes of the database.
 //
-//	go test ./internal/costs
-//	go test ./internal/costs -budget.update
+//	go test ./query/internal/costs
+//	go test ./query/internal/costs -budget.update
 func TestBudgets(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a node starts a worker for each processor
 	file := budget.Open(t, budgetFile)
@@ -114,7 +114,7 @@ func TestBudgetsAreOfSupportedGo(t *testing.T) {
 		require.NotNil(t, m, "%s has no line %s", file, pattern)
 		return "go" + string(m[1])
 	}
-	recorded, required := find(budgetFile, `(?m)^# build: go(\d+\.\d+)`), find("../../go.mod", `(?m)^go (\d+\.\d+)`)
+	recorded, required := find(budgetFile, `(?m)^# build: go(\d+\.\d+)`), find("../../../go.mod", `(?m)^go (\d+\.\d+)`)
 	require.GreaterOrEqual(t, version.Compare(recorded, required), 0,
 		"the budgets are those of %s, and go.mod requires %s: delete their line \"# build:\" and use -budget.update", recorded, required)
 }

@@ -1,5 +1,0 @@
-// Package stats counts the work of the process that no layer's own statistics show: reads of storage and planning. The
-// counters are always on. They only grow, and are safe for concurrent use.
-//
-// A loop over keys counts in plain fields and adds their sums once, so that a key costs no atomic operation.
-package stats

@@ -1,0 +1,3 @@
+// Package stats counts the process's work in the SQL layer that storage does not see. The counters are always on, and
+// only grow.
+package stats

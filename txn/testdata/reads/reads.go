@@ -1,0 +1,8 @@
+// Package reads shows the reads of storage to the tests of other layers. It is below testdata, so that it can import this
+// layer's internal package without being part of the API.
+package reads
+
+import "github.com/phantomdb/phantomdb/txn/internal/stats"
+
+// Total is stats.TotalReads.
+func Total() stats.Reads { return stats.TotalReads() }
