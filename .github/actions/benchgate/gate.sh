@@ -33,7 +33,7 @@ out=$work/results
 mkdir "$out"
 # The action's module chooses its own Go. setup-go forbids that for all later steps (GOTOOLCHAIN=local), and the flags
 # and the workspace of the measured module must not apply to this build.
-GOTOOLCHAIN=auto GOWORK=off GOFLAGS='-buildvcs=false -trimpath' CGO_ENABLED=0 \
+GOTOOLCHAIN=auto GOWORK=off GOFLAGS=-buildvcs=false CGO_ENABLED=0 \
 	go build -C "$GITHUB_ACTION_PATH/../../.." -o "$work/" ./harness/cmd/benchgate ./harness/internal/githubaction
 
 args=("$base" --budget="$BENCHGATE_BUDGET" --out="$out")

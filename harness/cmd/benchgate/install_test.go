@@ -113,9 +113,9 @@ func fileURL(dir string) string {
 	return "file://" + dir
 }
 
-// offline has the go command install into a module cache of the test, from the proxy of the test and from what this
+// offline has the go command install into an emptied module cache of the test, from the proxy of the test and from what this
 // machine has downloaded before. The checksums of the latter were compared with go.sum then, so that no database is asked.
-func offline(t *testing.T, proxies ...string) {
+func offline(t *testing.T, cache string, proxies ...string) {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOMODCACHE", "GOPROXY").Output()
 	require.NoError(t, err)
@@ -123,11 +123,11 @@ func offline(t *testing.T, proxies ...string) {
 	require.Len(t, f, 2)
 	proxies = append(proxies, fileURL(filepath.Join(f[0], "cache", "download")), f[1])
 	t.Setenv("GOPROXY", strings.Join(proxies, ","))
-	t.Setenv("GOMODCACHE", t.TempDir())
+	require.NoError(t, os.RemoveAll(cache))
+	t.Setenv("GOMODCACHE", cache)
 	t.Setenv("GONOSUMDB", ownModule)
 	t.Setenv("GOSUMDB", "off")
-	// Without -trimpath everything would be recompiled for the folder of the cache.
-	t.Setenv("GOFLAGS", "-modcacherw -trimpath")
+	t.Setenv("GOFLAGS", "-modcacherw")
 }
 
 // foreign is a benchmark that does not use this module.
@@ -168,15 +168,16 @@ func TestForeignRepository(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test installs benchgate twice")
 	}
+	cache := filepath.Join(t.TempDir(), "modules") // one path for both, because Go's build cache is keyed by directory
 	t.Run("proxy", func(t *testing.T) {
-		offline(t, fileURL(serve(t)))
+		offline(t, cache, fileURL(serve(t)))
 		shop(t)
 		requireRegression(t)
 		requireServer(t)
 	})
 	t.Run("git", func(t *testing.T) {
 		publish(t)
-		offline(t)
+		offline(t, cache)
 		t.Setenv("GONOPROXY", ownModule)
 		shop(t)
 		requireRegression(t)

@@ -162,7 +162,7 @@ func (m *gateRun) checkPackages() error {
 			}
 		}
 		if len(missing) == len(m.sides) && missing[0]+missing[1] != "" {
-			return fmt.Errorf("--packages %s: neither side has this package: %s", pattern, cmp.Or(missing[1], missing[0]))
+			return fmt.Errorf("--packages %s: neither side has this package: %s: expected directories of the module such as ./codec", pattern, cmp.Or(missing[1], missing[0]))
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestUsageErrorsSuggestAValidValue(t *testing.T) {
 		{[]string{"gate", "--benchtime", "0x"}, "--benchtime 0x: expected a time"},
 		{[]string{"run", "--benchtime", "-1s"}, "phantom run: --benchtime -1s: expected a time"},
 		{[]string{"run", "--bench", "("}, "phantom run: --bench (: error parsing regexp: missing closing ): `(`: expected a regular expression"},
-		{[]string{"gate", "HEAD", "--packages", "./nope"}, "phantom gate: --packages ./nope: neither side has a benchmark there: expected folders of the module such as ./codec"},
+		{[]string{"gate", "HEAD", "--packages", "./nope"}, "directory not found: expected directories of the module such as ./codec"},
 		{[]string{"gate", "HEAD", "--packages", ".", "--bench", "None"}, "phantom gate: --packages .: neither side has a benchmark there that matches --bench \"None\": expected"},
 		{[]string{"gate", "nope"}, "phantom gate: base nope: expected a revision, a folder with a module, or a test binary\n"},
 		{[]string{"gate", "HEAD", "nope"}, "phantom gate: head nope: expected a revision, a folder with a module, or a test binary\n"},
