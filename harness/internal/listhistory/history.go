@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
 
@@ -90,14 +91,12 @@ func (r *Recorder) Edit(ctx context.Context, conn *pgconn.PgConn, client int, rn
 }
 
 // Do runs statements in a transaction, and returns its outcome. It calls visit with the first value of each result. The error is nil
-// exactly if the transaction was committed.
+// exactly if the transaction was committed. Afterwards conn is idle or closed.
 func Do(ctx context.Context, conn *pgconn.PgConn, statements []string, visit func(i int, value string)) (isolation.Outcome, error) {
+	defer pgbench.Rollback(ctx, conn) // also if ctx ends just before the COMMIT, which is then not sent
 	for i, s := range append([]string{"begin"}, statements...) {
 		all, err := conn.Exec(ctx, s).ReadAll()
 		if err != nil {
-			if !conn.IsClosed() {
-				_, _ = conn.Exec(ctx, "rollback").ReadAll() // or the connection is closed next time
-			}
 			return isolation.Aborted, err
 		}
 		if last := all[len(all)-1]; len(last.Rows) > 0 {

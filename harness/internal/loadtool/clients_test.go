@@ -1,17 +1,20 @@
 package loadtool
 
 import (
+	"context"
 	"net"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/jsonlog"
+	"github.com/phantomdb/phantomdb/harness/internal/listhistory"
 	"github.com/phantomdb/phantomdb/harness/internal/pgbench"
 )
 
@@ -78,6 +81,9 @@ func (s *failOnceServer) answer(b *pgproto3.Backend, query string, status byte) 
 			status = 'T'
 		case "commit", "ROLLBACK":
 			status = 'I'
+		case "select row":
+			b.Send(&pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, 1)})
+			b.Send(&pgproto3.DataRow{Values: [][]byte{[]byte("1")}})
 		}
 		b.Send(&pgproto3.CommandComplete{CommandTag: []byte(strings.ToUpper(sql))})
 	}
@@ -157,5 +163,45 @@ func TestReplayDoesNotRetryCommittedWork(t *testing.T) {
 		server.mu.Lock()
 		assert.Equal(t, x.received, strings.Join(server.received, "; "), x.texts)
 		server.mu.Unlock()
+	}
+}
+
+// A cancelWriter cancels a context when it is written to.
+type cancelWriter context.CancelFunc
+
+func (cancel cancelWriter) Write(b []byte) (int, error) {
+	cancel()
+	return len(b), nil
+}
+
+// A timeout between two statements must end the transaction. Otherwise the next COMMIT on the connection commits writes that were
+// counted as failed, and checks blame the server.
+func TestTimeoutBetweenStatementsEndsTransaction(t *testing.T) {
+	history := func(statements ...string) func(*pgconn.PgConn) error {
+		return func(conn *pgconn.PgConn) error {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			_, err := listhistory.Do(ctx, conn, statements, func(int, string) { cancel() })
+			return err
+		}
+	}
+	script, err := pgbench.Parse("s", "begin;\na;\n\\set n debug(1)\nb;\ncommit;")
+	require.NoError(t, err)
+	for name, run := range map[string]func(*pgconn.PgConn) error{
+		"history, before a statement": history("a", "select row", "b"),
+		"history, before the commit":  history("a", "select row"),
+		"script": func(conn *pgconn.PgConn) error {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			c := pgbench.NewClients(1, pgbench.Options{Protocol: pgbench.Simple, Debug: cancelWriter(cancel)})[0]
+			c.Connect(conn)
+			return c.Run(ctx, script)
+		},
+	} {
+		conn, err := pgconn.Connect(t.Context(), new(failOnceServer).listen(t))
+		require.NoError(t, err)
+		assert.ErrorIs(t, run(conn), context.Canceled, name)
+		assert.True(t, conn.IsClosed() || conn.TxStatus() == 'I', "%s: the transaction is still open", name)
+		_ = conn.Close(t.Context())
 	}
 }

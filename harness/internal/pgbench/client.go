@@ -187,14 +187,20 @@ func (c *Client) fail(ctx context.Context, s *Script, at *step, unknown bool, er
 	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || partial && c.conn.IsClosed(), Partial: partial, Err: err}
 }
 
-// abandon closes an open pipeline and rolls back an open transaction, so that the connection can be used again.
+// abandon closes an open pipeline and rolls back an open transaction, so that the connection is idle or closed.
 func (c *Client) abandon(ctx context.Context) {
 	if p := c.pipeline; p != nil {
 		c.pipeline = nil
 		_ = p.Close()
 	}
-	if !c.conn.IsClosed() && c.conn.TxStatus() != 'I' {
-		_ = c.conn.Exec(ctx, "ROLLBACK").Close() // the next transaction detects a broken connection
+	Rollback(ctx, c.conn)
+}
+
+// Rollback rolls back the open transaction of conn, if there is one, and closes conn if that fails. After ctx has ended, pgconn sends
+// nothing but keeps the connection: the next BEGIN would only warn, and the next COMMIT would commit the abandoned writes too.
+func Rollback(ctx context.Context, conn *pgconn.PgConn) {
+	if !conn.IsClosed() && conn.TxStatus() != 'I' && conn.Exec(ctx, "ROLLBACK").Close() != nil {
+		_ = conn.Close(ctx)
 	}
 }
 
