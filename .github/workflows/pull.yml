@@ -14,7 +14,7 @@ jobs:
   # Fails if a benchmark has a confirmed regression, or was removed.
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@df4cb1c069e1874edd31b4311f1884172cec0e10 # v6.0.3
         with:

@@ -121,7 +121,7 @@ func TestParametersReachTheBenchmarks(t *testing.T) {
 		require.Equal(t, want, env["PHANTOM_"+name], name)
 	}
 	require.NoDirExists(t, env["PHANTOM_DIR"])
-	require.Equal(t, "50", m.runsOf("Scaling")[5].env["PHANTOM_NODES"], "the study has its own sizes")
+	require.Equal(t, "50", m.runsOf("Scaling")[2].env["PHANTOM_NODES"], "the study has its own sizes")
 }
 
 func TestBadInputCostsNoBuild(t *testing.T) {

@@ -21,10 +21,12 @@ type modePlan struct {
 	samples  int           // of each timed or counted case
 	duration time.Duration // of all samples of a timed case, unless it is given
 	brief    time.Duration // of a brief case, and of a run under profiles
-	sizes    []int         // numbers of nodes in the scaling study
+	sizes    []int         // numbers of nodes in the rounds of the scaling study
 }
 
-var allSizes = []int{3, 5, 10, 20, 35, 50}
+// allSizes has 3 and 50 three times: their ratio decides linear scaling, and the placement of leaders makes one round of
+// 50 nodes deviate by some percent.
+var allSizes = []int{3, 5, 50, 10, 3, 50, 20, 35, 3, 50}
 
 // Six samples give a confidence interval, and four a significant difference to an earlier run. Leaks and drift only
 // show in one long sample.

@@ -93,7 +93,7 @@ func (o *options) countedStep(s step) step {
 	return s
 }
 
-// studySteps returns one round of the scaling study for each size. Its time is virtual, so one sample is enough.
+// studySteps returns the rounds of the scaling study. Its time is virtual, so few samples are enough.
 func (o *options) studySteps(base step) (steps []step) {
 	for _, nodes := range o.plan().sizes {
 		s := base

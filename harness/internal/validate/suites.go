@@ -18,7 +18,7 @@ const (
 	timed
 	// counted cases run --transactions or --queries operations in each sample.
 	counted
-	// study is the scaling study, which runs once for each number of nodes.
+	// study is the scaling study, which runs for each number of nodes.
 	study
 )
 
