@@ -261,3 +261,23 @@ func TestRunsOfALaterVersionStay(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, later, string(got))
 }
+
+// A backfill adds the runs of many commits within a second, and their checksums must not shuffle them.
+func TestRunsOfOneSecondKeepTheirOrder(t *testing.T) {
+	s, err := Create(t.TempDir())
+	require.NoError(t, err)
+	var want, got []string
+	for i := range 12 {
+		r := run(0)
+		r.Environment.Commit = fmt.Sprintf("%07d", i)
+		_, _, err := s.Add(r, text(1))
+		require.NoError(t, err)
+		want = append(want, r.Environment.Commit)
+	}
+	runs, _, err := s.Load(100)
+	require.NoError(t, err)
+	for _, r := range runs {
+		got = append(got, r.Environment.Commit)
+	}
+	require.Equal(t, want, got)
+}

@@ -31,7 +31,7 @@ func (b *builder) benchmarkOf(r row) *Benchmark {
 // subsystems are the subsystems from the lowest layer up, with their headings.
 var subsystems = []struct{ name, title string }{
 	{"consensus", "Consensus"}, {"cluster", "Cluster"}, {"txn", "Transactions"}, {"query", "Queries"},
-	{"phantomdb", "The whole"}, {"load", "Load test"}, {"harness", "The harness itself"},
+	{"phantomdb", "The whole"}, {"load", "Load test"}, {"clients", "Over SQL"}, {"harness", "The harness itself"},
 }
 
 // subsystemOf returns the subsystem of a package: the first element of its path within the module, or the whole
@@ -39,6 +39,9 @@ var subsystems = []struct{ name, title string }{
 func subsystemOf(pkg string) string {
 	if pkg == module {
 		return "phantomdb"
+	}
+	if pkg == module+"/harness/target/shop" {
+		return "clients"
 	}
 	rest, ok := strings.CutPrefix(pkg, module+"/")
 	if !ok {

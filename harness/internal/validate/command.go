@@ -15,7 +15,7 @@ import (
 )
 
 // Command returns the command validate.
-func Command() *cli.Command { return command(ownStamp(), othersShare) }
+func Command() *cli.Command { return cli.StopOnHangup(command(ownStamp(), othersShare)) }
 
 // command returns the command of a binary with a stamp. others measures the load of other programs.
 func command(own stamp, others func(context.Context) float64) *cli.Command {

@@ -128,6 +128,7 @@ func TestBadInputCostsNoBuild(t *testing.T) {
 	quick := (&fakeMachine{}).validate(t.Context(), t, "--mode", "QUICK").dir
 	for want, args := range map[string][]string{
 		"expected quick, standard":        {"--mode", "fast"},
+		"quick: expected --mode quick":    {"quick"},
 		"from 3 to 49":                    {"--nodes", "2"},
 		"without separators":              {"--queries", "5,000"},
 		"such as 60s":                     {"--duration", "60"},

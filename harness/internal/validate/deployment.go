@@ -22,8 +22,8 @@ type deployment struct {
 	prefix string   // of the tables of this validation
 }
 
-// How long a node may take to accept a connection, and to drop the tables.
-const connectTimeout, dropTimeout = 10 * time.Second, 30 * time.Second
+// How long a node may take to accept a connection, and to create or drop a table.
+const connectTimeout, statementTimeout = 10 * time.Second, 30 * time.Second
 
 // openDeployment returns the cluster with these addresses, if all of them answer.
 func openDeployment(ctx context.Context, addresses []string) (*deployment, error) {
@@ -47,7 +47,24 @@ func openDeployment(ctx context.Context, addresses []string) (*deployment, error
 		}
 		d.nodes, d.urls = append(d.nodes, sqladdress.NodeName(config.Host, config.Port)), append(d.urls, sqladdress.URL(address, config))
 	}
-	return d, nil
+	// A role without the privilege should hear so before the build.
+	if err := d.execute(ctx, "create table "+d.prefix+"orders (id int primary key)"); err != nil {
+		return nil, fmt.Errorf("%s: validate needs to create tables: %w", d.nodes[0], err)
+	}
+	return d, d.dropTables(context.WithoutCancel(ctx))
+}
+
+// execute runs a statement on the first node.
+func (d *deployment) execute(ctx context.Context, sql string) error {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	conn, err := sqladdress.Connect(ctx, d.first)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(ctx) }() // the statement's error says more
+	_, err = conn.Exec(ctx, sql).ReadAll()
+	return err
 }
 
 // environment returns the variables that direct a benchmark of package shop to the cluster.
@@ -57,15 +74,8 @@ func (d *deployment) environment() []string {
 
 // dropTables drops the tables that a benchmark has left because it failed or was interrupted.
 func (d *deployment) dropTables(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, dropTimeout)
-	defer cancel()
 	tables := d.prefix + "orders, " + d.prefix + "customer"
-	conn, err := sqladdress.Connect(ctx, d.first)
-	if err == nil {
-		_, err = conn.Exec(ctx, "drop table if exists "+tables).ReadAll()
-		_ = conn.Close(ctx) // the statement's error says more
-	}
-	if err != nil {
+	if err := d.execute(ctx, "drop table if exists "+tables); err != nil {
 		return fmt.Errorf("the tables %s may remain: %w", tables, err)
 	}
 	return nil

@@ -135,7 +135,7 @@ func (m *fakeMachine) measure(b benchmark, name string, env map[string]string, o
 		values = m.values(name)
 	}
 	if values == "fail" {
-		fmt.Fprintf(out, "--- FAIL: Benchmark%s\n    bank_test.go:7: 3 coins are <lost>\nFAIL\n", name)
+		fmt.Fprintf(out, "--- FAIL: Benchmark%s\n    bank_test.go:7: \n    \tError Trace:\t/a.go:7\n%s    \tError: 3 coins are <lost>\nFAIL\n", name, strings.Repeat("    \t\t/b.go:9\n", 9))
 		return 1, nil
 	}
 	fmt.Fprintf(out, "Benchmark%s-2 \t5000\t%s\nPASS\n", name, values)

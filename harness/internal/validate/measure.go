@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -124,10 +125,13 @@ func (v *validation) runStep(ctx context.Context, s step, data string) (string, 
 	return out.String() + last, nil
 }
 
+// stackLine matches the stack that testify prints before the error.
+var stackLine = regexp.MustCompile(`^\s+(Error Trace:.*|\S+\.(go|s):\d+:?\s*)$`)
+
 // failureLines returns the lines of a failed process that begin to say why.
 func failureLines(text string) string {
 	const most = 8
-	lines := strings.Split(strings.TrimSpace(text), "\n")
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(text), "\n"), stackLine.MatchString)
 	first := slices.IndexFunc(lines, func(line string) bool {
 		return strings.Contains(line, "--- FAIL") || strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
 	})

@@ -100,6 +100,11 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.isDeployed() && (given["nodes"] || given["data-size"]) {
 		errs = append(errs, errors.New("--nodes and --data-size are for clusters that validate starts: expected neither with addresses"))
 	}
+	for _, word := range o.addresses {
+		if slices.Contains(harness.Modes(), harness.Mode(word)) {
+			errs = append(errs, fmt.Errorf("%s: expected --mode %[1]s; an argument is the address of a node", word))
+		}
+	}
 	if o.out == "" {
 		errs = append(errs, errors.New(`--out "": expected a directory`))
 	}

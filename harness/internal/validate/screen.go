@@ -20,7 +20,7 @@ const screenWidth = 100
 
 // writeScreen prints the record.
 func (r *record) writeScreen(c *cli.Console) {
-	wrap(c.Out, "", r.heading()+"; "+r.Machine+"; "+cli.Clock(time.Duration(r.Seconds)*time.Second))
+	wrap(c.Out, "", strings.TrimSuffix(r.heading()+"; "+r.Machine, "; ")+"; "+cli.Clock(time.Duration(r.Seconds)*time.Second))
 	fmt.Fprintln(c.Out)
 	r.table().Write(c, c.Out)
 	fmt.Fprintln(c.Out)
