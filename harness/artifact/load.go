@@ -137,13 +137,20 @@ func (f *Folder) Meters() (m Meters, ok bool, err error) {
 
 // Latency reads the latencies of the run's intervals. ok is false when there
 // are none.
-func (f *Folder) Latency() (l measure.Log, ok bool, err error) {
+func (f *Folder) Latency() (l measure.Log, ok bool, err error) { return f.latency(measure.ReadLog) }
+
+// LatencyOf is Latency for the intervals of one kind of operation, or of all operations together if tag is empty.
+func (f *Folder) LatencyOf(tag string) (l measure.Log, ok bool, err error) {
+	return f.latency(func(r io.Reader, limit int) (measure.Log, error) { return measure.ReadLogOf(r, limit, tag) })
+}
+
+func (f *Folder) latency(read func(r io.Reader, limit int) (measure.Log, error)) (l measure.Log, ok bool, err error) {
 	if !f.Has(LatencyFile) {
 		return l, false, nil
 	}
 	path := filepath.Join(f.Dir, LatencyFile)
 	err = readRegularFile(path, maxLogBytes, func(r io.Reader) (err error) {
-		l, err = measure.ReadLog(r, maxIntervals*8)
+		l, err = read(r, maxIntervals*8)
 		return err
 	})
 	return l, err == nil, err

@@ -87,6 +87,21 @@ const maxLine = 1 << 20
 // The text only has bucket counts, so the minimum, the mean and the sum are exact to three digits. The maximum
 // of an interval is as exact as the text states it.
 func ReadLog(r io.Reader, limit int) (Log, error) {
+	return readLog(r, limit, func(string) bool { return true })
+}
+
+// ReadLogOf is ReadLog for the intervals with one tag, or without any if tag is empty. The others are not decoded,
+// which takes a millisecond and 270 kB for each.
+func ReadLogOf(r io.Reader, limit int, tag string) (Log, error) {
+	return readLog(r, limit, func(line string) bool {
+		if tag == "" {
+			return !strings.HasPrefix(line, "Tag=")
+		}
+		return strings.HasPrefix(line, "Tag="+tag+",")
+	})
+}
+
+func readLog(r io.Reader, limit int, isWanted func(line string) bool) (Log, error) {
 	var l Log
 	var base float64 // seconds since the epoch from which stamps count
 	scan := bufio.NewScanner(r)
@@ -102,7 +117,7 @@ func ReadLog(r io.Reader, limit int) (Log, error) {
 			if v, ok := parseField(text, "#[BaseTime:"); ok {
 				base = v
 			}
-		default:
+		case isWanted(text):
 			if len(l.Intervals) == limit {
 				return Log{}, fmt.Errorf("measure: log: line %d: more than %d intervals", n, limit)
 			}

@@ -161,3 +161,22 @@ func FuzzReadLog(f *testing.F) {
 		require.NoError(t, l.Write(&bytes.Buffer{}))
 	})
 }
+
+func TestReadLogOfDecodesOnlyItsTag(t *testing.T) {
+	h := newHDR()
+	require.NoError(t, h.RecordValue(1000))
+	payload, err := h.Encode(hdrhistogram.V2CompressedEncodingCookieBase)
+	require.NoError(t, err)
+	line := "0.000,1.000,0.001," + string(payload) + "\n"
+	text := line + "Tag=read," + line + "Tag=readers,not an interval\nTag=read," + line
+	for tag, want := range map[string]int{"": 1, "read": 2, "write": 0} {
+		l, err := ReadLogOf(strings.NewReader(text), 2, tag)
+		require.NoError(t, err, tag)
+		require.Len(t, l.Intervals, want, tag)
+		for _, in := range l.Intervals {
+			require.Equal(t, tag, in.Tag)
+		}
+	}
+	_, err = ReadLogOf(strings.NewReader(text), 2, "readers")
+	require.ErrorContains(t, err, "line 3")
+}

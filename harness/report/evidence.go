@@ -119,22 +119,18 @@ func (b *builder) latencies(r row, shown *results.Sample) (c *Curve, h *Heat, er
 		if !ok || isInvalid(s) {
 			continue
 		}
-		log, ok, err := f.Latency()
+		log, ok, err := f.LatencyOf(f.tag())
 		if err != nil {
 			return nil, nil, err
 		}
 		if !ok {
 			continue
 		}
-		own := log.Intervals[:0]
 		for _, in := range log.Intervals {
-			if in.Tag == f.tag() {
-				own = append(own, in)
-				all.Merge(in.Latency)
-			}
+			all.Merge(in.Latency)
 		}
 		if s == shown {
-			h = latencyHeatMap(own)
+			h = latencyHeatMap(log.Intervals)
 		}
 	}
 	return latencyCurve(&all), h, nil

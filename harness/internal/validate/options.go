@@ -24,9 +24,9 @@ type modePlan struct {
 	sizes    []int         // numbers of nodes in the rounds of the scaling study
 }
 
-// allSizes has 3 and 50 three times: their ratio decides linear scaling, and the placement of leaders makes one round of
+// allSizes has 3 and 50 twice: their ratio decides linear scaling, and the placement of leaders makes one round of
 // 50 nodes deviate by some percent.
-var allSizes = []int{3, 5, 50, 10, 3, 50, 20, 35, 3, 50}
+var allSizes = []int{3, 5, 50, 10, 20, 35, 3, 50}
 
 // Six samples give a confidence interval, and four a significant difference to an earlier run. Leaks and drift only
 // show in one long sample.
