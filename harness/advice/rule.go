@@ -130,7 +130,7 @@ var rules = []Rule{
 	},
 	{
 		"garbage", "Garbage collection takes processor time", "The collector has a large part of the samples of the CPU profile.",
-		"Allocate less (see heap.pprof), or let the heap grow: GOGC.", adviseGarbageCollection,
+		"Allocate less (a heap profile shows where), or let the heap grow: GOGC.", adviseGarbageCollection,
 	},
 	{
 		"spread", "The load is skewed", "Some nodes do more than others. Where each has a machine of its own, the busiest one is the limit.",
