@@ -47,3 +47,9 @@ func TestBusyMachineDuringOneSizeOfACurve(t *testing.T) {
 	require.Equal(t, baseline.Miss, judge(t, law, text("quick", "Put/nodes=1 100 ops/s", "Put/nodes=2 110 ops/s"))[0].Verdict)
 	require.Equal(t, baseline.Busy, judge(t, law, text("quick", "Put/nodes=1 100 ops/s", "Put/nodes=2 110 ops/s 0.5 other-cpu"))[0].Verdict)
 }
+
+func TestBusyMachineLengthensRoundTrips(t *testing.T) {
+	const level = "level x\nbench: p.q Put\nunit: rounds/op\nlimit: < 2.3\nmodes: standard\n"
+	require.Equal(t, baseline.Miss, judge(t, level, text("standard", "Put 2.9 rounds/op"))[0].Verdict)
+	require.Equal(t, baseline.Busy, judge(t, level, text("standard", "Put 2.9 rounds/op 0.7 other-cpu"))[0].Verdict)
+}
