@@ -5,24 +5,45 @@ import (
 	"time"
 )
 
-// overdue reports whether a loop has taken far longer than requested. b.Loop predicts the number of iterations
-// after one hundredth of the length, so a benchmark that becomes slower could take hours. A loop with a fixed count is
-// never overdue.
-func overdue(count int, length, elapsed time.Duration) bool {
-	return count == 0 && elapsed > 2*length+time.Second
+// A clockedLoop is b.Loop with an end by the clock. b.Loop alone predicts a number of iterations after one hundredth of
+// the length and adds a fifth, so a benchmark that becomes slower could take hours.
+type clockedLoop struct {
+	b      *testing.B
+	count  int           // iterations; 0 means length
+	length time.Duration // to run for
+	ended  bool          // b.Loop has returned false, and must not be called again
 }
 
-// loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of operations. Once
-// the loop is overdue, it skips the remaining iterations.
-func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (n int) {
+func newClockedLoop(b *testing.B) *clockedLoop {
+	l := &clockedLoop{b: b}
+	l.count, l.length = benchtime()
+	return l
+}
+
+// next reports whether another iteration is due, when the loop has run for the given time.
+func (l *clockedLoop) next(elapsed time.Duration) bool {
+	if l.count == 0 && elapsed >= l.length && elapsed > 0 {
+		return false
+	}
+	l.ended = l.ended || !l.b.Loop()
+	return !l.ended
+}
+
+// finish lets b.Loop count to its prediction, as package testing demands, and puts n on the benchmark's line. The
+// counting takes time, so the measurement must have stopped.
+func (l *clockedLoop) finish(n int) {
+	for !l.ended {
+		l.ended = !l.b.Loop()
+	}
+	l.b.N = n //nolint:staticcheck // the loop is over: from here on it is the number on the line
+}
+
+// loopInline runs a closed loop of a single client on the benchmark's goroutine. It returns the number of operations.
+func (c *clientPool) loopInline(l *clockedLoop) (n int) {
 	m := c.workers[0]
 	start := c.beginIdleTime()
-	begin, reported, late := start, start, false
-	for b.Loop() {
-		if late {
-			continue // b.Loop counts to its predicted number of iterations
-		}
-		n++
+	begin, reported := start, start
+	for ; l.next(start - begin); n++ {
 		m.chooseKind()
 		err := m.op(&m.Client)
 		end := c.clock.Now()
@@ -32,7 +53,6 @@ func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (
 		start = end
 		if end-reported > progressInterval {
 			reported = end
-			late = overdue(count, length, end-begin)
 			reportProgress()
 		}
 	}
@@ -41,29 +61,22 @@ func (c *clientPool) loopInline(b *testing.B, count int, length time.Duration) (
 }
 
 // runLoop runs a closed loop of several clients, and returns the number of operations. The first iteration waits for its
-// operation, because b.Loop predicts from its time. Then permits for batches of operations are issued. Once the loop is
-// overdue, it skips the remaining iterations.
-func (c *clientPool) runLoop(b *testing.B, count int, length time.Duration) int {
-	late := false
-	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.workers), next: func() bool { return !late && b.Loop() }}
-	if !b.Loop() {
-		return b.N
+// operation, because b.Loop predicts from its time. Then permits for batches of operations are issued.
+func (c *clientPool) runLoop(l *clockedLoop) int {
+	var elapsed time.Duration // at the last request for a permit
+	s := loopPhase{begin: c.beginIdleTime(), clients: len(c.workers), next: func() bool { return l.next(elapsed) }}
+	if !l.next(0) {
+		return 0
 	}
 	c.runPhase(&loopPhase{clients: 1, minPerClient: 1, next: func() bool { return false }})
 	s.issued.Store(1)
 	s.done = 1
-	s.batch = func(given, done int, elapsed time.Duration) int {
-		late = overdue(count, length, elapsed)
-		return permitSize(estimateRemaining(count, length, given, done, elapsed), s.clients)
+	s.batch = func(given, done int, now time.Duration) int {
+		elapsed = now
+		return permitSize(estimateRemaining(l.count, l.length, given, done, now), s.clients)
 	}
 	c.runPhase(&s)
 	c.loopEnd = c.clock.Now()
-	if !late {
-		return b.N
-	}
-	for b.Loop() {
-		continue // it counts to its predicted number of iterations
-	}
 	return int(s.issued.Load())
 }
 
@@ -90,14 +103,10 @@ func (c *clientPool) repeatLoop(count int, took time.Duration) {
 // Issued but unfinished operations must not count: at the beginning these are nearly all, so permits would grow
 // within one round trip, and b.Loop, which would see iterations that take no time, would request a hundred
 // times too many. For the same reason the estimate is at most the number of finished operations.
-//
-// b.Loop aims for a fifth more than the requested length. If it stops earlier, the last permits are too large
-// by at most an eighth of that fifth. Beyond the length the estimate is 0, which makes permits small.
 func estimateRemaining(count int, length time.Duration, given, done int, elapsed time.Duration) int {
 	if count > 0 {
 		return count - given
 	}
-	length += length / 5
 	if elapsed <= 0 || elapsed >= length {
 		return 0
 	}

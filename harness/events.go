@@ -47,14 +47,17 @@ func Events(b *testing.B, s Spec, op func(i int) (Event, error)) {
 		t.pool.Watch()
 	}
 	t.recorder = t.pool.Recorder()
+	l, n := newClockedLoop(b), 0
 	m := startLoopMeter(b, &s, latencyTrack{pool: &t.pool})
-	for i := warm; b.Loop(); i++ {
-		t.add(op(i))
+	for elapsed := time.Duration(0); l.next(elapsed); elapsed = m.clock.Now() {
+		t.add(op(warm + n))
+		n++
 		reportProgress()
 		m.watcher.readIfDue()
 	}
 	t.recorder.Flush()
 	m.stop()
+	l.finish(n)
 	t.latency = t.pool.Histogram()
 	if t.latency.Count() == 0 {
 		b.Fatalf("harness: all %d events failed: %v", t.errors, t.firstErr)

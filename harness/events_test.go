@@ -94,3 +94,14 @@ func TestEventErrorsFailTheBenchmark(t *testing.T) {
 	})
 	require.True(t, failed)
 }
+
+// Events end by the clock, although b.Loop aims for a fifth more. The time is virtual.
+func TestEventsEndByTheClock(t *testing.T) {
+	res := inBubble(t, "100s", func(b *testing.B) {
+		Events(b, Spec{Warmup: -1}, func(int) (Event, error) {
+			time.Sleep(100 * time.Millisecond)
+			return Event{Took: time.Millisecond}, nil
+		})
+	})
+	require.Equal(t, 1000, res.N)
+}

@@ -107,7 +107,7 @@ type Result struct {
 }
 
 // Run measures op in a closed loop, or in an open loop if s has a Schedule, and reports the results on the line of b.
-// Under -benchtime=Nx it measures exactly N operations, otherwise for about the requested length.
+// Under -benchtime=Nx it measures exactly N operations, otherwise it starts operations for the requested length.
 //
 // ns/op is the elapsed time until the last operation has returned, divided by the number of operations. ops/s and the
 // latencies only include successful operations. B/op, allocs/op, mallocs/op (allocs/op with its fraction) and

@@ -349,7 +349,7 @@ func TestBatchesShrinkTowardsTheEnd(t *testing.T) {
 		}
 	}
 	require.Equal(t, 400, estimateRemaining(1000, 0, 600, 500, time.Hour))
-	require.Equal(t, 33, estimateRemaining(0, time.Second, 150, 100, 900*time.Millisecond))
+	require.Equal(t, 11, estimateRemaining(0, time.Second, 150, 100, 900*time.Millisecond))
 	require.Equal(t, 100, estimateRemaining(0, time.Second, 150, 100, 250*time.Millisecond), "no more than were done")
 	require.Zero(t, estimateRemaining(0, time.Second, 100, 100, 2*time.Second))
 	require.Zero(t, estimateRemaining(0, time.Second, 0, 0, 0))
@@ -431,8 +431,7 @@ func TestRunAllocatesNothingPerOperation(t *testing.T) {
 	}
 }
 
-// A system that becomes slower than b.Loop has foreseen does not keep a benchmark for a
-// hundred times its length.
+// A loop ends by the clock, also if the system becomes slower than b.Loop has foreseen. The time is virtual.
 func TestLoopEndsThoughOperationsBecomeSlow(t *testing.T) {
 	for _, clients := range []int{1, 8} {
 		var r Result
@@ -448,10 +447,10 @@ func TestLoopEndsThoughOperationsBecomeSlow(t *testing.T) {
 			})
 		})
 		require.Empty(t, r.Invalid)
-		require.Greater(t, r.Elapsed, 200*time.Second)
-		require.Less(t, r.Elapsed, 203*time.Second, "%d clients", clients)
+		require.GreaterOrEqual(t, r.Elapsed, 100*time.Second)
+		require.Less(t, r.Elapsed, 101*time.Second, "%d clients", clients)
 		require.Equal(t, r.Ops, res.N)
-		require.InDelta(t, clients*(5000+1960), r.Ops, float64(clients*50))
+		require.InDelta(t, clients*(5000+950), r.Ops, float64(clients*50))
 	}
 }
 

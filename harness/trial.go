@@ -96,14 +96,15 @@ func (t *trial) stop() {
 // runClosedLoop measures a closed loop, and a second pass if the first is inconsistent. b.Loop cannot run twice, so
 // the second pass repeats the number of operations of the first, in permits of the same size.
 func (t *trial) runClosedLoop() {
+	l := newClockedLoop(t.b)
 	t.start()
 	if len(t.clients.workers) == 1 {
-		t.ops = t.clients.loopInline(t.b, t.count, t.length)
+		t.ops = t.clients.loopInline(l)
 	} else {
-		t.ops = t.clients.runLoop(t.b, t.count, t.length)
+		t.ops = t.clients.runLoop(l)
 	}
-	t.b.N = t.ops //nolint:staticcheck // the loop is over: from here on it is the number on the line
 	t.stop()
+	l.finish(t.ops)
 	if t.invalid != "" {
 		t.start()
 		t.clients.repeatLoop(t.ops, t.elapsed)
