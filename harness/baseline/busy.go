@@ -11,9 +11,7 @@ import (
 
 // mayBeDisturbed reports whether other programs can be the reason for the finding's verdict.
 func (f *Finding) mayBeDisturbed() bool {
-	// rounds/op is a latency divided by the time of a round trip.
-	isTimed := measure.Timed(f.Entry.Unit) || f.Entry.Unit == "rounds/op"
-	return isTimed && (f.Verdict == Miss || f.Verdict == Noise)
+	return measure.Timed(f.Entry.Unit) && (f.Verdict == Miss || f.Verdict == Noise)
 }
 
 // checkBusyMachine judges a time or a rate that has not passed again, by the row's undisturbed samples. If those are

@@ -80,8 +80,8 @@ var units = []Unit{
 	{"peak-heap-B", "lower"},
 	{"peak-log-B", "lower"},
 	{"verified-ops", "higher"},
-	{"rounds/op", "lower"},
-	{"consensus-rounds/op", "lower"},
+	{roundTrips, "lower"},
+	{"consensus-rounds/op", "lower"}, // counted
 	{"spilled-B/op", "lower"},
 	{"proposals/op", "lower"},
 	{"entries/op", "lower"},
@@ -159,9 +159,12 @@ func Better(unit string) int {
 // HigherIsBetter reports whether higher values of a unit are better.
 func HigherIsBetter(unit string) bool { return Better(unit) > 0 }
 
+// roundTrips is a latency as a multiple of the network's round trip, so a time although its name reads as a count.
+const roundTrips = "rounds/op"
+
 // Timed reports whether a unit is a time or a rate, which depends on the speed of the machine.
 func Timed(unit string) bool {
-	if strings.HasSuffix(unit, "/s") || strings.HasSuffix(unit, "-s") || Nanoseconds(unit) {
+	if strings.HasSuffix(unit, "/s") || strings.HasSuffix(unit, "-s") || Nanoseconds(unit) || unit == roundTrips {
 		return true
 	}
 	name := unitname.Parse(unit)
