@@ -163,6 +163,8 @@ type TxOptions struct {
 	// been garbage collected before its commit. It is for transactions whose writes depend on an
 	// older snapshot.
 	Since hlc.Timestamp
+	// Lease, if not nil, aborts the transaction as LockLost unless it commits before the lease expires.
+	Lease Lease
 }
 
 // Level returns the default isolation level.
@@ -177,7 +179,7 @@ func (c *Client) Begin(ctx context.Context, o TxOptions) (*Tx, error) { return c
 
 // begin begins a transaction. Its age decides lock conflicts; 0 stands for a new transaction.
 func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx, error) {
-	t := &Tx{c: c, level: c.o.Level, protocol: c.o.Protocol, readOnly: o.ReadOnly || o.At != 0 || o.Followers, readsFollowers: o.Followers}
+	t := &Tx{c: c, level: c.o.Level, protocol: c.o.Protocol, readOnly: o.ReadOnly || o.At != 0 || o.Followers, readsFollowers: o.Followers, lease: o.Lease}
 	if o.Set || o.Level != 0 {
 		t.level = o.Level
 	}

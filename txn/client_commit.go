@@ -77,7 +77,7 @@ func (t *Tx) finalWrites() []mvcc.Write {
 // *AbortedError, or wraps consensus.ErrRejected if ctx ended before the commit was sent. Unknown: the error is an
 // *UnknownError, because ctx ended before the outcome was known, or during the commit wait of a strict transaction. Commit
 // may then be called again any number of times; the transaction takes effect at most once. A transaction without writes
-// only waits for its dependencies: its reads are not validated.
+// only waits for its dependencies and confirms its locks: its reads are not validated.
 func (t *Tx) Commit(ctx context.Context) error {
 	if t.unknown {
 		return t.findOutcome(ctx)
@@ -87,7 +87,11 @@ func (t *Tx) Commit(ctx context.Context) error {
 	}
 	writes := t.finalWrites()
 	if len(writes) == 0 && t.fill == nil && len(t.streamed) == 0 {
-		if err := t.AwaitDependencies(ctx); err != nil {
+		err := t.AwaitDependencies(ctx)
+		if err == nil {
+			err = t.abortIfRefused(ctx, t.confirmLocks(ctx))
+		}
+		if err != nil {
 			t.Rollback(ctx)
 			return fmt.Errorf("txn: commit of %v: %w", t.id, err)
 		}
@@ -177,10 +181,13 @@ func keysOf(writes []mvcc.Write) []string {
 // commitOnce tries to commit at a timestamp of at least at. After cluster.ErrSplit or a Refusal the
 // transaction has no effect.
 func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timestamp) (hlc.Timestamp, error) {
+	at = t.aboveStreamed(at)
+	if err := t.checkLease(at); err != nil {
+		return 0, err
+	}
 	if t.fill != nil {
 		return t.commitFill(ctx, at)
 	}
-	at = t.aboveStreamed(at)
 	parts, err := t.planParts(writes)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, err)
@@ -198,7 +205,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 	if w.spans, w.fixedTimestamp, err = t.refreshRemoteReads(ctx, writes[0].Key, len(writes), at); err != nil {
 		return 0, err
 	}
-	if t.guarding {
+	if t.guarding || len(t.guards) > 0 {
 		if err := t.guardWrite(ctx, w); err != nil {
 			return 0, err
 		}
@@ -224,13 +231,13 @@ func (t *Tx) planParts(writes []mvcc.Write) ([]*shardPart, error) {
 }
 
 // refreshRemoteReads validates the reads outside the shard of key at the timestamp at, and returns the spans
-// inside it, which that shard validates with the write. fixedTimestamp is set if there were reads outside: the
-// commit timestamp must then be at. writes is the number of keys that the request latches besides.
+// inside it, which that shard validates with the write. fixedTimestamp is set if there were reads outside, or if there is a
+// Lease: the commit timestamp must then be at. writes is the number of keys that the request latches besides.
 func (t *Tx) refreshRemoteReads(ctx context.Context, key string, writes int, at hlc.Timestamp) (spans []meta.Span, fixedTimestamp bool, err error) {
 	route, _ := t.c.n.Locate(key)
 	spans, away := clip(route.Span, t.spansToValidate())
 	if spans, away = limitSpans(spans, away, writes); len(away) == 0 {
-		return spans, false, nil
+		return spans, t.isLeased(), nil
 	}
 	return spans, true, t.refreshReads(ctx, away, at)
 }

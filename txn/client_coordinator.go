@@ -33,7 +33,7 @@ func (t *Tx) commitParts(ctx context.Context, parts []*shardPart, ts hlc.Timesta
 	spans := t.spansToValidate()
 	plan := commit.Plan{Txn: t.id, Protocol: t.protocol, TS: ts, Floating: len(spans) == 0 || t.level != Snapshot && !t.hasUnprotectedReads()}
 	guards := t.guardsToValidate()
-	if len(guards) > 0 {
+	if len(guards) > 0 || t.isLeased() {
 		plan.Floating = false
 	}
 	blocks := slices.ContainsFunc(parts, func(p *shardPart) bool { return p.block != nil })
@@ -231,7 +231,10 @@ func (c *committer) handleOutputs(ctx context.Context, outs []commit.Output) {
 	}
 	if at := c.refreshTo; at != 0 {
 		c.refreshTo = 0
-		err := c.t.refreshReads(ctx, c.t.spansToValidate(), at)
+		err := c.t.checkLease(at)
+		if err == nil {
+			err = c.t.refreshReads(ctx, c.t.spansToValidate(), at)
+		}
 		if err == nil {
 			err = c.t.refreshGuards(ctx, c.t.guardsToValidate(), at)
 		}
@@ -302,7 +305,7 @@ func (c *committer) prepare(ctx context.Context, p *shardPart, m *commit.Prepare
 	}
 	w := &writeRequest{
 		txn: m.Txn, mode: modePrepare, at: m.TS, read: c.t.at, fixedTimestamp: !c.plan.Floating, firstCommitterWins: c.firstCommitterWins, spans: p.spans, writes: p.writes,
-		since: c.t.sinceOf(p.writes), guards: p.guards,
+		since: c.t.sinceOf(p.writes), guards: p.guards, grants: c.t.grantsOf(p.writes),
 	}
 	if len(m.Promises) > 0 {
 		w.mode, w.promised = modeStage, m.Promises

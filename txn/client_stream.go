@@ -197,6 +197,7 @@ func (t *Tx) retryPrewrite(ctx context.Context, b *block, at hlc.Timestamp) erro
 // b and frees b.writes. Repeating a failed call writes the same versions at the same timestamp.
 func (t *Tx) prewrite(ctx context.Context, b *block, at hlc.Timestamp) error {
 	q := &prewriteRequest{txn: t.id, at: at, read: t.at, firstCommitterWins: t.level == Snapshot && t.points.len()+len(t.spans) > 0, since: t.sinceOf(b.writes), block: packWrites(b.writes)}
+	q.grants = t.grantsOf(b.writes)
 	end := t.noteWaiting(b.span.Start)
 	answer, err := t.c.n.CallSpan(ctx, servicePrewrite, b.span, q.encode())
 	end()

@@ -21,6 +21,7 @@ type Tx struct {
 	id             id.Txn
 	level          Level
 	protocol       Protocol
+	lease          Lease // may be nil
 	readOnly       bool
 	fixedTimestamp bool // the read timestamp cannot change
 	readsFollowers bool // reads prefer this node's own replicas
@@ -52,7 +53,7 @@ type Tx struct {
 	locked           []string             // keys at which it may have locks
 	// guarding is set if the transaction began at ReadCommitted. Commit then also validates the following.
 	guarding     bool
-	guards       map[string]guard
+	guards       map[string]guard // on other levels it only has fenced locks
 	guardedReads []guardedSpans
 	writtenSince []hlc.Timestamp // for each of list: see writeSince
 	granted      []string        // keys at which it was granted a lock
@@ -157,7 +158,8 @@ func (t *Tx) Count(ctx context.Context, key string) (int64, error) {
 	return n, nil
 }
 
-// GetForUpdate is Get with an exclusive lock, for a key that the transaction is going to write.
+// GetForUpdate is Get with an exclusive lock, for a key that the transaction is going to write. At Serializable and
+// Strict the commit validates the read and not the lock; use Lock to exclude others from more than the key.
 func (t *Tx) GetForUpdate(ctx context.Context, key string) ([]byte, bool, error) {
 	if t.readOnly {
 		return nil, false, fmt.Errorf("txn: get for update in %v: %w", t.id.Key, ErrReadOnly)
@@ -202,6 +204,7 @@ func (t *Tx) get(ctx context.Context, key string, mode lock.Mode, early bool) ([
 func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) (value []byte, there bool, err error) {
 	for {
 		l := readView{txn: t.id.Key, at: t.at, horizon: t.horizon}
+		fenced := mode != 0 && t.fencesWriteLocks()
 		service, body := serviceGet, []byte(nil)
 		if t.readsFollowers {
 			if value, there, service, err = t.getLocal(key); err != nil || service == "" {
@@ -212,7 +215,7 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 		if mode == 0 {
 			body = l.append(t.request[:0])
 		} else {
-			service, body = serviceLock, (&lockRequest{readView: l, key: key, mode: mode, early: early}).encode()
+			service, body = serviceLock, (&lockRequest{readView: l, key: key, mode: mode, early: early, fenced: fenced}).encode()
 			t.noteLocks(key)
 			end = t.noteWaiting(key)
 		}
@@ -231,6 +234,10 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 		if mode != 0 {
 			from.writer, uncommitted = r.txnKey(), r.Bool()
 		}
+		var grant lockGrant
+		if fenced {
+			grant = r.lockGrant()
+		}
 		if err := r.finish(service); err != nil {
 			return nil, false, err
 		}
@@ -242,9 +249,10 @@ func (t *Tx) fetch(ctx context.Context, key string, mode lock.Mode, early bool) 
 				continue
 			} // else the lock has excluded other writes since
 		}
-		if mode != 0 && t.guarding {
-			t.addGuard(key, max(l.at, ts), mode)
-		} else if mode != 0 {
+		if mode != 0 {
+			t.noteGrant(key, max(l.at, ts), mode, grant)
+		}
+		if mode != 0 && !t.guarding {
 			t.granted = append(t.granted, key)
 		}
 		if uncommitted {

@@ -46,6 +46,12 @@
 //     command resolves all of them: see mvcc.Provisional. [Tx.Stream] sends them before the commit,
 //     so that the transaction has no size limit.
 //
+// # Locks
+//
+// [Tx.Lock] excludes others until the transaction ends. The locks are in the memory of leaseholders,
+// which hand them over after a transfer, a split or a merge. If one is lost, the commit fails with
+// [LockLost]. The next holder's later snapshots contain every commit of the earlier ones.
+//
 // # Conflicts with intents
 //
 // A request that meets an intent first asks the transaction's coordinator, which takes one message.

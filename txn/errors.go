@@ -60,15 +60,18 @@ const (
 
 	// DiskFull: the disk of a shard's leader is nearly full, and the transaction writes many rows.
 	DiskFull
+
+	// LockLost: the transaction has not held its lock at Key without interruption, or its Lease has expired.
+	LockLost
 )
 
 func (r Reason) String() string {
-	if r < Conflict || r > DiskFull {
+	if r < Conflict || r > LockLost {
 		return fmt.Sprintf("reason %d", byte(r))
 	}
 	return [...]string{
 		"conflict", "wounded", "died", "deadlock", "recovered", "fenced", "expired", "out of range", "no counter", "rolled back", "unreached", "too large", "pushed",
-		"occupied", "no room",
+		"occupied", "no room", "lock lost",
 	}[r-Conflict]
 }
 

@@ -482,3 +482,16 @@ func ResolveProvisionalVia(ctx context.Context, n *cluster.Node, txn id.Txn, key
 	}
 	return newReader(b).checkAnswer(serviceResolveProvisional)
 }
+
+// LoseLocks takes the pending locks of a transaction in the shard of a key away, as if it were dead. The reason is
+// forgotten at once, so that the transaction can acquire them again.
+func (p *Participant) LoseLocks(txn id.Key, key string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.leaseholders {
+		if s.span.Contains(key) {
+			s.locks.Abort(txn, &lock.WoundedError{Owner: txn})
+			s.locks.Forget(txn)
+		}
+	}
+}

@@ -15,7 +15,7 @@ func (t *Tx) Hold(key string) error {
 		return err
 	}
 	if t.PerStatement() {
-		t.addGuard(key, t.at, 0)
+		t.addGuard(key, guard{since: t.at})
 		return nil
 	}
 	t.limitReadSet()
@@ -38,11 +38,11 @@ func (t *Tx) HoldReads(fn func() error) (err error) {
 			if points.add(key); !perStatement {
 				t.addHeld(key)
 			} else if err == nil { // otherwise the statement runs again, or the transaction ends
-				t.addGuard(key, t.at, 0)
+				t.addGuard(key, guard{since: t.at})
 			}
 		}
 		if perStatement && err == nil && len(t.spans) > 0 {
-			t.guardedReads = append(t.guardedReads, guardedSpans{t.at, t.spans})
+			t.guardedReads = append(t.guardedReads, guardedSpans{since: t.at, spans: t.spans})
 		} else if !perStatement {
 			t.heldSpans = append(t.heldSpans, t.spans...)
 		}
@@ -59,7 +59,7 @@ func (t *Tx) HoldSince(key string, since hlc.Timestamp) error {
 	if err := errors.Join(t.checkOpen("hold"), checkKey(key)); err != nil {
 		return err
 	}
-	t.addGuard(key, min(since, t.at), 0)
+	t.addGuard(key, guard{since: min(since, t.at)})
 	return nil
 }
 

@@ -40,6 +40,10 @@ type leaseholder struct {
 	reads   *tscache.Cache // timestamp cache of reads; the next leaseholder of the same term inherits it
 	writes  *tscache.Cache // upper bounds of the timestamps of versions
 
+	tableID         uint64        // of locks, see appendLockTable; guarded by recording once the lease has begun
+	isTableRecorded atomic.Bool   // the log names the lock table
+	lastGrant       atomic.Uint64 // see newGrant
+
 	// leadership ends when the node no longer leads the shard in this term, or is stalled. Proposals wait for their results
 	// until then, also after the lease: a change of the span must not leave their outcome unknown.
 	leadership    context.Context
@@ -48,7 +52,7 @@ type leaseholder struct {
 	ctx            context.Context // ends with the lease, and with the leadership
 	cancel         context.CancelCauseFunc
 	closed         atomic.Uint64 // highest closed timestamp sent with a command
-	recording      chan struct{} // has a token while recordRead proposes a command
+	recording      chan struct{} // has a token while recordRead or recordTable proposes a command
 	closer         closeLimiter
 	lastMaintained hlc.Timestamp               // when unresolved transactions were last looked for; only used by the maintenance loop
 	oracle         func() (*hlc.Oracle, error) // created for the first request for timestamps

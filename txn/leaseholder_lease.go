@@ -27,8 +27,13 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 	if old != nil {
 		<-old.ready // the old lease has ended; its reads do not change after this
 	}
-	b := mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{}), s.lease)
-	data, err := s.r.Propose(s.ctx, s.generation, consensus.Command{Data: b})
+	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.canFence() {
+		// The entry that names the last lock table may not be applied here yet.
+		if s.r.Node().Host().ReadIndex(s.ctx, consensus.GroupID(s.r.Shard())) != nil {
+			return errLeaseEnded
+		}
+	}
+	data, err := s.r.Propose(s.ctx, s.generation, s.leaseCommand())
 	if err != nil {
 		if errors.Is(err, consensus.ErrUnknown) {
 			err = errLeaseEnded // the lease number is not used
@@ -45,6 +50,18 @@ func (s *leaseholder) beginLease(old *leaseholder) error {
 		return err
 	}
 	return s.restoreLocks()
+}
+
+// leaseCommand takes over the locks of the previous lease, and returns the command that begins this one. With locks, the
+// command is refused if yet another lease has begun in between: that one may have granted them again.
+func (s *leaseholder) leaseCommand() consensus.Command {
+	st := s.store.State()
+	if !s.inheritLocks(st) {
+		return consensus.Command{Data: mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{}), s.lease)}
+	}
+	s.isTableRecorded.Store(true)
+	b := mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{Lease: st.Lease}), s.lease)
+	return consensus.Command{Data: s.appendLockTable(b), Format: formatLockFence}
 }
 
 // trackWrites starts a cache of write timestamps, with which conflict checks need not read rows. It

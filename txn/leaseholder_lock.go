@@ -20,7 +20,19 @@ func (p *Participant) serveLock(ctx context.Context, s *leaseholder, q *cluster.
 	if err := s.prepareRead(g.at); err != nil {
 		return nil, err
 	}
-	return encodeRefusal(s.lock(ctx, &g))
+	name, err := s.newGrant(g.fenced)
+	if err != nil {
+		return nil, err
+	}
+	b, err := s.lock(ctx, &g)
+	if err != nil {
+		return encodeRefusal(nil, err)
+	}
+	grant, err := s.markLock(&g, name)
+	if g.fenced {
+		b = grant.append(b)
+	}
+	return encodeRefusal(b, err)
 }
 
 // lock waits for the lock of a key, detecting deadlocks meanwhile, and returns the latest version as an encoded reply. With

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,25 +41,37 @@ type prewriteRequest struct {
 	// read.
 	firstCommitterWins bool
 	since              []hlc.Timestamp // for each key of the block: see writeRequest
+	grants             []lock.Grant    // likewise
 	block              []byte
 }
 
 func (q *prewriteRequest) encode() []byte {
 	b := appendTS(appendTS(q.txn.Append(make([]byte, 0, 128+len(q.block))), q.at), q.read)
+	if len(q.grants) > 0 {
+		b = appendGrants(binary.AppendUvarint(append(b, prewriteGrants), uint64(len(q.grants))), q.grants)
+	}
 	if len(q.since) > 0 { // nodes of format 1 do not know it
 		return append(appendTimestamps(append(b, prewriteSince), q.since), q.block...)
 	}
 	return append(codec.AppendBool(b, q.firstCommitterWins), q.block...)
 }
 
-// prewriteSince replaces firstCommitterWins in a prewriteRequest if timestamps follow.
-const prewriteSince = 2
+const (
+	// prewriteSince replaces firstCommitterWins in a prewriteRequest if timestamps follow.
+	prewriteSince = 2
+	// prewriteGrants precedes either if grants follow, from formatLockFence on.
+	prewriteGrants = 3
+)
 
 // parsePrewrite decodes a prewriteRequest. Its block aliases the rest of b.
 func parsePrewrite(b []byte) (q prewriteRequest, err error) {
 	r := newReader(b)
 	q = prewriteRequest{txn: r.txn(), at: r.ts(), read: r.ts()}
-	switch r.Byte() {
+	kind := r.Byte()
+	if kind == prewriteGrants {
+		q.grants, kind = r.grants(r.Count(blockWrites)), r.Byte()
+	}
+	switch kind {
 	case 0:
 	case 1:
 		q.firstCommitterWins = true
@@ -85,8 +98,8 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 		return nil, err
 	}
 	keys := block.Keys()
-	if w.since != nil && len(w.since) != len(keys) {
-		return nil, fmt.Errorf("txn: %s: %d timestamps for %d keys", servicePrewrite, len(w.since), len(keys))
+	if w.since != nil && len(w.since) != len(keys) || w.grants != nil && len(w.grants) != len(keys) {
+		return nil, fmt.Errorf("txn: %s: %d timestamps and %d grants for %d keys", servicePrewrite, len(w.since), len(w.grants), len(keys))
 	}
 	if !q.Span.Contains(keys[0]) || !q.Span.Contains(keys[len(keys)-1]) {
 		return nil, errors.New("txn: the keys are in another shard")
@@ -108,7 +121,7 @@ func (p *Participant) servePrewrite(ctx context.Context, s *leaseholder, q *clus
 // the requested one, or a higher one above all versions of their keys. Repeating the request results in the same
 // versions, because no other transaction writes the keys in between.
 func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, keys []string) (lowest, stored hlc.Timestamp, err error) {
-	w := &writeRequest{txn: q.txn, at: q.at, read: q.read, firstCommitterWins: q.firstCommitterWins, since: q.since, writes: make([]mvcc.Write, len(keys))}
+	w := &writeRequest{txn: q.txn, at: q.at, read: q.read, firstCommitterWins: q.firstCommitterWins, since: q.since, grants: q.grants, writes: make([]mvcc.Write, len(keys))}
 	for i, key := range keys {
 		w.writes[i] = mvcc.Write{Key: key, Kind: mvcc.Put} // or a deletion; the evaluation is the same
 	}
@@ -126,6 +139,9 @@ func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, keys []s
 	}
 	if refusal := w.snapshotConflict(&l); refusal != nil {
 		return 0, 0, refusal
+	}
+	if err := s.validateWriteLocks(w); err != nil {
+		return 0, 0, err
 	}
 	stored = q.at
 	for i := range l.latest {
@@ -149,6 +165,7 @@ func (s *leaseholder) prewrite(ctx context.Context, q *prewriteRequest, keys []s
 		s.releaseTxnLock(q.txn.Key)
 		return 0, 0, err
 	}
+	h.written = true
 	// After the command, because followers serve reads at timestamps that were closed before it.
 	return max(lowest, s.store.State().Closed.Next()), stored, nil
 }

@@ -22,7 +22,7 @@ func (p *Participant) serveRefresh(ctx context.Context, s *leaseholder, q *clust
 	if err := s.prepareRead(c.at); err != nil {
 		return nil, err
 	}
-	guard, err := s.latches.Acquire(ctx, wantReads(wantReads(nil, c.spans), guardSpans(c.guards)))
+	guard, err := s.latches.Acquire(ctx, wantReads(wantReads(nil, c.spans), latchedSpans(c.guards)))
 	if err != nil {
 		return nil, err
 	}
@@ -109,10 +109,17 @@ func (s *leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc
 	return r.Close()
 }
 
-// validateGuards returns a Refusal if a guarded span has changed between its own since timestamp and at.
+// validateGuards returns a Refusal if a guarded span has changed between its own since timestamp and at, or if
+// a lock was lost.
 func (s *leaseholder) validateGuards(txn id.Key, guards []guardedSpans, at hlc.Timestamp) error {
 	for _, g := range guards {
-		if err := s.validateReads(txn, g.spans, g.since, at); err != nil {
+		var err error
+		if g.grant != 0 {
+			err = s.validateLocks(txn, g.spans, g.grant, at)
+		} else {
+			err = s.validateReads(txn, g.spans, g.since, at)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -122,9 +129,12 @@ func (s *leaseholder) validateGuards(txn id.Key, guards []guardedSpans, at hlc.T
 // hasReadsToValidate reports whether the request depends on keys that it does not write.
 func (w *writeRequest) hasReadsToValidate() bool { return len(w.spans)+len(w.guards) > 0 }
 
-// validate returns a Refusal if the read set or a guard of a request has changed up to the commit timestamp at. It records
-// those reads in the timestamp cache at that timestamp.
+// validate returns a Refusal if the read set or a guard of a request has changed up to the commit timestamp at, or if a
+// lock was lost. It records those reads in the timestamp cache at that timestamp.
 func (s *leaseholder) validate(w *writeRequest, at hlc.Timestamp) error {
+	if err := s.validateWriteLocks(w); err != nil {
+		return err
+	}
 	if err := s.validateReads(w.txn.Key, w.spans, w.read, at); err != nil {
 		return err
 	}

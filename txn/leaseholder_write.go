@@ -33,6 +33,8 @@ type writeRequest struct {
 	// the timestamp with the same index as the write. guards are further keys and spans.
 	since  []hlc.Timestamp
 	guards []guardedSpans
+	// grants, unless it is empty, has the hold on which each write depends, 0 for none.
+	grants []lock.Grant
 	// spans of the read set in this shard, which must not have changed at the commit timestamp
 	spans        []meta.Span
 	writes       []mvcc.Write // sorted by key, without duplicates
@@ -56,13 +58,15 @@ type requestLocks struct {
 	txn      id.Key
 	keys     []string // keys whose locks end with the request
 	detached bool     // another goroutine releases it
+	written  bool     // the request has succeeded, so the locks that the transaction had before end too
 
 	dependencies map[string]versionID // dependencies by key
 	released     []earlyRelease
 }
 
 // release removes the request's pending versions, and releases its latches and the locks of keys without an intent.
-// Intents keep their locks until the transaction ends. It does nothing if h is detached.
+// Intents keep their locks until the transaction ends. After a failure so do the keys that it had locked before: the request
+// may be repeated, also at the next leaseholder. It does nothing if h is detached.
 func (h *requestLocks) release() {
 	if h.detached {
 		return
@@ -75,8 +79,12 @@ func (h *requestLocks) release() {
 	// Locks of intents remain.
 	h.keys = slices.DeleteFunc(h.keys, func(key string) bool { return h.s.intentOf(h.txn, key) != nil })
 	h.guard.Release()
-	if len(h.keys) > 0 {
+	switch {
+	case len(h.keys) == 0:
+	case h.written:
 		h.s.locks.Release(h.txn, h.keys...)
+	default:
+		h.s.locks.ReleaseUnmarked(h.txn, h.keys...)
 	}
 }
 
@@ -102,7 +110,7 @@ func (s *leaseholder) acquire(ctx context.Context, w *writeRequest) (*requestLoc
 		}
 		h.dependencies[w.writes[a.write].Key] = a.versionID
 	}
-	want = wantReads(wantReads(want, w.spans), guardSpans(w.guards))
+	want = wantReads(wantReads(want, w.spans), latchedSpans(w.guards))
 	if s.span.Contains(w.txn.Anchor) && !slices.Contains(w.keys(), w.txn.Anchor) {
 		mode := latch.Write // the anchor was in another shard when the parts were made
 		if w.mode == modePrepare {
@@ -257,6 +265,7 @@ func (h *requestLocks) releaseAfterCommit(err error) {
 	if errors.As(err, &refusal) && refusal.Reason == pushed {
 		h.keys = nil
 	}
+	h.written = err == nil
 	h.release()
 }
 

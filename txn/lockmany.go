@@ -31,8 +31,9 @@ type LockOptions struct {
 	_    struct{}
 }
 
-// Lock locks keys until the transaction ends, with one request per shard. It returns the keys that
-// NoWait and Same have skipped. Those that Same has skipped are locked too.
+// Lock locks keys until the transaction ends. While it waits for one, it has none of the later keys; without a wait it
+// takes one request per shard. It returns the keys that NoWait and Same have skipped. Those that Same has skipped are
+// locked too. Commit fails with LockLost unless the transaction has held its locks without interruption.
 //
 // At ReadCommitted it returns ErrStatementStale, with all locks, if one of the keys was read before and has changed since.
 func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped map[string]bool, err error) {
@@ -53,55 +54,37 @@ func (t *Tx) withoutLocked(keys []string, mode lock.Mode) []string {
 	if len(t.guards) == 0 || t.ended != nil {
 		return keys
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return t.guards[key].mode >= mode })
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return t.hasLockedSnapshot(key, mode) && !t.guards[key].fresh })
 }
 
-// lockMany locks keys with one parallel request per shard, and returns the skipped ones. It advances the read
-// timestamp to their latest version. If locked is not nil, it instead calls it for each locked key, with whether
-// the key has a value. The locked keys join the read set, or the guards. A refusal aborts the transaction.
+// lockMany locks keys, and returns the skipped ones. It advances the read timestamp to their latest version. If locked is
+// not nil, it instead calls it for each locked key, with whether the key has a value. The locked keys join the read set,
+// or the guards. A refusal aborts the transaction.
 func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked func(key string, there bool)) (skipped map[string]bool, err error) {
-	if err := t.checkOpen("lock"); err != nil {
-		return nil, err
-	}
-	if t.readOnly {
-		return nil, fmt.Errorf("txn: lock in %v: %w", t.id.Key, ErrReadOnly)
-	}
-	todo, err := appendPointSpans(make([]meta.Span, 0, len(keys)), keys) // made here, so that it need not escape
-	if err != nil || len(todo) == 0 {
+	if err := t.checkLockable(keys); err != nil || len(keys) == 0 {
 		return nil, err
 	}
 	t.noteLocks(keys...)
+	// Two transactions that insert the same key conflict anyway, so LockNew needs no fence.
+	q := lockManyRequest{mode: c.mode(), noWait: c.NoWait, existence: locked != nil, fenced: locked == nil && t.c.p.canFence()}
 	skipped, late, stale := map[string]bool{}, hlc.Timestamp(0), false
-	for len(todo) > 0 {
-		parts := t.groupByShard(todo)
-		todo = nil
-		found, errs := make([][]lockResult, len(parts)), make([]error, len(parts))
-		inParallel(len(parts), func(i int) { found[i], errs[i] = t.lockShard(ctx, parts[i], &c, locked != nil) })
-		for i, err := range errs {
-			switch {
-			case errors.Is(err, cluster.ErrSplit):
-				todo = append(todo, parts[i].spans...)
-				continue
-			case err != nil:
-				return nil, t.abortIfRefused(ctx, err)
+	err = t.requestLocks(ctx, keys, q, func(f lockResult) {
+		switch {
+		case f.busy || c.Same && f.ts > t.at:
+			skipped[f.key] = true
+		case locked != nil:
+			if t.c.observe(f.ts); t.guarding {
+				t.addGuard(f.key, guard{since: max(t.at, f.ts), mode: q.mode, fresh: true})
 			}
-			for j, f := range found[i] {
-				key := parts[i].spans[j].Start
-				if f.busy || c.Same && f.ts > t.at {
-					skipped[key] = true
-					continue
-				}
-				if t.guarding {
-					t.addGuard(key, max(t.at, f.ts), c.mode())
-				}
-				if locked != nil {
-					locked(key, f.there)
-					continue
-				}
-				late = max(late, f.ts)
-				stale = stale || f.ts > t.at && t.PerStatement() && t.hasRead(key)
-			}
+			locked(f.key, f.there)
+		default:
+			t.noteGrant(f.key, max(t.at, f.ts), q.mode, f.lockGrant)
+			late = max(late, f.ts)
+			stale = stale || f.ts > t.at && t.PerStatement() && t.hasRead(f.key)
 		}
+	})
+	if err != nil {
+		return nil, t.abortIfRefused(ctx, err)
 	}
 	if stale {
 		t.c.observe(late)
@@ -118,15 +101,62 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	return skipped, nil
 }
 
-// appendPointSpans validates keys and appends a span for each.
-func appendPointSpans(spans []meta.Span, keys []string) ([]meta.Span, error) {
+// checkLockable returns an error if the transaction cannot lock keys.
+func (t *Tx) checkLockable(keys []string) error {
+	if err := t.checkOpen("lock"); err != nil {
+		return err
+	}
+	if t.readOnly {
+		return fmt.Errorf("txn: lock in %v: %w", t.id.Key, ErrReadOnly)
+	}
 	for _, key := range keys {
 		if err := checkKey(key); err != nil {
-			return nil, err
+			return err
 		}
-		spans = append(spans, point(key))
 	}
-	return spans, nil
+	return nil
+}
+
+// requestLocks sends q for keys, and calls visit for each result. A shard locks its keys in ascending order, so other lists
+// that may wait need lockInOrder.
+func (t *Tx) requestLocks(ctx context.Context, keys []string, q lockManyRequest, visit func(lockResult)) error {
+	if len(keys) > 1 && !q.noWait && t.c.p.canFence() {
+		if route, _ := t.c.n.Locate(keys[0]); !slices.IsSorted(keys) || !route.Span.Contains(keys[len(keys)-1]) {
+			return t.lockInOrder(ctx, keys, q, visit)
+		}
+	}
+	found, err := t.lockShards(ctx, keys, q)
+	for _, f := range found {
+		visit(f)
+	}
+	return err
+}
+
+// lockShards sends q for keys, in parallel to their shards. The results are in no particular order.
+func (t *Tx) lockShards(ctx context.Context, keys []string, q lockManyRequest) (all []lockResult, err error) {
+	todo := make([]meta.Span, len(keys))
+	for i, key := range keys {
+		todo[i] = point(key)
+	}
+	for len(todo) > 0 {
+		parts := t.groupByShard(todo)
+		todo = nil
+		found, errs := make([][]lockResult, len(parts)), make([]error, len(parts))
+		inParallel(len(parts), func(i int) { found[i], errs[i] = t.lockShard(ctx, parts[i], q) })
+		for i, err := range errs {
+			switch {
+			case errors.Is(err, cluster.ErrSplit):
+				todo = append(todo, parts[i].spans...)
+			case err != nil:
+				return nil, err
+			case all == nil:
+				all = found[i]
+			default:
+				all = append(all, found[i]...)
+			}
+		}
+	}
+	return all, nil
 }
 
 // addLocksToReadSet records the keys that were not skipped as granted and as read, so that the commit validates them.
@@ -143,14 +173,16 @@ func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 // A lockResult reports whether another transaction has locked a key, or else when the key was last
 // written.
 type lockResult struct {
-	busy  bool
-	ts    hlc.Timestamp
-	there bool // it has a value; only known if the request asks for that
+	lockGrant // only known if the request is fenced
+	key       string
+	busy      bool
+	ts        hlc.Timestamp
+	there     bool // it has a value; only known if the request asks for that
 }
 
-// lockShard locks keys of one shard. With existence, it also returns which of them exist.
-func (t *Tx) lockShard(ctx context.Context, p *shardSpans, c *LockOptions, existence bool) ([]lockResult, error) {
-	q := lockManyRequest{readView: readView{txn: t.id.Key, at: t.at, horizon: t.horizon}, mode: c.mode(), noWait: c.NoWait, existence: existence}
+// lockShard sends q for the keys of one shard.
+func (t *Tx) lockShard(ctx context.Context, p *shardSpans, q lockManyRequest) ([]lockResult, error) {
+	q.readView = readView{txn: t.id.Key, at: t.at, horizon: t.horizon}
 	for _, span := range p.spans {
 		q.keys = append(q.keys, span.Start)
 	}
@@ -165,8 +197,11 @@ func (t *Tx) lockShard(ctx context.Context, p *shardSpans, c *LockOptions, exist
 	}
 	list := make([]lockResult, len(q.keys))
 	for i := range list {
-		list[i] = lockResult{busy: r.Bool(), ts: r.ts()}
-		list[i].there = existence && r.Bool()
+		f := lockResult{key: q.keys[i], busy: r.Bool(), ts: r.ts(), there: q.existence && r.Bool()}
+		if q.fenced {
+			f.lockGrant = r.lockGrant()
+		}
+		list[i] = f
 	}
 	return list, r.finish(serviceLockMany)
 }
@@ -179,7 +214,17 @@ type lockManyRequest struct {
 	keys   []string
 	// existence asks whether the keys have values. Nodes of format 1 do not know it.
 	existence bool
+	// fenced asks for a lockGrant of each key. probe, with noWait, reports a lock as busy even if its holder has ended.
+	// Nodes before formatLockFence know neither.
+	fenced, probe bool
 }
+
+// Bits of the last byte of a lockManyRequest, which is omitted if it is 0.
+const (
+	lockExistence = 1 << iota
+	lockFenced
+	lockProbe
+)
 
 func (q *lockManyRequest) encode() []byte {
 	b := codec.AppendBool(append(q.append(nil), byte(q.mode)), q.noWait)
@@ -187,8 +232,14 @@ func (q *lockManyRequest) encode() []byte {
 	for _, key := range q.keys {
 		b = codec.AppendText(b, key)
 	}
-	if q.existence {
-		b = codec.AppendBool(b, true)
+	var flags byte
+	for i, set := range [...]bool{q.existence, q.fenced, q.probe} {
+		if set {
+			flags |= 1 << i
+		}
+	}
+	if flags != 0 {
+		b = append(b, flags)
 	}
 	return b
 }
@@ -203,9 +254,11 @@ func parseLockMany(b []byte) (q lockManyRequest, err error) {
 		q.keys = append(q.keys, r.key())
 	}
 	if len(r.Rest) > 0 {
-		if q.existence = r.Bool(); !q.existence {
+		flags := r.Byte()
+		if flags == 0 || flags >= lockProbe<<1 {
 			r.Fail()
 		}
+		q.existence, q.fenced, q.probe = flags&lockExistence != 0, flags&lockFenced != 0, flags&lockProbe != 0
 	}
 	return q, r.finish(serviceLockMany)
 }
@@ -224,28 +277,39 @@ func (p *Participant) serveLockMany(ctx context.Context, s *leaseholder, q *clus
 
 // lockMany acquires locks in the order of the request, and returns the encoded lockResult of each key.
 func (s *leaseholder) lockMany(ctx context.Context, span meta.Span, q *lockManyRequest) ([]byte, error) {
+	name, err := s.newGrant(q.fenced)
+	if err != nil {
+		return nil, err
+	}
 	b := []byte{answerOK}
 	for _, key := range q.keys {
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key to lock is in another shard")
 		}
-		f, err := s.lockKey(ctx, &lockRequest{readView: q.readView, key: key, mode: q.mode}, q.noWait)
+		g := lockRequest{readView: q.readView, key: key, mode: q.mode, fenced: q.fenced}
+		f, err := s.lockKey(ctx, &g, q)
+		if err == nil && !f.busy {
+			f.lockGrant, err = s.markLock(&g, name)
+		}
 		if err != nil {
 			return nil, err
 		}
 		if b = appendTS(codec.AppendBool(b, f.busy), f.ts); q.existence {
 			b = codec.AppendBool(b, f.there)
 		}
+		if q.fenced {
+			b = f.append(b)
+		}
 	}
 	return b, nil
 }
 
-// lockKey locks one key, and returns the timestamp of its latest version and whether it has a value. With noWait
+// lockKey locks one key of q, and returns the timestamp of its latest version and whether it has a value. With q.noWait
 // it reports busy instead of waiting for another transaction.
-func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, noWait bool) (f lockResult, err error) {
+func (s *leaseholder) lockKey(ctx context.Context, g *lockRequest, q *lockManyRequest) (f lockResult, err error) {
 	var one []byte
-	if noWait {
-		if f.busy, err = s.tryLock(ctx, g); f.busy || err != nil {
+	if q.noWait {
+		if f.busy, err = s.tryLock(ctx, g, q.probe); f.busy || err != nil {
 			return f, refusalOf(err)
 		}
 		if f.busy, err = s.hasOpenWriter(ctx, g); f.busy || err != nil {
@@ -283,12 +347,15 @@ const maxLockTries = 16
 
 // tryLock acquires a lock unless an open transaction holds it. A holder that has ended, or commits
 // in this shard only, releases the lock in a moment, so it retries up to maxLockTries times. It aborts
-// a holder whose coordinator is gone.
-func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest) (busy bool, err error) {
+// a holder whose coordinator is gone. With once it does neither.
+func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest, once bool) (busy bool, err error) {
 	var conflict *lock.ConflictError
 	for n := range maxLockTries {
 		if err = s.locks.Try(g.txn, g.key, g.mode); !errors.As(err, &conflict) {
 			return false, err
+		}
+		if once {
+			break
 		}
 		holder, err := s.p.askStatus(ctx, conflict.Holder, 0)
 		if err == nil && holder.open() || ctx.Err() != nil {

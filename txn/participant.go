@@ -29,6 +29,7 @@ type Participant struct {
 	roundTrips   roundTrips
 	clockMonitor clockMonitor
 	announcer    announcer
+	tables       recordedTables
 
 	engine       atomic.Pointer[mvcc.Engine] // nil until the node opens it
 	recoveries   recoveryTable
@@ -83,10 +84,12 @@ func (p *Participant) Join(o *cluster.Options) {
 		serviceGetClosing: p.closeThen(p.serveGet), serviceScanClosing: p.closeThen(p.serveScan), serviceProtect: p.serveProtect,
 		serviceTimestamps: p.serveTimestamps, serviceLockMany: p.serveLockMany, serviceCompute: p.serveCompute, serviceComputeClosing: p.closeThen(p.serveCompute),
 		serviceFill: p.serveFill, serviceClear: p.serveClear, servicePrewrite: p.servePrewrite, serviceResolveProvisional: p.serveResolveProvisional,
+		serviceLease: p.serveLease,
 	} {
 		o.Services[name] = p.withLeaseholder(h)
 	}
 	o.NodeServices[serviceStatus] = p.serveStatus
+	o.NodeServices[serviceHandOver] = p.serveHandOver
 	o.NodeServices[serviceWaits] = p.serveWaits
 	o.NodeServices[serviceWaitsElsewhere] = p.serveWaitsElsewhere
 	o.NodeServices[serviceClock] = p.serveClock

@@ -1,10 +1,10 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -19,8 +19,6 @@ import (
 //   - written keys: since they were locked, or since the snapshot of the statement that has written them without a lock
 //   - locked keys: since they were locked
 //   - reads of Hold and HoldReads
-//
-// Locks are in the memory of leaseholders. If one is lost, another transaction can write the key, and Commit fails.
 
 // ErrStatementStale reports that a row was changed after the snapshot of the statement that has read it, and before the
 // statement has locked it. The transaction is at ReadCommitted, and remains open: call NextSnapshot, and run the statement again.
@@ -31,16 +29,26 @@ var ErrStatementStale = errors.New("a row has changed since the snapshot of the 
 // ReadCommitted is Serializable.
 const formatReadCommitted = 2
 
-// A guard says since when a key must not have changed. mode is 0 if the transaction has no lock there.
+// A guard says since when a key must not have changed.
 type guard struct {
 	since hlc.Timestamp
-	mode  lock.Mode
+	grant lock.Grant // the hold that must last until the commit, 0 for none
+	mode  lock.Mode  // 0 if the transaction has no lock there
+	fresh bool       // only LockNew relies on the guard
 }
 
-// A guardedSpans lists spans that must not have changed since a timestamp.
+// A guardedSpans lists spans that must not have changed since a timestamp. If that is unguarded, they are single keys
+// that must be locked under grant.
 type guardedSpans struct {
 	since hlc.Timestamp
+	grant lock.Grant
 	spans []meta.Span
+}
+
+// with returns the guard for other spans.
+func (g guardedSpans) with(spans []meta.Span) guardedSpans {
+	g.spans = spans
+	return g
 }
 
 // unguarded is the timestamp for a written key that others may have written at any time before the commit.
@@ -71,6 +79,15 @@ func (t *Tx) NextSnapshot(ctx context.Context) error {
 	return nil
 }
 
+// Nest calls fn in the middle of a statement at ReadCommitted. fn may begin statements of its own with NextSnapshot.
+// Afterwards the outer statement continues at its snapshot.
+func (t *Tx) Nest(fn func() error) error {
+	at, points, spans, otherReads, absent := t.at, t.points, t.spans, t.otherReads, t.absent
+	t.points, t.spans, t.otherReads, t.absent = keySet{}, nil, nil, nil
+	defer func() { t.at, t.points, t.spans, t.otherReads, t.absent = at, points, spans, otherReads, absent }()
+	return fn()
+}
+
 // KeepSnapshot makes a transaction at ReadCommitted serializable from here on: its later reads must not have changed at its
 // commit.
 func (t *Tx) KeepSnapshot() {
@@ -90,22 +107,29 @@ func (t *Tx) staleStatement(err error, at hlc.Timestamp) error {
 	return ErrStatementStale
 }
 
-// addGuard makes the commit validate that key has not changed after since. mode is the transaction's lock on it, 0 for
-// none. The earliest guard of a key counts, because the transaction may depend on what it has read then.
-func (t *Tx) addGuard(key string, since hlc.Timestamp, mode lock.Mode) {
+// addGuard makes the commit validate a key. The earliest timestamp and the first grant of a key count, because the
+// transaction may depend on what it has read then.
+func (t *Tx) addGuard(key string, g guard) {
 	if t.guards == nil {
 		t.guards = map[string]guard{}
 	}
-	if g, known := t.guards[key]; known {
-		since, mode = min(since, g.since), max(mode, g.mode)
+	if old, known := t.guards[key]; known {
+		g = guard{min(g.since, old.since), cmp.Or(old.grant, g.grant), max(g.mode, old.mode), g.fresh && old.fresh}
 	}
-	t.guards[key] = guard{since, mode}
+	t.guards[key] = g
+}
+
+// hasLockedSnapshot reports whether a lock of at least this mode has kept a key as it is in the statement's snapshot. A
+// nested statement may have locked a later version.
+func (t *Tx) hasLockedSnapshot(key string, mode lock.Mode) bool {
+	g := t.guards[key]
+	return g.mode >= mode && g.since <= t.at
 }
 
 // notePoint adds a key to the read set, unless the transaction began at ReadCommitted and has locked it: its guard
 // is validated instead.
 func (t *Tx) notePoint(key string) {
-	if t.guards[key].mode == 0 {
+	if !t.hasLockedSnapshot(key, lock.Shared) {
 		t.points.add(key)
 	}
 }
@@ -148,13 +172,18 @@ func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
 	return list
 }
 
-// guardsToValidate returns the spans that must not have changed at the commit, grouped by timestamp, except for the
+// guardsToValidate returns the guards and locks that the commit validates, except for those of written keys.
+func (t *Tx) guardsToValidate() []guardedSpans {
+	return append(t.unchangedSpans(), t.locksToValidate()...)
+}
+
+// unchangedSpans returns the spans that must not have changed at the commit, grouped by timestamp, except for the
 // written keys. If there are too many, it merges them into fewer spans under the earliest timestamp.
-func (t *Tx) guardsToValidate() (list []guardedSpans) {
+func (t *Tx) unchangedSpans() (list []guardedSpans) {
 	bySince := map[hlc.Timestamp][]meta.Span{}
 	count := 0
 	for key, g := range t.guards {
-		if _, writes := t.writes[key]; !writes {
+		if _, writes := t.writes[key]; !writes && g.since != unguarded {
 			bySince[g.since] = append(bySince[g.since], point(key))
 			count++
 		}
@@ -164,7 +193,7 @@ func (t *Tx) guardsToValidate() (list []guardedSpans) {
 		count += len(g.spans)
 	}
 	for since, spans := range bySince {
-		list = append(list, guardedSpans{since, spans})
+		list = append(list, guardedSpans{since: since, spans: spans})
 	}
 	if count > t.c.o.MaxReads/2 {
 		all := guardedSpans{since: hlc.Max}
@@ -191,10 +220,10 @@ func clipGuards(bounds meta.Span, guards []guardedSpans) (in, out []guardedSpans
 	for _, g := range guards {
 		with, without := clip(bounds, g.spans)
 		if len(with) > 0 {
-			in = append(in, guardedSpans{g.since, with})
+			in = append(in, g.with(with))
 		}
 		if len(without) > 0 {
-			out = append(out, guardedSpans{g.since, without})
+			out = append(out, g.with(without))
 		}
 	}
 	return in, out
@@ -206,7 +235,9 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 	for len(guards) > 0 {
 		var parts []*shardSpans
 		requests := map[meta.ShardID]*refreshRequest{}
-		for _, g := range guards {
+		var some []guardedSpans
+		some, guards = cutGuards(guards, maxLatches)
+		for _, g := range some {
 			for _, p := range t.groupByShard(g.spans) {
 				c := requests[p.shard]
 				if c == nil {
@@ -214,10 +245,9 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 					requests[p.shard] = c
 					parts = append(parts, p)
 				}
-				c.guards = append(c.guards, guardedSpans{g.since, p.spans})
+				c.guards = append(c.guards, g.with(p.spans))
 			}
 		}
-		guards = nil
 		errs := make([]error, len(parts))
 		inParallel(len(parts), func(i int) {
 			c := requests[parts[i].shard]
@@ -242,6 +272,17 @@ func (t *Tx) refreshGuards(ctx context.Context, guards []guardedSpans, to hlc.Ti
 	return nil
 }
 
+// cutGuards divides guards after the first n spans, as the size of a request is limited.
+func cutGuards(guards []guardedSpans, n int) (first, rest []guardedSpans) {
+	for i, g := range guards {
+		if len(g.spans) > n {
+			return append(guards[:i:i], g.with(g.spans[:n])), append([]guardedSpans{g.with(g.spans[n:])}, guards[i+1:]...)
+		}
+		n -= len(g.spans)
+	}
+	return guards, nil
+}
+
 // limitGuards keeps the guards of a request, with, if they and its other latches number at most maxLatches. Otherwise
 // it moves all of them to before, the guards that are validated before the request.
 func limitGuards(with, before []guardedSpans, others int) (in, rest []guardedSpans) {
@@ -254,7 +295,7 @@ func limitGuards(with, before []guardedSpans, others int) (in, rest []guardedSpa
 // guardWrite adds the guards to a request that commits in one shard. It validates those in other shards now; the commit
 // timestamp is then fixed.
 func (t *Tx) guardWrite(ctx context.Context, w *writeRequest) error {
-	w.since = t.sinceOf(w.writes)
+	w.since, w.grants = t.sinceOf(w.writes), t.grantsOf(w.writes)
 	route, _ := t.c.n.Locate(w.writes[0].Key)
 	guards, away := clipGuards(route.Span, t.guardsToValidate())
 	if w.guards, away = limitGuards(guards, away, len(w.writes)+len(w.spans)); len(away) == 0 {
@@ -267,17 +308,15 @@ func (t *Tx) guardWrite(ctx context.Context, w *writeRequest) error {
 // dropStreamedGuards removes the guards of the written keys after Stream has sent all buffered writes except for rest:
 // these keys were validated, and cannot change.
 func (t *Tx) dropStreamedGuards(rest []mvcc.Write) {
-	if !t.guarding {
-		return
-	}
-	since := t.sinceOf(rest)
+	t.writtenSince = t.sinceOf(rest)
 	for key := range t.writes {
-		delete(t.guards, key)
+		if _, stays := slices.BinarySearchFunc(rest, key, func(w mvcc.Write, key string) int { return cmp.Compare(w.Key, key) }); !stays {
+			delete(t.guards, key)
+		}
 	}
-	t.writtenSince = since
 }
 
-// LockNew locks keys at which a transaction at ReadCommitted is about to insert rows, with one request per shard.
+// LockNew locks keys at which a transaction at ReadCommitted is about to insert rows, in their order, like Lock.
 // It returns for each key whether it has a value now, which can be later than the statement's snapshot; the
 // snapshot does not move. The result omits keys that the transaction has written itself. A later Get of an absent
 // key needs no request.
@@ -288,8 +327,6 @@ func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool
 			todo = append(todo, key)
 		}
 	}
-	slices.SortFunc(todo, strings.Compare)
-	todo = slices.Compact(todo)
 	exists = map[string]bool{}
 	_, err = t.lockMany(ctx, todo, LockOptions{}, func(key string, there bool) {
 		if exists[key] = there; there {
@@ -301,6 +338,20 @@ func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool
 		t.absent[key] = true
 	})
 	return exists, err
+}
+
+// UnlockNew releases locks that LockNew has acquired, at keys where the transaction inserts nothing after all. It skips
+// keys that it has written, or locked or held otherwise.
+func (t *Tx) UnlockNew(ctx context.Context, keys []string) error {
+	var unused []string
+	for _, key := range keys {
+		if _, wrote := t.writes[key]; t.guards[key].fresh && !wrote {
+			unused = append(unused, key)
+			delete(t.guards, key)
+			delete(t.absent, key)
+		}
+	}
+	return t.c.unlockKeys(ctx, t.id.Key, unused)
 }
 
 // Locks returns how many keys a transaction at ReadCommitted has locked or passed to Hold.

@@ -13,7 +13,7 @@ import (
 
 func waits(_ int, o *txn.Options) { o.Policy = lock.Detect }
 
-// A new leader does not know the locks of the one before. So a transaction at ReadCommitted that has locked or written a key,
+// A lock can be lost. So a transaction at ReadCommitted that has locked or written a key,
 // or holds one, fails at its commit if another transaction has written it since. Without that it goes on, whatever it has
 // read in earlier statements.
 func TestReadCommittedWithoutLostLocks(t *testing.T) {
@@ -46,6 +46,7 @@ func TestReadCommittedWithoutLostLocks(t *testing.T) {
 				require.NoError(t, use(tx, key))
 				w.awaitLeader(2, key)
 				if changed {
+					w.loseLocksAt(tx, key)
 					w.put(w.client(2, txn.ClientOptions{}), key, "other")
 				}
 				require.NoError(t, tx.NextSnapshot(ctx))

@@ -2,9 +2,12 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sort"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
@@ -25,20 +28,32 @@ func (t *Tx) unlock(context.Context) {
 	if len(t.locked) == 0 {
 		return
 	}
-	byShard := map[uint64][]string{}
-	for _, key := range t.locked {
-		at, _ := t.c.n.Locate(key)
-		byShard[uint64(at.Shard)] = append(byShard[uint64(at.Shard)], key)
-	}
+	c, txn, keys := t.c, t.id.Key, t.locked
 	t.locked = nil
-	for _, all := range byShard {
-		for keys := range slices.Chunk(all, maxKeys) {
-			body := (&unlockRequest{txn: t.id.Key, keys: keys}).encode()
-			t.c.p.background.Go(func() {
-				_, _ = t.c.n.Call(t.c.p.ctx, serviceUnlock, keys[0], body)
-			})
+	c.p.background.Go(func() { _ = c.unlockKeys(c.p.ctx, txn, keys) }) // otherwise the next waiter finds out that it has ended
+}
+
+// unlockKeys releases the locks of a transaction at keys, with parallel requests to their shards. It sorts keys.
+func (c *Client) unlockKeys(ctx context.Context, txn id.Key, keys []string) error {
+	slices.Sort(keys)
+	if keys = slices.Compact(keys); len(keys) == 0 {
+		return nil
+	}
+	if len(keys) <= maxKeys {
+		span := meta.Span{Start: keys[0], End: keys[len(keys)-1] + "\x00"}
+		if _, err := c.callRead(ctx, serviceUnlock, span, (&unlockRequest{txn: txn, keys: keys}).encode()); !errors.Is(err, cluster.ErrSplit) {
+			return err
 		}
 	}
+	var parts [][]string
+	for len(keys) > 0 {
+		route, _ := c.n.Locate(keys[0])
+		n := sort.Search(min(len(keys), maxKeys), func(i int) bool { return !route.Span.Contains(keys[i]) })
+		parts, keys = append(parts, keys[:max(n, 1)]), keys[max(n, 1):]
+	}
+	errs := make([]error, len(parts))
+	inParallel(len(parts), func(i int) { errs[i] = c.unlockKeys(ctx, txn, parts[i]) })
+	return errors.Join(errs...)
 }
 
 // serveUnlock releases the locks of a transaction, except those of its intents. The lock table also forgets why the
@@ -55,7 +70,7 @@ func (p *Participant) serveUnlock(_ context.Context, s *leaseholder, q *cluster.
 		}
 	}
 	s.locks.Forget(u.txn)
-	return []byte{answerOK}, nil
+	return []byte{answerOK}, s.checkActive() // after the lease the next leaseholder has the locks
 }
 
 // isLockPrepared reports whether a transaction's lock at a key protects an intent.

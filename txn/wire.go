@@ -197,10 +197,16 @@ type lockRequest struct {
 	mode lock.Mode
 	// early accepts a version that is not committed yet.
 	early bool
+	// fenced asks for a lockGrant after the response. Nodes before formatLockFence do not know it.
+	fenced bool
 }
 
 func (l *lockRequest) encode() []byte {
-	return codec.AppendBool(append(codec.AppendText(l.append(nil), l.key), byte(l.mode)), l.early)
+	b := codec.AppendBool(append(codec.AppendText(l.append(nil), l.key), byte(l.mode)), l.early)
+	if l.fenced {
+		b = codec.AppendBool(b, true)
+	}
+	return b
 }
 
 // appendLocked encodes the response to a lockRequest. early is set if the version is not committed
@@ -212,7 +218,7 @@ func appendLocked(v *mvcc.Version, early bool) []byte {
 func parseLock(b []byte) (l lockRequest, err error) {
 	r := newReader(b)
 	l.readView, l.key, l.mode, l.early = r.readView(), r.key(), lock.Mode(r.Byte()), r.Bool()
-	if l.mode < lock.Shared || l.mode > lock.Exclusive {
+	if l.fenced = len(r.Rest) > 0; l.mode < lock.Shared || l.mode > lock.Exclusive || l.fenced && !r.Bool() {
 		r.Fail()
 	}
 	return l, r.finish(serviceLock)
@@ -254,7 +260,10 @@ func appendGuards(b []byte, guards []guardedSpans) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(guards)))
 	for _, g := range guards {
-		b = appendSpans(appendTS(b, g.since), g.spans)
+		if b = appendTS(b, g.since); g.since == unguarded {
+			b = binary.BigEndian.AppendUint64(b, uint64(g.grant))
+		}
+		b = appendSpans(b, g.spans)
 	}
 	return b
 }
@@ -265,7 +274,12 @@ func (r *reader) guards() (list []guardedSpans) {
 		return nil
 	}
 	for n := r.Count(maxSpans); n > 0 && !r.Bad; n-- {
-		list = append(list, guardedSpans{r.ts(), r.spans()})
+		g := guardedSpans{since: r.ts()}
+		if g.since == unguarded {
+			g.grant = lock.Grant(r.Uint64())
+		}
+		g.spans = r.spans()
+		list = append(list, g)
 	}
 	return list
 }
@@ -363,10 +377,13 @@ func (w *writeRequest) encode() []byte {
 		b = a.writer.Append(appendTS(binary.AppendUvarint(b, uint64(a.write)), a.ts))
 	}
 	b = appendKeys(b, w.promised)
-	if len(w.since)+len(w.guards) == 0 { // nodes of format 1 do not know them
+	if len(w.since)+len(w.guards)+len(w.grants) == 0 { // nodes of format 1 do not know them
 		return b
 	}
-	return appendGuards(appendTimestamps(b, w.since), w.guards)
+	if b = appendGuards(appendTimestamps(b, w.since), w.guards); len(w.guards) == 0 && len(w.grants) > 0 {
+		b = append(b, 0) // the number of guards
+	}
+	return appendGrants(b, w.grants)
 }
 
 func appendTimestamps(b []byte, list []hlc.Timestamp) []byte {
@@ -428,6 +445,9 @@ func parseWrite(b []byte) (w writeRequest, err error) {
 	}
 	if len(r.Rest) > 0 {
 		w.since, w.guards = r.timestamps(len(w.writes)), r.guards()
+	}
+	if len(r.Rest) > 0 {
+		w.grants = r.grants(len(w.writes))
 	}
 	return w, r.finish(serviceWrite)
 }

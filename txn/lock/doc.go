@@ -1,6 +1,6 @@
 // Package lock is the lock table of one shard: which transactions hold locks on its keys, and
-// which wait for them. The table is volatile; locks that must survive a change of leader are intents in the log,
-// which [Table.Restore] restores.
+// which wait for them. The table is volatile. Locks that survive the death of a leader are intents in the log,
+// which [Table.Restore] restores. Others can pass from one table to the next: see [Table.Mark] and [Table.Inherit].
 //
 // # Modes
 //

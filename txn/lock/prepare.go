@@ -139,3 +139,16 @@ func (t *Table) prepare(o *owner, key string, mode Mode) *hold {
 	}
 	return h
 }
+
+// unprepare makes a lock pending if it is prepared.
+func (t *Table) unprepare(h *hold) {
+	if !h.prepared {
+		return
+	}
+	o := h.owner
+	h.prepared = false
+	if o.prepared--; o.prepared == 0 {
+		o.pushed, o.pushedByOlder = false, false
+		t.toReview = append(t.toReview, o.id) // the owner can be wounded again
+	}
+}

@@ -27,7 +27,8 @@ type hold struct {
 	queue    *queue
 	mode     Mode
 	prepared bool
-	i, j     int // indexes in owner.holds and queue.holds
+	grant    Grant // see Mark
+	i, j     int   // indexes in owner.holds and queue.holds
 }
 
 // A waiter is a waiting request.

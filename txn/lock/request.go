@@ -205,17 +205,19 @@ func (t *Table) removeHold(h *hold) {
 	q.holds = q.holds[:last]
 	q.held[h.mode]--
 	t.stats.Locks--
-	if h.prepared {
-		o.prepared--
-		if o.prepared == 0 {
-			o.pushed, o.pushedByOlder = false, false
-			t.toReview = append(t.toReview, o.id) // the owner can be wounded again
-		}
-	}
+	t.unprepare(h)
 	*h = hold{}
 	if len(t.freeHolds) < maxSpares {
 		t.freeHolds = append(t.freeHolds, h)
 	}
+}
+
+// release removes a lock, and grants its key to waiters.
+func (t *Table) release(h *hold) {
+	o, q := h.owner, h.queue
+	t.removeHold(h)
+	t.grantOrForget(q)
+	t.forgetUnusedOwner(o)
 }
 
 // grantOrForget grants a key to waiters, and removes its queue if there are neither locks nor requests.

@@ -48,6 +48,7 @@ type Table struct {
 
 	mu      sync.Mutex
 	closed  error             // guarded by mu; the argument of Close
+	final   []Lock            // guarded by mu; see Bequeath
 	keys    map[string]*queue // guarded by mu; those with locks or requests
 	owners  map[id.Key]*owner // guarded by mu; those with locks or requests
 	aborted abortReasons      // guarded by mu
@@ -217,10 +218,7 @@ func (t *Table) Release(who id.Key, keys ...string) {
 	defer t.unlock()
 	for _, key := range keys {
 		if h := t.findHold(who, key); h != nil {
-			o, q := h.owner, h.queue
-			t.removeHold(h)
-			t.grantOrForget(q)
-			t.forgetUnusedOwner(o)
+			t.release(h)
 		}
 	}
 }
@@ -270,7 +268,7 @@ func (t *Table) Close(err error) {
 	if t.closed != nil {
 		return
 	}
-	t.closed = err
+	t.closed, t.final = err, t.markedLocks()
 	for _, o := range t.owners {
 		for _, w := range o.waits {
 			w.queued, w.err = false, err

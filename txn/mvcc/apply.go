@@ -278,7 +278,7 @@ func (r *reader) operation() (o operation) {
 		o.txn = r.txn()
 	case opLease, opUnprotect:
 		o.n = r.Uvarint()
-	case opFence:
+	case opFence, opLockTable:
 		o.n, o.m = r.Uvarint(), r.Uvarint()
 	case opThreshold:
 		o.ts = r.timestamp()
@@ -447,12 +447,15 @@ func (a *applier) applyOperation(h *Header, o *operation) error {
 	return nil
 }
 
-// applyState applies an operation that only changes the State: lease, GC threshold, fence or protection.
+// applyState applies an operation that only changes the State: lease, lock table, GC threshold, fence or protection.
 func (a *applier) applyState(st *State, o *operation) {
 	a.changed = true
 	switch o.kind {
 	case opLease:
 		st.Lease = o.n
+		a.setLockTables(nil)
+	case opLockTable:
+		a.setLockTables([]LockTable{{Node: o.n, ID: o.m}})
 	case opThreshold:
 		st.Threshold = max(st.Threshold, o.ts)
 	case opFence:

@@ -123,6 +123,7 @@ const (
 	opOutcome
 	opDiscard
 	opDeleteProvisional
+	opLockTable
 )
 
 // AppendWrite appends an operation to command b that writes a version of the header's writer at the header's

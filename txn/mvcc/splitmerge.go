@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
@@ -76,6 +77,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 		theirs.table = theirs.table.restrictTo(start, end)
 		a.restrictProvisional("", start) // absorbed keys follow those of the store
 		a.state.merge(&theirs)
+		a.setLockTables(append(a.state.LockTables(meta.Span{End: start}), theirs.LockTables(meta.Span{Start: start, End: end})...))
 		a.changed, a.absorbed = true, true
 		s.generation++
 		s.latestReplacing = max(s.latestReplacing, a.state.Closed.Add(maxVersionAboveClosed))

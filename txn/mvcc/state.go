@@ -24,6 +24,8 @@ type State struct {
 	fences    map[uint64]uint64     // latest fenced epoch by node
 	protected map[uint64]Protection // by name
 	table     *commitTable
+
+	lockTables *lockTables
 }
 
 // A Protection keeps the versions that are visible at TS from garbage collection until Until.
@@ -53,7 +55,7 @@ func (s *State) canRaiseThreshold(ts hlc.Timestamp) bool {
 	return ts <= s.Closed
 }
 
-// merge adds o, such as the state of an absorbed shard, to s. It keeps s.Lease. It clones the maps of s first, so
+// merge adds o, such as the state of an absorbed shard, to s. It keeps s.Lease and the lock tables. It clones the maps of s first, so
 // copies of s do not change.
 func (s *State) merge(o *State) {
 	s.Closed, s.Threshold, s.Reads = max(s.Closed, o.Closed), max(s.Threshold, o.Threshold), max(s.Reads, o.Reads)
@@ -116,6 +118,7 @@ func parsePosition(b []byte) (p position, err error) {
 const (
 	rowHost        = 'h'
 	rowFence       = 'f'
+	rowLockTables  = 'l'
 	rowPosition    = 'p'
 	rowProtect     = 'q'
 	rowProvisional = 't'
@@ -126,7 +129,7 @@ func numberedRow(kind byte, n uint64) string {
 	return string(binary.BigEndian.AppendUint64([]byte{kind}, n))
 }
 
-// loadRow decodes a stored fence, protection or entry of the commit table, and adds it to s. No other goroutine uses s
+// loadRow decodes a stored fence, protection, list of lock tables or entry of the commit table, and adds it to s. No other goroutine uses s
 // yet.
 func (s *State) loadRow(row string, value []byte) error {
 	switch {
@@ -143,6 +146,11 @@ func (s *State) loadRow(row string, value []byte) error {
 			s.table.put(p)
 		}
 		return err
+	case len(row) == 1 && row[0] == rowLockTables:
+		var err error
+		if s.lockTables, err = parseLockTables(value); err == nil {
+			return nil
+		}
 	case len(row) != 9:
 	case row[0] == rowFence && len(value) == 8:
 		setInMap(&s.fences, binary.BigEndian.Uint64([]byte(row[1:])), binary.BigEndian.Uint64(value))
@@ -162,6 +170,9 @@ func (s *State) eachRow(visit func(row string, value []byte)) {
 	}
 	for name, p := range s.protected {
 		visit(numberedRow(rowProtect, name), p.encode())
+	}
+	if s.lockTables != nil {
+		visit(string(rune(rowLockTables)), s.lockTables.encode())
 	}
 	s.table.each(func(p *Provisional) bool {
 		visit(provisionalRow(p.Txn.Key), p.encode())

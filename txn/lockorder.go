@@ -1,0 +1,60 @@
+package txn
+
+import (
+	"context"
+	"slices"
+)
+
+// Programs avoid deadlocks by locking in one order. Parallel requests to several shards have no order, and one request
+// after the other would cost a round trip per key. So a transaction first tries all keys in parallel without waiting. If one
+// is locked, it releases those after it, waits for that one, and tries the rest again.
+
+// firstLockWindow is the number of keys that are tried after a wait. It doubles while none is locked, so that contention
+// does not take quadratic time.
+const firstLockWindow = 8
+
+// lockInOrder locks keys as if one after the other, and calls visit for each.
+func (t *Tx) lockInOrder(ctx context.Context, keys []string, q lockManyRequest, visit func(lockResult)) error {
+	try := q
+	try.noWait, try.probe = true, true
+	for window := len(keys); len(keys) > 0; {
+		some := keys[:min(window, len(keys))]
+		found, err := t.lockShards(ctx, some, try)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(found, func(f lockResult) bool { return f.busy }) {
+			for _, f := range found {
+				visit(f)
+			}
+			keys, window = keys[len(some):], 2*window
+			continue
+		}
+		busy, err := t.keepUntilBusy(ctx, some, found, visit)
+		if err == nil {
+			found, err = t.lockShards(ctx, some[busy:busy+1], q)
+		}
+		if err != nil {
+			return err
+		}
+		visit(found[0])
+		keys, window = keys[busy+1:], firstLockWindow
+	}
+	return nil
+}
+
+// keepUntilBusy returns the index of the first key that another transaction has locked. It calls visit for the results
+// before it, and releases the new locks after it.
+func (t *Tx) keepUntilBusy(ctx context.Context, keys []string, found []lockResult, visit func(lockResult)) (busy int, err error) {
+	byKey := make(map[string]lockResult, len(found))
+	for _, f := range found {
+		if !byKey[f.key].busy { // a key may be listed twice
+			byKey[f.key] = f
+		}
+	}
+	for ; !byKey[keys[busy]].busy; busy++ {
+		visit(byKey[keys[busy]])
+	}
+	later := slices.DeleteFunc(slices.Clone(keys[busy+1:]), func(key string) bool { return byKey[key].busy || t.guards[key].mode != 0 })
+	return busy, t.c.unlockKeys(ctx, t.id.Key, later)
+}
