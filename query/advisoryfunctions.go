@@ -16,6 +16,7 @@ import (
 type sessionLocks struct {
 	owner uint64 // identifies the session on its node
 	held  map[heldLock]*lockCount
+	term  *leaseTerm  // of the node's lease, in which the session has acquired them
 	lost  atomic.Bool // other sessions may have the locks
 }
 
@@ -72,11 +73,10 @@ func (s *Session) lockAdvisory(ctx context.Context, lock heldLock, c function.Ad
 	}
 	n := s.locked.held[lock]
 	if n == nil {
-		s.e.registerAdvisorySession(s, false)
 		var granted bool
 		s.activity.setLockWait("advisory")
 		err := awaitLock(ctx, func(ctx context.Context) (err error) {
-			granted, err = s.e.acquireAdvisory(ctx, catalog.AdvisoryLocks(s.advisoryDatabase()), lock.key, s.claim(lock), !c.Try)
+			granted, err = s.acquireAdvisory(ctx, catalog.AdvisoryLocks(s.advisoryDatabase()), lock, !c.Try)
 			return err
 		})
 		s.activity.setLockWait("")
@@ -84,7 +84,6 @@ func (s *Session) lockAdvisory(ctx context.Context, lock heldLock, c function.Ad
 			s.releaseAdvisory(ctx, func(*lockCount) {})
 			return false, err
 		}
-		s.e.registerAdvisorySession(s, true)
 		n = new(lockCount)
 		s.locked.held[lock] = n
 	}
@@ -151,6 +150,13 @@ func (s *Session) releaseAdvisory(ctx context.Context, change func(*lockCount)) 
 // releaseBlockLocks releases the locks that end with the transaction.
 func (s *Session) releaseBlockLocks(ctx context.Context) {
 	s.releaseAdvisory(ctx, func(n *lockCount) { n.block = 0 })
+}
+
+// loseLocks ends a session whose advisory locks other sessions may have. Any goroutine may call it.
+func (s *Session) loseLocks() {
+	if s.locked.lost.Store(true); s.end != nil {
+		s.end()
+	}
 }
 
 // errLocksLost is the error that ends a session whose advisory locks have expired.

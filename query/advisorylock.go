@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/advisory"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -22,12 +19,8 @@ import (
 // those that wait for it. Each change is a transaction. The session that releases a lock grants it to the next waiter, and
 // notifies the waiter's node.
 //
-// A node with such sessions renews a lease. If it has a new epoch, or it is no longer live and its lease has expired, others
-// remove its sessions from the locks. A node that cannot renew its lease ends these sessions before that.
-
+// The locks of a node that has died become free when its lease expires: see advisorylease.go.
 const (
-	// advisoryLease is how long a node keeps its advisory locks without a renewal. It renews five times as often.
-	advisoryLease = 5 * time.Second
 	// advisoryPoll is how often a waiting session checks whether the holder's node has died, and for a deadlock.
 	advisoryPoll = time.Second
 	// advisoryWake bounds how long a session that releases a lock waits until the node of the next holder knows.
@@ -44,6 +37,8 @@ type advisoryLocks struct {
 	abandoned     []abandonedClaim           // that could not be removed yet
 	leaseDuration time.Duration              // advisoryLease, or less in a test
 	leaseExpiry   time.Time                  // when the node's lease expires
+	term          *leaseTerm                 // nil before the first lease
+	renewing      chan struct{}              // has a token during a renewal
 	stop          context.CancelFunc         // ends keepAdvisoryLocks; nil if it does not run
 }
 
@@ -53,20 +48,31 @@ type abandonedClaim struct {
 	advisory.Claim
 }
 
-// registerAdvisorySession records that a session requests or holds a lock, and starts keepAdvisoryLocks if it is not
-// running.
-func (e *Engine) registerAdvisorySession(s *Session, holds bool) {
+// registerAdvisorySession records that a session requests a lock, and starts keepAdvisoryLocks if it is not running.
+func (e *Engine) registerAdvisorySession(s *Session) {
 	a := &e.advisory
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.sessions == nil {
-		a.sessions, a.waiting = map[*Session]bool{}, map[string][]chan struct{}{}
+		a.sessions, a.waiting, a.renewing = map[*Session]bool{}, map[string][]chan struct{}{}, make(chan struct{}, 1)
 	}
-	a.sessions[s] = a.sessions[s] || holds
+	a.sessions[s] = len(s.locked.held) > 0
 	if a.stop == nil {
 		var ctx context.Context
 		ctx, a.stop = context.WithCancel(context.Background())
 		go e.keepAdvisoryLocks(ctx)
+	}
+}
+
+// noteHolder records that a session has acquired a lock in a term of the lease. If that term has ended, so has the session.
+func (a *advisoryLocks) noteHolder(s *Session, term *leaseTerm) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.sessions[s] {
+		a.sessions[s], s.locked.term = true, term
+	}
+	if s.locked.term != a.term {
+		s.loseLocks()
 	}
 }
 
@@ -128,7 +134,7 @@ func (e *Engine) keepAdvisoryLocks(ctx context.Context) {
 		if err := e.renewAdvisoryLease(ctx); err == nil {
 			e.removeAbandonedClaims(ctx)
 		} else if ctx.Err() == nil {
-			e.endExpiredSessions()
+			e.advisory.endExpiredSessions()
 		}
 	}
 }
@@ -148,56 +154,12 @@ func (e *Engine) removeAbandonedClaims(ctx context.Context) {
 	a.stopIfIdle()
 }
 
-// renewAdvisoryLease renews the node's lease. A single node needs none.
-func (e *Engine) renewAdvisoryLease(ctx context.Context) error {
-	began := time.Now()
-	if !e.isSingleNode() {
-		ctx, cancel := context.WithTimeout(ctx, e.advisory.leaseDuration/2)
-		defer cancel()
-		if err := e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
-			b := binary.BigEndian.AppendUint64(nil, e.n.Epoch())
-			return tx.Put(catalog.AdvisoryLease(uint64(e.n.ID())), binary.BigEndian.AppendUint64(b, uint64(tx.At().Add(e.advisory.leaseDuration))))
-		}); err != nil {
-			return err
-		}
-	}
-	e.advisory.mu.Lock()
-	defer e.advisory.mu.Unlock()
-	e.advisory.leaseExpiry = began.Add(e.advisory.leaseDuration)
-	return nil
-}
-
-// endExpiredSessions ends the sessions with advisory locks if the node's lease has nearly expired.
-func (e *Engine) endExpiredSessions() {
-	a := &e.advisory
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if time.Until(a.leaseExpiry) > a.leaseDuration/5 {
-		return
-	}
-	for s, holds := range a.sessions {
-		if !holds {
-			continue
-		}
-		if s.locked.lost.Store(true); s.end != nil {
-			s.end()
-		}
-	}
-}
-
-// hasFreshLease reports whether more than half of the node's lease remains, which is enough to acquire a lock.
-func (a *advisoryLocks) hasFreshLease() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return time.Until(a.leaseExpiry) > a.leaseDuration/2
-}
-
 // changeAdvisoryLock changes a lock in a transaction, and returns the result. It first removes the sessions of dead
 // nodes, and afterwards wakes the new holders.
 func (e *Engine) changeAdvisoryLock(ctx context.Context, key string, change func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error) (l advisory.Lock, err error) {
 	var before advisory.Lock
 	var at hlc.Timestamp
-	err = e.run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
+	err = e.runOnLocks(ctx, nil, func(tx *txn.Tx) error {
 		b, there, err := tx.GetForUpdate(ctx, key)
 		if err != nil {
 			return err
@@ -268,28 +230,15 @@ func (e *Engine) removeDeadSessions(ctx context.Context, tx *txn.Tx, l *advisory
 	return nil
 }
 
-// isDead reports whether the sessions of a node in an epoch have ended: the node has started again, or it is not live and its
-// lease has expired by all clocks.
-func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o advisory.Owner) (bool, error) {
-	nodes := view.Nodes()
-	i := slices.IndexFunc(nodes, func(n *meta.Node) bool { return uint64(n.ID) == o.Node })
-	switch {
-	case i >= 0 && nodes[i].Epoch > o.Epoch:
-		return true, nil
-	case i >= 0 && nodes[i].Condition == meta.Live, o.Node == uint64(e.n.ID()) && o.Epoch == e.n.Epoch():
-		return false, nil
-	}
-	b, leased, err := tx.Get(ctx, catalog.AdvisoryLease(o.Node))
-	if err != nil || !leased || len(b) != 16 || binary.BigEndian.Uint64(b) != o.Epoch {
-		return err == nil, err
-	}
-	return tx.At() > hlc.Timestamp(binary.BigEndian.Uint64(b[8:])).Add(e.c.MaxUncertainty()), nil
-}
-
 // acquireAdvisory acquires a lock for a session, and reports whether it was granted. With wait it blocks until then, or until a
 // deadlock or the end of ctx; after an error it removes the claim. It renews the node's lease if necessary. all is the key prefix
 // of the database's locks, which deadlock detection scans.
-func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisory.Claim, wait bool) (granted bool, err error) {
+func (s *Session) acquireAdvisory(ctx context.Context, all string, lock heldLock, wait bool) (granted bool, err error) {
+	if s.locked == nil {
+		s.initAdvisoryLocks()
+	}
+	e, key, c := s.e, lock.key, s.claim(lock)
+	e.registerAdvisorySession(s)
 	signal, end := e.advisory.subscribe(key)
 	defer end()
 	defer func() {
@@ -298,10 +247,12 @@ func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisor
 		}
 	}()
 	for began := time.Now(); ; {
-		if !e.advisory.hasFreshLease() {
+		term := e.advisory.freshTerm()
+		if term == nil {
 			if err := e.renewAdvisoryLease(ctx); err != nil {
 				return false, err
 			}
+			term = e.advisory.currentTerm()
 		}
 		_, err := e.changeAdvisoryLock(ctx, key, func(ctx context.Context, tx *txn.Tx, l *advisory.Lock) error {
 			if granted = l.Acquire(c, wait); granted || time.Since(began) < advisoryPoll {
@@ -310,8 +261,12 @@ func (e *Engine) acquireAdvisory(ctx context.Context, all, key string, c advisor
 			return checkAdvisoryDeadlock(ctx, tx, all, key, l, c.Owner)
 		})
 		granted = granted && err == nil
-		if granted && !e.advisory.hasFreshLease() { // others may have removed the session since
+		if granted && e.advisory.freshTerm() != term { // others may have removed the session since
+			granted = false
 			continue
+		}
+		if granted {
+			e.advisory.noteHolder(s, term)
 		}
 		if granted || err != nil || !wait {
 			return granted, err

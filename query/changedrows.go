@@ -109,10 +109,20 @@ const rowsPerLock = 1 << 17
 // maxLockedRows bounds the rows that a retried statement locks: leaseholders keep locks in memory.
 const maxLockedRows = 1 << 20
 
-// lock locks the changed rows of table t in key order, up to maxLockedRows. Rows from the file are sorted only
-// rowsPerLock at a time. entries appends further keys of a row to lock; it may be nil. After txn.ErrStatementStale
-// lock locks the other rows too before it returns that error, so that the retry holds all locks.
-func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) (stale error) {
+// lock locks the changed rows of table t, and then, unless one has changed, further keys that entries appends for a row. entries
+// may be nil. A key of an index comes after its row, because the holder of the row may need it.
+func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, entries func(list []string, row []value.Value) []string) error {
+	err := c.lockKeys(ctx, tx, func(list []string, row []value.Value) []string { return append(list, t.RowKey(row[:len(t.Columns)])) })
+	if err != nil || entries == nil {
+		return err
+	}
+	return c.lockKeys(ctx, tx, entries)
+}
+
+// lockKeys locks the keys that keysOf appends for each row, in key order, up to maxLockedRows. Rows from the file are
+// sorted only rowsPerLock at a time. After txn.ErrStatementStale it locks the other keys too before it returns that
+// error, so that the retry holds all locks.
+func (c *changedRows) lockKeys(ctx context.Context, tx *txn.Tx, keysOf func(list []string, row []value.Value) []string) (stale error) {
 	n := 0
 	if c.more != nil {
 		c.more.Rewind()
@@ -120,9 +130,7 @@ func (c *changedRows) lock(ctx context.Context, tx *txn.Tx, t *catalog.Table, en
 	for rows := c.rows; ; {
 		keys := make([]string, 0, len(rows))
 		for _, r := range rows {
-			if keys = append(keys, t.RowKey(r[:len(t.Columns)])); entries != nil {
-				keys = entries(keys, r)
-			}
+			keys = keysOf(keys, r)
 		}
 		slices.Sort(keys)
 		for some := range slices.Chunk(slices.Compact(keys), rowsPerWrite) {

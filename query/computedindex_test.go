@@ -203,8 +203,7 @@ func TestFillingIndexThatFails(t *testing.T) {
 }
 
 // Sessions that delete a row softly and insert its successor at READ COMMITTED wait for each other. None inserts a second row with the
-// same name, and none fails to serialize. One whose UPDATE saw the empty table locks the name before the row, and can deadlock with
-// another, which locks the row first.
+// same name, and none fails to serialize or deadlocks.
 func TestSoftDeletesAtReadCommitted(t *testing.T) {
 	w := bootWaiting(t, 3, 2)
 	s := w.engines[0].Session()
@@ -224,11 +223,7 @@ func TestSoftDeletesAtReadCommitted(t *testing.T) {
 					"update t set gone = id where lower(name) = 'a' and gone is null",
 					fmt.Sprintf("insert into t values (%d, 'A', null, 1) on conflict (lower(name)) where gone is null do update set n = t.n + 1", i*each+j),
 				}
-				err := runBlock(t.Context(), s, block...)
-				for try := 1; try < sessions && sqlstate.Of(err) == sqlstate.DeadlockDetected; try++ {
-					err = runBlock(t.Context(), s, block...)
-				}
-				assert.NoError(t, err)
+				assert.NoError(t, runBlock(t.Context(), s, block...))
 			}
 		})
 	}

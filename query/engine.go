@@ -244,5 +244,8 @@ func (e *Engine) run(ctx context.Context, o txn.TxOptions, fn func(tx *txn.Tx) e
 			return err
 		}
 	}
+	if o.Lease == nil && !o.ReadOnly {
+		o.Lease, _ = ctx.Value(leaseKey{}).(txn.Lease)
+	}
 	return e.c.Run(ctx, o, fn)
 }

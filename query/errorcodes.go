@@ -99,6 +99,7 @@ var abortMessages = map[txn.Reason]string{
 	txn.Recovered: "could not serialize access because others waited too long for the transaction",
 	txn.Fenced:    "could not serialize access because the node was taken for dead",
 	txn.Expired:   "could not serialize access because the transaction took too long",
+	txn.LockLost:  "could not serialize access because a lock was lost when a node failed",
 	txn.Unreached: "could not serialize access because another node did not answer",
 }
 
@@ -119,7 +120,7 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 		message = "could not serialize access: " + a.Reason.String()
 	}
 	err := sqlstate.Wrap(code, a, "%s", message)
-	if a.Key == "" {
+	if a.Key == "" || a.Reason == txn.LockLost && !strings.HasPrefix(a.Key, catalog.Prefix) {
 		return err.With("", hint)
 	}
 	if !strings.HasPrefix(a.Key, catalog.Prefix) {
@@ -130,8 +131,11 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 		return err.With("The row belongs to a table that was just created or dropped.", hint)
 	}
 	what := "was changed by another transaction"
-	if a.Reason == txn.Deadlock {
+	switch a.Reason {
+	case txn.Deadlock:
 		what = "was waited for"
+	case txn.LockLost:
+		what = "may have been locked by another transaction"
 	}
 	if key = "Key " + key; key == "Key " {
 		key = "A row"

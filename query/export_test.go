@@ -284,3 +284,14 @@ func (s *Session) BeginValidation(table string) (finish func(context.Context) er
 		return st.changeConstraints(ctx, &plan.Alteration{Table: t}, func(c *catalog.Table) { c.MarkValid([]uint16{t.Checks[0].ID}) })
 	}
 }
+
+// FreezeAdvisoryLease keeps the node from renewing the lease of its advisory locks and from noticing its end, until thaw.
+func (e *Engine) FreezeAdvisoryLease() (thaw func()) {
+	a := &e.advisory
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.stop()
+	ctx, stop := context.WithCancel(context.Background())
+	a.stop = stop
+	return func() { go e.keepAdvisoryLocks(ctx) }
+}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -121,25 +120,24 @@ func (s *keyStatement) matchSQL() string {
 // tableSQL returns the quoted name of the referencing table.
 func (s *keyStatement) tableSQL() string { return quotedTable(s.c.From) }
 
-// run runs sql with the keys as its parameters, in the transaction of the check and on a copy of the session. Only
-// queued notifications carry over to the session.
+// run runs sql with the keys as its parameters, in the transaction of the check.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
-	f := s.f
-	inner := *f.st.Session
-	inner.tx, inner.scan, inner.text, inner.unread, inner.changed, inner.Streams = f.tx, parse.Scanner{}, nil, nil, nil, false
-	inner.now = inner.now.with("verify", "", false)
-	inner.seen.schema, inner.seen.by, inner.seen.at = f.schema, f.tx, f.tx.At()
-	one := &statement{Session: &inner, sql: sql, args: s.args, types: s.types, scan: &inner.scan, foreign: f}
+	f, session := s.f, s.f.st.Session
+	defer session.resumeStatement(session.suspendStatement())
+	tx, seen := session.tx, session.seen
+	defer func() { session.tx, session.seen = tx, seen }()
+	session.tx, session.Streams = f.tx, false
+	session.seen.schema, session.seen.by, session.seen.at = f.schema, f.tx, f.tx.At()
+	one := &statement{Session: session, sql: sql, args: s.args, types: s.types, scan: &session.scan, foreign: f}
 	if err := one.scanText(); err != nil {
 		return nil, err
 	}
-	one.key = inner.planCacheKey(one)
+	one.key = session.planCacheKey(one)
 	var r *Result
 	err := f.tx.HoldReads(func() (err error) {
 		r, err = one.planAndRun(ctx, f.tx, f.began)
 		return err
 	})
-	f.st.outbox = inner.outbox
 	return r, err
 }
 

@@ -66,7 +66,9 @@ func (st *statement) queryAndLock(ctx context.Context, tx *txn.Tx, q *plannedQue
 				st.lockedKeys[i] = append(st.lockedKeys[i], key)
 			}
 		}
-		slices.Sort(st.lockedKeys[i])
+		if !q.Locks[i].Ordered { // the order of the rows may differ between two runs
+			slices.Sort(st.lockedKeys[i])
+		}
 		st.lockedKeys[i] = slices.Compact(st.lockedKeys[i])
 		if err := lockKeys(ctx, tx, &q.Locks[i], st.lockedKeys[i]); err != nil {
 			return nil, err

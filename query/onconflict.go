@@ -25,6 +25,7 @@ type writeBuffer struct {
 	tx     *txn.Tx
 	list   []bufferedWrite
 	latest map[string]int           // by key: the index of the last write in list
+	locks  bool                     // the statement locks what it writes
 	locked map[string]bufferedWrite // what the transaction has read at keys that it has locked
 }
 
@@ -86,10 +87,9 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 	d := &writeBuffer{tx: tx, latest: map[string]int{}, locked: map[string]bufferedWrite{}}
 	full, violation := prepareRows(ctx, tx, t, rows)
 	of := t.Computed()
-	if tx.PerStatement() || hasLockTimeout(ctx) && p.update != nil {
-		if err := d.lockNewRows(ctx, t, c.Conflict.Keys, full, p.update != nil); err != nil {
-			return 0, err
-		}
+	locks, err := d.beginUpsertLocks(ctx, t, c.Conflict.Keys, full, p.update != nil)
+	if err != nil {
+		return 0, err
 	}
 	var written []changedRow
 	if st.fired = nil; st.staleReads != nil { // now for the calls of DO UPDATE
@@ -105,6 +105,9 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 		}
 		next := full[i][:len(of.Columns)]
 		copy(next, row[:n]) // completed now
+		if err := locks.lockFrom(ctx, i); err != nil {
+			return 0, err
+		}
 		key, err := conflictingKey(ctx, d, of, c.Conflict.Keys, next)
 		if err != nil {
 			return 0, err
@@ -123,7 +126,7 @@ func (st *statement) upsert(ctx context.Context, tx *txn.Tx, p *compiled, rows [
 			if row == nil {
 				continue
 			}
-			if next, err = prepareUpdatedRow(ctx, tx, t, row[:n]); err != nil {
+			if next, err = d.prepareUpdatedRow(ctx, t, old, row[:n]); err != nil {
 				return 0, err
 			}
 		} else if err := st.checkInsertedRow(ctx, tx, p, row[:n], now); err != nil {
@@ -178,16 +181,17 @@ func errAffectedTwice() error {
 		With("", "Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 }
 
-// prepareUpdatedRow checks the row that DO UPDATE has computed, and returns it with the computed columns of its indexes.
-func prepareUpdatedRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, row []value.Value) ([]value.Value, error) {
+// prepareUpdatedRow checks the row that DO UPDATE has computed, and locks the keys that differ from those of old.
+// It returns the row with the computed columns of its indexes.
+func (d *writeBuffer) prepareUpdatedRow(ctx context.Context, t *catalog.Table, old, row []value.Value) ([]value.Value, error) {
 	if err := completeRow(t, row, false, 0); err != nil {
 		return nil, err
 	}
-	updated, err := prepareRows(ctx, tx, t, [][]value.Value{row})
+	updated, err := prepareRows(ctx, d.tx, t, [][]value.Value{row})
 	if err != nil {
 		return nil, err
 	}
-	return updated[0], nil
+	return updated[0], d.lockChangedKeys(ctx, t.Computed(), old, updated[0])
 }
 
 // recordUpsert records a written row for the checks of foreign keys and for AFTER triggers. old is nil for an inserted row.

@@ -28,7 +28,7 @@ func (s *Session) runWithTimeout(ctx context.Context, st *statement) (*Result, e
 	}
 	began := time.Now()
 	s.activity.markActive(s, st.sql, began)
-	r, err := s.run(ctx, st)
+	r, err := s.run(s.withAdvisoryLease(ctx), st)
 	if s.tx != nil && s.failed && len(s.saved) == 0 {
 		s.tx.Rollback(ctx) // it cannot continue, and others wait for its locks
 	}
@@ -258,7 +258,7 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 	if st.explained != nil {
 		return all.explain(ctx, tx, p, now)
 	}
-	all.verify = st.now["verify"] == "on"
+	all.verify = st.now["verify"] == "on" && !st.nested
 	return all.executePlan(ctx, tx, p, now)
 }
 

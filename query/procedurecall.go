@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
-	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -128,7 +127,7 @@ func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, 
 	if err != nil {
 		return err
 	}
-	f := newCallFrame(callHost{c}, of, body, call, args)
+	f := newCallFrame(callHost{c, of.Volatility == "volatile"}, of, body, call, args)
 	f.result.emit = emit
 	if !slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) { // whose types decide which names are fields
 		f.parsed = c.parsed
@@ -140,7 +139,10 @@ func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, 
 }
 
 // A callHost runs the statements of functions and triggers within a statement.
-type callHost struct{ *procedureCalls }
+type callHost struct {
+	*procedureCalls
+	volatile bool // at READ COMMITTED each statement has a snapshot of its own, and otherwise that of the caller
+}
 
 func (c callHost) notice(n *sqlstate.Error) { c.st.notice(n) }
 
@@ -148,8 +150,8 @@ func (c callHost) visibleSchema(context.Context) (*catalog.Schema, error) {
 	return c.st.underSearchPath(c.schema), nil
 }
 
-// run runs a query or a data change in the transaction of the calling statement, with a copy of its session. The rows of a
-// long result are in a temporary file.
+// run runs a query or a data change in the transaction of the calling statement. The rows of a long result are in a
+// temporary file.
 func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r *Result, err error) {
 	sql, n := q.text, q.node
 	if n == nil {
@@ -161,17 +163,14 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "functions and triggers can only run SELECT, INSERT, UPDATE, DELETE, MERGE and CALL").
 			In("SQL statement \"" + strings.TrimSpace(sql) + "\"")
 	}
-	outer := c.st.Session
-	if outer.calls >= maxCallDepth {
+	s := c.st.Session
+	if s.calls >= maxCallDepth {
 		return nil, errCallDepth()
 	}
-	inner := *outer
-	inner.scan, inner.text, inner.unread, inner.changed, inner.of, inner.lockedKeys, inner.Streams = parse.Scanner{}, nil, nil, nil, nil, nil, true
-	inner.calls, inner.setsConfig = inner.calls+1, false
-	if inner.now["verify"] == "on" {
-		inner.now = inner.now.with("verify", "", false)
-	}
-	one := &statement{Session: &inner, sql: sql, node: n, scan: &inner.scan, reads: onlySelects(n), embedded: true}
+	defer s.resumeStatement(s.suspendStatement())
+	s.calls++
+	defer func() { s.calls-- }()
+	one := &statement{Session: s, sql: sql, node: n, scan: &s.scan, reads: onlySelects(n), embedded: true}
 	for _, a := range args {
 		one.args, one.types = append(one.args, a.v), append(one.types, a.t)
 	}
@@ -179,18 +178,26 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 	if p := c.simple[key]; p != nil {
 		r, err = one.runPlan(ctx, c.tx, p, c.began)
 	} else if err = one.scanText(); err == nil {
-		r, err = c.runAndCachePlan(ctx, one, key)
+		r, err = c.runAtSnapshot(ctx, one, key)
 	}
 	if err != nil {
-		inner.closeUnread()
+		s.closeUnread()
 	}
-	outer.outbox, outer.deferred, outer.lastSequence, outer.numbers = inner.outbox, inner.deferred, inner.lastSequence, inner.numbers
-	if inner.setsConfig {
-		verify, set := outer.now["verify"]
-		outer.now, outer.kept, outer.setsConfig = inner.now.with("verify", verify, set), inner.kept, true
-	}
-	outer.readsTables = outer.readsTables || inner.readsTables
 	return r, withProcedureContext(err, sql)
+}
+
+// runAtSnapshot runs a statement that may read tables. In a volatile function at READ COMMITTED it sees all that was
+// committed before it, such as the work of the last holder of a lock for which the function has waited.
+func (c callHost) runAtSnapshot(ctx context.Context, one *statement, key string) (r *Result, err error) {
+	run := func() (*Result, error) { return c.runAndCachePlan(ctx, one, key) }
+	if !c.volatile || !c.tx.PerStatement() {
+		return run()
+	}
+	err = c.tx.Nest(func() (err error) {
+		r, err = one.repeatWhileStale(ctx, c.tx, run)
+		return err
+	})
+	return r, err
 }
 
 // planKey returns the key of the statement's plan for parameters of the given types.

@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -23,13 +22,18 @@ func (st *statement) runAtSnapshots(ctx context.Context, tx *txn.Tx) (*Result, e
 	if !tx.PerStatement() {
 		return st.planAndRun(ctx, tx, st.began)
 	}
+	return st.repeatWhileStale(ctx, tx, func() (*Result, error) { return st.planAndRun(ctx, tx, st.began) })
+}
+
+// repeatWhileStale calls run, which runs the statement, at a new snapshot until it finds no changed rows.
+func (st *statement) repeatWhileStale(ctx context.Context, tx *txn.Tx, run func() (*Result, error)) (*Result, error) {
 	mark, sent := tx.MarkStatement(), st.outbox.mark()
 	for {
 		if err := tx.NextSnapshot(ctx); err != nil {
 			return nil, err
 		}
 		at := tx.At()
-		r, err := st.planAndRun(ctx, tx, st.began)
+		r, err := run()
 		if err == nil && st.reads && tx.At() != at && st.db.leases.covering(tx) == nil {
 			// It has waited for a lock, and the definition of the table may have changed meanwhile.
 			err = txn.ErrStatementStale
@@ -188,77 +192,4 @@ func (s lockedStore) Get(ctx context.Context, key string) ([]byte, bool, error) 
 		return nil, true, nil
 	}
 	return s.Tx.Get(ctx, key)
-}
-
-// lockNewRows locks the keys of rows that INSERT ... ON CONFLICT is about to write, at READ COMMITTED or for DO UPDATE under
-// lock_timeout. Existing rows that DO NOTHING skips need no lock. arbiters are the indexes of the entries that can conflict.
-// The rows include the values that indexes compute: see withComputed. updates says that the statement has DO UPDATE, which
-// locks the keys of all rows.
-func (d *writeBuffer) lockNewRows(ctx context.Context, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) error {
-	var keys []string     // of all rows
-	var first []string    // of the arbiters
-	var groups [][]int    // by row: its arbiters in first
-	var others [][]string // by row: all of its keys
-	of := t.Computed()
-	for _, row := range rows {
-		values := row[:len(of.Columns)]
-		if completeRow(t, values, true, rand.Int64()) != nil {
-			break // the statement fails at this row, or before it
-		}
-		var own []string
-		var places []int
-		for i, e := range of.EntriesWith(values, nil) {
-			if !e.Unique || i == 0 && hasHiddenKey(t) {
-				continue
-			}
-			if own = append(own, e.Key); slices.Contains(arbiters, i) {
-				places, first = append(places, len(first)), append(first, e.Key)
-			}
-		}
-		keys, groups, others = append(keys, own...), append(groups, places), append(others, own)
-	}
-	if updates {
-		return d.lockToUpdate(ctx, keys)
-	}
-	there, err := d.tx.Exist(ctx, first)
-	if err != nil {
-		return err
-	}
-	keys = nil
-	for i, places := range groups {
-		if !slices.ContainsFunc(places, func(at int) bool { return there[at] }) {
-			keys = append(keys, others[i]...)
-		}
-	}
-	var taken map[string]bool
-	err = awaitLock(ctx, func(ctx context.Context) (err error) {
-		taken, err = d.tx.LockNew(ctx, keys)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for key, there := range taken {
-		d.locked[key] = bufferedWrite{key: key, gone: !there}
-	}
-	return nil
-}
-
-// lockToUpdate locks keys for an update. If there is only one, the same request reads its value into d.locked.
-func (d *writeBuffer) lockToUpdate(ctx context.Context, keys []string) error {
-	if len(keys) != 1 {
-		return lockAll(ctx, d.tx, keys)
-	}
-	b, there, err := getToWrite(ctx, d.tx, keys[0])
-	d.locked[keys[0]] = bufferedWrite{key: keys[0], value: b, gone: !there}
-	return err
-}
-
-// getToUpdate returns a row that the statement will change, and whether it exists. At READ COMMITTED it locks the row.
-func (d *writeBuffer) getToUpdate(ctx context.Context, key string) ([]byte, bool, error) {
-	_, wrote := d.latest[key]
-	if _, locked := d.locked[key]; wrote || locked || !d.tx.PerStatement() {
-		return d.Get(ctx, key)
-	}
-	return getToWrite(ctx, d.tx, key)
 }

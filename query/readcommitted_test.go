@@ -99,7 +99,7 @@ func TestReadCommittedDeadlock(t *testing.T) {
 	}
 }
 
-// No acknowledged increment is lost while shards change their leaders, and with these the locks.
+// No acknowledged increment is lost while shards change their leaders.
 func TestReadCommittedSurvivesLeaders(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)

@@ -177,6 +177,7 @@ type Session struct {
 	ownRoles        *catalog.Roles
 
 	watched  *staleReads          // the running function reports its reads to this; may be nil
+	nested   bool                 // the running statement is inside another one: see suspendStatement
 	calls    int                  // how deep created functions and triggers have called each other
 	prepared map[string]*Prepared // by name
 	open     map[string]*cursor   // cursors, by name

@@ -349,6 +349,7 @@ func (s *Session) setTransaction(ctx context.Context, set *pgquery.VariableSetSt
 func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
 	_, isolation, _ = s.setting("default_transaction_isolation")
 	o.ReadOnly = s.now["default_transaction_read_only"] == "on"
+	o.Lease = sessionLease{s}
 	s.setIsolation(&o, isolation)
 	return o, isolation
 }

@@ -90,11 +90,7 @@ func (st *statement) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema
 func (s *Session) lockTemporarySchema(ctx context.Context) error {
 	token := rand.Int64()
 	lock := temporaryLock(token)
-	if s.locked == nil {
-		s.initAdvisoryLocks()
-	}
-	s.e.registerAdvisorySession(s, false)
-	granted, err := s.e.acquireAdvisory(ctx, catalog.AdvisoryLocks(temporaryLocks), lock.key, s.claim(lock), false)
+	granted, err := s.acquireAdvisory(ctx, catalog.AdvisoryLocks(temporaryLocks), lock, false)
 	if err == nil && !granted {
 		err = errors.New("query: the lock of new temporary tables is in use")
 	}
@@ -102,7 +98,6 @@ func (s *Session) lockTemporarySchema(ctx context.Context) error {
 		s.releaseAdvisory(ctx, func(*lockCount) {})
 		return err
 	}
-	s.e.registerAdvisorySession(s, true)
 	s.locked.held[lock] = &lockCount{temporary: true}
 	s.temporary = token
 	return nil

@@ -91,7 +91,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 		_, done := c.st.watchCall(of, nil)
 		defer done()
 	}
-	f := newTriggerFrame(c, body, t, g, e, row)
+	f := newTriggerFrame(callHost{c, of.Volatility == "volatile"}, body, t, g, e, row)
 	f.readOnly = of.Volatility != "volatile"
 	same := row.after
 	if e == catalog.Delete {
@@ -148,7 +148,7 @@ var triggerVariables = []string{
 }
 
 // newTriggerFrame returns the frame for a run of a trigger's function, with triggerVariables set.
-func newTriggerFrame(c *procedureCalls, body *functionBody, t *catalog.Table, g *catalog.Trigger, e catalog.Event, row changedRow) *frame {
+func newTriggerFrame(c callHost, body *functionBody, t *catalog.Table, g *catalog.Trigger, e catalog.Event, row changedRow) *frame {
 	when, level := "AFTER", "STATEMENT"
 	if g.Before {
 		when = "BEFORE"
@@ -165,7 +165,7 @@ func newTriggerFrame(c *procedureCalls, body *functionBody, t *catalog.Table, g 
 		args.v = value.NewArray(items, value.Dimension{Lower: 0, Length: n})
 	}
 	oid, _ := system.Type("oid")
-	f := newFrame(callHost{c}, body.Function, c.parsed)
+	f := newFrame(c, body.Function, c.parsed)
 	f.result.UserCall = c.triggerResult(t)
 	f.variables[0], f.variables[1] = rowVariable(t, f.result.Record, row.before), rowVariable(t, f.result.Record, row.after)
 	for i, v := range []typedValue{

@@ -19,6 +19,8 @@ type Lock struct {
 	// Shared allows other transactions to hold a shared lock on the row as well.
 	Shared bool
 	Wait   Wait
+	// Ordered says that the query has ORDER BY, by which a program can choose the order of its locks.
+	Ordered bool
 
 	throughView bool // the statement needs the privilege on the view instead
 }
@@ -47,7 +49,7 @@ func (b *binder) locking(s *scope, q *pgquery.SelectStmt) (list []Lock, out []na
 		for _, src := range tables {
 			l := locks[src]
 			if l == nil {
-				l = &Lock{Shared: true, throughView: src.view != nil}
+				l = &Lock{Shared: true, Ordered: len(q.SortClause) > 0, throughView: src.view != nil}
 				if l.Table, err = b.lockedTable(src); err != nil {
 					return nil, nil, nil, err
 				}

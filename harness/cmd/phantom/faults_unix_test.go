@@ -84,8 +84,8 @@ func newFaultClients(f *testCluster) *faultClients {
 	return &faultClients{f: f, lists: lists, errors: map[string]int{}}
 }
 
-// Processes are killed, suspended, partitioned, restarted and added while clients work. Transactions stay isolated, and no
-// acknowledged write is lost.
+// Processes are killed, suspended, partitioned, restarted and added while clients work. Transactions stay isolated, locks
+// exclude, and no acknowledged write is lost.
 func TestProcessesUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("this test starts processes and kills them")
@@ -111,6 +111,10 @@ func TestProcessesUnderFaults(t *testing.T) {
 	u := newUpdater(f)
 	work.Go(func() { u.update(ctx, rand.New(rand.NewPCG(seed, 3000))) })
 	work.Go(func() { u.read(ctx, rand.New(rand.NewPCG(seed, 3001))) })
+	b := newBookers(c)
+	for i := range 4 {
+		work.Go(func() { b.work(ctx, i, rand.New(rand.NewPCG(seed, 4000+uint64(i)))) })
+	}
 	rng := rand.New(rand.NewPCG(seed, 1000))
 	for range rounds {
 		for _, fault := range rng.Perm(faults) {
@@ -125,6 +129,7 @@ func TestProcessesUnderFaults(t *testing.T) {
 	work.Wait()
 	l.check()
 	u.check()
+	b.check()
 	c.audit(isolation.Serializable)
 }
 

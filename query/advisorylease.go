@@ -1,0 +1,202 @@
+package query
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+)
+
+// A node whose sessions have advisory locks renews a lease, a row of the catalog. Other nodes remove its sessions from
+// the locks only at timestamps after the expiry, and the next holder reads above those. A holder commits only at
+// timestamps up to the expiry: see txn.Lease. So the next holder sees each commit of the last one, however late it arrives.
+
+// advisoryLease is how long a node keeps its advisory locks without a renewal. It renews five times as often.
+const advisoryLease = 5 * time.Second
+
+// A leaseTerm is a time in which a node has had its lease without interruption. Locks last only as long as the term in
+// which they were acquired.
+type leaseTerm struct {
+	epoch  uint64
+	expiry atomic.Uint64 // an hlc.Timestamp; hlc.Max on a single node
+}
+
+// Expiry implements txn.Lease.
+func (t *leaseTerm) Expiry() hlc.Timestamp { return hlc.Timestamp(t.expiry.Load()) }
+
+// sessionLease is the txn.Lease of a session's transactions.
+type sessionLease struct{ s *Session }
+
+// Expiry implements txn.Lease. The lock of temporary tables does not count: no other session waits for it.
+func (l sessionLease) Expiry() hlc.Timestamp {
+	if locks := l.s.locked; locks != nil {
+		for _, n := range locks.held {
+			if n.session+n.block > 0 {
+				return locks.term.Expiry()
+			}
+		}
+	}
+	return hlc.Max
+}
+
+// leaseKey is the key of a txn.Lease in the context of a statement, for the transactions that DDL and COPY run on their own.
+type leaseKey struct{}
+
+// withAdvisoryLease applies the session's advisory locks to the transactions that Engine.run runs with the returned context.
+func (s *Session) withAdvisoryLease(ctx context.Context) context.Context {
+	if l := (sessionLease{s}); l.Expiry() != hlc.Max {
+		return context.WithValue(ctx, leaseKey{}, txn.Lease(s.locked.term))
+	}
+	return ctx
+}
+
+// runOnLocks runs a transaction that changes advisory locks or leases. It does not depend on the caller's locks.
+func (e *Engine) runOnLocks(ctx context.Context, lease txn.Lease, fn func(tx *txn.Tx) error) error {
+	return e.run(context.WithValue(ctx, leaseKey{}, nil), txn.TxOptions{Level: txn.Serializable, Set: true, Lease: lease}, fn)
+}
+
+// renewAdvisoryLease renews the node's lease. If that has expired meanwhile, it ends the sessions with locks, and begins
+// another term.
+func (e *Engine) renewAdvisoryLease(ctx context.Context) error {
+	a := &e.advisory
+	ctx, cancel := context.WithTimeout(ctx, a.leaseDuration/2)
+	defer cancel()
+	select {
+	case a.renewing <- struct{}{}:
+		defer func() { <-a.renewing }()
+	case <-ctx.Done():
+		return errors.Join(txn.ErrRejected, context.Cause(ctx))
+	}
+	began, term := time.Now(), a.currentTerm()
+	if term != nil && term.epoch != e.n.Epoch() {
+		term = nil
+	}
+	expiry, err := e.writeAdvisoryLease(ctx, term)
+	if errors.Is(err, errLeaseLapsed) {
+		term = nil
+		expiry, err = e.writeAdvisoryLease(ctx, nil)
+	}
+	if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if term == nil {
+		a.endHolders()
+		a.term = &leaseTerm{epoch: e.n.Epoch()}
+	}
+	a.term.expiry.Store(uint64(expiry))
+	a.leaseExpiry = began.Add(a.leaseDuration)
+	return nil
+}
+
+var errLeaseLapsed = errors.New("query: the lease of advisory locks has expired")
+
+// writeAdvisoryLease writes the node's lease, and returns its expiry. term is the one to extend, or nil. A single node
+// needs no lease.
+func (e *Engine) writeAdvisoryLease(ctx context.Context, term *leaseTerm) (expiry hlc.Timestamp, err error) {
+	if e.isSingleNode() {
+		return hlc.Max, nil
+	}
+	var before txn.Lease
+	if term != nil {
+		before = term
+	}
+	node, epoch := uint64(e.n.ID()), e.n.Epoch()
+	err = e.runOnLocks(ctx, before, func(tx *txn.Tx) error {
+		if term != nil && tx.At() > term.Expiry() {
+			return errLeaseLapsed
+		}
+		if term == nil { // commits of an earlier epoch may still be on their way
+			if old, err := readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(node)); err != nil {
+				return err
+			} else if old.epoch != 0 && old.epoch != epoch {
+				if err := tx.Put(formerLeaseKey(node), old.encode()); err != nil {
+					return err
+				}
+			}
+		}
+		expiry = tx.At().Add(e.advisory.leaseDuration)
+		return tx.Put(catalog.AdvisoryLease(node), storedLease{epoch, expiry}.encode())
+	})
+	return expiry, err
+}
+
+// formerLeaseKey returns the key of the last lease that a node had in an earlier epoch.
+func formerLeaseKey(node uint64) string { return catalog.AdvisoryLease(node) + "/former" }
+
+// A storedLease is the row of a lease. It is zero if there is none.
+type storedLease struct {
+	epoch  uint64
+	expiry hlc.Timestamp
+}
+
+func (l storedLease) encode() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.epoch), uint64(l.expiry))
+}
+
+func readAdvisoryLease(ctx context.Context, tx *txn.Tx, key string) (storedLease, error) {
+	b, _, err := tx.Get(ctx, key)
+	if len(b) != 16 {
+		return storedLease{}, err
+	}
+	return storedLease{binary.BigEndian.Uint64(b), hlc.Timestamp(binary.BigEndian.Uint64(b[8:]))}, nil
+}
+
+// currentTerm returns the latest term of the node's lease, nil before the first.
+func (a *advisoryLocks) currentTerm() *leaseTerm {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.term
+}
+
+// freshTerm returns the term of the node's lease if more than half of the lease remains, which is enough to acquire a lock.
+func (a *advisoryLocks) freshTerm() *leaseTerm {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if time.Until(a.leaseExpiry) > a.leaseDuration/2 {
+		return a.term
+	}
+	return nil
+}
+
+// endExpiredSessions ends the sessions with advisory locks if the node's lease has nearly expired.
+func (a *advisoryLocks) endExpiredSessions() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if time.Until(a.leaseExpiry) <= a.leaseDuration/5 {
+		a.endHolders()
+	}
+}
+
+// endHolders ends the sessions that have advisory locks. The caller holds mu.
+func (a *advisoryLocks) endHolders() {
+	for s, holds := range a.sessions {
+		if holds {
+			s.loseLocks()
+		}
+	}
+}
+
+// isDead reports whether the sessions of a node in an epoch have ended: the node has started again or is not live, and
+// the lease of that epoch has expired by all clocks.
+func (e *Engine) isDead(ctx context.Context, tx *txn.Tx, view *meta.State, o advisory.Owner) (bool, error) {
+	nodes := view.Nodes()
+	i := slices.IndexFunc(nodes, func(n *meta.Node) bool { return uint64(n.ID) == o.Node })
+	if i >= 0 && nodes[i].Epoch <= o.Epoch && nodes[i].Condition == meta.Live || o.Node == uint64(e.n.ID()) && o.Epoch == e.n.Epoch() {
+		return false, nil
+	}
+	l, err := readAdvisoryLease(ctx, tx, catalog.AdvisoryLease(o.Node))
+	if err == nil && l.epoch > o.Epoch {
+		l, err = readAdvisoryLease(ctx, tx, formerLeaseKey(o.Node))
+	}
+	return err == nil && tx.At() > l.expiry.Add(e.c.MaxUncertainty()), err
+}

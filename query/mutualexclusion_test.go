@@ -1,0 +1,215 @@
+package query_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/query"
+)
+
+// sessions returns a session on each node, which ends with the test.
+func (w *testCluster) sessions(t *testing.T) (list []*query.Session) {
+	for _, e := range w.engines {
+		s := e.Session()
+		t.Cleanup(func() { s.Close(context.WithoutCancel(t.Context())) })
+		list = append(list, s)
+	}
+	return list
+}
+
+// awaitLockWait waits until a request waits for a row lock, or a session for an advisory lock. No view shows the former.
+func awaitLockWait(t *testing.T, s *query.Session) {
+	t.Helper()
+	stacks := make([]byte, 8<<20)
+	require.Eventually(t, func() bool {
+		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "lock.(*Table).await") ||
+			rows(run(t, s, "select count(*) from pg_locks where not granted"))[0] != "0"
+	}, 20*time.Second, 10*time.Millisecond)
+}
+
+const beginReadCommitted = "begin isolation level read committed"
+
+// Each statement of a volatile function or a trigger sees what was committed before it, so a check after a lock sees the work of
+// the last holder. The calling statement and stable functions keep their snapshot.
+func TestFunctionsSeeTheLastHolder(t *testing.T) {
+	w := bootWaiting(t, 3, 2)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{
+		{"create table rooms (id int primary key)", nil}, {"insert into rooms values (1)", nil},
+		{"create table stays (guest text primary key)", nil}, {"create table requests (found bigint)", nil},
+		{"create function seen() returns bigint stable language sql as 'select count(*) from stays'", nil},
+		{`create function by_row() returns bigint language plpgsql as $$
+			begin perform from rooms where id = 1 for update; return (select count(*) from stays); end $$`, nil},
+		{"create function by_scan() returns bigint language sql as 'select from rooms for update; select seen()'", nil},
+		{"create function by_number() returns bigint language sql as 'select pg_advisory_xact_lock(1); select count(*) from stays'", nil},
+		{`create function check_request() returns trigger language plpgsql as $$
+			begin perform from rooms for update; select count(*) into new.found from stays; return new; end $$`, nil},
+		{"create trigger c before insert on requests for each row execute function check_request()", nil},
+	})
+	for sql, want := range map[string]string{
+		"select by_row(), seen()": "1|0", "select by_scan(), (select count(*) from stays)": "1|0", "select by_number(), seen()": "1|0",
+		"insert into requests values (null) returning found": "1",
+	} {
+		play(t, s, []step{{"delete from stays", nil}, {"select count(*) from stays", []string{"0"}}})
+		play(t, other, []step{{"select by_row(), by_number()", nil}})
+		play(t, s, []step{{beginReadCommitted, nil}, {"select by_row(), by_number()", nil}, {"insert into stays values ('first')", nil}})
+		play(t, other, []step{{beginReadCommitted, nil}})
+		second := later(t, other, sql)
+		awaitLockWait(t, all[2])
+		play(t, s, []step{{"commit", nil}})
+		require.Equal(t, []string{want}, <-second, sql)
+		play(t, other, []step{{"commit", nil}})
+	}
+}
+
+// A function locks a row that has changed since the snapshot of the UPDATE that calls it. The change is not lost.
+func TestFunctionLocksARowOfItsCaller(t *testing.T) {
+	w := bootWaiting(t, 3, 2)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{
+		{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil},
+		{"create function locked() returns int language sql as 'select 1 from t for update'", nil},
+		{beginReadCommitted, nil}, {"update t set n = n + 10", nil},
+	})
+	play(t, other, []step{{beginReadCommitted, nil}})
+	second := later(t, other, "update t set n = n + locked() returning n")
+	awaitLockWait(t, all[2])
+	play(t, s, []step{{"commit", nil}})
+	require.Equal(t, []string{"11"}, <-second)
+	play(t, other, []step{{"commit", nil}})
+}
+
+// An advisory lock belongs to the session, also if its first one is taken by a function, or by a trigger of a cascade.
+func TestAdvisoryLocksOfFunctions(t *testing.T) {
+	w := bootWaiting(t, 1, 1)
+	observer := w.sessions(t)[0]
+	play(t, observer, []step{
+		{"create table parent (id int primary key)", nil}, {"create table child (id int references parent on delete cascade)", nil},
+		{"insert into parent values (1)", nil}, {"insert into child values (1)", nil},
+		{"create function guard() returns text language sql as 'select pg_advisory_xact_lock(1)::text || pg_advisory_lock(2)::text'", nil},
+		{"create function fire() returns trigger language plpgsql as 'begin perform guard(); return old; end'", nil},
+		{"create trigger g before delete on child for each row execute function fire()", nil},
+	})
+	const held = "select objid from pg_locks where locktype = 'advisory' order by objid"
+	for _, sql := range []string{"select guard()", "delete from parent"} {
+		s := w.engines[0].Session()
+		play(t, s, []step{{"begin", nil}, {sql, nil}})
+		require.Equal(t, []string{"1", "2"}, rows(run(t, observer, held)), sql)
+		play(t, s, []step{{"commit", nil}})
+		require.Equal(t, []string{"2"}, rows(run(t, observer, held)), sql)
+		s.Close(t.Context())
+		require.Empty(t, rows(run(t, observer, held)), sql)
+	}
+}
+
+// A node is cut off until another session has its advisory lock. It has not noticed, as if it had been frozen. Nothing that
+// its session does commits afterwards, whether or not the node renews its lease first.
+func TestAdvisoryLockFencesCommits(t *testing.T) {
+	w := bootWaiting(t, 3, 1)
+	for _, e := range w.engines {
+		e.KeepAdvisoryLocks(2 * time.Second)
+	}
+	s := w.sessions(t)[0]
+	play(t, s, []step{{"create table t (id int primary key)", nil}})
+	late := map[*query.Session]string{}
+	for i, sql := range []string{"commit", "insert into t values (2)", "create table u (id int)", "commit"} {
+		holder := w.sessions(t)[2]
+		late[holder] = sql
+		play(t, holder, []step{{fmt.Sprintf("select pg_advisory_lock(%d)", i), nil}})
+		if sql == "commit" {
+			play(t, holder, []step{{"begin", nil}, {fmt.Sprintf("insert into t values (%d)", 10+i), nil}})
+		}
+	}
+	thaw := w.engines[2].FreezeAdvisoryLease()
+	ids := []consensus.NodeID{w.Node(1).ID(), w.Node(2).ID(), w.Node(3).ID()}
+	w.Network().Partition(ids[:2], ids[2:])
+	play(t, s, []step{{"select pg_advisory_lock(i) from generate_series(0, 3) i", nil}})
+	w.Network().Heal()
+	for holder, sql := range late {
+		if len(late) == 1 {
+			thaw()
+			require.Eventually(t, func() bool { // once the node has a lease again
+				_, err := w.sessions(t)[2].Run(t.Context(), "select pg_advisory_xact_lock(9)")
+				return err == nil
+			}, 30*time.Second, 10*time.Millisecond)
+		}
+		_, err := holder.Run(t.Context(), sql)
+		require.Error(t, err, sql)
+		delete(late, holder)
+	}
+	play(t, s, []step{{"select count(*) from t", []string{"0"}}, {"select from u", []string{"!42P01"}}})
+}
+
+// An upsert waits for the row's writer without a lock that the writer needs next.
+func TestUpsertWaitsForTheRow(t *testing.T) {
+	w := bootWaiting(t, 3, 4)
+	all := w.sessions(t)
+	s, other := all[0], all[1]
+	play(t, s, []step{{"create table t (id serial primary key, name text unique, n int)", nil}})
+	const upsert = "insert into t (name, n) values ('a', 0) on conflict (name) do update set n = t.n + 1 returning n"
+	for next, want := range map[string]string{upsert: "12", "delete from t": "0", "update t set name = 'b'": "0"} {
+		play(t, s, []step{{"delete from t", nil}, {upsert, nil}, {beginReadCommitted, nil}, {"update t set n = 10", nil}})
+		play(t, other, []step{{"select from t for update skip locked", nil}, {beginReadCommitted, nil}, {"select 1 from t", nil}})
+		second := later(t, other, upsert)
+		awaitLockWait(t, all[2])
+		play(t, s, []step{{next, nil}, {"commit", nil}})
+		require.Equal(t, []string{want}, <-second, next)
+		play(t, other, []step{{"commit", nil}})
+	}
+}
+
+// Transactions that touch rows in the order of their names never deadlock, whatever they do, and however rows are
+// distributed. Nor do they fail otherwise.
+func TestOrderedWritersDoNotDeadlock(t *testing.T) {
+	seed := harness.Seed()
+	t.Logf("seed %d (PHANTOM_SEED)", seed)
+	w := bootWaiting(t, 3, 4)
+	play(t, w.sessions(t)[0], []step{{"create table t (id serial primary key, name text unique, n int)", nil}})
+	var work sync.WaitGroup
+	for i := range 6 {
+		s, rng := w.sessions(t)[i%3], rand.New(rand.NewPCG(seed, uint64(i)))
+		work.Go(func() {
+			for range 25 {
+				block := orderedBlock(rng)
+				assert.NoError(t, runBlock(t.Context(), s, block...), "%q", block)
+			}
+		})
+	}
+	work.Wait()
+	w.kept(t)
+}
+
+// orderedBlock returns random statements for ascending names. A name that one statement has locked may occur again.
+func orderedBlock(rng *rand.Rand) (block []string) {
+	const upsert = "insert into t (name, n) values %s on conflict (name) do update set n = t.n + 1"
+	for names := strings.Split("abcde", ""); len(names) > 0; {
+		n := min(1+rng.IntN(3), len(names))
+		some, last := "('"+strings.Join(names[:n], "', 1), ('")+"', 1)", names[n-1]
+		switch names = names[n:]; rng.IntN(6) {
+		case 0:
+			block = append(block, fmt.Sprintf(upsert, some))
+		case 1:
+			block = append(block, fmt.Sprintf(upsert, some), "delete from t where name = '"+last+"'")
+		case 2:
+			block = append(block, "update t set n = n + 1 where name = '"+last+"'", fmt.Sprintf(upsert, "('"+last+"', 1)"))
+		case 3:
+			block = append(block, "insert into t (name, n) values "+some+" on conflict do nothing")
+		case 4:
+			block = append(block, "delete from t where name = '"+last+"'")
+		}
+	}
+	return block
+}
