@@ -124,13 +124,19 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 	}
 	s := w.sessions(t)[0]
 	play(t, s, []step{{"create table t (id int primary key)", nil}})
-	late := map[*query.Session]string{}
-	for i, sql := range []string{"commit", "insert into t values (2)", "create table u (id int)", "commit"} {
-		holder := w.sessions(t)[2]
-		late[holder] = sql
-		play(t, holder, []step{{fmt.Sprintf("select pg_advisory_lock(%d)", i), nil}})
-		if sql == "commit" {
-			play(t, holder, []step{{"begin", nil}, {fmt.Sprintf("insert into t values (%d)", 10+i), nil}})
+	late := []struct {
+		before, sql, want string
+		holder            *query.Session
+	}{
+		{before: "begin; insert into t values (1)", sql: "commit", want: "!40001"},
+		{sql: "insert into t values (2)", want: "!40001"},
+		{sql: "create table u (id int)", want: "!40001"},
+		{before: "begin; insert into t values (3)", sql: "commit", want: "!57P01"},
+	}
+	for i := range late {
+		late[i].holder = w.sessions(t)[2]
+		for sql := range strings.SplitSeq(fmt.Sprintf("select pg_advisory_lock(%d); %s", i, late[i].before), ";") {
+			play(t, late[i].holder, []step{{sql, nil}})
 		}
 	}
 	thaw := w.engines[2].FreezeAdvisoryLease()
@@ -138,17 +144,20 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 	w.Network().Partition(ids[:2], ids[2:])
 	play(t, s, []step{{"select pg_advisory_lock(i) from generate_series(0, 3) i", nil}})
 	w.Network().Heal()
-	for holder, sql := range late {
-		if len(late) == 1 {
+	next := w.sessions(t)[2]
+	awaitSuccess := func(sql string) {
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			_, err := next.Run(t.Context(), sql)
+			assert.NoError(c, err)
+		}, 30*time.Second, 10*time.Millisecond)
+	}
+	awaitSuccess("create table if not exists healed as select * from t")
+	for i, l := range late {
+		if i == len(late)-1 {
 			thaw()
-			require.Eventually(t, func() bool { // once the node has a lease again
-				_, err := w.sessions(t)[2].Run(t.Context(), "select pg_advisory_xact_lock(9)")
-				return err == nil
-			}, 30*time.Second, 10*time.Millisecond)
+			awaitSuccess("select pg_advisory_xact_lock(9)") // so the node has a lease again
 		}
-		_, err := holder.Run(t.Context(), sql)
-		require.Error(t, err, sql)
-		delete(late, holder)
+		play(t, l.holder, []step{{l.sql, []string{l.want}}})
 	}
 	play(t, s, []step{{"select count(*) from t", []string{"0"}}, {"select from u", []string{"!42P01"}}})
 }

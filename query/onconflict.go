@@ -228,7 +228,7 @@ func conflictingKey(ctx context.Context, s rowStore, t *catalog.Table, keys []in
 	return "", nil
 }
 
-// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes that row by removeRow. It returns it with the
+// resolveConflict evaluates DO UPDATE for the existing row at key, and deletes its large values. It returns it with the
 // values that indexes compute, and the updated one with what RETURNING needs. It returns nil rows, and deletes nothing, if the WHERE
 // of DO UPDATE is false.
 func (st *statement) resolveConflict(
@@ -258,5 +258,5 @@ func (st *statement) resolveConflict(
 	if err != nil {
 		return nil, nil, err
 	}
-	return before[0], rows[0][len(t.Columns):], removeRow(ctx, d, t.Computed(), before[0], nil)
+	return before[0], rows[0][len(t.Columns):], nil
 }

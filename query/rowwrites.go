@@ -288,17 +288,19 @@ func replacedRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, n int, was 
 	return list, nil
 }
 
-// putRow writes a row with its index entries. old is nil, or the version that it replaces, for which the caller has called removeRow;
-// putRow deletes its tokens. The table and the rows include the values that indexes compute: see withComputed.
+// putRow writes a row with its index entries. old is nil, or the version that it replaces; entries that both have stay
+// as they are. The table and the rows include the values that indexes compute: see withComputed.
 func (e *Engine) putRow(ctx context.Context, s rowStore, t *catalog.Table, values, old []value.Value) error {
 	list, err := e.rowEntries(s, t, values, nil)
 	if err == nil && old != nil {
-		err = deleteTokens(s, t, old, values)
+		if err = removeRow(ctx, s, t, old, values); err == nil {
+			err = deleteTokens(s, t, old, values)
+		}
 	}
 	if err != nil {
 		return err
 	}
-	return putEntries(ctx, s, t, changedEntries(t, list, nil, values), values, old)
+	return putEntries(ctx, s, t, changedEntries(t, list, old, values), values, old)
 }
 
 // putEntries stores the key-value pairs of a row, and its entries in inverted indexes. It fails if another row has a unique key. old
