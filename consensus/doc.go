@@ -41,8 +41,8 @@
 //     holds a lease.
 //   - A node whose log disk or worker stalls stops its heartbeats, see Options.StallTimeout. The
 //     cost is a failover where the disk would have recovered a moment later.
-//   - Once a leader has told another replica to campaign it has no lease for the rest of its term,
-//     even if the transfer fails.
+//   - Once a leader has told another replica to campaign it has no lease for the rest of its term.
+//     If the transfer fails, it campaigns for the next one.
 //
 // # Concurrency
 //

@@ -127,17 +127,18 @@ func TestLeaseEndsWithTransfer(t *testing.T) {
 		m.runUntilIdle()
 		require.Len(t, m.wire.Pending(), 1)
 		require.Empty(t, m.leaseholders())
-		for range 60 {
-			m.tick(1)
-			require.Empty(t, m.leaseholders())
-		}
+		m.tickUntil("the next term", func() bool {
+			next := m.status(1).Term > term
+			require.True(t, next || len(m.leaseholders()) == 0, "the lease has resumed")
+			return next
+		})
 		require.True(t, c.ended)
-		require.ErrorIs(t, c.err, consensus.ErrUnknown)
-		require.Equal(t, term, m.status(1).Term)
+		require.ErrorIs(t, c.err, consensus.ErrRejected)
 		m.mustPut(1, "k", "v")
-		require.Empty(t, m.leaseholders())
 		m.hold = nil // the message arrives after all
-		m.tickUntil("another leader", func() bool { return len(m.leaseholders()) == 1 && m.leaseholders()[0] == 2 })
+		m.tick(5)
+		require.Equal(t, []consensus.NodeID{1}, m.leaseholders())
+		require.Equal(t, term+1, m.status(2).Term)
 	})
 }
 

@@ -63,7 +63,8 @@ type manualNode struct {
 	clock *manualClock
 	// A closed gate blocks the machine: installGate after the installation of a snapshot but before
 	// the Host learns of it, viewGate before a view is written, applyGate before a batch is
-	// applied, discardGate before a staged snapshot is deleted.
+	// applied, discardGate before a staged snapshot is deleted, stageGate before one is read.
+	stageGate                                     atomic.Pointer[chan struct{}]
 	installGate, viewGate, applyGate, discardGate atomic.Pointer[chan struct{}]
 	applying                                      atomic.Bool
 	viewsDuringApply                              atomic.Int64 // views requested during Apply

@@ -27,6 +27,9 @@ type gatedView struct {
 }
 
 func (s *gatedMachine) Stage(r io.Reader) (consensus.Staged, error) {
+	if c := s.n.stageGate.Load(); c != nil {
+		<-*c
+	}
 	st, err := s.Machine.Stage(r)
 	if err != nil {
 		return nil, err

@@ -82,12 +82,8 @@ func (r *replica) canQuiesce() bool {
 		r.rn.BasicStatus().LeadTransferee == 0 && r.hasQuorumSupport()
 }
 
-// hasQuorumSupport reports whether a quorum supports this leader, or the leader has given up its
-// lease for the term.
+// hasQuorumSupport reports whether a quorum supports this leader.
 func (r *replica) hasQuorumSupport() bool {
-	if r.fortification.leaseEndedTerm == r.term {
-		return true
-	}
 	g := r.leaseSupport.Load()
 	return g != nil && g.until() > r.now()
 }

@@ -100,8 +100,7 @@ func (m *manualCluster) untilQuiesced(nodes ...consensus.NodeID) {
 	m.tickUntil("sleep", func() bool { return m.allQuiesced(nodes...) })
 }
 
-// A leader that gave up its lease does not quiesce without a quorum of voters. Learners do not
-// count.
+// A leader does not quiesce without a quorum of voters. Learners do not count.
 func TestNoQuiesceWithoutQuorum(t *testing.T) {
 	patient := func(o *consensus.Options) { o.ElectionTicks, o.QuiesceTicks = 40, 2 }
 	for name, tc := range map[string]struct {
@@ -119,11 +118,6 @@ func TestNoQuiesceWithoutQuorum(t *testing.T) {
 					m.reconfigure(1, consensus.ChangeStep{Kind: consensus.AddLearner, Member: consensus.Member{Replica: 3, Node: 3}})
 				}
 				m.untilQuiesced(1, 2, 3)
-				m.lose = matchKinds(nil, "MsgTimeoutNow")
-				lost := m.transfer(1, 2)
-				m.tickUntil("the end of the transfer", func() bool { return lost.ended })
-				require.Empty(t, m.leaseholders())
-				m.untilQuiesced(1)
 				m.mustPut(1, "k", "v") // wakes it
 				for _, id := range tc.down {
 					m.crash(id)

@@ -203,7 +203,7 @@ func (c *config) toConfChange(ch *Change) (*pb.ConfChangeV2, error) {
 }
 
 // replacementLeader reports whether the change takes the vote of this leader, and returns the remaining voter with the
-// longest log to replace it, 0 if there is none.
+// longest log to replace it, 0 if there is none. It prefers voters whose nodes send heartbeats.
 func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 	leaving := map[ReplicaID]bool{}
 	for _, s := range c.Steps {
@@ -215,9 +215,14 @@ func (r *replica) replacementLeader(c *Change) (to ReplicaID, leaves bool) {
 		return 0, false
 	}
 	var best uint64
+	bestIsLate := true
 	r.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { // in the order of ids
-		if v := ReplicaID(id); !leaving[v] && !p.IsLearner && p.Match > best {
-			best, to = p.Match, v
+		v := ReplicaID(id)
+		if leaving[v] || p.IsLearner || p.Match == 0 {
+			return
+		}
+		if late := r.isLate(v); bestIsLate && !late || late == bestIsLate && p.Match > best {
+			best, bestIsLate, to = p.Match, late, v
 		}
 	})
 	return to, true

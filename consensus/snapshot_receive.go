@@ -47,12 +47,12 @@ func (s *snapshotter) receive(ctx context.Context, from NodeID, conn io.ReadWrit
 		return
 	}
 	defer func() { <-s.receiveSlots }()
-	ctx, cancel := context.WithTimeout(ctx, s.h.opts.SnapshotTimeout)
-	defer cancel()
+	ctx, end := s.watch(ctx, from)
+	defer end()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	if err := s.stage(from, conn); err != nil {
-		s.h.logger.Warn("consensus: receiving a snapshot failed; the leader retries", "from", uint64(from), "err", err)
+		s.h.logger.Warn("consensus: receiving a snapshot failed; the leader retries", "from", uint64(from), "err", errors.Join(err, context.Cause(ctx)))
 		_, _ = conn.Write([]byte{1})
 	}
 }

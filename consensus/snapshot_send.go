@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -29,6 +30,9 @@ type snapshotter struct {
 	h            *Host
 	sendSlots    chan struct{}
 	receiveSlots chan struct{}
+
+	mu      sync.Mutex
+	streams []*snapshotStream // guarded by mu; incoming and outgoing
 }
 
 func newSnapshotter(h *Host) *snapshotter {
@@ -120,9 +124,12 @@ func (r *replica) sendSnapshot(m *pb.Message) {
 	r.machineUsers++
 	h.stats.snapshotsSent.Add(1)
 	h.wg.Go(func() {
-		ctx, cancel := context.WithTimeout(h.ctx, h.opts.SnapshotTimeout)
+		ctx, end := h.snapshots.watch(h.ctx, node)
 		err := h.snapshots.stream(ctx, node, r.group, m, view)
-		cancel()
+		if err != nil {
+			err = errors.Join(err, context.Cause(ctx))
+		}
+		end()
 		err = errors.Join(err, view.Close())
 		<-h.snapshots.sendSlots
 		r.runOnWorker(func() { r.snapshotSent(m.GetTo(), node, err) })

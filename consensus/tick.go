@@ -27,7 +27,8 @@ func (h *Host) tickLoop() {
 
 // tickBucket runs step n of the tick loop: it posts a tick to each worker with awake replicas in the
 // step's bucket. The first step of each tick also checks the watchdog, sends the node heartbeats,
-// and at intervals truncates long logs. For a dead host it does nothing.
+// cancels the snapshots of silent nodes, and at intervals truncates long logs. For a dead host it
+// does nothing.
 func (h *Host) tickBucket(n int) {
 	if h.dead.Load() {
 		return // a failed node must not ask for support
@@ -49,6 +50,7 @@ func (h *Host) tickBucket(n int) {
 	}
 	tick := n / tickBuckets
 	h.peers.tick(tick)
+	h.snapshots.cancelSilent()
 	if tick%storeLogCheckTicks == 0 {
 		h.truncateLongestLogs()
 	}
@@ -116,6 +118,7 @@ func (r *replica) tick(now time.Duration) {
 		r.rn.Tick()
 		r.leaveJoint()
 		r.handleReady() // send the tick's messages before a quiesce message
+		r.campaignAfterFailedTransfer()
 		r.checkTransfer()
 		r.maybeQuiesce()
 		return
