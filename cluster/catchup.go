@@ -11,10 +11,11 @@ import (
 // CatchUp returns when every replica of this node has applied all entries that its shard had
 // committed before the call. After a restart that means that the next node may be stopped. If the
 // node rejoined with an empty folder, CatchUp also waits until its lost replicas were replaced. It
-// ignores replicas that were removed or stopped after an error. CatchUp retries until ctx ends.
+// ignores replicas that were removed or stopped after an error, and shards that have lost their majority
+// while the meta group has one. CatchUp retries until ctx ends.
 func (n *Node) CatchUp(ctx context.Context) error {
 	for g := range n.lostReplicas() {
-		for !n.isReplaced(meta.ShardID(g)) {
+		for !n.isReplaced(meta.ShardID(g)) && !n.isLostAlone(meta.ShardID(g)) {
 			if sleep(ctx, pollInterval); ctx.Err() != nil {
 				return fmt.Errorf("cluster: node %d: the lost replica of shard %d is not replaced: %w", n.id.Node, g, context.Cause(ctx))
 			}
@@ -25,7 +26,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 			try, cancel := context.WithTimeout(ctx, attemptTimeout)
 			err := n.host.ReadIndex(try, g)
 			cancel()
-			if err == nil || !n.hasWorkingReplica(g) {
+			if err == nil || !n.hasWorkingReplica(g) || n.isLostAlone(meta.ShardID(g)) {
 				break
 			}
 			if sleep(ctx, pollInterval); ctx.Err() != nil {
@@ -34,6 +35,14 @@ func (n *Node) CatchUp(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isLostAlone reports whether a shard has lost its majority while the meta group has one. If that has none either, the
+// other nodes are probably about to start too.
+func (n *Node) isLostAlone(id meta.ShardID) bool {
+	n.monitorMembers(id)
+	_, age := n.View()
+	return n.checkShardAvailable(id) != nil && age >= 0 && age < unavailableAfter
 }
 
 // hasWorkingReplica reports whether the node has a replica of the group that is a member and has

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -35,18 +36,35 @@ func (n *Node) CreateShard(ctx context.Context, spec ShardSpec) (meta.ShardID, e
 	if err != nil {
 		return 0, fmt.Errorf("cluster: create shard %v: %w: the cluster has not recorded this node's start yet: %w", spec.Span, consensus.ErrRejected, err)
 	}
-	// With an older State the shard could begin with two replicas in a cluster of three nodes, and would need both of them.
-	s, err := n.Latest(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("cluster: create shard %v: %w: %w", spec.Span, consensus.ErrRejected, err)
-	}
-	p := placementOf(s)
 	if spec.Want == 0 {
 		spec.Want = 3
 	}
 	if spec.Request == 0 {
 		spec.Request = rand.Uint64() | 1
 	}
+	id, err := n.placeShard(ctx, spec)
+	for errors.Is(err, meta.ErrNoNode) { // a chosen node has failed meanwhile
+		sleep(ctx, pollInterval)
+		id, err = n.placeShard(ctx, spec)
+	}
+	if err != nil {
+		return 0, err
+	}
+	_, err = n.awaitShard(ctx, id, func(s *meta.State) bool {
+		sh, ok := s.Shard(id)
+		return ok && sh.Version > 0
+	})
+	return id, err
+}
+
+// placeShard chooses the nodes of a new shard, and records it in the meta group.
+func (n *Node) placeShard(ctx context.Context, spec ShardSpec) (meta.ShardID, error) {
+	// With an older State the shard could begin with two replicas in a cluster of three nodes, and would need both of them.
+	s, err := n.Latest(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("cluster: create shard %v: %w: %w", spec.Span, consensus.ErrRejected, err)
+	}
+	p := placementOf(s)
 	liveNodes := 0
 	for _, node := range p.Nodes {
 		if node.Condition == placement.Live {
@@ -69,12 +87,7 @@ func (n *Node) CreateShard(ctx context.Context, spec ShardSpec) (meta.ShardID, e
 	if err != nil {
 		return 0, err
 	}
-	id := meta.ShardID(a.ID)
-	_, err = n.Await(ctx, func(s *meta.State) bool {
-		sh, ok := s.Shard(id)
-		return ok && sh.Version > 0
-	})
-	return id, err
+	return meta.ShardID(a.ID), nil
 }
 
 // newShardID is the placeholder id under which a new shard is placed.

@@ -154,7 +154,7 @@ func (m *loadMeter) exactLoads() map[meta.ShardID]reportedLoad {
 	defer m.mu.Unlock()
 	list := make(map[meta.ShardID]reportedLoad, len(m.replicas))
 	for id, r := range m.replicas {
-		list[meta.ShardID(id)] = reportedLoad{Leads: r.leads, Stopped: r.stopped, Ops: r.opsPerSecond, CPU: r.cpuPerSecond / 1e6, Bytes: r.bytes}
+		list[meta.ShardID(id)] = reportedLoad{Stopped: r.stopped, Ops: r.opsPerSecond, CPU: r.cpuPerSecond / 1e6, Bytes: r.bytes}
 	}
 	return list
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -20,6 +21,8 @@ type loadReport struct {
 type reportedLoad struct {
 	Shard meta.ShardID
 	Leads bool `json:",omitempty"`
+	// NotServing is why the leader cannot serve. The releases 0.1.0 and 0.2.0 never set it.
+	NotServing string `json:",omitempty"`
 	// Stopped is the replica's id if it stopped after an error.
 	Stopped consensus.ReplicaID `json:",omitempty"`
 
@@ -29,25 +32,41 @@ type reportedLoad struct {
 	Lag   uint64  `json:",omitempty"`
 }
 
-// loadReport returns the report of this node.
-func (n *Node) loadReport() loadReport {
-	var r loadReport
+// loadReport returns the report of this node. It takes up to servingTimeout if a leader here cannot serve.
+func (n *Node) loadReport(ctx context.Context) loadReport {
 	rates := n.loadMeter.exactLoads()
 	for id, replica := range n.lostReplicas() { // the loadMeter has them only after its first measurement
 		if _, ok := rates[meta.ShardID(id)]; !ok {
 			rates[meta.ShardID(id)] = reportedLoad{Stopped: replica}
 		}
 	}
-	for id, l := range rates {
-		l.Shard = id
-		if l.Leads {
-			if st, err := n.host.Status(consensus.GroupID(id)); err == nil {
-				l.Lag = lagOf(st)
-			}
+	for _, g := range n.host.Groups() { // likewise
+		if _, ok := rates[meta.ShardID(g)]; !ok {
+			rates[meta.ShardID(g)] = reportedLoad{}
 		}
-		r.Shards = append(r.Shards, l)
 	}
+	ctx, cancel := context.WithTimeout(ctx, servingTimeout)
+	defer cancel()
+	r := loadReport{Shards: make([]reportedLoad, 0, len(rates))}
+	var work sync.WaitGroup
+	for id, l := range rates {
+		l.Shard, l.Leads = id, n.host.Leader(consensus.GroupID(id)).Node == n.id.Node
+		r.Shards = append(r.Shards, l)
+		if added := &r.Shards[len(r.Shards)-1]; l.Leads {
+			work.Go(func() { n.reportLeader(ctx, added) })
+		}
+	}
+	work.Wait()
 	return r
+}
+
+// reportLeader adds to a report whether the replica can serve, and how far its followers lag.
+func (n *Node) reportLeader(ctx context.Context, l *reportedLoad) {
+	if l.NotServing = n.awaitServing(ctx, l.Shard); l.NotServing == reasonNoLeader {
+		l.Leads, l.NotServing = false, ""
+	} else if st, err := n.host.Status(consensus.GroupID(l.Shard)); err == nil {
+		l.Lag = lagOf(st)
+	}
 }
 
 // lagOf returns, on the leader, how many committed entries the slowest voter lacks.
@@ -60,14 +79,14 @@ func lagOf(st consensus.Status) (lag uint64) {
 	return lag
 }
 
-func (n *Node) serveLoads(context.Context, consensus.NodeID, []byte) ([]byte, error) {
-	return json.Marshal(n.loadReport())
+func (n *Node) serveLoads(ctx context.Context, _ consensus.NodeID, _ []byte) ([]byte, error) {
+	return json.Marshal(n.loadReport(ctx))
 }
 
 // requestLoads returns the report of a node, or nil if it does not answer.
 func (n *Node) requestLoads(ctx context.Context, id consensus.NodeID) *loadReport {
 	if id == n.id.Node {
-		r := n.loadReport()
+		r := n.loadReport(ctx)
 		return &r
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)

@@ -14,6 +14,8 @@ import (
 func (n *Node) Merge(ctx context.Context, left meta.ShardID) error {
 	ctx, cancel := n.whileAvailable(ctx, meta.MetaShard)
 	defer cancel()
+	ctx, cancelLeft := n.whileAvailable(ctx, left)
+	defer cancelLeft()
 	var right meta.ShardID
 	for timeout := attemptTimeout; ; timeout = min(2*timeout, flushTimeout) {
 		s, err := n.Latest(ctx)
@@ -23,15 +25,13 @@ func (n *Node) Merge(ctx context.Context, left meta.ShardID) error {
 		if right != 0 && s.Merged(right) {
 			return nil
 		}
-		l, r, err := neighbours(s, left)
+		r, err := rightNeighbour(s, left)
 		if err != nil {
 			return err
 		}
 		right = r.ID
-		if s, err = n.Await(ctx, func(s *meta.State) bool {
-			_, moves := s.Move(left)
-			_, other := s.Move(right)
-			return s.Merged(right) || !moves && !other && l.Generation > 0 && r.Generation > 0
+		if s, err = n.awaitShard(ctx, right, func(s *meta.State) bool {
+			return s.Merged(right) || isIdle(s, left) && isIdle(s, right)
 		}); err != nil {
 			return fmt.Errorf("cluster: merge shard %d into shard %d: %w", right, left, err)
 		}
@@ -49,15 +49,22 @@ func (n *Node) Merge(ctx context.Context, left meta.ShardID) error {
 	}
 }
 
-// neighbours returns a shard and its right neighbour.
-func neighbours(s *meta.State, left meta.ShardID) (l, r *meta.Shard, err error) {
+// isIdle reports whether a shard has its span and no move, or no longer exists.
+func isIdle(s *meta.State, id meta.ShardID) bool {
+	sh, ok := s.Shard(id)
+	_, moving := s.Move(id)
+	return !ok || !moving && sh.Generation > 0
+}
+
+// rightNeighbour returns the shard that starts where another one ends.
+func rightNeighbour(s *meta.State, left meta.ShardID) (*meta.Shard, error) {
 	l, ok := s.Shard(left)
 	if !ok || left == meta.MetaShard {
-		return nil, nil, fmt.Errorf("cluster: merge into shard %d: %w", left, meta.ErrNoShard)
+		return nil, fmt.Errorf("cluster: merge into shard %d: %w", left, meta.ErrNoShard)
 	}
-	r, ok = s.Locate(l.Span.End)
+	r, ok := s.Locate(l.Span.End)
 	if l.Span.End == "" || !ok {
-		return nil, nil, fmt.Errorf("cluster: merge into shard %d, %v: it has no right neighbour", left, l.Span)
+		return nil, fmt.Errorf("cluster: merge into shard %d, %v: it has no right neighbour", left, l.Span)
 	}
-	return l, r, nil
+	return r, nil
 }

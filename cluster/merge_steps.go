@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -24,7 +25,7 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 	case left.Status.Joint:
 		return waitStep("joint configuration")
 	}
-	abandoned := leftHeader.Over >= m.ID || hasLostVoter(state, left)
+	abandoned := leftHeader.Over >= m.ID || r.hasLostMember(state, left) || hasDrainingVoter(state, left)
 	right, err := r.requestLeader(ctx, shardRequest{Shard: m.Other})
 	switch {
 	case err != nil && abandoned && r.fenceLeft(ctx, m, leftHeader):
@@ -39,7 +40,7 @@ func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shard
 		return moveStep{done: true}
 	case rightHeader.Frozen != 0 && rightHeader.By != m.ID:
 		return waitStep("the right shard is thawed after an earlier merge")
-	case abandoned || colocated && hasLostVoter(state, right) || !colocated && rightHeader.Frozen != 0:
+	case abandoned || r.hasLostMember(state, right) || !colocated && rightHeader.Frozen != 0:
 		return r.abandonMerge(ctx, m, leftHeader, rightHeader)
 	case !colocated:
 		return r.colocate(state, m)
@@ -97,14 +98,20 @@ func (r *rebalancer) abandonMerge(ctx context.Context, m *meta.Move, left, right
 	return moveStep{request: shardRequest{Shard: m.Other, Control: newThaw(right, m.ID)}}
 }
 
-// hasLostVoter reports whether a voter is on a node that is dead, draining or removed.
-func hasLostVoter(state *meta.State, reply shardReply) bool {
-	for _, m := range reply.Status.Voters {
-		if node, ok := state.Node(m.Node); !ok || node.Condition == meta.Dead || node.Draining {
-			return true
-		}
-	}
-	return false
+// hasLostMember reports whether a voter or learner is lost. The merge would wait for it, and the rebalancer replaces no
+// replica during a merge.
+func (r *rebalancer) hasLostMember(state *meta.State, reply shardReply) bool {
+	return slices.ContainsFunc(slices.Concat(reply.Status.Voters, reply.Status.Learners), func(m consensus.Member) bool {
+		return r.isLost(state, meta.ShardID(reply.Status.Group), m)
+	})
+}
+
+// hasDrainingVoter reports whether a voter is on a node that is being decommissioned.
+func hasDrainingVoter(state *meta.State, reply shardReply) bool {
+	return slices.ContainsFunc(reply.Status.Voters, func(m consensus.Member) bool {
+		node, ok := state.Node(m.Node)
+		return ok && node.Draining
+	})
 }
 
 // colocate proposes the next move of a replica of the right shard towards the nodes of the left

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
@@ -57,21 +58,43 @@ func (n *Node) thawShard(r *Replica) error {
 	ctx, cancel := context.WithTimeout(n.ctx, shardRequestTimeout)
 	defer cancel()
 	h := r.Header()
-	reply, err := n.requestLeader(ctx, shardRequest{Shard: h.Into})
-	if err != nil {
+	if fenced, err := n.fenceMerge(ctx, h); !fenced {
+		n.reportQueue.add(consensus.GroupID(r.id)) // for isMergeAbandoned: a Freeze whose request timed out was not reported
 		return err
-	}
-	if reply.Header.Carried >= h.By {
-		return nil // the meta group will record the merge
-	}
-	if reply.Header.Over < h.By {
-		if _, err := n.requestLeader(ctx, shardRequest{Shard: h.Into, Control: newFence(reply.Header, h.By)}); err != nil {
-			return err
-		}
 	}
 	if _, err := n.proposeControl(ctx, consensus.GroupID(r.id), newThaw(h, h.By)); err != nil {
 		return err
 	}
 	n.logger.Warn("cluster: merge aborted: timed out", "shard", uint64(r.id), "into", uint64(h.Into), "move", h.By)
 	return nil
+}
+
+// isMergeAbandoned reports whether the meta group has ended the merge that froze a shard, and kept the shard. The left
+// neighbour was fenced then. Its header no longer shows that once it has been split or merged.
+func (n *Node) isMergeAbandoned(frozen *shard.Header) bool {
+	s := n.view.state.Load()
+	sh, ok := s.Shard(frozen.Shard)
+	if !ok || sh.Generation < frozen.Generation {
+		return false // merged, or the view may predate the move
+	}
+	m, moving := s.Move(frozen.Into)
+	return !moving || m.ID != frozen.By
+}
+
+// fenceMerge makes sure that the left neighbour of a frozen shard never subsumes it. It returns false and no error if the
+// neighbour may have done so, which the meta group will then record.
+func (n *Node) fenceMerge(ctx context.Context, frozen *shard.Header) (bool, error) {
+	if n.view.state.Load().Merged(frozen.Into) {
+		return n.isMergeAbandoned(frozen), nil
+	}
+	reply, err := n.requestLeader(ctx, shardRequest{Shard: frozen.Into})
+	switch {
+	case err != nil || reply.Header.Carried == frozen.By:
+		return false, err
+	case reply.Header.Carried > frozen.By:
+		return n.isMergeAbandoned(frozen), nil
+	case reply.Header.Over < frozen.By:
+		_, err = n.requestLeader(ctx, shardRequest{Shard: frozen.Into, Control: newFence(reply.Header, frozen.By)})
+	}
+	return err == nil, err
 }

@@ -31,7 +31,7 @@ const serviceLatest = "cluster.latest"
 
 // Latest returns a State that has every change acknowledged before the call. A node with a replica of the meta group uses
 // ReadIndex if it knows the leader. Otherwise, and in every second attempt, the node asks a member for the latest index
-// and waits until its view has it. Latest retries until ctx ends.
+// and waits until its view has it. Latest retries until ctx ends or the node stops.
 func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 	delay := firstPollInterval
 	for i := 0; ; i++ {
@@ -48,8 +48,8 @@ func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 		}
 		sleep(ctx, delay)
 		delay = min(2*delay, pollInterval)
-		if ctx.Err() != nil {
-			return nil, fmt.Errorf("cluster: node %d: latest state: %w: %w", n.id.Node, context.Cause(ctx), err)
+		if ctx.Err() != nil || n.ctx.Err() != nil {
+			return nil, fmt.Errorf("cluster: node %d: latest state: %w", n.id.Node, n.retryError(ctx, err))
 		}
 	}
 }

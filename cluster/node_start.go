@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
-	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // checkIdentity returns an error if the directory belongs to another node than the options
@@ -155,6 +155,7 @@ func (n *Node) startHost() (err error) {
 	if n.o.Consensus != nil {
 		n.o.Consensus(&o)
 	}
+	n.catchUpTimeout = cmp.Or(3*o.SnapshotTimeout, defaultCatchUpTimeout)
 	o.Node, o.Log, o.Net, o.Pool = n.id.Node, log, n.net, n.o.Pool
 	o.MinEpoch = n.lost.Epoch + 1
 	o.Machine, o.Events, o.Format = n.newStateMachine, n.handleHostEvent, meta.Format
@@ -204,7 +205,7 @@ func (n *Node) registerServices() {
 	n.net.Handle(serviceLatest, n.serveLatest)
 	n.net.Handle(serviceLoads, n.serveLoads)
 	for name, h := range n.o.NodeServices {
-		n.net.Handle(nodeService+name, transport.Handler(h))
+		n.handleNodeService(name, h)
 	}
 	for name, h := range n.o.Services {
 		n.handleShardService(name, h)

@@ -25,6 +25,9 @@ const (
 	// createReplicaTimeout is how long a node may take to create a replica before its move is given
 	// up.
 	createReplicaTimeout = 10 * time.Second
+	// defaultCatchUpTimeout is how long a learner may make no progress before its move is given up: three times the
+	// default of consensus.Options.SnapshotTimeout, because its snapshot may have to wait for others.
+	defaultCatchUpTimeout = 6 * time.Minute
 )
 
 // A rebalancer runs on the node that leads the meta group. It plans moves of replicas, leaders and

@@ -32,11 +32,9 @@ func (r *rebalancer) startMove(m *meta.Move) {
 }
 
 // runMove polls the shard's leader, sends it one step of a move after another, and ends the move in the meta group. It retries
-// failed steps, and gives up if the target does not create its replica within createReplicaTimeout. It returns when the move has
-// ended, or with ctx when this node no longer leads the meta group.
+// failed steps. It returns when the move has ended, or with ctx when this node no longer leads the meta group.
 func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
-	var lastCommit uint64
-	var missingSince time.Time // when the new replica was first found missing
+	var progress moveProgress
 	waits := 0
 	for delay := firstPollInterval; ctx.Err() == nil; sleep(ctx, delay) {
 		if r.hasEnded(m) {
@@ -56,17 +54,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 		case meta.MoveMerge:
 			next = r.nextMergeStep(ctx, m, reply)
 		default:
-			next = nextReplicaStep(m, r.moveState(m, *reply.Status, lastCommit))
-			lastCommit = reply.Status.Commit
-			if next.addsReplica() && !r.replicaExists(ctx, m) {
-				next = waitStep("the node creates its replica")
-				if missingSince.IsZero() {
-					missingSince = time.Now()
-				}
-				if time.Since(missingSince) > createReplicaTimeout {
-					next = moveStep{done: true} // nothing has changed yet, and another node may be able to create it
-				}
-			}
+			next = r.nextTimedStep(ctx, m, *reply.Status, &progress)
 		}
 		switch {
 		case next.done:
@@ -86,6 +74,46 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 			r.n.logger.Debug("cluster: move is waiting", "move", m.String(), "for", next.why)
 		}
 	}
+}
+
+// A moveProgress is what runMove remembers of a replica move between two polls.
+type moveProgress struct {
+	commit       uint64    // of the shard, at the last poll
+	missingSince time.Time // when the new replica was first found missing
+	match        uint64    // of the learner
+	matchSince   time.Time // when match last changed
+}
+
+// nextTimedStep is nextReplicaStep with time limits. It gives the move up if the target does not create its replica within
+// createReplicaTimeout, or if the learner makes no progress for Node.catchUpTimeout: its node may be live, and cut off
+// from the shard's leader.
+func (r *rebalancer) nextTimedStep(ctx context.Context, m *meta.Move, st consensus.Status, p *moveProgress) moveStep {
+	state := r.moveState(m, st, p.commit)
+	p.commit = st.Commit
+	if _, learns := state.learnerOn(m.To); learns {
+		if match := st.Match[m.Replica]; match != p.match || p.matchSince.IsZero() {
+			p.match, p.matchSince = match, time.Now()
+		}
+		state.abandoned = state.abandoned || time.Since(p.matchSince) > r.n.catchUpTimeout
+	}
+	next := nextReplicaStep(m, state)
+	if !next.addsReplica() || r.replicaExists(ctx, m) {
+		return next
+	}
+	if p.missingSince.IsZero() {
+		p.missingSince = time.Now()
+	}
+	if time.Since(p.missingSince) > createReplicaTimeout {
+		return moveStep{done: true} // nothing has changed yet, and another node may be able to create it
+	}
+	return waitStep("the node creates its replica")
+}
+
+// isLost reports whether a member of a shard will not return: its node is dead or removed, or the replica has stopped
+// after an error or was lost with its folder.
+func (r *rebalancer) isLost(state *meta.State, id meta.ShardID, m consensus.Member) bool {
+	node, ok := state.Node(m.Node)
+	return !ok || node.Condition == meta.Dead || r.n.monitor.loads.isStopped(id, m)
 }
 
 // hasEnded reports whether the move is no longer in the State: another rebalancer ended it, or its
@@ -117,16 +145,21 @@ func (r *rebalancer) requestLeader(ctx context.Context, request shardRequest) (s
 }
 
 // moveState collects the inputs of nextReplicaStep: the Raft status st of the shard's leader, its
-// commit index at the previous poll, which members are live, and whether the target node is gone,
-// dead or draining.
+// commit index at the previous poll, which members are live or lost, and whether the new replica is lost
+// or its node is draining.
 func (r *rebalancer) moveState(m *meta.Move, st consensus.Status, committedBefore uint64) replicaMoveState {
 	state := r.n.view.state.Load()
 	moveState := replicaMoveState{status: st, committedBefore: committedBefore, attainable: attainableReplicas(state, m.Shard), isLive: func(member consensus.Member) bool {
 		n, ok := state.Node(member.Node)
 		return ok && n.Condition == meta.Live && !r.n.monitor.loads.isStopped(m.Shard, member)
 	}}
-	if to, ok := state.Node(m.To); m.To != 0 && (!ok || to.Condition == meta.Dead || to.Draining) {
-		moveState.abandoned = true
+	if to, ok := state.Node(m.To); m.To != 0 {
+		moveState.abandoned = ok && to.Draining || r.isLost(state, m.Shard, consensus.Member{Replica: m.Replica, Node: m.To})
+	}
+	for _, voter := range st.Voters {
+		if r.isLost(state, m.Shard, voter) {
+			moveState.lost = append(moveState.lost, voter)
+		}
 	}
 	return moveState
 }

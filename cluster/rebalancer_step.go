@@ -29,9 +29,11 @@ type replicaMoveState struct {
 	// caught up.
 	committedBefore uint64
 	isLive          func(consensus.Member) bool
+	// lost are the voters that will not return: see rebalancer.isLost.
+	lost []consensus.Member
 	// attainable is how many replicas the shard can have now.
 	attainable int
-	// abandoned is true if the target node may no longer get replicas.
+	// abandoned is true if the target node may no longer get replicas, or its learner will not catch up.
 	abandoned bool
 }
 
@@ -145,6 +147,7 @@ func (state *replicaMoveState) memberChangeStep(kind consensus.ChangeKind, m con
 
 // stepIfQuorumRemains returns the step that makes the membership change if a majority of the voters
 // is live afterwards, else one that waits. Without a majority now, no change could commit anyway.
+// If it would wait for a lost voter, the move is given up, so that the next one can replace that.
 func (state *replicaMoveState) stepIfQuorumRemains(steps []consensus.ChangeStep) moveStep {
 	voters := slices.Clone(state.status.Voters)
 	for _, c := range steps {
@@ -162,6 +165,9 @@ func (state *replicaMoveState) stepIfQuorumRemains(steps []consensus.ChangeStep)
 		}
 	}
 	if live <= len(voters)/2 {
+		if slices.ContainsFunc(voters, func(m consensus.Member) bool { return slices.Contains(state.lost, m) }) {
+			return moveStep{done: true}
+		}
 		return waitStep("a quorum of the new voters is live")
 	}
 	return moveStep{request: shardRequest{Shard: meta.ShardID(state.status.Group), Steps: steps}}

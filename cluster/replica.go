@@ -127,16 +127,20 @@ func (n *Node) proposeControl(ctx context.Context, g consensus.GroupID, c *shard
 			return nil, err
 		}
 	}
-	result, err := n.host.Propose(ctx, g, consensus.Command{Data: c.Encode(), Alone: true})
-	if err != nil {
-		if errors.Is(err, consensus.ErrRejected) {
+	finish := func(result consensus.Result, err error) (h *shard.Header, _ error) {
+		if err == nil {
+			h, err = shard.ParseControlResult(result.Data)
+		}
+		if err != nil && !errors.Is(err, consensus.ErrUnknown) {
 			undo()
 		}
-		return nil, err
+		return h, err
 	}
-	h, err := shard.ParseControlResult(result.Data)
-	if err != nil {
-		undo()
+	result, err := n.host.Propose(ctx, g, consensus.Command{Data: c.Encode(), Alone: true})
+	var pending *consensus.PendingError
+	if c.Kind == shard.Split && errors.As(err, &pending) {
+		// Otherwise only a repeated split would unblock the reads, and that needs the meta group.
+		n.background.Go(func() { _, _ = finish(pending.Wait(n.ctx)) })
 	}
-	return h, err
+	return finish(result, err)
 }

@@ -16,9 +16,9 @@ import (
 // Call sends a request to the leader of the shard that contains key, and returns the answer of the
 // service's handler there. It retries while the request certainly had no effect: the leader or the
 // span has changed, or the node is overloaded. The error wraps consensus.ErrUnknown if an attempt
-// may have had an effect, and consensus.ErrRejected if ctx ended without one. It is an
-// *UnavailableError if too few of the shard's nodes can be heard, and otherwise the handler's own,
-// as text if it comes from another node.
+// may have had an effect, and consensus.ErrRejected if ctx ended or this node stopped without one. It is an
+// *UnavailableError if too few of the shard's nodes can be heard, and otherwise the handler's own.
+// From another node that has only its text and those of Options.Errors that it wraps.
 func (n *Node) Call(ctx context.Context, service, key string, body []byte) ([]byte, error) {
 	return n.CallSpan(ctx, service, meta.Span{Start: key, End: key + "\x00"}, body)
 }
@@ -27,7 +27,7 @@ func (n *Node) Call(ctx context.Context, service, key string, body []byte) ([]by
 // ErrSplit, and Parts returns how to divide the span.
 func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, body []byte) ([]byte, error) {
 	var last error
-	waited := time.Duration(0)
+	waited, replaceAt := time.Duration(0), maxLeaselessWait
 	for i, delay := 0, time.Millisecond; ; i++ {
 		route, ok := n.Locate(span.Start)
 		switch {
@@ -64,6 +64,10 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 				}
 			default:
 				n.routeCache.setLeader(route.Shard, 0)
+				if waited >= replaceAt && n.isLeaselessOldLeader(to, r.err) {
+					n.replaceLeader(ctx, route, to)
+					replaceAt = waited + maxLeaselessWait
+				}
 			}
 		}
 		if ok && n.ctx.Err() == nil && ctx.Err() == nil {
@@ -75,7 +79,7 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 		waited += delay
 		// Back off with the time waited, since many waiting clients are a load too.
 		if delay = min(2*delay, max(20*time.Millisecond, waited/8)); ctx.Err() != nil || n.ctx.Err() != nil {
-			return nil, fmt.Errorf("cluster: %s of %q: %w: %w", service, span.Start, consensus.ErrRejected, errors.Join(context.Cause(ctx), n.ctx.Err(), last))
+			return nil, fmt.Errorf("cluster: %s of %q: %w: %w", service, span.Start, consensus.ErrRejected, n.retryError(ctx, last))
 		}
 	}
 }
@@ -136,8 +140,14 @@ func (n *Node) callShardAt(ctx context.Context, to consensus.NodeID, service str
 	b, err := n.call(ctx, to, name, encodeRequest(id, span, body))
 	if err == nil {
 		var r requestReply
-		if r, err = decodeReply(b); err == nil {
+		switch r, err = decodeReply(b); {
+		case err != nil:
+		case r.outcome != outcomeFailed:
 			return r
+		case isOldRejection(r.err):
+			return requestReply{outcome: outcomeRejected, err: r.err}
+		default:
+			return requestReply{outcome: outcomeFailed, err: n.restoreFailure(r.err)}
 		}
 	}
 	if isNotSent(err) {

@@ -75,6 +75,8 @@ func (n *Node) serveRequest(ctx context.Context, h Handler, from consensus.NodeI
 		return requestReply{outcome: outcomeNotLeader, leader: other.Node}
 	case errors.Is(err, consensus.ErrRejected):
 		return requestReply{outcome: outcomeRejected, body: []byte(err.Error()), err: err}
+	case from != n.id.Node && n.kindForRemote(ctx, err) != nil: // interrupted
+		return requestReply{outcome: outcomeUnknown, body: []byte(err.Error()), err: err}
 	}
 	return requestReply{outcome: outcomeFailed, body: []byte(err.Error()), err: err}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // Split splits a shard at key and returns the new shard, which starts there, when it has a leader.
-// If a shard starts at key already, Split returns that one.
+// If a shard starts at key already, Split returns that one. The error is an *UnavailableError
+// if the shard or the meta group has lost its majority; the split may then still happen when that returns.
 func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 	ctx, cancel := n.whileAvailable(ctx, meta.MetaShard)
 	defer cancel()
@@ -33,7 +34,7 @@ func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 		} else if refused != nil {
 			return 0, refused // and no other node has split it
 		}
-		if _, err := n.Await(ctx, func(s *meta.State) bool {
+		if _, err := n.awaitShard(ctx, at, func(s *meta.State) bool {
 			sh, ok := s.Shard(at)
 			_, moving := s.Move(at)
 			return !ok || !moving && sh.Into == 0 && sh.Generation > 0

@@ -55,6 +55,9 @@ type ShardStatus struct {
 	Bytes      int64            `json:"bytes"`
 	Lag        uint64           `json:"lag"` // entries that the slowest voter lacks
 	Move       string           `json:"move,omitempty"`
+	// Unavailable is why the shard cannot serve requests, and empty if it can. It can if a leader answers that holds its
+	// lease or is confirmed by a quorum, and accepts requests for the whole span.
+	Unavailable string `json:"unavailable,omitempty"`
 	// Stopped are the nodes whose replica has stopped after an error.
 	Stopped []consensus.NodeID `json:"stopped,omitempty"`
 }
@@ -73,7 +76,7 @@ func (n *Node) Status(ctx context.Context) *Status {
 	work.Wait()
 	shards := map[meta.ShardID]*ShardStatus{}
 	for _, sh := range s.Shards() {
-		at := ShardStatus{ID: sh.ID, Span: sh.Span.String(), Generation: sh.Generation}
+		at := ShardStatus{ID: sh.ID, Span: sh.Span.String(), Generation: sh.Generation, Unavailable: reasonNoLeader}
 		if sh.ID == meta.MetaShard {
 			at.Span = "meta"
 		}
@@ -123,8 +126,8 @@ func (at *NodeStatus) addReplica(l reportedLoad, sh *ShardStatus) {
 	if l.Stopped != 0 {
 		sh.Stopped = append(sh.Stopped, at.ID)
 	}
-	if l.Leads {
-		sh.Leader, sh.Ops, sh.Lag = at.ID, l.Ops, l.Lag
+	if l.Leads && sh.Unavailable != "" { // a deposed leader may not know of the one that serves
+		sh.Leader, sh.Ops, sh.Lag, sh.Unavailable = at.ID, l.Ops, l.Lag, l.NotServing
 	}
 }
 
@@ -200,6 +203,9 @@ func (st *Status) String() string {
 	}
 	_ = w.Flush() // writing to memory does not fail
 	for _, sh := range st.Shards {
+		if sh.Unavailable != "" {
+			fmt.Fprintf(&b, "\nshard %d is unavailable: %s", sh.ID, sh.Unavailable)
+		}
 		for _, id := range sh.Stopped {
 			fmt.Fprintf(&b, "\nshard %d: the replica of node %d has stopped after an error", sh.ID, id)
 		}

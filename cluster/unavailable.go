@@ -88,16 +88,47 @@ func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited tim
 func (n *Node) whileAvailable(ctx context.Context, id meta.ShardID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for ctx.Err() == nil && n.ctx.Err() == nil {
-			if sh, ok := n.view.state.Load().Shard(id); ok {
-				if err := n.checkAvailable(id, sh.Members, 0); err != nil {
-					cancel(err)
-				}
+		for waiting := false; ctx.Err() == nil && n.ctx.Err() == nil; waiting = true {
+			if waiting { // most calls end sooner, and cause no heartbeats
+				n.monitorMembers(id)
+			}
+			if err := n.checkShardAvailable(id); err != nil {
+				cancel(err)
 			}
 			sleep(ctx, n.o.Interval)
 		}
 	}()
 	return ctx, func() { cancel(context.Canceled) }
+}
+
+// checkShardAvailable is checkAvailable for the members in this node's view. It returns nil for an unknown shard.
+func (n *Node) checkShardAvailable(id meta.ShardID) error {
+	if sh, ok := n.view.state.Load().Shard(id); ok {
+		return n.checkAvailable(id, sh.Members, 0)
+	}
+	return nil
+}
+
+// monitorMembers exchanges heartbeats with the nodes of a shard for a while, as a call to them would. Otherwise this node
+// only notices the silence of those with which it shares a group.
+func (n *Node) monitorMembers(id meta.ShardID) {
+	if sh, ok := n.view.state.Load().Shard(id); ok {
+		for _, m := range sh.Members {
+			if m.Node != n.id.Node {
+				n.breaker(m.Node).used.Store(true)
+			}
+		}
+	}
+}
+
+// awaitShard is Await for a change that needs a majority of a shard's nodes. It returns an *UnavailableError without one.
+func (n *Node) awaitShard(ctx context.Context, id meta.ShardID, ok func(*meta.State) bool) (*meta.State, error) {
+	if s := n.view.state.Load(); ok(s) {
+		return s, nil
+	}
+	ctx, cancel := n.whileAvailable(ctx, id)
+	defer cancel()
+	return n.Await(ctx, ok)
 }
 
 // Available returns an *UnavailableError if this node cannot read or write a key, because too few
