@@ -41,6 +41,9 @@ func toSQLError(err error, schema *catalog.Schema) error {
 	case errors.As(err, &unknown):
 		return sqlstate.Wrap(sqlstate.StatementUnknown, err, "the outcome of the transaction is unknown").
 			With("The node that commits it does not answer, and the other nodes cannot determine the outcome yet.", "Check whether its changes are there before you retry it.")
+	case errors.Is(err, txn.ErrOutcomeExpired):
+		return sqlstate.Wrap(sqlstate.StatementUnknown, err, "the outcome of the transaction is unknown").
+			With("It was not learned in time, and is no longer recorded.", "Check whether its changes are there before you retry it.")
 	case errors.Is(err, txn.ErrTooLarge):
 		return errTooLarge(err)
 	case errors.As(err, &aborted):
@@ -53,7 +56,7 @@ func toSQLError(err error, schema *catalog.Schema) error {
 		return sqlstate.Wrap(sqlstate.SerializationFailure, err, "could not serialize access due to concurrent update").With("", retryHint)
 	case errors.Is(err, txn.ErrSnapshotTooOld):
 		return sqlstate.New(sqlstate.SnapshotTooOld, "snapshot too old: %w", err)
-	case errors.Is(err, txn.ErrSkewed):
+	case errors.Is(err, txn.ErrSkewed), errors.Is(err, txn.ErrFuture): // a clock is wrong
 		return sqlstate.New(sqlstate.CannotConnectNow, "%w", err)
 	case errors.Is(err, context.Canceled):
 		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request%.0w", context.Canceled) // wraps it without its text
@@ -114,6 +117,8 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 	case a.Reason == txn.DiskFull:
 		return sqlstate.Wrap(sqlstate.DiskFull, a, "could not write rows: the disk of a node is nearly full").
 			With(a.Text, "Free disk space, or add nodes. The space of deleted rows and dropped tables is freed after some minutes.")
+	case a.Reason == txn.TooManyLocks:
+		return sqlstate.Wrap(sqlstate.OutOfMemory, a, "out of memory for row locks").With(a.Text, "Lock fewer rows in one transaction, or retry later.")
 	case a.Reason == txn.Deadlock:
 		code, message = sqlstate.DeadlockDetected, "deadlock detected"
 	case message == "":

@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -53,7 +54,7 @@ func (b *bank) createAccounts(ctx context.Context, c *txn.Client) {
 	}))
 }
 
-// runRandom runs one random transaction. It ignores failures.
+// runRandom runs one random transaction. It may fail as checkFaultError allows.
 func (b *bank) runRandom(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 	switch rng.IntN(4) {
 	case 0:
@@ -64,6 +65,8 @@ func (b *bank) runRandom(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 		b.transfer(ctx, c, rng)
 	}
 }
+
+var errTooLow = errors.New("the balance is too low")
 
 // transfer transfers money, by additions or by reads and writes.
 func (b *bank) transfer(ctx context.Context, c *txn.Client, rng *rand.Rand) {
@@ -80,7 +83,7 @@ func (b *bank) transfer(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 			}
 			n, err := tx.Count(ctx, key)
 			if err == nil && n+d < 0 {
-				return txn.ErrEnded // the balance is too low
+				return errTooLow
 			}
 			if err == nil {
 				err = tx.Put(key, mvcc.AppendCounter(nil, n+d))
@@ -93,18 +96,20 @@ func (b *bank) transfer(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 	})
 	if err == nil {
 		b.moved.Add(1)
+	} else if !errors.Is(err, errTooLow) {
+		checkFaultError(b.t, err)
 	}
 }
 
 // audit sums all accounts in one snapshot.
 func (b *bank) audit(ctx context.Context, c *txn.Client, o txn.TxOptions) {
 	tx, err := c.Begin(ctx, o)
-	if err != nil {
+	if checkFaultError(b.t, err); err != nil {
 		return
 	}
 	defer tx.Rollback(ctx)
 	rows, err := tx.Scan(ctx, "", "", 0)
-	if err != nil {
+	if checkFaultError(b.t, err); err != nil {
 		return
 	}
 	sum, n := int64(0), 0
@@ -150,7 +155,7 @@ func (b *bank) togglePair(ctx context.Context, c *txn.Client, rng *rand.Rand) {
 		b.t.Errorf("neither of %v stands at %v", keys, tx.At())
 		return tx.Put(keys[0], []byte("yes"))
 	})
-	if err == nil {
+	if checkFaultError(b.t, err); err == nil {
 		b.fell.Add(1)
 	}
 }

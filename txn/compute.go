@@ -110,9 +110,13 @@ func (r *Rows) openReader() (err error) {
 	return err
 }
 
-// run runs a program and closes the reader.
+// run runs a program and closes the reader. It discards the result if ctx has ended: that may report the cancellation as an
+// error of the caller's statement, although only this node is stopping.
 func (r *Rows) run(ctx context.Context, program Program, arg []byte) ([]byte, error) {
 	b, err := program(ctx, r, arg)
+	if err == nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	if r.r != nil {
 		err = errors.Join(err, r.r.Close())
 	}
@@ -245,7 +249,9 @@ func (s *leaseholder) openRows(ctx context.Context, span meta.Span, c *computeRe
 	// within moments.
 	for began := time.Now(); err == nil && len(left) > 0 && time.Since(began) < resolveWait; {
 		guard.Release()
-		s.awaitVersions(ctx, left[0].intent.Txn)
+		if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {
+			return nil, err
+		}
 		guard, left, err = s.latchSpan(ctx, &c.readView, span)
 	}
 	if err != nil {

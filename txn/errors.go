@@ -63,15 +63,18 @@ const (
 
 	// LockLost: the transaction has not held its lock at Key without interruption, or its Lease has expired.
 	LockLost
+
+	// TooManyLocks: the lock table of a shard is full. Waiting could last for ever, as the transaction may have filled it.
+	TooManyLocks
 )
 
 func (r Reason) String() string {
-	if r < Conflict || r > LockLost {
+	if r < Conflict || r > TooManyLocks {
 		return fmt.Sprintf("reason %d", byte(r))
 	}
 	return [...]string{
 		"conflict", "wounded", "died", "deadlock", "recovered", "fenced", "expired", "out of range", "no counter", "rolled back", "unreached", "too large", "pushed",
-		"occupied", "no room", "lock lost",
+		"occupied", "no room", "lock lost", "too many locks",
 	}[r-Conflict]
 }
 
@@ -128,7 +131,7 @@ func (e *Refusal) details() string {
 // Retry reports whether the transaction may succeed if it is run again from its beginning.
 func (e *AbortedError) Retry() bool {
 	switch e.Reason {
-	case OutOfRange, NoCounter, RolledBack, TooLarge, Occupied, DiskFull:
+	case OutOfRange, NoCounter, RolledBack, TooLarge, Occupied, DiskFull, TooManyLocks:
 		return false
 	}
 	return true

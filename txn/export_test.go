@@ -495,3 +495,6 @@ func (p *Participant) LoseLocks(txn id.Key, key string) {
 		}
 	}
 }
+
+// RefusalOf converts an error of the lock table.
+var RefusalOf = refusalOf

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,7 +28,7 @@ type listWorkload struct {
 	value   atomic.Uint64
 	keys    int
 	options txn.TxOptions
-	faults  bool            // errors are expected
+	faults  bool            // the errors of checkFaultError are expected
 	counts  [3]atomic.Int64 // by outcome
 }
 
@@ -40,11 +41,29 @@ func listOf(b []byte) (list []uint64) {
 	return list
 }
 
+// faultErrors are the kinds of error, besides an abort, that a fault may cause. SQL has a code for each; any other error
+// would reach its clients as an internal one.
+var faultErrors = []error{
+	txn.ErrRejected, txn.ErrUnanswered, txn.ErrOutcomeExpired, txn.ErrSnapshotTooOld,
+	txn.ErrClosed,            // the client's own node
+	txn.ErrFuture,            // a clock was set
+	context.DeadlineExceeded, // the client's own
+}
+
+// checkFaultError fails the test unless err is nil, an abort or one of faultErrors.
+func checkFaultError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil && !errors.As(err, new(*txn.AbortedError)) && !slices.ContainsFunc(faultErrors, func(kind error) bool { return errors.Is(err, kind) }) {
+		t.Errorf("no fault may cause this error: %v", err)
+	}
+}
+
 // runOne runs one transaction.
 func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rng *rand.Rand) {
 	h := isolation.Txn{Client: client, Begin: time.Since(m.began)}
 	tx, err := c.Begin(ctx, m.options)
 	if err != nil {
+		checkFaultError(m.w.t, err)
 		return
 	}
 	for range 1 + rng.IntN(4) {
@@ -87,6 +106,7 @@ func (m *listWorkload) runOne(ctx context.Context, c *txn.Client, client int, rn
 	case errors.Is(err, consensus.ErrUnknown):
 		h.Outcome = isolation.Unknown
 	case m.faults:
+		checkFaultError(m.w.t, err)
 		h.Outcome = isolation.Unknown
 		if !committing {
 			h.Outcome = isolation.Aborted

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -100,6 +101,7 @@ func refusalOf(err error) error {
 	var died *lock.DieError
 	var conflict *lock.ConflictError
 	var deadlock *lock.DeadlockError
+	var full *lock.OverloadError
 	var old *TooOldError
 	switch {
 	case errors.As(err, &wounded):
@@ -112,6 +114,8 @@ func refusalOf(err error) error {
 		return &Refusal{Reason: Deadlock, Key: deadlock.Key}
 	case errors.As(err, &old):
 		return &Refusal{Reason: Expired}
+	case errors.As(err, &full):
+		return &Refusal{Reason: TooManyLocks, Text: fmt.Sprintf("The shard has %d locks, and %d requests wait.", full.Locks, full.Waiting)}
 	}
 	return err
 }

@@ -46,13 +46,15 @@ func point(key string) meta.Span { return meta.Span{Start: key, End: key + "\x00
 // request, it sends the request to the next one: reading or locking twice does no harm. So the
 // error never wraps consensus.ErrUnknown.
 func (c *Client) callRead(ctx context.Context, service string, span meta.Span, body []byte) ([]byte, error) {
-	for {
+	for try := 0; ; try++ {
 		b, err := c.n.CallSpan(ctx, service, span, body)
 		switch {
 		case !errors.Is(err, consensus.ErrUnknown):
 			return b, err
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("txn: %w: %w: %s", consensus.ErrRejected, context.Cause(ctx), err.Error())
+		case try > 0:
+			backoff(ctx, try) // a stopping node may answer so at once, until another one leads
 		}
 	}
 }

@@ -32,16 +32,18 @@ func (w unresolvedWrite) version() mvcc.Version {
 const resolveWait = 50 * time.Millisecond
 
 // awaitVersions pushes a committed transaction and waits until its intents are resolved, at most for
-// resolveWait.
-func (s *leaseholder) awaitVersions(ctx context.Context, txn id.Txn) {
+// resolveWait. It fails if the request or the lease ends.
+func (s *leaseholder) awaitVersions(ctx context.Context, txn id.Txn) error {
 	t := time.NewTimer(resolveWait)
 	defer t.Stop()
 	select {
 	case <-s.pushTxn(txn, id.Key{}).resolved:
 	case <-t.C:
 	case <-ctx.Done():
+		return context.Cause(ctx)
 	case <-s.ctx.Done():
 	}
+	return s.checkActive()
 }
 
 // find returns the index of the first write at or after a key, and whether that write is at the key.

@@ -14,6 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/latch"
+	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -75,6 +77,7 @@ func (p *Participant) Join(o *cluster.Options) {
 	if o.Services == nil {
 		o.Services = map[string]cluster.Handler{}
 	}
+	o.Errors = append(o.Errors, ErrFuture, ErrSnapshotTooOld, ErrProtections, ErrOutcomeExpired)
 	if o.NodeServices == nil {
 		o.NodeServices = map[string]cluster.NodeHandler{}
 	}
@@ -151,21 +154,37 @@ func (p *Participant) Close() {
 var errClosed = fmt.Errorf("txn: participant: %w", consensus.ErrClosed)
 
 // withLeaseholder returns a handler that finds the shard's leaseholder and calls h with it. If h fails after the lease
-// has ended, the handler returns the lease's error; after ctx has ended, it adds ErrRejected. ErrUnknown always stays.
+// has ended, the handler returns the lease's error. See also rejectIfTransient. ErrUnknown always stays.
 func (p *Participant) withLeaseholder(h func(context.Context, *leaseholder, *cluster.Request) ([]byte, error)) cluster.Handler {
 	return func(ctx context.Context, r *cluster.Request) ([]byte, error) {
 		s, err := p.leaseholder(ctx, r.Replica, r.Generation)
 		if err != nil {
-			return nil, err
+			return nil, p.rejectIfTransient(ctx, r, err)
 		}
 		b, err := h(ctx, s, r)
-		if err != nil && !errors.Is(err, consensus.ErrUnknown) && s.checkActive() != nil {
+		switch {
+		case err == nil || errors.Is(err, consensus.ErrUnknown):
+			return b, err
+		case s.checkActive() != nil:
 			return nil, s.checkActive() // the evaluation may be based on stale state
 		}
-		if err != nil && ctx.Err() != nil && !errors.Is(err, consensus.ErrUnknown) {
-			// An error with an unknown outcome stays unknown when ctx ends.
-			err = fmt.Errorf("%w: %w", consensus.ErrRejected, err)
-		}
-		return b, err
+		return nil, p.rejectIfTransient(ctx, r, err)
 	}
+}
+
+// rejectIfTransient adds ErrRejected to the error of a request that had no effect, if its cause is the state of this node and
+// not the request: the node is stopping or overloaded, or the replica was closed. The client then tries again, at
+// the next leaseholder if there is one. Only a client of the closed participant itself has to give up.
+func (p *Participant) rejectIfTransient(ctx context.Context, r *cluster.Request, err error) error {
+	closed := p.ctx.Err() != nil
+	switch {
+	case errors.Is(err, consensus.ErrUnknown), errors.Is(err, consensus.ErrRejected):
+		return err
+	case closed && r.From == r.Replica.Node().ID():
+		return errClosed
+	case closed, ctx.Err() != nil, errors.Is(err, consensus.ErrClosed), errors.Is(err, mvcc.ErrClosed),
+		errors.As(err, new(*latch.OverloadError)), errors.As(err, new(*lock.OverloadError)):
+		return fmt.Errorf("%w: %w", consensus.ErrRejected, err)
+	}
+	return err
 }

@@ -139,6 +139,9 @@ func (c *Client) sendProtection(ctx context.Context, span meta.Span, g *protectR
 				failed = append(failed, e)
 			}
 		}
+		if len(todo) > 0 {
+			sleep(ctx, time.Millisecond)
+		}
 	}
 	return held, failed
 }

@@ -175,9 +175,12 @@ func TestStreamedTransactionsUnderFaults(t *testing.T) {
 				ctx := contextWithin(t, 20*time.Second)
 				tx, err := c.Begin(ctx, txn.TxOptions{ReadOnly: i > 2, Followers: i > 3})
 				if err == nil && i > 2 {
-					_ = k.read(ctx, tx) // it may fail because of a fault
+					err = k.read(ctx, tx)
 				} else if err == nil {
-					_ = k.raise(ctx, tx, rng)
+					err = k.raise(ctx, tx, rng)
+				}
+				if !errors.Is(err, errRolledBack) {
+					checkFaultError(t, err)
 				}
 			}
 		})
