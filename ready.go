@@ -8,7 +8,7 @@ import (
 )
 
 // Ready returns nil if the node can serve clients, otherwise the reason: the node is stopping, its disk hangs, its
-// clock is wrong, or the shard of the catalog is unavailable. It reads from the leader of that shard, which takes a
+// clock is wrong, or it cannot serve logins. It reads the roles and the catalog from their leaseholder, which takes a
 // round trip, or up to a second during an election; ctx bounds it. It is meant for load balancers: a node that is not
 // ready keeps running, can serve follower reads, and becomes ready again by itself.
 func (n *Node) Ready(ctx context.Context) error {

@@ -32,6 +32,9 @@ var First = rootAt(0, Home)
 // Cluster is the root of the Directory, which all databases share. Only lease barriers of the Directory are stored below it.
 var Cluster = rootAt(0, clusterKeys)
 
+// LoginKeys returns the keys that a login reads first: the versions of the roles, of the Directory and of the first database.
+func LoginKeys() []string { return []string{rolesVersionKey, directoryKey, First.versionKey} }
+
 func rootAt(id uint32, prefix string) *Root {
 	return &Root{id: id, prefix: prefix, versionKey: prefix + "version", definitionsKey: prefix + "forms"}
 }

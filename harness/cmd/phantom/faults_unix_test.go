@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -228,8 +230,36 @@ func (c *faultClients) work(ctx context.Context, client int, rng *rand.Rand) {
 	}
 }
 
-// failed counts an error of a client.
+// faultCodes are the SQLSTATEs that a fault may cause. Each tells the client what to do next.
+var faultCodes = map[string]bool{
+	"40001": true, // retry the transaction
+	"40P01": true, // likewise, after a deadlock
+	"40003": true, // the outcome of the commit is unknown
+	"57P01": true, // the client's own node is stopping
+	"57P03": true, // the client's node cannot serve now
+}
+
+// checkFaultError fails the test unless err is nil or a fault may cause it: one of faultCodes, the loss of the connection,
+// or the client's own timeout.
+func checkFaultError(t testing.TB, err error) {
+	t.Helper()
+	var told *pgconn.PgError
+	switch {
+	case err == nil, errors.Is(err, errNodeDown):
+	case errors.As(err, &told):
+		if !faultCodes[told.Code] {
+			t.Errorf("no fault may cause this error: %v; detail: %s", err, told.Detail)
+		}
+	case errors.As(err, new(*pgconn.ConnectError)), errors.As(err, new(net.Error)), pgconn.SafeToRetry(err),
+		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF), errors.Is(err, context.Canceled), errors.Is(err, pgconn.ErrConnClosed):
+	default:
+		t.Errorf("no fault may cause this error: %v", err)
+	}
+}
+
+// failed checks and counts an error of a client.
 func (c *faultClients) failed(err error) {
+	checkFaultError(c.f.t, err)
 	text := err.Error()
 	if told := new(pgconn.PgError); errors.As(err, &told) {
 		text = told.Code + " " + told.Message

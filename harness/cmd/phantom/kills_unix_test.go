@@ -37,7 +37,9 @@ func (l *ledger) write(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		if conn == nil || conn.IsClosed() {
-			conn, _ = l.f.connect(short, 1+rng.IntN(len(l.f.nodes)))
+			var err error
+			conn, err = l.f.connect(short, 1+rng.IntN(len(l.f.nodes)))
+			checkFaultError(l.f.t, err)
 		}
 		if conn == nil {
 			time.Sleep(time.Millisecond)
@@ -57,6 +59,7 @@ func (l *ledger) insert(ctx context.Context, conn *pgconn.PgConn) {
 	row := l.last
 	l.mu.Unlock()
 	_, err := conn.Exec(ctx, fmt.Sprintf("insert into ledger values (%d)", row)).ReadAll()
+	checkFaultError(l.f.t, err)
 	var told *pgconn.PgError
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -147,6 +150,7 @@ func (f *testCluster) execWithFailover(statement string) [][][]byte {
 					return all[len(all)-1].Rows
 				}
 			}
+			checkFaultError(f.t, err)
 			last = err
 			cancel()
 		}

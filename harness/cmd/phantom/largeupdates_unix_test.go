@@ -36,12 +36,12 @@ func (u *updater) query(ctx context.Context, rng *rand.Rand, sql string) (row []
 	short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	conn, err := u.f.connect(short, 1+rng.IntN(3))
-	if err != nil {
+	if checkFaultError(u.f.t, err); err != nil {
 		return nil
 	}
 	defer func() { _ = conn.Close(short) }()
 	results, err := conn.Exec(short, sql).ReadAll()
-	if err != nil {
+	if checkFaultError(u.f.t, err); err != nil {
 		return nil
 	}
 	row = []string{}

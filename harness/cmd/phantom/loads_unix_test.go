@@ -37,7 +37,8 @@ func (l *loader) run(ctx context.Context, rng *rand.Rand) {
 	}
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-		if conn, err := l.f.connect(short, 1+rng.IntN(3)); err == nil {
+		conn, err := l.f.connect(short, 1+rng.IntN(3))
+		if checkFaultError(l.f.t, err); err == nil {
 			l.load(short, conn, lines.String(), rng.IntN(2) == 0)
 			_ = conn.Close(short)
 		}
@@ -54,10 +55,12 @@ func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, bl
 		create += " shard by hash (a) buckets 1"
 	}
 	if _, err := conn.Exec(ctx, create).ReadAll(); err != nil {
+		checkFaultError(l.f.t, err)
 		return
 	}
 	if block {
 		if _, err := conn.Exec(ctx, "begin").ReadAll(); err != nil {
+			checkFaultError(l.f.t, err)
 			return
 		}
 	}
@@ -81,6 +84,7 @@ func (l *loader) load(ctx context.Context, conn *pgconn.PgConn, lines string, bl
 		_, err = conn.Exec(ctx, "create unique index on "+table+" (b)").ReadAll()
 		indexed = err == nil
 	}
+	checkFaultError(l.f.t, err)
 	l.outcomes, l.indexed = append(l.outcomes, outcome), append(l.indexed, indexed)
 }
 

@@ -361,13 +361,15 @@ func (f *localCluster) awaitHealthy(ctx context.Context) error {
 	}
 }
 
+var errNodeDown = errors.New("down")
+
 // sqlAddress returns the connection URL of a node, or an error if it is down.
 func (f *localCluster) sqlAddress(i int) (string, error) {
 	m := f.nodes[i-1]
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sql == "" {
-		return "", fmt.Errorf("node %d is down", i)
+		return "", fmt.Errorf("node %d is %w", i, errNodeDown)
 	}
 	return clientAddress(m.sql), nil
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"io/fs"
 	"math"
 	"net/http"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/exposition"
@@ -33,6 +36,23 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	exposeSQL(e, n.sql.Stats())
 	n.exposeReplicas(e)
 	exposeTraffic(e, n.node.Cluster().Traffic())
+	exposeAvailability(e, n.poll.status(context.WithoutCancel(r.Context()), n.node.Cluster()))
+}
+
+// exposeAvailability writes which shards of the whole cluster cannot serve. Those that can have no series of their own, as
+// every node reports all shards.
+func exposeAvailability(e exposition.Writer, s *cluster.Status) {
+	var samples []exposition.Sample
+	for _, sh := range unavailableShards(s) {
+		samples = append(samples, exposition.Of(1, "shard", fmt.Sprint(sh.ID), "reason", sh.Unavailable))
+	}
+	exposeScalars(e,
+		gauge("phantomdb_shards", "Shards of the cluster.", len(s.Shards)),
+		gauge("phantomdb_shards_unavailable", "Shards of the cluster that cannot serve requests, as this node sees them.", len(samples)),
+	)
+	if len(samples) > 0 {
+		e.Metric("phantomdb_shard_unavailable", exposition.Gauge, "1 for each shard that cannot serve requests, with the reason.", samples...)
+	}
 }
 
 // exposeClock writes the metrics of clock skew.

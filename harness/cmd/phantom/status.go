@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // the page
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"html/template"
 	"net/http"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -92,10 +94,10 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		state, _ := at.View()
 		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 		defer cancel()
-		s.Verdict.Detail = strings.TrimSpace(s.Verdict.Detail + " " + remainingSteps(cluster.UpgradeOf(state)))
 		for _, sh := range state.Shards() {
 			s.Places[sh.ID] = describeShard(sh, func(group uint32) string { return n.node.Engine().GroupName(ctx, group) })
 		}
+		s.Verdict.Detail = strings.TrimSpace(describeUnavailable(s.Cluster, s.Places) + s.Verdict.Detail + " " + remainingSteps(cluster.UpgradeOf(state)))
 		s.Facts = []string{
 			fmt.Sprintf("cluster %#x", at.Cluster()), "nodes at " + at.Address(), "SQL at " + n.sqlAddress,
 			fmt.Sprintf("format %d", state.Format), "up since " + n.began.UTC().Format("2 January 15:04 UTC"), version(), runtime.Version(),
@@ -155,10 +157,12 @@ func assess(s *cluster.Status) assessment {
 			silent = append(silent, fmt.Sprint(n.ID))
 		}
 	}
-	lost, few, want := 0, 0, min(3, len(s.Nodes))
+	lost, blocked, few, want := 0, 0, 0, min(3, len(s.Nodes))
 	for _, sh := range s.Shards {
 		if sh.Leader == 0 {
 			lost++
+		} else if sh.Unavailable != "" {
+			blocked++
 		}
 		if len(sh.Members)-sh.Learners < want {
 			few++
@@ -182,12 +186,35 @@ func assess(s *cluster.Status) assessment {
 	}
 	j := assessment{"kept", fmt.Sprintf("Healthy: %s, %s.", plural(len(s.Nodes), "node", "nodes"), plural(len(s.Shards), "shard", "shards")), strings.Join(details, " ")}
 	switch {
+	case blocked > 0:
+		j.State, j.Sentence = "missed", plural(lost+blocked, "shard is", "shards are")+" unavailable."
 	case lost > 0:
 		j.State, j.Sentence = "missed", plural(lost, "shard has", "shards have")+" no leader."
 	case len(silent)+len(stopped)+few > 0:
 		j.State, j.Sentence = "open", "All shards are available, but the cluster is degraded."
 	}
 	return j
+}
+
+// maxNamedShards bounds the unavailable shards that the verdict names. The list of shards has all.
+const maxNamedShards = 10
+
+// describeUnavailable names the shards that cannot serve, with their content and the reason. Each sentence ends with a space.
+func describeUnavailable(s *cluster.Status, places map[meta.ShardID]string) string {
+	var b strings.Builder
+	list := unavailableShards(s)
+	for _, sh := range list[:min(len(list), maxNamedShards)] {
+		fmt.Fprintf(&b, "Shard %d (%s): %s. ", sh.ID, cmp.Or(places[sh.ID], sh.Span), sh.Unavailable)
+	}
+	if more := len(list) - maxNamedShards; more > 0 {
+		fmt.Fprintf(&b, "And %d more. ", more)
+	}
+	return b.String()
+}
+
+// unavailableShards returns the shards that cannot serve.
+func unavailableShards(s *cluster.Status) []cluster.ShardStatus {
+	return slices.DeleteFunc(slices.Clone(s.Shards), func(sh cluster.ShardStatus) bool { return sh.Unavailable == "" })
 }
 
 // plural returns n followed by one if n is 1, and otherwise by many.

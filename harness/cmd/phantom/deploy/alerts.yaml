@@ -12,6 +12,19 @@
 groups:
   - name: phantomdb
     rules:
+      # The minimum, because a node that is cut off sees all shards as unavailable, and has its own alert.
+      - alert: PhantomDBShardsUnavailable
+        expr: min by (job) (phantomdb_shards_unavailable) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} shards cannot serve requests."
+          description: >-
+            {{ range printf "topk(10, count by (shard, reason) (phantomdb_shard_unavailable{job='%s'}))" $labels.job | query }}Shard
+            {{ .Labels.shard }}: {{ .Labels.reason }}. {{ end }}Statements that need their rows wait or fail. The status
+            page of any node (--http) shows their tables and nodes: start those that are down. If all run, restart
+            the leader's node.
+
       - alert: PhantomDBNodeNotReady
         expr: phantomdb_ready == 0
         for: 2m
@@ -19,7 +32,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready for clients."
           description: >-
-            It is starting, stopping, or its clock is wrong: see curl {{ $labels.instance }}/readyz and
+            It is starting, stopping, cannot read the catalog, or its clock is wrong: see curl {{ $labels.instance }}/readyz and
             its log. A long start means that it replays its log or cannot reach the other nodes.
 
       - alert: PhantomDBNodeGone
@@ -120,7 +133,7 @@ groups:
           summary: "The database is down: all requests of {{ $labels.instance }} fail at all nodes."
           description: >-
             Check that a majority of the nodes is up and connected. phantomdb_probe_errors_total has the
-            errors by class. The status page of any node (--http) shows which shards have no leader.
+            errors by class. The status page of any node (--http) shows which shards are unavailable.
 
       - alert: PhantomDBNodeFailsProbe
         expr: phantomdb_probe_up == 0

@@ -72,13 +72,13 @@
 		}));
 
 		const few = (sh) => sh.members.length < Math.min(3, nodes.length) || sh.members.some((m) => m.includes("learns"));
-		const told = (sh) => `shard ${sh.id}: ${sh.place}\nled by ${sh.leader || "no node"}, replicas ${sh.members.join(", ")}${sh.lag ? `\n${sh.lag} entries behind` : ""}`;
+		const told = (sh) => `shard ${sh.id}: ${sh.place}\n${sh.unavailable ? `unavailable: ${sh.unavailable}\n` : ""}led by ${sh.leader || "no node"}, replicas ${sh.members.join(", ")}${sh.lag ? `\n${sh.lag} entries behind` : ""}`;
 		by("field").replaceChildren(...shards.slice(0, 2000).map((sh) =>
-			tint(make("span", { title: told(sh), className: (sh.leader ? "" : "lost ") + (few(sh) ? "few" : "") }, sh.leader ? String(sh.leader) : "?"), sh.leader)));
+			tint(make("span", { title: told(sh), className: (sh.unavailable ? "lost " : "") + (few(sh) ? "few" : "") }, sh.leader ? String(sh.leader) : "?"), sh.leader)));
 		by("legend").textContent = shards.some(few) ? "Shards with a dashed edge have too few replicas." : "";
-		by("shards").querySelector("tbody").replaceChildren(...shards.slice().sort((a, b) => b.ops_per_s - a.ops_per_s || a.id - b.id).slice(0, 10).map((sh) =>
+		by("shards").querySelector("tbody").replaceChildren(...shards.slice().sort((a, b) => !a.unavailable - !b.unavailable || b.ops_per_s - a.ops_per_s || a.id - b.id).slice(0, 10).map((sh) =>
 			make("tr", {}, make("th", { scope: "row" }, String(sh.id), make("small", {}, sh.place)),
-				make("td", { className: sh.leader ? "" : "bad" }, sh.leader ? tint(make("span", { className: "dot" }), sh.leader) : "", sh.leader ? String(sh.leader) : "no node"),
+				make("td", { className: sh.unavailable ? "bad" : "" }, sh.leader ? tint(make("span", { className: "dot" }), sh.leader) : "", sh.leader ? String(sh.leader) + (sh.unavailable ? `: ${sh.unavailable}` : "") : "no node"),
 				make("td", {}, sh.members.map((m) => m.replace(/^\d+@/, "")).join(", ")), cell(sh.ops_per_s, counts, "/s"), cell(sh.bytes, sizes), cell(sh.lag, counts))));
 		by("moves").replaceChildren(...(c.moves || []).map((m) => make("li", {}, m)));
 	};
