@@ -2,20 +2,23 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/kv"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness"
 )
@@ -134,17 +137,54 @@ func loseNodeDuring(t *testing.T, l *cluster.Local, op operation, victim int, cr
 	}
 }
 
+// An uninstallableStore fails to install a snapshot once, which stops its replica.
+type uninstallableStore struct {
+	*kv.Machine
+	broken *atomic.Bool
+}
+
+func (s uninstallableStore) Stage(r io.Reader) (consensus.Staged, error) {
+	staged, err := s.Machine.Stage(r)
+	if err == nil && s.broken.Swap(false) {
+		staged = uninstallable{staged}
+	}
+	return staged, err
+}
+
+type uninstallable struct{ consensus.Staged }
+
+func (s uninstallable) Install(context.Context) error {
+	return errors.Join(errors.New("the store is broken"), s.Discard())
+}
+
+// A merge does not wait for a stopped replica, which would not be replaced meanwhile.
+func TestMergeWithStoppedReplica(t *testing.T) {
+	for _, key := range []string{"a", "z"} { // in the left or the right shard
+		synctest.Test(t, func(t *testing.T) {
+			var fail [4]atomic.Bool
+			l := newNumberedCluster(t, 3, func(i int, o *cluster.Options) {
+				o.Stores = kvStores(func(m *kv.Machine) shard.Store { return failingStore{m, &fail[i]} })
+			})
+			ctx, left := within(t, time.Minute), createSingleShard(t, l)
+			right, err := l.Node(1).Split(ctx, "m")
+			require.NoError(t, err)
+			fail[findFollower(t, l, left, right)].Store(true)
+			require.NoError(t, write(ctx, l.Node(1), key, "v"))
+			time.Sleep(100 * time.Millisecond) // until the follower has applied it
+			require.NoError(t, l.Node(1).Merge(ctx, left))
+		})
+	}
+}
+
 // A move is given up if its learner cannot catch up although its node is live.
 func TestLearnerThatCannotCatchUp(t *testing.T) {
-	for _, why := range []string{"cut off from the leader", "folder lost"} {
+	for _, why := range []string{"cut off from the leader", "stopped"} {
 		t.Run(why, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var emptyFolder vfs.FS
+				var broken atomic.Bool
 				l := newNumberedCluster(t, 5, func(i int, o *cluster.Options) {
-					if neverDead(i, o); emptyFolder != nil {
-						o.FS, o.Init, o.Join = emptyFolder, 0, []string{"sim:1"}
-					}
-					if why != "folder lost" {
+					o.Stores = kvStores(func(m *kv.Machine) shard.Store { return uninstallableStore{m, &broken} })
+					if neverDead(i, o); why != "stopped" {
 						o.Consensus = func(o *consensus.Options) { o.SnapshotTimeout = time.Second }
 					}
 				})
@@ -156,17 +196,16 @@ func TestLearnerThatCannotCatchUp(t *testing.T) {
 					to++
 				}
 				moveLeader(t, l, sh.ID, l.Node(int(leader)))
-				l.Network().Cut(leader, to)
+				if broken.Store(why == "stopped"); why != "stopped" {
+					l.Network().Cut(leader, to)
+				}
 				move, err := l.Node(1).Propose(t.Context(), &meta.Begin{Shard: sh.ID, Kind: meta.MoveSwap, From: from, To: to, Why: "test"})
 				require.NoError(t, err)
-				time.Sleep(time.Second)
-				learner, ok := shardRecord(t, l, sh.ID).On(to)
-				require.True(t, ok && learner.Learner)
-				if why == "folder lost" {
-					l.Crash(int(to))
-					emptyFolder = vfs.NewMem()
-					require.NoError(t, l.Start(within(t, time.Minute), int(to)))
-				}
+				await(t, l, "the learner", func(s *meta.State) bool {
+					sh, _ := s.Shard(sh.ID)
+					learner, ok := sh.On(to)
+					return ok && learner.Learner
+				})
 				await(t, l, "the end of the move", func(s *meta.State) bool {
 					m, moving := s.Move(sh.ID)
 					return !moving || m.ID != move.ID
