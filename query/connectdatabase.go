@@ -63,11 +63,11 @@ func errNoDirectory(err error) error {
 // enterDatabase attaches the session to the database that the client has named, checks the CONNECT privilege, and applies
 // the settings of the database and the role. By the setting unknown_databases, an unknown name is an error, the first
 // database, or an empty database that its first table creates. A session that names no database stays in the first one,
-// without the check and that database's settings.
+// without that database's settings.
 func (s *Session) enterDatabase(ctx context.Context) error {
 	e, c := s.e, &s.Client
 	if c.Database == "" {
-		return s.applyDefaultSettings(ctx, nil)
+		return s.enterFirstDatabase(ctx)
 	}
 	// The catalog is read in any format: perhaps this node does not know yet that the format was
 	// raised.
@@ -111,6 +111,20 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 		s.disconnect()
 	}
 	return err
+}
+
+// enterFirstDatabase is enterDatabase for a client that has named no database.
+func (s *Session) enterFirstDatabase(ctx context.Context) error {
+	if s.login != 0 {
+		dir, err := s.e.directory(ctx)
+		if err != nil {
+			return errNoDirectory(err)
+		}
+		if err := s.permitConnect(ctx, dir.First()); err != nil {
+			return err
+		}
+	}
+	return s.applyDefaultSettings(ctx, nil)
 }
 
 // applyDefaultSettings applies the settings that ALTER ROLE ALL has stored, then those of the session's database, and then

@@ -59,3 +59,11 @@ func (r *Result) Gather() error { return r.ReadAll() }
 //
 // Deprecated: Use FailAt.
 func (c *Copy) Fail(err error) error { return c.FailAt("line "+strconv.Itoa(c.added+1), err) }
+
+// Secret returns the Secret of Credentials.
+//
+// Deprecated: Use Credentials, and pass its Role to Connect. Otherwise a role that is dropped in between logs in as a superuser.
+func (e *Engine) Secret(ctx context.Context, user string) (string, error) {
+	c, err := e.Credentials(ctx, user)
+	return c.Secret, err
+}

@@ -42,25 +42,33 @@ func (r *roleSessions) remove(role uint32) {
 	}
 }
 
-// Secret returns the SCRAM secret by which a user logs in. It is empty if the cluster has no role of this name, or the
-// role has no password or is catalog.FirstRole. For an expired password it is a text that is not a valid secret.
-func (e *Engine) Secret(ctx context.Context, user string) (string, error) {
+// Credentials are what a client is authenticated against.
+type Credentials struct {
+	// Role is the OID of the user's role, for Client.Role. It is 0 for a user without a role.
+	Role uint32
+	// Secret is the SCRAM secret of the role's password, empty if there is no role or no password. For an expired password it
+	// is a text that is not a valid secret.
+	Secret string
+}
+
+// Credentials returns the role and the secret of a user, both from one version of the roles.
+func (e *Engine) Credentials(ctx context.Context, user string) (Credentials, error) {
 	roles, err := e.currentRoles(ctx)
 	if err != nil {
-		return "", errNoDirectory(err)
+		return Credentials{}, errNoDirectory(err)
 	}
 	role := roles.Find(user)
-	switch {
-	case role == nil || role.OID == catalog.FirstRole:
-		return "", nil
-	case role.ValidUntil == "" || role.ValidUntil == forever:
-		return role.Secret, nil
+	if role == nil || role.OID == catalog.FirstRole {
+		return Credentials{}, nil
 	}
-	at, err := value.Parse(role.ValidUntil, value.Type{Kind: value.TimestampTZ})
-	if err != nil || at.Int() < time.Now().UnixMicro() {
-		return "expired", nil
+	c := Credentials{Role: role.OID, Secret: role.Secret}
+	if role.ValidUntil != "" && role.ValidUntil != forever {
+		at, err := value.Parse(role.ValidUntil, value.Type{Kind: value.TimestampTZ})
+		if err != nil || at.Int() < time.Now().UnixMicro() {
+			c.Secret = "expired"
+		}
 	}
-	return role.Secret, nil
+	return c, nil
 }
 
 // permitConnect returns an error if the session's role lacks the CONNECT privilege on a database. It permits a database that
@@ -77,7 +85,7 @@ func (s *Session) permitConnect(ctx context.Context, db *catalog.Database) error
 }
 
 // logIn determines the role of a new session, checks LOGIN and the connection limit, and counts the session. A user
-// without a role acts as catalog.FirstRole, without these checks.
+// without a role acts as catalog.FirstRole, without these checks, unless the client was authenticated as a role.
 func (s *Session) logIn(ctx context.Context) error {
 	if s.Client.User == "" {
 		return nil
@@ -88,6 +96,8 @@ func (s *Session) logIn(ctx context.Context) error {
 	}
 	role := roles.Find(s.Client.User)
 	switch {
+	case s.Client.Role != 0 && (role == nil || role.OID != s.Client.Role):
+		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q does not exist", s.Client.User).With("The role was dropped or renamed during the login.", "")
 	case role == nil, role.OID == catalog.FirstRole:
 		return nil
 	case !role.Login:

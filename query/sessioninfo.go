@@ -31,6 +31,9 @@ type Client struct {
 	TLS *tls.ConnectionState
 	// MaxConnections is the number of clients that the server admits, 0 if it has no limit.
 	MaxConnections int
+	// Role is the role as which the client was authenticated: see Credentials. Connect fails if User is no longer its name. It is 0
+	// if the client was not authenticated, or as a user without a role.
+	Role uint32
 }
 
 // A UserList has names of users.

@@ -1,7 +1,9 @@
 package pgwire_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -113,5 +115,53 @@ func TestRolesWithoutPasswords(t *testing.T) {
 			require.NoError(t, c.QueryRow(t.Context(), "select rolsuper from pg_roles where rolname = current_user").Scan(&super))
 			require.Equal(t, user != "bob", super, user)
 		}
+	}
+}
+
+// An interruptedLogin calls meanwhile before it sends the client's SCRAM proof, the third message.
+type interruptedLogin struct {
+	net.Conn
+	writes    int
+	meanwhile func()
+}
+
+func (c *interruptedLogin) Write(b []byte) (int, error) {
+	if c.writes++; c.writes == 3 {
+		c.meanwhile()
+	}
+	return c.Conn.Write(b)
+}
+
+// The name of a client that has the password of a role must not come to mean another role, or a user without one, who is a superuser.
+func TestRoleChangesDuringLogin(t *testing.T) {
+	s := serve(t, boot(t), pgwire.Options{Password: passwords(t)})
+	ann, code := s.logIn(t, "ann", "se cret")
+	require.Empty(t, code)
+	run := func(sql string) { require.NoError(t, ann.PgConn().Exec(t.Context(), sql).Close(), sql) }
+	for sql, want := range map[string]string{
+		"drop role carl":                                   "28000",
+		"alter role carl rename to dora":                   "28000",
+		"drop role carl; create user carl superuser":       "28000",
+		"alter role carl rename to dora; create user carl": "28000",
+		"alter role carl nologin":                          "28000",
+		"alter role carl createdb":                         "",
+	} {
+		run("drop role if exists carl, dora; create user carl password 'of carl'")
+		c, err := pgconn.ParseConfig(s.address(""))
+		require.NoError(t, err)
+		c.User, c.Password = "carl", "of carl"
+		c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			return &interruptedLogin{Conn: conn, meanwhile: func() { run(sql) }}, err
+		}
+		conn, err := pgconn.ConnectConfig(t.Context(), c)
+		if want == "" {
+			require.NoError(t, err, sql)
+			require.NoError(t, conn.Close(t.Context()))
+			continue
+		}
+		var e *pgconn.PgError
+		require.ErrorAs(t, err, &e, sql)
+		require.Equal(t, want, e.Code, sql)
 	}
 }

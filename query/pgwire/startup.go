@@ -51,7 +51,8 @@ func (c *conn) startUp() error {
 	case m.Parameters["replication"] != "" && m.Parameters["replication"] != "false":
 		return newConnectionEnd(sqlstate.FeatureNotSupported, "replication is not supported")
 	}
-	if err := c.authenticate(user); err != nil {
+	who := c.clientOf(m.Parameters)
+	if err := c.authenticate(&who); err != nil {
 		return err
 	}
 	if !c.s.admit(c) {
@@ -59,7 +60,7 @@ func (c *conn) startUp() error {
 	}
 	c.in.maxBytes = c.s.o.MaxMessageBytes
 	c.out.send(&pgproto3.AuthenticationOk{})
-	if err := c.beginSession(c.clientOf(m.Parameters)); err != nil {
+	if err := c.beginSession(who); err != nil {
 		return err
 	}
 	if err := c.applyStartupSettings(m.Parameters); err != nil {
@@ -222,12 +223,12 @@ func (c *conn) negotiateVersion(code uint32, body []byte) (*pgproto3.StartupMess
 	return m, nil
 }
 
-// authenticate authenticates the client by SCRAM, if the server requires passwords.
-func (c *conn) authenticate(user string) error {
+// authenticate authenticates the client by SCRAM, if the server requires passwords. It sets who.Role.
+func (c *conn) authenticate(who *query.Client) error {
 	if c.auth.password == nil {
 		return nil
 	}
-	secret, known, err := c.secretOf(user)
+	secret, known, err := c.secretOf(who)
 	if err != nil {
 		return err
 	}
@@ -260,7 +261,7 @@ func (c *conn) authenticate(user string) error {
 		return newConnectionEnd(sqlstate.ProtocolViolation, "%w", err)
 	case !right || !known:
 		c.s.stats.refused.Add(1)
-		return newConnectionEnd(sqlstate.InvalidPassword, "password authentication failed for user %q", user)
+		return newConnectionEnd(sqlstate.InvalidPassword, "password authentication failed for user %q", who.User)
 	}
 	c.out.send(&pgproto3.AuthenticationSASLFinal{Data: []byte(response)})
 	return nil
@@ -268,25 +269,26 @@ func (c *conn) authenticate(user string) error {
 
 // secretOf returns the secret of a user: that of the role, or of Options.Password if the role does not exist or has
 // no password. For unknown users it returns false and a secret that no password matches. Its salt is always the same,
-// so that clients cannot tell that the user does not exist.
-func (c *conn) secretOf(user string) (scram.Secret, bool, error) {
+// so that clients cannot tell that the user does not exist. It sets who.Role.
+func (c *conn) secretOf(who *query.Client) (scram.Secret, bool, error) {
 	ctx, cancel := context.WithTimeout(c.s.ctx, c.s.o.StartTimeout)
 	defer cancel()
-	text, err := c.s.e.Secret(ctx, user)
+	role, err := c.s.e.Credentials(ctx, who.User)
 	if known := (*sqlstate.Error)(nil); errors.As(err, &known) {
 		return scram.Secret{}, false, connectionEnd{known}
 	}
+	who.Role = role.Role
 	secret, known := Secret{}, false
-	if text == "" {
-		secret, known = c.auth.password(user)
-	} else if of, err := scram.Parse(text); err == nil {
+	if role.Secret == "" {
+		secret, known = c.auth.password(who.User)
+	} else if of, err := scram.Parse(role.Secret); err == nil {
 		secret, known = Secret{of}, true
 	}
 	if known && len(secret.of.Stored) == sha256.Size {
 		return secret.of, true, nil
 	}
 	d := c.auth.decoy.of
-	decoy := scram.Secret{Iterations: d.Iterations, Salt: scram.MAC(d.Stored, user)[:16], Stored: make([]byte, sha256.Size)}
+	decoy := scram.Secret{Iterations: d.Iterations, Salt: scram.MAC(d.Stored, who.User)[:16], Stored: make([]byte, sha256.Size)}
 	_, _ = rand.Read(decoy.Stored)
 	return decoy, false, nil
 }
