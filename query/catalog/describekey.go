@@ -73,6 +73,11 @@ func (t *Table) decodeKeyColumns(key string, columns []int) []value.Value {
 		if values[c], rest, err = row.DecodeKey(rest, t.Columns[c].Type.Kind); err != nil {
 			return nil
 		}
+		if of := t.Columns[c].Type; of.Kind == value.Numeric && of.Size > 0 { // a key does not have the scale
+			if scaled, err := value.Assign(values[c], of); err == nil {
+				values[c] = scaled
+			}
+		}
 	}
 	return values
 }
