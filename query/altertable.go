@@ -59,6 +59,9 @@ func (st *statement) alterTableIn(ctx context.Context, tx *txn.Tx, schema *catal
 	if err := st.e.requireConstraintFormat(a.Table); err != nil {
 		return nil, err
 	}
+	if err := st.permitValidation(ctx, schema, a); err != nil {
+		return nil, err
+	}
 	old := schema.Tables[a.Table.QualifiedName()]
 	if err := st.refusePendingChecks(tx, "ALTER TABLE", old); err != nil {
 		return nil, err
@@ -125,6 +128,9 @@ func (st *statement) alterInPlace(ctx context.Context, tx *txn.Tx, schema *catal
 // fails if that is null, the column is NOT NULL and the table has rows.
 func (st *statement) setMissingValue(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, c *catalog.Column) error {
 	q, err := plan.BindDefault(schema, c)
+	if err == nil {
+		err = st.requirePrivileges(ctx, schema, q.Needs)
+	}
 	if err != nil {
 		return err
 	}
@@ -187,6 +193,9 @@ func (st *statement) findsRow(ctx context.Context, tx *txn.Tx, schema *catalog.S
 func (st *statement) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, old *catalog.Table, a *plan.Alteration) error {
 	one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, spool: &changedRows{e: st.e}}
 	q, err := a.BindRows(schema, st.sql)
+	if err == nil {
+		err = st.requirePrivileges(ctx, schema, q.Needs)
+	}
 	if err != nil {
 		return err
 	}

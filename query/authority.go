@@ -28,8 +28,9 @@ type authority struct {
 	role    *catalog.Role  // current_user; nil if it was dropped, or may no longer be assumed
 	owner   uint32         // of the session's database
 	super   bool
-	has     map[uint32]bool // the roles whose privileges it has
-	encoded value.Value     // the fact system.Roles; null until it is used
+	has     map[uint32]bool       // the roles whose privileges it has
+	encoded value.Value           // the fact system.Roles; null until it is used
+	others  map[uint32]*authority // the results of forRole
 }
 
 // An authoritySource has the inputs from which an authority is computed.
@@ -55,8 +56,9 @@ func (s *Session) authority(ctx context.Context) (*authority, error) {
 // authorityFrom returns the session's authority under a version of the roles. It caches the result.
 func (s *Session) authorityFrom(roles *catalog.Roles) *authority {
 	from := authoritySource{roles, s.e.lastDirectory.Load(), s.db.root.Load(), s.now[roleSetting], s.now[sessionSetting]}
-	if s.cachedAuthority == nil || s.cachedAuthority.source != from {
-		s.cachedAuthority = newAuthority(from, cmp.Or(s.login, catalog.FirstRole), s.Client.User)
+	if s.sessionAuthority == nil || s.sessionAuthority.source != from {
+		s.sessionAuthority = newAuthority(from, cmp.Or(s.login, catalog.FirstRole), s.Client.User)
+		s.cachedAuthority = s.sessionAuthority.in(s.security)
 	}
 	return s.cachedAuthority
 }
@@ -97,14 +99,31 @@ func newAuthority(from authoritySource, login uint32, name string) *authority {
 	return a
 }
 
-// forRole returns the authority of another role.
+// forRole returns the authority of another role in the same session. It caches the result.
 func (a *authority) forRole(role uint32) *authority {
-	as := *a
-	as.role = a.roles.Get(role)
-	if as.super, as.has = false, nil; as.role != nil {
+	if role == a.id() {
+		return a
+	}
+	if as := a.others[role]; as != nil {
+		return as
+	}
+	as := &authority{source: a.source, roles: a.roles, user: a.user, role: a.roles.Get(role), owner: a.owner}
+	if as.role != nil {
 		as.super, as.has = as.role.Superuser, a.roles.Inherited(role, a.owner)
 	}
-	return &as
+	if a.others == nil {
+		a.others = map[uint32]*authority{}
+	}
+	a.others[role] = as
+	return as
+}
+
+// in returns the authority that a session's own one becomes in a security context.
+func (a *authority) in(c securityContext) *authority {
+	if c.role == 0 {
+		return a
+	}
+	return a.forRole(c.role)
 }
 
 // id returns the OID of the role, 0 if there is none any more.
@@ -219,7 +238,18 @@ func (s *Session) rolesFact() value.Value {
 
 // userNames returns session_user and current_user.
 func (s *Session) userNames() (session, current string) {
-	session = cmp.Or(s.now[sessionSetting], s.Client.User, catalog.FirstRoleName)
+	session = cmp.Or(s.Client.User, catalog.FirstRoleName)
+	var a *authority
+	if s.login != 0 || s.security.role != 0 {
+		a = s.knownAuthority()
+	}
+	if a != nil && s.login != 0 && a.user != nil { // it may have been renamed since the login
+		session = a.user.Name
+	}
+	session = cmp.Or(s.now[sessionSetting], session)
+	if a != nil && s.security.role != 0 {
+		return session, a.roles.NameOf(s.security.role)
+	}
 	if role := s.now[roleSetting]; role != "" && role != noRole {
 		return session, role
 	}

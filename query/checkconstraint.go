@@ -2,8 +2,6 @@ package query
 
 import (
 	"context"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -55,43 +53,10 @@ func enforceChecks(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]v
 	c := t.Derive("checks", func() any { return compileChecks(t, t.Checks) }).(*compiledChecks) //nolint:forcetypeassert // see the function
 	valid, check, err := c.firstViolation(ctx, tx, rows)
 	if check != nil {
-		err = sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", t.Name, check.Name).
-			With(failingRowDetail(t, rows[valid]), "").On(t.QualifiedName(), "", check.Name)
+		err = sqlstate.Wrap(sqlstate.CheckViolation, failingRow(t, rows[valid]), "new row for relation %q violates check constraint %q", t.Name, check.Name).
+			On(t.QualifiedName(), "", check.Name)
 	}
 	return valid, err
-}
-
-// maxDescribedBytes is how much of a value describeRow shows.
-const maxDescribedBytes = 64
-
-// failingRowDetail returns the detail of an error of a row that violates a constraint.
-func failingRowDetail(t *catalog.Table, values []value.Value) string {
-	return "Failing row contains " + describeRow(t, values) + "."
-}
-
-// describeRow returns the values of a row for an error's detail. It leaves out hidden columns, and cuts values to
-// maxDescribedBytes.
-func describeRow(t *catalog.Table, values []value.Value) string {
-	var list []string
-	for i, c := range t.Columns {
-		if c.Hidden {
-			continue
-		}
-		if values[i].IsNull() {
-			list = append(list, "null")
-			continue
-		}
-		text := values[i].String()
-		if len(text) > maxDescribedBytes {
-			end := maxDescribedBytes
-			for !utf8.RuneStart(text[end]) {
-				end--
-			}
-			text = text[:end] + "..."
-		}
-		list = append(list, text)
-	}
-	return "(" + strings.Join(list, ", ") + ")"
 }
 
 // withoutConstraints returns a table without its CHECK constraints and foreign keys. It serves to rewrite existing

@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -63,12 +62,13 @@ func (st *statement) bind(c *compiled, n *pgquery.Node, lift bool) (q *plan.Quer
 		q.Rel = style.apply(q.Rel)
 	}
 	c.facts, c.needs = q.Facts, q.Needs
-	c.readsViews = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.View != nil })
+	c.forOwners = slices.ContainsFunc(c.needs, func(n plan.RequiredPrivilege) bool { return n.Owner() != 0 })
 	if c.tables = q.Tables; c.change != nil {
 		related := c.schema.Related(c.change.Table)
 		c.tables, c.references = append(c.tables[:len(c.tables):len(c.tables)], related...), len(related) > 0
+		c.actionsFire = (c.change.Old || c.change.Conflict != nil) && slices.ContainsFunc(related, func(t *catalog.Table) bool { return len(t.Triggers) > 0 && len(t.ForeignKeys) > 0 })
 	}
-	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && !slices.ContainsFunc(q.Facts, system.Fact.ReadsSecrets)
+	c.tableless = c.change == nil && !q.Tells && !q.Procedures && len(q.Tables) == 0 && !plan.ReadsTables(q.Rel) && len(q.Needs) == 0
 	return q, nil
 }
 
@@ -116,6 +116,9 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 	if c.query, err = optimizeQuery(q, st.now.joinOptions(), st.statistics, args); err != nil {
 		return err
 	}
+	if c.change == nil || c.change.Conflict == nil {
+		c.needs = c.query.needs
+	}
 	if cached {
 		for i := range c.query.choices {
 			c.classes = append(c.classes, c.argumentClass(i, st))
@@ -140,7 +143,8 @@ func (st *statement) optimize(c *compiled, q *plan.Query, cached bool) error {
 // A plannedQuery is a query with its plan and program. It is safe for concurrent use.
 type plannedQuery struct {
 	*plan.Query
-	bound   *plan.Query // before optimization
+	bound   *plan.Query              // before optimization
+	needs   []plan.RequiredPrivilege // those of bound that remain after optimization
 	choices []plan.ParameterPredicate
 	program *exec.Program
 	rows    func(plan.Rel) float64 // estimated rows of an operator; may be nil
@@ -165,6 +169,9 @@ func optimizeQuery(q *plan.Query, joins plan.JoinOptions, statistics *catalog.Al
 		}
 	}
 	best := plan.Optimize(q, known)
+	if r.needs = q.Needs; !q.Changes && !q.Within { // whose parts run by plans of their own
+		r.needs = plan.WithoutUnusedCalls(q.Needs, best.Rel)
+	}
 	r.Query, r.choices = joins.Distribute(best, rows), plan.ParameterPredicates(best.Rel, known)
 	var err error
 	r.program, err = exec.Compile(r.Rel, r.Outputs())

@@ -168,11 +168,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if c.table, c.into, err = plan.BindCopy(schema, st.sql, s); err != nil {
 		return err
 	}
-	a, err := st.authority(ctx)
-	if err == nil {
-		err = a.requirePrivileges(schema, []plan.RequiredPrivilege{requiredOnColumns(c.table, catalog.MayInsert, c.into)})
-	}
-	if err != nil {
+	if err := c.permit(ctx, schema); err != nil {
 		return err
 	}
 	if len(c.table.Triggers) > 0 {
@@ -192,6 +188,9 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	}
 	if s.WhereClause != nil {
 		q, err := plan.BindCopyCondition(schema, st.sql, c.table, s.WhereClause)
+		if err == nil {
+			err = st.requirePrivileges(ctx, schema, q.Needs)
+		}
 		if err == nil {
 			q.Rel = st.now.textStyle().apply(q.Rel)
 			c.filter, err = optimizeQuery(q, st.now.joinOptions(), nil, nil)
@@ -310,7 +309,10 @@ func (c *Copy) maybeBeginLoad(ctx context.Context) error {
 func (c *Copy) write(ctx context.Context) error {
 	rows, lines := c.rows, c.lines
 	c.lines = lines[:0]
-	return c.locateViolation(c.writeRows(ctx), rows, lines)
+	if err := c.writeRows(ctx); err != nil {
+		return c.s.discloseRow(c.locateViolation(err, rows, lines), []plan.RequiredPrivilege{c.insertPrivilege()})
+	}
+	return nil
 }
 
 // writeRows completes the collected rows, and passes them to the bulk load or to the writer of COPY WITH (FREEZE).
@@ -410,10 +412,11 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	if err == nil && c.last {
 		err = c.s.EndImplicitBlock(ctx)
 	}
-	if err == nil {
-		c.s.db.counters.addChange(c.table, "INSERT", c.added-c.skipped)
+	if err != nil {
+		return c.added - c.skipped, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
-	return c.added - c.skipped, err
+	c.s.db.counters.addChange(c.table, "INSERT", c.added-c.skipped)
+	return c.added - c.skipped, nil
 }
 
 // publish makes the rows of a load visible: at once, or with the COMMIT of the block.

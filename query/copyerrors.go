@@ -2,6 +2,7 @@ package query
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -22,18 +23,18 @@ func (c *Copy) FailAt(place string, err error) error {
 // locateViolation adds to a constraint violation the input line number of the row that caused it, if that is one of rows.
 // Constraints are checked for many rows at once, so it finds the row by the detail of the error.
 func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) error {
-	var known *sqlstate.Error
-	if !errors.As(err, &known) || known.Table != c.table.Name {
+	known, detail := rowDetailOf(err)
+	if detail == nil || known.Table != c.table.Name {
 		return err
 	}
 	found := -1
 	for i, values := range rows {
-		if known.Code == sqlstate.UniqueViolation && hasDuplicateKey(c.table, values, known) {
+		if known.Code == sqlstate.UniqueViolation && hasDuplicateKey(c.table, values, known.Constraint, detail.key) {
 			isSecond := found >= 0
 			if found = i; isSecond { // of two rows with a key, the later one is the duplicate
 				break
 			}
-		} else if known.Code != sqlstate.UniqueViolation && known.Detail == failingRowDetail(c.table, values) {
+		} else if detail.cells != nil && slices.Equal(detail.cells, failingRow(c.table, values).cells) {
 			found = i
 			break
 		}
@@ -46,15 +47,15 @@ func (c *Copy) locateViolation(err error, rows [][]value.Value, lines []int) err
 
 // hasDuplicateKey reports whether a row has the key that a unique violation names. It returns false for expression and
 // partial indexes.
-func hasDuplicateKey(t *catalog.Table, values []value.Value, duplicate *sqlstate.Error) bool {
+func hasDuplicateKey(t *catalog.Table, values []value.Value, constraint, key string) bool {
 	columns := t.Key
-	if duplicate.Constraint != t.KeyName() {
+	if constraint != t.KeyName() {
 		columns = nil
 		for i := range t.Indexes {
-			if x := &t.Indexes[i]; x.Name == duplicate.Constraint && !x.Computes() {
+			if x := &t.Indexes[i]; x.Name == constraint && !x.Computes() {
 				columns = x.Columns
 			}
 		}
 	}
-	return columns != nil && duplicate.Detail == duplicateKeyDetail(t.Text(columns, values))
+	return columns != nil && key == t.Text(columns, values)
 }

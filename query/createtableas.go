@@ -53,12 +53,16 @@ func (st *statement) createTableAs(ctx context.Context, schema *catalog.Schema, 
 		return 0, err
 	}
 	st.ownSchema.schema = nil
-	if fill != nil {
-		if rows, err = st.fillTable(ctx, fill); err != nil {
-			return 0, err
-		}
+	switch {
+	case fill != nil && view != nil: // a query that works now then also works in REFRESH
+		err = st.runRestricted(t.Access.OwnerID(), func() (err error) {
+			rows, err = st.fillTable(ctx, fill)
+			return err
+		})
+	case fill != nil:
+		rows, err = st.fillTable(ctx, fill)
 	}
-	if view != nil {
+	if err == nil && view != nil {
 		err = st.setView(ctx, t.QualifiedName(), view)
 	}
 	return rows, err

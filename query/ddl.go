@@ -37,6 +37,8 @@ func (st *statement) schemaCommand() string {
 		return "CREATE FUNCTION"
 	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()):
 		return "ALTER " + strings.TrimPrefix(n.GetAlterOwnerStmt().ObjectType.String(), "OBJECT_")
+	case n.GetAlterFunctionStmt() != nil:
+		return "ALTER " + objectName(n.GetAlterFunctionStmt().Objtype)
 	case n.GetCreateTrigStmt() != nil:
 		return "CREATE TRIGGER"
 	case n.GetViewStmt() != nil:
@@ -218,6 +220,8 @@ func (st *statement) catalogChange(ctx context.Context) func(tx *txn.Tx, schema 
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeTypeIn(ctx, tx, schema) }
 	case n.GetCreateFunctionStmt() != nil:
 		return st.createFunctionIn
+	case n.GetAlterFunctionStmt() != nil:
+		return st.alterFunctionIn
 	case n.GetAlterOwnerStmt() != nil:
 		return func(tx *txn.Tx, schema *catalog.Schema) error { return st.changeFunctionOwnerIn(ctx, tx, schema) }
 	case n.GetCreateTrigStmt() != nil:

@@ -107,7 +107,7 @@ func (s *Session) checkDeferred(ctx context.Context) error {
 	if err = f.checkDeferred(ctx, now); err == nil {
 		s.deferred = later
 	}
-	return err
+	return s.discloseRow(err, nil) // before the rollback ends SET LOCAL ROLE
 }
 
 // checkAllDeferred makes all constraints immediate and runs the block's postponed foreign key checks, before a commit.

@@ -106,7 +106,7 @@ var abortMessages = map[txn.Reason]string{
 	txn.Unreached: "could not serialize access because another node did not answer",
 }
 
-// abortedError is the error of an aborted transaction. It names the table and key, if schema has the table.
+// abortedError is the error of an aborted transaction. It names the table if schema has it, and the key to a role that may read it.
 func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 	hint := retryHint
 	if !a.Retry() {
@@ -142,8 +142,8 @@ func abortedError(a *txn.AbortedError, schema *catalog.Schema) error {
 	case txn.LockLost:
 		what = "may have been locked by another transaction"
 	}
-	if key = "Key " + key; key == "Key " {
-		key = "A row"
-	}
-	return err.With(fmt.Sprintf("%s of table %q %s.", key, t.Name, what), hint).On(t.QualifiedName(), "", index)
+	what = fmt.Sprintf("of table %q %s.", t.Name, what)
+	detail := indexKeyDetail(t, index, key, what, "A row "+what)
+	detail.cause = a
+	return sqlstate.Wrap(code, detail, "%s", message).With(detail.withoutKey, hint).On(t.QualifiedName(), "", index)
 }

@@ -120,15 +120,18 @@ func (s *keyStatement) matchSQL() string {
 // tableSQL returns the quoted name of the referencing table.
 func (s *keyStatement) tableSQL() string { return quotedTable(s.c.From) }
 
-// run runs sql with the keys as its parameters, in the transaction of the check.
+// run runs sql with the keys as its parameters, in the transaction of the check, as the owner of the referencing table.
 func (s *keyStatement) run(ctx context.Context, sql string) (*Result, error) {
 	f, session := s.f, s.f.st.Session
 	defer session.resumeStatement(session.suspendStatement())
+	f.caller = session.switchRole(s.c.From.Access.OwnerID())
+	defer session.switchContext(f.caller)
 	tx, seen := session.tx, session.seen
 	defer func() { session.tx, session.seen = tx, seen }()
 	session.tx, session.Streams = f.tx, false
 	session.seen.schema, session.seen.by, session.seen.at = f.schema, f.tx, f.tx.At()
 	one := &statement{Session: session, sql: sql, args: s.args, types: s.types, scan: &session.scan, foreign: f}
+	one.trusted = strings.HasPrefix(sql, "select") // like the checks that read without SQL
 	if err := one.scanText(); err != nil {
 		return nil, err
 	}

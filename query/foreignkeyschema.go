@@ -140,10 +140,10 @@ func (st *statement) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgqu
 	return list, nil
 }
 
-// deleteAllRows deletes all rows of a table in a block, without the checks and actions of foreign keys. If foreign keys
+// deleteAllRows deletes all rows of a table in a block, without triggers and the checks and actions of foreign keys. If foreign keys
 // involve the table, it makes concurrent transactions fail that refer to its rows or add others.
 func (st *statement) deleteAllRows(ctx context.Context, schema *catalog.Schema, t *catalog.Table) error {
-	one := &statement{Session: st.Session, sql: "delete from " + quotedTable(t), scan: st.scan, trusted: true}
+	one := &statement{Session: st.Session, sql: "delete from " + quotedTable(t), scan: st.scan, trusted: true, truncates: true}
 	if len(t.ForeignKeys) == 0 && len(schema.ReferencesTo(t.QualifiedName())) == 0 {
 		_, err := one.planAndRun(ctx, st.tx, st.began)
 		return err

@@ -29,24 +29,28 @@ func (st *statement) createFunctionIn(tx *txn.Tx, schema *catalog.Schema) error 
 	if err != nil {
 		return err
 	}
+	if err := st.applySetClauses(f, s.Options); err != nil {
+		return err
+	}
 	old := schema.Functions[f.Key()]
 	switch {
 	case old != nil && !s.Replace:
 		return sqlstate.New(sqlstate.DuplicateFunction, "function %q already exists with same argument types", f.Name)
+	case old != nil && st.requireFunctionOwner(old) != nil:
+		return st.requireFunctionOwner(old)
 	case old != nil && old.Procedure != f.Procedure:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot change routine kind").With(strconv.Quote(f.Name)+" is a "+old.Kind()+".", "")
 	case old != nil && forbiddenChange(old, f) != "":
 		return sqlstate.New(sqlstate.InvalidFunction, "cannot %s", forbiddenChange(old, f)).
 			With("", "Use DROP "+strings.ToUpper(f.Kind())+" "+f.Name+"("+f.Signature()+") first.")
-	case old != nil && !old.ComputesAs(f) && describeStoredCaller(schema, old) != "":
-		return sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
-			With(describeStoredCaller(schema, old)+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
 	case old != nil:
 		f.Access, f.Comment = old.Access, old.Comment
 	default:
-		f.Access = st.newAccess(schema, catalog.FunctionObject, f.SchemaName())
+		if f.Access = st.newAccess(schema, catalog.FunctionObject, f.SchemaName()); st.e.requireExecuteFormat(f.Access) != nil {
+			f.Access = catalog.OwnedBy(f.Access.OwnerID()) // as on the nodes of the old version
+		}
 	}
-	if schema, err = schema.PutFunction(tx, *f); err != nil {
+	if schema, err = st.putFunction(tx, schema, f); err != nil {
 		return err
 	}
 	return st.checkBody(schema, f)
@@ -78,7 +82,10 @@ func isRoutine(t pgquery.ObjectType) bool {
 // dropFunctions runs DROP FUNCTION.
 func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquery.DropStmt) error {
 	for _, n := range d.Objects {
-		f, err := st.findOwnedFunction(schema, d.RemoveType, n.GetObjectWithArgs())
+		f, err := st.findFunction(schema, d.RemoveType, n.GetObjectWithArgs())
+		if err == nil && !st.ownsNamespace(schema, f.SchemaName()) {
+			err = st.requireFunctionOwner(f)
+		}
 		if d.MissingOk && sqlstate.Of(err) == sqlstate.UndefinedFunction {
 			_, name := parse.QualifiedName(n.GetObjectWithArgs().Objname)
 			st.noticeSkipped("function %s() does not exist", name)
@@ -94,10 +101,23 @@ func (st *statement) dropFunctions(tx *txn.Tx, schema *catalog.Schema, d *pgquer
 	return nil
 }
 
-// findOwnedFunction finds a function or a procedure that a statement names as an object of some kind,
-// which must belong to the session's role.
+// findOwnedFunction is findFunction for a function that must belong to the session's role.
 func (st *statement) findOwnedFunction(schema *catalog.Schema, kind pgquery.ObjectType, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
+	f, err := st.findFunction(schema, kind, of)
+	if err != nil {
+		return nil, err
+	}
+	return f, st.requireFunctionOwner(f)
+}
+
+// findFunction finds a function or a procedure that a statement names as an object of some kind.
+func (st *statement) findFunction(schema *catalog.Schema, kind pgquery.ObjectType, of *pgquery.ObjectWithArgs) (*catalog.Function, error) {
 	namespace, name := parse.QualifiedName(of.Objname)
+	if a := st.cachedAuthority; a != nil && namespace != "" {
+		if err := a.requireUse(schema, namespace); err != nil {
+			return nil, err
+		}
+	}
 	list := schema.VisibleFunctions(namespace, name)
 	if !of.ArgsUnspecified {
 		var err error
@@ -124,9 +144,6 @@ func (st *statement) findOwnedFunction(schema *catalog.Schema, kind pgquery.Obje
 	case isOtherKind(list[0]):
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s(%s) is a %s", name, list[0].Signature(), list[0].Kind())
 	}
-	if a := st.cachedAuthority; a != nil && !a.owns(list[0].Access.OwnerID()) {
-		return nil, denied("must be owner of function %s", name)
-	}
 	return list[0], nil
 }
 
@@ -139,12 +156,12 @@ func (st *statement) changeFunctionOwnerIn(ctx context.Context, tx *txn.Tx, sche
 		return err
 	}
 	owner, err := st.newOwner(ctx, s.Newowner)
-	if err != nil {
-		return err
+	if err == nil && owner != f.Access.OwnerID() {
+		err = st.checkNewOwner(schema, owner, catalog.QualifiedName(f.Namespace, f.Name))
 	}
-	given := *f
-	given.Access = f.Access.WithOwner(owner)
-	_, err = schema.PutFunction(tx, given)
+	if err == nil {
+		_, err = schema.SetFunctionAccess(tx, f, f.Access.WithOwner(owner))
+	}
 	return err
 }
 
@@ -359,5 +376,5 @@ func functionsOf(schema *catalog.Schema, in []*catalog.Namespace) (list []*catal
 
 // functionObject returns a function as an object of privileges.
 func functionObject(f *catalog.Function) object {
-	return object{kind: catalog.FunctionObject, name: f.Name, access: f.Access}
+	return object{kind: catalog.FunctionObject, name: f.Name, access: f.Access, called: f.Kind()}
 }

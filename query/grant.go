@@ -178,8 +178,7 @@ func (g *grant) warnPartly(o object, none bool) {
 	g.notices = append(g.notices, sqlstate.New(code, what, verb, o.name))
 }
 
-// grantIn runs GRANT and REVOKE of privileges on tables, sequences and schemas. It passes those on functions, types and
-// languages to checkFixedPrivileges.
+// grantIn runs GRANT and REVOKE of privileges on the objects of a database.
 func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := st.node.GetGrantStmt()
 	st.notices = nil
@@ -203,8 +202,11 @@ func (st *statement) grantIn(ctx context.Context, tx *txn.Tx, schema *catalog.Sc
 		}
 		return nil
 	}
-	if k, ok := fixedPrivilegeKinds[s.Objtype]; ok {
-		return g.checkFixedPrivileges(schema, k)
+	if isRoutine(s.Objtype) {
+		return g.applyToFunctions(tx, schema)
+	}
+	if hasFixedPrivileges(s.Objtype) {
+		return g.checkFixedPrivileges(schema, catalog.TypeObject, s.Objects...)
 	}
 	tables, sequences, err := g.relations(schema)
 	if err != nil {

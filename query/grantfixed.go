@@ -13,53 +13,35 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// All roles may use all functions, types and languages, both built-in and user-defined. So GRANT on them has nothing
-// to do, as in PostgreSQL, and only a REVOKE from PUBLIC would have an effect, which is refused.
+// All roles may use all built-in functions, and all types and languages. So GRANT on them has nothing to do, as in PostgreSQL, and
+// only a REVOKE from PUBLIC would have an effect, which is refused.
 
-// fixedPrivilegeKinds are the kinds of objects whose privileges are fixed.
-var fixedPrivilegeKinds = map[pgquery.ObjectType]catalog.ObjectKind{
-	pgquery.ObjectType_OBJECT_FUNCTION: catalog.FunctionObject, pgquery.ObjectType_OBJECT_PROCEDURE: catalog.FunctionObject,
-	pgquery.ObjectType_OBJECT_ROUTINE: catalog.FunctionObject, pgquery.ObjectType_OBJECT_TYPE: catalog.TypeObject,
-	pgquery.ObjectType_OBJECT_DOMAIN: catalog.TypeObject, pgquery.ObjectType_OBJECT_LANGUAGE: catalog.TypeObject,
+// hasFixedPrivileges reports whether a kind of object is a type or a language.
+func hasFixedPrivileges(kind pgquery.ObjectType) bool {
+	return kind == pgquery.ObjectType_OBJECT_TYPE || kind == pgquery.ObjectType_OBJECT_DOMAIN || kind == pgquery.ObjectType_OBJECT_LANGUAGE
 }
 
-// checkFixedPrivileges runs GRANT and REVOKE on functions, types and languages. It checks that they exist, stores nothing,
+// checkFixedPrivileges runs GRANT and REVOKE on built-in functions, types and languages. It checks that they exist, stores nothing,
 // and refuses a REVOKE from PUBLIC.
-func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKind) error {
-	for _, n := range g.stmt.Objects {
-		name := ""
-		var err error
-		if g.stmt.Targtype == pgquery.GrantTargetType_ACL_TARGET_ALL_IN_SCHEMA {
-			if name = n.GetString_().GetSval(); !system.Exists(schema, name) {
-				err = sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", name)
-			} else if name != system.Catalog && !hasFunctionsIn(schema, name) {
-				continue
+func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKind, objects ...*pgquery.Node) (err error) {
+	for _, n := range objects {
+		name := n.GetString_().GetSval()
+		if g.stmt.Targtype != pgquery.GrantTargetType_ACL_TARGET_ALL_IN_SCHEMA {
+			if name, err = g.resolveFixedPrivilegeObject(schema, n); err != nil {
+				return err
 			}
-		} else {
-			name, err = g.resolveFixedPrivilegeObject(schema, n)
-		}
-		if err != nil {
-			return err
+		} else if name != system.Catalog {
+			continue
 		}
 		access, err := g.apply(object{kind: k, name: name})
 		if err != nil {
 			return err
 		}
 		if access.PrivilegesOf(k, nil) != k.All() {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of functions and types from PUBLIC is not supported")
+			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of built-in functions, types and languages from PUBLIC is not supported")
 		}
 	}
 	return nil
-}
-
-// hasFunctionsIn reports whether a namespace has a user-defined function.
-func hasFunctionsIn(schema *catalog.Schema, namespace string) bool {
-	for _, f := range schema.Functions {
-		if f.SchemaName() == namespace {
-			return true
-		}
-	}
-	return false
 }
 
 // resolveFixedPrivilegeObject returns the name of a function, a type or a language that the statement names, or an error if it
@@ -86,7 +68,10 @@ func (g *grant) resolveFixedPrivilegeObject(schema *catalog.Schema, n *pgquery.N
 		return name, err
 	}
 	f := n.GetObjectWithArgs()
-	_, name := parse.QualifiedName(f.Objname)
+	namespace, name := parse.QualifiedName(f.Objname)
+	if namespace != "" && namespace != system.Catalog {
+		return "", sqlstate.New(sqlstate.UndefinedFunction, "function %s.%s does not exist", namespace, name)
+	}
 	if f.ArgsUnspecified {
 		return name, system.CheckFunction(schema, name, nil)
 	}

@@ -37,6 +37,9 @@ func (st *statement) createIndex(ctx context.Context) error {
 			return nil
 		}
 		t, next, err := plan.BindIndex(schema.WithLocale(st.Locale()), st.sql, s)
+		if err == nil {
+			err = st.permitIndexBuild(ctx, tx, schema, t, next)
+		}
 		if err != nil {
 			return err
 		}
@@ -147,7 +150,7 @@ func addEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 				return err
 			}
 			if there && string(b) != string(e.Value) {
-				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).With("Key "+e.describe()+" is duplicated.", "").On(t.QualifiedName(), "", x.Name)
+				return errDuplicatedKey(t, x.Name, e.describe())
 			}
 		}
 		if err := tx.Put(e.Key, e.Entry.Value); err != nil {

@@ -256,7 +256,7 @@ func (s *Session) finishOutbox(ctx context.Context, err error) error {
 		err = s.flushOutbox(ctx)
 	}
 	s.discardOutbox()
-	return s.db.asSQL(err)
+	return s.asSQL(err)
 }
 
 // discardOutbox discards the pending LISTEN, UNLISTEN and NOTIFY of a transaction. If that leaves the session without

@@ -40,8 +40,8 @@ func (st *statement) setView(ctx context.Context, name string, v *catalog.View) 
 	return err
 }
 
-// refreshView truncates a materialized view and fills it from its query, in the open transaction. Others read the old
-// rows until that commits, with CONCURRENTLY and without.
+// refreshView truncates a materialized view and fills it from its query, as its owner, in the open transaction. Others read
+// the old rows until that commits, with CONCURRENTLY and without.
 func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s *pgquery.RefreshMatViewStmt) error {
 	st.notices = nil
 	t, err := plan.Relation(schema, st.sql, s.Relation)
@@ -71,8 +71,12 @@ func (st *statement) refreshView(ctx context.Context, schema *catalog.Schema, s 
 	}
 	st.ownSchema.schema = nil
 	if view.Unfilled = s.SkipData; !s.SkipData {
-		one := &statement{Session: st.Session, sql: "insert into " + quotedTable(t) + " " + view.Query, scan: st.scan}
-		if _, err := one.planAndRun(ctx, st.tx, st.began); err != nil {
+		one := &statement{Session: st.Session, sql: "insert into " + quotedTable(t) + " " + view.Query, scan: st.scan, refreshed: t}
+		err := st.runRestricted(t.Access.OwnerID(), func() error {
+			_, err := one.planAndRun(ctx, st.tx, st.began)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

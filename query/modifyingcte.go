@@ -172,6 +172,9 @@ func (st *statement) writeCTEChanges(ctx context.Context, tx *txn.Tx, own *plan.
 func (st *statement) applyCTEChanges(ctx context.Context, tx *txn.Tx, list []*cteChange) error {
 	for _, c := range list {
 		if err := st.e.applyChange(ctx, tx, c.of, c.rows, new(Result)); err != nil {
+			if c.of.Rows != nil { // of a WITH query, whose assigned columns the outer plan does not have
+				return st.discloseRow(err, c.of.Rows.Needs)
+			}
 			return err
 		}
 		if c.foreign == nil {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -12,13 +13,13 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// newAccess returns the owner and the default privileges of an object that the session creates. It returns nil if the
-// session has no role.
+// newAccess returns the owner and the default privileges of an object that the session creates. If the current role has just been
+// dropped, the owner is the role that has logged in: no owner would mean catalog.FirstRole, as whom a view or function would run.
 func (s *Session) newAccess(schema *catalog.Schema, k catalog.ObjectKind, namespace string) *catalog.Access {
-	if s.cachedAuthority == nil || s.cachedAuthority.role == nil { // a restore, for example
+	if s.cachedAuthority == nil { // a restore, for example
 		return nil
 	}
-	return schema.AccessFor(s.cachedAuthority.role.OID, k, namespace)
+	return schema.AccessFor(cmp.Or(s.cachedAuthority.id(), s.login, catalog.FirstRole), k, namespace)
 }
 
 // ownerToRole returns the role of ALTER TABLE, INDEX or SEQUENCE ... OWNER TO. It is nil for other statements.
@@ -161,9 +162,7 @@ func changeAccess(tx *txn.Tx, schema *catalog.Schema, change func(a *catalog.Acc
 	}
 	for _, f := range schema.Functions {
 		if next := change(f.Access); err == nil && next != f.Access {
-			given := *f
-			given.Access = next
-			schema, err = schema.PutFunction(tx, given)
+			schema, err = schema.SetFunctionAccess(tx, f, next)
 		}
 	}
 	for _, t := range schema.AllTypes() {

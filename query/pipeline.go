@@ -128,7 +128,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 	}()
 	if p := st.planWithoutTables(); p != nil {
 		r, err := st.runPlan(ctx, nil, p, time.Now())
-		return r, s.db.asSQL(err)
+		return r, s.asSQL(err)
 	}
 	if err := s.beginShared(ctx); err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func (s *Session) runInTransaction(ctx context.Context, st *statement) (*Result,
 		return st.runInOwnBlock(ctx)
 	}
 	if err != nil {
-		return nil, s.db.asSQL(err)
+		return nil, s.asSQL(err)
 	}
 	return r, nil
 }
@@ -203,7 +203,7 @@ func (st *statement) runInBlock(ctx context.Context) (*Result, error) {
 // user-defined functions or triggers.
 func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	p, err := st.plan(ctx, tx)
-	if err == nil && p.query.bound.Procedures && st.tx == nil && st.isExecuted() {
+	if err == nil && (p.query.bound.Procedures || p.actionsFire) && st.tx == nil && st.isExecuted() {
 		return nil, errNeedsBlock
 	}
 	if err == nil && p.query.bound.Changes && st.isExecuted() {
@@ -259,7 +259,8 @@ func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began
 		return all.explain(ctx, tx, p, now)
 	}
 	all.verify = st.now["verify"] == "on" && !st.nested
-	return all.executePlan(ctx, tx, p, now)
+	r, err = all.executePlan(ctx, tx, p, now)
+	return r, st.discloseRow(err, p.needs)
 }
 
 // asTimeoutError returns the error of statement_timeout if that has caused err, and otherwise err.

@@ -20,19 +20,20 @@ import (
 // A compiled statement is a cached plan. Any number of sessions can run it at the same time, also for
 // statements that only differ in lifted constants.
 type compiled struct {
-	schema     *catalog.Schema
-	statistics *catalog.AllStatistics // the statistics that the plan is based on
-	command    string
-	query      *plannedQuery            // returns the result rows, or the rows to change
-	change     *plan.Change             // nil for a query
-	update     *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
-	check      *plannedQuery            // see plan.Conflict.Check; may be nil
-	tables     []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
-	needs      []plan.RequiredPrivilege // privileges that the statement needs
-	readsViews bool                     // other roles need some of them: the owners of views
-	permitted  permitted
-	tableless  bool // it names no table and no user-defined type, and does not show the schema
-	references bool // the changed table has foreign keys, or others refer to it
+	schema      *catalog.Schema
+	statistics  *catalog.AllStatistics // the statistics that the plan is based on
+	command     string
+	query       *plannedQuery            // returns the result rows, or the rows to change
+	change      *plan.Change             // nil for a query
+	update      *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
+	check       *plannedQuery            // see plan.Conflict.Check; may be nil
+	tables      []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
+	needs       []plan.RequiredPrivilege // privileges that the statement needs
+	forOwners   bool                     // other roles need some of them: the owners of views and functions
+	permitted   permitted
+	tableless   bool // it names no table and no user-defined type, and does not show the schema
+	references  bool // the changed table has foreign keys, or others refer to it
+	actionsFire bool // the actions of these foreign keys may fire triggers
 	// The parameters of the plan are those of the statement, then lifted (constants that became
 	// parameters), then facts (such as current_user). fixed are the constants that are part of the
 	// plan.
@@ -321,6 +322,11 @@ func (s *Session) planCacheKey(st *statement) []byte {
 			key = append(key, byte(v.Kind()))
 		}
 	}
+	return append(append(s.appendPlanSettings(key), 0xff), st.scan.Text()...)
+}
+
+// appendPlanSettings appends the settings that affect planning to a key, except those that have their defaults.
+func (s *Session) appendPlanSettings(key []byte) []byte {
 	if j := s.now.joinOptions(); j != (plan.JoinOptions{}) {
 		key = append(key, 0xfe, byte(j.Strategy), map[bool]byte{true: 1}[j.Unsifted])
 	}
@@ -331,7 +337,7 @@ func (s *Session) planCacheKey(st *statement) []byte {
 	if path, set := s.now[searchPathSetting]; set { // or the plans of many paths would displace each other
 		key = append(append(append(key, 0xfb), path...), 0)
 	}
-	return append(append(key, 0xff), st.scan.Text()...)
+	return key
 }
 
 // planWithoutTables returns the plan of a statement that reads no table, and so needs no transaction.

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 
@@ -21,23 +22,21 @@ type permission struct {
 type permitted struct{ atomic.Pointer[permission] }
 
 // permit returns an error if the session's role lacks a privilege that a plan needs. It caches a success in the plan.
-// Trusted statements and the actions of foreign keys are not checked.
+// Trusted statements are not checked.
 func (st *statement) permit(ctx context.Context, c *compiled) error {
-	if st.trusted || st.foreign != nil { // an action of a foreign key, which its table's owner has allowed
+	if st.trusted {
 		return nil
 	}
 	a, err := st.authority(ctx)
-	if err != nil || a.super && !c.readsViews {
+	if err != nil || a.super && !c.forOwners {
 		return err
+	}
+	if st.refreshed != nil {
+		return a.requirePrivileges(c.schema, privilegesOfRefresh(st.refreshed, c.needs))
 	}
 	last := c.permitted.Load()
 	if last != nil && *last == (permission{a.source.roles, a.id(), a.owner}) {
 		return nil
-	}
-	for _, f := range c.facts {
-		if f.ReadsSecrets() {
-			return denied("permission denied for table %s", f.Relation())
-		}
 	}
 	if err := a.requirePrivileges(c.schema, c.needs); err != nil {
 		return err
@@ -46,32 +45,54 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 	return nil
 }
 
-// requirePrivileges returns an error if the role lacks a privilege that a statement needs. That includes USAGE on the
-// object's schema. For an object that a view reads, it checks the view's owner instead, except with security_invoker.
+// privilegesOfRefresh returns what REFRESH needs of the privileges of the INSERT that fills a materialized view.
+func privilegesOfRefresh(view *catalog.Table, needs []plan.RequiredPrivilege) (list []plan.RequiredPrivilege) {
+	for _, n := range needs {
+		if n.Table == nil || n.Table.QualifiedName() != view.QualifiedName() {
+			n.Stored = n.Stored || !n.Inlined
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// requirePrivileges returns an error if the role lacks a privilege that a statement needs. That includes USAGE on the schema of
+// an object that the statement names itself. Some privileges are needed by the owner of a view or function instead.
 func (a *authority) requirePrivileges(schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
 	for _, n := range needs {
-		var err error
 		by := a
-		if n.View != nil && !n.View.View.Invoker {
-			by = a.forRole(n.View.Access.OwnerID())
+		if owner := n.Owner(); owner != 0 {
+			by = a.forRole(owner)
 		}
 		if by.super {
 			continue
 		}
-		if n.Function != nil {
-			err = by.requireUse(schema, n.Function.SchemaName())
-		} else if n.Table == nil {
-			if err = by.requireUse(schema, n.Sequence.SchemaName()); err == nil {
-				err = by.require(sequenceObject(n.Sequence), n.May)
-			}
-		} else if err = by.requireUse(schema, n.Table.SchemaName()); err == nil && !by.hasTableOrColumnPrivileges(n) {
-			err = errNoPrivilege(tableObject(n.Table))
-		}
-		if err != nil {
+		if err := by.requirePrivilege(schema, n); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// requirePrivilege is requirePrivileges for one object, without regard to who needs it.
+func (a *authority) requirePrivilege(schema *catalog.Schema, n plan.RequiredPrivilege) (err error) {
+	var namespace string
+	switch {
+	case n.Function != nil: // a table has copies of the functions that it calls, whose privileges are old
+		namespace, err = n.Function.SchemaName(), a.require(functionObject(cmp.Or(schema.Functions[n.Function.Key()], n.Function)), n.May)
+	case n.Sequence != nil:
+		namespace, err = n.Sequence.SchemaName(), a.require(sequenceObject(n.Sequence), n.May)
+	case n.System != nil:
+		namespace, err = n.System.Schema, a.require(object{kind: catalog.TableObject, name: n.System.Name}, n.May)
+	default:
+		if namespace = n.Table.SchemaName(); !a.hasTableOrColumnPrivileges(n) {
+			err = errNoPrivilege(tableObject(n.Table))
+		}
+	}
+	if n.Stored || n.View != nil && !n.Inlined {
+		return err
+	}
+	return cmp.Or(a.requireUse(schema, namespace), err)
 }
 
 // hasTableOrColumnPrivileges reports whether the role has the privileges that a statement needs on a table, or those on the columns that it
@@ -111,4 +132,31 @@ func requiredOnColumns(t *catalog.Table, may catalog.Privileges, columns []int) 
 		n.Columns[place] = may
 	}
 	return n
+}
+
+// requirePrivileges returns an error if the session's role lacks one of some privileges.
+func (s *Session) requirePrivileges(ctx context.Context, schema *catalog.Schema, needs []plan.RequiredPrivilege) error {
+	a, err := s.authority(ctx)
+	if err != nil {
+		return err
+	}
+	return a.requirePrivileges(schema, needs)
+}
+
+// insertPrivilege returns what a COPY FROM needs on its table.
+func (c *Copy) insertPrivilege() plan.RequiredPrivilege {
+	return requiredOnColumns(c.table, catalog.MayInsert, c.into)
+}
+
+// permit returns an error if the session may not run a COPY FROM.
+func (c *Copy) permit(ctx context.Context, schema *catalog.Schema) error {
+	a, err := c.s.authority(ctx)
+	if err != nil || a.super && c.table.Dependencies == nil { // which could have a SECURITY DEFINER function
+		return err
+	}
+	calls, err := plan.CallsOfCopy(schema, c.table, c.into)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(a.requirePrivilege(schema, c.insertPrivilege()), a.requirePrivileges(schema, calls))
 }

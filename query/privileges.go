@@ -13,20 +13,7 @@ func (a *authority) privilegesOn(k catalog.ObjectKind, access *catalog.Access) c
 	if a.super {
 		return k.All()
 	}
-	p := access.PrivilegesOf(k, a.has)
-	if k == catalog.DatabaseObject {
-		return p
-	}
-	if k == catalog.SchemaObject && (a.has[catalog.ReadAllData] || a.has[catalog.WriteAllData]) {
-		return p | catalog.MayUse
-	}
-	if a.has[catalog.ReadAllData] {
-		p |= catalog.MaySelect & k.All()
-	}
-	if a.has[catalog.WriteAllData] {
-		p |= (catalog.MayInsert | catalog.MayUpdate | catalog.MayDelete) & k.All()
-	}
-	return p
+	return access.EffectivePrivileges(k, a.has)
 }
 
 // An object is something with an owner and privileges: a table, a column, a sequence, a function, a type, a schema or a

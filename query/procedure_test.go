@@ -42,17 +42,6 @@ func TestRowsOfFunctionsAreWithinMemoryLimit(t *testing.T) {
 	})
 }
 
-// All roles may call all functions, so a REVOKE that would forbid one must not succeed.
-func TestRevokeOfAllFunctionsIsRefused(t *testing.T) {
-	play(t, boot(t, 1, 1).engines[0].Session(), []step{
-		{"create schema empty", nil},
-		{"create function f() returns int language sql as 'select 1'", nil},
-		{"grant execute on all functions in schema public to public", nil},
-		{"revoke execute on all functions in schema empty from public", nil},
-		{"revoke execute on all functions in schema public from public", []string{"!0A000"}},
-	})
-}
-
 // EXPLAIN shows a function by its name. Its key in the catalog has zero bytes, at which clients cut a text off.
 func TestExplainNamesUserFunction(t *testing.T) {
 	s := boot(t, 1, 1).engines[0].Session()

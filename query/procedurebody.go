@@ -98,6 +98,12 @@ func (st *statement) checkBody(schema *catalog.Schema, of *catalog.Function) err
 	if err != nil || of.Language != "sql" || slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) {
 		return err
 	}
+	defer func(now settings) { st.now = now }(st.now)
+	for _, set := range of.Settings {
+		if set.Key() == searchPathSetting {
+			st.now = st.now.with(searchPathSetting, set.Value, true)
+		}
+	}
 	schema = st.underSearchPath(schema)
 	call, err := plan.CallOf(schema, of)
 	if err != nil {

@@ -35,7 +35,7 @@ type procedureCalls struct {
 	schema *catalog.Schema
 	rows   map[int64][]value.Value // that triggers have returned, by number, until their last column is read
 	last   int64
-	simple map[string]*compiled // plans of queries without tables, by text and types
+	simple map[string]*compiled // plans of queries without tables, by planKey
 	parsed map[*plpgsql.Expr]*embeddedSQL
 }
 
@@ -132,10 +132,12 @@ func (c *procedureCalls) runFunction(ctx context.Context, of *catalog.Function, 
 	if !slices.ContainsFunc(of.Args, catalog.Argument.IsPolymorphic) { // whose types decide which names are fields
 		f.parsed = c.parsed
 	}
-	if of.Language == "sql" {
-		return f.runSQLFunction(ctx, of, body.statements)
-	}
-	return f.runPLpgSQL(ctx, of)
+	return c.st.runInFunctionScope(ctx, of, func(ctx context.Context) error {
+		if of.Language == "sql" {
+			return f.runSQLFunction(ctx, of, body.statements)
+		}
+		return f.runPLpgSQL(ctx, of)
+	})
 }
 
 // A callHost runs the statements of functions and triggers within a statement.
@@ -174,7 +176,7 @@ func (c callHost) run(ctx context.Context, q *embeddedSQL, args []typedValue) (r
 	for _, a := range args {
 		one.args, one.types = append(one.args, a.v), append(one.types, a.t)
 	}
-	key := q.planKey(one.types)
+	key := q.planKey(s, one.types)
 	if p := c.simple[key]; p != nil {
 		r, err = one.runPlan(ctx, c.tx, p, c.began)
 	} else if err = one.scanText(); err == nil {
@@ -200,9 +202,15 @@ func (c callHost) runAtSnapshot(ctx context.Context, one *statement, key string)
 	return r, err
 }
 
-// planKey returns the key of the statement's plan for parameters of the given types.
-func (q *embeddedSQL) planKey(types []value.Type) string {
-	key := append(append([]byte(q.text), 0), q.variant...)
+// planKey returns the key of the statement's plan for parameters of the given types. It includes the current role, for which
+// the plan's names were resolved and its privileges checked.
+func (q *embeddedSQL) planKey(s *Session, types []value.Type) string {
+	key := append(make([]byte, 0, 256), q.text...)
+	key = binary.LittleEndian.AppendUint32(append(s.appendPlanSettings(append(key, 0)), 0xff), s.security.role)
+	for _, name := range []string{s.now[roleSetting], s.now[sessionSetting]} {
+		key = append(append(key, name...), 0)
+	}
+	key = append(key, q.variant...)
 	for _, t := range types {
 		key = append(key, 0, byte(t.Kind), byte(t.Element))
 		for _, n := range []uint32{system.TypeOID(t), uint32(t.Size), uint32(t.Scale)} {

@@ -183,8 +183,8 @@ func completeRow(t *catalog.Table, values []value.Value, fresh bool, id int64) e
 			values[i] = value.NewInt(value.Int8, id) // a duplicate is refused like any other
 		}
 		if c.NotNull && values[i].IsNull() {
-			return sqlstate.New(sqlstate.NotNullViolation, "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				With(failingRowDetail(t, values), "").On(t.QualifiedName(), c.Name, "")
+			return sqlstate.Wrap(sqlstate.NotNullViolation, failingRow(t, values), "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
+				On(t.QualifiedName(), c.Name, "")
 		}
 	}
 	return nil
@@ -325,16 +325,15 @@ func putEntries(ctx context.Context, s rowStore, t *catalog.Table, list []catalo
 
 // errUniqueViolation returns the error of a duplicate key. columns is the key as in (id)=(5), or empty if it is not known.
 func errUniqueViolation(t *catalog.Table, constraint, columns string) error {
-	detail := ""
-	if columns != "" {
-		detail = duplicateKeyDetail(columns)
-	}
-	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", constraint).
-		With(detail, "").On(t.QualifiedName(), "", constraint)
+	detail := indexKeyDetail(t, constraint, columns, "already exists.", "")
+	return sqlstate.Wrap(sqlstate.UniqueViolation, detail, "duplicate key value violates unique constraint %q", constraint).On(t.QualifiedName(), "", constraint)
 }
 
-// duplicateKeyDetail returns the detail of a unique violation. columns is the key as in (id)=(5).
-func duplicateKeyDetail(columns string) string { return "Key " + columns + " already exists." }
+// errDuplicatedKey is errUniqueViolation for the existing rows of a table that gets a unique index.
+func errDuplicatedKey(t *catalog.Table, index, columns string) error {
+	detail := indexKeyDetail(t, index, columns, "is duplicated.", "Duplicate keys exist.")
+	return sqlstate.Wrap(sqlstate.UniqueViolation, detail, "could not create unique index %q", index).On(t.QualifiedName(), "", index)
+}
 
 // removeRow deletes a row and its index entries, except those of inverted indexes: see deleteTokens. next is the new version of the
 // row, nil if there is none: keys that both versions have stay, also that of the row itself. The table and the rows include the

@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 	"errors"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -167,6 +166,9 @@ func (st *statement) createIndexInBlock(ctx context.Context, schema *catalog.Sch
 		return nil
 	}
 	t, x, err := plan.BindIndex(schema.WithLocale(st.Locale()), st.sql, s)
+	if err == nil {
+		err = st.permitIndexBuild(ctx, st.tx, schema, t, x)
+	}
 	if err != nil {
 		return err
 	}
@@ -225,12 +227,11 @@ func asDuplicatePrimaryKey(err error, to *catalog.Table) error {
 // asDuplicateRows rewords a unique violation as the error of existing rows that are duplicates for a new key. It
 // returns other errors unchanged.
 func asDuplicateRows(err error) error {
-	var known *sqlstate.Error
-	if !errors.As(err, &known) || known.Code != sqlstate.UniqueViolation {
+	known, detail := rowDetailOf(err)
+	if detail == nil || known.Code != sqlstate.UniqueViolation {
 		return err
 	}
-	return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", known.Constraint).
-		With(strings.Replace(known.Detail, "already exists", "is duplicated", 1), "").On(catalog.QualifiedName(known.Schema, known.Table), "", known.Constraint)
+	return errDuplicatedKey(detail.table, known.Constraint, detail.key)
 }
 
 // refuseInBlock returns an error for statements about whole databases, which cannot be rolled back.

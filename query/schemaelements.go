@@ -30,18 +30,13 @@ func (st *statement) createSchemaElements(ctx context.Context, name string, owne
 		y, _ := schemaElement(b)
 		return x - y
 	})
-	a, err := st.authority(ctx)
-	if err != nil {
-		return err
-	}
+	defer st.switchContext(st.switchRole(owner))
 	defer func(before settings) { st.now = before }(st.now)
 	path := `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 	if rest := strings.TrimSpace(st.Setting(searchPathSetting)); rest != "" {
 		path += ", " + rest
 	}
-	if st.now = st.now.with(searchPathSetting, path, true); owner != a.id() {
-		st.now = st.now.with(roleSetting, a.roles.NameOf(owner), true)
-	}
+	st.now = st.now.with(searchPathSetting, path, true)
 	for _, n := range list {
 		st.ownSchema.schema = nil
 		one := &statement{Session: st.Session, sql: st.sql, scan: st.scan, node: n}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -22,10 +23,17 @@ func (st *statement) permitChange(ctx context.Context, schema *catalog.Schema) e
 	if err != nil || a.super {
 		return err
 	}
-	if st.db.root.Load() == nil && a.role != nil && a.role.CreateDB { // the first table makes the database, which is the role's own
+	if a.role == nil { // a new object would have no owner
+		return denied("permission denied: the session's role was dropped, or may no longer be assumed")
+	}
+	if st.db.root.Load() == nil && a.role.CreateDB { // the first table makes the database, which is the role's own
 		return nil
 	}
-	return st.permitByKind(schemaPermit{a, schema, st.currentDatabase()})
+	p := schemaPermit{a, schema, st.currentDatabase()}
+	if err := st.permitByKind(p); err != nil {
+		return err
+	}
+	return p.useNamedSchemas(st.node)
 }
 
 // permitByKind applies the rule for the statement's kind.
@@ -38,10 +46,10 @@ func (st *statement) permitByKind(p schemaPermit) error {
 		return p.createTable(n.GetCreateStmt())
 	case n.GetCreateFunctionStmt() != nil:
 		return p.createFunction(n.GetCreateFunctionStmt())
-	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()):
+	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()), n.GetAlterFunctionStmt() != nil:
 		return nil // the statement checks the function
 	case n.GetCreateTrigStmt() != nil:
-		return p.requireRelationOwner(n.GetCreateTrigStmt().Relation)
+		return p.createTrigger(n.GetCreateTrigStmt())
 	case n.GetRefreshMatViewStmt() != nil:
 		return p.requireRelationOwner(n.GetRefreshMatViewStmt().Relation)
 	case n.GetViewStmt() != nil:
@@ -132,15 +140,9 @@ func (p schemaPermit) createRelation(r *pgquery.RangeVar) error {
 	return p.requireCreate(p.schema, namespace)
 }
 
-// createFunction requires CREATE on the function's schema, and for OR REPLACE the ownership of all functions with
-// its name.
+// createFunction requires CREATE on the function's schema. The statement checks the owner of a function that it replaces.
 func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
 	namespace, name := parse.QualifiedName(s.Funcname)
-	for _, f := range p.schema.FunctionsNamed(namespace, name) {
-		if s.Replace && !p.owns(f.Access.OwnerID()) {
-			return denied("must be owner of function %s", name)
-		}
-	}
 	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
@@ -206,10 +208,10 @@ func (p schemaPermit) foreignKey(c *pgquery.Constraint) error {
 	return p.requirePrivileges(p.schema, []plan.RequiredPrivilege{requiredOnColumns(t, catalog.MayReference, columns)})
 }
 
-// requireOnTable requires privileges on a table, if it exists.
+// requireOnTable requires privileges on a whole table, if it exists.
 func (p schemaPermit) requireOnTable(r *pgquery.RangeVar, all catalog.Privileges) error {
 	if t := p.schema.Tables[relationName(p.schema, r)]; t != nil {
-		return p.requirePrivileges(p.schema, []plan.RequiredPrivilege{{Table: t, May: all}})
+		return cmp.Or(p.requireUse(p.schema, t.SchemaName()), p.require(tableObject(t), all))
 	}
 	return nil
 }

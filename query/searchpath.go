@@ -2,7 +2,6 @@ package query
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -30,7 +29,7 @@ func (s *Session) underSearchPath(schema *catalog.Schema) *catalog.Schema {
 		text = settingsByName[searchPathSetting].first
 	}
 	a := s.knownAuthority()
-	listed, _ := splitNames(text) // the setting was checked
+	listed, _ := catalog.SplitNames(text) // the setting was checked
 	path, creates := []string(nil), ""
 	for _, name := range listed {
 		switch {
@@ -67,46 +66,4 @@ func (s *Session) latestSchema() *catalog.Schema {
 		schema = s.db.none
 	}
 	return s.underSearchPath(schema)
-}
-
-// splitNames splits a list of names, of which some can be quoted, like PostgreSQL's SplitIdentifierString. It returns false for
-// anything else.
-func splitNames(text string) (list []string, ok bool) {
-	for text = strings.TrimSpace(text); text != ""; {
-		name, rest := "", ""
-		if quoted, is := strings.CutPrefix(text, `"`); is {
-			for {
-				part, behind, closed := strings.Cut(quoted, `"`)
-				if !closed {
-					return nil, false
-				}
-				name += part
-				if quoted, is = strings.CutPrefix(behind, `"`); !is {
-					rest = strings.TrimSpace(behind)
-					break
-				}
-				name += `"`
-			}
-		} else {
-			end := strings.IndexAny(text, ", \t\r\n")
-			if end < 0 {
-				end = len(text)
-			}
-			name, rest = strings.ToLower(text[:end]), strings.TrimSpace(text[end:])
-			if name == "" {
-				return nil, false
-			}
-		}
-		list = append(list, name)
-		if rest == "" {
-			break
-		}
-		if text, ok = strings.CutPrefix(rest, ","); !ok {
-			return nil, false
-		}
-		if text = strings.TrimSpace(text); text == "" {
-			return nil, false
-		}
-	}
-	return list, true
 }

@@ -169,12 +169,15 @@ type Session struct {
 	numbers      map[int64]int64
 	lastSequence int64
 
-	// login is the OID of the role that has logged in, 0 for a user without one. cachedAuthority has the session's
-	// privileges. ownRoles are the roles as the block has changed them, nil if it has not.
-	login           uint32
-	activity        *activity // nil if Connect has not made the session
-	cachedAuthority *authority
-	ownRoles        *catalog.Roles
+	// login is the OID of the role that has logged in, 0 for a user without one. sessionAuthority has the privileges of the
+	// client's statements, and cachedAuthority those in the security context. ownRoles are the roles as the block has changed
+	// them, nil if it has not.
+	login            uint32
+	activity         *activity // nil if Connect has not made the session
+	security         securityContext
+	sessionAuthority *authority
+	cachedAuthority  *authority
+	ownRoles         *catalog.Roles
 
 	watched  *staleReads          // the running function reports its reads to this; may be nil
 	nested   bool                 // the running statement is inside another one: see suspendStatement
@@ -263,5 +266,5 @@ func (s *Session) fail(err error) error {
 		return nil
 	}
 	s.failed = s.tx != nil
-	return s.db.asSQL(err)
+	return s.asSQL(err)
 }

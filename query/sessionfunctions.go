@@ -34,7 +34,7 @@ func (s *Session) callSession(ctx context.Context, f *function.Scalar, args [][]
 			for n < len(next) && next[n][0] == next[0][0] {
 				n++
 			}
-			numbers, err := s.nextval(ctx, next[0][0].Int(), n)
+			numbers, err := s.nextval(ctx, next[0][0].Int(), n, f == function.NextIdentity)
 			if err != nil {
 				return nil, err
 			}
@@ -87,13 +87,14 @@ func sleep(ctx context.Context, seconds float64) (value.Value, error) {
 	}
 }
 
-// nextval returns the next n numbers of a sequence, and remembers the last for currval.
-func (s *Session) nextval(ctx context.Context, oid int64, n int) ([]int64, error) {
+// nextval returns the next n numbers of a sequence, and remembers the last for currval. The numbers for an identity column
+// need no privilege.
+func (s *Session) nextval(ctx context.Context, oid int64, n int, identity bool) ([]int64, error) {
 	q, err := s.sequenceByOID(oid)
 	if err == nil && s.isReadOnly() {
 		err = sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute nextval() in a read-only transaction")
 	}
-	if err == nil {
+	if err == nil && !identity {
 		err = s.permitSequence(ctx, q, catalog.MayUse|catalog.MayUpdate)
 	}
 	if err != nil {
@@ -152,15 +153,11 @@ func (s *Session) sequenceByOID(oid int64) (*catalog.Sequence, error) {
 // sequence needs the privilege itself.
 var sequencePrivileges = map[string]catalog.Privileges{function.Currval: catalog.MayUse | catalog.MaySelect, function.Setval: catalog.MayUpdate}
 
-// permitSequence returns an error unless the session has one of some privileges on a sequence. For the sequence
-// of an identity column the right to insert rows is enough.
+// permitSequence returns an error unless the session has one of some privileges on a sequence.
 func (s *Session) permitSequence(ctx context.Context, q *catalog.Sequence, one catalog.Privileges) error {
 	a, err := s.authority(ctx)
 	if err != nil || a.super {
 		return err
-	}
-	if t, i := s.latestSchema().OwnerOf(q); t != nil && t.Columns[i].Identity != "" && one&catalog.MayUse != 0 && a.privilegesOn(catalog.TableObject, t.Access)&catalog.MayInsert != 0 {
-		return nil
 	}
 	return a.requireAny(sequenceObject(q), one)
 }

@@ -151,7 +151,7 @@ func (s *Session) factValues(facts []system.Fact) []value.Value {
 
 // currentSchemas returns the schemas of search_path that exist, without those that are always searched.
 func (s *Session) currentSchemas() (list []value.Value) {
-	named, _ := splitNames(s.Setting(searchPathSetting)) // the setting was checked
+	named, _ := catalog.SplitNames(s.Setting(searchPathSetting)) // the setting was checked
 	for _, name := range s.latestSchema().SearchPath() {
 		implicit := name == system.Catalog || catalog.IsTemporary(name)
 		if !implicit || slices.Contains(named, name) {
@@ -174,6 +174,9 @@ func (s *Session) channelsFact() value.Value {
 func (s *Session) settingValueRows() (rows [][]value.Value) {
 	for _, k := range settingsInOrder {
 		rows = append(rows, []value.Value{value.NewText(k.name), value.NewText(s.Setting(k.name))})
+	}
+	for _, name := range []string{roleSetting, sessionSetting} {
+		rows = append(rows, []value.Value{value.NewText(name), value.NewText(s.Setting(name))})
 	}
 	for name, text := range s.now {
 		if _, ok := settingsByName[name]; !ok {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/plan"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -168,7 +169,7 @@ var isolation = oneOf("serializable", "repeatable read", "read committed", "read
 
 // checkSearchPath accepts a list of schemas, which need not exist.
 func checkSearchPath(text string) (string, bool) {
-	_, ok := splitNames(text)
+	_, ok := catalog.SplitNames(text)
 	return text, ok
 }
 

@@ -194,16 +194,21 @@ func assignedSetting(set *pgquery.VariableSetStmt) (name, text string, err error
 	if name = strings.ToLower(set.Name); name == "" {
 		return "", "", nil
 	}
+	text, err = checkSetting(name, assignedText(name, set.Args), set.Kind == pgquery.VariableSetKind_VAR_SET_VALUE)
+	return name, text, err
+}
+
+// assignedText returns the values that SET assigns to a setting as one text.
+func assignedText(name string, args []*pgquery.Node) string {
 	var list []string
-	for _, a := range set.Args {
+	for _, a := range args {
 		word := setValueText(a)
 		if name == searchPathSetting {
 			word = function.QuoteName(word)
 		}
 		list = append(list, word)
 	}
-	text, err = checkSetting(name, strings.Join(list, ", "), set.Kind == pgquery.VariableSetKind_VAR_SET_VALUE)
-	return name, text, err
+	return strings.Join(list, ", ")
 }
 
 // changeSetting changes a setting, or resets it if set is false. An empty name resets all but role and
@@ -239,6 +244,9 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 	}
 	name, here := strings.ToLower(args[0].Text()), !args[1].IsNull()
 	text, err := checkSetting(name, args[1].Text(), here)
+	if err == nil {
+		err = s.refuseRoleChange(name)
+	}
 	if err == nil && isRoleSetting(name) && here {
 		err = s.checkRoleSetting(ctx, name, text)
 	}

@@ -63,8 +63,10 @@ type statement struct {
 
 	fired []changedRow // rows of ON CONFLICT for the triggers after it
 
-	trusted  bool // it is a part of another statement, whose privileges were checked
-	embedded bool // a procedure runs it, and reads its rows
+	trusted   bool           // it is a part of another statement, whose privileges were checked
+	truncates bool           // it deletes rows for TRUNCATE, and so fires no triggers
+	embedded  bool           // a procedure runs it, and reads its rows
+	refreshed *catalog.Table // the materialized view that it fills from the stored query; nil for other statements
 
 	notices []*sqlstate.Error // notices of the last try of a schema change
 }

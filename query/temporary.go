@@ -266,5 +266,5 @@ func (st *statement) runInOwnBlock(ctx context.Context) (r *Result, err error) {
 		r, err = st.runInBlock(ctx)
 		return err
 	})
-	return r, st.db.asSQL(err)
+	return r, st.asSQL(err)
 }

@@ -56,9 +56,10 @@ func (s *Session) transactionStatement(ctx context.Context, t *pgquery.Transacti
 				s.keepHeldCursors()
 			}
 		}
+		err = s.asSQL(err) // before SET LOCAL ROLE ends
 		s.endTransaction(ctx)
 		if err != nil {
-			return nil, s.db.asSQL(err)
+			return nil, err
 		}
 		return &Result{Command: command}, s.chain(ctx, t)
 	case pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK:
@@ -91,11 +92,11 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 		return err
 	}
 	if err := s.e.ensureShards(ctx); err != nil {
-		return s.db.asSQL(err)
+		return s.asSQL(err)
 	}
 	tx, err := s.e.c.Begin(ctx, o)
 	if err != nil {
-		return s.db.asSQL(err)
+		return s.asSQL(err)
 	}
 	s.tx, s.began, s.before = tx, time.Now(), s.kept
 	s.asked, s.isolation, s.readOnly, s.ownSchema = options, isolation, o.ReadOnly, nil

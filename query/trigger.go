@@ -79,6 +79,9 @@ func (c *procedureCalls) firedColumn(row int64, column int) value.Value {
 // runTrigger runs a trigger's function if its WHEN condition holds, and returns the row to continue with. Only a BEFORE row
 // trigger can change that row, or return nil to suppress it.
 func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *catalog.Trigger, e catalog.Event, row changedRow) ([]value.Value, error) {
+	if c.st.truncates {
+		return row.before, nil
+	}
 	of := c.schema.Functions[g.Function]
 	if of == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "the function of trigger %q does not exist", g.Name)
@@ -98,7 +101,7 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 		same = row.before
 	}
 	if g.Condition != "" {
-		if is, err := f.evalCondition(ctx, c.triggerCondition(g, body)); err != nil || !is {
+		if is, err := f.evalStoredCondition(ctx, c.triggerCondition(g, body)); err != nil || !is {
 			return same, err
 		}
 	}
@@ -107,7 +110,11 @@ func (c *procedureCalls) runTrigger(ctx context.Context, t *catalog.Table, g *ca
 		next = withVisibleColumns(t, same, returned)
 		return nil
 	}
-	j, err := f.runBody(ctx)
+	var j jump
+	err = c.st.runInFunctionScope(ctx, of, func(ctx context.Context) (err error) {
+		j, err = f.runBody(ctx)
+		return err
+	})
 	switch {
 	case err != nil:
 		return nil, err
@@ -125,6 +132,19 @@ func (c *procedureCalls) triggerCondition(g *catalog.Trigger, body *functionBody
 		return &plpgsql.Expr{SQL: "select " + g.Condition, Scope: body.Scope}
 	}).(*plpgsql.Expr)
 	return e
+}
+
+// evalStoredCondition evaluates a WHEN clause, whose names were resolved when its trigger was created.
+func (f *frame) evalStoredCondition(ctx context.Context, e *plpgsql.Expr) (bool, error) {
+	if f.parsed[e] == nil {
+		q, err := f.prepare(e, asWritten)
+		if err != nil {
+			return false, err
+		}
+		plan.MarkStored(q.node)
+		q.variant += "\x00stored"
+	}
+	return f.evalCondition(ctx, e)
 }
 
 // withVisibleColumns returns a copy of a table's row in which the columns that are not hidden have the given values. It returns nil
@@ -220,8 +240,11 @@ func (st *statement) fireForStatement(ctx context.Context, tx *txn.Tx, t *catalo
 }
 
 // fireAfter runs the AFTER triggers of a change: for each row, and then for the statement. each iterates over the
-// changed rows.
+// changed rows. Those of a foreign key's action run as the role of the statement that has caused it, as in PostgreSQL 15.
 func (st *statement) fireAfter(ctx context.Context, tx *txn.Tx, of *plan.Change, began time.Time, each func(visit func(r changedRow) error) error) error {
+	if st.foreign != nil {
+		defer st.switchContext(st.switchContext(st.foreign.caller))
+	}
 	t := of.Table
 	if slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return !g.Before && g.EachRow && !g.Disabled }) {
 		c, err := st.newProcedureCalls(ctx, tx, began)

@@ -14,7 +14,9 @@ import (
 func TestRestoreRoles(t *testing.T) {
 	e := boot(t, 1, 1)[0]
 	ask(t, e, "create role ann", "create role bob", "create role carl", "create table t (id int primary key)", "create table u (id int primary key)",
-		"grant select on t to bob, carl", "alter table t owner to ann", "alter table u owner to carl")
+		"grant select on t to bob, carl", "alter table t owner to ann", "alter table u owner to carl",
+		"create function f() returns text language sql security definer set search_path = '' as 'select current_user::text'", "alter function f owner to ann",
+		"revoke execute on function f from public", "grant execute on function f to bob")
 	dir := t.TempDir()
 	_, err := backup.Create(t.Context(), e, dir, backup.CreateOptions{})
 	require.NoError(t, err)
@@ -33,6 +35,7 @@ func TestRestoreRoles(t *testing.T) {
 	_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
 	require.NoError(t, err)
 	require.Equal(t, want, ask(t, other, access))
+	require.Equal(t, `ann|{"search_path=\"\""}|{ann=X/ann,bob=X/ann}`, ask(t, other, "select f(), proconfig, proacl from pg_proc where proname = 'f'"))
 
 	s := bootFormat(t, 1, 1, 1)[0].Session()
 	defer s.Close(t.Context())

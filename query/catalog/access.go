@@ -174,6 +174,21 @@ func (a *Access) PrivilegesOf(k ObjectKind, roles map[uint32]bool) (p Privileges
 	return p
 }
 
+// EffectivePrivileges is PrivilegesOf with the privileges that the roles ReadAllData and WriteAllData have on all objects.
+func (a *Access) EffectivePrivileges(k ObjectKind, roles map[uint32]bool) Privileges {
+	p := a.PrivilegesOf(k, roles)
+	if k == SchemaObject && (roles[ReadAllData] || roles[WriteAllData]) {
+		return p | MayUse
+	}
+	if roles[ReadAllData] {
+		p |= MaySelect & k.All()
+	}
+	if roles[WriteAllData] {
+		p |= (MayInsert | MayUpdate | MayDelete) & k.All()
+	}
+	return p
+}
+
 // Options returns the privileges that a role may grant to others. The owner may grant all.
 func (a *Access) Options(k ObjectKind, roles map[uint32]bool) (p Privileges) {
 	if roles[a.OwnerID()] {

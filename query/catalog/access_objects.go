@@ -27,6 +27,14 @@ func (s *Schema) SetSequenceAccess(tx *txn.Tx, q *Sequence, a *Access) (next *Sc
 	return next, next.putSequence(tx, &c)
 }
 
+// SetFunctionAccess is SetTableAccess for a function.
+func (s *Schema) SetFunctionAccess(tx *txn.Tx, f *Function, a *Access) (next *Schema, err error) {
+	next = s.nextVersion()
+	c := *f
+	c.Access = a
+	return next, next.putFunction(tx, &c)
+}
+
 // SetNamespaceAccess is SetTableAccess for a namespace.
 func (s *Schema) SetNamespaceAccess(tx *txn.Tx, n *Namespace, a *Access) (next *Schema, err error) {
 	next = s.nextVersion()

@@ -38,6 +38,38 @@ type Function struct {
 	Volatility string
 	Access     *Access `json:",omitempty"`
 	Comment    string  `json:",omitempty"`
+	// SecurityDefiner says that it runs as its owner, and Settings are its SET clauses in order. Both need FormatFunctionOptions.
+	SecurityDefiner bool              `json:",omitempty"`
+	Settings        []FunctionSetting `json:",omitempty"`
+	// Enforced says that the grants in Access count. 0.2.0 stored those of ALTER DEFAULT PRIVILEGES but ignored them, and did not store
+	// a later GRANT. Enforcing them would lock the grantees out.
+	Enforced bool `json:",omitempty"`
+}
+
+// FormatFunctionOptions is the cluster format from which all nodes apply SECURITY DEFINER and SET, and check EXECUTE.
+const FormatFunctionOptions = 3
+
+// A FunctionSetting is a SET clause of a function.
+type FunctionSetting struct {
+	Name  string // as SHOW writes it
+	Value string
+}
+
+// Key returns the name of the setting in lower case.
+func (s FunctionSetting) Key() string { return strings.ToLower(s.Name) }
+
+// ownPath returns the schemas of the function's SET search_path. ok is false if it has none.
+func (f *Function) ownPath() (names []string, ok bool) {
+	if i := slices.IndexFunc(f.Settings, func(s FunctionSetting) bool { return s.Name == "search_path" }); i >= 0 {
+		return SplitNames(f.Settings[i].Value)
+	}
+	return nil, false
+}
+
+// SetsOnlyPath reports whether the function has no SET clause, or only one of a search path that is the same for all roles.
+func (f *Function) SetsOnlyPath() bool {
+	names, ok := f.ownPath()
+	return len(f.Settings) == 0 || len(f.Settings) == 1 && ok && !slices.Contains(names, "$user")
 }
 
 // The pseudo-types of results, besides the polymorphic ones.
@@ -87,9 +119,24 @@ func (f *Function) ComputesAs(o *Function) bool {
 		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool { return a.Name == b.Name && a.Default == b.Default })
 }
 
+// ResolvesAlike reports whether the names in the bodies of two versions of a function, under their own InlinePath, can mean the same
+// types and functions.
+func (s *Schema) ResolvesAlike(old, f *Function) bool {
+	var found [2]Dependencies
+	for i, of := range []*Function{old, f} {
+		c := collector{schema: s}
+		c.addFunction(of)
+		found[i] = Dependencies{c.Types, slices.DeleteFunc(c.Functions, func(o *Function) bool { return o.Key() == f.Key() })}
+	}
+	return slices.Equal(found[0].Types, found[1].Types) && slices.Equal(found[0].Functions, found[1].Functions)
+}
+
 // InlinePath returns the search path of the function's body where a constraint, an index or a generated column calls it. Their results
 // must not depend on the session.
 func (f *Function) InlinePath() []string {
+	if names, ok := f.ownPath(); ok {
+		return append([]string{systemCatalog}, slices.DeleteFunc(names, func(n string) bool { return n == "" || n == systemCatalog || n == OwnTemporary })...)
+	}
 	return slices.Compact([]string{systemCatalog, f.SchemaName(), PublicNamespace})
 }
 
@@ -100,6 +147,9 @@ func parseFunction(r *txn.Row) (*Function, error) {
 	f := new(Function)
 	if err := json.Unmarshal(r.Value, f); err != nil {
 		return nil, fmt.Errorf("catalog: function at %q: %w", r.Key, err)
+	}
+	if !f.Enforced {
+		f.Access = OwnedBy(f.Access.OwnerID())
 	}
 	return f, nil
 }
@@ -164,6 +214,7 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 
 // putFunction stores a function and the schema's version, and adds the function to s, which must be a new version.
 func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
+	f.Enforced = f.Access.Granted()
 	b, err := json.Marshal(f)
 	if err != nil {
 		return err

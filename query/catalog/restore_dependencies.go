@@ -91,10 +91,11 @@ func (list typeChanges) valueType(v value.Type) value.Type {
 	return v
 }
 
-// function returns a copy of a function with its types converted, and without its Access.
+// function returns a copy of a function with its types converted, and without its Access. It must not run as its new owner, a superuser.
 func (list typeChanges) function(old *Function) Function {
 	f := *old
 	f.Access, f.Args, f.Result = nil, slices.Clone(f.Args), list.valueType(f.Result)
+	f.SecurityDefiner = false
 	for i := range f.Args {
 		f.Args[i].Type = list.valueType(f.Args[i].Type)
 	}

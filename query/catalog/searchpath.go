@@ -105,3 +105,45 @@ func (s *Schema) Lookup(namespace, name string) (qualified string) {
 	}
 	return QualifiedName(systemCatalog, name)
 }
+
+// SplitNames splits a list of names, of which some can be quoted, like PostgreSQL's SplitIdentifierString. It returns false for
+// anything else.
+func SplitNames(text string) (list []string, ok bool) {
+	for text = strings.TrimSpace(text); text != ""; {
+		name, rest := "", ""
+		if quoted, is := strings.CutPrefix(text, `"`); is {
+			for {
+				part, behind, closed := strings.Cut(quoted, `"`)
+				if !closed {
+					return nil, false
+				}
+				name += part
+				if quoted, is = strings.CutPrefix(behind, `"`); !is {
+					rest = strings.TrimSpace(behind)
+					break
+				}
+				name += `"`
+			}
+		} else {
+			end := strings.IndexAny(text, ", \t\r\n")
+			if end < 0 {
+				end = len(text)
+			}
+			name, rest = strings.ToLower(text[:end]), strings.TrimSpace(text[end:])
+			if name == "" {
+				return nil, false
+			}
+		}
+		list = append(list, name)
+		if rest == "" {
+			break
+		}
+		if text, ok = strings.CutPrefix(rest, ","); !ok {
+			return nil, false
+		}
+		if text = strings.TrimSpace(text); text == "" {
+			return nil, false
+		}
+	}
+	return list, true
+}

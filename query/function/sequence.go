@@ -30,3 +30,6 @@ func TakesClass(name string) bool {
 	}
 	return false
 }
+
+// NextIdentity is nextval as the default of an identity column calls it, which needs no privilege on the sequence.
+var NextIdentity = &Scalar{Name: Nextval, Args: kind{value.Int8}, Result: value.Int8, Volatile: true, Session: true}

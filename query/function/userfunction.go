@@ -29,6 +29,8 @@ type UserCall struct {
 	Packed bool
 	// Rows says that the plan reads the result as a set of rows.
 	Rows bool
+	// Stable says that the function is declared STABLE or IMMUTABLE, so that a call whose result is not used can be left out.
+	Stable bool
 }
 
 // Returned returns the types of the columns that the plan reads.

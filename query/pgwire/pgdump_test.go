@@ -23,6 +23,9 @@ func TestDumpIsRestored(t *testing.T) {
 	shop, err := os.ReadFile(filepath.Join("..", "..", "testdata", "programs", "shop.sql"))
 	require.NoError(t, err)
 	run(string(shop), "psql", "-Xq", "-v", "ON_ERROR_STOP=1")
+	run(`create role keeper; create role client;
+		create function guarded() returns text language sql security definer set search_path = '', "A b" set timezone = 'Asia/Tokyo' as 'select current_user::text';
+		alter function guarded owner to keeper; revoke execute on function guarded from public; grant execute on function guarded to client;`, "psql", "-Xq", "-v", "ON_ERROR_STOP=1")
 	dump := func(database string) string {
 		lines := strings.Split(run("", "pg_dump", database), "\n")
 		for i, line := range lines {
@@ -34,6 +37,9 @@ func TestDumpIsRestored(t *testing.T) {
 	}
 	first := dump("shop")
 	for _, part := range []string{"FOREIGN KEY (a) REFERENCES public.a(id) ON DELETE CASCADE", "setval('public.s', 10, true)", "COMMENT ON TABLE public.a", "WHERE (a > 1)", "NOT VALID", "2\t2\t2021"} {
+		require.Contains(t, first, part)
+	}
+	for _, part := range []string{"SECURITY DEFINER", "SET search_path TO '', 'A b'", "REVOKE ALL ON FUNCTION public.guarded() FROM PUBLIC", "ON FUNCTION public.guarded() TO client"} {
 		require.Contains(t, first, part)
 	}
 	require.NotContains(t, first, "SCHEMA public") // which each database has

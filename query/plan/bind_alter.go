@@ -384,6 +384,6 @@ func BindDefault(schema *catalog.Schema, c *catalog.Column) (*Query, error) {
 	id := b.newID()
 	return &Query{
 		Rel:     &Project{Input: &Values{Rows: [][]*Expr{{}}}, Columns: []Computed{{id, e}}},
-		Columns: []Output{{Name: c.Name, ID: id, Type: c.Type}}, Last: b.last, Params: b.params, Facts: b.facts,
+		Columns: []Output{{Name: c.Name, ID: id, Type: c.Type}}, Last: b.last, Params: b.params, Facts: b.facts, Needs: b.needs,
 	}, nil
 }

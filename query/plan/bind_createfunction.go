@@ -208,24 +208,41 @@ func (b *binder) resultType(n *pgquery.TypeName) (catalog.Argument, error) {
 	return b.parameterType(n)
 }
 
-// applyFunctionOptions sets the language, body, volatility and strictness of f from the options of CREATE FUNCTION, and
-// checks them.
-func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
-	given := map[string]bool{}
+// BindAlterFunction returns a copy of f with the options of ALTER FUNCTION, except SET and RESET.
+func BindAlterFunction(sql string, f *catalog.Function, actions []*pgquery.Node) (*catalog.Function, error) {
+	next := *f
+	_, err := (&binder{sql: sql}).applyEachOption(&next, actions)
+	return &next, err
+}
+
+// applyEachOption applies options to f, and returns their names. It leaves SET and RESET to the session, which knows the settings.
+func (b *binder) applyEachOption(f *catalog.Function, list []*pgquery.Node) (given map[string]bool, err error) {
+	given = map[string]bool{}
 	for _, n := range list {
 		d := n.GetDefElem()
 		switch {
+		case d.Defname == "set":
+			continue
 		case given[d.Defname]:
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(b.positionOf(d.Location))
-		case f.Procedure && !slices.Contains([]string{"language", "as", "security", "set"}, d.Defname):
-			return errInvalidFunction("invalid attribute in procedure definition")
+			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(b.positionOf(d.Location))
+		case f.Procedure && !slices.Contains([]string{"language", "as", "security"}, d.Defname):
+			return nil, errInvalidFunction("invalid attribute in procedure definition")
 		case d.Defname == "rows" && !f.Set:
-			return sqlstate.New(sqlstate.InvalidParameterValue, "ROWS is not applicable when function does not return a set")
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "ROWS is not applicable when function does not return a set")
 		}
 		if err := applyFunctionOption(f, d); err != nil {
-			return err
+			return nil, err
 		}
 		given[d.Defname] = true
+	}
+	return given, nil
+}
+
+// applyFunctionOptions applies the options of CREATE FUNCTION to f, and checks them.
+func (b *binder) applyFunctionOptions(f *catalog.Function, list []*pgquery.Node) error {
+	given, err := b.applyEachOption(f, list)
+	if err != nil {
+		return err
 	}
 	switch {
 	case f.Language == "":
@@ -256,9 +273,7 @@ func applyFunctionOption(f *catalog.Function, d *pgquery.DefElem) error {
 	case "strict":
 		f.Strict = d.Arg.GetBoolean().GetBoolval()
 	case "security":
-		if d.Arg.GetBoolean().GetBoolval() {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "SECURITY DEFINER is not supported")
-		}
+		f.SecurityDefiner = d.Arg.GetBoolean().GetBoolval()
 	case "parallel", "cost", "leakproof", "support", "rows": // for PostgreSQL's planner
 	default:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s of CREATE FUNCTION is not supported", strings.ToUpper(d.Defname))

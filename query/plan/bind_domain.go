@@ -56,7 +56,7 @@ func (b *binder) checkDomain(e *Expr, t *catalog.Type) (*Expr, error) {
 			}
 			require(substitute(condition, map[ID]*Expr{id: e}), value.NewText(c.Name))
 		}
-		b.last = inner.last
+		b.last, b.needs = inner.last, append(b.needs, inner.needs...)
 		return checked, nil
 	})
 }

@@ -92,7 +92,7 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*Expr) (*Exp
 	if err != nil {
 		return nil, nil, err
 	}
-	b.last = inner.last
+	b.last, b.needs = inner.last, append(b.needs, inner.needs...)
 	by := map[ID]*Expr{}
 	for i, v := range row {
 		by[s.sources[0].columns[i].id] = v
@@ -108,12 +108,15 @@ func (b *binder) completeRow(t *catalog.Table, row []*Expr, changed func(column 
 	for i, c := range t.Columns {
 		isNew := changed(i)
 		if c.Generated != "" {
+			needs := b.needs
 			e, reads, err := b.generatedValue(t, i, row)
 			if err != nil {
 				return nil, err
 			}
 			if isNew = isNew || slices.ContainsFunc(reads, changed); isNew {
 				out[i] = e
+			} else {
+				b.needs = needs // its functions are not called
 			}
 		}
 		if d := b.schema.Types[c.Domain]; d != nil && isNew {

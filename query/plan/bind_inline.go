@@ -20,13 +20,16 @@ const maxInlineDepth = 8
 // definition.
 func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	body := b.inlineBody(f)
-	if body == nil || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
+	if body == nil || !stored && !f.SetsOnlyPath() || len(b.inlined) >= maxInlineDepth || slices.Contains(b.inlined, f.Key()) || slices.ContainsFunc(args, isVolatile) || slices.ContainsFunc(args, containsSubquery) {
 		return nil
 	}
 	inner := &binder{schema: b.schema, last: b.last, inlined: append(slices.Clip(b.inlined), f.Key())}
 	s := &scope{sources: []*source{{name: f.Name}}, place: "functions"}
+	if stored || len(f.Settings) > 0 {
+		inner.schema = b.schema.WithSearchPath(f.InlinePath(), "")
+	}
 	if stored {
-		inner.schema, s.place = b.schema.WithSearchPath(f.InlinePath(), ""), constraintPlace
+		s.place = constraintPlace
 	}
 	by := map[ID]*Expr{}
 	for i, a := range f.Args {
@@ -57,6 +60,7 @@ func (b *binder) inline(f *catalog.Function, args []*Expr, stored bool) *Expr {
 	if err != nil {
 		return nil
 	}
+	b.requireOfInlined(f, inner.needs)
 	return nullIfAnyNull(e, args, f.Strict)
 }
 

@@ -215,7 +215,9 @@ func (b *binder) buildChange(t *catalog.Table, rel Rel, old []namedColumn, next 
 			c.Sets = append(c.Sets, i)
 		}
 	}
-	next = completed
+	if next = completed; next != nil {
+		b.requireOfTable(t, c.Sets)
+	}
 	p, all, sets := b.projectOldAndNew(t, rel, old, next)
 	c.Rows, c.KeepsKeys = &Query{Rel: p}, old != nil && next != nil && !hasKeyColumn(t, sets)
 	row := old
@@ -356,7 +358,7 @@ func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectS
 	for _, list := range q.ValuesLists {
 		for i, n := range list.GetList().GetItems() {
 			if n.GetSetToDefault() != nil && i < len(into) {
-				if e, err := parseExpr(b.schema.DefaultOf(&t.Columns[into[i]])); err == nil {
+				if e, err := b.parseDefault(&t.Columns[into[i]]); err == nil {
 					n.Node = e.Node
 				}
 			}
@@ -366,14 +368,14 @@ func (b *binder) expandDefaults(t *catalog.Table, into []int, q *pgquery.SelectS
 
 // defaultOrNull binds the default of a column. It is null if there is none.
 func (b *binder) defaultOrNull(c *catalog.Column) (*Expr, error) {
-	n, err := parseExpr(b.schema.DefaultOf(c))
+	n, err := b.parseDefault(c)
 	if err != nil {
 		return nil, err
 	}
 	inner := &binder{schema: b.schema.WithoutSearchPath(), storedDefault: true, params: b.params, facts: b.facts, ownParams: b.ownParams, last: b.last, inlined: b.inlined}
 	e, err := inner.expr(&scope{}, n)
 	b.params, b.facts, b.ownParams, b.last = inner.params, inner.facts, inner.ownParams, inner.last
-	b.procedures = b.procedures || inner.procedures
+	b.procedures, b.needs = b.procedures || inner.procedures, append(b.needs, inner.needs...)
 	if err != nil {
 		return nil, err
 	}

@@ -92,6 +92,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.requirePrivilege(t, 0) // so that ON and the conditions of WHEN record the columns that they read
 	target, own, err := b.scan(t, s.Relation)
 	if err != nil {
 		return nil, err

@@ -7,19 +7,41 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// A RequiredPrivilege is a privilege that a statement needs on a table or a sequence.
+// A RequiredPrivilege is a privilege that a statement needs on a table, a sequence, a function or a system relation. One of these
+// is set.
 type RequiredPrivilege struct {
 	Table    *catalog.Table
-	Sequence *catalog.Sequence // if Table is nil
-	// Function is set instead of both for a function that the statement names with its schema, which needs USAGE.
+	Sequence *catalog.Sequence
 	Function *catalog.Function
 	May      catalog.Privileges
 	// Columns are the columns that the statement reads and writes, by their position in Table.Columns. Privileges on
 	// these columns suffice. If the statement names no column, as with count(*), a privilege on any column suffices.
 	Columns map[int]catalog.Privileges
-	// View is the view that reads the table, whose owner must have the privilege. If it is nil, the role that runs the
-	// statement must have it.
+	// View is the view whose query names the object, nil if the statement does. See Owner.
 	View *catalog.Table
+	// System is a relation that not all roles may read.
+	System *system.Relation
+	// Stored says that a stored expression names the object, or the search path has found it: no USAGE on its schema is needed.
+	Stored bool
+	// Inlined says that the body of an inlined function calls Function. Definer is that function if it is SECURITY DEFINER.
+	Inlined bool
+	Definer *catalog.Function
+
+	replaced bool // the plan has the body of Function instead of a call
+	// ifRead is a view that the statement changes. The privilege is only needed if the statement also reads that view.
+	ifRead *catalog.Table
+}
+
+// Owner returns the role that must have the privilege, 0 for the role that runs the statement. The owner of a view needs those on
+// the relations that it reads, unless it has security_invoker, but not those on the functions that it calls.
+func (n *RequiredPrivilege) Owner() uint32 {
+	switch {
+	case n.Definer != nil:
+		return n.Definer.Access.OwnerID()
+	case n.View != nil && n.Function == nil && !n.View.View.Invoker:
+		return n.View.Access.OwnerID()
+	}
+	return 0
 }
 
 // requirePrivilege records that the statement needs privileges on a table, or on the given columns of it. Tables stay
@@ -56,6 +78,12 @@ func (b *binder) requiredPrivileges() []RequiredPrivilege {
 		if !l.throughView {
 			b.requirePrivilege(l.Table, catalog.MayUpdate)
 		}
+	}
+	unneeded := func(n RequiredPrivilege) bool {
+		return n.ifRead != nil && !slices.ContainsFunc(b.needs, func(o RequiredPrivilege) bool { return o.Table == n.ifRead && o.May&catalog.MaySelect != 0 })
+	}
+	if slices.ContainsFunc(b.needs, unneeded) {
+		return slices.DeleteFunc(slices.Clone(b.needs), unneeded)
 	}
 	return b.needs
 }

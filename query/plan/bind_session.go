@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
@@ -53,10 +55,10 @@ func (b *binder) fromSession(of *system.Relation, r *pgquery.RangeVar) (Rel, []*
 	return p, []*source{src}, err
 }
 
-// overrideFromSession returns v with the columns of a system relation that depend on the session computed at run time:
+// overrideFromSession returns rel with the columns of a system relation that depend on the session computed at run time:
 // session facts, names of roles, estimates of rows and last values of sequences. It updates their IDs in out.
-func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []namedColumn, at int) Rel {
-	p := &Project{Input: v}
+func (b *binder) overrideFromSession(of *system.Relation, rel Rel, out []namedColumn, at int) Rel {
+	p, before := &Project{Input: rel}, slices.Clone(out)
 	for i := range of.Columns {
 		if of.LastValue(i) {
 			was := out[i].id
@@ -66,7 +68,7 @@ func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []named
 			}
 		}
 		if of.Columns[i].Name == "reltuples" { // of pg_class, whose first column is the OID
-			if rows, err := b.callFunction(system.RowEstimate, []*Expr{columnRef(v.Columns[0], v.Types[0])}, at); err == nil {
+			if rows, err := b.callFunction(system.RowEstimate, []*Expr{columnRef(before[0].id, before[0].typ)}, at); err == nil {
 				out[i].id = b.newID()
 				p.Columns = append(p.Columns, Computed{out[i].id, rows})
 			}
@@ -84,11 +86,11 @@ func (b *binder) overrideFromSession(of *system.Relation, v *Values, out []named
 		}
 	}
 	if len(p.Columns) == 0 {
-		return v
+		return rel
 	}
-	for i, c := range v.Columns {
-		if out[i].id == c {
-			p.Columns = append(p.Columns, Computed{c, columnRef(c, out[i].typ)})
+	for i, c := range before {
+		if out[i].id == c.id {
+			p.Columns = append(p.Columns, Computed{c.id, columnRef(c.id, c.typ)})
 		}
 	}
 	return p

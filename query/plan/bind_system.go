@@ -3,6 +3,7 @@ package plan
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -18,6 +19,9 @@ func (b *binder) systemTable(r *pgquery.RangeVar) *system.Relation {
 // A relation whose rows the session supplies is the exception: see fromSession.
 func (b *binder) fromSystem(of *system.Relation, r *pgquery.RangeVar) (Rel, []*source, error) {
 	b.systemTables = append(b.systemTables, of)
+	if of.FactsOf().ReadsSecrets() {
+		b.needs = append(b.needs, RequiredPrivilege{System: of, May: catalog.MaySelect})
+	}
 	if of.FactsOf() != 0 {
 		return b.fromSession(of, r)
 	}
@@ -28,15 +32,45 @@ func (b *binder) fromSystem(of *system.Relation, r *pgquery.RangeVar) (Rel, []*s
 		out[i] = namedColumn{name: c.Name, id: b.newID(), typ: c.Type, from: of.Place(i)}
 		v.Columns, v.Types = append(v.Columns, out[i].id), append(v.Types, c.Type)
 	}
+	if of.IsFiltered() {
+		v.Columns, v.Types = append(v.Columns, b.newID(), b.newID()), append(v.Types, value.Type{Kind: value.Text}, value.Type{Kind: value.Text})
+	}
 	derive := b.schema.Derive
 	if of.DependsOnPath() {
 		derive = b.schema.DeriveByPath
 	}
-	v.Rows = derive(of.Schema+"."+of.Name, func() any { return constantRows(of.Rows(b.schema), v.Types) }).([][]*Expr) // cached in the schema and shared by plans
-	rel := b.overrideFromSession(of, v, out, b.positionOf(r.Location))
+	v.Rows = derive(of.Schema+"."+of.Name, func() any { return constantRows(of.RowsWithAudience(b.schema), v.Types) }).([][]*Expr) // cached in the schema and shared by plans
+	rel, err := b.visibleRows(of, v, out, b.positionOf(r.Location))
+	if err != nil {
+		return nil, nil, err
+	}
+	rel = b.overrideFromSession(of, rel, out, b.positionOf(r.Location))
 	src, err := b.aliasedSource(out, r.Relname, r.Alias, nil, b.positionOf(r.Location))
 	src.setNamespace(of.Schema, r.Alias)
 	return rel, []*source{src}, err
+}
+
+// visibleRows returns the rows of v that the current role may see, with nulls in the columns that only owners see. It updates
+// their IDs in out. The audiences of a filtered relation are the last two columns of v.
+func (b *binder) visibleRows(of *system.Relation, v *Values, out []namedColumn, at int) (_ Rel, err error) {
+	if !of.IsFiltered() {
+		return v, nil
+	}
+	var in [2]*Expr
+	for i := range in {
+		if in[i], err = b.callFunction(system.InAudience, []*Expr{columnRef(v.Columns[len(out)+i], v.Types[len(out)+i])}, at); err != nil {
+			return nil, err
+		}
+	}
+	p := &Project{Input: &Filter{v, in[0]}}
+	for i, c := range out {
+		e := columnRef(c.id, c.typ)
+		if of.Columns[i].IsForOwner() {
+			e, out[i].id = &Expr{Op: Case, Type: c.typ, Args: []*Expr{in[1], e, {Op: Constant, Type: c.typ}}}, b.newID()
+		}
+		p.Columns = append(p.Columns, Computed{out[i].id, e})
+	}
+	return p, nil
 }
 
 // constantRows converts values to constant expressions.

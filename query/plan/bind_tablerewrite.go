@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -79,5 +81,6 @@ func (w *tableRewrite) newRowsQuery(b *binder, t *catalog.Table) (*Query, error)
 		q.Columns = append(q.Columns, Output{Name: c.Name, ID: b.last, Type: c.Type})
 	}
 	q.Last, q.Params, q.Facts, q.Tables = b.last, b.params, b.facts, b.tables
+	q.Needs = slices.DeleteFunc(b.needs, func(n RequiredPrivilege) bool { return n.Function == nil }) // the owner needs no SELECT
 	return q, nil
 }

@@ -27,6 +27,9 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 		}
 		return b.assignSubscripts(s, old, &pgquery.ResTarget{Name: defaultName(target.Arg), Indirection: target.Indirection}, f.Args[1])
 	}
+	if f.Location == identityCall {
+		return b.nextIdentity(s, f)
+	}
 	list := b.schema.VisibleFunctions(namespace, name)
 	if len(list) == 0 || mayBeBuiltIn(f) {
 		if e, err := b.builtInCall(s, f); len(list) == 0 || sqlstate.Of(err) != sqlstate.UndefinedFunction {
@@ -38,6 +41,15 @@ func (b *binder) functionCall(s *scope, f *pgquery.FuncCall) (*Expr, error) {
 		return nil, err
 	}
 	return b.userCallValue(s, c)
+}
+
+// nextIdentity binds the call of nextval in the default of an identity column.
+func (b *binder) nextIdentity(s *scope, f *pgquery.FuncCall) (*Expr, error) {
+	e, err := b.builtInCall(s, f)
+	if err == nil && e.Op == Call && e.Func.Name == function.Nextval {
+		e.Func = function.NextIdentity
+	}
+	return e, err
 }
 
 // mayBeBuiltIn reports whether a call that names a user-defined function can also mean a built-in one.
@@ -86,9 +98,8 @@ func (b *binder) resolveUserCall(s *scope, f *pgquery.FuncCall, list []*catalog.
 	}
 	if len(f.Funcname) == 1 {
 		b.called[name] = c.of
-	} else if len(b.views) == 0 && !slices.Contains(storedPlaces, s.place) { // the search path only has schemas with USAGE
-		b.needs = append(b.needs, RequiredPrivilege{Function: c.of})
 	}
+	b.requireExecute(s, f, c.of)
 	if c.args, err = b.inputArguments(c.candidate, args, c.at); err != nil {
 		return nil, err
 	}
@@ -160,7 +171,7 @@ func (b *binder) resultColumns(f *catalog.Function, of elementTypes) (columns []
 // callExpr returns the call as the session evaluates it. With rows, it is the List of a SetFunction.
 func (b *binder) callExpr(c *userCall, rows bool) *Expr {
 	b.procedures = true
-	of := &function.UserCall{Key: c.of.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows}
+	of := &function.UserCall{Key: c.of.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows, Stable: c.of.Volatility != "volatile"}
 	for _, column := range c.columns {
 		of.Columns = append(of.Columns, column.typ)
 	}

@@ -256,7 +256,7 @@ func ViewReads(schema *catalog.Schema, v *catalog.Table) []RequiredPrivilege {
 		if err != nil {
 			return []RequiredPrivilege(nil)
 		}
-		return slices.DeleteFunc(b.needs, func(n RequiredPrivilege) bool { return n.View != nil || n.Function != nil })
+		return slices.DeleteFunc(b.needs, func(n RequiredPrivilege) bool { return n.View != nil || n.Function != nil || n.System != nil })
 	}).([]RequiredPrivilege)
 	return list
 }

@@ -117,6 +117,13 @@ func (c viewChain) hasCheckOption() bool {
 	return slices.ContainsFunc(c, func(l viewLevel) bool { return l.view.View.CheckOption != "" })
 }
 
+// onlyRenames reports whether the views have no conditions and compute no columns, so that they read nothing by themselves.
+func (c viewChain) onlyRenames() bool {
+	return !slices.ContainsFunc(c, func(l viewLevel) bool {
+		return l.source.Query.WhereClause != nil || slices.ContainsFunc(l.source.Places, func(place int) bool { return place < 0 })
+	})
+}
+
 // requireOnTarget records that the statement needs privileges on the relation that it changes, or on columns of it. t is the table.
 // The owner of each view needs the same on the relation below it. No view may compute one of the columns.
 func (b *binder) requireOnTarget(t *catalog.Table, may catalog.Privileges, columns ...int) {
@@ -135,6 +142,7 @@ func (b *binder) requireOnTarget(t *catalog.Table, may catalog.Privileges, colum
 // showThroughViews adds the operators that show a row of the table as the view that the statement names does. row are the table's
 // columns in rel, and kept all columns of rel that stay available. It returns the view's columns.
 func (b *binder) showThroughViews(rel Rel, row, kept []namedColumn, filter viewFilter) (_ Rel, _ []namedColumn, err error) {
+	first := len(b.needs)
 	for i, l := range slices.Backward(b.through) {
 		own := filter
 		if filter == checkNewRows && !b.through.checks(i) {
@@ -145,6 +153,9 @@ func (b *binder) showThroughViews(rel Rel, row, kept []namedColumn, filter viewF
 		if leave(); err != nil {
 			return nil, nil, err
 		}
+	}
+	for i := first; i < len(b.needs) && b.through.onlyRenames(); i++ {
+		b.needs[i].ifRead = b.through[0].view
 	}
 	return rel, row, nil
 }

@@ -143,7 +143,7 @@ func (r *Project) prune(need columnSet) Rel {
 	c := &Project{Columns: make([]Computed, 0, len(r.Columns))}
 	same := true
 	for _, col := range r.Columns {
-		if need.has(col.ID) || isVolatile(col.Expr) {
+		if need.has(col.ID) || mayHaveEffect(col.Expr) {
 			same = same && col.Expr.Op == Column && col.Expr.ID == col.ID
 			c.Columns = append(c.Columns, Computed{col.ID, pruneSubs(col.Expr)})
 		}

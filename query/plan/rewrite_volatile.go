@@ -23,6 +23,14 @@ func isVolatile(e *Expr) bool {
 	return false
 }
 
+// mayHaveEffect is isVolatile, except for user-defined functions that are only volatile because the session must call them.
+func mayHaveEffect(e *Expr) bool {
+	if e.Op == Call && e.Func.Volatile && (e.Func.User == nil || !e.Func.User.Stable) || e.Sub != nil && Volatile(e.Sub) {
+		return true
+	}
+	return slices.ContainsFunc(e.Args, mayHaveEffect)
+}
+
 // Volatile reports whether the expression or one of its subqueries calls a volatile function.
 func (e *Expr) Volatile() bool { return isVolatile(e) }
 

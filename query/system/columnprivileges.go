@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -86,19 +85,21 @@ func hasAnyColumnPrivilege(w *pgCatalog, a values) (value.Value, error) {
 	return v, nil
 }
 
-// fillColumnPrivileges adds the rows of information_schema.column_privileges, also for privileges on whole tables.
-func fillColumnPrivileges(w *pgCatalog, add func(row)) {
-	for _, t := range w.tables {
-		for i, c := range t.Columns {
-			if c.Hidden {
-				continue
-			}
-			for _, g := range columnGrants(t.Access, i) {
-				for _, name := range g.May.Each() {
-					add(row{
-						"grantor": strconv.Itoa(int(g.By)), "grantee": strconv.Itoa(int(g.To)), "table_catalog": Database, "table_schema": t.schema, "table_name": t.Name,
-						"column_name": c.Name, "privilege_type": name, "is_grantable": yesOrNo(g.To == t.Access.OwnerID() || g.Options&catalog.ParsePrivilege(name) != 0),
-					})
+// fillColumnPrivileges adds the rows of information_schema.column_privileges, or without public those of role_column_grants. They
+// include privileges on whole tables.
+func fillColumnPrivileges(public bool) func(w *pgCatalog, add func(row)) {
+	return func(w *pgCatalog, add func(row)) {
+		for _, t := range w.tables {
+			for i, c := range t.Columns {
+				if c.Hidden {
+					continue
+				}
+				for _, g := range columnGrants(t.Access, i) {
+					for _, name := range g.May.Each() {
+						r := grantRow(t.Access, g, name, public)
+						r["table_catalog"], r["table_schema"], r["table_name"], r["column_name"] = Database, t.schema, t.Name, c.Name
+						add(r)
+					}
 				}
 			}
 		}

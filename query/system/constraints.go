@@ -192,6 +192,7 @@ func fillInfoConstraints(w *pgCatalog, add func(row)) {
 	describe := func(t *table, name, kind string, r row) {
 		r["constraint_catalog"], r["constraint_schema"], r["constraint_name"] = Database, t.schema, name
 		r["table_catalog"], r["table_schema"], r["table_name"], r["constraint_type"], r["enforced"] = Database, t.schema, t.Name, kind, "YES"
+		r[seenBy] = t.audience(anyChange)
 		add(r)
 	}
 	kinds := map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE", "c": "CHECK", "f": "FOREIGN KEY"}
@@ -221,7 +222,7 @@ func eachNotNull(w *pgCatalog, visit func(t *table, column int)) {
 // fillInfoChecks adds the rows of information_schema.check_constraints.
 func fillInfoChecks(w *pgCatalog, add func(row)) {
 	check := func(t *table, name, clause string) {
-		add(row{"constraint_catalog": Database, "constraint_schema": t.schema, "constraint_name": name, "check_clause": clause})
+		add(row{"constraint_catalog": Database, "constraint_schema": t.schema, "constraint_name": name, "check_clause": clause, seenBy: ownerOf(t.Access)})
 	}
 	w.eachConstraint(func(c *constraint) {
 		if c.check != nil {
@@ -238,7 +239,7 @@ func fillInfoKeyColumns(w *pgCatalog, add func(row)) {
 		for i, column := range c.columns {
 			r := row{
 				"constraint_catalog": Database, "constraint_schema": c.of.schema, "constraint_name": c.name, "table_catalog": Database, "table_schema": c.of.schema,
-				"table_name": c.of.Name, "column_name": c.of.Columns[column].Name, "ordinal_position": i + 1,
+				"table_name": c.of.Name, "column_name": c.of.Columns[column].Name, "ordinal_position": i + 1, seenBy: c.of.columnAudience(column),
 			}
 			if c.foreign != nil && c.index != nil {
 				r["position_in_unique_constraint"] = slices.Index(c.index.columns, c.foreign.Referenced[i]) + 1
@@ -259,7 +260,7 @@ func fillInfoConstraintColumns(w *pgCatalog, add func(row)) {
 		for _, column := range columns {
 			add(row{
 				"constraint_catalog": Database, "constraint_schema": c.of.schema, "constraint_name": c.name, "table_catalog": Database, "table_schema": t.schema,
-				"table_name": t.Name, "column_name": t.Columns[column].Name,
+				"table_name": t.Name, "column_name": t.Columns[column].Name, seenBy: ownerOf(t.Access),
 			})
 		}
 	})
@@ -273,7 +274,7 @@ func fillInfoReferences(w *pgCatalog, add func(row)) {
 		}
 		r := row{
 			"constraint_catalog": Database, "constraint_schema": c.of.schema, "constraint_name": c.name, "match_option": map[bool]string{true: "FULL", false: "NONE"}[c.foreign.Full],
-			"update_rule": c.foreign.OnUpdate.String(), "delete_rule": c.foreign.OnDelete.String(),
+			"update_rule": c.foreign.OnUpdate.String(), "delete_rule": c.foreign.OnDelete.String(), seenBy: c.of.audience(anyChange),
 		}
 		if c.index != nil && c.index.constraint {
 			r["unique_constraint_catalog"], r["unique_constraint_schema"], r["unique_constraint_name"] = Database, c.index.schema, c.index.name

@@ -58,6 +58,7 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		r := row{
 			"oid": functionOID(f), "proname": f.Name, "pronamespace": w.namespaces[f.SchemaName()], "proowner": f.Access.OwnerID(), "prolang": language, "procost": 100,
 			"prokind": "f", "proisstrict": f.Strict, "provolatile": f.Volatility[:1], "proparallel": "u", "prorettype": resultOID(f), "prosrc": f.Body,
+			"prosecdef": f.SecurityDefiner, "proacl": encodeAccess(f.Access), "proconfig": functionSettings(f),
 		}
 		if f.Set {
 			r["proretset"], r["prorows"] = true, 1000
@@ -68,6 +69,30 @@ func fillCreatedFunctions(w *pgCatalog, add func(row)) {
 		w.describeParameters(r, f)
 		add(r)
 	}
+}
+
+// functionSettings returns the SET clauses of a function as an array of texts such as name=value, null if there are none.
+func functionSettings(f *catalog.Function) any {
+	if len(f.Settings) == 0 {
+		return nil
+	}
+	list := make([]value.Value, len(f.Settings))
+	for i, s := range f.Settings {
+		list[i] = value.NewText(s.Name + "=" + s.Value)
+	}
+	return value.NewArray(list)
+}
+
+// setClause returns a setting of a function as a line of its definition.
+func setClause(s catalog.FunctionSetting) string {
+	list := []string{s.Value}
+	if names, _ := catalog.SplitNames(s.Value); s.Name == "search_path" && names != nil {
+		list = names
+	}
+	for i, text := range list {
+		list[i] = "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	}
+	return " SET " + function.QuoteName(s.Name) + " TO " + strings.Join(list, ", ") + "\n"
 }
 
 // functionDefinition returns a function as CREATE OR REPLACE FUNCTION.
@@ -84,8 +109,14 @@ func (w *pgCatalog) functionDefinition(f *catalog.Function) string {
 	if f.Strict {
 		options += " STRICT"
 	}
+	if f.SecurityDefiner {
+		options += " SECURITY DEFINER"
+	}
 	if options != "" {
 		text += options + "\n"
+	}
+	for _, s := range f.Settings {
+		text += setClause(s)
 	}
 	tag := "$" + f.Kind() + "$"
 	for strings.Contains(f.Body, tag) {

@@ -218,7 +218,7 @@ func fillInfoDomains(w *pgCatalog, add func(row)) {
 		if t.Domain == nil {
 			continue
 		}
-		r := row{"domain_catalog": Database, "domain_schema": t.SchemaName(), "domain_name": t.Name, "dtd_identifier": "1"}
+		r := row{"domain_catalog": Database, "domain_schema": t.SchemaName(), "domain_name": t.Name, "dtd_identifier": "1", seenBy: everyone}
 		if t.Domain.Default != "" {
 			r["domain_default"] = w.defaultExpression(&catalog.Column{Type: t.Domain.Base, Default: t.Domain.Default})
 		}

@@ -14,7 +14,7 @@ func fillColumnUsage(w *pgCatalog, add func(row)) {
 				continue
 			}
 			for name := range columnNames(c.Generated) {
-				add(row{"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "column_name": name, "dependent_column": c.Name})
+				add(row{"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "column_name": name, "dependent_column": c.Name, seenBy: ownerOf(t.Access)})
 			}
 		}
 	}

@@ -17,28 +17,28 @@ func yesOrNo(b bool) string {
 
 // fillInfoTables adds the rows of information_schema.tables.
 func fillInfoTables(w *pgCatalog, add func(row)) {
-	table := func(schema, name, kind string, insertable bool) {
+	table := func(schema, name, kind string, insertable bool, by audience) {
 		add(row{
 			"table_catalog": Database, "table_schema": schema, "table_name": name, "table_type": kind, "is_insertable_into": yesOrNo(insertable),
-			"is_typed": "NO",
+			"is_typed": "NO", seenBy: by,
 		})
 	}
 	for _, r := range sortedRelations {
 		if r.view {
-			table(r.Schema, r.Name, "VIEW", false)
+			table(r.Schema, r.Name, "VIEW", false, r.audience())
 		} else {
-			table(r.Schema, r.Name, "BASE TABLE", false)
+			table(r.Schema, r.Name, "BASE TABLE", false, r.audience())
 		}
 	}
 	for _, t := range w.tables {
 		switch {
 		case t.IsView():
-			table(t.schema, t.Name, "VIEW", w.isWritable(t.Table))
+			table(t.schema, t.Name, "VIEW", w.isWritable(t.Table), t.audience(anyPrivilege))
 		case t.IsMaterialized(): // which the standard does not know
 		case catalog.IsTemporary(t.schema):
-			table(t.schema, t.Name, "LOCAL TEMPORARY", true)
+			table(t.schema, t.Name, "LOCAL TEMPORARY", true, t.audience(anyPrivilege))
 		default:
-			table(t.schema, t.Name, "BASE TABLE", true)
+			table(t.schema, t.Name, "BASE TABLE", true, t.audience(anyPrivilege))
 		}
 	}
 }
@@ -58,7 +58,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 	}
 	for _, r := range sortedRelations {
 		for i, c := range r.Columns {
-			column(r.Schema, r.Name, c.Name, i+1, c.Type, c.NotNull, nil, nil)
+			column(r.Schema, r.Name, c.Name, i+1, c.Type, c.NotNull, nil, row{seenBy: r.audience()})
 		}
 	}
 	for _, t := range w.tables {
@@ -84,6 +84,7 @@ func fillInfoColumns(w *pgCatalog, add func(row)) {
 			if t.IsView() {
 				more = row{"is_updatable": yesOrNo(assignable != nil && assignable[i])}
 			}
+			more[seenBy] = t.columnAudience(i)
 			column(t.schema, t.Name, c.Name, i+1, c.Type, notNull, standard, more)
 		}
 	}
@@ -139,7 +140,11 @@ func setTypeLimits(r row, t value.Type) {
 // fillInfoSchemata adds the rows of information_schema.schemata.
 func fillInfoSchemata(w *pgCatalog, add func(row)) {
 	for _, name := range w.namespacesInOrder() {
-		add(row{"catalog_name": Database, "schema_name": name, "schema_owner": encodeOwner(w.schemaPrivileges(name))})
+		by := everyone
+		if w.schema.Namespace(name) != nil {
+			by = granteesOf(catalog.SchemaObject, w.schemaPrivileges(name), catalog.SchemaObject.All())
+		}
+		add(row{"catalog_name": Database, "schema_name": name, "schema_owner": encodeOwner(w.schemaPrivileges(name)), seenBy: by})
 	}
 }
 

@@ -11,9 +11,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// routineRow returns the columns that identify a function in the information schema.
+// routineRow returns the columns that identify a function in the information schema, and its audiences.
 func routineRow(f *catalog.Function) row {
-	return row{"specific_catalog": Database, "specific_schema": f.SchemaName(), "specific_name": f.Name + "_" + strconv.Itoa(int(functionOID(f)))}
+	return row{
+		"specific_catalog": Database, "specific_schema": f.SchemaName(), "specific_name": f.Name + "_" + strconv.Itoa(int(functionOID(f))),
+		seenBy: granteesOf(catalog.FunctionObject, f.Access, catalog.MayExecute), ownedBy: ownerOf(f.Access),
+	}
 }
 
 // routineType returns the columns that describe the type of a parameter or a result, which has no length or precision.
@@ -41,6 +44,9 @@ func fillInfoRoutines(w *pgCatalog, add func(row)) {
 			"max_dynamic_result_sets": 0, "security_type": "INVOKER", "as_locator": "NO", "is_udt_dependent": "NO",
 		}
 		maps.Copy(r, routineRow(f))
+		if f.SecurityDefiner {
+			r["security_type"] = "DEFINER"
+		}
 		if f.Procedure {
 			delete(r, "is_null_call")
 			delete(r, "dtd_identifier")
@@ -84,6 +90,7 @@ func fillInfoTriggers(w *pgCatalog, add func(row)) {
 					"trigger_catalog": Database, "trigger_schema": t.schema, "trigger_name": g.Name, "event_manipulation": string(e),
 					"event_object_catalog": Database, "event_object_schema": t.schema, "event_object_table": t.Name, "action_order": fired[group],
 					"action_condition": orNull(w.triggerCondition(t, &g, false)), "action_statement": w.triggerAction(&g), "action_orientation": each, "action_timing": when,
+					seenBy: t.audience(anyChange), ownedBy: ownerOf(t.Access),
 				})
 			}
 		}

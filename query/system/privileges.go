@@ -2,6 +2,7 @@ package system
 
 import (
 	"encoding/json"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -21,7 +22,7 @@ const (
 
 // roleColumns have the function that writes the names of roles in a column.
 var roleColumns = map[string]string{
-	"relacl": accessNames, "attacl": accessNames, "nspacl": accessNames, "defaclacl": accessNames, "tableowner": ownerName, "viewowner": ownerName, "matviewowner": ownerName, "schema_owner": ownerName, "sequenceowner": ownerName,
+	"relacl": accessNames, "proacl": accessNames, "attacl": accessNames, "nspacl": accessNames, "defaclacl": accessNames, "tableowner": ownerName, "viewowner": ownerName, "matviewowner": ownerName, "schema_owner": ownerName, "sequenceowner": ownerName,
 	"grantor": ownerName, "grantee": ownerName,
 }
 
@@ -99,7 +100,7 @@ func init() {
 	}}}
 	for name, find := range map[string]func(w *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error){
 		"has_table_privilege": tableAccess, "has_sequence_privilege": sequenceAccess,
-		"has_schema_privilege": schemaAccess, "has_database_privilege": databaseAccess,
+		"has_schema_privilege": schemaAccess, "has_database_privilege": databaseAccess, "has_function_privilege": functionAccess,
 	} {
 		call := func(w *pgCatalog, a values) (value.Value, error) {
 			return w.hasPrivilege(a[:len(a)-2], a[len(a)-2].Text(), a[len(a)-1], find)
@@ -120,7 +121,7 @@ func init() {
 // needsRolesFact reports whether a function gets the fact Roles as a hidden last argument.
 func needsRolesFact(name string) bool {
 	switch name {
-	case accessNames, ownerName, aclDefault, PrivilegeRecords, sharedDescription, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
+	case InAudience, accessNames, ownerName, aclDefault, PrivilegeRecords, sharedDescription, "pg_has_role", "pg_get_userbyid", RoleOf, RoleName, toRole:
 		return true
 	}
 	return strings.HasPrefix(name, "has_") && strings.HasSuffix(name, "_privilege") && privilegeFunctions[name]
@@ -129,7 +130,7 @@ func needsRolesFact(name string) bool {
 // privilegeFunctions has the functions about privileges. functions itself cannot be read while it is initialized.
 var privilegeFunctions = map[string]bool{
 	"has_table_privilege": true, "has_sequence_privilege": true, "has_any_column_privilege": true, "has_schema_privilege": true, "has_database_privilege": true,
-	"has_column_privilege": true,
+	"has_column_privilege": true, "has_function_privilege": true,
 }
 
 // role returns the role that an argument gives by name or OID. An unknown name is an error; for an unknown OID it
@@ -177,7 +178,7 @@ func (w *pgCatalog) hasPrivilege(args values, text string, fact value.Value, fin
 			continue
 		}
 		has := v.Roles.Inherited(role.OID, v.Owner)
-		may := access.PrivilegesOf(kind, has)
+		may := access.EffectivePrivileges(kind, has)
 		if option {
 			may = access.Options(kind, has)
 		}
@@ -208,7 +209,7 @@ func (w *pgCatalog) relation(of value.Value) (*object, error) {
 var systemAccess = &catalog.Access{Grants: []catalog.Grant{{By: catalog.FirstRole, May: catalog.MaySelect}}}
 
 // tableAccess returns the privileges on the relation that an argument gives by name or OID. The kind is 0 for an unknown
-// OID. All roles may read relations other than the user's tables and sequences.
+// OID. All roles may read relations other than the user's tables and sequences, and those with secrets.
 func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *catalog.Access, error) {
 	o, err := w.relation(of)
 	if err != nil || o == nil {
@@ -220,7 +221,27 @@ func tableAccess(w *pgCatalog, _ *View, of value.Value) (catalog.ObjectKind, *ca
 	if o.sequence != nil {
 		return catalog.TableObject, o.sequence.Access, nil
 	}
+	if r := Find(o.schema, o.name); r != nil && r.FactsOf().ReadsSecrets() {
+		return catalog.TableObject, nil, nil
+	}
 	return catalog.TableObject, systemAccess, nil
+}
+
+// functionAccess returns the privileges on a function, given by signature or OID. All roles may call the built-in ones.
+func functionAccess(w *pgCatalog, _ *View, of value.Value) (_ catalog.ObjectKind, _ *catalog.Access, err error) {
+	var oid uint32
+	if of.Kind() != value.Text {
+		oid = uint32(of.Int())
+	} else if oid, err = w.findProcedure(of.Text()); err != nil {
+		return 0, nil, err
+	}
+	if f := w.createdFunction(oid); f != nil {
+		return catalog.FunctionObject, f.Access, nil
+	}
+	if w.procedures.find(oid) == nil {
+		return 0, nil, nil
+	}
+	return catalog.FunctionObject, nil, nil
 }
 
 // sequenceAccess returns the privileges on a sequence, given by name or OID. Another kind of relation is an error.
@@ -290,15 +311,38 @@ func hasRole(w *pgCatalog, a values) (value.Value, error) {
 	}
 }
 
-// fillTablePrivileges adds the rows of information_schema.table_privileges.
-func fillTablePrivileges(w *pgCatalog, add func(row)) {
-	for _, t := range w.tables {
-		for _, g := range t.Access.List(catalog.TableObject) {
-			for _, name := range g.May.Each() {
-				add(row{
-					"grantor": strconv.Itoa(int(g.By)), "grantee": strconv.Itoa(int(g.To)), "table_catalog": Database, "table_schema": t.schema, "table_name": t.Name,
-					"privilege_type": name, "is_grantable": yesOrNo(g.To == t.Access.OwnerID() || g.Options&catalog.ParsePrivilege(name) != 0), "with_hierarchy": yesOrNo(name == "SELECT"),
-				})
+// grantRow returns the columns that describe one privilege of a grant in the information schema. For public see partiesOf.
+func grantRow(a *catalog.Access, g catalog.Grant, privilege string, public bool) row {
+	return row{
+		"grantor": strconv.Itoa(int(g.By)), "grantee": strconv.Itoa(int(g.To)), "privilege_type": privilege,
+		"is_grantable": yesOrNo(g.To == a.OwnerID() || g.Options&catalog.ParsePrivilege(privilege) != 0), seenBy: partiesOf(g, public),
+	}
+}
+
+// fillTablePrivileges adds the rows of information_schema.table_privileges, or without public those of role_table_grants.
+func fillTablePrivileges(public bool) func(w *pgCatalog, add func(row)) {
+	return func(w *pgCatalog, add func(row)) {
+		for _, t := range w.tables {
+			for _, g := range t.Access.List(catalog.TableObject) {
+				for _, name := range g.May.Each() {
+					r := grantRow(t.Access, g, name, public)
+					r["table_catalog"], r["table_schema"], r["table_name"], r["with_hierarchy"] = Database, t.schema, t.Name, yesOrNo(name == "SELECT")
+					add(r)
+				}
+			}
+		}
+	}
+}
+
+// fillRoutinePrivileges adds the rows of information_schema.routine_privileges, or without public those of role_routine_grants.
+func fillRoutinePrivileges(public bool) func(w *pgCatalog, add func(row)) {
+	return func(w *pgCatalog, add func(row)) {
+		for _, f := range w.createdFunctions() {
+			for _, g := range f.Access.List(catalog.FunctionObject) {
+				r := routineRow(f)
+				r["routine_catalog"], r["routine_schema"], r["routine_name"] = Database, f.SchemaName(), f.Name
+				maps.Copy(r, grantRow(f.Access, g, "EXECUTE", public))
+				add(r)
 			}
 		}
 	}

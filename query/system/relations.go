@@ -114,13 +114,23 @@ func (r *Relation) DependsOnPath() bool {
 }
 
 // Rows computes the rows of the relation for a schema. It returns nil for a relation that is always empty, or whose rows
-// are a fact: see FactsOf.
-func (r *Relation) Rows(s *catalog.Schema) (rows [][]value.Value) {
+// are a fact: see FactsOf. The rows are those that a superuser sees.
+func (r *Relation) Rows(s *catalog.Schema) [][]value.Value {
+	rows := r.RowsWithAudience(s)
+	for i := range rows {
+		rows[i] = rows[i][:len(r.Columns)]
+	}
+	return rows
+}
+
+// RowsWithAudience is Rows with two more columns if the relation IsFiltered. They are arguments of InAudience: for the row, and for
+// the columns that only owners see.
+func (r *Relation) RowsWithAudience(s *catalog.Schema) (rows [][]value.Value) {
 	fill := rowFunctions[r.Schema+"."+r.Name]
 	if fill == nil {
 		return nil
 	}
-	rows = r.rows(func(add func(row)) { fill(pgCatalogOf(s), add) })
+	rows = r.withAudience().rows(func(add func(row)) { fill(pgCatalogOf(s), add) })
 	if zeroRows[r.Name] {
 		r.zeroNumbers(rows)
 	}
@@ -248,10 +258,12 @@ var rowFunctions = map[string]func(w *pgCatalog, add func(row)){
 	Information + ".check_constraints":           fillInfoChecks,
 	Information + ".referential_constraints":     fillInfoReferences,
 	Information + ".schemata":                    fillInfoSchemata,
-	Information + ".table_privileges":            fillTablePrivileges,
-	Information + ".role_table_grants":           fillTablePrivileges,
-	Information + ".column_privileges":           fillColumnPrivileges,
-	Information + ".role_column_grants":          fillColumnPrivileges,
+	Information + ".table_privileges":            fillTablePrivileges(true),
+	Information + ".role_table_grants":           fillTablePrivileges(false),
+	Information + ".column_privileges":           fillColumnPrivileges(true),
+	Information + ".role_column_grants":          fillColumnPrivileges(false),
+	Information + ".routine_privileges":          fillRoutinePrivileges(true),
+	Information + ".role_routine_grants":         fillRoutinePrivileges(false),
 	Catalog + ".pg_default_acl":                  fillDefaultAccess,
 }
 
@@ -310,6 +322,8 @@ func toValue(v any, k value.Kind) value.Value {
 		return value.NewFloat(v)
 	case string:
 		return value.NewText(v)
+	case audience:
+		return v.encode()
 	case value.Value:
 		return v
 	}

@@ -33,6 +33,8 @@ type encodedView struct {
 type decodedView struct {
 	text string
 	View
+	super bool
+	has   map[uint32]bool // the roles whose privileges Role has
 }
 
 // Encode returns the view as a text of JSON without secrets. That is the value of the session fact Roles.
@@ -50,16 +52,22 @@ func (v *View) Encode() value.Value {
 	return value.NewText(string(b))
 }
 
-// decodeRoles reverses View.Encode. It caches the last result, as all calls of a statement pass the same one.
-func (w *pgCatalog) decodeRoles(fact value.Value) *View {
+// decodeRoles reverses View.Encode.
+func (w *pgCatalog) decodeRoles(fact value.Value) *View { return &w.decodeView(fact).View }
+
+// decodeView decodes the fact Roles. It caches the last result, as all calls of a statement pass the same one.
+func (w *pgCatalog) decodeView(fact value.Value) *decodedView {
 	last := w.view.Load()
 	if text := fact.Text(); last == nil || last.text != text {
 		var e encodedView
 		_ = json.Unmarshal([]byte(text), &e) // of no session: there are the built-in roles
-		last = &decodedView{text, View{Roles: catalog.NewRoles(e.Roles...).SeenBy(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
+		last = &decodedView{text: text, View: View{Roles: catalog.NewRoles(e.Roles...).SeenBy(e.First), Role: e.Role, Owner: e.Owner, Databases: &catalog.Directory{Databases: e.Databases}}}
+		if role := last.Roles.Get(e.Role); role != nil {
+			last.super, last.has = role.Superuser, last.Roles.Inherited(e.Role, e.Owner)
+		}
 		w.view.Store(last)
 	}
-	return &last.View
+	return last
 }
 
 // ReadsSecrets reports whether a fact has the passwords' secrets, which only superusers may read.
@@ -181,10 +189,16 @@ func (v *View) fillMembers(add func(row)) {
 	}
 }
 
+// hasPrivilegesOf reports whether the session's role is a superuser, or inherits the privileges of a role.
+func (v *View) hasPrivilegesOf(oid uint32) bool {
+	role := v.Roles.Get(v.Role)
+	return role != nil && (role.Superuser || v.Roles.Inherited(v.Role, v.Owner)[oid])
+}
+
 // fillEnabledRoles adds the rows of information_schema.enabled_roles.
 func (v *View) fillEnabledRoles(add func(row)) {
 	for _, r := range v.Roles.All() {
-		if v.Roles.Member(v.Role, r.OID, v.Owner) {
+		if v.hasPrivilegesOf(r.OID) {
 			add(row{"role_name": r.Name})
 		}
 	}
@@ -194,7 +208,7 @@ func (v *View) fillEnabledRoles(add func(row)) {
 func (v *View) fillApplicableRoles(add func(row)) {
 	for _, r := range v.Roles.All() {
 		for _, m := range r.MemberOf {
-			if v.Roles.Member(v.Role, r.OID, v.Owner) {
+			if v.hasPrivilegesOf(r.OID) {
 				add(row{"grantee": r.Name, "role_name": v.Roles.NameOf(m.Role), "is_grantable": yesOrNo(m.Admin)})
 			}
 		}

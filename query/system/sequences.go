@@ -66,6 +66,7 @@ func fillInfoSequences(w *pgCatalog, add func(row)) {
 			"sequence_catalog": Database, "sequence_schema": q.SchemaName(), "sequence_name": q.Name, "data_type": types[kindOIDs[q.Type]].sqlName,
 			"numeric_precision": map[value.Kind]int{value.Int2: 16, value.Int4: 32, value.Int8: 64}[q.Type], "numeric_precision_radix": 2, "numeric_scale": 0,
 			"start_value": text(q.Start), "minimum_value": text(q.Min), "maximum_value": text(q.Max), "increment": text(q.Increment), "cycle_option": yesOrNo(q.Cycle),
+			seenBy: granteesOf(catalog.SequenceObject, q.Access, catalog.SequenceObject.All()).in(q.SchemaName()),
 		})
 	})
 }

@@ -139,6 +139,7 @@ func fillInfoViews(w *pgCatalog, add func(row)) {
 				"table_catalog": Database, "table_schema": t.schema, "table_name": t.Name, "view_definition": w.viewDefinition(t.Table),
 				"check_option": strings.ToUpper(cmp.Or(t.View.CheckOption, "none")),
 				"is_updatable": writable, "is_insertable_into": writable, "is_trigger_updatable": "NO", "is_trigger_deletable": "NO", "is_trigger_insertable_into": "NO",
+				seenBy: t.audience(anyPrivilege), ownedBy: ownerOf(t.Access),
 			})
 		}
 	}

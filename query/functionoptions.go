@@ -1,0 +1,111 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+)
+
+// alterFunctionIn runs ALTER FUNCTION with options, such as SECURITY DEFINER and SET.
+func (st *statement) alterFunctionIn(tx *txn.Tx, schema *catalog.Schema) error {
+	s := st.node.GetAlterFunctionStmt()
+	st.notices = nil
+	f, err := st.findOwnedFunction(schema, s.Objtype, s.Func)
+	if err == nil {
+		f, err = plan.BindAlterFunction(st.sql, f, s.Actions)
+	}
+	if err == nil {
+		err = st.applySetClauses(f, s.Actions)
+	}
+	if err == nil {
+		_, err = st.putFunction(tx, schema, f)
+	}
+	return err
+}
+
+// putFunction stores a new or changed function. It refuses options that not all nodes would apply, and a change of what a table's
+// definition computes.
+func (st *statement) putFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (*catalog.Schema, error) {
+	if (f.SecurityDefiner || len(f.Settings) > 0) && !st.e.supportsFormat(catalog.FormatFunctionOptions) {
+		return nil, errBeforeUpgrade("SECURITY DEFINER and SET of a function are", "Nodes of the old version would ignore them.")
+	}
+	if old := schema.Functions[f.Key()]; old != nil {
+		if caller := describeStoredCaller(schema, old); caller != "" && !(old.ComputesAs(f) && schema.ResolvesAlike(old, f)) {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "replacing a function that a constraint, an index or a generated column calls is not supported").
+				With(caller+" depends on "+describeFunction(old), "Drop what calls it, and create that again afterwards.")
+		}
+	}
+	return schema.PutFunction(tx, *f)
+}
+
+// applySetClauses applies the SET and RESET clauses among the options of CREATE or ALTER FUNCTION to f.
+func (st *statement) applySetClauses(f *catalog.Function, options []*pgquery.Node) error {
+	f.Settings = slices.Clone(f.Settings)
+	for _, n := range options {
+		set := n.GetDefElem().GetArg().GetVariableSetStmt()
+		if set == nil {
+			continue
+		}
+		if set.Kind == pgquery.VariableSetKind_VAR_RESET_ALL {
+			f.Settings = nil
+			continue
+		}
+		next, assigns, err := st.bindSetClause(set)
+		if err != nil {
+			return err
+		}
+		switch i := slices.IndexFunc(f.Settings, func(s catalog.FunctionSetting) bool { return s.Key() == next.Key() }); {
+		case i < 0 && assigns:
+			f.Settings = append(f.Settings, next)
+		case assigns:
+			f.Settings[i] = next
+		case i >= 0:
+			f.Settings = slices.Delete(f.Settings, i, i+1)
+		}
+	}
+	return nil
+}
+
+// bindSetClause checks one SET or RESET of a function. assigns is false for RESET and SET ... TO DEFAULT.
+func (st *statement) bindSetClause(set *pgquery.VariableSetStmt) (s catalog.FunctionSetting, assigns bool, err error) {
+	name := strings.ToLower(set.Name)
+	k, known := settingsByName[name]
+	s.Name = cmp.Or(k.name, name)
+	switch set.Kind {
+	case pgquery.VariableSetKind_VAR_SET_VALUE:
+		s.Value, assigns = assignedText(name, set.Args), true
+	case pgquery.VariableSetKind_VAR_SET_CURRENT:
+		if _, s.Value, err = st.setting(name); err != nil {
+			return s, false, err
+		}
+		assigns = true
+	}
+	if _, err = checkSetting(name, s.Value, assigns); err != nil {
+		return s, false, err
+	}
+	if a := st.cachedAuthority; a != nil && !a.super && !known { // as in PostgreSQL, where an extension could later give the name a meaning
+		return s, false, denied("permission denied to set parameter %q", name)
+	}
+	return s, assigns, nil
+}
+
+// requireFunctionOwner returns an error unless the session's role has the rights of a function's owner.
+func (st *statement) requireFunctionOwner(f *catalog.Function) error {
+	if st.cachedAuthority == nil {
+		return nil
+	}
+	return st.cachedAuthority.requireOwner(functionObject(f))
+}
+
+// ownsNamespace reports whether the session's role has the rights of a schema's owner, who may drop all objects in it.
+func (st *statement) ownsNamespace(schema *catalog.Schema, name string) bool {
+	n := schema.Namespace(name)
+	return n != nil && st.cachedAuthority != nil && st.cachedAuthority.owns(n.EffectiveAccess().OwnerID())
+}

@@ -1,0 +1,129 @@
+package query_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// logIn returns a session of a user in the first database.
+func logIn(t *testing.T, e *query.Engine, user string) *query.Session {
+	t.Helper()
+	s, err := e.Connect(t.Context(), query.Client{User: user}, func(*sqlstate.Error) {}, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { s.Close(context.Background()) })
+	return s
+}
+
+// detailOf runs statements of which only the last fails, and returns its SQLSTATE and detail.
+func detailOf(t *testing.T, s *query.Session, list ...string) string {
+	t.Helper()
+	var err error
+	for _, sql := range list {
+		require.NoError(t, err)
+		_, err = s.Run(t.Context(), sql)
+	}
+	var known *sqlstate.Error
+	require.ErrorAs(t, err, &known)
+	return string(known.Code) + " " + known.Detail
+}
+
+// Nodes of 0.2.0 would ignore the options of a function and let all roles call it.
+func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
+	w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
+	s := logIn(t, w.engines[0], "admin")
+	play(t, s, []step{
+		{"create user app", nil},
+		{"alter default privileges revoke execute on functions from public", nil},
+		{"create function f() returns int language sql as 'select 1'", nil},
+		{"grant execute on function f to app", nil},
+	})
+	needFormat := []string{
+		"create function g() returns int language sql security definer as 'select 1'", "create procedure p() language sql set search_path = '' as 'select 1'",
+		"alter function f security definer", "alter function f set search_path = ''", "revoke execute on all functions in schema public from public",
+	}
+	for _, sql := range needFormat {
+		_, err := s.Run(t.Context(), sql)
+		require.ErrorContains(t, err, "before the cluster's upgrade is finished", sql)
+	}
+	play(t, s, []step{{"select has_function_privilege('public', 'f()', 'execute')", []string{"t"}}})
+	require.NoError(t, w.Node(1).Raise(t.Context(), 3))
+	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 3 })
+	require.NoError(t, err)
+	for _, sql := range needFormat {
+		play(t, s, []step{{sql, nil}})
+	}
+	play(t, logIn(t, w.engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
+}
+
+// A REVOKE reaches the cached plans of other nodes, also one that has inlined the function and reads no table.
+func TestRevokeReachesCachedPlans(t *testing.T) {
+	w := boot(t, 2, 1)
+	s := logIn(t, w.engines[0], "admin")
+	play(t, s, []step{{"create user app", nil}, {"create function f(int) returns int language sql immutable as 'select $1'", nil}})
+	app := logIn(t, w.engines[1], "app")
+	play(t, app, []step{{"select f(1)", []string{"1"}}, {"select f(2)", []string{"2"}}})
+	play(t, s, []step{{"revoke execute on function f from public", nil}})
+	play(t, app, []step{{"select f(3)", []string{"!42501"}}})
+}
+
+// Errors at the commit and those of conflicts show a key only to a role that may read it.
+func TestLateErrorsHideKeys(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	s, other := logIn(t, e, "admin"), logIn(t, e, "admin")
+	play(t, s, []step{
+		{"create role app", nil},
+		{"create table parent (id text primary key, n int)", nil},
+		{"create table child (id text references parent deferrable initially deferred)", nil},
+		{"insert into parent values ('secret', 0)", nil},
+		{"insert into child values ('secret')", nil},
+		{"grant delete, update, select (n) on parent to app", nil},
+	})
+	conflict := func() string {
+		play(t, s, []step{{"begin isolation level repeatable read", nil}, {"set local role app", nil}, {"select n from parent", nil}})
+		play(t, other, []step{{"update parent set n = n + 1", nil}})
+		return detailOf(t, s, "update parent set n = 0", "commit")
+	}
+	deferred := func() string { return detailOf(t, s, "begin", "set local role app", "delete from parent", "commit") }
+	require.Equal(t, `40001 A row of table "parent" was changed by another transaction.`, conflict())
+	require.Equal(t, `23503 Key is still referenced from table "child".`, deferred())
+	play(t, s, []step{{"grant select (id) on parent to app", nil}})
+	require.Equal(t, `40001 Key (id)=(secret) of table "parent" was changed by another transaction.`, conflict())
+	require.Equal(t, `23503 Key (id)=(secret) is still referenced from table "child".`, deferred())
+}
+
+// A session keeps its role when that is renamed, and does not become another one of the same name.
+func TestSessionOutlivesNameOfRole(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	s := logIn(t, e, "admin")
+	play(t, s, []step{{"create user app", nil}, {"create table secret (n int)", nil}})
+	app := logIn(t, e, "app")
+	play(t, s, []step{{"alter role app rename to former", nil}, {"create user app superuser", nil}})
+	play(t, app, []step{{"select current_user, session_user", []string{"former|former"}}, {"table secret", []string{"!42501"}}, {"set role app", []string{"!42501"}}})
+	play(t, s, []step{{"drop role former", nil}})
+	play(t, app, []step{{"table secret", []string{"!42501"}}, {"set session authorization app", []string{"!42501"}}})
+	// All roles may create temporary objects. These would belong to the first superuser.
+	play(t, app, []step{{"create temporary view v as table secret", []string{"!42501"}}})
+}
+
+// A client that names no database needs CONNECT on the first one.
+func TestConnectWithoutDatabaseName(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	play(t, logIn(t, e, "admin"), []step{{"create user app", nil}, {"revoke connect on database phantom from public", nil}})
+	_, err := e.Connect(t.Context(), query.Client{User: "app"}, nil, nil)
+	require.Equal(t, sqlstate.InsufficientPrivilege, sqlstate.Of(err))
+}
+
+// The temporary tables of other sessions are hidden even from a superuser.
+func TestInformationSchemaHidesTemporaryTables(t *testing.T) {
+	e := boot(t, 1, 1).engines[0]
+	const count = "select count(*) from information_schema.tables join information_schema.columns using (table_name) where table_name = 'mine'"
+	play(t, logIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
+	play(t, logIn(t, e, "bob"), []step{{count, []string{"0"}}})
+}
