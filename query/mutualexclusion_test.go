@@ -16,6 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // sessions returns a session on each node, which ends with the test.
@@ -118,7 +120,7 @@ func TestAdvisoryLocksOfFunctions(t *testing.T) {
 // A node is cut off until another session has its advisory lock. It has not noticed, as if it had been frozen. Nothing that
 // its session does commits afterwards, whether or not the node renews its lease first.
 func TestAdvisoryLockFencesCommits(t *testing.T) {
-	w := bootWaiting(t, 3, 1)
+	w := bootWith(t, 3, 1, func(o *cluster.Options) { o.DeadAfter = time.Hour }, func(o *txn.Options) { o.Policy = lock.Detect })
 	for _, e := range w.engines {
 		e.KeepAdvisoryLocks(2 * time.Second)
 	}

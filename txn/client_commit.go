@@ -21,6 +21,9 @@ import (
 // abortIfRefused rolls the transaction back and returns an *AbortedError if err is a shard's Refusal. It returns other
 // errors unchanged.
 func (t *Tx) abortIfRefused(ctx context.Context, err error) error {
+	if err == nil {
+		return nil // errors.As would allocate
+	}
 	var refusal *Refusal
 	if !errors.As(err, &refusal) {
 		return err

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -196,4 +197,19 @@ func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Times
 	r := newReader(b)
 	s := txnStatus{state: r.Byte(), ts: r.ts()}
 	return s, r.finish(serviceStatus)
+}
+
+// holderPatience is how long a lock holder's coordinator may not answer while its node sends heartbeats.
+const holderPatience = 2 * time.Second
+
+// askHolder is askStatus for a transaction that loses its locks, and so aborts, without an answer. One late answer is no
+// reason for that: it asks again unless the node's heartbeats are late too.
+func (p *Participant) askHolder(ctx context.Context, txn id.Key) (txnStatus, error) {
+	for began := time.Now(); ; {
+		st, err := p.askStatus(ctx, txn, 0)
+		_, late, _ := p.node.Load().Host().Silence(consensus.NodeID(txn.Node))
+		if !errors.Is(err, context.DeadlineExceeded) || late || ctx.Err() != nil || time.Since(began) > holderPatience {
+			return st, err
+		}
+	}
 }

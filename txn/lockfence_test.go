@@ -1,7 +1,9 @@
 package txn_test
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -311,4 +313,28 @@ func TestLeaseLimitsTheCommitTimestamp(t *testing.T) {
 			requireLockLost(t, tx.Commit(ctx), "%v", shards)
 		}
 	}
+}
+
+// A holder keeps its lock although its node is slow to say that it is open.
+func TestSlowHolderKeepsItsLock(t *testing.T) {
+	var asked atomic.Int64
+	w := boot(t, worldOptions{nodes: 3, shards: 1, participant: waits, joined: func(_ int, o *cluster.Options) {
+		answer := o.NodeServices["txn.status"]
+		o.NodeServices["txn.status"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+			if asked.Add(1) == 1 {
+				select {
+				case <-ctx.Done():
+				case <-t.Context().Done():
+				}
+				return nil, context.Canceled
+			}
+			return answer(ctx, from, req)
+		}
+	}})
+	w.awaitLeader(3, "10")
+	asked.Store(0)
+	tx := w.holder(1, readCommitted, "10/room")
+	require.Len(t, w.lockedKeys(2, "10/room"), 1)
+	require.Greater(t, asked.Load(), int64(1))
+	require.NoError(t, tx.Commit(t.Context()))
 }

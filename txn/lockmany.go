@@ -357,7 +357,7 @@ func (s *leaseholder) tryLock(ctx context.Context, g *lockRequest, once bool) (b
 		if once {
 			break
 		}
-		holder, err := s.p.askStatus(ctx, conflict.Holder, 0)
+		holder, err := s.p.askHolder(ctx, conflict.Holder)
 		if err == nil && holder.open() || ctx.Err() != nil {
 			break
 		}

@@ -221,7 +221,7 @@ func (p *Participant) abortAbandonedBlockers() {
 	}
 	list := slices.Collect(maps.Keys(holders))
 	inParallel(len(list), func(i int) {
-		if st, err := p.askStatus(p.ctx, list[i], 0); err == nil && st.open() || p.ctx.Err() != nil {
+		if st, err := p.askHolder(p.ctx, list[i]); err == nil && st.open() || p.ctx.Err() != nil {
 			return
 		}
 		for _, at := range holders[list[i]] {
